@@ -36,6 +36,7 @@ FILES = {
     "/var/lib/strata/adopted": ("The previous settings and directories, for --back.", ("strata-adopt",)),
     "/var/lib/strata-backup": ("Default directory for backups.", ("strata-backup",)),
     "DIR/stratabench-XXXXXX": ("The data of a run; removed when it ends.", ("stratabench",)),
+    "DIR/stratabench-data": ("The data sets of --reuse; remove it when you no longer need them.", ("stratabench",)),
 }
 # By program: what each example does, and its command.
 EXAMPLES = {

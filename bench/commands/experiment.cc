@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "bench/measure/child_process.h"
+#include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
 #include "bench/report/html_report.h"
 #include "bench/report/json_report.h"
@@ -20,17 +21,24 @@
 namespace strata::bench {
 namespace {
 
+// A child process returns its measurements as JSON.
+StatusOr<std::string> Serialized(StatusOr<std::vector<Measurement>> result) {
+  Report report;
+  ASSIGN_OR_RETURN(report.measurements, std::move(result));
+  return JsonReport(report);
+}
+
+StatusOr<std::vector<Measurement>> Parsed(const StatusOr<std::string>& json) {
+  RETURN_IF_ERROR(json.status());
+  ASSIGN_OR_RETURN(Report report, ParseJsonReport(*json));
+  return std::move(report.measurements);
+}
+
 StatusOr<std::vector<Measurement>> RunTrial(const Trial& trial, int round,
                                             const Monitor& monitor) {
   if (!trial.in_child) return trial.run(round);
-  const auto work = [&]() -> StatusOr<std::string> {
-    Report report;
-    ASSIGN_OR_RETURN(report.measurements, trial.run(round));
-    return JsonReport(report);
-  };
-  ASSIGN_OR_RETURN(const std::string json, RunInChild(work, monitor));
-  ASSIGN_OR_RETURN(Report report, ParseJsonReport(json));
-  return std::move(report.measurements);
+  return Parsed(
+      RunInChild([&] { return Serialized(trial.run(round)); }, monitor));
 }
 
 Status CheckWritable(const std::string& flag, const std::string& path) {
@@ -81,6 +89,16 @@ std::string CurrentDate() {
 }
 
 }  // namespace
+
+StatusOr<std::vector<Measurement>> RunLimitedTrial(const Trial& trial,
+                                                   int round,
+                                                   const std::string& cgroup,
+                                                   uint64_t limit_bytes,
+                                                   const Monitor& monitor) {
+  return Parsed(RunWithMemoryLimit(
+      cgroup, limit_bytes, [&] { return Serialized(trial.run(round)); },
+      monitor));
+}
 
 Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
                      int rounds, Report* report) {

@@ -23,6 +23,13 @@ struct Trial {
   bool in_child = false;
 };
 
+// Runs one round in a process with a memory limit; see RunWithMemoryLimit.
+StatusOr<std::vector<Measurement>> RunLimitedTrial(const Trial& trial,
+                                                   int round,
+                                                   const std::string& cgroup,
+                                                   uint64_t limit_bytes,
+                                                   const Monitor& monitor);
+
 // Runs every trial `rounds` times, and appends the measurements to `report`.
 // The rounds are interleaved, and every second one is in reverse order, so that
 // a drift of the machine affects all trials alike. Stops at the first error.

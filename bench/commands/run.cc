@@ -34,6 +34,7 @@ Examples:
     stratabench run fillrandom readrandom --engine all --keys 1M
     stratabench run embedded --engine strata,lmdb --rows get,seek,steady
     stratabench run ycsb-c --engine rocksdb --set rocksdb.compression=zstd
+    stratabench run ycsb-c --keys 10M --reuse --cold-cache
     stratabench run my-workload.yaml)";
 
 // The indentation keeps packaging/manual.py from taking these for commands.
@@ -69,10 +70,6 @@ class RunCommand {
              "For the workload embedded: rows of its table, or the groups " +
                  text::Joined(SuiteRows::Groups(), ", "))
         ->words = SuiteRows::Groups();
-    command->flags.Add(
-        "cgroup", &suite_.cgroup,
-        "For the row scan-low-memory: the directory of a cgroup, in which the "
-        "run creates one with a memory limit");
     flags_.AddTo(&command->flags);
     if (extension_.add_flags) extension_.add_flags(command);
   }
@@ -84,6 +81,7 @@ class RunCommand {
     }
     RETURN_IF_ERROR(flags_.Validate());
     suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
+    suite_.cgroup = flags_.cgroup();
     suite_.json_values = !command_->flags.Given("compressibility");
     RETURN_IF_ERROR(SuiteRows::Validate(suite_.rows).WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {
@@ -153,7 +151,7 @@ class RunCommand {
     StoreOptions store;
     if (!engines.empty()) {
       const uint64_t space =
-          std::max(SpaceNeeded(workloads),
+          std::max(flags_.SpaceNeeded(workloads),
                    runs_suite ? SuiteSpaceNeeded(*suite, suite_) : 0);
       ASSIGN_OR_RETURN(
           scratch, ScratchDirectory::Create(flags_.options.directory, space));

@@ -138,7 +138,7 @@ class SweepCommand {
     context.flags->Use({"vary", "metric", "engine"});
     ASSIGN_OR_RETURN(const auto scratch,
                      ScratchDirectory::Create(flags_.options.directory,
-                                              SpaceNeeded(workloads)));
+                                              flags_.SpaceNeeded(workloads)));
     const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
     Report report{.title = "stratabench: sweep of " +
                            text::Joined(context.arguments, ", "),

@@ -3,16 +3,20 @@
 #include <algorithm>
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
 #include "base/env.h"
 #include "base/strings.h"
 #include "base/text.h"
+#include "bench/commands/data_set.h"
 #include "bench/driver/driver.h"
+#include "bench/driver/ledger.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
 #include "bench/measure/format.h"
+#include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
 #include "bench/report/text_report.h"
 #include "bench/workloads/workload_file.h"
@@ -76,6 +80,21 @@ line::Setter PositiveNumber(Number* target,
   };
 }
 
+Trial DrivenTrial(const TargetSpec& target, const WorkloadSpec& spec,
+                  const DriveOptions& drive, Monitor* monitor) {
+  const auto run = [target, spec, monitor,
+                    drive](int round) -> StatusOr<std::vector<Measurement>> {
+    DriveOptions seeded = drive;
+    seeded.seed += static_cast<uint64_t>(round - 1);
+    ASSIGN_OR_RETURN(Measurement measurement,
+                     RunRound(target, spec, seeded, monitor));
+    return std::vector{std::move(measurement)};
+  };
+  return {.name = spec.name + " on " + target.name,
+          .run = run,
+          .in_child = target.in_child};
+}
+
 }  // namespace
 
 void WorkloadFlags::AddTo(line::Flags* flags) {
@@ -94,6 +113,7 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
         tuning_.push_back(option);
         return CheckOption(option);
       });
+  AddLargeDataGroup(flags);
   DriveOptions& drive = options.drive;
   flags->Group("Method");
   flags->Add("duration", &drive.duration, "The measured time of a round");
@@ -111,6 +131,24 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   flags->Add("seed", &drive.seed, "The seed of keys, values and operations");
   AddWorkloadGroup(flags);
   AddOutputFlags(flags, &options.output);
+}
+
+void WorkloadFlags::AddLargeDataGroup(line::Flags* flags) {
+  flags->Group("Large data in embedded engines");
+  flags->Add("reuse", &reuse_,
+             "Load each data set once, and keep it in stratabench-data in "
+             "--dir for later rounds and runs");
+  flags->Add("cold-cache", &cold_cache_,
+             "Drop the store from the page cache before each round, which then "
+             "has no warm-up by default");
+  flags->AddCustom(
+      "memory-limit", "",
+      "The memory of an engine, including the page cache; needs --cgroup",
+      PositiveNumber(&memory_limit_bytes_, text::ParseByteSize),
+      line::Kind::kSize);
+  flags->Add("cgroup", &cgroup_,
+             "For --memory-limit and the row scan-low-memory: the directory of "
+             "a cgroup, in which the run creates one with a memory limit");
 }
 
 void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
@@ -143,7 +181,7 @@ void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
   add_field("batch", "Changes in one write");
 }
 
-Status WorkloadFlags::Validate() const {
+Status WorkloadFlags::Validate() {
   constexpr Duration kLongest = std::chrono::hours(1000);
   const DriveOptions& drive = options.drive;
   if (drive.duration <= Duration::zero() || drive.duration > kLongest) {
@@ -154,6 +192,17 @@ Status WorkloadFlags::Validate() const {
   }
   if (options.rounds < 1 || options.rounds > 1000) {
     return InvalidArgumentError("--rounds must be from 1 to 1000");
+  }
+  if (cold_cache_ && !flags_->Given("warm-up")) options.drive.warm_up = {};
+  if (memory_limit_bytes_ != 0) {
+    if (memory_limit_bytes_ < 16 << 20)
+      return InvalidArgumentError("--memory-limit must be at least 16MiB");
+    if (cgroup_.empty()) {
+      return InvalidArgumentError(
+          "--memory-limit needs --cgroup; as root, name /sys/fs/cgroup, or "
+          "with cgroup v1 /sys/fs/cgroup/memory");
+    }
+    RETURN_IF_ERROR(CheckMemoryCgroup(cgroup_).WithContext("--cgroup"));
   }
   return CheckOutput(options.output);
 }
@@ -206,11 +255,13 @@ Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
                           FlagUse* use) const {
   use->Use({"keys", "key-size", "value-size", "compressibility", "seed"});
   if (!engines.empty()) use->Use({"dir", "set"});
+  if (memory_limit_bytes_ != 0) use->Use({"cgroup"});
   for (const WorkloadSpec& spec : workloads) {
     if (spec.has_batches()) use->Use({"batch"});
     if (IsSuite(spec)) continue;
     use->Use({"concurrency", "rate", "operations"});
-    if (!engines.empty()) use->Use({"sync"});
+    if (!engines.empty()) use->Use({"sync", "memory-limit"});
+    if (!engines.empty() && spec.preload) use->Use({"reuse", "cold-cache"});
     if (spec.timed()) use->Use({"duration", "warm-up"});
     if (spec.share(Operation::kInsert) < 1) use->Use({"distribution"});
   }
@@ -231,7 +282,9 @@ StoreOptions WorkloadFlags::StoreOptionsIn(const std::string& scratch) const {
   return {.directory = JoinPath(scratch, "store"),
           .sync = sync_,
           .tuning = tuning_,
-          .tuned_cache_bytes = kTunedCacheBytes};
+          .tuned_cache_bytes = memory_limit_bytes_ != 0
+                                   ? memory_limit_bytes_ / 4
+                                   : kTunedCacheBytes};
 }
 
 Trial WorkloadFlags::MakeEngineTrial(const std::string& engine,
@@ -241,25 +294,50 @@ Trial WorkloadFlags::MakeEngineTrial(const std::string& engine,
                                      Monitor* monitor) const {
   store.sync = store.sync || spec.sync;
   store.row_bytes = spec.key_bytes + spec.value_bytes;
+  return {.name = spec.name + " on " + name,
+          .run =
+              [=, this](int round) {
+                return RunEngineRound(engine, name, store, spec, round,
+                                      monitor);
+              },
+          .in_child = true};
+}
+
+StatusOr<std::vector<Measurement>> WorkloadFlags::RunEngineRound(
+    const std::string& engine, const std::string& name, StoreOptions store,
+    const WorkloadSpec& spec, int round, Monitor* monitor) const {
+  DriveOptions drive = options.drive;
+  // Pages that are cached already would not count towards the limit.
+  drive.cold_cache = cold_cache_ || memory_limit_bytes_ != 0;
+  std::optional<DataSet> data;
+  if (UsesDataSet(spec)) {
+    drive.data_seed = drive.seed;
+    const std::string parent =
+        reuse_ ? JoinPath(options.directory, "stratabench-data")
+               : store.directory + "-data";
+    ASSIGN_OR_RETURN(
+        data, DataSet::Open(parent, engine, store, spec, drive.seed, monitor));
+    ASSIGN_OR_RETURN(store, data->ForRound(store, spec.writes(), monitor));
+  }
   TargetSpec target = EmbeddedTarget(engine, store, monitor);
   target.name = name;
-  return MakeTrial(target, spec, monitor);
+  const Trial trial = DrivenTrial(target, spec, drive, monitor);
+  if (memory_limit_bytes_ == 0) return trial.run(round);
+  // Hashed inserts are scattered over a second layer of the ledger.
+  const uint64_t layers =
+      spec.insert_order == InsertOrder::kHashed && spec.capacity() > spec.keys
+          ? 2
+          : 1;
+  return RunLimitedTrial(
+      trial, round, cgroup_,
+      memory_limit_bytes_ + layers * spec.keys * Ledger::kBytesPerKey,
+      *monitor);
 }
 
 Trial WorkloadFlags::MakeTrial(const TargetSpec& target,
                                const WorkloadSpec& spec,
                                Monitor* monitor) const {
-  const auto run = [target, spec, monitor, drive = options.drive](
-                       int round) -> StatusOr<std::vector<Measurement>> {
-    DriveOptions seeded = drive;
-    seeded.seed += static_cast<uint64_t>(round - 1);
-    ASSIGN_OR_RETURN(Measurement measurement,
-                     RunRound(target, spec, seeded, monitor));
-    return std::vector{std::move(measurement)};
-  };
-  return {.name = spec.name + " on " + target.name,
-          .run = run,
-          .in_child = target.in_child};
+  return DrivenTrial(target, spec, options.drive, monitor);
 }
 
 Setting WorkloadFlags::DescribeRounds() const {
@@ -278,14 +356,26 @@ Setting WorkloadFlags::DescribeRounds() const {
 
 std::vector<Setting> WorkloadFlags::DescribeStorage() const {
   std::error_code ignored;
-  return {{"directory",
-           std::filesystem::canonical(options.directory, ignored).string() +
-               " (" + MountOf(options.directory).type + ")"},
-          {"durability",
-           sync_ ? "every engine syncs each write before it returns"
-                 : "no engine syncs a write before it returns, unless the "
-                   "workload says so; a write survives a crash of the process, "
-                   "but not a power loss (see --sync)"}};
+  std::vector<Setting> settings = {
+      {"directory",
+       std::filesystem::canonical(options.directory, ignored).string() + " (" +
+           MountOf(options.directory).type + ")"},
+      {"durability",
+       sync_ ? "every engine syncs each write before it returns"
+             : "no engine syncs a write before it returns, unless the "
+               "workload says so; a write survives a crash of the process, "
+               "but not a power loss (see --sync)"}};
+  if (reuse_)
+    settings.push_back({"data", "loaded once, and copied for writers"});
+  if (memory_limit_bytes_ != 0) {
+    settings.push_back(
+        {"memory", "engines start with a cold cache; a limit of " +
+                       FormatBytes(memory_limit_bytes_) +
+                       ", including the page cache"});
+  } else if (cold_cache_) {
+    settings.push_back({"memory", "engines start with a cold cache"});
+  }
+  return settings;
 }
 
 StatusOr<Setting> SplitSetting(const std::string& text) {
@@ -297,14 +387,14 @@ StatusOr<Setting> SplitSetting(const std::string& text) {
                  Trimmed(text.substr(equals + 1))};
 }
 
-uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads) {
-  uint64_t largest = 0;
+uint64_t WorkloadFlags::SpaceNeeded(
+    const std::vector<WorkloadSpec>& workloads) const {
+  uint64_t largest = 2 * kReservedBytes;
   for (const WorkloadSpec& spec : workloads) {
-    largest =
-        std::max(largest, spec.keys * (spec.key_bytes + spec.value_bytes));
+    // A data set checks the space itself, since it may exist already.
+    if (!UsesDataSet(spec)) largest = std::max(largest, SpaceToLoad(spec));
   }
-  // The data, its log, and a copy for compaction.
-  return 3 * largest + 2 * kReservedBytes;
+  return largest;
 }
 
 }  // namespace strata::bench

@@ -22,8 +22,9 @@ class WorkloadFlags {
  public:
   // What `options` holds now are the defaults.
   void AddTo(line::Flags* flags);
-  // Checks the values and the output files.
-  Status Validate() const;
+  // Checks the values and the output files, and sets the defaults that depend
+  // on other flags.
+  Status Validate();
 
   // Looks up the arguments, which are workloads, groups of them and files,
   // applies the flags, and prints any warnings. `concurrency` is the default.
@@ -37,12 +38,16 @@ class WorkloadFlags {
 
   // For a store inside `scratch`.
   StoreOptions StoreOptionsIn(const std::string& scratch) const;
-  // `name` is the trial's column in the tables.
+  // `name` is the trial's column in the tables. This must outlive the trial.
   Trial MakeEngineTrial(const std::string& engine, const std::string& name,
                         StoreOptions store, const WorkloadSpec& spec,
                         Monitor* monitor) const;
   Trial MakeTrial(const TargetSpec& target, const WorkloadSpec& spec,
                   Monitor* monitor) const;
+
+  // The free space that an embedded engine needs to start these workloads.
+  uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads) const;
+  const std::string& cgroup() const { return cgroup_; }
 
   // For Report::settings.
   Setting DescribeRounds() const;
@@ -51,20 +56,29 @@ class WorkloadFlags {
   RunOptions options;
 
  private:
+  void AddLargeDataGroup(line::Flags* flags);
+  // Under a memory limit, the load would be slow and leave its pages charged.
+  bool UsesDataSet(const WorkloadSpec& spec) const {
+    return spec.preload && (reuse_ || memory_limit_bytes_ != 0);
+  }
+  StatusOr<std::vector<Measurement>> RunEngineRound(
+      const std::string& engine, const std::string& name, StoreOptions store,
+      const WorkloadSpec& spec, int round, Monitor* monitor) const;
   void AddWorkloadGroup(line::Flags* flags);
   Status Override(WorkloadSpec* spec) const;
 
   const line::Flags* flags_ = nullptr;
   bool sync_ = false;
+  bool reuse_ = false;
+  bool cold_cache_ = false;
+  uint64_t memory_limit_bytes_ = 0;  // 0: none
+  std::string cgroup_;
   std::vector<Setting> tuning_;
   std::vector<Setting> fields_;  // of a workload
 };
 
 // "NAME=VALUE"
 StatusOr<Setting> SplitSetting(const std::string& text);
-
-// The free space that an embedded engine needs to start these workloads.
-uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads);
 
 }  // namespace strata::bench
 

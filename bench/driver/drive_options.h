@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 
 #include "strata/types.h"
 
@@ -18,6 +19,9 @@ struct DriveOptions {
   // which corrects for coordinated omission. 0: a closed loop.
   uint64_t rate = 0;
   uint64_t seed = 1;
+  // Replaces `seed` for the values and the order of the load.
+  std::optional<uint64_t> data_seed = {};
+  bool cold_cache = false;  // the target's caches are dropped after the load
 };
 
 }  // namespace strata::bench

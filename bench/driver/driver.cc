@@ -23,14 +23,37 @@ WorkloadSpec UnmeasuredPhase(const WorkloadSpec& spec, Operation operation,
   return phase;
 }
 
-Status Preload(const Round& round, const WorkloadSpec& spec, uint64_t seed) {
+// Acknowledges every write, and stores nothing.
+class DiscardingTarget : public Target {
+ public:
+  StatusOr<std::unique_ptr<TargetSession>> NewSession() override {
+    return std::make_unique<Session>();
+  }
+  Usage ReadUsage() override { return {}; }
+  Status Close() override { return Status::Ok(); }
+
+ private:
+  struct Session : TargetSession {
+    void Start(Call* call) override { call->Done(Status::Ok()); }
+  };
+};
+
+// The load of a synchronous target is deterministic. So if the target has the
+// data already, repeating the load without it tells the ledger every version.
+Status Preload(Round round, const WorkloadSpec& spec, uint64_t data_seed) {
+  DiscardingTarget nowhere;
+  const bool loaded = round.target->loaded();
+  if (loaded) round.target = &nowhere;
   WorkloadSpec load = UnmeasuredPhase(spec, Operation::kUpdate, *round.target);
   load.one_pass = true;
   if (spec.insert_order != InsertOrder::kAppended)
     load.distribution = Distribution::kSequential;
   // Within etcd's default limits for a transaction.
   load.batch = std::clamp<uint64_t>((512 << 10) / spec.value_bytes, 1, 100);
-  return RunPhase(round, load, {.seed = seed}, "loading").status();
+  // With the run's seed, the popular keys would be the first ones loaded.
+  return RunPhase(round, load, {.seed = ~data_seed},
+                  loaded ? "preparing" : "loading")
+      .status();
 }
 
 // Verifies workloads that only write, and that the data outlasts Settle.
@@ -83,6 +106,21 @@ void AddResourceMetrics(const PhaseResult& run, const Usage& settled,
   add("space amp", "", settled.disk_bytes, static_cast<double>(live_bytes));
 }
 
+void AddSpaceCurves(const PhaseResult& run, Measurement* measurement) {
+  Curve disk{"disk", "MiB"}, written{"written so far", "MiB"};
+  for (const auto& [at, usage] : run.samples) {
+    if (usage.disk_bytes.has_value())
+      disk.points.emplace_back(
+          at, static_cast<double>(*usage.disk_bytes) / kMebibyte);
+    const auto bytes =
+        Increase(run.after_warm_up.written_bytes, usage.written_bytes);
+    if (bytes.has_value()) written.points.emplace_back(at, *bytes / kMebibyte);
+  }
+  for (const Curve* const curve : {&disk, &written}) {
+    if (curve->points.size() > 1) measurement->curves.push_back(*curve);
+  }
+}
+
 Measurement ToMeasurement(const WorkloadSpec& spec, const PhaseResult& run) {
   Measurement measurement{
       .workload = spec.name, .seconds = run.seconds, .all = run.tally.All()};
@@ -130,9 +168,10 @@ StatusOr<Measurement> MeasureRound(const Round& round, const WorkloadSpec& spec,
     return round.target->Settle();
   };
   if (spec.preload) {
-    // With the run's seed, the popular keys would be the first ones loaded.
-    RETURN_IF_ERROR(Preload(round, spec, ~options.seed));
+    RETURN_IF_ERROR(
+        Preload(round, spec, options.data_seed.value_or(options.seed)));
     RETURN_IF_ERROR(settle());
+    if (options.cold_cache) RETURN_IF_ERROR(round.target->DropCaches());
   }
   ASSIGN_OR_RETURN(const PhaseResult run,
                    RunPhase(round, spec, options, "measuring"));
@@ -148,6 +187,7 @@ StatusOr<Measurement> MeasureRound(const Round& round, const WorkloadSpec& spec,
                      round.ledger->live_keys() *
                          (spec.key_bytes + round.dataset->mean_value_bytes()),
                      &measurement);
+  AddSpaceCurves(run, &measurement);
   if (options.rate > 0) AddRateResults(options.rate, run, &measurement);
   return measurement;
 }
@@ -178,11 +218,23 @@ std::vector<std::string> MetricNames(const WorkloadSpec& spec,
   return names;
 }
 
+Status LoadTarget(const TargetSpec& target, const WorkloadSpec& spec,
+                  uint64_t data_seed, Monitor* monitor) {
+  const Dataset dataset(spec, data_seed);
+  ASSIGN_OR_RETURN(const auto ledger, Ledger::Create(spec.capacity()));
+  ASSIGN_OR_RETURN(const std::unique_ptr<Target> opened, target.open());
+  Status status =
+      Preload({opened.get(), &dataset, ledger.get(), monitor}, spec, data_seed);
+  if (status.ok()) status = opened->Settle();
+  const Status closed = opened->Close();
+  return status.ok() ? closed : status;
+}
+
 StatusOr<Measurement> RunRound(const TargetSpec& target,
                                const WorkloadSpec& spec,
                                const DriveOptions& options, Monitor* monitor) {
   // Before the target is opened, so that this is not taken for its memory.
-  const Dataset dataset(spec, options.seed);
+  const Dataset dataset(spec, options.data_seed.value_or(options.seed));
   ASSIGN_OR_RETURN(const auto ledger, Ledger::Create(spec.capacity()));
   ASSIGN_OR_RETURN(const std::unique_ptr<Target> opened, target.open());
   DriveOptions paced = options;

@@ -21,6 +21,10 @@ StatusOr<Measurement> RunRound(const TargetSpec& target,
                                const WorkloadSpec& spec,
                                const DriveOptions& options, Monitor* monitor);
 
+// Opens the target, loads it as RunRound would, and closes it.
+Status LoadTarget(const TargetSpec& target, const WorkloadSpec& spec,
+                  uint64_t data_seed, Monitor* monitor);
+
 // The rows of the table for such a round on an embedded engine.
 std::vector<std::string> MetricNames(const WorkloadSpec& spec,
                                      const DriveOptions& options);

@@ -22,6 +22,8 @@ namespace strata::bench {
 // private memory of an embedded engine.
 class Ledger {
  public:
+  static constexpr uint64_t kBytesPerKey = 20;
+
   // For the key numbers below `capacity`. No key exists at first.
   static StatusOr<std::unique_ptr<Ledger>> Create(uint64_t capacity);
   ~Ledger();
@@ -53,6 +55,7 @@ class Ledger {
     uint16_t in_flight;
     bool live;
   };
+  static_assert(sizeof(KeyState) == kBytesPerKey);
 
   Ledger(KeyState* keys, uint64_t capacity)
       : keys_(keys), capacity_(capacity) {}

@@ -135,6 +135,11 @@ class PhaseRunner {
   void Sample() {
     sampled_ = Clock::now();
     Usage usage = round_.target->ReadUsage();
+    const double at = Seconds(sampled_ - phase_.measure_from);
+    if (result_.samples.empty() ? at >= 0
+                                : at >= 1.01 * result_.samples.back().first) {
+      result_.samples.emplace_back(at, usage);
+    }
     usage.memory_bytes =
         std::max(usage.memory_bytes, result_.at_end.memory_bytes);
     usage.mapped_bytes =

@@ -2,6 +2,8 @@
 #define STRATA_BENCH_DRIVER_PHASE_RUNNER_H_
 
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "bench/driver/drive_options.h"
@@ -30,6 +32,8 @@ struct PhaseResult {
   Usage after_warm_up = {};
   // At the end, but with the peak of each kind of memory.
   Usage at_end = {};
+  // By the seconds after the warm-up. They get sparser in a long phase.
+  std::vector<std::pair<double, Usage>> samples = {};
 };
 
 // Runs the operations of `spec` on worker threads, while the calling thread

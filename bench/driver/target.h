@@ -77,8 +77,8 @@ struct Usage {
 };
 
 // An ordered key-value store under test: an embedded engine or a cluster. It is
-// empty when it is opened. A target that shares its store adds a prefix to the
-// keys, and removes it from the rows.
+// empty when it is opened, unless it is loaded(). A target that shares its
+// store adds a prefix to the keys, and removes it from the rows.
 //
 // NewSession is thread-safe. One other thread calls the remaining methods.
 class Target {
@@ -95,7 +95,12 @@ class Target {
   // Finishes deferred work, so that its bytes count for the phase that caused
   // it. Called after the load and after the run, while no session exists.
   virtual Status Settle() { return Status::Ok(); }
-  // Removes the data. Called once, also after an error or an interrupt.
+  // Whether it has the data that LoadTarget wrote, with the same data seed.
+  virtual bool loaded() const { return false; }
+  // Empties its caches, if it can. Called while no session exists.
+  virtual Status DropCaches() { return Status::Ok(); }
+  // Removes the data, unless it is to be kept. Called once, also after an error
+  // or an interrupt.
   virtual Status Close() = 0;
 };
 

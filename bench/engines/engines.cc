@@ -124,8 +124,18 @@ class StoreTarget : public Target {
     return Status::Ok();
   }
 
+  bool loaded() const override { return options_.loaded; }
+
+  Status DropCaches() override {
+    store_.reset();
+    RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/true));
+    ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
+    return Status::Ok();
+  }
+
   Status Close() override {
     store_.reset();
+    if (options_.keep) return SyncFiles(options_.directory, /*evict=*/false);
     return Env::Posix()->RemoveAll(options_.directory);
   }
 

@@ -47,7 +47,7 @@ StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
 std::string DescribeStore(const std::string& engine,
                           const StoreOptions& options);
 // The engine as a target. Its usage is that of the process, so it runs in a
-// child. Closing it removes options.directory.
+// child. Closing it removes options.directory, unless options.keep is set.
 TargetSpec EmbeddedTarget(const std::string& engine,
                           const StoreOptions& options, const Monitor* monitor);
 

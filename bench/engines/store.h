@@ -37,6 +37,9 @@ struct StoreOptions {
   bool zstd = false;
   // Strata lets other processes open the store too, as SQLite and LMDB do.
   bool shared = false;
+  // For a target: the directory has a data set, and Close leaves it.
+  bool loaded = false;
+  bool keep = false;
 };
 
 // A summary of values that costs about a nanosecond for each. Their order does

@@ -15,9 +15,30 @@ namespace strata::bench {
 // double in length. A value type; used by one thread, and merged afterwards.
 class Recorder {
  public:
-  struct Interval {
-    uint64_t operations = 0;  // completed in this interval
-    uint64_t slowest_ns = 0;
+  // The operations that completed in one interval.
+  class Interval {
+   public:
+    Interval() = default;
+    // Restores an interval from the results of its accessors. `p99_ns` is 0 if
+    // it is unknown.
+    Interval(uint64_t operations, uint64_t slowest_ns, uint64_t p99_ns);
+
+    void Add(uint64_t nanoseconds);
+    void Merge(const Interval& other);
+
+    uint64_t operations() const { return operations_; }
+    uint64_t slowest_ns() const { return slowest_ns_; }
+    uint64_t p99_ns() const;  // within 6 %
+
+   private:
+    void Count(size_t bucket, uint64_t count);
+
+    uint64_t operations_ = 0;
+    uint64_t slowest_ns_ = 0;
+    // Eight buckets for each doubling, and only the range that is used, because
+    // this counts as an embedded engine's memory.
+    size_t first_bucket_ = 0;
+    std::vector<uint32_t> counts_;
   };
   static constexpr size_t kMaxIntervals = 200;
 

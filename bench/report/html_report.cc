@@ -171,7 +171,7 @@ std::string Figure(const std::string& title, const ChartAxis& x,
 }
 
 std::string Charts(const WorkloadSummary& workload, const std::string& series) {
-  std::vector<ChartLine> curves, rates, stalls;
+  std::vector<ChartLine> curves, rates, tails, stalls;
   std::string legend;
   for (size_t i = 0; i < workload.targets.size(); ++i) {
     auto rounds = RecordersOf(workload.targets[i], series);
@@ -179,12 +179,12 @@ std::string Charts(const WorkloadSummary& workload, const std::string& series) {
     for (const Recorder* round : rounds) merged.Merge(*round);
     if (merged.operations() == 0) continue;
     legend += TargetKey(workload, i) + " ";
-    for (auto* lines : {&curves, &rates, &stalls}) {
+    for (auto* lines : {&curves, &rates, &tails, &stalls}) {
       lines->push_back({.name = workload.targets[i].name, .color = i});
     }
     AddLatencyCurve(merged.latency(), &curves.back());
     for (size_t at = 0; at < merged.timeline().size(); ++at) {
-      const uint64_t slowest = merged.timeline()[at].slowest_ns;
+      const uint64_t slowest = merged.timeline()[at].slowest_ns();
       if (slowest == 0) continue;
       auto& points = stalls.back().points;
       // The last interval is incomplete, so it joins the one before.
@@ -199,8 +199,10 @@ std::string Charts(const WorkloadSummary& workload, const std::string& series) {
     const double step = Seconds(median.step());
     // The last interval is incomplete.
     for (size_t at = 0; at + 1 < median.timeline().size(); ++at) {
-      rates.back().points.emplace_back(step * at,
-                                       median.timeline()[at].operations / step);
+      const Recorder::Interval& interval = median.timeline()[at];
+      rates.back().points.emplace_back(step * at, interval.operations() / step);
+      if (interval.p99_ns() == 0) continue;
+      tails.back().points.emplace_back(step * at, interval.p99_ns());
     }
   }
   if (curves.empty()) return "";
@@ -213,6 +215,7 @@ std::string Charts(const WorkloadSummary& workload, const std::string& series) {
                     {.label = PercentileLabel, .step = 1}, latency, curves) +
                  Figure("Operations per second, median round", time,
                         {.label = RateLabel}, rates) +
+                 Figure("p99 over time, median round", time, latency, tails) +
                  Figure("Slowest operation over time, all rounds", time,
                         latency, stalls));
 }

@@ -37,7 +37,8 @@ ReportJson RecorderToJson(const Recorder& recorder) {
           {"step_ns", recorder.step().count()},
           {"timeline",
            ToArray(recorder.timeline(), [](const Recorder::Interval& interval) {
-             return ReportJson{interval.operations, interval.slowest_ns};
+             return ReportJson{interval.operations(), interval.slowest_ns(),
+                               interval.p99_ns()};
            })}};
 }
 
@@ -105,7 +106,9 @@ Recorder RecorderFromJson(const ReportJson& json) {
   latency.Add(json.at("max_ns"), 0);  // restores the exact maximum
   std::vector<Recorder::Interval> timeline;
   for (const ReportJson& interval : json.at("timeline")) {
-    timeline.push_back({interval.at(0), interval.at(1)});
+    timeline.emplace_back(
+        interval.at(0).get<uint64_t>(), interval.at(1).get<uint64_t>(),
+        interval.size() > 2 ? interval.at(2).get<uint64_t>() : 0);
   }
   const Duration step =
       std::clamp<Duration>(Duration(json.at("step_ns").get<int64_t>()),

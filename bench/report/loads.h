@@ -11,8 +11,8 @@ namespace strata::bench {
 // `A has "100 keys", and B has "200 keys"`. Empty if they are the same.
 //
 // The load is what the targets are asked to do: the operations, data, pace,
-// time and durability. The targets, their options, the seed and the number of
-// rounds are not part of it.
+// time, durability and memory. The targets, their options, the seed and the
+// number of rounds are not part of it.
 std::string LoadDifference(const Report& a, const Report& b,
                            const std::string& workload);
 

@@ -91,6 +91,60 @@ std::string TextTable(const WorkloadSummary& workload) {
   return Aligned(rows, alignment);
 }
 
+// A bar for each value, from 0 to the highest. Only 0 itself is a dot.
+std::string Bars(const std::vector<double>& values) {
+  constexpr const char* kBars[] = {"·", "▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"};
+  const double highest = std::ranges::max(values);
+  std::string text;
+  for (const double value : values) {
+    text += kBars[value == 0
+                      ? 0
+                      : static_cast<size_t>(std::ceil(8 * (value / highest)))];
+  }
+  return text;
+}
+
+// Throughput and p99 during the median round, if it lasted a second.
+void AddTimeline(const TargetSummary& target, std::vector<TextRow>* rows) {
+  constexpr size_t kMostBars = 40;
+  std::vector<const Measurement*> rounds = target.rounds;
+  std::ranges::stable_sort(
+      rounds, {}, [](const Measurement* one) { return one->all.operations(); });
+  const Recorder& all = rounds[rounds.size() / 2]->all;
+  // The last interval is incomplete.
+  const size_t complete = std::max<size_t>(all.timeline().size(), 1) - 1;
+  const double step = Seconds(all.step());
+  if (step * static_cast<double>(complete) < 0.9) return;
+  const size_t width = (complete + kMostBars - 1) / kMostBars;
+  std::vector<double> rates, tails;
+  for (size_t first = 0; first < complete; first += width) {
+    const size_t count = std::min(width, complete - first);
+    uint64_t operations = 0, p99 = 0;
+    for (size_t i = first; i < first + count; ++i) {
+      operations += all.timeline()[i].operations();
+      p99 = std::max(p99, all.timeline()[i].p99_ns());
+    }
+    rates.push_back(static_cast<double>(operations) /
+                    (step * static_cast<double>(count)));
+    tails.push_back(static_cast<double>(p99));
+  }
+  rows->push_back({"  " + target.name, "ops/s", Bars(rates),
+                   "lowest " + FormatNumber(std::ranges::min(rates))});
+  rows->push_back(
+      {"  over " +
+           FormatNumber(std::round(step * static_cast<double>(complete))) +
+           " s",
+       "p99", Bars(tails),
+       "highest " + FormatLatency(std::ranges::max(tails))});
+}
+
+std::string TextTimelines(const WorkloadSummary& workload) {
+  std::vector<TextRow> rows;
+  for (const TargetSummary& target : workload.targets)
+    AddTimeline(target, &rows);
+  return rows.empty() ? "" : std::string(1, '\n').append(Aligned(rows, "llll"));
+}
+
 std::string TextChecks(const WorkloadSummary& workload) {
   std::string text;
   const bool several = workload.targets.size() > 1;
@@ -132,7 +186,8 @@ std::string TextReport(const Report& report) {
   std::string text = TextSettings(settings);
   bool has_spread = false;
   for (const WorkloadSummary& workload : Summarize(report)) {
-    text += "\n" + TextTable(workload) + TextChecks(workload);
+    text += "\n" + TextTable(workload) + TextTimelines(workload) +
+            TextChecks(workload);
     has_spread = has_spread || workload.targets[0].rounds.size() > 1;
   }
   if (has_spread) text += "\nMedians of the rounds, ± half their range.\n";

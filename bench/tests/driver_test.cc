@@ -244,9 +244,10 @@ TEST(Driver, ReportsAStallAtAFixedRate) {
   EXPECT_GE(result->all.latency().Quantile(0.95), 49'000'000U);
   EXPECT_GE(result->seconds, 0.999);
   const Recorder& all = result->all;
-  const auto slow = std::ranges::find_if(
-      all.timeline(),
-      [](const auto& interval) { return interval.slowest_ns >= 100'000'000; });
+  const auto slow =
+      std::ranges::find_if(all.timeline(), [](const auto& interval) {
+        return interval.slowest_ns() >= 100'000'000;
+      });
   EXPECT_NE(slow, all.timeline().end());
   // Without the correction, the stall is one sample.
   ASSERT_EQ(result->series.back().name, "service time");

@@ -5,7 +5,9 @@ import os
 import pathlib
 import pty
 import re
+import resource
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -156,6 +158,50 @@ class ProgramTest(unittest.TestCase):
                               ("--cgroup missing", "cannot create a cgroup"), ("--cgroup v2", "raise --keys")):
             self.assertRegex(" ".join(self.bench(f"{line} --keys 10 {flags}").split()), f"was skipped: .*{reason}")
 
+    def test_a_data_set_is_loaded_once_and_stays_unchanged(self) -> None:
+        data = self.folder / "stratabench-data"
+        line = "--engine all --keys 120 --operations 100 --reuse"
+        self.bench(f"run ycsb-a ycsb-e {line} --rounds 1")
+        loaded = {path: path.stat().st_mtime_ns for path in data.glob("*/about")}
+        self.assertEqual(len(loaded), 8)
+        # Every read is verified, so a write to the original would fail these.
+        self.bench(f"run ycsb-c {line} --rounds 2 --sync --cold-cache --set cache-size=1MiB")
+        self.assertEqual({path: path.stat().st_mtime_ns for path in data.glob("*/about")}, loaded)
+        line = "run ycsb-c --engine lmdb --keys 120 --operations 100 --rounds 1 --reuse"
+        next(data.glob("lmdb-*/store/data.mdb")).unlink()
+        self.assertIn("is missing", self.bench(line, (1,)))
+        self.bench(f"{line} --seed 2")
+        self.assertEqual(len(list(data.iterdir())), 9)
+        shutil.rmtree(data)
+
+    def test_a_cold_cache_is_read_from_the_disk(self) -> None:
+        def blocks_read(flags: str) -> int:
+            before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock
+            rows, = self.summary(f"run ycsb-a --engine lmdb --keys 4000 --operations 4000 --rounds 1 {flags}").values()
+            if not rows.get("written"):
+                self.skipTest("the directory is in memory")
+            return resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock - before
+
+        self.assertGreater(blocks_read("--cold-cache") * 512, 2e6)
+
+    def test_a_memory_limit_applies_to_each_round(self) -> None:
+        (self.folder / "v2").mkdir()  # stands in for a cgroup, and keeps what was written to it
+        (self.folder / "v2/cgroup.subtree_control").write_text("memory\n")
+        line = f"run put --engine rocksdb {SMALL} --rounds 2"
+        self.bench(f"{line} --json free.json")
+        self.summary(f"{line} --memory-limit 64MiB --cgroup v2")
+        self.assertEqual([int(path.read_text()) for path in self.folder.glob("v2/*/memory.max")],
+                         [2**26 + 20 * 120] * 2)
+        self.assertIn("a cache of 16 MiB", self.settings()["rocksdb"])
+        self.assertIn("no verdict", self.bench("compare free.json out.json"))
+
+    def test_speed_and_space_are_shown_over_time(self) -> None:
+        said = self.bench("run put --keys 100 --rate 1k --duration 2500ms --warm-up 0 --rounds 1 --json out.json",
+                          (0, 2))
+        self.assertRegex(said, "ops/s  [·▁-█]{20,} +lowest .*\n.* p99 +[·▁-█]{20,} +highest")
+        measurement, = json.loads((self.folder / "out.json").read_text())["measurements"]
+        self.assertEqual(measurement["curves"][0]["name"], "disk")
+
     def test_sync_and_options_reach_the_engine(self):
         line = "run overwrite --engine strata,leveldb,rocksdb,lmdb,sqlite --keys 10 --operations 300 --rounds 1"
         synced, unsynced = self.summary(line + " --sync"), self.summary(line)
@@ -177,6 +223,7 @@ class ProgramTest(unittest.TestCase):
                 if " embedded " in line or "--duration" in line:
                     small = small.replace("--operations 40", "" if " embedded " in line else "--duration 20ms")
                 said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {small}", (0, 2))
+        shutil.rmtree(self.folder / "stratabench-data")
         self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
         self.assertIn("needs 2 rounds", said["compare"])
         self.assertIn("by tuning: ", said["sweep"])
@@ -214,6 +261,7 @@ class ProgramTest(unittest.TestCase):
                      "embedded --distribution=hot", "large --server=none --compressibility=0%",
                      "large --server=none --batch=10", "large --server=none --keys=5 --size=1MB",
                      "kubernetes --server=none --max-steps=2", "kubernetes --server=none --engine=lmdb",
+                     "fillseq --reuse", "get --cgroup=.", "put --server=none --cold-cache",
                      "put --server=none --sync", "put --server=none --user=a:b"):
             self.assertIn(f"{line.split()[-1].split('=')[0]} has no effect", self.bench(f"run {line}", (1,)))
         said = self.bench(f"run put --engine strata-mem,strata --set page-size=16KiB {SMALL}")
@@ -242,6 +290,8 @@ class ProgramTest(unittest.TestCase):
                               ("run get --dir missing", "cannot work in missing"),
                               ("run get --keys 1G --value-size 1MB", "this run needs"),
                               ("run get --html missing/a.html", "cannot write --html"),
+                              ("run get --memory-limit 1GiB", "needs --cgroup"),
+                              ("run get --memory-limit 1GiB --cgroup .", "is not a cgroup"),
                               ("run get --duration 0", "--duration must be"),
                               ("run get --set pagesize=1", "choose from"),
                               ("run get --set page-size=8KiB --engine lmdb", "--set page-size has no effect"),

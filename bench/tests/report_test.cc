@@ -28,8 +28,41 @@ TEST(Recorder, StaysBoundedAndKeepsQuantiles) {
   EXPECT_EQ(early.latency().Quantile(1), 1'000'000U);
   EXPECT_LE(early.timeline().size(), Recorder::kMaxIntervals);
   EXPECT_EQ(early.step(), std::chrono::milliseconds(6400));
-  EXPECT_EQ(early.timeline()[1].operations, 6U);  // seconds 7 to 12
-  EXPECT_EQ(early.timeline()[1].slowest_ns, 12'000U);
+  EXPECT_EQ(early.timeline()[1].operations(), 6U);  // seconds 7 to 12
+  EXPECT_EQ(early.timeline()[1].slowest_ns(), 12'000U);
+}
+
+// A second with 200 operations in each interval, but none in the 11th and 12th.
+// In the 13th, three are slow, and in the others one.
+Recorder WithAStall() {
+  using std::chrono::microseconds;
+  Recorder recorder;
+  for (int interval = 0; interval <= 80; ++interval) {
+    for (int i = 0; i < 200 && interval / 2 != 5; ++i) {
+      const bool slow = i < (interval == 12 ? 3 : 1);
+      recorder.Add(microseconds(12'500) * interval,
+                   microseconds(slow ? 25'000 : 100));
+    }
+  }
+  return recorder;
+}
+
+TEST(Recorder, HasTheP99OfEachInterval) {
+  Recorder merged;
+  merged.Merge(WithAStall());
+  const Report report =
+      ParseJsonReport(JsonReport({.measurements = {{.all = merged}}})).value();
+  const auto& timeline = report.measurements[0].all.timeline();
+  EXPECT_NEAR(timeline[9].p99_ns(), 100e3, 6e3);
+  EXPECT_EQ(timeline[10].p99_ns(), 0U);
+  EXPECT_NEAR(timeline[12].p99_ns(), 25e6, 1.5e6);
+}
+
+TEST(Reports, ShowAStall) {
+  const Report report{.measurements = {{.all = WithAStall()}}};
+  EXPECT_THAT(TextReport(report), testing::HasSubstr("ops/s  █████·██"));
+  EXPECT_THAT(TextReport(report), testing::HasSubstr("p99    ▁▁▁▁▁·█▁"));
+  EXPECT_THAT(HtmlReport(report), testing::HasSubstr("p99 over time"));
 }
 
 TEST(Statistics, AgreesWithPublishedTables) {

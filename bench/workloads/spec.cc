@@ -191,6 +191,16 @@ Status ValidateWorkload(const WorkloadSpec& spec) {
       "%; they must add up to 100%, as in \"read: 95%\" and \"update: 5%\"");
 }
 
+std::string DescribeData(const WorkloadSpec& spec) {
+  std::string text = spec.insert_order == InsertOrder::kAppended ? ""
+                     : spec.insert_order == InsertOrder::kHashed
+                         ? "hashed inserts; "
+                         : "ordered inserts; ";
+  return text + FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
+         FormatBytes(spec.key_bytes) + ", values of " + DescribeValues(spec) +
+         ", " + FormatNumber(spec.compressibility * 100) + "% compressible";
+}
+
 std::string DescribeWorkload(const WorkloadSpec& spec) {
   std::string text;
   for (size_t i = 0; i < spec.shares.size(); ++i) {
@@ -204,13 +214,7 @@ std::string DescribeWorkload(const WorkloadSpec& spec) {
   }
   text += "; ";
   text += DescribeDistribution(spec);
-  if (spec.insert_order != InsertOrder::kAppended) {
-    text += spec.insert_order == InsertOrder::kHashed ? "; hashed inserts"
-                                                      : "; ordered inserts";
-  }
-  text += "; " + FormatNumber(static_cast<double>(spec.keys)) + " keys of " +
-          FormatBytes(spec.key_bytes) + ", values of " + DescribeValues(spec) +
-          ", " + FormatNumber(spec.compressibility * 100) + "% compressible";
+  text.append("; ").append(DescribeData(spec));
   if (!spec.preload) text += "; starts empty";
   if (spec.share(Operation::kScan) > 0) {
     text += std::string(spec.reverse ? "; descending" : ";") + " scans of " +

@@ -111,6 +111,10 @@ struct WorkloadSpec {
     return share(Operation::kUpdate) > 0 || share(Operation::kInsert) > 0 ||
            share(Operation::kDelete) > 0;
   }
+  bool writes() const {
+    return has_batches() || share(Operation::kReadModifyWrite) > 0 ||
+           background_writer;
+  }
   // The number of different keys that a round can write.
   uint64_t capacity() const {
     if (share(Operation::kInsert) == 0) return keys;
@@ -124,6 +128,9 @@ struct WorkloadSpec {
 Status ValidateWorkload(const WorkloadSpec& spec);
 // "50% read, 50% update; zipfian; 100,000 keys of 16 B, ..."
 std::string DescribeWorkload(const WorkloadSpec& spec);
+
+// The part of that which determines the keys and values.
+std::string DescribeData(const WorkloadSpec& spec);
 
 // The defaults of YCSB's CoreWorkload, but with 100,000 records.
 WorkloadSpec YcsbDefaults();
