@@ -201,7 +201,7 @@ std::string DescribeLmdb(const StoreOptions& options) {
          (options.sync ? ", synced commits" : ", MDB_NOSYNC") +
          (peer.write_map ? ", MDB_WRITEMAP, a sync at close" : "") +
          (peer.read_ahead ? "" : ", MDB_NORDAHEAD") +
-         DescribeAssertions("liblmdb", "Assertion '%s' failed");
+         DescribeAssertions("liblmdb", ": Assertion '");
 }
 
 }  // namespace strata::bench

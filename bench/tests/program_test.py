@@ -101,11 +101,11 @@ class ProgramTest(unittest.TestCase):
 
     def test_the_report_says_which_engines_have_assertions(self) -> None:
         self.summary(f"run get --engine all {SMALL}")
-        for engine in ("strata", "lmdb", "sqlite"):
+        for engine in ("strata", "sqlite"):
             self.assertRegex(self.settings()[engine], "built with(out)? assertions")
-        for engine in ("leveldb", "rocksdb"):
+        for engine, sign in (("leveldb", b"__assert_fail"), ("rocksdb", b"__assert_fail"), ("lmdb", b"Assertion")):
             library, = re.findall(rf"=> (\S*lib{engine}\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
-            asserts = b"__assert_fail" in pathlib.Path(library).read_bytes()
+            asserts = sign in pathlib.Path(library).read_bytes()
             self.assertIn("built with assertions" if asserts else "built without assertions", self.settings()[engine])
 
     def test_peers_are_tuned_unless_told_otherwise(self) -> None:
