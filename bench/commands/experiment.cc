@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "bench/measure/child_process.h"
+#include "bench/measure/memory_limit.h"
 #include "bench/measure/process_stat.h"
 #include "bench/report/html_report.h"
 #include "bench/report/json_report.h"
@@ -20,17 +21,24 @@
 namespace strata::bench {
 namespace {
 
+// A child process returns its measurements as JSON.
+StatusOr<std::string> Serialized(StatusOr<std::vector<Measurement>> result) {
+  Report report;
+  ASSIGN_OR_RETURN(report.measurements, std::move(result));
+  return JsonReport(report);
+}
+
+StatusOr<std::vector<Measurement>> Parsed(const StatusOr<std::string>& json) {
+  RETURN_IF_ERROR(json.status());
+  ASSIGN_OR_RETURN(Report report, ParseJsonReport(*json));
+  return std::move(report.measurements);
+}
+
 StatusOr<std::vector<Measurement>> RunTrial(const Trial& trial, int round,
                                             const Monitor& monitor) {
   if (!trial.in_child) return trial.run(round);
-  const auto work = [&]() -> StatusOr<std::string> {
-    Report report;
-    ASSIGN_OR_RETURN(report.measurements, trial.run(round));
-    return JsonReport(report);
-  };
-  ASSIGN_OR_RETURN(const std::string json, RunInChild(work, monitor));
-  ASSIGN_OR_RETURN(Report report, ParseJsonReport(json));
-  return std::move(report.measurements);
+  return Parsed(
+      RunInChild([&] { return Serialized(trial.run(round)); }, monitor));
 }
 
 Status CheckWritable(const std::string& flag, const std::string& path) {
@@ -55,6 +63,22 @@ Status WriteOutput(const std::string& path, const std::string& content) {
   return file.good() ? Status::Ok() : ErrnoError("cannot write " + path, errno);
 }
 
+// Keeps the measurements so far, if there are any. `rounds` is "2 of 5".
+Status EndEarly(const Status& cause, const std::string& rounds, bool partial,
+                Report* report) {
+  if (report->measurements.empty()) return cause;
+  report->interrupted = true;
+  report->error = cause;
+  const bool failed = cause.code() != Code::kCanceled;
+  std::string note = failed ? "Failed" : "Interrupted";
+  note.append(": these results are only of the ").append(rounds);
+  note.append(" rounds that were complete");
+  if (partial) note.append(", and of the finished steps of the next");
+  note.append(failed ? ". The error: " + cause.message() : ".");
+  report->conclusions.insert(report->conclusions.begin(), note);
+  return Status::Ok();
+}
+
 std::string CurrentDate() {
   const std::time_t now = std::time(nullptr);
   std::tm parts{};
@@ -66,8 +90,22 @@ std::string CurrentDate() {
 
 }  // namespace
 
+StatusOr<std::vector<Measurement>> RunLimitedTrial(const Trial& trial,
+                                                   int round,
+                                                   const std::string& cgroup,
+                                                   uint64_t limit_bytes,
+                                                   const Monitor& monitor) {
+  return Parsed(RunWithMemoryLimit(
+      cgroup, limit_bytes, [&] { return Serialized(trial.run(round)); },
+      monitor));
+}
+
 Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
                      int rounds, Report* report) {
+  if (context.flags != nullptr) {
+    context.flags->Use({"rounds", "json", "html"});
+    RETURN_IF_ERROR(context.flags->RefuseUnused());
+  }
   // Now, so that the load average is that of the other programs.
   if (report->machine.empty()) report->machine = DescribeMachine();
   Monitor& monitor = *context.monitor;
@@ -81,18 +119,15 @@ Status RunExperiment(const Context& context, const std::vector<Trial>& trials,
       heading.append("] ").append(ForTerminal(trial.name));
       monitor.SetHeading(heading);
       monitor.Show("starting");
+      const size_t before = report->measurements.size();
       auto measurements = RunTrial(trial, round, monitor);
       monitor.Clear();
-      if (Status stop = monitor.CheckInterrupt(); !stop.ok()) {
-        if (report->measurements.empty()) return stop;
-        report->interrupted = true;
-        std::string note = "Interrupted: these results are only of the ";
-        note.append(std::to_string(started - 1)).append(" of ").append(total);
-        report->conclusions.insert(report->conclusions.begin(),
-                                   note.append(" rounds that were complete."));
-        return Status::Ok();
+      Status stop = monitor.CheckInterrupt();
+      if (stop.ok()) stop = measurements.status().WithContext(trial.name);
+      if (!stop.ok()) {
+        return EndEarly(stop, std::to_string(started - 1) + " of " + total,
+                        report->measurements.size() > before, report);
       }
-      RETURN_IF_ERROR(measurements.status().WithContext(trial.name));
       for (Measurement& measurement : *measurements) {
         measurement.round = round;
         for (const std::string& note : measurement.notes) {
@@ -141,7 +176,7 @@ line::Outcome Publish(const Context& context, const OutputOptions& options,
   *context.out << TextReport(report);
   RETURN_IF_ERROR(json);
   RETURN_IF_ERROR(html);
-  if (report.interrupted) return Status(Code::kCanceled, "interrupted");
+  RETURN_IF_ERROR(report.error);
   return line::Outcome::Silently(AllChecksPassed(report) ? 0 : 2);
 }
 

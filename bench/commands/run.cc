@@ -33,6 +33,8 @@ Examples:
     stratabench run ycsb-b --rate 20k --duration 30s --json b.json
     stratabench run fillrandom readrandom --engine all --keys 1M
     stratabench run embedded --engine strata,lmdb --rows get,seek,steady
+    stratabench run ycsb-c --engine rocksdb --set rocksdb.compression=zstd
+    stratabench run ycsb-c --keys 10M --reuse --cold-cache
     stratabench run my-workload.yaml)";
 
 // The indentation keeps packaging/manual.py from taking these for commands.
@@ -68,10 +70,6 @@ class RunCommand {
              "For the workload embedded: rows of its table, or the groups " +
                  text::Joined(SuiteRows::Groups(), ", "))
         ->words = SuiteRows::Groups();
-    command->flags.Add(
-        "cgroup", &suite_.cgroup,
-        "For the row scan-low-memory: the directory of a cgroup, in which the "
-        "run creates one with a memory limit");
     flags_.AddTo(&command->flags);
     if (extension_.add_flags) extension_.add_flags(command);
   }
@@ -83,6 +81,7 @@ class RunCommand {
     }
     RETURN_IF_ERROR(flags_.Validate());
     suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
+    suite_.cgroup = flags_.cgroup();
     suite_.json_values = !command_->flags.Given("compressibility");
     RETURN_IF_ERROR(SuiteRows::Validate(suite_.rows).WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {
@@ -116,45 +115,9 @@ class RunCommand {
     return engines;
   }
 
-  static bool IsSuite(const WorkloadSpec& spec) {
-    const WorkloadSpec suite = EmbeddedSuiteSpec();
-    return spec.name == suite.name && spec.about == suite.about;
-  }
-
-  Status CheckSuiteFlags(bool runs_suite) const {
-    for (const std::string name : {"rows", "cgroup"}) {
-      if (runs_suite || !command_->flags.Given(name)) continue;
-      return InvalidArgumentError("only the workload embedded takes --" + name +
-                                  "; run that, or remove the flag");
-    }
-    // The report would state these settings, but the suite has its own.
-    for (const std::string name : {"sync", "rate", "concurrency"}) {
-      if (!runs_suite || !command_->flags.Given(name)) continue;
-      return InvalidArgumentError("the workload embedded does not take --" +
-                                  name + "; remove it, or run put or get");
-    }
-    return Status::Ok();
-  }
-
-  static void DescribeEngine(const std::string& engine,
-                             const StoreOptions& store,
-                             const std::vector<WorkloadSpec>& workloads,
-                             std::vector<Setting>* settings) {
-    const std::string tuned = DescribeStore(engine, TunedForSuite(store));
-    const std::string usual = std::ranges::all_of(workloads, IsSuite)
-                                  ? tuned
-                                  : DescribeStore(engine, store);
-    settings->push_back({engine, usual});
-    if (tuned != usual && std::ranges::any_of(workloads, IsSuite)) {
-      settings->push_back({engine + " in embedded", tuned});
-    }
-  }
-
-  Trial EngineTrial(const std::string& engine, StoreOptions store,
+  Trial EngineTrial(const std::string& engine, const StoreOptions& store,
                     const WorkloadSpec& spec, Monitor* monitor) const {
-    store.sync = store.sync || spec.sync;
-    Trial trial =
-        flags_.MakeTrial(EmbeddedTarget(engine, store), spec, monitor);
+    Trial trial = flags_.MakeEngineTrial(engine, engine, store, spec, monitor);
     if (!IsSuite(spec)) return trial;
     trial.run = [engine, store, spec, monitor, suite = suite_,
                  seed = flags_.options.drive.seed](
@@ -173,17 +136,13 @@ class RunCommand {
       ASSIGN_OR_RETURN(others, extension_.targets(context, flags_.options));
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(!others.empty()));
-    ASSIGN_OR_RETURN(
-        const auto workloads,
-        flags_.Workloads(context.arguments, engines.empty() ? 64 : 1));
-    if (command_->flags.Given("set") &&
-        JoinCommas(engines).find("strata") == std::string::npos) {
-      return InvalidArgumentError(
-          "--set applies only to --engine strata; add that, or remove --set");
-    }
+    ASSIGN_OR_RETURN(const auto workloads,
+                     flags_.Workloads(context, engines.empty() ? 64 : 1));
+    RETURN_IF_ERROR(flags_.Use(workloads, engines, context.flags));
     const auto suite = std::ranges::find_if(workloads, IsSuite);
     const bool runs_suite = suite != workloads.end();
-    RETURN_IF_ERROR(CheckSuiteFlags(runs_suite));
+    context.flags->Use({"engine"});
+    if (runs_suite) context.flags->Use({"rows", "cgroup"});
     Report report{
         .title = "stratabench: " + text::Joined(context.arguments, ", "),
         .settings = {flags_.DescribeRounds()}};
@@ -192,7 +151,7 @@ class RunCommand {
     StoreOptions store;
     if (!engines.empty()) {
       const uint64_t space =
-          std::max(SpaceNeeded(workloads),
+          std::max(flags_.SpaceNeeded(workloads),
                    runs_suite ? SuiteSpaceNeeded(*suite, suite_) : 0);
       ASSIGN_OR_RETURN(
           scratch, ScratchDirectory::Create(flags_.options.directory, space));
@@ -201,7 +160,7 @@ class RunCommand {
         settings.push_back(one);
     }
     for (const std::string& engine : engines) {
-      DescribeEngine(engine, store, workloads, &settings);
+      settings.push_back({engine, DescribeStore(engine, store)});
     }
     for (const TargetSpec& target : others) {
       settings.push_back({target.name, target.settings});

@@ -69,14 +69,13 @@ class PhaseRunner {
     RETURN_IF_ERROR(status);
     Sample();
     const Clock::time_point last = result_.tally.last_completion;
-    result_.seconds = Seconds((timed() ? std::max(last, phase_.end) : last) -
-                              phase_.measure_from);
+    result_.seconds =
+        Seconds((spec_.timed() ? std::max(last, phase_.end) : last) -
+                phase_.measure_from);
     return std::move(result_);
   }
 
  private:
-  bool timed() const { return spec_.operations == 0 && !spec_.one_pass; }
-
   void AddWorker(const WorkloadSpec* spec, const Worker::Options& options) {
     workers_.push_back(std::make_unique<Worker>(spec, options, &phase_));
   }
@@ -93,7 +92,10 @@ class PhaseRunner {
   void Schedule() {
     phase_.start = phase_.measure_from = sampled_ = Clock::now();
     phase_.end = phase_.give_up = Clock::time_point::max();
-    if (!timed()) return;
+    if (spec_.time_limit > Duration::zero()) {
+      phase_.end = phase_.give_up = phase_.start + spec_.time_limit;
+    }
+    if (!spec_.timed()) return;
     warming_up_ = options_.warm_up > Duration::zero();
     phase_.measure_from += options_.warm_up;
     phase_.end = phase_.measure_from + options_.duration;
@@ -121,8 +123,9 @@ class PhaseRunner {
     const double elapsed = Seconds(now - phase_.start);
     const uint64_t all =
         spec_.operations > 0 ? spec_.operations : spec_.keys / spec_.batch + 1;
-    const double part = timed() ? elapsed / Seconds(phase_.end - phase_.start)
-                                : done / static_cast<double>(all);
+    const bool counted = spec_.operations > 0 || spec_.one_pass;
+    const double part = std::max(elapsed / Seconds(phase_.end - phase_.start),
+                                 counted ? done / static_cast<double>(all) : 0);
     round_.monitor->Show(
         (warming_up_ ? "warming up" : activity_) + ", " +
         std::to_string(std::min(100, static_cast<int>(part * 100))) + "%, " +
@@ -132,6 +135,11 @@ class PhaseRunner {
   void Sample() {
     sampled_ = Clock::now();
     Usage usage = round_.target->ReadUsage();
+    const double at = Seconds(sampled_ - phase_.measure_from);
+    if (result_.samples.empty() ? at >= 0
+                                : at >= 1.01 * result_.samples.back().first) {
+      result_.samples.emplace_back(at, usage);
+    }
     usage.memory_bytes =
         std::max(usage.memory_bytes, result_.at_end.memory_bytes);
     usage.mapped_bytes =

@@ -4,14 +4,19 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <system_error>
+#include <thread>
 #include <utility>
 
 #include "base/env.h"
+#include "base/text.h"
+#include "bench/engines/peer_options.h"
 #include "bench/engines/strata_store.h"
 #include "bench/measure/format.h"
 #include "bench/measure/process_stat.h"
+#include "cmd/text/strings.h"
 #include "strata/version.h"
 
 namespace strata::bench {
@@ -26,6 +31,15 @@ StatusOr<std::unique_ptr<Store>> AsStore(
 BackendKind BackendOf(const std::string& engine) {
   if (engine == "strata-leveldb") return BackendKind::kLevelDb;
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
+}
+
+// `options` without the tuning that is for other engines.
+StoreOptions OwnOptions(const std::string& engine, StoreOptions options) {
+  const std::vector<std::string> names = OptionNames(engine);
+  std::erase_if(options.tuning, [&names](const Setting& option) {
+    return std::ranges::count(names, option.name) == 0;
+  });
+  return options;
 }
 
 class EmbeddedSession : public TargetSession {
@@ -63,8 +77,10 @@ class EmbeddedSession : public TargetSession {
 
 class StoreTarget : public Target {
  public:
-  StoreTarget(std::string engine, StoreOptions options)
-      : engine_(std::move(engine)), options_(std::move(options)) {
+  StoreTarget(std::string engine, StoreOptions options, const Monitor* monitor)
+      : engine_(std::move(engine)),
+        options_(std::move(options)),
+        monitor_(monitor) {
     malloc_trim(0);
     baseline_ = ReadProcessStat();
   }
@@ -84,6 +100,7 @@ class StoreTarget : public Target {
     };
     Usage usage{
         .cpu_seconds = now.cpu_seconds,
+        .settle_seconds = Seconds(settling_),
         .memory_bytes = above(now.rss_anon_bytes, baseline_.rss_anon_bytes),
         .mapped_bytes = above(now.rss_file_bytes, baseline_.rss_file_bytes),
         .disk_bytes = AllocatedBytes(options_.directory)};
@@ -93,24 +110,41 @@ class StoreTarget : public Target {
   }
 
   // Opens the store, after closing it if it is open. That is the one way to
-  // flush that all engines have.
+  // flush that all engines have. An LSM tree then resumes its compactions.
   Status Settle() override {
+    const Clock::time_point start = Clock::now();
     store_.reset();
     malloc_trim(0);
     RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/false));
+    ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
+    settling_ += Clock::now() - start;
+    ASSIGN_OR_RETURN(const Duration busy,
+                     AwaitQuiet(options_.directory, *monitor_));
+    settling_ += busy;
+    return Status::Ok();
+  }
+
+  bool loaded() const override { return options_.loaded; }
+
+  Status DropCaches() override {
+    store_.reset();
+    RETURN_IF_ERROR(SyncFiles(options_.directory, /*evict=*/true));
     ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
     return Status::Ok();
   }
 
   Status Close() override {
     store_.reset();
+    if (options_.keep) return SyncFiles(options_.directory, /*evict=*/false);
     return Env::Posix()->RemoveAll(options_.directory);
   }
 
  private:
   const std::string engine_;
   const StoreOptions options_;
+  const Monitor* const monitor_;
   ProcessStat baseline_;
+  Duration settling_ = {};
   std::unique_ptr<Store> store_;
   std::atomic<bool> disk_full_ = false;
 };
@@ -122,10 +156,36 @@ std::vector<std::string> StoreNames() {
           "leveldb", "rocksdb",        "lmdb",       "sqlite"};
 }
 
+std::vector<std::string> OptionNames(const std::string& engine) {
+  if (!engine.starts_with("strata")) return PeerOptionNames(engine);
+  return StrataOptionNames(BackendOf(engine));
+}
+
+std::vector<std::string> AllOptionNames() {
+  std::vector<std::string> all;
+  for (const std::string& engine : StoreNames()) {
+    for (const std::string& name : OptionNames(engine)) {
+      if (std::ranges::count(all, name) == 0) all.push_back(name);
+    }
+  }
+  return all;
+}
+
+Status CheckOption(const Setting& option) {
+  for (const std::string& engine : StoreNames()) {
+    if (std::ranges::count(OptionNames(engine), option.name) == 0) continue;
+    return engine.starts_with("strata") ? CheckStrataOption(option)
+                                        : CheckPeerOption(engine, option);
+  }
+  return InvalidArgumentError("unknown option " + Quoted(option.name) +
+                              "; choose from " +
+                              text::Joined(AllOptionNames(), ", "));
+}
+
 StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
                                            const StoreOptions& options) {
   if (engine.starts_with("strata")) {
-    StoreOptions own = options;
+    StoreOptions own = OwnOptions(engine, options);
     own.zstd = engine == "strata-zstd";
     return OpenStrataDb(BackendOf(engine), own);
   }
@@ -151,10 +211,11 @@ std::string DescribeStore(const std::string& engine,
       (zstd || dash == std::string::npos ? "btree" : engine.substr(dash + 1)) +
       " backend, durability " + (options.sync ? "kEachWrite" : "kNone") +
       ", keeps history" + (zstd ? ", zstd compression" : "");
-  for (const Setting& option : options.tuning) {
+  const StoreOptions own = OwnOptions(engine, options);
+  for (const Setting& option : own.tuning) {
     text += ", " + option.name + "=" + option.value;
   }
-  return text;
+  return text + ", built with assertions, as always";
 }
 
 Status SyncFiles(const std::string& directory, bool evict) {
@@ -170,10 +231,35 @@ Status SyncFiles(const std::string& directory, bool evict) {
   return Status::Ok();
 }
 
+// Once there have been writes, it takes a longer pause, because a compaction
+// may be in a sync.
+StatusOr<Duration> AwaitQuiet(const std::string& directory,
+                              const Monitor& monitor) {
+  using std::chrono::milliseconds;
+  constexpr uint64_t kNoiseBytes = 64 << 10;  // such as an engine's info log
+  Duration pause =
+      milliseconds(AllocatedBytes(directory) < (4 << 20) ? 5 : 100);
+  uint64_t written = ReadProcessStat().written_bytes;
+  const Clock::time_point start = Clock::now();
+  Clock::time_point last_write = start;
+  while (Clock::now() - last_write < pause) {
+    if (last_write - start >= kLongestSettling) return kLongestSettling;
+    std::this_thread::sleep_for(std::min<Duration>(pause, milliseconds(20)));
+    RETURN_IF_ERROR(monitor.CheckInterrupt());
+    const uint64_t now_written = ReadProcessStat().written_bytes;
+    if (now_written <= written + kNoiseBytes) continue;
+    written = now_written;
+    last_write = Clock::now();
+    pause = std::chrono::seconds(1);
+  }
+  return Duration(last_write - start);
+}
+
 TargetSpec EmbeddedTarget(const std::string& engine,
-                          const StoreOptions& options) {
-  const auto open = [engine, options]() -> StatusOr<std::unique_ptr<Target>> {
-    auto target = std::make_unique<StoreTarget>(engine, options);
+                          const StoreOptions& options, const Monitor* monitor) {
+  const auto open = [engine, options,
+                     monitor]() -> StatusOr<std::unique_ptr<Target>> {
+    auto target = std::make_unique<StoreTarget>(engine, options, monitor);
     RETURN_IF_ERROR(target->Settle());
     return target;
   };

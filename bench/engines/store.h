@@ -16,18 +16,20 @@
 
 namespace strata::bench {
 
+inline constexpr uint64_t kTunedCacheBytes = uint64_t{2} << 30;
+
 struct StoreOptions {
   std::string directory = {};  // it exists; empty, or the store's own
   // If true, a write is on the disk when it returns. Otherwise it is in the
   // page cache.
   bool sync = false;
-  // For Strata's engines: options of StrataOptionNames().
+  // OpenStore applies those that are among the engine's OptionNames().
   std::vector<Setting> tuning = {};
   // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
   // engine for ascending keys as Strata's backends are.
   std::optional<uint64_t> backend_cache_bytes = {};
-  // For the workload "embedded". Tunes each peer as its documentation advises,
-  // with a cache of this size.
+  // Tunes each peer as its documentation advises, with a cache of this size,
+  // unless `tuning` says otherwise.
   std::optional<uint64_t> tuned_cache_bytes = {};
   // The size of a key and its value, by which a tuned SQLite chooses its table.
   uint64_t row_bytes = 0;
@@ -35,6 +37,9 @@ struct StoreOptions {
   bool zstd = false;
   // Strata lets other processes open the store too, as SQLite and LMDB do.
   bool shared = false;
+  // For a target: the directory has a data set, and Close leaves it.
+  bool loaded = false;
+  bool keep = false;
 };
 
 // A summary of values that costs about a nanosecond for each. Their order does

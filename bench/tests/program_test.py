@@ -5,7 +5,9 @@ import os
 import pathlib
 import pty
 import re
+import resource
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
@@ -50,8 +52,21 @@ class ProgramTest(unittest.TestCase):
                             "--rounds 1")
         self.assertEqual(len(rows), 16)
         for name, metrics in rows.items():
-            for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99"):
+            for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99",
+                           "deferred time", "deferred CPU"):
                 self.assertGreater(metrics[metric], 0, (name, metric))
+
+    def test_a_file_of_ycsb_runs_with_its_defaults(self) -> None:
+        (self.folder / "scans").write_text("! mine\nrecordcount 2000\noperationcount: 200\nreadproportion=0\n"
+                                           "updateproportion=0\nscanproportion=1\ntable=usertable\n")
+        metrics, = self.summary("run scans --rounds 1").values()
+        self.assertGreater(metrics["keys"] / metrics["throughput"], 250)
+        self.assertIn("are ignored: table.", json.loads((self.folder / "out.json").read_text())["conclusions"][0])
+
+    def test_compare_gives_no_verdict_against_the_earlier_zipfian(self) -> None:
+        self.bench(f"run get --distribution zipfian {SMALL} --rounds 2 --json new.json")
+        (self.folder / "old.json").write_text((self.folder / "new.json").read_text().replace("scrambled ", ""))
+        self.assertIn("no verdict", self.bench("compare old.json new.json"))
 
     def test_db_bench_has_its_workloads(self):
         self.assertEqual(len(self.summary("run db_bench --engine lmdb --keys 120 --operations 40 --rounds 1")), 15)
@@ -81,11 +96,50 @@ class ProgramTest(unittest.TestCase):
         self.assertLess(self.summary(line)["embedded", "rocksdb"]["disk-1kb"], 700)
         self.assertGreater(self.summary(line + " --compressibility 0%")["embedded", "rocksdb"]["disk-1kb"], 1000)
 
-    def test_the_report_says_whether_rocksdb_has_assertions(self) -> None:
-        library, = re.findall(r"=> (\S*librocksdb\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
-        asserts = b"__assert_fail" in pathlib.Path(library).read_bytes()
-        said = " ".join(self.bench("run embedded --engine rocksdb --keys 1 --rounds 1 --rows get").split())
-        self.assertIn("built with assertions" if asserts else "built without assertions", said)
+    def settings(self) -> dict[str, str]:
+        return {one["name"]: one["value"] for one in json.loads((self.folder / "out.json").read_text())["settings"]}
+
+    def test_the_report_says_which_engines_have_assertions(self) -> None:
+        self.summary(f"run get --engine all {SMALL}")
+        for engine in ("strata", "sqlite"):
+            self.assertRegex(self.settings()[engine], "built with(out)? assertions")
+        for engine, sign in (("leveldb", b"__assert_fail"), ("rocksdb", b"__assert_fail"), ("lmdb", b"Assertion")):
+            library, = re.findall(rf"=> (\S*lib{engine}\S*)", subprocess.check_output(["ldd", PROGRAM], text=True))
+            asserts = sign in pathlib.Path(library).read_bytes()
+            self.assertIn("built with assertions" if asserts else "built without assertions", self.settings()[engine])
+
+    def test_peers_are_tuned_unless_told_otherwise(self) -> None:
+        for flags, tuned in (("", True), ("--set tuning=default", False)):
+            self.summary(f"run get --engine leveldb,rocksdb,lmdb,sqlite {SMALL} {flags}")
+            for engine, sign in (("leveldb", "2 GiB"), ("rocksdb", "2 GiB"), ("lmdb", "WRITEMAP"), ("sqlite", "2 GiB")):
+                self.assertEqual(sign in self.settings()[engine], tuned, engine)
+
+    def test_the_options_of_peers_reach_them(self) -> None:
+        line = "--keys 2000 --value-size 1100 --compressibility 90% --operations 10 --rounds 1"
+        for engine, option, small, large in (("leveldb", "compression", "snappy", "none"),
+                                             ("rocksdb", "compression", "zstd", "none"),
+                                             ("sqlite", "without-rowid", "never", "always")):
+            rows = self.summary(f"sweep get --engine {engine} --vary {engine}.{option}={small},{large} {line}")
+            sizes = {target: metrics["disk"] for (_, target), metrics in rows.items()}
+            self.assertGreater(sizes[large] - sizes[small], 1, engine)
+
+    def test_every_option_is_accepted_and_reported(self) -> None:
+        names = self.bench("run get --set none=1", (1,)).split("choose from ")[1].splitlines()[0].split(", ")
+        values = {"compression": "none", "compaction": "universal", "without-rowid": "always", "write-map": "false",
+                  "read-ahead": "false", "bloom-bits": "7", "background-jobs": "3", "page-size": "8KiB"}
+        line = f"run put {SMALL} --engine"
+        self.summary(f"{line} leveldb,rocksdb,lmdb,sqlite")
+        usual = self.settings()
+        for engine, option in (name.split(".") for name in names if "." in name):
+            self.assertIn(f"`{option}`", MANUAL)
+            self.summary(f"{line} {engine} --set {engine}.{option}={values.get(option, '3MiB')}")
+            self.assertNotEqual(self.settings()[engine], usual[engine], option)
+
+    def test_a_sweep_varies_what_its_engine_has(self) -> None:
+        for engine, options in (("strata-mem", {"batch-interval"}), ("sqlite", {"tuning", "cache-size"}),
+                                ("strata", {"freelist-type", "mmap-populate", "page-size", "batch-interval"})):
+            rows = self.summary(f"sweep --engine {engine} {SMALL}")
+            self.assertEqual({name.split()[-1] for name, _ in rows}, options)
 
     def test_the_low_memory_scan_joins_a_cgroup_or_says_why_not(self) -> None:
         line = "run embedded --engine lmdb --rounds 1 --rows low-memory"
@@ -104,6 +158,50 @@ class ProgramTest(unittest.TestCase):
                               ("--cgroup missing", "cannot create a cgroup"), ("--cgroup v2", "raise --keys")):
             self.assertRegex(" ".join(self.bench(f"{line} --keys 10 {flags}").split()), f"was skipped: .*{reason}")
 
+    def test_a_data_set_is_loaded_once_and_stays_unchanged(self) -> None:
+        data = self.folder / "stratabench-data"
+        line = "--engine all --keys 120 --operations 100 --reuse"
+        self.bench(f"run ycsb-a ycsb-e {line} --rounds 1")
+        loaded = {path: path.stat().st_mtime_ns for path in data.glob("*/about")}
+        self.assertEqual(len(loaded), 8)
+        # Every read is verified, so a write to the original would fail these.
+        self.bench(f"run ycsb-c {line} --rounds 2 --sync --cold-cache --set cache-size=1MiB")
+        self.assertEqual({path: path.stat().st_mtime_ns for path in data.glob("*/about")}, loaded)
+        line = "run ycsb-c --engine lmdb --keys 120 --operations 100 --rounds 1 --reuse"
+        next(data.glob("lmdb-*/store/data.mdb")).unlink()
+        self.assertIn("is missing", self.bench(line, (1,)))
+        self.bench(f"{line} --seed 2")
+        self.assertEqual(len(list(data.iterdir())), 9)
+        shutil.rmtree(data)
+
+    def test_a_cold_cache_is_read_from_the_disk(self) -> None:
+        def blocks_read(flags: str) -> int:
+            before = resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock
+            rows, = self.summary(f"run ycsb-a --engine lmdb --keys 4000 --operations 4000 --rounds 1 {flags}").values()
+            if not rows.get("written"):
+                self.skipTest("the directory is in memory")
+            return resource.getrusage(resource.RUSAGE_CHILDREN).ru_inblock - before
+
+        self.assertGreater(blocks_read("--cold-cache") * 512, 2e6)
+
+    def test_a_memory_limit_applies_to_each_round(self) -> None:
+        (self.folder / "v2").mkdir()  # stands in for a cgroup, and keeps what was written to it
+        (self.folder / "v2/cgroup.subtree_control").write_text("memory\n")
+        line = f"run put --engine rocksdb {SMALL} --rounds 2"
+        self.bench(f"{line} --json free.json")
+        self.summary(f"{line} --memory-limit 64MiB --cgroup v2")
+        self.assertEqual([int(path.read_text()) for path in self.folder.glob("v2/*/memory.max")],
+                         [2**26 + 20 * 120] * 2)
+        self.assertIn("a cache of 16 MiB", self.settings()["rocksdb"])
+        self.assertIn("no verdict", self.bench("compare free.json out.json"))
+
+    def test_speed_and_space_are_shown_over_time(self) -> None:
+        said = self.bench("run put --keys 100 --rate 1k --duration 2500ms --warm-up 0 --rounds 1 --json out.json",
+                          (0, 2))
+        self.assertRegex(said, "ops/s  [·▁-█]{20,} +lowest .*\n.* p99 +[·▁-█]{20,} +highest")
+        measurement, = json.loads((self.folder / "out.json").read_text())["measurements"]
+        self.assertEqual(measurement["curves"][0]["name"], "disk")
+
     def test_sync_and_options_reach_the_engine(self):
         line = "run overwrite --engine strata,leveldb,rocksdb,lmdb,sqlite --keys 10 --operations 300 --rounds 1"
         synced, unsynced = self.summary(line + " --sync"), self.summary(line)
@@ -121,10 +219,14 @@ class ProgramTest(unittest.TestCase):
             if line.startswith("stratabench "):
                 command = line.split()[1]
                 # A busy machine may miss a rate, or a criterion for disks.
-                said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {smaller[command]}", (0, 2))
+                small = smaller[command]
+                if " embedded " in line or "--duration" in line:
+                    small = small.replace("--operations 40", "" if " embedded " in line else "--duration 20ms")
+                said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {small}", (0, 2))
+        shutil.rmtree(self.folder / "stratabench-data")
         self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
         self.assertIn("needs 2 rounds", said["compare"])
-        self.assertIn("by page-size: ", said["sweep"])
+        self.assertIn("by tuning: ", said["sweep"])
 
     def test_compare_can_fail_a_script(self):
         self.bench(f"run get --engine lmdb {SMALL} --rounds 2 --json a.json")
@@ -141,6 +243,41 @@ class ProgramTest(unittest.TestCase):
         (self.folder / "more.json").write_text(json.dumps(report))
         self.assertIn("Not compared: B has no put on lmdb.", self.bench("compare more.json b.json"))
 
+    def test_compare_gives_no_verdict_on_different_loads(self) -> None:
+        line = "run put --engine lmdb --keys 20 --duration 10ms --warm-up 0 --rounds 2"
+        self.bench(f"{line} --json a.json")
+        for flags, difference in (("--keys 30", "30 keys"), ("--rate 1k", "1,000 ops/s"), ("--sync", "syncs each"),
+                                  ("--duration 20ms", "20ms"), ("--concurrency 2", "2 in flight")):
+            self.bench(f"{line} {flags} --json b.json", (0, 2))
+            said = " ".join(self.bench("compare a.json b.json --fail-if-worse", (1,)).split())
+            self.assertRegex(said, f'put: no verdict, because the load differs: .* B has "[^"]*{difference}')
+            self.assertRegex(said, r"throughput, ops/s \S+ \S+ - - - none")
+        self.bench(f"{line} --seed 2 --rounds 3 --json b.json")
+        self.assertNotIn("no verdict", self.bench("compare a.json b.json"))
+
+    def test_a_flag_without_effect_is_refused(self) -> None:
+        for line in ("put --client=grpc", "put --connections=4", "put --members=3", "put --nodes=5", "get --rows=get",
+                     "get --batch=2", "fillseq --duration=1s", "put --operations=5 --warm-up=1s", "embedded --sync",
+                     "embedded --distribution=hot", "large --server=none --compressibility=0%",
+                     "large --server=none --batch=10", "large --server=none --keys=5 --size=1MB",
+                     "kubernetes --server=none --max-steps=2", "kubernetes --server=none --engine=lmdb",
+                     "fillseq --reuse", "get --cgroup=.", "put --server=none --cold-cache",
+                     "put --server=none --sync", "put --server=none --user=a:b"):
+            self.assertIn(f"{line.split()[-1].split('=')[0]} has no effect", self.bench(f"run {line}", (1,)))
+        said = self.bench(f"run put --engine strata-mem,strata --set page-size=16KiB {SMALL}")
+        self.assertEqual(said.count("page-size"), 1)
+
+    def test_disk_recognizes_memory_behind_an_overlay(self) -> None:
+        private = ["unshare", "--map-root-user", "--mount", "sh", "-ec"]
+        mount = ("mkdir -p memory lower root; mount -t tmpfs none memory; mkdir memory/upper memory/work; "
+                 "mount -t overlay -o lowerdir=lower,upperdir=memory/upper,workdir=memory/work none root")
+        if subprocess.run([*private, mount], cwd=self.folder, check=False).returncode:
+            self.skipTest("this user cannot mount an overlay")
+        done = subprocess.run([*private, f'{mount}; "$0" disk root --duration 30ms --rounds 1', PROGRAM],
+                              cwd=self.folder, capture_output=True, text=True, check=False)
+        self.assertIn("FAIL  persistent file system: overlay in memory", done.stdout)
+        self.assertEqual(done.returncode, 2)
+
     def test_mistakes_are_named(self):
         for line, message in (("run", "name a workload"),
                               ("run ycsb-g", "did you mean"),
@@ -153,13 +290,19 @@ class ProgramTest(unittest.TestCase):
                               ("run get --dir missing", "cannot work in missing"),
                               ("run get --keys 1G --value-size 1MB", "this run needs"),
                               ("run get --html missing/a.html", "cannot write --html"),
+                              ("run get --memory-limit 1GiB", "needs --cgroup"),
+                              ("run get --memory-limit 1GiB --cgroup .", "is not a cgroup"),
                               ("run get --duration 0", "--duration must be"),
                               ("run get --set pagesize=1", "choose from"),
-                              ("run get --set page-size=8KiB --engine lmdb", "only to --engine strata"),
-                              ("run embedded --keys 50 --sync", "does not take --sync"),
+                              ("run get --set page-size=8KiB --engine lmdb", "--set page-size has no effect"),
+                              ("run put --set page-size=16KiB --engine strata-mem", "--set page-size has no effect"),
                               ("run embedded --rows gett", 'unknown row "gett"'),
-                              ("run get --rows get", "only the workload embedded"),
                               ("run put --keys 1G --value-size 16MiB --concurrency 4096", "exceeds 4"),
+                              ("run get --set lmdb.write-map=false", "--set lmdb.write-map has no effect"),
+                              ("run get --engine leveldb --set leveldb.compression=zstd", "snappy"),
+                              ("run get --engine sqlite --set sqlite.page-size=3000", "power of two"),
+                              ("run get --engine leveldb --set leveldb.block-size=1", "must be from 1 KiB"),
+                              ("sweep --engine lmdb --vary page-size=4KiB,8KiB", "has no effect on lmdb"),
                               ("sweep --vary page-size=4KiB", "two values"),
                               ("compare stratabench-mine stratabench-mine",
                                "not a report of stratabench --json: invalid")):
