@@ -108,7 +108,8 @@ LIBRARIES = {
 TEST_CODE = ("_test.cc", "transcript_main.cc")
 TEST_FOLDER = "/testing/"
 # What of tests/ they may know.
-FOR_TESTS = ("tests/plants/", "tests/harness/plugin_calls.h", "tests/harness/postgres_server.h")
+FOR_TESTS = ("tests/plants/", "tests/harness/eventually.h", "tests/harness/plugin_calls.h",
+             "tests/harness/postgres_server.h")
 
 # raft decides and does nothing else: of base it knows the values, and of the
 # system nothing that can do I/O, read a clock, start a thread or make chance.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "strata/replication.h"
+#include "tests/harness/eventually.h"
 
 // Short forms of a plug-in's calls, for tests.
 namespace strata {
@@ -21,17 +22,6 @@ using Plugin = std::shared_ptr<Replication>;
 
 MATCHER_P2(IsError, code, text, "") {
   return arg.code() == code && arg.message().find(text) != std::string::npos;
-}
-
-inline bool Eventually(const std::function<bool()>& condition) {
-  const auto start = std::chrono::steady_clock::now();
-  while (!condition()) {
-    if (std::chrono::steady_clock::now() - start > std::chrono::minutes(1)) {
-      return false;
-    }
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-  return true;
 }
 
 inline Status Append(const Plugin& log,

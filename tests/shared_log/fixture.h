@@ -14,20 +14,12 @@
 #include "base/check.h"
 #include "base/testing/fake_env.h"
 #include "strata/db.h"
+#include "tests/harness/eventually.h"
 #include "tests/harness/memory_log.h"
 
 namespace strata {
 
 using Fault = MemoryLog::Fault;
-
-// Polls for up to a minute.
-inline bool Eventually(const std::function<bool()>& holds) {
-  for (int i = 0; i < 6000; ++i) {
-    if (holds()) return true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  return false;
-}
 
 inline testing::AssertionResult Fails(const Status& status, Code code,
                                       const std::string& text) {
