@@ -322,8 +322,9 @@ class Patroni(Group):
     def __enter__(self):
         etcd = self.enter_context(server.Server(server.ETCD))
         settings = {"synchronous_mode": True, "ttl": 6, "retry_timeout": 2}
-        self.nodes = [self.enter_context(patroni.Patroni(name, {"hosts": etcd.endpoint}, settings))
-                      for name in ("pg1", "pg2")]
+        # Without use_proxies, Patroni would connect to the URL that etcd advertises, which is not this server's.
+        etcd3 = {"hosts": etcd.endpoint, "use_proxies": "true"}
+        self.nodes = [self.enter_context(patroni.Patroni(name, etcd3, settings)) for name in ("pg1", "pg2")]
         self.roles()
         return self
 
