@@ -104,7 +104,7 @@ void Raft::HandleVoteRequest(const Message& message) {
                     (vote_ == MemberId() && leader() == MemberId()) ||
                     (pre && message.term > term_);
   const bool grant = free && log_.IsUpToDate(message.index, message.log_term);
-  // A learner answers too: it may have been promoted without knowing it yet.
+  // A learner responds too: it may have been promoted without knowing it yet.
   Message answer{
       .type = pre ? MessageType::kPreVoteResponse : MessageType::kVoteResponse,
       .to = message.from,

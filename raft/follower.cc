@@ -45,7 +45,7 @@ Status Raft::HandleAppend(Message message) {
   }
   const LogIndex last = message.index + message.entries.size();
   // The leader needs no response to a new commit index. If it lacks the last
-  // response, it asks again after a heartbeat, with the same commit index.
+  // response, it retries after a heartbeat, with the same commit index.
   const bool only_commit = message.entries.empty() &&
                            last == follower()->accepted &&
                            std::min(message.commit, last) > log_.committed();

@@ -172,9 +172,9 @@ void Raft::HandleReadIndex(Message message) {
   leading()->reads.Add(message.from, std::move(context));
 }
 
-// A heartbeat round shows that a quorum was still in our term after the read
-// began. The request itself shows that for its sender, and the two of us are a
-// quorum of three.
+// A heartbeat round shows that a quorum was still in this leader's term after
+// the read began. The request itself shows that for its sender, and the sender
+// and the leader are a majority of three voters.
 bool Raft::ConfirmsItself(const Message& read) const {
   if (read.log_term != term_ || !CommittedInTerm()) return false;
   const auto confirms = [&](MemberId voter) -> std::optional<bool> {

@@ -30,15 +30,15 @@ class EntryQueue {
   void PushBack(Entry entry);
   // REQUIRES: not empty
   void PopFront();
-  // Drops those at `index` and after. REQUIRES: first() <= index
+  // Drops the entries from `index` on. REQUIRES: first() <= index
   void CutFrom(LogIndex index);
-  // Drops all; the next will be `first`.
+  // Drops all entries; the next one will have index `first`.
   void Restart(LogIndex first);
 
  private:
   LogIndex first_;
   std::vector<Entry> entries_;
-  size_t head_ = 0;  // entries_ before it are gone
+  size_t head_ = 0;  // entries_ before it have been popped
   uint64_t bytes_ = 0;
 };
 

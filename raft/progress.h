@@ -72,7 +72,7 @@ class Progress {
   void BecomeReplicate();
   void BecomeSnapshot(LogIndex index);
 
-  // Nothing more may be sent for now.
+  // Whether flow control forbids another append.
   bool Paused() const;
   // Records a sent append that ends at `last`. `entries` is false if it was
   // empty.
@@ -107,7 +107,7 @@ class Progress {
   Inflights inflights_;        // kReplicate only
 };
 
-// "replicate match=5 next=9 inflight=2", for tests and people.
+// "replicate match=5 next=9 inflight=2", for tests and logs.
 std::string ToString(const Progress& progress);
 
 }  // namespace strata::raft

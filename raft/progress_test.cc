@@ -8,7 +8,7 @@
 namespace strata::raft {
 namespace {
 
-// Plays the leader's side of one member.
+// Runs a transcript's commands on the Progress of one follower.
 class Player {
  public:
   std::string operator()(const TranscriptCommand& command) {

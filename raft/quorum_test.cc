@@ -10,7 +10,7 @@
 namespace strata::raft {
 namespace {
 
-// The words after a '|' are the outgoing half; "3=7" says that 3 reached 7.
+// The arguments after a '|' are C_old; "3=7" means that member 3 reached 7.
 struct Question {
   JointVoters voters;
   std::map<MemberId, std::string> said;
@@ -61,7 +61,7 @@ TEST(QuorumTest, Transcript) {
   EXPECT_EQ(RunTranscript("raft/testdata/quorum.txt", Answer), "");
 }
 
-// Counted the slow way: the largest number that enough voters have reached.
+// Compares with brute force: the largest value that a majority has reached.
 TEST(QuorumTest, TheMajorityValueIsWhatCountingFinds) {
   Random random(1);
   for (int round = 0; round < 2000; ++round) {

@@ -42,7 +42,7 @@ TEST(RandomTest, TheInvariantsHoldAndTheClusterRecovers) {
             << " entries committed, " << all.elections << " terms, "
             << all.crashes << " crashes, " << all.changes << " changes, "
             << all.snapshots << " snapshots, " << all.reads << " reads\n";
-  // A schedule in which nothing happens would show nothing.
+  // Guard against schedules in which nothing happens.
   EXPECT_GT(all.committed, 20 * seeds);
   EXPECT_GT(all.crashes, seeds);
 }

@@ -25,7 +25,7 @@ struct Entry {
   Term term = {};
   LogIndex index = {};
   EntryType type = EntryType::kNormal;
-  // Empty for the entry a new leader starts its term with.
+  // Empty for the no-op with which a leader starts its term (paper 8).
   std::string data = {};
 
   friend bool operator==(const Entry&, const Entry&) = default;

@@ -20,7 +20,7 @@ class KeepAlives {
   KeepAlives(client::Channel* channel, const Callers* callers)
       : channel_(channel), callers_(callers) {}
 
-  // REQUIRES: its calls are over before this is destroyed
+  // REQUIRES: its calls have ended before this object is destroyed
   rpc::StreamMethod Method();
 
  private:

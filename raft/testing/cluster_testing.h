@@ -32,7 +32,7 @@ struct ClusterOptions {
 };
 
 // Members 1, 2, ... in one thread, each with a disk and a state machine in
-// memory, and a network that does what it is told. The invariants are checked
+// memory, and a network that the test controls. The invariants are checked
 // after every step; the first violation is kept.
 //
 // A member's outputs are taken after each step. Messages, writes and committed
@@ -50,7 +50,7 @@ class Cluster {
     std::optional<Snapshot> snapshot;  // else the entry
     Entry entry;
   };
-  // The state is a digest of all that was applied.
+  // The state is a digest of all applied entries.
   struct Machine {
     uint64_t digest = 0;
     LogIndex applied;
@@ -77,13 +77,13 @@ class Cluster {
   std::set<std::pair<MemberId, MemberId>>& cuts() { return cuts_; }
   const std::string& violation() const { return violation_; }
   LogIndex committed() const { return invariants_.committed(); }
-  // What happened since the last call, a line each.
+  // The events since the last call, one per line.
   std::string TakeStory() { return std::exchange(story_, ""); }
   void Tell(const std::string& line) { story_ += line + "\n"; }
   // The leader with the highest term; 0 if there is none.
   MemberId LeaderNow() const;
 
-  // Steps of a running member. The results are recorded in the story.
+  // Steps of a running member. The results are recorded for TakeStory.
   void Tick(MemberId id);
   void Campaign(MemberId id);
   Status Propose(MemberId id, std::string data);
@@ -93,7 +93,8 @@ class Cluster {
   // Takes all outputs; persists and applies them if the options make that
   // automatic.
   void HandleOutputs(MemberId id);
-  // Makes the oldest `count` outputs durable; tells raft if `acknowledge`.
+  // Makes the oldest `count` outputs durable; calls Persisted if `acknowledge`
+  // is set.
   void Persist(MemberId id, size_t count, bool acknowledge = true);
   void Apply(MemberId id, size_t count);
   // Snapshots the applied state and compacts all but `keep` applied entries.
@@ -109,7 +110,7 @@ class Cluster {
   void Deliver(size_t at);
   void Drop(size_t at);
   void Duplicate(size_t at) { network_.push_back(Message(network_[at])); }
-  // Everything is delivered, in order, until nothing is left to do.
+  // Delivers all messages in order, until the cluster is idle.
   void Settle();
 
  private:

@@ -7,7 +7,7 @@
 namespace strata::raft {
 namespace {
 
-// Says what is wrong: Violation() << "..." << x;
+// Builds a description: Violation() << "..." << x;
 class Violation {
  public:
   template <typename T>
@@ -125,7 +125,8 @@ std::string Invariants::CheckDurable(const MemberView& member) {
                      << " for durable, which its disk has not";
 }
 
-// Log matching and leader append-only, over what has changed since last time.
+// Checks Log Matching and Leader Append-Only (paper, figure 3) for the entries
+// that changed since the last check.
 std::string Invariants::CheckLog(const MemberView& member, Mirror* mirror) {
   const Raft& raft = *member.raft;
   const Log& log = raft.log();

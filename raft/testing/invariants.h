@@ -21,7 +21,7 @@ namespace strata::raft {
 struct MemberView {
   MemberId id = {};
   const Raft* raft = nullptr;           // null: it is down
-  const LogStorage* storage = nullptr;  // what it would have after a crash
+  const LogStorage* storage = nullptr;  // the state that survives a crash
 };
 
 // Remembers what it has seen, so that each check examines only what is new.
@@ -36,12 +36,12 @@ class Invariants {
   // Records a ReadIndex request as its reader sends it, and checks that its
   // context is new.
   std::string SeeReadRequest(const Message& request);
-  // A member's state machine has this digest after the entry at `index`, by
-  // applying it or from a snapshot.
+  // Records a state machine's digest after the entry at `index`, which it
+  // applied or received in a snapshot.
   std::string SeeState(LogIndex index, uint64_t digest);
-  // The members after the change at `index` was applied.
+  // Records the configuration after the change at `index` was applied.
   std::string SeeConfiguration(LogIndex index, const ConfState& members);
-  // The first members, before any change.
+  // Sets the initial configuration.
   void StartWith(const ConfState& members);
 
   // The highest index that any member has committed. A later read must see it.
@@ -50,7 +50,7 @@ class Invariants {
   static std::string SeeRead(LogIndex asked, LogIndex index);
 
  private:
-  // What a member's log was at the last check.
+  // A member's log as of the last check.
   struct Mirror {
     const Raft* life = nullptr;
     LogIndex first;  // the index of terms[0]

@@ -71,7 +71,7 @@ StatusOr<ConfChangeV2> ParseConfChange(const TranscriptCommand& command) {
       {'=', ConfChangeType::kUpdateNode}};
   for (const std::string& word : command.args) {
     auto type = kTypes.find(word[0]);
-    if (type == kTypes.end()) continue;  // the member that is asked
+    if (type == kTypes.end()) continue;  // the proposing member
     change.changes.push_back(
         {.type = type->second, .node = MemberId(std::stoull(word.substr(1)))});
   }

@@ -111,7 +111,7 @@ void RandomSchedule::StepNetwork() {
   std::vector<Message>& network = cluster_.network();
   while (network.size() > kMaxNetwork) cluster_.Drop(0);
   if (network.empty()) return;
-  // Mostly in order, at times anything.
+  // Usually deliver in order, sometimes pick any message.
   const size_t window = random_.Below(100) < disorder_ ? network.size() : 1;
   const size_t at = random_.Below(std::min(window, network.size()));
   if (random_.Below(100) < loss_) return cluster_.Drop(at);

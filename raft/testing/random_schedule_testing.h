@@ -10,10 +10,10 @@
 
 namespace strata::raft {
 
-// A cluster whose seed decides its size, its options, and everything that
-// happens to it: messages lost, repeated and out of order, members that crash
-// and lose what was not persisted, cuts of the network, changes of members,
-// transfers, snapshots, reads. At the end all faults cease, and it must work.
+// A cluster whose seed determines its size, options and events: lost,
+// duplicated and reordered messages, crashes that lose unpersisted state,
+// partitions, membership changes, leadership transfers, snapshots and reads. At
+// the end all faults stop, and the cluster must recover.
 class RandomSchedule {
  public:
   explicit RandomSchedule(uint64_t seed);
@@ -21,7 +21,7 @@ class RandomSchedule {
   // Returns "", or the violation and the step at which it occurred.
   std::string Run(int steps);
 
-  // The last things that happened, a line each, and how the members are now.
+  // The most recent events, one per line, and the members' current state.
   std::string LastLines() const;
 
   struct Counts {

@@ -70,7 +70,7 @@ class Client : public rpc::StreamSink {
     call->OnWritable();
   }
 
-  // "created 0", "put k@5", ... without what a filter or a start left out.
+  // The responses received, as "created 0", "0 put k@5" and so on.
   std::vector<std::string> Story() const {
     std::vector<std::string> story;
     for (const WatchResponse& each : told) {

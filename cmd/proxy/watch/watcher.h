@@ -11,7 +11,8 @@
 
 namespace strata::proxy {
 
-// The id in a response that is about no single watcher, or an unknown one.
+// The watch ID in a response that concerns the whole stream, or an unknown
+// watcher.
 inline constexpr int64_t kNoWatcher = -1;
 
 class Group;
