@@ -11,7 +11,7 @@ namespace strata::snapshot {
 namespace {
 
 constexpr uint64_t kPieceBytes = 1 << 20;
-// A bbolt file is whole pages, so the checksum is what is left over.
+// A bbolt file consists of whole pages, so the remainder is the checksum.
 constexpr uint64_t kSmallestPageBytes = 512;
 
 // Replaces the leftover of a killed process, but not the file of a running one,
@@ -86,7 +86,7 @@ Status WriteDbSnapshotFile(Env* env, const std::string& path,
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = env->Rename(part, path);
   if (!status.ok()) {
-    // The first error is the one to tell; a leftover is removed next time.
+    // Return the original error; the next attempt removes a leftover file.
     env->Remove(part).IgnoreError();
     return status;
   }

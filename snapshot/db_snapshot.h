@@ -12,14 +12,14 @@
 
 namespace strata::snapshot {
 
-// A copy of the store as etcd's `snapshot save` keeps it: the bytes of a bbolt
-// file, then their SHA-256.
+// A backup in the format of etcd's `snapshot save`: the bytes of a bbolt file,
+// followed by their SHA-256.
 
 inline constexpr uint64_t kSha256Bytes = 32;
 
 using ByteSink = std::function<Status(std::string_view piece)>;
-// Writes a database to the sink it is given, piece by piece in file order:
-// Backend::WriteSnapshot with its view.
+// Writes a database to the sink in chunks, in file order; typically
+// Backend::WriteSnapshot bound to a view.
 using DatabaseWriter = std::function<Status(const ByteSink& sink)>;
 
 // SHA-256 of a stream. Used by one thread.
@@ -31,7 +31,7 @@ class Sha256 {
   Sha256& operator=(const Sha256&) = delete;
 
   void Update(std::string_view piece);
-  // The 32 bytes. REQUIRES: called once, last.
+  // Returns the 32-byte digest. REQUIRES: called once, last.
   std::string Finish();
 
  private:
@@ -39,16 +39,16 @@ class Sha256 {
   std::unique_ptr<State> state_;
 };
 
-// Streams what `database` writes to `sink`, then the 32 bytes. An error of
-// either ends it.
+// Streams the output of `database` to `sink`, followed by its digest. Stops at
+// the first error from either.
 Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink);
 
-// The same into a file, which is there whole and durably, or not at all.
+// Like StreamDbSnapshot, but writes a file, atomically and durably.
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
                            const DatabaseWriter& database);
 
-// Checks the checksum of such a file and returns the bytes of the database in
-// it. DataLoss if it does not match or is not there.
+// Verifies the file's checksum and returns the size of the database in it.
+// DataLoss if the checksum is wrong or missing.
 StatusOr<uint64_t> VerifyDbSnapshotFile(Env* env, const std::string& path);
 
 }  // namespace strata::snapshot

@@ -15,7 +15,7 @@ class DbSnapshotTest : public ::testing::Test {
     ASSERT_TRUE(env_->MakeDirs(directory_).ok());
     path_ = JoinPath(directory_, "copy.db");
   }
-  // A database of `pages` pages, in pieces of one.
+  // A database of `pages` pages, written one page at a time.
   static DatabaseWriter Pages(int pages) {
     return [pages](const ByteSink& sink) {
       for (int i = 0; i < pages; ++i) {

@@ -7,7 +7,7 @@
 namespace strata::snapshot {
 namespace {
 
-// Outside of strings none of these occurs.
+// These characters occur only inside JSON strings.
 constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {
     {"<", "\\u003c"},
     {">", "\\u003e"},
@@ -15,7 +15,7 @@ constexpr std::pair<std::string_view, std::string_view> kEscapes[] = {
     {"\xe2\x80\xa8", "\\u2028"},
     {"\xe2\x80\xa9", "\\u2029"},
 };
-constexpr const char* kFirst = "<>&\xe2";  // bytes of them
+constexpr const char* kFirst = "<>&\xe2";  // their first bytes
 
 constexpr size_t kMaxJsonDepth = 10000;  // as in Go
 

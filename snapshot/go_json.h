@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-// What the JSON of etcd's Go code needs beyond the library. Never throws.
+// Helpers for compatibility with Go's JSON, as etcd uses it. They never throw.
 namespace strata::snapshot {
 
 // Fields in the order they were added, as Go writes a struct.
@@ -32,10 +32,11 @@ class ParsedJson {
 // As Go's encoding/json prints it: compact, with < > & escaped.
 std::string DumpLikeGo(const OrderedJson& json);
 
-// The field `name`; null if there is none, it is null or `json` is no object.
+// Returns the field `name`; null if it is missing or null, or if `json` is not
+// an object.
 const OrderedJson* FindField(const OrderedJson& json, const char* name);
 
-// Nothing is read from a field that is not there. False if it has another form.
+// A missing field leaves *out unchanged. Return false if it has the wrong type.
 bool ReadString(const OrderedJson* field, std::string* out);
 bool ReadStrings(const OrderedJson* field, std::vector<std::string>* out);
 

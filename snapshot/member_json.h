@@ -7,13 +7,13 @@
 
 namespace strata::snapshot {
 
-// The two halves of a member, as the v2 store keeps them: what raft must know
-// (peer URLs, learner) and what the member says of itself (name, client URLs).
+// The two parts of a member in the v2 store: its raft attributes (peer URLs,
+// learner), and the attributes that it publishes (name, client URLs).
 void AddRaftAttributes(const MemberRecord& member, OrderedJson* json);
 void AddAttributes(const MemberRecord& member, OrderedJson* json);
 
-// Takes whatever of both, and the id, stands in `json`; fields that are not
-// known are passed over, as Go does.
+// Reads the ID and any attributes of either kind from `json`. Ignores unknown
+// fields, as Go does.
 Status ReadMemberFields(const OrderedJson& json, MemberRecord* member);
 
 }  // namespace strata::snapshot

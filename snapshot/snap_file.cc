@@ -92,7 +92,7 @@ Status DecodeMetadata(std::string_view bytes, RaftSnapshot* snapshot) {
   return Status::Ok();
 }
 
-// The message inside, once its checksum is checked.
+// Verifies the checksum and returns the wrapped message.
 StatusOr<std::string_view> Unwrap(std::string_view file) {
   std::string_view message;
   uint64_t crc = 0;

@@ -26,7 +26,7 @@ struct RaftSnapshot {
   friend bool operator==(const RaftSnapshot&, const RaftSnapshot&) = default;
 };
 
-// Writes the file so that it is there whole or not at all, and durably.
+// Writes the file atomically and durably.
 Status WriteSnapFile(Env* env, const std::string& directory,
                      const RaftSnapshot& snapshot);
 
@@ -38,16 +38,16 @@ struct DamagedSnapFile {
   Status error = {};  // names the file
 };
 
-// The newest good one of those `acceptable` says may be used (those named by a
-// record of the log); nullopt if there is none. Damaged ones that are newer go
-// to `damaged`; nothing is changed.
+// Returns the newest intact snapshot that `acceptable` allows (one that a log
+// record names), or nullopt. Adds newer, damaged ones to `damaged`. Modifies no
+// file.
 StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
     Env* env, const std::string& directory,
     const std::function<bool(Term, LogIndex)>& acceptable,
     std::vector<DamagedSnapFile>* damaged);
 
-// Renames them to `.broken`, as etcd does, and says so in the log: once it is
-// known that the others are enough.
+// Renames the files to `.broken`, as etcd does, and logs that. Call only once
+// the remaining files are known to be sufficient.
 Status SetAside(Env* env, const std::vector<DamagedSnapFile>& damaged,
                 Logger* logger);
 
@@ -55,13 +55,13 @@ Status SetAside(Env* env, const std::vector<DamagedSnapFile>& damaged,
 Status RemoveOldSnapFiles(Env* env, const std::string& directory,
                           uint64_t keep);
 
-// One member as the v2 store and the members table know it.
+// A member as recorded in the v2 store and the members table.
 struct MemberRecord {
   MemberId id = {};
   std::vector<std::string> peer_urls = {};
   bool is_learner = false;
-  // Of a learner that was added as a voter: server/state/new_voter.h. etcd
-  // passes over the mark.
+  // Marks a learner that was added as a voter (server/state/new_voter.h). etcd
+  // ignores this field.
   bool becomes_voter = false;
   std::string name = {};  // empty until it has started
   std::vector<std::string> client_urls = {};
@@ -69,7 +69,7 @@ struct MemberRecord {
   friend bool operator==(const MemberRecord&, const MemberRecord&) = default;
 };
 
-// What a `.snap` file says of the cluster.
+// The cluster state in a `.snap` file.
 struct Membership {
   std::map<MemberId, MemberRecord> members = {};
   std::vector<MemberId> removed = {};
@@ -78,24 +78,23 @@ struct Membership {
   friend bool operator==(const Membership&, const Membership&) = default;
 };
 
-// The v2 store JSON that etcd 3.4 and 3.5 start from, and back; `index` becomes
-// the store's own clock. The store's memory of its past events is left empty.
-// Decoding takes what etcd writes; keys it does not know (a v2 user's) are
-// FailedPrecondition: they would be lost.
+// Convert to and from the v2 store JSON that etcd 3.4 and 3.5 start from.
+// `index` becomes the store's current index, and its event history is left
+// empty. Decoding accepts etcd's output, but returns FailedPrecondition for
+// unknown keys (v2 user data), which would be lost.
 std::string EncodeV2Store(const Membership& membership, LogIndex index);
 StatusOr<Membership> DecodeV2Store(std::string_view json);
 
 // The JSON of the members table (key: the id in hexadecimal) and of a
-// ConfChange's context, as etcd writes it. Decoding leaves out what is not
-// there (the attributes of a member alone are fine) and passes over unknown
-// fields.
+// ConfChange's context, as etcd writes it. Decoding allows missing fields (it
+// accepts just the attributes) and ignores unknown ones.
 std::string EncodeMemberJson(const MemberRecord& member);
 StatusOr<MemberRecord> DecodeMemberJson(std::string_view json);
-// The record of raft's members in the meta table, as etcd writes it:
+// The raft configuration in the meta table, as etcd writes it:
 // {"voters":[1],"auto_leave":false}.
 std::string EncodeConfStateJson(const raft::ConfState& state);
 StatusOr<raft::ConfState> DecodeConfStateJson(std::string_view json);
-// The part a member announces of itself: {"name":..,"clientURLs":[..]}.
+// The attributes that a member publishes: {"name":..,"clientURLs":[..]}.
 // DecodeMemberJson reads it too.
 std::string EncodeAttributesJson(const std::string& name,
                                  const std::vector<std::string>& client_urls);

@@ -6,8 +6,8 @@
 #include "snapshot/member_json.h"
 #include "snapshot/snap_file.h"
 
-// etcd's v2 store, a tree of paths, of which nothing is left but the members
-// and the cluster version:
+// etcd's v2 store, a tree of paths, which here holds only the members and the
+// cluster version:
 //
 //   /0/members/<id>/raftAttributes   {"peerURLs":[...]}
 //   /0/members/<id>/attributes       {"name":...,"clientURLs":[...]}
@@ -22,8 +22,8 @@ constexpr int kStoreVersion = 2;
 
 class TreeWriter {
  public:
-  // Makes `path` and the directories above it; each node is one change of the
-  // store's own clock.
+  // Creates `path` and its parent directories. Each new node increments the
+  // store's index.
   void AddValue(const std::string& path, const std::string& value) {
     OrderedJson* node = Descend(path);
     (*node)["Value"] = value;
@@ -79,7 +79,7 @@ void AddMember(const MemberRecord& member, TreeWriter* tree) {
   tree->AddValue(path + "/raftAttributes", DumpLikeGo(raft_attributes));
 }
 
-// What the store remembers of its own past: nothing, a thousand times.
+// The store's event history: a ring of a thousand empty slots.
 std::string EmptyHistory() {
   std::string json = R"({"EventHistory":{"Queue":{"Events":[null)";
   for (int i = 1; i < kEventCapacity; ++i) json += ",null";
@@ -141,7 +141,7 @@ Status UnknownKey(std::string_view path) {
       ", which would be lost: strata has no v2 store");
 }
 
-// Walks the tree and takes the values it knows.
+// Walks the tree and collects the known values.
 class TreeReader {
  public:
   Status Walk(const OrderedJson& node, const std::string& path) {
@@ -213,7 +213,7 @@ class TreeReader {
 }  // namespace
 
 StatusOr<Membership> DecodeV2Store(std::string_view json) {
-  // The one array is the history's, of a thousand events.
+  // The only array is the history of a thousand events.
   const ParsedJson store(json, /*skip_arrays=*/true);
   const OrderedJson* root = FindField(*store, "Root");
   if (root == nullptr) return DataLossError("invalid v2 store");

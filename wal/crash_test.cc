@@ -1,7 +1,7 @@
-// Every crash point of the log's work, with every small and many random
-// combinations of the sectors and names that were not synced: what was
-// acknowledged is there, nothing else is but a front part of the batch that was
-// under way, and the log goes on.
+// Crashes the log at every I/O operation, with every small and many random
+// combinations of unsynced sectors and directory entries. Recovery must find
+// all acknowledged records, at most a prefix of the batch in flight, and a log
+// that accepts further writes.
 
 #include <gtest/gtest.h>
 
@@ -24,7 +24,7 @@ constexpr char kDirectory[] = "/data/member/wal";
 constexpr uint64_t kMaxMaskedThings = 6;
 constexpr uint64_t kRandomLosses = 12;
 
-// Some work on a log; returns at its first error.
+// A workload on a log; returns at its first error.
 using Work = std::function<Status(Env*, const WalOptions&, Ledger*)>;
 
 struct Scenario {
@@ -39,7 +39,7 @@ WalOptions SmallSegments() {
                     .prewrite_bytes_per_second = 0};
 }
 
-// In the background whole blocks are zeroed, so there must be some.
+// The background loop zeroes whole blocks, so a segment must span several.
 WalOptions OptionsOf(const Scenario& scenario) {
   WalOptions options = SmallSegments();
   if (scenario.background) options.segment_bytes = 3 * 4096;
@@ -92,7 +92,7 @@ Status Rotate(Env* env, const WalOptions& options, Ledger* ledger) {
   return AppendBatch(wal.get(), ledger, 2, 3000);  // larger than a segment
 }
 
-// As a follower does that had entries no majority had.
+// Replaces uncommitted entries, as a follower does after a leader change.
 Status Replace(Env* env, const WalOptions& options, Ledger* ledger) {
   ASSIGN_OR_RETURN(auto wal, CreateLog(env, options, ledger));
   RETURN_IF_ERROR(AppendBatch(wal.get(), ledger, 2, 100));
@@ -131,7 +131,8 @@ Status Reopen(Env* env, const WalOptions& options, Ledger* ledger) {
   return Status::Ok();
 }
 
-// Opens what a crash left, compares and goes on; what is wrong, or nothing.
+// Opens the log after a crash, compares it with the ledger and appends more.
+// Returns the problem, if any.
 std::optional<std::string> OpenAndCheck(Env* env, const WalOptions& options,
                                         Ledger ledger) {
   if (!Wal::Exists(env, kDirectory)) {
@@ -139,7 +140,7 @@ std::optional<std::string> OpenAndCheck(Env* env, const WalOptions& options,
     auto wal = CreateLog(env, options, &ledger);
     if (!wal.ok()) return "cannot be made anew: " + wal.ToString();
   }
-  // Large ones too, so that what a cut left behind is met again.
+  // Include large entries, which reach the bytes that a truncation left behind.
   for (const size_t bytes : {0, 90, 200, 700, 10, 1500}) {
     WalContent content;
     auto wal = OpenLog(env, options, ledger, &content);
@@ -176,7 +177,8 @@ class CrashTest : public ::testing::Test {
     return std::nullopt;
   }
 
-  // The work with power off at operation `point`; false if it has fewer.
+  // Runs the workload with a power loss at operation `point`. Returns false if
+  // it has fewer operations.
   static bool RunTo(uint64_t point, const Scenario& scenario,
                     WalOptions options, FakeEnv* env, Ledger* ledger) {
     SimWorld world;
@@ -257,8 +259,8 @@ TEST_F(CrashTest, RepairCanBeCutShortToo) {
   EXPECT_GT(repairs, 5);
 }
 
-// The process dies, its disk's cache does not: what the next one reads must
-// stay, even if the power goes off then, and even if it was a sync that failed.
+// The process crashes but the page cache survives. Records that the next
+// process reads must survive a later power loss, even if their sync had failed.
 TEST_F(CrashTest, WhatWasReadStays) {
   const WalOptions options = SmallSegments();
   int more_than_acknowledged = 0;

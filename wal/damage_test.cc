@@ -1,6 +1,6 @@
-// Bytes that are not as they were written: told with file and offset and
-// nothing changed on disk, or shown to be a torn tail; never another log than
-// was written.
+// Corruption is either reported with file and offset, leaving the disk
+// unchanged, or recognized as a torn tail. Recovery never returns a different
+// log than was written.
 
 #include <gtest/gtest.h>
 
@@ -55,7 +55,7 @@ class DamageTest : public ::testing::Test {
     files_ = ReadAll(&env_);
   }
 
-  // Of all sizes, none of it zeros.
+  // Data of varying sizes, without zero bytes.
   static std::string Data(uint64_t i) {
     std::string data(i * 53 % 400, '\0');
     for (size_t k = 0; k < data.size(); ++k) {
@@ -73,7 +73,7 @@ class DamageTest : public ::testing::Test {
     return content;
   }
 
-  // A front part of what was written.
+  // Whether `content` is a prefix of the written log.
   bool IsPrefix(const WalContent& content) const {
     const auto& all = ledger_.synced.entries;
     return content.entries.size() <= all.size() &&
@@ -82,7 +82,7 @@ class DamageTest : public ::testing::Test {
            content.hard_state.commit.value() <= content.entries.size();
   }
 
-  // What is wrong with how a damaged `env` is opened, or nothing.
+  // Opens a damaged `env`, and describes any incorrect behavior.
   std::string Judge(FakeEnv* env, uint64_t durable,
                     bool* opened = nullptr) const {
     const auto before = ReadAll(env);
@@ -131,7 +131,7 @@ TEST_F(DamageTest, BitsOfEveryByte) {
         ASSERT_EQ(Judge(env.get(), 0, &opened), "")
             << path << " offset " << offset << " bit " << bit;
         if (opened) {
-          // A record all of whose sectors are there was not torn.
+          // A record with no missing sector is not torn.
           ASSERT_EQ(Open(env.get(), kEntries)->entries.size(), kEntries);
           ++unharmed;
           env = env_.AfterPowerLoss(PowerLoss::Nothing());
@@ -161,7 +161,7 @@ TEST_F(DamageTest, EveryByteWithWhatTheBackendHas) {
   }
 }
 
-// Lost sectors, ends, and bytes from elsewhere.
+// Lost sectors, truncated files and misplaced bytes.
 TEST_F(DamageTest, Garbage) {
   Random random(1);
   int told = 0;
@@ -193,7 +193,7 @@ TEST_F(DamageTest, Garbage) {
     file.reset();
     const uint64_t durable = random.OneIn(2) ? kEntries : 0;
     const std::string wrong = Judge(env.get(), durable);
-    // What ends where a record does cannot be told from what was never there.
+    // A loss that starts at a record boundary is undetectable.
     ASSERT_TRUE(wrong.empty() || wrong == "a silent loss")
         << "round " << round << ": " << wrong;
     if (!Open(env.get(), durable).ok()) ++told;
@@ -209,7 +209,7 @@ TEST_F(DamageTest, Noise) {
     ASSERT_TRUE(env.MakeDirs(kDirectory).ok());
     std::string bytes(random.Between(1, 600), '\0');
     for (char& byte : bytes) byte = static_cast<char>(random.Next());
-    if (random.OneIn(2)) {  // with a length that can be one
+    if (random.OneIn(2)) {  // with a plausible length
       StoreLittle64(bytes.data(), random.Between(1, 64));
     }
     ASSERT_TRUE(WriteFileAtomically(
@@ -346,8 +346,8 @@ TEST_F(MeaningTest, ACommitBeyondTheEnd) {
   ExpectError("but entry 2 is committed");
 }
 
-// The file of a snapshot of another member is lost: with the one before it,
-// entries are missing.
+// A snapshot received from the leader is lost, so entries are missing after the
+// previous snapshot.
 TEST_F(MeaningTest, EntriesBeforeALaterSnapshotAreMissing) {
   AddHeader();
   AddEntry(MakeEntry(1, "a"));
@@ -400,7 +400,7 @@ TEST_F(MeaningTest, AStateWithTheTypeOfAnEntry) {
   }
 }
 
-// The judgement of a tail by its bytes alone.
+// Tests the classification of a tail from its bytes.
 class TailTest : public ::testing::Test {
  protected:
   // 40 records of about 320 bytes, then zeros to 16 KiB.
@@ -432,7 +432,7 @@ class TailTest : public ::testing::Test {
 TEST_F(TailTest, Clean) { EXPECT_EQ(At(end_), Tail::Kind::kClean); }
 
 TEST_F(TailTest, ALostLastSectorIsTorn) {
-  // A record over the border of two sectors, the last one written.
+  // The last record written spans a sector boundary.
   size_t over = 0;
   while (starts_[over] / kSectorBytes ==
          (starts_[over + 1] - 9) / kSectorBytes) {

@@ -70,7 +70,7 @@ TEST_F(FaultTest, AFullDiskRefusesBatchesUntilThereIsSpace) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(Append(5000).code(), Code::kResourceExhausted);
   }
-  // What fits into the segment still goes in.
+  // A batch that fits into the current segment still succeeds.
   EXPECT_TRUE(Append(10).ok());
   Reopen();
   EXPECT_EQ(Append(5000).code(), Code::kResourceExhausted);
@@ -89,7 +89,7 @@ TEST_F(FaultTest, AFullDiskIsMetInTheBackground) {
     ++batches;
     world_.RunFor(std::chrono::seconds(1));
   }
-  EXPECT_EQ(batches, 24);  // the segment that was ready is used too
+  EXPECT_EQ(batches, 24);  // the prepared segment is used too
   env_.SetCapacity(UINT64_MAX);
   EXPECT_TRUE(Append(5000).ok());
   world_.RunFor(std::chrono::seconds(1));
@@ -118,7 +118,7 @@ TEST_F(FaultTest, NoSpaceToCreate) {
   EXPECT_TRUE(Append(10).ok());
 }
 
-// Each operation that a batch needs, failing; also one that rotates.
+// Fails each operation of a batch in turn, with and without a rotation.
 TEST_F(FaultTest, AnyOtherFailureIsTheEnd) {
   for (const DiskOperation operation :
        {DiskOperation::kWrite, DiskOperation::kSync, DiskOperation::kSyncDir,
@@ -140,8 +140,8 @@ TEST_F(FaultTest, AnyOtherFailureIsTheEnd) {
   }
 }
 
-// A sync of the zeros writes what the log has written, too, and if that fails
-// only the one who asked is told, and every other open file once.
+// Syncing the zeros also writes back the log's records. A failure is reported
+// to that caller, and once to every other open file.
 TEST_F(FaultTest, ASyncThatFailsInTheBackgroundIsTheEnd) {
   for (const bool first_segment : {true, false}) {
     env_.ClearFaults();
@@ -171,7 +171,7 @@ TEST_F(FaultTest, ASyncThatFailsInTheBackgroundIsTheEnd) {
   }
 }
 
-// Of a segment that is not yet used: another is made.
+// If the segment is not yet in use, another one is created.
 TEST_F(FaultTest, ASegmentThatCannotBeFilledIsNotUsed) {
   Create(true);
   ASSERT_TRUE(Append(kSegmentBytes / 2).ok());  // its zeros are due now
@@ -195,7 +195,7 @@ TEST_F(FaultTest, NoSpaceAfterRoomWasMadeIsTheEnd) {
   Reopen();  // the part that was written is torn
 }
 
-// Nobody waits for what could not be given back.
+// A failure to release unused space does not fail the write.
 TEST_F(FaultTest, UnusedSpaceThatStays) {
   Create();
   env_.Inject({.operation = DiskOperation::kResize, .count = 100});
@@ -249,7 +249,7 @@ TEST_F(FaultTest, OneWriteAndOneSyncForABatch) {
   EXPECT_EQ(writes, 1);
   EXPECT_EQ(syncs, 1);
   ASSERT_TRUE(wal_->Sync().ok());
-  EXPECT_EQ(syncs, 1);  // there was nothing
+  EXPECT_EQ(syncs, 1);  // nothing was pending
 }
 
 }  // namespace

@@ -24,9 +24,9 @@ enum class RecordType : uint64_t {
 // "entry"
 std::string_view RecordTypeName(RecordType type);
 
-// The length field. A record starts at a multiple of it.
+// The size of the length field, and the alignment of records.
 inline constexpr uint64_t kLengthBytes = 8;
-// What a disk writes whole or not at all.
+// The unit that a disk writes atomically.
 inline constexpr uint64_t kSectorBytes = 512;
 // The largest body of a record: a request of 512 MiB and its framing.
 inline constexpr uint64_t kMaxBodyBytes = (uint64_t{512} << 20) + 4096;
@@ -52,16 +52,16 @@ bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes);
 // Whether StoreRecords has begun at `offset`, and not finished.
 bool HasPlaceholder(std::string_view segment, uint64_t offset);
 
-// What stands at some place of a segment.
+// The result of parsing a segment at one offset.
 struct Frame {
   enum class Kind {
     kRecord,  // `record`; its crc is not checked here
     kNone,    // length 0 or the end of the file: no record
-    kBroken,  // `fault` says why it is none
+    kBroken,  // invalid; `fault` has the reason
   };
   Kind kind = Kind::kNone;
   Record record;       // points into the segment
-  uint64_t bytes = 0;  // of length, body and pad, as the length says
+  uint64_t bytes = 0;  // length field, body and padding
   std::string_view fault = {};
 };
 

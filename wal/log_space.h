@@ -14,7 +14,7 @@ class LogSpace {
     bool has_spare = false;  // the next segment is preallocated
     // A raft snapshot at the last entry would release a segment.
     bool releasable = false;
-    // What the last and the next segment have yet to grow by.
+    // The remaining growth of the last and the next segment.
     uint64_t growth_bytes = 0;
 
     friend bool operator==(const State&, const State&) = default;

@@ -71,7 +71,7 @@ int CountDamagedStores() {
     for (const size_t bytes : {40, 700, 3000}) {
       for (std::string& segment : PartialStores(offset, bytes)) {
         damaged += IsTornAt(segment, offset) ? 0 : 1;
-        // As a reader judges it that does not know the placeholder.
+        // Check it as a reader that does not know the placeholder would.
         segment[offset + 15] = 1;
         damaged += IsTornAt(segment, offset) ? 0 : 1;
       }

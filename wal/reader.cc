@@ -12,11 +12,11 @@ namespace {
 
 // No segment is larger: it is closed at the first batch that fills it.
 constexpr uint64_t kMaxSegmentBytes = uint64_t{1} << 30;
-// To copy a larger one takes as long as to check it.
+// For a larger segment, copying takes as long as verifying, so it is mapped.
 constexpr uint64_t kMappedBytes = 8 << 20;
 
-// The processor's own guesses of what is read next end with each page of
-// memory. So as many bytes as a frame has are asked for a page ahead of it.
+// The hardware prefetcher stops at page boundaries, so prefetch a frame's worth
+// of bytes one page ahead.
 void FetchAhead(std::string_view segment, uint64_t offset, uint64_t bytes) {
   constexpr uint64_t kAhead = 4096;
   if (offset + 2 * kAhead > segment.size()) return;
@@ -38,7 +38,7 @@ StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
     }
     names.push_back(*name);
   }
-  return names;  // sorted as their names are
+  return names;  // in the order of their file names
 }
 
 StatusOr<std::vector<SegmentName>> SelectSegments(
@@ -121,7 +121,8 @@ Status WalReader::LoadSegment() {
   content_.reset();
   mapped_.reset();
   if (segment.locked && content_bytes_ >= kMappedBytes) {
-    // What the disk cannot read fails this too, and the copy then says where.
+    // A read error also fails the mapping; the fallback copy then reports the
+    // offset.
     auto mapped =
         segment.file->Map(content_bytes_, {.populate = true, .random = false});
     if (mapped.ok()) {
@@ -176,8 +177,8 @@ Status WalReader::CheckRecord() {
   return Status::Ok();
 }
 
-// The checksum goes on from the segment before; the first one read is believed,
-// for its next record proves it.
+// The checksum continues from the previous segment. That of the first segment
+// read is trusted, because the next record verifies it.
 Status WalReader::CheckCrcRecord() {
   const Record& record = frame_.record;
   if (!record.data.empty()) return Fault("a crc record contains data");

@@ -19,60 +19,63 @@ struct Segment {
   SegmentName name = {};
   std::string path = {};
   std::unique_ptr<File> file = {};  // null if it need not be read
-  bool locked = false;              // by us, so that nobody makes it shorter
+  bool locked = false;              // by us, so it cannot be truncated
 };
 
 // The names of the segments in `directory`, in sequence order. DataLoss for a
-// `.wal` file whose name is no segment's; other files are not looked at.
+// `.wal` file with an invalid name; other files are ignored.
 StatusOr<std::vector<SegmentName>> ListSegments(Env* env,
                                                 const std::string& directory);
 
-// Of `names`, those a reader of what follows `index` needs: from the last one
-// that starts at or before `index`. NotFound if all start after it, DataLoss if
-// one of them is missing.
+// Returns the segments needed to read the entries after `index`, beginning with
+// the last one that starts at or before `index`. NotFound if all start after
+// it, DataLoss if one is missing.
 StatusOr<std::vector<SegmentName>> SelectSegments(
     const std::vector<SegmentName>& names, const std::string& directory,
     LogIndex index);
 
-// The last of `names` that have no gap in their sequence.
+// Returns the longest suffix of `names` with consecutive sequence numbers.
 std::vector<SegmentName> NewestRun(const std::vector<SegmentName>& names);
 
-// Opens them; for writing, they are locked too.
+// Opens the segments, and locks them if `mode` is for writing.
 StatusOr<std::vector<Segment>> OpenSegments(
     Env* env, const std::string& directory,
     const std::vector<SegmentName>& names, OpenMode mode);
 
-// Walks the records of consecutive segments and checks frames and checksums.
-// Changes nothing; a log that is being written may be read. Used by one thread;
-// holds one segment in memory.
+// Iterates over the records of consecutive segments, verifying frames and
+// checksums. Read-only; the log may be written concurrently. Used by one
+// thread; holds one segment in memory.
 //
 //   WalReader reader(OpenSegments(...));
-//   while (reader.Next()) Show(reader.path(), reader.offset(),
-//   reader.record()); if (!reader.status().ok()) ...
+//   while (reader.Next()) {
+//     Show(reader.path(), reader.offset(), reader.record());
+//   }
+//   if (!reader.status().ok()) ...
 class WalReader {
  public:
   explicit WalReader(std::vector<Segment> segments);
 
-  // Goes to the next record; false at the end and at the first fault.
+  // Advances to the next record. Returns false at the end or the first error.
   bool Next();
 
-  // The record Next() went to; valid until the next call.
+  // The current record; valid until the next call to Next().
   const Record& record() const { return frame_.record; }
-  // Where it is or, after Next() returned false, where reading stopped.
+  // The record's location or, after Next() returned false, where reading
+  // stopped.
   const std::string& path() const { return segments_[current_].path; }
   uint64_t offset() const { return offset_; }
   // The checksum after the last record.
   uint32_t crc() const { return chain_.value_or(0); }
 
-  // After Next() returned false: DataLoss with file and offset if what stands
-  // there is no record; or what kept the file from being read.
+  // After Next() returned false: DataLoss with file and offset for an invalid
+  // record, or the I/O error.
   const Status& status() const { return status_; }
-  // After Next() returned false: whether that was in the last segment, so that
-  // it may be a torn tail; then what the segment holds.
+  // After Next() returned false: whether it stopped in the last segment, where
+  // the tail may be torn, and that segment's contents.
   bool in_last_segment() const { return current_ + 1 == segments_.size(); }
   std::string_view segment() const;
 
-  // The open files, back.
+  // Returns the open files to the caller.
   std::vector<Segment> TakeSegments() { return std::move(segments_); }
 
  private:

@@ -147,8 +147,8 @@ Status Replay::AddSnapshot(std::string_view data) {
                            std::to_string(start_.term.value()));
     }
     start_found_ = true;
-    // It came from another member, and this one's log was not a part of it:
-    // what follows in it is nothing that may be committed any more.
+    // The snapshot came from the leader and conflicts with the local log, so
+    // the entries after it can never be committed.
     if (term_at_start_ && *term_at_start_ != start_.term) {
       content_.entries.clear();
     }
@@ -160,8 +160,8 @@ Status Replay::AddSnapshot(std::string_view data) {
 
 Status Replay::CheckEnd() const {
   if (!has_metadata_) return DataLossError("the log has no metadata");
-  // More may have been seen: a snapshot of another member, later than the one
-  // to start from, and not the entries between the two.
+  // last_index_ may be higher: the log can have a later snapshot from the
+  // leader, without the entries between the two snapshots.
   const LogIndex last = CollectedTo();
   if (content_.hard_state.commit > last) {
     return DataLossError("the log ends at entry " + Number(last) +

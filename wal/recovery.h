@@ -12,8 +12,8 @@
 
 namespace strata::wal {
 
-// Checks the meaning of records in their order (the frames and checksums are
-// WalReader's) and collects what they say. DataLoss for what no member writes.
+// Validates the sequence of records (WalReader checks frames and checksums) and
+// collects their contents. DataLoss for a sequence that no member writes.
 class Replay {
  public:
   // Collects the entries after `start`; `first_index` is that of the first
@@ -23,10 +23,10 @@ class Replay {
 
   Status Add(const Record& record);
 
-  // To be called once all records are in.
+  // Call after the last record.
   Status CheckEnd() const;
 
-  // That of the last entry, or of a snapshot beyond it.
+  // The index of the last entry, or of a snapshot beyond it.
   LogIndex last_index() const { return last_index_; }
   WalContent& content() { return content_; }
 
@@ -46,7 +46,7 @@ class Replay {
   WalContent content_;
   bool has_metadata_ = false;
   bool start_found_ = false;
-  // Of the entry at the start, if the log has it.
+  // The term of the entry at the start index, if the log has it.
   std::optional<Term> term_at_start_;
   LogIndex last_index_;
   // The entries before `unfiltered_` have passed the filter. Those from
@@ -62,25 +62,25 @@ struct LogImage {
   WalContent content;
   LogIndex last_index;
   uint64_t end = 0;       // of the last record, in the last segment
-  uint64_t last = 0;      // its begin
+  uint64_t last = 0;      // its start
   uint32_t crc = 0;       // the checksum there
-  uint64_t torn_end = 0;  // what is not zero from `end` to here is torn
+  uint64_t torn_end = 0;  // non-zero bytes from `end` to here are torn
 };
 
-// Judges what follows the last record, once `reader` has stopped. Returns 0 for
-// a clean end, the end of a torn tail, or the error for damage.
+// Classifies the bytes after the last record, once `reader` has stopped.
+// Returns 0 for a clean end, the end of a torn tail, or the error for damage.
 StatusOr<uint64_t> JudgeTail(const WalReader& reader,
                              uint64_t records_in_segment,
                              uint64_t max_batch_bytes);
 
-// Reads all of it and decides what its tail is. Changes nothing.
+// Reads the whole log and classifies its tail. Modifies nothing.
 StatusOr<LogImage> ReadLog(std::vector<Segment> segments,
                            const WalSnapshot& start, LogIndex durable_index,
                            uint64_t max_batch_bytes,
                            const EntryFilter& filter = {});
 
-// Everything behind the last record becomes zero; `tail` is the last segment.
-// Does not sync.
+// Zeroes everything after the last record; `tail` is the last segment. Does not
+// sync.
 Status CutTail(File* tail, const LogImage& image);
 
 }  // namespace strata::wal

@@ -116,7 +116,7 @@ StatusOr<PreparedSegment> SegmentPreparer::Take(uint64_t sequence) {
   ready_bytes_ = 0;
   PreparedSegment next = std::exchange(ready_, PreparedSegment{});
   if (next.fill != nullptr && !next.fill->status().ok()) {
-    // Not this one, at no time: what it has on the disk is not known.
+    // Never use this file: its contents on disk are unknown.
     logger_->Warn(
         "failed to preallocate the next log segment; creating another",
         {{"path", next.path}, {"error", next.fill->status()}});

@@ -15,7 +15,7 @@
 
 namespace strata::wal {
 
-// A file that is to become a segment: allocated, locked, nothing in it.
+// A future segment: an allocated, locked file without records.
 struct PreparedSegment {
   std::string path = {};
   std::unique_ptr<File> file = {};
@@ -55,15 +55,15 @@ class SegmentPreparer {
 
   SegmentPreparer(Env* env, std::string directory, const WalOptions& options,
                   Logger* logger);
-  // Removes what was prepared.
+  // Removes the prepared segment.
   ~SegmentPreparer();
 
   // Prepares the segment `sequence`, or prepares it further. After an error
   // there is none, and Take() makes one.
   Status Prepare(uint64_t sequence, const Goal& goal);
 
-  // A segment of full size: the one prepared, or one made now.
-  // ResourceExhausted leaves nothing behind and may be tried again.
+  // Returns a full-size segment: the prepared one, or else a new one.
+  // ResourceExhausted leaves no file behind and may be retried.
   StatusOr<PreparedSegment> Take(uint64_t sequence);
 
   // An empty file for the segment `sequence`, without any space allocated.
@@ -72,15 +72,15 @@ class SegmentPreparer {
   // Pauses or resumes the zeros of this and all later segments.
   void PauseZeros(bool paused);
 
-  // The size of what is prepared; 0 if there is nothing.
+  // The size of the prepared segment; 0 if there is none.
   uint64_t bytes() const { return ready_bytes_; }
-  // Removes what was prepared, to free its space.
+  // Removes the prepared segment, to free its space.
   void Drop();
 
-  // Removes one that could not be used.
+  // Removes a segment that could not be used.
   void Discard(PreparedSegment segment);
 
-  // Removes what an earlier process had prepared.
+  // Removes segments that an earlier process prepared.
   static Status RemoveLeftovers(Env* env, const std::string& directory);
 
  private:

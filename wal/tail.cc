@@ -10,7 +10,7 @@
 namespace strata::wal {
 namespace {
 
-// Where the zeros begin with which it ends.
+// Returns the offset at which the trailing zeros begin.
 size_t EndOfData(std::string_view segment) {
   constexpr size_t kBlock = 4096;
   size_t end = segment.size();
@@ -24,7 +24,7 @@ uint64_t SectorEnd(uint64_t offset) {
   return (offset / kSectorBytes + 1) * kSectorBytes;
 }
 
-// What the length at `offset` says.
+// Decodes the length field at `offset`.
 uint64_t BodyBytes(std::string_view segment, uint64_t offset) {
   return LoadLittle64(segment.data() + offset) & ((uint64_t{1} << 56) - 1);
 }
@@ -41,14 +41,15 @@ bool MissesSector(std::string_view segment, uint64_t begin, uint64_t end) {
   return false;
 }
 
-// Whether the start of a body that is surely there (it shares the length's
-// sector) can be that of `body_bytes`: type, crc, then data that fill it.
+// Whether the start of a body, which was written because it shares the length
+// field's sector, is consistent with `body_bytes`: type, crc, then data that
+// fills the rest.
 bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
   uint64_t type = 0;
   uint64_t crc = 0;
   uint64_t data_bytes = 0;
   std::string_view rest = start;
-  if (rest.size() < 16) return true;  // may go on in a missing sector
+  if (rest.size() < 16) return true;  // may continue in a missing sector
   if (!ConsumeVarint64(&rest, &type) || type != 0x08) return false;
   if (!ConsumeVarint64(&rest, &type)) return false;
   if (!ConsumeVarint64(&rest, &crc) || crc != 0x10) return false;
@@ -59,8 +60,8 @@ bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
   return start.size() - rest.size() + data_bytes == body_bytes;
 }
 
-// Whether the record that the length at `offset` speaks of can have been left
-// so by a crash in the middle of its write.
+// Whether a crash during its write could have left the record at `offset` in
+// this state.
 bool LooksTorn(std::string_view segment, uint64_t offset) {
   if (HasPlaceholder(segment, offset)) return true;
   const Frame frame = ParseFrame(segment, offset);
@@ -69,7 +70,7 @@ bool LooksTorn(std::string_view segment, uint64_t offset) {
     return AllZero(segment.substr(offset, sector_end - offset));
   }
   if (sector_end - offset < kLengthBytes) return true;
-  if (frame.bytes <= kLengthBytes) return false;  // no such length
+  if (frame.bytes <= kLengthBytes) return false;  // invalid length
   const uint64_t body = offset + kLengthBytes;
   const uint64_t body_end = offset + frame.bytes;
   const uint64_t sure_end = std::min(sector_end, body_end);

@@ -7,22 +7,23 @@
 
 namespace strata::wal {
 
-// What follows the last whole record of the last segment.
+// The state of the bytes after the last whole record of the last segment.
 struct Tail {
   enum class Kind {
     kClean,    // zeros, or nothing
     kTorn,     // a write that a crash cut short; may be zeroed
-    kDamaged,  // was written whole once, or cannot come from a crash
+    kDamaged,  // corruption that a crash cannot explain
   };
   Kind kind = Kind::kClean;
-  // Torn: the bytes from the end of the last record that are not zero end here.
+  // For kTorn: the end of the non-zero bytes after the last record.
   uint64_t end = 0;
-  // Why, for people.
+  // A human-readable explanation.
   std::string why = {};
 };
 
-// Judges what stands at `offset`, where reading stopped, by the bytes alone
-// (wal/format.md, "Torn or damaged"). A batch had at most `max_batch_bytes`.
+// Classifies the bytes at `offset`, where reading stopped, using only their
+// contents (wal/format.md, "Torn or damaged"). No batch exceeded
+// `max_batch_bytes`.
 Tail ExamineTail(std::string_view segment, uint64_t offset,
                  uint64_t max_batch_bytes);
 

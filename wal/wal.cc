@@ -30,7 +30,7 @@ std::string FirstHeader(std::string_view metadata, uint32_t* crc) {
   return header;
 }
 
-// A directory that is to become a log may be there, but empty.
+// The directory of a new log must be missing or empty.
 Status CheckFree(Env* env, const std::string& directory) {
   if (!env->Exists(directory)) return Status::Ok();
   ASSIGN_OR_RETURN(const std::vector<std::string> files, env->List(directory));
@@ -41,9 +41,10 @@ Status CheckFree(Env* env, const std::string& directory) {
                     files[0]);
 }
 
-// Makes what was read durable: it may be in memory only, left by a process that
-// was killed before its sync or, worse, after one that failed, when a new sync
-// alone would do nothing. So the last batch is written again as it is.
+// Makes the recovered records durable. They may be only in the page cache, if
+// the previous process was killed before its sync or after a failed one. In the
+// latter case another sync would do nothing, so the last batch is rewritten
+// first.
 Status SettleRecords(Env* env, const std::string& directory, File* tail,
                      const LogImage& image, uint64_t max_batch_bytes) {
   const uint64_t begin =
@@ -83,7 +84,7 @@ bool BeginsAt(Env* env, const std::string& directory, const SegmentName& name,
   }
 }
 
-// Those before the ones that are read, so that they can be released too.
+// Adds the segments that precede `segments`, so that they can be released too.
 std::vector<Segment> WithOlder(const std::vector<SegmentName>& names,
                                const std::string& directory,
                                std::vector<Segment> segments) {

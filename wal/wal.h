@@ -24,7 +24,7 @@ struct WalContent;
 // Bounds the memory of Wal::Open, which then omits old entries that are below
 // its `durable_index`. They are still read and checked.
 struct EntryFilter {
-  // Whether an entry has to be returned however old it is. Null: all have to.
+  // Whether an entry must be returned regardless of its age. Null: all must.
   std::function<bool(const raft::Entry&)> needed = nullptr;
   // Of the newest entries below that index, between this many bytes and twice
   // as many are returned without a gap.
@@ -35,22 +35,22 @@ struct WalOptions {
   // A segment is closed by the first batch that does not fit into it. The first
   // one starts small and grows to this size.
   uint64_t segment_bytes = limits::kLogSegmentBytes;
-  // No more is written before a sync: what lies further on than this proves
-  // that the log before it was synced. A log must not be opened with less than
-  // it was written with.
+  // The maximum written between syncs, so data further ahead than this proves
+  // that the log before it was synced. A log must not be opened with a smaller
+  // value than it was written with.
   uint64_t max_batch_bytes = 2 * limits::kMaxLogBatchBytes;
-  // Where segments are written with zeros ahead of need; null: they are only
-  // allocated, when the current one is full, and a sync takes longer. May run
-  // steps after the Wal has gone; must not be the loop of the Wal's own thread.
+  // The loop that zero-fills segments in advance. If null, a segment is only
+  // allocated, when the current one is full, and syncs take longer. May run
+  // tasks after the Wal is destroyed; must not be the loop of the Wal's thread.
   Loop* background = nullptr;
-  // Zeros written per second in the background; 0 is without bound. They share
-  // the disk with the log's own syncs: three times what a busy log of small
-  // requests writes keeps them ahead of it and out of its way.
+  // The rate limit for background zeros; 0: unlimited. They share the disk with
+  // the log's syncs. Three times the rate of a busy log of small requests keeps
+  // them ahead of it without slowing it down.
   uint64_t prewrite_bytes_per_second = 32 << 20;
   // Off: nothing survives a power loss (--unsafe-no-fsync).
   bool fsync = true;
-  // Asked by Open about what it has read, before it changes anything; an error
-  // ends the open. Null: all is accepted.
+  // Open calls this with the contents before it modifies anything; an error
+  // aborts the open. Null accepts any contents.
   std::function<Status(const WalContent&)> accept = nullptr;
   EntryFilter filter = {};
   // For Open: Create has just made this log durable. If the log is still empty,
@@ -71,7 +71,7 @@ struct WalSnapshot {
   friend bool operator==(const WalSnapshot&, const WalSnapshot&) = default;
 };
 
-// What an open found.
+// The log's contents, as recovered by Open.
 struct WalContent {
   std::string metadata;        // as given to Create
   raft::HardState hard_state;  // the last one
@@ -79,7 +79,7 @@ struct WalContent {
   std::vector<raft::Entry> entries;
   // The snapshot records of the segments read, oldest first.
   std::vector<WalSnapshot> snapshots;
-  std::optional<std::string> cut_tail;  // what was cut as torn, for the log
+  std::optional<std::string> cut_tail;  // describes the torn tail, for logging
 };
 
 // The write-ahead log, in etcd's format (wal/format.md): segments
@@ -87,22 +87,23 @@ struct WalContent {
 // rolling CRC-32C.
 //
 // Bound to one thread; the background loop prepares and frees segments. Append
-// only gathers; Sync makes all that was appended durable with one write and one
-// fdatasync: that is the group commit. After a Sync that failed the Wal is
-// dead: every call gives the same error (but a full disk, ResourceExhausted, is
-// found before anything is written over and leaves the log usable: what was
-// appended since the last Sync is dropped as a whole).
+// only buffers; Sync makes all buffered records durable with one write and one
+// fdatasync (group commit). After a failed Sync, every call returns the same
+// error. The exception is a full disk (ResourceExhausted), which is detected
+// before anything is written: all records appended since the last Sync are
+// dropped, and the log stays usable.
 //
-// Opening tells a torn tail from damage as wal/format.md says: damage is
-// DataLoss naming file and offset, and nothing is changed; a torn tail, which
-// no one was ever told was durable, is cut. What an open has returned is
-// durable, even if it was read from the cache of a disk whose last sync failed.
+// Open distinguishes a torn tail from damage (see wal/format.md). Damage
+// returns DataLoss with file and offset, and nothing is modified. A torn tail,
+// which was never reported as durable, is cut off. All records that Open
+// returns are durable, even if they were read from the page cache after a
+// failed sync.
 //
-// wal/reader.h walks the records of a log for tools.
+// wal/reader.h iterates over a log's records for tools.
 class Wal {
  public:
-  // Makes a new log in `directory`, which must not have one; atomically, by
-  // renaming a finished directory, as etcd does.
+  // Creates a log in `directory`, which must not have one. Like etcd, does so
+  // atomically, by renaming a complete directory.
   static StatusOr<std::unique_ptr<Wal>> Create(Env* env,
                                                const std::string& directory,
                                                std::string_view metadata,
@@ -110,8 +111,8 @@ class Wal {
                                                Logger* logger);
 
   // Opens for appending. `start` must be a snapshot record of the log, or index
-  // 0. `durable_index` is what the backend holds: a log that ends before it is
-  // damaged.
+  // 0. `durable_index` is the last index that the backend has stored: a log
+  // that ends before it is damaged.
   static StatusOr<std::unique_ptr<Wal>> Open(
       Env* env, const std::string& directory, const WalSnapshot& start,
       LogIndex durable_index, const WalOptions& options, Logger* logger,
@@ -123,17 +124,17 @@ class Wal {
   // Whether `directory` holds a log.
   static bool Exists(Env* env, const std::string& directory);
 
-  // The snapshot records of a log, without opening it for writing: the newest
-  // `.snap` file named by one of them is where to start. Only those that the
-  // last hard state has committed. A fault in the last segment ends the list
-  // and is left for Open to tell. `from`: only the segments are read that may
-  // have the record of a snapshot at that entry or a later one.
+  // Returns the snapshot records that the last hard state has committed,
+  // without opening the log for writing. Recovery starts from the newest
+  // `.snap` file that one of them names. An error in the last segment ends the
+  // list, and is left for Open to report. Reads only the segments that may
+  // record a snapshot at or after `from`.
   static StatusOr<std::vector<WalSnapshot>> ReadSnapshots(
       Env* env, const std::string& directory, LogIndex from = LogIndex(0));
 
   virtual ~Wal() = default;
 
-  // Gathers entries and, if it changed, the hard state. An entry whose index is
+  // Buffers entries and, if it changed, the hard state. An entry whose index is
   // not one more than the last replaces the log from there on, as raft may do.
   virtual void Append(std::span<const raft::Entry> entries,
                       const raft::HardState& hard_state) = 0;
@@ -144,14 +145,14 @@ class Wal {
   // Records that a `.snap` file for this point is durable.
   virtual void AppendSnapshot(const WalSnapshot& snapshot) = 0;
 
-  // Bytes gathered since the last Sync or Write.
+  // Bytes buffered since the last Sync or Write.
   virtual uint64_t PendingBytes() const = 0;
   virtual Status Sync() = 0;
-  // Hands what was appended to the system and waits for no disk: it survives
-  // the end of the process, and a power loss takes it from some record on. It
-  // is durable with the next Sync, or when more than max_batch_bytes would lie
-  // written and not synced (then this waits for a sync): an open tells a torn
-  // tail from damage by that bound.
+  // Writes the buffered records to the OS without syncing. They survive a
+  // process crash, but a power loss may lose a suffix of them. They become
+  // durable with the next Sync. This call also syncs if more than
+  // max_batch_bytes would be unsynced, because Open relies on that bound to
+  // distinguish a torn tail from damage.
   virtual Status Write() = 0;
 
   // Syncs, and continues in a new segment that starts small. If a snapshot of
@@ -176,7 +177,7 @@ class Wal {
     uint64_t last_segment_bytes = 0;  // with its unused space
   };
   virtual Stats GetStats() const = 0;
-  // The size of all segments, with unused space. Asks the file system, and
+  // The size of all segments, with unused space. Queries the file system, and
   // omits a segment for which that fails.
   virtual uint64_t TotalBytes() const = 0;
 };

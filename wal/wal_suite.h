@@ -12,7 +12,7 @@
 #include "raft/types.h"
 #include "wal/wal.h"
 
-// For the tests of the log: what a log should hold, kept beside it.
+// Test helpers: a model of the log's expected contents.
 namespace strata::wal {
 
 inline constexpr MemberId kVoter{0xc137cfae40bcdb4c};
@@ -50,7 +50,7 @@ struct LogModel {
   }
   LogIndex last_index() const { return LogIndex(entries.size()); }
 
-  // Whether an open from `start` that found `content` found this log.
+  // Whether `content`, recovered from `start`, matches this model.
   bool Matches(const WalSnapshot& start, const WalContent& content) const {
     if (entries.size() < start.index.value()) return false;
     const auto first =
@@ -74,8 +74,8 @@ struct LogModel {
   }
 };
 
-// A log and what it should hold: what was acknowledged, and what was given to
-// it since, of which any part from the front may be there after a crash.
+// A log's expected contents: the acknowledged operations, and the pending ones,
+// of which any prefix may survive a crash.
 struct Ledger {
   bool created = false;
   LogModel synced;
@@ -101,7 +101,7 @@ struct Ledger {
     return Status::Ok();
   }
 
-  // Whether `content` is a log that may be there now; then it is this one's.
+  // Whether `content` is a possible state of the log. If so, adopts it.
   bool Accept(const WalContent& content) {
     LogModel model = synced;
     for (size_t i = 0;; ++i) {

@@ -90,7 +90,8 @@ TEST_F(WalTest, WhatIsSyncedComesBack) {
   EXPECT_FALSE(content_.cut_tail.has_value());
 }
 
-// What `iotop` shows of this process; 0 if the kernel does not count it.
+// The bytes written by this process, as in `iotop`; 0 if the kernel does not
+// count it.
 uint64_t BytesCountedAsWritten() {
   std::ifstream counters("/proc/self/io");
   uint64_t bytes = 0;
@@ -224,9 +225,9 @@ TEST_F(WalTest, StartsAtASnapshotAndReleases) {
             Code::kDataLoss);
 }
 
-// A snapshot of another member comes to one whose log is of an earlier term:
-// what it had beyond can be no part of the cluster's log, or it would pass for
-// newer than it is.
+// A member with a log of an earlier term receives a snapshot. Its entries
+// beyond the snapshot must be discarded, or its log would seem more up-to-date
+// than it is.
 TEST_F(WalTest, ASnapshotThatTheLogIsNoPartOfEndsIt) {
   auto wal = Create();
   Fill(wal.get(), 1, 10);

@@ -92,7 +92,7 @@ uint64_t Writer::ShortSegmentBytes() const {
                            kLeastShortSegmentBytes));
 }
 
-// Gives back most of the space that is allocated behind the last record.
+// Releases most of the space that is allocated after the last record.
 void Writer::Shorten() {
   short_ = true;
   window_.reset();
@@ -166,7 +166,7 @@ Status Writer::Write() {
   return pending_.empty() ? Status::Ok() : Put(/*sync=*/false);
 }
 
-// Whether it is durable then or not, what was gathered is part of the log.
+// The buffered records become part of the log, whether or not they are synced.
 Status Writer::Put(bool sync) {
   const uint64_t bytes = pending_.size();
   if (Status status = Flush(sync); !status.ok()) {
@@ -199,8 +199,8 @@ void Writer::ClearBuffers() {
   }
 }
 
-// Before anything is written, there is room for all of it. A full disk or a
-// shortage before that leaves the log as it was; anything else is the end of
+// Reserves space for the whole batch before writing. A full disk or a resource
+// shortage at that stage leaves the log unchanged; any other error is fatal to
 // this Writer.
 Status Writer::Flush(bool sync) {
   Status status = MakeRoom();
@@ -278,7 +278,7 @@ Status Writer::AllocateTail(uint64_t bytes) {
   return status;
 }
 
-// A disk found full only now may not be tried again either.
+// A full disk that is detected this late must not look retryable.
 Status Writer::Die(const Status& status) {
   dead_ = status.code() == Code::kResourceExhausted
               ? Status(Code::kUnknown, status.message(), status.reason())
@@ -310,8 +310,9 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   if (unsynced_ + part.size() > options_.max_batch_bytes) {
     RETURN_IF_ERROR(SyncTail());
   }
-  // An open needs the length of a record that is larger than a batch, to tell
-  // its data from later records. Whole sectors, so that none is written twice.
+  // An open needs the length of a record that is larger than a batch, to
+  // distinguish its data from later records. Whole sectors, so that none is
+  // written twice.
   uint64_t head = 2 * kSectorBytes - end_ % kSectorBytes;
   if (part.size() > std::max(head, options_.max_batch_bytes)) {
     RETURN_IF_ERROR(tail()->WriteAt(end_, part.substr(0, head)));
@@ -342,7 +343,7 @@ bool Writer::TryStore(std::string_view part) {
   return out != nullptr && TryAccess([&part, out] { StoreRecords(part, out); });
 }
 
-// A failed sync is the end, even if it is for want of room.
+// A failed sync is fatal, even if the cause is a full disk.
 Status Writer::SyncWhole() {
   const Status status = SyncTail();
   return status.ok() ? status : Die(status);
@@ -369,8 +370,8 @@ Status Writer::StartSegment() {
   return Die(status);
 }
 
-// The new segment is whole and durable before it has its name, and has its name
-// durably before a batch goes into it.
+// The new segment is complete and durable before it is renamed, and the rename
+// is durable before a batch is written to it.
 Status Writer::Rotate(SegmentKind kind) {
   const SegmentName name{.sequence = segments_.back().name.sequence + 1,
                          .first_index = written_.last_index + 1};
@@ -396,7 +397,7 @@ Status Writer::Rotate(SegmentKind kind) {
   }
   short_ = kind == SegmentKind::kShort;
   Adopt(std::move(next), name, header.size(), crc);
-  // The name is there now, durable or not: no way back.
+  // The rename has happened, durably or not, and cannot be undone.
   status = SyncDirectory();
   return status.ok() ? status : Die(status);
 }
@@ -431,8 +432,8 @@ void Writer::Adopt(PreparedSegment next, const SegmentName& name,
   next_goal_ = {};
 }
 
-// Gives the space behind the last record back. Not needed for anything, so a
-// failure is only told.
+// Releases the space after the last record. This is optional, so a failure is
+// only logged.
 void Writer::TrimLastSegment() {
   if (fill_ != nullptr) fill_->Stop();
   if (Status status = tail()->Resize(end_); !status.ok()) {
@@ -441,7 +442,8 @@ void Writer::TrimLastSegment() {
   }
 }
 
-// The header changed the checksum that the gathered records were made with.
+// Recomputes the checksums of the buffered records, because the new segment's
+// header has changed the rolling checksum.
 void Writer::Reframe() {
   scratch_.clear();
   uint32_t crc = written_.crc;

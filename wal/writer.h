@@ -22,25 +22,25 @@
 
 namespace strata::wal {
 
-// What the records up to some place of the log amount to.
+// The log's state after some record.
 struct LogPoint {
   uint32_t crc = 0;  // the checksum
   LogIndex last_index = {};
   raft::HardState hard_state = {};
 };
 
-// The log, open for appending: gathers records and writes them behind the end
+// A log that is open for appending. Buffers records and writes them at the end
 // of the last segment.
 class Writer final : public Wal {
  public:
-  // `segments` are open and locked; the last one ends at `end`, with zeros
-  // behind.
+  // `segments` are open and locked; the last one ends at `end`, followed by
+  // zeros.
   Writer(Env* env, std::string directory, std::string metadata,
          const WalOptions& options, Logger* logger,
          std::vector<Segment> segments, uint64_t end, const LogPoint& point);
   ~Writer() override;
 
-  // To be called once, before all others.
+  // Call once, before any other method.
   Status Init();
 
   void Append(std::span<const raft::Entry> entries,
@@ -118,8 +118,8 @@ class Writer final : public Wal {
   uint64_t unsynced_ = 0;           // bytes before end_
   LogPoint written_;                // at end_
   LogPoint gathered_;               // at the end of pending_
-  std::string pending_;             // records gathered since the last Sync
-  std::string scratch_;             // one record's data, or pending_ anew
+  std::string pending_;             // records buffered since the last Sync
+  std::string scratch_;             // scratch for a record, or for Reframe
   // On the last segment. Null if that is short, or the Env is not Posix().
   std::unique_ptr<AppendWindow> window_;
   uint64_t unsynced_writes_ = 0;

@@ -7,17 +7,17 @@
 namespace strata::wal {
 namespace {
 
-// Small enough that a sync of it does not hold up a batch's for long.
+// Small enough that syncing a piece does not delay a batch's sync for long.
 constexpr uint64_t kPieceBytes = uint64_t{256} << 10;
 // Zeros are written a block at a time. Linux may cache a larger write as one
 // unit, and would then count all of it as written at each sync of the log.
 constexpr uint64_t kBlockBytes = 4096;
-// ZeroDemand decides whenever the log has done one of these.
+// ZeroDemand decides again whenever the log reaches one of these counts.
 constexpr uint64_t kWindowBytes = uint64_t{1} << 20;
 constexpr uint64_t kWindowEntries = 512;
 constexpr uint64_t kWindowSyncs = 128;
-// What a busy log writes in about a second, and how much slower it is done
-// beyond.
+// About a second of a busy log's writes. Further ahead than this, zeros are
+// written kSlowdown times slower.
 constexpr uint64_t kSoonBytes = uint64_t{8} << 20;
 constexpr int kSlowdown = 8;
 
@@ -108,7 +108,7 @@ Duration ZeroFill::Pause() {
   return next_ - claimed_ < kSoonBytes ? pause_ : kSlowdown * pause_;
 }
 
-// Under the claim's lock, so that no record is written there meanwhile.
+// Holds the claim's lock, so that no record is written there concurrently.
 bool ZeroFill::WritePiece() {
   MutexLock lock(&claim_mutex_);
   finished_ = paused_ || next_ >= end_;

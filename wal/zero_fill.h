@@ -29,20 +29,20 @@ class ZeroDemand {
   bool wanted_ = true;
 };
 
-// Writes zeros into an allocated file, piece by piece on a loop, each piece
-// synced, so that a later write there need not change the file's metadata: a
-// fdatasync then costs half. The file may be in use: whoever writes records
-// into it from the front claims the bytes before, and zeros only ever go behind
-// what is claimed. While the next 8 MiB are ready there is time: an eighth of
-// the speed, as each piece's sync is in the way of the log's.
+// Writes zeros into an allocated file on a loop, syncing each piece, so that
+// later writes there need not update the file's metadata. That halves the cost
+// of an fdatasync. The file may be in use: its writer claims bytes before it
+// writes records to them, and zeros go only after the claimed range. While the
+// next 8 MiB are ready, it runs at an eighth of the speed, because its syncs
+// delay the log's.
 //
-// Thread-safe. Shared by its owner and by the step it has posted, which may run
-// after the owner has gone.
+// Thread-safe. Shared by its owner and by its posted step, which may run after
+// the owner is destroyed.
 class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
  public:
-  // `file` is for this alone: the failure of a sync is told once to each open
-  // file, and what could not be written may be the log's. `bytes_per_second` 0
-  // is no bound.
+  // `file` must not be shared: a sync failure is reported once per open file,
+  // and the log must see it too, since its records may be affected.
+  // `bytes_per_second` 0: unlimited.
   ZeroFill(std::unique_ptr<File> file, uint64_t begin, uint64_t end, Loop* loop,
            uint64_t bytes_per_second);
 
@@ -52,7 +52,7 @@ class ZeroFill : public std::enable_shared_from_this<ZeroFill> {
   // While paused it writes nothing. Afterwards it continues behind the claim.
   void SetPaused(bool paused);
 
-  // From here on, nothing is written before `end`.
+  // After this call, no zeros are written before `end`.
   void Claim(uint64_t end);
 
   // Nothing is written any more once this returns. Waits for a running step.

@@ -31,7 +31,7 @@ class ZeroFillTest : public ::testing::Test {
     loop_->Halt();
   }
 
-  // What is written in so many milliseconds.
+  // The bytes written in `ms` milliseconds.
   uint64_t Written(int64_t ms) {
     const uint64_t before = *file_->Size();
     world_.RunFor(milliseconds(ms));
@@ -50,7 +50,7 @@ TEST_F(ZeroFillTest, WhatIsNotNeededSoonHasTime) {
   const uint64_t slow = Written(1000);
   EXPECT_GE(slow, 3 * kMiB);
   EXPECT_LE(slow, 5 * kMiB);
-  // The log has come near; a pause may have begun before.
+  // The log has nearly caught up; a pause may already be in progress.
   fill_->Claim(*file_->Size() - kMiB);
   EXPECT_GE(Written(65 + 125), 4 * kMiB);
 }
