@@ -9,25 +9,25 @@
 namespace strata::client {
 namespace {
 
-// A read that a member could not answer is made again after this, for so long:
-// by then there is a new leader.
+// The interval and the time limit for retrying a read that a member could not
+// serve. The limit allows for a leader election.
 constexpr Duration kRepeatAfter = std::chrono::milliseconds(25);
 constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
-// A call may always log in this often, and more often within kRepeatFor.
+// A call may always log in this many times, and more within kRepeatFor.
 constexpr int kLoginsMin = 3;
 
 }  // namespace
 
 Status ClosedError() { return Status(Code::kCanceled, "the client is closed"); }
 
-// What is to be given to a member.
+// A call or stream to be sent to a member.
 class Balancer::Task {
  public:
   Task(std::string_view m, const CallSettings& t, Time now)
       : method(m), terms(t), begun(now) {}
   virtual ~Task() = default;
 
-  // Gives it to the member.
+  // Sends it to the member.
   virtual void Begin(Balancer* balancer, const CallHeaders& head) = 0;
   virtual void Fail(const Status& why) = 0;
 
@@ -36,10 +36,10 @@ class Balancer::Task {
   const Time begun;
   uint64_t id = 0;
   Loop::TimerId timer = 0;
-  std::shared_ptr<Member> only;    // null: any member will do
-  std::shared_ptr<Member> member;  // that has it; null: it waits
-  std::shared_ptr<Member> last;    // that had it
-  uint64_t token_number = 0;       // which it was made with
+  std::shared_ptr<Member> only;    // null: any member
+  std::shared_ptr<Member> member;  // serving it; null: waiting
+  std::shared_ptr<Member> last;    // of the previous attempt
+  uint64_t token_number = 0;       // of the token that it used
   int logins = 0;
 };
 
@@ -62,11 +62,11 @@ class Balancer::SingleCall : public Task {
 
   const std::string request;
   const Done done;
-  std::shared_ptr<Connection> connection;  // null: it waits
+  std::shared_ptr<Connection> connection;  // null: waiting
   Connection::CallId call = 0;
 };
 
-// Until its stream has begun at a member.
+// A stream that is waiting to be opened at a member.
 class Balancer::Opening : public Task {
  public:
   Opening(std::string_view m, const CallSettings& t, Time now,
@@ -79,8 +79,8 @@ class Balancer::Opening : public Task {
   BalancedStream* const stream;
 };
 
-// A stream at whichever member there is. Keeps its first writes: until there is
-// a member, and then to repeat them after a refusal.
+// A stream to any available member. Buffers its first writes until it has a
+// member, and keeps them for a retry after a rejection.
 class Balancer::BalancedStream : public Stream {
  public:
   BalancedStream(Balancer* balancer, std::shared_ptr<StreamReader> reader)
@@ -153,7 +153,7 @@ class Balancer::BalancedStream : public Stream {
   }
 
   Balancer* const balancer_;
-  const std::shared_ptr<bool> alive_;  // it is
+  const std::shared_ptr<bool> alive_;  // the balancer's
   const std::shared_ptr<StreamReader> reader_;
   std::unique_ptr<Task> opening_;  // the balancer has it while wire_ is null
   std::unique_ptr<Stream> wire_;
@@ -169,7 +169,7 @@ void Balancer::Opening::Begin(Balancer*, const CallHeaders& head) {
 }
 
 void Balancer::Opening::Fail(const Status& why) {
-  // It may end the stream.
+  // The reader may destroy the stream.
   const auto reader = stream->reader();
   reader->OnEnd(why);
 }
@@ -268,7 +268,8 @@ void Balancer::Place(Task* task) {
                    .needs_leader = terms.needs_leader,
                    .timeout = terms.timeout,
                    .headers = &terms.headers};
-  // Exactly as it is told, mostly: what is alike is sent in a byte.
+  // Usually send the timeout unchanged: HPACK encodes a repeated header in one
+  // byte.
   const Duration waited = loop_->Now() - task->begun;
   if (waited > kRepeatAfter / 2 && waited < terms.timeout) {
     head.timeout -= waited;
@@ -297,7 +298,7 @@ void Balancer::PlaceWaiting() {
 
 void Balancer::LoggedIn(const Status& status) {
   if (status.ok()) return PlaceWaiting();
-  // A wrong password is wrong for all that wait.
+  // A wrong password fails all waiting calls that need the user's token.
   const auto alive = alive_;
   for (const uint64_t id : std::exchange(waiting_, {})) {
     const auto found = tasks_.find(id);
@@ -359,7 +360,8 @@ std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
   const bool had_no_leader =
       end.answered && status.reason() == Reason::kNoLeader;
   if (had_no_leader) members_.Avoid(call->member.get());
-  // A member that was to refuse without a leader did so before all else.
+  // With needs_leader, a leaderless member rejects the call before executing
+  // it.
   const bool unserved = had_no_leader && call->terms.needs_leader;
   if (!call->terms.is_read && !unserved) return std::nullopt;
   if (!end.answered) return kRepeatAfter;

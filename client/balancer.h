@@ -15,10 +15,10 @@
 
 namespace strata::client {
 
-// The channel's decisions, without a thread or a socket: when a call is made,
-// at which member, and whether it is made again. Bound to `loop`, as its
-// destructor is; callbacks come from there, never at once. The simulator runs
-// it on a simulated network.
+// The channel's routing and retry logic, without a thread or a socket: when a
+// call is sent, to which member, and whether it is retried. Bound to `loop`,
+// including its destructor. Callbacks run there, never synchronously. The
+// simulator runs it on a simulated network.
 class Balancer : public Channel {
  public:
   static StatusOr<std::unique_ptr<Balancer>> New(const ClientOptions& options,
@@ -54,20 +54,21 @@ class Balancer : public Channel {
            uint64_t random_seed);
 
   void Add(std::unique_ptr<Task> task, Duration delay = Duration::zero());
-  // Gives it to a member, or has it wait for a token or a member.
+  // Sends the task to a member, or queues it until there is a token and a
+  // member.
   void Place(Task* task);
   void PlaceAfter(Duration delay, Task* task);
   void PlaceWaiting();
   void LoggedIn(const Status& status);
-  // Its time is over.
+  // Fails a task whose deadline has passed.
   void Expire(uint64_t id);
-  // Takes it out of those that there are; null if it is not among them.
+  // Removes and returns the task; null if it is unknown.
   std::unique_ptr<Task> Remove(uint64_t id);
   void Ended(uint64_t id, CallEnd end);
   // Whether a new token or another member may overcome a member's refusal, and
   // when to try. The refused request was not applied.
   std::optional<Duration> Redirect(Task* task, const Status& refusal);
-  // Whether it is made again, and when.
+  // Returns the delay before a retry, or nullopt if the call is not retried.
   std::optional<Duration> RepeatAfter(SingleCall* call, const CallEnd& end);
   Status ExpiredError(const Task& task) const;
 
@@ -78,7 +79,7 @@ class Balancer : public Channel {
   uint64_t last_id_ = 0;
   std::unordered_map<uint64_t, std::unique_ptr<Task>> tasks_;
   std::vector<uint64_t> waiting_;
-  // What is to come back later looks at it.
+  // Lets deferred callbacks detect that this object was destroyed.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

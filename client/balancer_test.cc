@@ -16,7 +16,8 @@
 namespace strata::client {
 namespace {
 
-// What the member at `host` says to a request with `token`. Logins succeed.
+// The status that the member at `host` returns for a request with `token`.
+// Logins succeed.
 using Verdict =
     std::function<Status(const std::string& host, const std::string& token)>;
 

@@ -14,8 +14,7 @@
 namespace strata::client {
 namespace {
 
-// The thread of a channel with all that is bound to it. Destroyed on another
-// one.
+// A channel's thread and the objects bound to it. Destroyed on another thread.
 struct Runtime {
   ~Runtime() {
     thread.Run([this] {
@@ -31,11 +30,11 @@ struct Runtime {
   std::unique_ptr<Channel> balancer;
 };
 
-// A stream that any thread may use. What is bound to the channel's thread is in
-// State.
+// A stream that any thread may use. State holds the fields that are bound to
+// the channel's thread.
 class ThreadSafeStream : public Stream {
  public:
-  // Told when there is room, before the reader is.
+  // Sees the stream become writable before the reader does.
   struct State : StreamReader {
     explicit State(std::shared_ptr<StreamReader> r) : reader(std::move(r)) {}
 
@@ -117,8 +116,8 @@ class ThreadedChannel : public Channel {
   ~ThreadedChannel() override {
     if (runtime_ == nullptr || !runtime_->thread.InThread()) return;
     Shutdown();
-    // A thread cannot wait for its own end.
-    // Without another thread, it is left idle.
+    // A thread cannot join itself. If no other thread can be started, it is
+    // left idle.
     TryRunDetached([runtime = runtime_.release()] {
       delete runtime;
     }).IgnoreError();

@@ -14,30 +14,30 @@
 #include "client/channel.h"
 #include "rpc/net/endpoint.h"
 
-// The seam between what a channel decides (where a call goes, and whether it is
-// made again) and the network: Http2Connection is the real one, tests/sim has
-// one over a simulated network. All of it is bound to one loop.
+// The interface between a channel's routing and retry logic and the network.
+// Http2Connection is the real implementation; tests/sim has one for a simulated
+// network. Everything here is bound to one loop.
 namespace strata::client {
 
-// What a call says before its message. Borrowed while the call begins.
+// A call's request headers. Borrowed while the call starts.
 struct CallHeaders {
   std::string_view method = {};
-  std::string_view token = {};  // empty: nobody's
+  std::string_view token = {};  // empty: anonymous
   bool needs_leader = false;
   Duration timeout{};  // 0: none
   const std::vector<std::pair<std::string, std::string>>* headers = nullptr;
 };
 
-// How a single call ended.
+// The outcome of a unary call.
 struct CallEnd {
   StatusOr<std::string> answer;
-  // The status is the member's own word, not the network's.
+  // The status came from the member, not from the transport.
   bool answered = false;
-  // The member has not taken the call, and never will.
+  // The member has not processed the call, and never will.
   bool unserved = false;
 };
 
-// One member, or the way to it. Destroying it ends its calls without a word.
+// A connection to one member. Destroying it ends its calls without callbacks.
 class Connection {
  public:
   using CallId = uint64_t;
@@ -45,26 +45,26 @@ class Connection {
 
   virtual ~Connection() = default;
 
-  // Makes a call. `request` is borrowed until `done`, which is called once and
-  // never at once, or until Cancel.
+  // Starts a call. `done` is called once, never synchronously. `request` is
+  // borrowed until then, or until Cancel.
   virtual CallId Call(const CallHeaders& head, std::string_view request,
                       Done done) = 0;
   // `done` will not be called any more.
   virtual void Cancel(CallId call) = 0;
 
-  // A stream whose functions are bound to the loop too. Its reader hears
-  // nothing before this has returned, and nothing after the stream is gone.
+  // Opens a stream, which is also bound to the loop. Its reader is not called
+  // before this returns, or after the stream is destroyed.
   virtual std::unique_ptr<Stream> Open(
       const CallHeaders& head, std::shared_ptr<StreamReader> reader) = 0;
 };
 
-// What a connection tells of itself.
+// Callbacks for a connection's state changes.
 struct ConnectionEvents {
-  // It can take calls. Once, and never before Connect has returned.
+  // It accepts calls. Called once, and never before Connect has returned.
   std::function<void()> up;
-  // It takes no more calls, and why. Once, and then nothing else. Calls that it
-  // has are ended by it after this, or go on to their end if the member only
-  // closes.
+  // It accepts no more calls, for the given reason. Called once, and last.
+  // Calls in flight fail afterwards, or run to completion if the member is
+  // closing gracefully.
   std::function<void(const Status&)> down;
 };
 

@@ -26,7 +26,7 @@ int NumberOf(std::string_view text) {
   return error == std::errc() && parsed == end ? number : -1;
 }
 
-// What gRPC takes an answer for that is none of gRPC's.
+// gRPC's mapping of the HTTP status of a non-gRPC response.
 Code CodeOfHttp(int status) {
   switch (status) {
     case 400:
@@ -127,7 +127,7 @@ void Http2Call::Header(std::string_view name, std::string_view value) {
 }
 
 void Http2Call::Data(std::string_view bytes) {
-  // A body of something else, such as a proxy's page.
+  // Ignore a non-gRPC body, such as a proxy's error page.
   if (!is_grpc_ || !wrong_.ok()) return;
   wrong_ = reader_.Add(bytes, &complete_);
   for (std::string& message : complete_) {

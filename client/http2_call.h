@@ -17,13 +17,14 @@ namespace strata::client {
 
 class Http2Stream;
 
-// Messages on their way out, each behind gRPC's head. Not thread-safe.
+// A queue of outgoing messages, each with gRPC's length prefix. Not
+// thread-safe.
 class Outgoing {
  public:
   // `message` is borrowed until it is taken or cleared.
   void PushBorrowed(std::string_view message);
   void Push(std::string message);
-  // No more will come.
+  // Marks the end of the messages.
   void End() { ended_ = true; }
   void Clear();
 
@@ -44,43 +45,43 @@ class Outgoing {
 
   std::vector<Message> messages_;
   size_t next_ = 0;    // of messages_
-  size_t offset_ = 0;  // in it, head and all
+  size_t offset_ = 0;  // in it, including the prefix
   size_t bytes_ = 0;
   bool ended_ = false;
 };
 
-// One call on a connection: a stream of HTTP/2, as far as gRPC's rules go. What
-// comes of it is asked for by the connection, which tells the caller.
+// One gRPC call, which is an HTTP/2 stream. The connection reads its results
+// and notifies the caller.
 class Http2Call {
  public:
   explicit Http2Call(uint64_t max_message_bytes)
       : reader_(max_message_bytes, /*gzip=*/false) {}
 
-  // --- what comes in ---
+  // --- input ---
   void Header(std::string_view name, std::string_view value);
   void Data(std::string_view bytes);
-  // The stream of HTTP/2 is over, with its error code.
+  // The HTTP/2 stream was closed with `error_code`.
   void Closed(uint32_t error_code);
-  // The connection is, and why.
+  // The connection failed.
   void Broken(const Status& why);
 
-  // How it ended. REQUIRES: Closed or Broken
+  // The outcome. REQUIRES: Closed or Broken was called
   const Status& status() const { return status_; }
   bool answered() const { return answered_; }
   bool unserved() const { return unserved_; }
-  // What has come, and how much of it there is.
+  // The messages received and not yet consumed.
   std::deque<std::string>& messages() { return messages_; }
 
   // --- for the connection ---
   int32_t id = 0;
   Outgoing out;
-  bool sent = false;      // its head was
+  bool sent = false;      // its headers were sent
   bool deferred = false;  // it has nothing to send
-  // Who waits for it: one of the two, or none if it was cancelled.
+  // The receiver: one of these two, or neither if the call was canceled.
   Connection::Done done = nullptr;
   Http2Stream* stream = nullptr;
-  bool heard = false;     // it is among those that are to be told something
-  size_t unconsumed = 0;  // bytes for which no window was given back
+  bool heard = false;     // queued for a notification
+  size_t unconsumed = 0;  // bytes not yet returned to the window
 
  private:
   Status StatusOfHttp() const;
@@ -92,13 +93,13 @@ class Http2Call {
   bool is_grpc_ = false;
   int grpc_status_ = -1;  // none yet
   std::string grpc_message_;
-  Status wrong_;  // with what came
+  Status wrong_;  // an error in the received data
   Status status_;
   bool answered_ = false;
   bool unserved_ = false;
 };
 
-// A status' message as it was before it became a header: %XX are bytes.
+// Decodes the %XX escapes of a grpc-message header.
 std::string PercentDecoded(std::string_view text);
 
 }  // namespace strata::client

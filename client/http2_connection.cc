@@ -12,10 +12,10 @@
 namespace strata::client {
 namespace {
 
-// What a member may send on one stream, or on all, before it is taken.
+// The flow-control windows of one stream and of the connection.
 constexpr uint32_t kStreamWindowBytes = 1 << 20;
 constexpr int32_t kConnectionWindowBytes = 16 << 20;
-// So much is given to the socket at once.
+// The size of one write to the socket.
 constexpr size_t kSendBytes = 64 << 10;
 constexpr std::string_view kConnectionLost = "connection lost";
 
@@ -56,7 +56,7 @@ StatusOr<std::string> AnswerOf(Http2Call* call) {
 
 }  // namespace
 
-// What nghttp2 calls.
+// nghttp2's callbacks.
 struct Http2Connection::Callbacks {
   static Http2Connection* From(void* data) {
     return static_cast<Http2Connection*>(data);
@@ -81,8 +81,8 @@ struct Http2Connection::Callbacks {
     nghttp2_session_consume_connection(session, size);
     if (call == nullptr) return 0;
     call->Data(Text(bytes, size));
-    // What a stream's reader has not taken stays with the member: but a message
-    // must be able to come to its end.
+    // Withhold the window while the reader has unread messages, but not
+    // otherwise: a partial message must be able to complete.
     if (call->stream == nullptr || call->messages().empty()) {
       nghttp2_session_consume_stream(session, stream, size);
     } else {
@@ -133,7 +133,7 @@ struct Http2Connection::Callbacks {
       return NGHTTP2_ERR_DEFERRED;
     }
     if (call->stream != nullptr && !std::exchange(call->heard, true)) {
-      self->heard_.push_back(stream);  // there may be room again
+      self->heard_.push_back(stream);  // may be writable again
     }
     return static_cast<ssize_t>(taken);
   }
@@ -248,7 +248,7 @@ bool Http2Connection::Submit(const CallHeaders& head,
   const int32_t id =
       nghttp2_submit_request(session_, /*pri_spec=*/nullptr, lines_.data(),
                              lines_.size(), &provider, call->get());
-  if (id < 0) return false;  // it has had two billion calls
+  if (id < 0) return false;  // the stream IDs are exhausted
   (*call)->id = id;
   if (calls_.empty()) last_heard_ = thread_->Now();
   calls_.emplace(id, std::move(*call));
@@ -281,7 +281,7 @@ Connection::CallId Http2Connection::Call(const CallHeaders& head,
 void Http2Connection::Cancel(CallId id) {
   const auto found = calls_.find(static_cast<int32_t>(id));
   if (found != calls_.end()) return Abandon(found->second.get());
-  // It is over, and has not been told yet.
+  // The call may have ended, with its callback still pending.
   for (const auto* calls : {&ended_, &telling_}) {
     for (const std::unique_ptr<Http2Call>& call : *calls) {
       if (call != nullptr && static_cast<CallId>(call->id) == id) {
@@ -292,8 +292,8 @@ void Http2Connection::Cancel(CallId id) {
 }
 
 void Http2Connection::Abandon(Http2Call* call) {
-  if (FaultDomain::CurrentIsBroken()) return;  // `call` may be gone
-  // Its request may be gone after this.
+  if (FaultDomain::CurrentIsBroken()) return;  // `call` may be destroyed
+  // The borrowed request may be destroyed after this.
   call->out.Clear();
   call->done = nullptr;
   call->stream = nullptr;
@@ -332,7 +332,7 @@ void Http2Connection::Took(Http2Call* call) {
 
 void Http2Connection::Read() {
   const auto self = shared_from_this();
-  // Others have their turn after a few of these.
+  // Limit the reads per turn, for fairness to other connections.
   for (int i = 0; i < 16 && stream_ != nullptr; ++i) {
     char* const scratch = thread_->scratch();
     const auto got = stream_->Read(scratch, rpc::IoThread::kScratchBytes);
@@ -428,7 +428,7 @@ void Http2Connection::Flush() {
     }
     out_.erase(0, sent.bytes);
   }
-  // Streams that have room again, and calls that could not begin.
+  // Notify streams that are writable again, and calls that could not start.
   if (!heard_.empty() || !ended_.empty()) RunEvents();
 }
 
@@ -462,7 +462,7 @@ void Http2Connection::CheckLife() {
   if (events_.up != nullptr) {
     return Fail(UnavailableError("connected, but the server does not respond"));
   }
-  // Who asks without a call in progress is taken for an attacker.
+  // Servers treat pings without a call in progress as abuse.
   if (session_ == nullptr || calls_.empty()) return;
   if (asked_) {
     return Fail(UnavailableError("the member stopped responding"));

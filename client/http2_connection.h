@@ -22,13 +22,12 @@ struct Http2Options {
   uint64_t max_message_bytes = 0;
 };
 
-// gRPC's calls over one socket, as a client. HTTP/2 itself is nghttp2's work.
-// Bound to an IoThread.
+// A gRPC client connection over one socket; nghttp2 implements HTTP/2. Bound to
+// an IoThread.
 //
-// What comes in is read and taken apart in one go. What that means for calls is
-// gathered as events, and they hear of it afterwards, when nghttp2 is at rest:
-// so they may begin and cancel others, and all that they send goes out
-// together.
+// Input is read and parsed in one pass. The resulting events are queued, and
+// delivered after nghttp2 has returned. So callbacks may start and cancel
+// calls, and everything that they send is written together.
 class Http2Connection : public Connection,
                         public std::enable_shared_from_this<Http2Connection> {
  public:
@@ -38,7 +37,7 @@ class Http2Connection : public Connection,
                   ConnectionEvents events);
   ~Http2Connection() override;
 
-  // Once, after it is owned by a shared_ptr.
+  // Call once, after a shared_ptr owns this object.
   void Dial();
 
   CallId Call(const CallHeaders& head, std::string_view request,
@@ -47,34 +46,35 @@ class Http2Connection : public Connection,
   std::unique_ptr<Stream> Open(const CallHeaders& head,
                                std::shared_ptr<StreamReader> reader) override;
 
-  // For streams: there is more to be sent; a message that came was taken.
+  // For streams: there is more to send; a received message was consumed.
   void SendMore(Http2Call* call);
   void Took(Http2Call* call);
-  // The stream's owner wants nothing more of it.
+  // Cancels the call of a stream whose owner no longer needs it.
   void Abandon(Http2Call* call);
 
  private:
   struct Callbacks;
 
   void Connected(StatusOr<std::unique_ptr<rpc::ByteStream>> stream);
-  // Begins it, and takes it then; false: no call can begin any more.
+  // Starts the call and takes ownership. Returns false if the connection can
+  // start no more calls.
   bool Submit(const CallHeaders& head, std::unique_ptr<Http2Call>* call);
   void Refuse(std::unique_ptr<Http2Call> call);
   void Read();
-  // False: nghttp2 is done with it.
+  // Feeds input to nghttp2. Returns false if the session has ended.
   bool Take(std::string_view bytes);
-  // Tells calls what has happened to them.
+  // Delivers the queued events to the calls.
   void RunEvents();
   void EndCall(std::unique_ptr<Http2Call>* ended);
   void FlushSoon();
   void Flush();
-  // Reports, once, that it takes calls.
+  // Reports, once, that it accepts calls.
   void GoUp();
-  // Takes no more calls. Those that it has go on.
+  // Stops accepting calls. Those in flight continue.
   void GoDown(const Status& why);
-  // Ends it, with all calls.
+  // Closes the connection and fails all calls.
   void Fail(const Status& why);
-  // While there are calls: whether the member still answers.
+  // Keep-alive: checks that the member responds while calls are in flight.
   void WatchLife();
   void CheckLife();
 
@@ -82,24 +82,24 @@ class Http2Connection : public Connection,
   const rpc::Endpoint endpoint_;
   rpc::TlsContext* const tls_;
   const Http2Options options_;
-  ConnectionEvents events_;  // of which what has been said is null
+  ConnectionEvents events_;  // each is null once it has been called
   std::unique_ptr<rpc::Dialer> dialer_;
-  std::unique_ptr<rpc::ByteStream> stream_;  // null: not connected, or no more
+  std::unique_ptr<rpc::ByteStream> stream_;  // null: not connected
   nghttp2_session* session_ = nullptr;
   std::unordered_map<int32_t, std::unique_ptr<Http2Call>> calls_;
-  // What happened to calls while nghttp2 was at work.
+  // The events that were queued while nghttp2 was running.
   std::vector<std::unique_ptr<Http2Call>> ended_;
-  std::vector<std::unique_ptr<Http2Call>> telling_;  // of these, at the moment
+  std::vector<std::unique_ptr<Http2Call>> telling_;  // being delivered
   std::vector<int32_t> heard_;     // streams that have messages
   std::vector<nghttp2_nv> lines_;  // reused
   std::string out_;                // to be written
   bool awaiting_write_ = false;
   bool flush_posted_ = false;
   bool busy_ = false;     // in RunEvents, which flushes at its end
-  bool closing_ = false;  // the member said so
+  bool closing_ = false;  // the member sent GOAWAY
   Time last_heard_{};
   bool watching_life_ = false;
-  bool asked_ = false;  // whether it lives
+  bool asked_ = false;  // a keep-alive ping is in flight
   rpc::Deadline life_;
 };
 

@@ -10,7 +10,7 @@
 namespace strata::client {
 namespace {
 
-// Who asks more often than every 5 s is sent away by members of etcd.
+// etcd disconnects clients that ping more often than every 5 s.
 constexpr Duration kKeepaliveTimeMin = std::chrono::seconds(10);
 
 class Http2Connector : public Connector {
@@ -19,8 +19,7 @@ class Http2Connector : public Connector {
                  const Http2Options& options)
       : thread_(thread), client_(client), options_(options) {}
 
-  // To read all authorities that the system trusts takes 20 ms: only who needs
-  // them does.
+  // Loading the system's CA certificates takes 20 ms, so it is done on demand.
   Status PrepareTls() {
     if (tls_ != nullptr) return Status::Ok();
     ASSIGN_OR_RETURN(tls_, rpc::TlsContext::Make(ToTlsOptions(client_.tls),
@@ -30,7 +29,7 @@ class Http2Connector : public Connector {
 
   std::shared_ptr<Connection> Connect(const rpc::Endpoint& endpoint,
                                       ConnectionEvents events) override {
-    // Without it the handshake says what is missing.
+    // If this fails, the handshake reports the error.
     if (endpoint.tls) PrepareTls().IgnoreError();
     auto connection = std::make_shared<Http2Connection>(
         thread_, endpoint, tls_.get(), options_, std::move(events));
@@ -41,7 +40,7 @@ class Http2Connector : public Connector {
  private:
   rpc::IoThread* const thread_;
   const ClientOptions client_;
-  std::unique_ptr<rpc::TlsContext> tls_;  // null: nobody has needed it
+  std::unique_ptr<rpc::TlsContext> tls_;  // null until needed
   const Http2Options options_;
 };
 

@@ -14,8 +14,8 @@ namespace strata::client {
 // The same settings, as TlsContext takes them.
 rpc::TlsOptions ToTlsOptions(const ClientTlsOptions& options);
 
-// Connects over sockets, on the thread. InvalidArgument for TLS files that are
-// of no use.
+// Returns a connector that uses sockets on `thread`. InvalidArgument for
+// unusable TLS files.
 StatusOr<std::unique_ptr<Connector>> NewHttp2Connector(
     rpc::IoThread* thread, const ClientOptions& options);
 

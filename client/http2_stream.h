@@ -9,7 +9,7 @@
 
 namespace strata::client {
 
-// A stream on a connection, as its owner has it. Bound to the connection's
+// The owner's handle of a stream on a connection. Bound to the connection's
 // thread.
 class Http2Stream : public Stream {
  public:
@@ -23,10 +23,10 @@ class Http2Stream : public Stream {
   void EndWrites() override;
   void ReadMore() override;
 
-  // By the connection, when nghttp2 is at rest. The reader may destroy this in
-  // each of them.
+  // The connection calls these outside of nghttp2's callbacks. The reader may
+  // destroy this object in either.
   void Tell();
-  // The call is over; what came on it is still to be read.
+  // The call has ended; its received messages can still be read.
   void End(std::unique_ptr<Http2Call> call);
 
  private:
@@ -36,10 +36,10 @@ class Http2Stream : public Stream {
   const std::shared_ptr<Http2Connection> connection_;
   Http2Call* call_;  // the connection's, or over_
   std::unique_ptr<Http2Call> over_;
-  std::shared_ptr<StreamReader> reader_;  // null: it has heard the end
+  std::shared_ptr<StreamReader> reader_;  // null after OnEnd
   bool paused_ = false;
   bool delivering_ = false;
-  mutable bool starved_ = false;  // its owner was told that there is no room
+  mutable bool starved_ = false;  // Writable() has returned false
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

@@ -61,7 +61,7 @@ void Login::Took(const StatusOr<std::string>& answer) {
     token_.clear();
   } else {
     state_ = State::kNone;
-    const auto done = done_;  // it may end all of this
+    const auto done = done_;  // it may destroy this object
     return done(status);
   }
   ++number_;

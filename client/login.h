@@ -18,17 +18,17 @@ bool SplitUser(ClientOptions* options);
 // a member refuses it. Bound to the channel's loop.
 class Login {
  public:
-  // `done` hears how each login that Begin has made ended.
+  // `done` receives the result of each login that Begin starts.
   Login(Channel* channel, const ClientOptions& options,
         std::function<void(const Status&)> done);
 
-  // Whether calls can be made now: there is a token, or need be none.
+  // Whether calls can be sent: a token is available, or none is needed.
   bool ready() const { return state_ == State::kReady; }
   const std::string& token() const { return token_; }
-  // Which token it is: the first, the second...
+  // The sequence number of the current token, from 1.
   uint64_t number() const { return number_; }
 
-  // Fetches one, unless that is under way.
+  // Fetches a token, unless a login is in flight.
   void Begin();
   // Token `number` was refused. Returns whether another one can be fetched.
   bool Drop(uint64_t number);

@@ -11,12 +11,12 @@ namespace {
 
 constexpr Duration kRestMin = std::chrono::milliseconds(50);
 constexpr Duration kRestMax = std::chrono::seconds(5);
-// While a call waits for somebody to be up.
+// The backoff while a call is waiting for a connection.
 constexpr Duration kRestWanted = std::chrono::milliseconds(250);
 constexpr Duration kAvoided = std::chrono::seconds(1);
 // Connections to endpoints that only calls have named.
 constexpr size_t kNamedMax = 64;
-// So many calls of one turn go over one connection.
+// The maximum number of calls per loop iteration on one connection.
 constexpr size_t kTogetherMax = 32;
 
 std::shared_ptr<Member> FindIn(
@@ -157,7 +157,7 @@ void Members::DialAfter(Duration rest, const std::shared_ptr<Member>& member) {
 void Members::Dial(const std::shared_ptr<Member>& member) {
   member->rests = 0;
   if (!IsWanted(member.get())) return;
-  // The connection may live longer than this, for calls that it still has.
+  // The connection may outlive this object, to finish its calls.
   const std::weak_ptr<bool> alive = alive_;
   const std::weak_ptr<Member> weak = member;
   member->connection = connector_->Connect(
@@ -183,7 +183,7 @@ void Members::WentDown(const std::shared_ptr<Member>& member,
   const bool was_up = std::exchange(member->up, false);
   member->connection = nullptr;
   if (std::exchange(member->failure, why) != why && !was_up) {
-    // Unlike an outage, a mistake in the TLS settings does not end by itself.
+    // Unlike an outage, a TLS misconfiguration is permanent.
     const LogLevel level = why.reason() == Reason::kTlsMismatch
                                ? LogLevel::kWarn
                                : LogLevel::kInfo;
@@ -192,8 +192,7 @@ void Members::WentDown(const std::shared_ptr<Member>& member,
                    {{"endpoint", member->endpoint.name}, {"error", why}});
     }
   }
-  // One that worked until now is dialled again at once: it may only have
-  // restarted.
+  // Redial promptly if the member was up until now: it may only have restarted.
   member->rest = std::clamp(member->rest * 2, kRestMin, kRestMax);
   const Duration rest =
       was_up ? kRestMin

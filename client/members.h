@@ -20,8 +20,8 @@ struct Member {
   explicit Member(rpc::Endpoint at) : endpoint(std::move(at)) {}
 
   const rpc::Endpoint endpoint;
-  std::shared_ptr<Connection> connection = nullptr;  // null: it rests
-  bool up = false;                                   // it takes calls
+  std::shared_ptr<Connection> connection = nullptr;  // null: backing off
+  bool up = false;                                   // it accepts calls
   Duration rest{};                                   // after the last failure
   Loop::TimerId rests = 0;
   Time rests_until{};
@@ -29,12 +29,12 @@ struct Member {
   Time avoided_until{};           // it had no leader, or is a learner
 };
 
-// Who gets a call. Each endpoint has a connection, or several, and calls go
-// round the endpoints that are up. Those that are made in one turn of the loop
-// go over the same connection to each: they leave in one write, and their
-// answers come in few reads. The next turn takes the next one. What fails
-// rests, from 50 ms to 5 s, but shortly while a call waits. Bound to `loop`, as
-// its destructor is.
+// Chooses the connection for each call. Each endpoint has one or more
+// connections, and calls go round-robin to the endpoints that are up. Calls of
+// the same loop iteration share a connection per endpoint, so that they need
+// one write and few reads; the next iteration uses the next connection. A
+// failed connection backs off from 50 ms to 5 s, but only briefly while a call
+// is waiting. Bound to `loop`, including its destructor.
 class Members {
  public:
   // `up` is called when a member has come up.
@@ -42,29 +42,30 @@ class Members {
           uint64_t random_seed, std::function<void()> up);
   ~Members();
 
-  // The endpoints, instead of those before. Calls under way go on.
+  // Replaces the endpoints. Calls in flight continue.
   Status Set(const std::vector<std::string>& endpoints);
   std::vector<std::string> names() const;
 
-  // The one that a call names, which need not be among them.
+  // Returns the member for a call's explicit endpoint, which need not be in the
+  // list.
   StatusOr<std::shared_ptr<Member>> Named(const std::string& endpoint);
 
-  // The next one, if possible another than `last`; null: none is up. They are
-  // dialled then, and so is `only`, if the call is for it alone.
+  // Returns the next member, avoiding `last` if possible, or `only` if that is
+  // set. If none is up, dials them and returns null.
   std::shared_ptr<Member> Pick(const std::shared_ptr<Member>& only,
                                const std::shared_ptr<Member>& last);
-  // Others go before it for a second.
+  // Prefers other members for a second.
   void Avoid(Member* member);
 
-  // Why none is up, for people: "http://10.0.0.1:2379: connect: refused".
+  // Explains why no member is up: "http://10.0.0.1:2379: connect: refused".
   std::string WhyNone(const std::shared_ptr<Member>& only) const;
 
  private:
   void Dial(const std::shared_ptr<Member>& member);
   void DialAfter(Duration rest, const std::shared_ptr<Member>& member);
-  // A call waits for it.
+  // Records that a call is waiting for `member`.
   void Want(const std::shared_ptr<Member>& member);
-  // The connections that a call has first.
+  // Returns the row of connections that a call tries first.
   size_t NextRow();
   void WentDown(const std::shared_ptr<Member>& member, const Status& why);
   bool IsWanted(const Member* member) const;
@@ -78,12 +79,12 @@ class Members {
   Random random_;
   // In rows: one connection to each endpoint, then another to each, and so on.
   std::vector<std::shared_ptr<Member>> members_;
-  std::vector<std::shared_ptr<Member>> named_;  // by calls alone
+  std::vector<std::shared_ptr<Member>> named_;  // explicit endpoints of calls
 
   size_t column_ = 0;    // the endpoint of the next call
   size_t row_ = 0;       // the connections of this turn of the loop
   size_t together_ = 0;  // calls in this turn
-  // What is to come back later looks at it.
+  // Lets deferred callbacks detect that this object was destroyed.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

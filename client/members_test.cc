@@ -17,7 +17,7 @@ namespace {
 
 using Given = std::vector<std::shared_ptr<Member>>;
 
-// A way to nowhere.
+// A connection that does nothing.
 class IdleConnection : public Connection {
  public:
   CallId Call(const CallHeaders&, std::string_view, Done) override { return 0; }
@@ -28,7 +28,7 @@ class IdleConnection : public Connection {
   }
 };
 
-// Its connections are up soon, but for those to "http://down:1".
+// Its connections come up quickly, except those to "http://down:1".
 class IdleConnector : public Connector {
  public:
   explicit IdleConnector(Loop* loop) : loop_(loop) {}
@@ -56,7 +56,7 @@ class MembersTest : public testing::Test {
     Turn(1);
   }
 
-  // Who gets so many calls that are made in one turn of the loop.
+  // Returns the members picked for `calls` calls in one loop iteration.
   Given Turn(int calls) {
     Given given;
     loop_->Post([&] {

@@ -12,7 +12,7 @@
 
 namespace strata::client {
 
-// Where a thread waits for what a callback takes:
+// Blocks a thread until a callback receives its result:
 //
 //   Waiter<std::string> waiter;
 //   channel->Call(method, request, terms, waiter.taker());

@@ -6,15 +6,15 @@
 
 #include "strata.h"
 
-// Calls that keep no thread waiting, where the store can do that. The embedded
-// one answers by itself: there the call is made here and now, and `done` is
-// called before it returns. A client calls `done` on its own thread.
+// Calls that are asynchronous if the store supports it. An embedded store
+// executes them synchronously, and calls `done` before they return. A client
+// calls `done` on its own thread.
 namespace strata {
 
 template <typename T>
 using Answered = std::function<void(StatusOr<T>)>;
 
-// What a Db can be beside, if it only passes calls on.
+// An additional interface for a Db that only forwards calls.
 class AtOnce {
  public:
   virtual ~AtOnce() = default;
@@ -26,11 +26,11 @@ class AtOnce {
 };
 
 void KeepLeaseAliveAtOnce(Db* db, LeaseId id, Answered<int64_t> done);
-// `timeout` is for stores over a network. 0: what the client has for all calls.
+// `timeout` applies to remote stores. 0: the client's default.
 void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
                Answered<TxnResult> done);
-// Does not wait until the watch has begun: Next() does. So it must be from a
-// revision on, or something would be left out.
+// Does not wait until the watch is created; Next() does. So the request must
+// have a start revision, or events could be missed.
 StatusOr<std::unique_ptr<WatchReader>> WatchAtOnce(Db* db,
                                                    const WatchRequest& request);
 

@@ -20,7 +20,7 @@ Keys CandidatesOf(std::string_view name) {
   return KeysWithPrefix(std::string(name) + "/");
 }
 
-// Who leads, and the store's revision when it did.
+// Returns the leader, and sets *revision to the revision of that read.
 StatusOr<std::optional<Leader>> FirstOf(const Db* db, std::string_view name,
                                         Revision* revision) {
   if (db == nullptr) return InvalidArgumentError("the Db is null");
@@ -95,10 +95,10 @@ Status LeaderReader::Look() {
 void LeaderReader::Take(const WatchedChange& change) {
   if (leader_.has_value() && change.kv->key != leader_->key) return;
   if (change.is_delete) {
-    look_ = leader_.has_value();  // for whose turn it is
+    look_ = leader_.has_value();  // to find the successor
     return;
   }
-  // Where nobody was, the first to come leads.
+  // If there was no leader, the first new candidate leads.
   leader_ = ToLeader(*change.kv);
   is_new_ = true;
 }
@@ -113,7 +113,7 @@ StatusOr<std::optional<Leader>> LeaderReader::Next(Duration timeout) {
     if (std::exchange(is_new_, false)) return leader_;
     if (std::exchange(waited, true)) break;
     auto next = reader_->Next(timeout);
-    // What comes next has been compacted: what is now counts.
+    // The next events were compacted, so read the current leader instead.
     look_ = next.status().code() == Code::kOutOfRange;
     if (look_) continue;
     if (!next.ok()) return next.status();

@@ -29,7 +29,7 @@ class ElectionTest : public testing::Test {
     if (!leader.ok()) return leader.ToString();
     return *leader ? (*leader)->value : "(nobody)";
   }
-  // The next that `reader` tells.
+  // Returns the next leader that `reader` reports.
   static std::string Next(LeaderReader* reader) {
     for (int i = 0; i < 100; ++i) {
       const auto leader = reader->Next(seconds(1));
@@ -94,7 +94,7 @@ TEST_F(ElectionTest, WhoseKeyIsGoneLeadsNoMore) {
   EXPECT_EQ(LeaderNow(), "three");
 }
 
-// An earlier session with this lease was a candidate, and its program ended.
+// An earlier session with this lease was a candidate, and its process exited.
 TEST_F(ElectionTest, GoesOnAfterARestart) {
   const auto session = NewSession();
   const auto other = NewSession();
@@ -138,7 +138,7 @@ TEST_F(ElectionTest, ReadersHearOfEachLeaderAndItsWords) {
   ASSERT_EQ(first.Resign(), Status::Ok());
   EXPECT_EQ(waits.get(), Status::Ok());
   EXPECT_EQ(Next(early->get()), "two");
-  // What it has not read may be compacted.
+  // The reader's unread events may be compacted.
   ASSERT_EQ(second.Proclaim("due"), Status::Ok());
   ASSERT_EQ(second.Proclaim("deux"), Status::Ok());
   ASSERT_EQ(db_->Compact(db_->revision()), Status::Ok());

@@ -29,7 +29,7 @@ class LockTest : public testing::Test {
   int64_t Waiting() {
     return db_->Range({.range = {"l/", "l0"}, .count_only = true})->count;
   }
-  // Keys are taken back in the background.
+  // Keys are deleted in the background.
   void AwaitWaiting(int64_t count) {
     const Time end = keeper_.loop()->Now() + seconds(20);
     while (Waiting() != count && keeper_.loop()->Now() < end) {
@@ -65,7 +65,7 @@ TEST_F(LockTest, TheFirstHasItAndTheNextGetsIt) {
   EXPECT_EQ(Waiting(), 0);
 }
 
-// What etcd's own clients put, and look for.
+// The key has the format that etcd's clients use.
 TEST_F(LockTest, TheKeyIsEtcds) {
   const auto session = NewSession();
   NamedLock lock(*session, "l");
@@ -143,7 +143,7 @@ TEST_F(LockTest, ALostSessionEndsAllWaits) {
             "FailedPrecondition: lock l: the session is lost");
   EXPECT_EQ(Waiting(), 1);
   EXPECT_EQ(lock.TryLock().status().code(), Code::kFailedPrecondition);
-  // A lease that is revoked elsewhere is found out by a call.
+  // A call detects a lease that was revoked elsewhere.
   ASSERT_EQ(db_->RevokeLease(one->lease()), Status::Ok());
   NamedLock other(*one, "other");
   EXPECT_EQ(other.Lock().code(), Code::kFailedPrecondition);
@@ -167,9 +167,9 @@ TEST_F(LockTest, WaitsForAStoreThatIsAway) {
   EXPECT_EQ(Waiting(), 0);
 }
 
-// --- many, with trouble ---
+// --- contention and faults ---
 
-// Each thread locks and unlocks, gives up, is stopped and begins anew.
+// Each thread locks, unlocks, gives up, is stopped and starts again.
 class Crowd {
  public:
   using Take = std::function<bool(NamedLock*, Random*)>;
@@ -231,7 +231,7 @@ TEST_F(LockTest, OneAtATimeWhateverHappens) {
   EXPECT_EQ(Waiting(), 0);
 }
 
-// A session may go while its locks wait, are taken and given back.
+// A session may end while its locks are awaited, acquired and released.
 TEST_F(LockTest, SessionsThatEndAtAnyMoment) {
   Random random(5);
   for (int i = 0; i < 200; ++i) {
@@ -256,7 +256,7 @@ TEST_F(LockTest, SessionsThatEndAtAnyMoment) {
   EXPECT_EQ(Waiting(), 0);
 }
 
-// The test above would find a lock that excludes nobody.
+// Checks that the test above would detect a lock without mutual exclusion.
 TEST_F(LockTest, TheCrowdFindsABadLock) {
   Crowd crowd(&troubled_, &keeper_, [](NamedLock*, Random*) { return true; });
   crowd.Run(4, 20);

@@ -8,9 +8,9 @@
 namespace strata {
 namespace {
 
-// Nothing is known of the values yet, and each may have a megabyte and a half.
+// Start small: the value sizes are unknown, and each may be 1.5 MB.
 constexpr int64_t kFirstKeys = 16;
-// From one piece to the next: a few small values say little of the rest.
+// The growth limit per piece: a few small values predict little about the rest.
 constexpr int64_t kGrowthMax = 8;
 
 }  // namespace
@@ -32,7 +32,7 @@ StatusOr<std::vector<Record>> Pieces::Next() {
   if (options_.revision <= Revision()) options_.revision = piece.revision;
   done_ = !piece.more || records.empty();
   if (!done_) {
-    // The next key there can be.
+    // The smallest possible next key.
     keys_.key.assign(records.back()->key).push_back('\0');
     Guess(piece);
   }

@@ -15,7 +15,7 @@ using Content = std::map<std::string, std::string>;
 
 class PiecesTest : public testing::Test {
  protected:
-  // Keys of many sizes, and some beside them.
+  // Writes keys of many sizes, and some outside the range.
   Content Fill(int keys) {
     Random random(7);
     Content content;
@@ -50,7 +50,7 @@ TEST_F(PiecesTest, AllOfItAtOneRevision) {
     }
     EXPECT_LT(bytes, 300000U);
     ++count;
-    // Others go on changing it.
+    // Concurrent writes.
     ASSERT_TRUE(db_->DeleteRange({.range = {"k/9", "k/95"}}).ok());
     ASSERT_TRUE(db_->Put("k/1" + std::to_string(count), "new").ok());
   }

@@ -69,7 +69,7 @@ StatusOr<RangeResult> CutPrefix(size_t size, RangeResult result) {
   size_t total = 0;
   for (const std::string_view each : result.kvs) total += each.size();
   const auto bytes = std::make_shared<std::string>();
-  bytes->reserve(total);  // it never moves: each gets shorter
+  bytes->reserve(total);  // never reallocates: each item shrinks
   for (std::string_view& each : result.kvs) {
     std::string_view key;
     if (!engine::DecodeKey(each, &key) || key.size() <= size) {

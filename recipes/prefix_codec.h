@@ -11,9 +11,9 @@
 
 namespace strata {
 
-// Puts a prefix before the keys of requests. What it returns borrows from it
-// and from the request. An empty key stays empty: the store refuses it in its
-// own words. A value for one call.
+// Adds a prefix to the keys of requests. Results borrow from this object and
+// from the request. An empty key stays empty, so that the store returns its
+// usual error. Create one per call.
 class AddPrefix {
  public:
   explicit AddPrefix(std::string_view prefix) : prefix_(prefix) {}
@@ -21,7 +21,7 @@ class AddPrefix {
   AddPrefix& operator=(const AddPrefix&) = delete;
 
   std::string_view operator()(std::string_view key);
-  // The end of the store is that of the prefix.
+  // An open-ended range stops at the end of the prefix.
   KeyRange operator()(const KeyRange& range);
   RangeRequest operator()(RangeRequest request);
   PutRequest operator()(PutRequest request);
@@ -37,11 +37,11 @@ class AddPrefix {
   }
 
   const std::string_view prefix_;
-  std::deque<std::string> strings_;  // where they are they stay
+  std::deque<std::string> strings_;  // a deque keeps addresses stable
 };
 
-// Takes the first `size` bytes off the keys of results, which are copied for
-// that. DataLoss if there is a key that is not longer.
+// Strip the first `size` bytes from the keys of a result, which requires a
+// copy. DataLoss if a key is not longer than that.
 StatusOr<RangeResult> CutPrefix(size_t size, RangeResult result);
 StatusOr<PutResult> CutPrefix(size_t size, PutResult result);
 StatusOr<DeleteRangeResult> CutPrefix(size_t size, DeleteRangeResult result);

@@ -61,7 +61,7 @@ class PrefixedDb : public Db, public AtOnce {
                               const WriteOptions& options) override;
   void TxnAtOnce(const TxnRequest& request, Duration timeout,
                  Answered<TxnResult> done) override {
-    // The answer may come when this object is gone.
+    // The response may arrive after this object is destroyed.
     strata::TxnAtOnce(db_, AddPrefix(prefix_)(request), timeout,
                       [size = prefix_.size(),
                        done = std::move(done)](StatusOr<TxnResult> result) {

@@ -34,7 +34,7 @@ class PrefixedTest : public testing::Test {
     ASSERT_TRUE(zoo_->Put("dog", "2").ok());
   }
   void TearDown() override {
-    // Nothing inside may touch what is outside.
+    // Operations on the prefixed Db must not affect keys outside it.
     for (const char* key : {"zoo", "zoo/", "zoo0", "zop", "a"}) {
       const auto found = db_->Get(key);
       ASSERT_TRUE(found.ok() && found->has_value()) << key;
@@ -136,7 +136,7 @@ TEST_F(PrefixedTest, LeasesAndLocks) {
   EXPECT_FALSE(*same.TryLock());
 }
 
-// Prefixes at the edges: none, one in another, and one without a next one.
+// Edge cases: an empty prefix, a nested one, and one without a successor.
 TEST_F(PrefixedTest, PrefixesOfAnyKind) {
   const auto all = Prefixed(db_.get(), "");
   EXPECT_EQ(Range(*all, {.range = {"zoo/", "zoo/z"}}),

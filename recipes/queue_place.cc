@@ -8,13 +8,13 @@
 namespace strata {
 namespace {
 
-// The store was away, or the way to it: it may be there again soon.
+// Whether the store was unreachable, so that a retry may succeed.
 bool IsAway(const Status& status) {
   return status.code() == Code::kUnavailable ||
          status.code() == Code::kDeadlineExceeded;
 }
 
-// The key of a place that was created first or, before `created`, last.
+// Read the oldest key in the queue, or the newest one before `created`.
 Action GetFirst(const std::string& prefix) {
   return Get({.range = KeysWithPrefix(prefix).range(),
               .limit = 1,
@@ -37,16 +37,15 @@ Status KeyIsGone() {
 
 }  // namespace
 
-// A call whose answer may come when nobody waits for it any more. Until the
-// answer is there, only functions given to the core's Update and Await touch
-// it.
+// A call whose response may arrive after its caller stopped waiting. Until
+// then, it is accessed only inside the core's Update and Await.
 struct QueuePlace::Call {
   std::optional<StatusOr<TxnResult>> result = std::nullopt;
-  std::function<void()> then = nullptr;  // what was to wait for the answer
+  std::function<void()> then = nullptr;  // runs after the response
 };
 
-// Takes a key back, for as long as that takes. It outlives the place, whose
-// name is free for the session's others when it is done.
+// Deletes a key, retrying as long as necessary. Outlives the QueuePlace, and
+// releases its name within the session when it is done.
 class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
  public:
   explicit Removal(const QueuePlace& place)
@@ -55,7 +54,7 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
         key_(place.key_),
         created_(place.created_) {}
 
-  // A call that was late would delete a later key as well, but for the compare.
+  // The compare keeps a delayed call from deleting a later key.
   void Step() {
     strata::Txn txn;
     if (created_ == Revision()) {
@@ -90,14 +89,14 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
     Step();
   }
   void End(const Status& outcome) {
-    core_->Free(prefix_);  // before anybody is told
+    core_->Free(prefix_);  // before waiters are notified
     core_->Update([&] { outcome_ = outcome; });
   }
 
   const std::shared_ptr<SessionCore> core_;
   const std::string prefix_;
   const std::string key_;
-  Revision created_;               // used by one step after the other
+  Revision created_;               // used by one step at a time
   std::optional<Status> outcome_;  // set in Update, and awaited by Await
 };
 
@@ -149,8 +148,8 @@ StatusOr<bool> QueuePlace::Enter(std::string_view value) {
                               .Else(Get(key_), first)));
   created_ = answer.revision;
   if (!answer.succeeded) {
-    // From a call that was made though it seemed to fail, or from an earlier
-    // session with this lease.
+    // The key is from a call that was applied although it seemed to fail, or
+    // from an earlier session with this lease.
     const std::optional<Record> own = answer.record(0);
     created_ = (*own)->create_revision;
     if ((*own)->value != value) RETURN_IF_ERROR(Rewrite(value));
@@ -192,14 +191,15 @@ Status QueuePlace::Take(std::string_view value, Duration timeout) {
 StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
   if (held_) return FailedPreconditionError("already held");
   waiter_.deadline = core_->Deadline(timeout);
-  // Not our own key, if it is just being taken back.
+  // Wait for a pending removal, so that our own key does not count as a holder.
   if (removal_ != nullptr) RETURN_IF_ERROR(removal_->Await(waiter_));
   waiter_.deadline = Time();
   const Status reserved = core_->Reserve(waiter_, prefix_);
   if (reserved.code() == Code::kDeadlineExceeded) return false;
   RETURN_IF_ERROR(reserved);
   waiter_.deadline = core_->Deadline(timeout);
-  // A key that comes and goes would disturb those who wait.
+  // Put the key only if the queue is empty: a transient key would disturb
+  // waiters.
   const auto answer =
       Commit(Txn()
                  .If(CreateRevision(KeysWithPrefix(prefix_)) == Revision())
@@ -234,14 +234,14 @@ Status QueuePlace::Write(std::string_view value, Duration timeout) {
   if (!held_) return FailedPreconditionError("not held");
   waiter_.deadline = core_->Deadline(timeout);
   Status written = Rewrite(value);
-  if (written == KeyIsGone()) TakeBack();  // and the name with it
+  if (written == KeyIsGone()) TakeBack();  // also releases the name
   return written;
 }
 
 Status QueuePlace::Leave(Duration timeout) {
   if (held_) TakeBack();
   if (removal_ == nullptr) return Status::Ok();
-  // Stop ends what waits for others, not this.
+  // Stop cancels only waits for other holders, not this one.
   return removal_->Await({.deadline = core_->Deadline(timeout)});
 }
 
@@ -252,7 +252,8 @@ void QueuePlace::TakeBack() {
   bool now = true;
   core_->Update([&] {
     if (call_ == nullptr || call_->result.has_value()) return;
-    // Else the key might be put after it was looked for.
+    // Wait for the call, or the key could be put after the removal looked for
+    // it.
     call_->then = [removal = removal_] { removal->Step(); };
     now = false;
   });
@@ -264,7 +265,8 @@ Compare QueuePlace::Owned() const {
   return {.range = {key_, {}},
           .result = CompareResult::kEqual,
           .target = CompareTarget::kCreate,
-          // A key that is not held has no revision: this never holds.
+          // No key has revision -1, so the compare fails if the key is not
+          // held.
           .number = held_ ? created_.value() : -1};
 }
 

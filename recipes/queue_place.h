@@ -12,31 +12,31 @@
 
 namespace strata {
 
-// A session's place in the queue for a name, by etcd's recipe for locks and
-// elections, which etcdctl and servers play too: each who wants the name puts a
-// key of its own, "name/" and its lease in hexadecimal; the key created first
-// has the name; each of the others watches the key created just before its own.
+// A session's position in the queue for a name. It follows etcd's recipe for
+// locks and elections, as etcdctl and the servers do. Each contender puts its
+// own key, "name/" plus its lease ID in hexadecimal. The oldest key holds the
+// name, and every other contender watches the key created just before its own.
 //
-// Used by one thread, but for Stop. Failures of the store are waited out: all
-// that is asked may be asked again.
+// Used by one thread, except for Stop. All requests are idempotent, and are
+// retried while the store is unavailable.
 class QueuePlace {
  public:
   QueuePlace(const Session& session, std::string_view name);
-  // Takes the key back without waiting for that.
+  // Deletes the key in the background.
   ~QueuePlace();
   QueuePlace(const QueuePlace&) = delete;
   QueuePlace& operator=(const QueuePlace&) = delete;
 
-  // Puts the key and waits for the turn. After an error the key is taken back,
-  // as soon as the store can be reached.
+  // Puts the key and waits until it is the oldest. After an error the key is
+  // deleted, as soon as the store is reachable.
   Status Take(std::string_view value, Duration timeout);
-  // Without waiting for others: false if any is there.
+  // Like Take, but returns false if there is another contender.
   StatusOr<bool> TryTake(std::string_view value, Duration timeout);
   // Changes the value of the key that is held.
   Status Write(std::string_view value, Duration timeout);
-  // Takes the key back, which goes on after a DeadlineExceeded.
+  // Deletes the key. After DeadlineExceeded, that continues in the background.
   Status Leave(Duration timeout);
-  // Ends a Take that waits, and those to come. Any thread.
+  // Cancels a waiting Take, and all later ones. Any thread.
   void Stop() { core_->Stop(&waiter_); }
 
   bool held() const { return held_ && !core_->lost(); }
@@ -49,11 +49,10 @@ class QueuePlace {
   struct Call;
   class Removal;
 
-  // Waits for the answer. What failed because the store was away is tried
-  // again.
+  // Waits for the response, and retries while the store is unavailable.
   StatusOr<TxnAnswer> Commit(const Txn& txn);
   StatusOr<TxnAnswer> CommitOnce(const Txn& txn);
-  // Has the key put. True if it is the first.
+  // Puts the key. Returns true if it is the oldest.
   StatusOr<bool> Enter(std::string_view value);
   Status AwaitTurn();
   Status Rewrite(std::string_view value);
@@ -63,9 +62,9 @@ class QueuePlace {
   const std::string prefix_;
   const std::string key_;
   SessionCore::Waiter waiter_;
-  std::shared_ptr<Call> call_;        // not answered yet, or null
+  std::shared_ptr<Call> call_;        // in flight, or null
   std::shared_ptr<Removal> removal_;  // the last one
-  Revision created_{};  // of the key; 0: not known, or there is none
+  Revision created_{};                // of the key; 0: unknown or no key
   bool held_ = false;
 };
 

@@ -21,7 +21,7 @@ StatusOr<std::unique_ptr<Session>> Session::Open(Db* db, SessionKeeper* keeper,
   if (ttl_seconds < 1) {
     return InvalidArgumentError("a session's TTL must be at least one second");
   }
-  // The store counts from when it gets the call, which is later.
+  // A safe lower bound: the store starts the TTL when it receives the call.
   const Time sent = keeper->loop()->Now();
   LeaseId lease = options.lease;
   if (lease == LeaseId()) {
@@ -40,7 +40,7 @@ Session::~Session() { core_->Close(); }
 Status Session::Close() {
   core_->Close();
   const Status revoked = db_->RevokeLease(core_->lease());
-  // It had ended by itself.
+  // NotFound means that the lease has already expired.
   return revoked.code() == Code::kNotFound ? Status::Ok() : revoked;
 }
 

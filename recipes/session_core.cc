@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kPause = std::chrono::milliseconds(50);
 constexpr Duration kLaterPause = std::chrono::milliseconds(500);
-// A wait looks again after so long: the system's clocks know no longer ones.
+// The longest single wait; very long timeouts overflow the system's clocks.
 constexpr Duration kWaitMax = std::chrono::hours(1);
 
 constexpr int kRenewalsPerTime = 3;
@@ -124,7 +124,7 @@ Status SessionCore::AwaitNext(Waiter* waiter, WatchReader* reader) {
     lock.Unlock();
     const auto next = reader->Next(timeout);
     lock.Lock();
-    // What was compacted may have been it.
+    // The compacted events may have included the deletion.
     if (next.status().code() == Code::kOutOfRange) break;
     ended = next.ok() ? WhyEnded(*waiter) : next.status();
     if (next.ok() && next->has_value() && !(*next)->changes.empty()) break;
@@ -164,7 +164,7 @@ void SessionCore::Extend(Time sent, int64_t ttl_seconds) {
   end_ = std::max(end_, sent + ttl_);
 }
 
-// There is one timer for renewals: the next one, or a retry that comes before.
+// One timer serves both the next renewal and an earlier retry.
 void SessionCore::RenewAfter(Duration delay) {
   loop_->Cancel(renewal_);
   renewal_ =
@@ -176,7 +176,7 @@ void SessionCore::Renew() {
     MutexLock lock(&mutex_);
     if (LostNow()) return;
     ++calls_;
-    // Whatever becomes of this one: it may get no answer for long.
+    // Schedule the next renewal now, because this one may hang.
     RenewAfter(ttl_ / kRenewalsPerTime);
   }
   KeepLeaseAliveAtOnce(db_, lease_,
@@ -189,11 +189,11 @@ void SessionCore::Renew() {
 
 void SessionCore::Renewed(Time sent, const StatusOr<int64_t>& ttl_seconds) {
   const bool gone = ttl_seconds.ok()
-                        ? *ttl_seconds <= 0  // so etcd says it
+                        ? *ttl_seconds <= 0  // as etcd reports it
                         : ttl_seconds.status().code() == Code::kNotFound;
   if (gone) return LeaseIsGone();
   MutexLock lock(&mutex_);
-  // Who has been told that the lease is lost is not told otherwise.
+  // Once a lease is reported as lost, it stays lost.
   if (LostNow()) return;
   if (ttl_seconds.ok()) return Extend(sent, *ttl_seconds);
   RenewAfter(std::min<Duration>(ttl_ / kRenewalsPerTime / kRetriesPerRenewal,

@@ -15,63 +15,63 @@
 
 namespace strata {
 
-// What a session shares with its locks and elections, which may outlive it.
-// They reach the store through it alone, so that none does when the session is
-// closed. Thread-safe.
+// The state that a session shares with its locks and elections, which may
+// outlive it. They reach the store only through this class, so none does after
+// the session is closed. Thread-safe.
 class SessionCore : public std::enable_shared_from_this<SessionCore> {
  public:
-  // Who waits, until when, and whether somebody has put an end to it.
+  // A waiting caller's deadline and cancellation state.
   struct Waiter {
     Time deadline = Time::max();
     // The core's mutex guards these two. An annotation cannot name it, as a
     // waiter does not know its core.
     bool stopped = false;
-    WatchReader* reader = nullptr;  // what it sleeps in
+    WatchReader* reader = nullptr;  // the watch that it blocks on
   };
 
   // `db` and `loop` are not used after Close.
   SessionCore(Db* db, Loop* loop, LeaseId lease, std::function<void()> on_lost)
       : db_(db), loop_(loop), lease_(lease), on_lost_(std::move(on_lost)) {}
 
-  // Begins to renew the lease, which got its time by a call sent at `sent`.
+  // Starts renewing the lease, whose TTL was set by a call sent at `sent`.
   void Begin(Time sent, int64_t ttl_seconds);
-  // Ends what waits, and waits until it has.
+  // Cancels all waits, and blocks until they have returned.
   void Close();
 
   LeaseId lease() const { return lease_; }
   bool lost() const;
   Duration left() const;
-  // The store says that there is no such lease.
+  // Records that the store reported the lease as not found.
   void LeaseIsGone();
 
   // `timeout` from now; Duration::max() is never.
   Time Deadline(Duration timeout) const;
 
-  // What is left of a wait, as a timeout of a client's call: 0 is no end.
+  // The time left of a wait, as the timeout of a client call; 0 is unlimited.
   Duration Remaining(const Waiter& waiter) const;
-  // Why nothing is held any more.
+  // The error for a lost session.
   static Status Lost();
 
-  // Makes a transaction, and calls `done` once: here and now, or on a thread of
-  // the store. A session that is lost still may; one that is closed gives an
-  // error. `timeout` is as in TxnAtOnce.
+  // Runs a transaction and calls `done` once, synchronously or on a thread of
+  // the store. Works in a lost session, but fails in a closed one. `timeout` is
+  // as in TxnAtOnce.
   void Txn(const TxnRequest& request, Duration timeout,
            Answered<TxnResult> done);
   // Waits until `key` may have been deleted, at `revision` or later.
   Status AwaitChange(Waiter* waiter, std::string_view key, Revision revision);
 
-  // Waits for `done`, which is called with the mutex held. Else why not:
-  // DeadlineExceeded, Canceled by Stop, FailedPrecondition if the session is
-  // lost.
+  // Waits until `done`, which is called with the mutex held, returns true.
+  // Fails with DeadlineExceeded, Canceled after Stop, or FailedPrecondition if
+  // the session is lost.
   Status Await(const Waiter& waiter, const std::function<bool()>& done);
-  // Waits a moment before something is tried again.
+  // Sleeps briefly before a retry.
   Status Pause(const Waiter& waiter);
-  // Changes what an Await waits for.
+  // Changes state that an Await may be waiting for.
   void Update(const std::function<void()>& change);
   void Stop(Waiter* waiter);
 
-  // Waits until nobody in this session has `name`, and takes it: the key of a
-  // session tells its locks apart from those of others, not from each other.
+  // Waits until no other lock of this session has `name`, and reserves it. This
+  // is needed because all of a session's locks for one name use the same key.
   Status Reserve(const Waiter& waiter, const std::string& name);
   void Free(const std::string& name);
 
@@ -79,7 +79,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void TryLater(std::function<void()> function);
 
  private:
-  // False if it is closed. Else the store may be called until Leave.
+  // Returns false if the session is closed. Otherwise the caller may use the
+  // store until Leave.
   bool Enter();
   void Leave();
 
@@ -88,7 +89,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   void EndWaits() REQUIRES(mutex_);
   Status AwaitNext(Waiter* waiter, WatchReader* reader);
 
-  // The lease has its time since `sent`.
+  // Records that the TTL was reset no earlier than `sent`.
   void Extend(Time sent, int64_t ttl_seconds) REQUIRES(mutex_);
   void RenewAfter(Duration delay) REQUIRES(mutex_);
   void CheckAtEnd() REQUIRES(mutex_);
@@ -109,8 +110,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Time end_ GUARDED_BY(mutex_){};  // of the lease, at the earliest
   Loop::TimerId renewal_ GUARDED_BY(mutex_) = 0;
   Loop::TimerId check_ GUARDED_BY(mutex_) = 0;
-  bool gone_ GUARDED_BY(mutex_) = false;     // the store has said so
-  bool told_ GUARDED_BY(mutex_) = false;     // all who wait, and on_lost
+  bool gone_ GUARDED_BY(mutex_) = false;     // as reported by the store
+  bool told_ GUARDED_BY(mutex_) = false;     // waiters, on_lost notified
   bool telling_ GUARDED_BY(mutex_) = false;  // on_lost runs
   bool closed_ GUARDED_BY(mutex_) = false;
   int calls_ GUARDED_BY(mutex_) = 0;  // between Enter and Leave

@@ -18,7 +18,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Renewals as a test wants them, on a clock of its own.
+// Scripts the results of renewals, on a simulated clock.
 class ScriptedDb : public TroubledDb {
  public:
   ScriptedDb(Db* db, SimWorld* world, SimLoop* loop)
@@ -49,7 +49,7 @@ class SessionTimeTest : public testing::Test {
     ASSERT_TRUE(session.ok()) << session.status();
     session_ = *std::move(session);
   }
-  // Until when the last renewal before `time` has made it last.
+  // The expiry according to the last renewal before `time`.
   Time EndAt(Time time) const {
     Time end = seconds(30);
     for (const Time sent : scripted_.sent) {
@@ -97,7 +97,7 @@ TEST_F(SessionTimeTest, EndsWithTheLastRenewalThatWasGood) {
   world_.RunFor(milliseconds(1));
   EXPECT_TRUE(session_->lost());
   EXPECT_EQ(lost_at_, std::vector<Time>{end});
-  // Nor does it come back, or ask again.
+  // A lost session neither recovers nor sends more renewals.
   scripted_.answer = 30;
   const size_t sent = scripted_.sent.size();
   world_.RunFor(seconds(100));
@@ -106,13 +106,13 @@ TEST_F(SessionTimeTest, EndsWithTheLastRenewalThatWasGood) {
   EXPECT_EQ(scripted_.sent.size(), sent);
 }
 
-// The lease lasts from when the renewal came to the store, which is not known:
-// it was not before it was sent.
+// The TTL starts when the store receives the renewal. That time is unknown, but
+// not before the renewal was sent.
 TEST_F(SessionTimeTest, CountsFromWhenARenewalWasSent) {
   scripted_.delay = seconds(9);
   world_.RunFor(seconds(19));
   EXPECT_EQ(session_->left(), seconds(21));
-  // One that comes too late changes nothing.
+  // A late response changes nothing.
   scripted_.delay = seconds(31);
   world_.RunFor(seconds(200));
   EXPECT_EQ(lost_at_, std::vector<Time>{seconds(40)});
@@ -175,7 +175,7 @@ TEST_F(SessionTest, AnotherGoesOnWithItsLease) {
       Code::kInvalidArgument);
 }
 
-// It ends for its program before it can for others.
+// The owner must see the session as lost before other clients can.
 TEST_F(SessionTest, IsLostBeforeItsKeysAre) {
   std::promise<void> lost;
   auto session =
@@ -207,7 +207,7 @@ TEST_F(SessionTest, MayBeDestroyedWhenItIsLost) {
   EXPECT_EQ(session, nullptr);
 }
 
-// At any moment of its life, and many at once on one thread.
+// Destroys sessions at random times, while many share one thread.
 TEST_F(SessionTest, ComeAndGo) {
   Random random(3);
   std::atomic<int> lost = 0;

@@ -115,7 +115,7 @@ StatusOr<TxnAnswer> Txn::Commit(Db* db) const {
 
 namespace {
 
-// What each kind of operation has answered.
+// Converts the result of each kind of operation.
 struct ToAnswer {
   StatusOr<ActionAnswer> operator()(const RangeResult& result) const {
     ASSIGN_OR_RETURN(std::vector<Record> records, Decode(result));

@@ -46,7 +46,7 @@ TEST_F(TxnTest, ThenOrElse) {
   EXPECT_EQ(second->record(1), std::nullopt);
 }
 
-// Whatever it was made of may be gone.
+// A Txn may outlive the strings that it was built from.
 TEST_F(TxnTest, OwnsItsStrings) {
   Txn txn;
   for (int i = 0; i < 20; ++i) {
@@ -81,7 +81,7 @@ TEST_F(TxnTest, EachThingCanBeCompared) {
   EXPECT_FALSE(Holds(strata::Value("a") < "2"));
   EXPECT_TRUE(Holds(Lease("a") == *lease));
   EXPECT_TRUE(Holds(Lease("b") == LeaseId()));
-  // Of a range: each of its keys, and none.
+  // A compare on a range applies to each key; also test an empty range.
   ASSERT_TRUE(db_->Put("b", "2").ok());
   EXPECT_TRUE(Holds(strata::Value(KeysBetween("a", "c")) == "2"));
   EXPECT_FALSE(Holds(Version(KeysBetween("a", "c")) == 2));
@@ -164,7 +164,7 @@ TEST_F(TxnTest, AnUpdateMayLeaveItAndHasAnEnd) {
       db_.get(), "a",
       [&](std::optional<std::string_view> now) {
         ++calls;
-        EXPECT_TRUE(db_->Put("a", Next(now)).ok());  // somebody is faster
+        EXPECT_TRUE(db_->Put("a", Next(now)).ok());  // a concurrent writer wins
         return "mine";
       },
       3);

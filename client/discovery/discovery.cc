@@ -12,9 +12,9 @@ namespace strata::discovery {
 namespace {
 
 constexpr std::string_view kPrefix = "/_etcd/registry/";
-// Others may take their time; who is there is looked at so often.
+// The interval for polling the registry while other members register.
 constexpr Duration kLook = std::chrono::milliseconds(500);
-// As etcd: 2 s, 4 s and so on after calls that failed.
+// As in etcd, back off 2 s, 4 s and so on after failed calls.
 constexpr int kMaxDoublings = 8;
 
 class Joiner {
@@ -51,7 +51,8 @@ class Joiner {
     return UnavailableError("discovery: stopped while waiting for others");
   }
 
-  // Until it succeeds.
+  // Retries `attempt` with exponential backoff, except after
+  // FailedPrecondition.
   Status Again(const std::string& what,
                const std::function<Status()>& attempt) {
     for (int doublings = 1;;
@@ -69,7 +70,7 @@ class Joiner {
     }
   }
 
-  // Whether this member is, or can still be, one of the cluster.
+  // Checks that this member is in the cluster, or can still join it.
   Status Check() {
     RETURN_IF_ERROR(Again("cluster status check", [&]() -> Status {
       RETURN_IF_ERROR(ReadSize());
@@ -125,7 +126,7 @@ class Joiner {
   const Pause& pause_;
   Logger* const logger_;
   size_t size_ = 0;
-  std::vector<Registry::Row> rows_;  // the first ones first
+  std::vector<Registry::Row> rows_;  // in order of registration
 };
 
 }  // namespace

@@ -14,13 +14,13 @@
 
 namespace strata::discovery {
 
-// etcd's v3 discovery: the members of a new cluster meet in another cluster
-// (etcd's or ours), under a token that somebody has made there:
+// etcd's v3 discovery: the members of a new cluster register in another cluster
+// (etcd or Strata), under a token that an operator has created there:
 //
-//   /_etcd/registry/TOKEN/_config/size     how many they will be, in decimal
-//   /_etcd/registry/TOKEN/members/ID       "name=url,name=url" of one of them
+//   /_etcd/registry/TOKEN/_config/size     the cluster size, in decimal
+//   /_etcd/registry/TOKEN/members/ID       a member's "name=url,name=url"
 //
-// Those that registered first, up to the size, are the cluster.
+// The first `size` members to register form the cluster.
 struct DiscoveryOptions {
   std::string token = {};
   std::vector<std::string> endpoints = {};  // HOST:PORT or URLs
@@ -28,7 +28,7 @@ struct DiscoveryOptions {
   Duration request_timeout = std::chrono::seconds(5);
   Duration keepalive_time = std::chrono::seconds(2);
   Duration keepalive_timeout = std::chrono::seconds(6);
-  bool insecure_transport = true;  // but for https:// endpoints
+  bool insecure_transport = true;  // except https:// endpoints
   bool insecure_skip_tls_verify = false;
   std::string cert = {};
   std::string key = {};
@@ -37,8 +37,8 @@ struct DiscoveryOptions {
   std::string password = {};
 };
 
-// The cluster where the members meet: the little of a client that is needed.
-// Each call blocks, up to the request's timeout. Used by one thread.
+// A minimal client of the discovery cluster. Each call blocks for at most the
+// request timeout. Used by one thread.
 class Registry {
  public:
   struct Row {
@@ -56,12 +56,12 @@ class Registry {
       Env* env, const DiscoveryOptions& options);
 };
 
-// Waits; true: the process is to end.
+// Sleeps. Returns true if the process should exit.
 using Pause = std::function<bool(Duration)>;
 
-// Registers `self` ("name=url,...") and waits until all are there. In the form
-// of --initial-cluster. A cluster that does not answer is asked again, for
-// ever; other errors are etcd's.
+// Registers `self` ("name=url,...") and waits until all members have
+// registered. Returns them in the format of --initial-cluster. Retries
+// indefinitely while the registry is unavailable; other errors match etcd's.
 StatusOr<std::string> JoinByDiscovery(Registry* registry,
                                       const std::string& token, MemberId id,
                                       const std::string& self,

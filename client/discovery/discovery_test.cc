@@ -8,8 +8,8 @@
 namespace strata::discovery {
 namespace {
 
-// A registry in memory, which can be away for some calls. Real ones are in
-// tests/e2e/discovery_test.py; here is what is hard to bring about there.
+// An in-memory registry that can be unavailable for some calls. It covers cases
+// that are hard to produce with the real ones of tests/e2e/discovery_test.py.
 class MemoryRegistry : public Registry {
  public:
   StatusOr<std::vector<Row>> Range(const std::string& key,
@@ -68,7 +68,7 @@ class DiscoveryTest : public testing::Test {
 
 TEST_F(DiscoveryTest, TheFirstToRegisterAreTheCluster) {
   Set(kSize, "2");
-  // By id it would be the first; it came while two others registered.
+  // It has the lowest ID, but registered after two others.
   on_pause_ = [this] {
     Set(kMembers + "bb", "b=http://b:1,b=http://b:2");
     Set(kMembers + "1", "a=http://a:1");
@@ -84,7 +84,7 @@ TEST_F(DiscoveryTest, ARaceForTheLastPlaceHasOneWinner) {
   Set(kMembers + "1", "a=http://a:1");
   const auto late = Join(2, "b=http://b:1");
   EXPECT_EQ(late.status().message(), "discovery: cluster is full");
-  // The winner finds itself, however often it starts anew.
+  // The winner still finds itself after a restart.
   const auto cluster = Join(1, "a=http://a:1");
   ASSERT_TRUE(cluster.ok());
   EXPECT_EQ(*cluster, "a=http://a:1");

@@ -17,7 +17,7 @@ namespace {
 
 constexpr int kTries = 2;  // of each server
 
-// What a callback of the library leaves.
+// The result that a c-ares callback stores.
 template <typename Record>
 struct DnsAnswer {
   int code = ARES_SUCCESS;
@@ -76,7 +76,7 @@ struct Dns::Channel {
     if (library) ares_library_cleanup();
   }
 
-  // Until all that was asked is answered, or has timed out.
+  // Runs until all queries have completed or timed out.
   void Run() {
     for (;;) {
       std::array<ares_socket_t, ARES_GETSOCK_MAXNUM> sockets = {};

@@ -11,22 +11,22 @@
 
 namespace strata::discovery {
 
-// Where a service is, as DNS says it (RFC 2782).
+// A DNS SRV record (RFC 2782).
 struct SrvRecord {
-  std::string target = {};  // without the dot at its end
+  std::string target = {};  // without the trailing dot
   uint16_t port = 0;
-  uint16_t priority = 0;  // those with the lowest are asked first
-  uint16_t weight = 0;    // and each of them so often, beside the others
+  uint16_t priority = 0;  // the lowest is preferred
+  uint16_t weight = 0;    // share within a priority
 
   friend bool operator==(const SrvRecord&, const SrvRecord&) = default;
 };
 
-// Asks the system's DNS servers, or others. All calls block until there is an
-// answer or the servers have had their time. Used by one thread.
+// A DNS resolver that uses the system's servers or the given ones. Calls block
+// until a response or a timeout. Used by one thread.
 class Dns {
  public:
-  // `servers`: "127.0.0.1:5353,[::1]:53" instead of those of the system; empty:
-  // the system's. InvalidArgument if they cannot be read.
+  // `servers` is like "127.0.0.1:5353,[::1]:53"; empty means the system's.
+  // InvalidArgument if it cannot be parsed.
   static StatusOr<std::unique_ptr<Dns>> New(const std::string& servers,
                                             Duration timeout);
   ~Dns();
@@ -35,8 +35,8 @@ class Dns {
   // by name. NotFound if there is no record.
   StatusOr<std::vector<SrvRecord>> LookupSrv(const std::string& name);
 
-  // The addresses of a host, as text: "127.0.0.1", "::1"; those of a numeric
-  // one are itself.
+  // Returns a host's addresses as text: "127.0.0.1", "::1". A numeric host
+  // resolves to itself.
   StatusOr<std::vector<std::string>> LookupHost(const std::string& host);
 
  private:

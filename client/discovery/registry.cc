@@ -41,7 +41,7 @@ class ClusterRegistry : public Registry {
   }
 
  private:
-  // What is put is put again with the same value: that does no harm.
+  // Retrying a put is safe here, because it writes the same value.
   StatusOr<std::string> Call(std::string_view method, std::string request) {
     auto answer = channel_->CallAndWait(method, std::move(request),
                                         {.timeout = timeout_, .is_read = true});

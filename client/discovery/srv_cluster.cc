@@ -10,13 +10,13 @@
 namespace strata::discovery {
 namespace {
 
-// One look at DNS.
+// One attempt to find the cluster in DNS.
 class Finder {
  public:
   Finder(Dns* dns, const SrvRequest& request, Logger* logger)
       : dns_(dns), request_(request), logger_(logger) {}
 
-  // Where this member is, to recognise it among the records.
+  // Resolves this member's addresses, to recognize it among the records.
   Status ResolveSelf() {
     for (const std::string& url : request_.advertise_peer_urls) {
       ASSIGN_OR_RETURN(const rpc::Endpoint parsed,
@@ -30,7 +30,7 @@ class Finder {
     return Status::Ok();
   }
 
-  // The error, if no record of the service is of use.
+  // Adds the service's records. Returns an error if none is usable.
   Status Add(const std::string& scheme, const std::string& service) {
     const std::string name = "_" + service + "._tcp." + request_.domain;
     ASSIGN_OR_RETURN(const auto records, dns_->LookupSrv(name));

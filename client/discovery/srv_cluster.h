@@ -10,9 +10,8 @@
 
 namespace strata::discovery {
 
-// --discovery-srv: the members of a new cluster are what DNS says of the
-// services _etcd-server-ssl._tcp.DOMAIN (https) and _etcd-server._tcp.DOMAIN
-// (http), together.
+// --discovery-srv: the members of a new cluster are the SRV targets of both
+// _etcd-server-ssl._tcp.DOMAIN (https) and _etcd-server._tcp.DOMAIN (http).
 struct SrvRequest {
   std::string domain = {};
   std::string service_suffix = {};  // --discovery-srv-name: "_etcd-server-NAME"
@@ -20,9 +19,9 @@ struct SrvRequest {
   std::vector<std::string> advertise_peer_urls = {};
 };
 
-// In the form of --initial-cluster. This member is the one whose address is
-// that of a URL it advertises; the others, whose names are not known, are
-// called 0, 1 and so on. Blocks. Errors are etcd's.
+// Returns the cluster in the format of --initial-cluster. This member is the
+// record whose address matches one of its advertised URLs. The others' names
+// are unknown, so they are named 0, 1 and so on. Blocks. Errors match etcd's.
 StatusOr<std::string> FindSrvCluster(Dns* dns, const SrvRequest& request,
                                      Logger* logger);
 

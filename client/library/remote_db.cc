@@ -31,7 +31,7 @@ using client::Watcher;
 using client::Watches;
 using client::WatchUpdate;
 
-// To one endpoint. Each takes memory before it is connected.
+// Per endpoint. Each connection uses memory even before it is established.
 constexpr int kConnectionsMax = 4096;
 
 constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
@@ -39,8 +39,8 @@ constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kDeleteRange = "/etcdserverpb.KV/DeleteRange";
 constexpr std::string_view kTxn = "/etcdserverpb.KV/Txn";
 
-// What calls go through; shared by a client and its views. The channel stays
-// until all of them are gone: calls after Close end at once.
+// The state that a client shares with its views. The channel lives until all of
+// them are destroyed; calls after Close fail immediately.
 struct Core {
   explicit Core(const ClientOptions& o) : options(o) {}
   ~Core() {
@@ -170,7 +170,7 @@ class RemoteWatchReader : public WatchReader {
   }
 
  private:
-  // On the client's thread, if the client is still there.
+  // Runs `function` on the client's thread, if the client still exists.
   void Post(std::function<void(Watches*)> function) {
     const auto core = core_.lock();
     if (core == nullptr) return;
@@ -194,7 +194,7 @@ client::WatchSpec ToSpec(const WatchRequest& request) {
           .no_delete = request.no_delete};
 }
 
-// Db's calls over a core, on terms that are its own. `Base` is Db, or Client.
+// Implements Db on a Core, with its own call options. `Base` is Db or Client.
 template <typename Base>
 class RemoteDb : public Base {
  public:
@@ -305,7 +305,7 @@ class RemoteDb : public Base {
       const WatchRequest& request) override {
     if (core_->channel->loop()->InLoop()) return client::CallbackWaitsError();
     auto reader = BeginWatch(request, /*on_ready=*/nullptr);
-    // The first that it says is that it has begun.
+    // The first update confirms that the watch was created.
     const Duration timeout = core_->Terms(options_, true).timeout;
     ASSIGN_OR_RETURN(
         const auto begun,
@@ -349,7 +349,7 @@ class RemoteDb : public Base {
   StatusOr<Revision> CurrentRevision() const override {
     StatusOr<Revision> read = Db::CurrentRevision();
     if (read.status().code() != Code::kPermissionDenied) return read;
-    // An empty transaction needs no permission. etcd would answer it from local
+    // An empty transaction needs no permission. etcd would serve it from local
     // state, but sends a nested one through the log, which is linearizable.
     TxnRequest nothing;
     nothing.success.emplace_back(std::make_unique<TxnRequest>());
@@ -388,8 +388,7 @@ class RemoteDb : public Base {
   const CallOptions options_;
 };
 
-// Members shrink their files one after the other, as each stands still while it
-// does.
+// Defragments one member at a time, because each stalls while it does so.
 template <typename Base>
 StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
     std::function<bool(const ShrinkProgress&)> progress) {
@@ -398,7 +397,7 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
     CallSettings terms = core_->Terms(options_, /*is_read=*/false);
     terms.needs_leader = false;
     terms.endpoint = endpoint;
-    CallSettings without_end = terms;  // it takes as long as the file is large
+    CallSettings without_end = terms;  // proportional to the file size
     without_end.timeout = client::kNoTimeout;
     RETURN_IF_ERROR(core_->channel
                         ->CallAndWait("/etcdserverpb.Maintenance/Defragment",
@@ -531,7 +530,7 @@ Status ClientImpl::SyncEndpoints() {
   ASSIGN_OR_RETURN(const std::vector<ClusterMember> members, Members());
   std::vector<std::string> endpoints;
   for (const ClusterMember& member : members) {
-    // A learner answers few calls.
+    // A learner rejects most calls.
     if (member.is_learner) continue;
     endpoints.insert(endpoints.end(), member.client_urls.begin(),
                      member.client_urls.end());

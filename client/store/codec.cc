@@ -34,7 +34,7 @@ std::string EncodeCompare(const Compare& compare) {
   AddInt(&out, 1, static_cast<int>(compare.result));
   AddInt(&out, 2, static_cast<int>(compare.target));
   AddBytes(&out, 3, compare.range.key);
-  // One of several fields: it is there also when it is zero.
+  // A oneof field is encoded even if it is zero.
   switch (compare.target) {
     case CompareTarget::kVersion:
       wire::AppendInt(&out, 4, compare.number);
@@ -111,7 +111,7 @@ Status Read(std::string_view message, const Pin& pin, RangeResult* result) {
   return CheckKeyValues(*result);
 }
 
-// What was there before a change, which has no header of its own.
+// Adds a previous key-value, which has no header of its own.
 void AddPrev(std::string_view kv, const Pin& pin, RangeResult* prev) {
   prev->pin = pin;
   prev->kvs.push_back(kv);

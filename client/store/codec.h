@@ -11,27 +11,28 @@
 #include "base/types.h"
 #include "engine/requests.h"
 
-// The store's requests and results as etcd's messages (proto/rpc.proto, by
-// whose field numbers this goes), without a protobuf library. Results point
-// into the answer's bytes, which they keep.
+// Converts the store's requests and results to and from etcd's messages
+// (proto/rpc.proto), without a protobuf library. Results point into the
+// response's bytes, and keep them alive.
 namespace strata::client {
 
 std::string Encode(const RangeRequest& request, bool serializable);
 std::string Encode(const PutRequest& request);
 std::string Encode(const DeleteRangeRequest& request);
 std::string Encode(const TxnRequest& request, bool serializable);
-// Whether it changes nothing.
+// Whether the transaction is read-only.
 bool IsRead(const TxnRequest& request);
 
-// DataLoss if the bytes are no such message.
+// Return DataLoss for a malformed message.
 StatusOr<RangeResult> DecodeRange(std::string answer);
 StatusOr<PutResult> DecodePut(std::string answer);
 StatusOr<DeleteRangeResult> DecodeDeleteRange(std::string answer);
 StatusOr<TxnResult> DecodeTxn(std::string answer);
 
-// A single number of a message; 0 if it is not there.
+// Returns an integer field of a message; 0 if it is missing.
 int64_t NumberIn(std::string_view message, uint32_t field);
-// A message or text in it; the last one, empty if there is none.
+// Returns the last occurrence of a message or string field; empty if it is
+// missing.
 std::string_view BytesIn(std::string_view message, uint32_t field);
 
 // The revision in a response's header.

@@ -8,7 +8,7 @@
 #include "engine/key_value.h"
 #include "proto/rpc.pb.h"
 
-// By the protobuf library, whose word counts.
+// Compares the codec with the protobuf library, as the reference.
 namespace strata::client {
 namespace {
 

@@ -14,10 +14,10 @@
 namespace strata::client {
 namespace {
 
-// Reading pauses while the caller has this much to take.
+// Reading pauses while this many bytes are waiting for the caller.
 constexpr size_t kWaitingBytesMax = 2 << 20;
 
-// Between the stream and the calling thread.
+// Passes messages from the stream to the calling thread.
 class Queue : public StreamReader {
  public:
   bool OnMessage(std::string_view bytes) override {
@@ -35,7 +35,8 @@ class Queue : public StreamReader {
     changed_.Notify();
   }
 
-  // The next message, or how it ended. `*more`: the stream is to go on.
+  // Returns the next message or the final status. Sets `*more` if the caller
+  // should resume the stream.
   StatusOr<std::optional<std::string>> Next(bool* more) {
     const MutexLock lock(&mutex_);
     while (messages_.empty() && !end_.has_value())
@@ -61,7 +62,7 @@ class Queue : public StreamReader {
   std::optional<Status> end_ GUARDED_BY(mutex_);
 };
 
-// Gives on all but the last 32 bytes, which must be the sum of the others.
+// Forwards all but the last 32 bytes, which must be the SHA-256 of the rest.
 class Checked {
  public:
   explicit Checked(const std::function<Status(const DownloadPiece&)>& take)

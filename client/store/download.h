@@ -20,17 +20,17 @@ Status ReadStream(Channel* channel, std::string_view method,
                   Duration limit,
                   const std::function<Status(std::string_view)>& take);
 
-// What a member sends of its database, as it comes.
+// One chunk of a member's database snapshot.
 struct DownloadPiece {
   std::string_view bytes = {};
-  uint64_t remaining_bytes = 0;   // after it, the sum included
-  std::string_view version = {};  // the member's storage version, if it says
+  uint64_t remaining_bytes = 0;   // after it, including the checksum
+  std::string_view version = {};  // the storage version, if reported
 };
 
-// Asks a member for its database (Maintenance.Snapshot) and gives it to `take`,
-// piece by piece, on the caller's thread, which may be slow: the member waits.
-// Checks the SHA-256 with which it ends, and which `take` does not get. An
-// error of `take` ends it. `limit` is ReadStream's. Not in a callback.
+// Downloads a member's database (Maintenance.Snapshot) and passes it to `take`
+// in chunks, on the calling thread, with backpressure. Verifies the trailing
+// SHA-256, which `take` does not receive. An error from `take` aborts the
+// download. `limit` is as in ReadStream. Not in a callback.
 Status DownloadSnapshot(
     Channel* channel, const CallSettings& terms, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take);

@@ -17,7 +17,7 @@ namespace {
 // error then tells a caller that times out which endpoints failed, and why.
 constexpr Duration kConnectionWait = std::chrono::seconds(1);
 
-// A member that is silent for this long may hang, so another one is asked. The
+// A member that is silent for this long may hang, so another one is tried. The
 // wait doubles each time, in case the whole cluster is slow.
 constexpr Duration kSilenceMax = std::chrono::seconds(2);
 
@@ -124,7 +124,7 @@ void Renewals::OnEnd(const Status& status) {
 
 void Renewals::Expire(LeaseId lease, uint64_t number) {
   const auto caller = pending_.at(lease).callers.extract(number);
-  // A member's own error is passed on unchanged: clients of a proxy match it.
+  // A member's own error is forwarded unchanged: clients of a proxy match it.
   const std::string& why = failure_.message();
   if (IsEtcdReason(failure_.reason()) && !IsTokenRefusal(failure_)) {
     return caller.mapped().done(

@@ -15,7 +15,7 @@
 #include "client/store/watches.h"
 #include "proto/rpc.pb.h"
 
-// Watches and lease renewals against a member whose part the tests play.
+// Tests watches and lease renewals against a scripted member.
 namespace strata::client {
 namespace {
 

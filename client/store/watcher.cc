@@ -7,7 +7,7 @@
 namespace strata::client {
 namespace {
 
-// What waits for a reader. One answer may be longer: it is taken whole.
+// Limits of the reader's buffer. A single larger response is still accepted.
 constexpr size_t kWaitingBytes = 1 << 20;
 constexpr size_t kWaitingBatches = 1000;
 

@@ -16,28 +16,29 @@
 
 namespace strata::client {
 
-// Between the stream that all watches of a client share and one reader: what
-// has come and was not read. A reader that does not keep up does not hold up
-// others, and costs no more than a bound: its watch rests, and goes on where it
-// was once there is room. Thread-safe.
+// Buffers unread updates between a client's shared watch stream and one reader.
+// A slow reader neither blocks others nor uses unbounded memory: its watch is
+// paused, and resumes at the same revision once the buffer has space.
+// Thread-safe.
 class Watcher : public std::enable_shared_from_this<Watcher> {
  public:
-  // `on_ready` is called on the client's thread when there is something after
-  // Next had nothing; null: nobody is told.
+  // `on_ready`, which may be null, is called on the client's thread when an
+  // update arrives after Next returned nothing.
   Watcher(WatchSpec spec, std::function<void()> on_ready)
       : on_ready_(std::move(on_ready)), spec_(std::move(spec)) {}
 
   // --- the reader ---
-  // Waits at most `timeout`; nullopt: nothing came, or it was stopped. An error
-  // is said again and again. The first update is kCreated, later ones are
-  // kEvents or kProgress.
+  // Waits at most `timeout`. Returns nullopt on a timeout or after Stop. Errors
+  // are sticky. The first update is kCreated, later ones are kEvents or
+  // kProgress.
   StatusOr<std::optional<WatchUpdate>> Next(Duration timeout);
   void Stop();
   // See WatchReader::NotifyWhenReady.
   void NotifyOnce(const std::function<void()>& on_ready);
-  // The first revision that can be watched, if that is why it ended.
+  // The first revision that can be watched, if a compaction ended the watch.
   Revision compact_revision() const;
-  // True once when a paused watch has room again: Attach is then due.
+  // Returns true once when a paused watch has buffer space again. The caller
+  // must then call Attach.
   bool TakeWakeUp();
 
   // --- the channel's loop ---
@@ -48,8 +49,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
 
  private:
   void Take(Watches* watches, WatchUpdate update);
-  // Wakes a reader that waits. True: on_ready_ is to be called, without the
-  // lock.
+  // Wakes a waiting reader. Returns true if the caller must call on_ready_
+  // after unlocking.
   bool Wake() REQUIRES(mutex_);
 
   const std::function<void()> on_ready_;
@@ -66,8 +67,8 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   size_t bytes_ GUARDED_BY(mutex_) = 0;
   bool rests_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
-  bool asked_ GUARDED_BY(mutex_) = true;  // Next had nothing since it was told
-  Status end_ GUARDED_BY(mutex_);         // OK: it goes on
+  bool asked_ GUARDED_BY(mutex_) = true;  // on_ready_ is armed
+  Status end_ GUARDED_BY(mutex_);         // OK: still running
   Revision compact_revision_ GUARDED_BY(mutex_);
 };
 

@@ -9,8 +9,8 @@
 
 namespace strata {
 
-// Checks what a lock promises: one at a time, and each has a greater revision
-// than those before. Thread-safe.
+// Checks a lock's guarantees: mutual exclusion, and a higher revision for each
+// new holder. Thread-safe.
 class Exclusion {
  public:
   void Enter(Revision revision) {

@@ -7,8 +7,8 @@
 
 namespace strata {
 
-// An empty store for one test. The tests beside the recipes know no more of it:
-// what they are linked with decides where it is.
+// Returns an empty store for one test. The library that the test is linked with
+// decides where the store runs.
 std::unique_ptr<Db> MakeDb();
 
 }  // namespace strata

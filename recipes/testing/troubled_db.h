@@ -15,9 +15,9 @@
 
 namespace strata {
 
-// A store as it looks through a bad network. Answers come later, on a thread of
-// their own. While it is away, calls fail; and one in so many changes is made
-// and its answer lost. Thread-safe; the store outlives it.
+// Simulates a store behind a bad network. Responses arrive later, on a separate
+// thread. Calls fail during an outage, and some writes are applied but lose
+// their response. Thread-safe; the store outlives it.
 class TroubledDb : public Db, public AtOnce {
  public:
   explicit TroubledDb(Db* db, uint64_t seed = 1) : db_(db), random_(seed) {}
