@@ -78,7 +78,7 @@ Status CheckInDns(const std::string& address,
 
 struct AddressCheck::Owner {
   Mutex mutex;
-  IoThread* thread GUARDED_BY(mutex) = nullptr;  // null: the check is gone
+  IoThread* thread GUARDED_BY(mutex) = nullptr;  // null after destruction
 
   bool alive() {
     const MutexLock lock(&mutex);

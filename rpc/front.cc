@@ -34,8 +34,8 @@ Protocol ProtocolOf(std::string_view bytes) {
                                          : Protocol::kHttp2;
 }
 
-// While a connection's first bytes are some, and not enough, they are looked at
-// again after this, and after twice as long each time.
+// If the first bytes do not yet identify the protocol, they are checked again
+// after this delay, which doubles each time.
 constexpr Duration kFirstLook = std::chrono::milliseconds(5);
 
 class FrontImpl;
@@ -67,13 +67,13 @@ class Lobby {
         thread_(thread),
         address_check_(std::make_unique<AddressCheck>(thread)) {}
 
-  // These two on any thread.
+  // These two may be called on any thread.
   FrontImpl* front() const { return front_; }
   IoThread* thread() const { return thread_; }
 
   AddressCheck* address_check() const { return address_check_.get(); }
   Newcomer* Add(const Arrival& arrival);
-  // Destroys it.
+  // Destroys `newcomer`.
   void Remove(Newcomer* newcomer);
   void Close();
 
@@ -89,8 +89,8 @@ class Newcomer {
  public:
   Newcomer(Lobby* lobby, const Arrival& arrival);
 
-  // One of these two is called first. Look peeks at what comes without TLS, and
-  // leaves it to be read.
+  // One of these two is called first. Look peeks at plaintext input without
+  // consuming it.
   void Look();
   void StartTls();
 
@@ -100,7 +100,7 @@ class Newcomer {
   void QueueForTls();
   void OnHandshake(const Status& status);
   void OnAddressChecked(const Status& status);
-  // Reads what comes inside of TLS.
+  // Reads the first bytes inside TLS.
   void ReadTls();
   ConnectionInfo Info() const;
   std::unique_ptr<Socket> Release();
@@ -114,7 +114,7 @@ class Newcomer {
   FrontImpl* const front_;
   const FrontAddress* const address_;
   const Arrival arrival_;
-  // One of the two, and none once it is given away.
+  // One of these two is set, until a server takes the connection.
   std::unique_ptr<PlainStream> plain_;
   std::unique_ptr<TlsStream> tls_;
   std::string read_;  // from tls_

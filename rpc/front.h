@@ -17,9 +17,9 @@
 
 namespace strata::rpc {
 
-// One address and what is served there. By the first bytes of a connection:
-// those of HTTP/2 go to gRPC's server, which has the paths of the HTTP server
-// too, others to the HTTP server; with TLS, by what comes inside.
+// An address and its servers. A connection's first bytes (inside TLS, if any)
+// choose the server: HTTP/2 goes to the gRPC server, which also serves the HTTP
+// paths, and everything else to the HTTP server.
 struct FrontAddress {
   std::string address;  // as Listener::Open takes it
   // At least one of the two; borrowed.
@@ -32,8 +32,8 @@ struct FrontAddress {
 
 struct FrontOptions {
   ListenOptions listen = {};
-  // A connection that has not shown by then what it is, after its handshake if
-  // there is one, is closed.
+  // A connection is closed if its protocol is still unknown after this time,
+  // including any handshake.
   Duration first_bytes_timeout = std::chrono::seconds(10);
   // Completes the log message "rejected connection on client endpoint".
   std::string endpoint = "client";
@@ -45,25 +45,26 @@ struct FrontOptions {
   int handshake_threads = 0;
 };
 
-// Listens, makes the handshake of TLS, and gives each connection to the server
-// it is for. Nothing of it comes through here after that. An address whose
-// handshakes queue up stops accepting until the threads have caught up.
+// A port multiplexer: accepts connections, performs the TLS handshake, and
+// hands each connection to its server, after which no traffic passes through
+// here. An address whose handshakes queue up stops accepting until the threads
+// have caught up.
 class Front {
  public:
-  // Listens and serves when it returns. `thread` accepts, and must outlive
-  // it. `listeners` are those of the addresses, in their order; without any it
-  // opens them.
+  // Is serving when it returns. `thread` accepts connections, and must outlive
+  // the result. `listeners` correspond to `addresses`, in order; if empty, they
+  // are opened here.
   static StatusOr<std::unique_ptr<Front>> Start(
       IoThread* thread, const FrontOptions& options,
       const std::vector<FrontAddress>& addresses, Listeners listeners = {});
   // Not on the thread.
   virtual ~Front() = default;
 
-  // The port of each address, in their order; 0 of a unix socket.
+  // The port of each address, in order; 0 for a unix socket.
   virtual std::vector<int> ports() const = 0;
 
-  // Listens no more, and closes the connections that are nobody's yet. Not on
-  // the thread. The servers go on, and are shut down after it.
+  // Stops listening, and closes the connections that have no server yet. Not on
+  // the thread. The servers keep running, and are shut down afterwards.
   virtual void Shutdown() = 0;
 };
 

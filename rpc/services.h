@@ -20,22 +20,22 @@
 #include "server/load/read_pool.h"
 #include "server/node/node.h"
 
-// The services of the v3 API as a member of one answers them, without a
-// transport. Thread-safe: what they share is the node. A request lives on an
-// arena, of which a handler takes what it needs.
+// A member's v3 API services, independent of the transport. Thread-safe: they
+// share only the node. A request lives on an arena, which its handler may also
+// use.
 namespace strata::rpc {
 
-// Where the services work, beside the threads of the transport. All must have
-// ended before the node is destroyed, and not before it has stopped.
+// The loops that the services use in addition to the transport's threads. All
+// must end after the node has stopped and before it is destroyed.
 struct ServiceLoops {
   Loop* worker = nullptr;  // long reads
-  Loop* hasher = nullptr;  // what takes longer: hashes of the whole store
+  Loop* hasher = nullptr;  // slower work: hashes of the whole store
   Loop* copier = nullptr;  // snapshots; waits for their clients
   Loop* claims = nullptr;  // locks and elections
   std::vector<Loop*> more_workers = {};  // share the long reads
 };
 
-// All of the above; outlives what Methods() gave.
+// Owns all services; outlives the results of Methods().
 class Services {
  public:
   Services(server::Node* node, const ServiceLoops& loops, KvOptions options,

@@ -18,7 +18,7 @@ namespace {
 
 using google::protobuf::TextFormat;
 
-// A member on a directory of its own, asked through its methods' bytes.
+// A member in its own directory, called with encoded requests.
 class ServicesTest : public testing::Test {
  protected:
   void SetUp() override { Open(Level::V3_5()); }
@@ -71,7 +71,7 @@ class ServicesTest : public testing::Test {
     return UnknownMethodError(path);
   }
 
-  // Text in, text out; the header's ids, the same in every answer, left out.
+  // Takes and returns text format. Omits the header's IDs, which never change.
   template <typename Request, typename Response>
   std::string Call(const std::string& path, const std::string& text) {
     Request request;
@@ -161,7 +161,7 @@ TEST_F(ServicesTest, PutThenRange) {
   EXPECT_EQ(Range(""), "InvalidArgument: etcdserver: key is not provided");
 }
 
-// Ranges of unknown length go another way, to the same answers.
+// Ranges of unknown length use another code path, with the same results.
 TEST_F(ServicesTest, LongRanges) {
   Put("key: 'a' value: '1'");
   Put("key: 'b' value: '2'");

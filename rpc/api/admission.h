@@ -17,7 +17,7 @@ struct CallMetadata {
   std::string_view client_version = {};  // "client-api-version"; empty: none
   std::optional<Duration> timeout = {};  // from the call's beginning
   bool through_log = false;              // see UnaryMethod
-  // Who calls, for an Admission. The token has not been verified.
+  // The caller, for an Admission. The token has not been verified.
   std::string_view peer = {};  // "127.0.0.1:34567"
   std::string_view certificate_name = {};
   std::string_view token = {};
@@ -29,7 +29,7 @@ inline std::string_view WithoutBearer(std::string_view token) {
   return token.substr(token.starts_with(kBearer) ? kBearer.size() : 0);
 }
 
-// Returns an error if a call is refused for its metadata alone. Called once per
+// Returns an error if a call is rejected based on its metadata. Called once per
 // call, on any thread.
 using Admission = std::function<Status(const CallMetadata&)>;
 

@@ -58,7 +58,7 @@ class Writer {
   char* out_;
 };
 
-// A response inside a transaction has the revision alone.
+// A response inside a transaction has only the revision.
 ResponseHeader InnerHeader(Revision revision) {
   return {.cluster_id = {}, .member_id = {}, .revision = revision, .term = {}};
 }

@@ -6,9 +6,9 @@
 #include "base/types.h"
 #include "engine/requests.h"
 
-// The store's results as serialized messages of the API. Written straight from
-// the result, whose key-values are already encoded: a value is copied once,
-// from where the store has it into the answer.
+// Serializes the store's results as API messages. A result's key-values are
+// already encoded, so a value is copied only once, from the store into the
+// response.
 namespace strata::rpc {
 
 // etcd's ResponseHeader.

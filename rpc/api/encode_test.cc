@@ -18,14 +18,14 @@ namespace {
 constexpr ResponseHeader kHeader = {
     .cluster_id = ClusterId(std::numeric_limits<uint64_t>::max()),
     .member_id = MemberId(7),
-    .revision = Revision(1),  // not looked at
+    .revision = Revision(1),  // ignored
     .term = Term(300)};
 constexpr char kHeaderText[] =
     "header { cluster_id: 18446744073709551615 member_id: 7 revision: 130 "
     "raft_term: 300 }";
 const Revision kRevision(130);
 
-// `bytes` must be exactly what the protobuf library makes of `text`.
+// `bytes` must equal the protobuf library's encoding of `text`.
 template <typename Message>
 void ExpectIs(const std::string& bytes, const std::string& text) {
   Message expected;
@@ -79,7 +79,7 @@ TEST(EncodeTest, PutAndDelete) {
           "prev_kvs { key: 'k' value: 'v' }");
 }
 
-// Headers inside have the revision alone; that of a nested transaction nothing.
+// Inner headers have only the revision; that of a nested transaction is empty.
 TEST(EncodeTest, Txn) {
   const std::string kv = EncodedKv("k", "v");
   RangeResult range;
@@ -116,8 +116,8 @@ TEST(EncodeTest, HeaderAlone) {
                                              kHeaderText);
 }
 
-// What watchers of a key are told is encoded once for all those of a stream,
-// and each gets what it would alone.
+// Events are encoded once for all watchers of a key on one stream, and each
+// gets the same bytes as it would by itself.
 TEST(EncodeTest, WatchersOfTheSameEvents) {
   const auto event = [](const std::string& key, int64_t revision) {
     const std::string kv =

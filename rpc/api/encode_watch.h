@@ -64,7 +64,7 @@ class WatchEncoder {
 // Whether the response is worth sending in parts.
 bool IsLargeWatchResponse(const engine::WatchResponse& response);
 
-// All that a WatchEncoder gives, as whole messages.
+// Returns a WatchEncoder's entire output, as whole messages.
 std::vector<StreamMessage> EncodeWatchResponse(
     ResponseHeader header, const engine::WatchResponse& response,
     uint64_t max_bytes);

@@ -24,8 +24,9 @@ class HealthService {
   const server::Node* const node_;
 };
 
-// Health.Watch sends a service's status at once and on every change. It reports
-// SERVING for as long as the member responds, so no second message follows.
+// Health.Watch sends a service's status immediately and on every change. It
+// reports SERVING for as long as the member responds, so no second message
+// follows.
 StreamMethod HealthWatchMethod();
 
 }  // namespace strata::rpc

@@ -71,7 +71,8 @@ class KvWrite : public std::enable_shared_from_this<KvWrite> {
   }
 
   void Previewed(const Status& status) {
-    // A missing key or lease is for the log to decide; all members agree on it.
+    // A missing key or lease is decided when the entry is applied, so that all
+    // members agree.
     const bool of_put = status.code() == Code::kNotFound ||
                         status.code() == Code::kInvalidArgument;
     if (!status.ok() && (!of_put || names_revision_)) return reply_(status);

@@ -66,8 +66,8 @@ class KeepAlive : public StreamHandler,
   KeepAlive(server::Node* node, std::shared_ptr<StreamSink> sink)
       : node_(node), sink_(std::move(sink)) {}
 
-  // The next request is read only after this one is answered, so responses stay
-  // in order and at most one renewal is in flight.
+  // The next request is read only after this one has its response, so responses
+  // stay in order and at most one renewal is in flight.
   bool OnMessage(std::string_view bytes) override {
     etcdserverpb::LeaseKeepAliveRequest request;
     if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {

@@ -11,7 +11,7 @@
 
 namespace strata::rpc {
 
-// All of Lease but its KeepAlive, which is a stream: see below. Thread-safe.
+// The Lease service, except for the KeepAlive stream (see below). Thread-safe.
 class LeaseService {
  public:
   explicit LeaseService(server::Node* node) : node_(node) {}
@@ -37,9 +37,9 @@ class LeaseService {
 StatusOr<std::vector<LeaseId>> ListLeases(
     server::Node* node, const server::Credentials& credentials);
 
-// Lease.LeaseKeepAlive: each request renews a lease and is answered, in order,
-// with the new TTL. A TTL of 0 means that the lease and its keys are gone.
-// `node` outlives the method.
+// Lease.LeaseKeepAlive: each request renews a lease and gets a response, in
+// order, with the new TTL. A TTL of 0 means that the lease and its keys no
+// longer exist. `node` outlives the method.
 StreamMethod LeaseKeepAliveMethod(server::Node* node);
 
 }  // namespace strata::rpc

@@ -9,7 +9,7 @@
 
 namespace strata::rpc {
 
-// All of Maintenance but its Snapshot, which is a stream. Thread-safe.
+// The Maintenance service, except for the Snapshot stream. Thread-safe.
 //
 // Hashes run on `hasher` so that no read waits behind them: HashKV reads every
 // revision.

@@ -41,7 +41,7 @@ class StreamMessage {
   struct Piece {
     std::string own;
     std::string_view shared;          // if `pin` is set
-    std::shared_ptr<const void> pin;  // keeps `shared` where it is
+    std::shared_ptr<const void> pin;  // keeps `shared` valid
   };
 
   // Marks a part of a message that is too large to hold at once. The parts are
@@ -120,12 +120,12 @@ class StreamSink {
   // The call's metadata. Its data also lives as long as the sink.
   virtual CallMetadata metadata() const { return {.is_stream = true}; }
 
-  // Whether there is room for one more message. A client that does not read
-  // leaves no room, and the handler must bound what it buffers meanwhile. After
-  // a false result, OnWritable is called when there may be room again.
+  // Whether the send queue has space. It fills up if the client does not read,
+  // and the handler must then bound its own buffers. After a false result,
+  // OnWritable is called when there may be space again.
   virtual bool Writable() const = 0;
-  // Sends `message` after the earlier ones. Accepts it even if there is no
-  // room, so a handler can respond to every request; the handler should then
+  // Sends `message` after the earlier ones. Accepts it even if the queue is
+  // full, so a handler can respond to every request; the handler should then
   // return false from OnMessage.
   virtual void Write(StreamMessage message) = 0;
   // Whether Write accepts a StreamMessage::Part.
@@ -136,7 +136,7 @@ class StreamSink {
     for (StreamMessage& message : batch.Split()) Write(std::move(message));
   }
   virtual void Flush() {}
-  // The same for all sinks that one Flush sends for. Only to be compared.
+  // Identifies the sinks that share one Flush. Use it only for comparison.
   virtual const void* outlet() const { return nullptr; }
   // Resumes reading after OnMessage has returned false.
   virtual void ReadMore() = 0;
@@ -154,11 +154,11 @@ class StreamHandler {
   // `bytes` is borrowed during the call. Returns true to keep reading, false to
   // pause until ReadMore. Unread messages wait at the client.
   virtual bool OnMessage(std::string_view bytes) = 0;
-  // There may be room to write again.
+  // The sink may be writable again.
   virtual void OnWritable() = 0;
   // The client will send no more; it may still be reading.
   virtual void OnReadsDone() = 0;
-  // The call is over: finished, cancelled, or the connection is gone.
+  // The call has ended: it finished, was canceled, or lost its connection.
   virtual void OnDone() = 0;
 };
 

@@ -13,7 +13,7 @@ Status UnknownMethodError(std::string_view path) {
   }
   const std::string service_name(name.substr(0, slash));
   const std::string method_name(name.substr(slash + 1));
-  // Asked through a message, so that its file is linked and the pool knows it.
+  // Go through a message type, so that its file is linked and in the pool.
   const auto* service = etcdserverpb::RangeRequest::descriptor()
                             ->file()
                             ->pool()

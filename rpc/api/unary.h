@@ -12,8 +12,8 @@
 #include "base/status.h"
 #include "server/auth/credentials.h"
 
-// A method of the API without a transport: bytes in, bytes out. What serves it
-// (gRPC, the JSON gateway, the simulator) decides where the bytes come from.
+// A unary API method, independent of the transport (gRPC, the JSON gateway or
+// the simulator). It takes and returns serialized messages.
 namespace strata::rpc {
 
 // Receives the serialized response or an error. Called exactly once, on any

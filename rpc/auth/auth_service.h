@@ -14,13 +14,12 @@
 
 namespace strata::rpc {
 
-// Users, roles, and logins. Thread-safe.
+// The Auth service: users, roles and logins. Thread-safe.
 //
-// All of it goes through the log, where the store of users and roles answers
-// (server/auth/auth_store.h). Passwords do not: they are hashed here first.
+// All requests go through the log, and are applied by server/auth/auth_store.h.
+// Passwords are hashed here first, so they never enter the log.
 class AuthService {
  public:
-  // No name is longer.
   static constexpr size_t kMaxNameBytes = 1024;
   static constexpr size_t kMaxRoles = 10'000;
 
@@ -42,8 +41,7 @@ class AuthService {
                etcdserverpb::AuthRoleAddRequest* request, Reply reply);
 
  private:
-  // Replaces the request's password by its hash and goes on with `next`, on
-  // loop_.
+  // Replaces the request's password with its hash, then runs `next` on loop_.
   template <typename Request, typename Next>
   void HashPasswordOf(Request* request, Next next, Reply reply);
 

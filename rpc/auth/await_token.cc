@@ -17,7 +17,7 @@ namespace {
 // Decides whether a call must wait until this member has caught up.
 class CatchUp {
  public:
-  // Probes and operators may look at a member while it joins.
+  // Probes and operators may query a member while it joins.
   CatchUp(server::Node* node, std::string_view path)
       : node_(node),
         joined_(std::make_shared<std::atomic<bool>>(
@@ -37,12 +37,12 @@ class CatchUp {
   std::shared_ptr<std::atomic<bool>> joined_;
 };
 
-// Stands for a call that begins when the login has been applied. What happens
-// until then waits here: at most one message, as no more is read.
+// Stands in for a call's handler until the login has been applied. Events are
+// deferred until then: at most one message, because reading is paused.
 //
-// A handler's functions are called one at a time, and after the wait it is
-// another thread than the transport's that calls. So whoever brings news while
-// that one is at it leaves the news there.
+// A handler's callbacks must be serialized, but the deferred ones run on
+// another thread than the transport's. So an event that arrives while they run
+// is deferred too.
 class WaitingHandler : public StreamHandler,
                        public std::enable_shared_from_this<WaitingHandler> {
  public:
@@ -62,7 +62,7 @@ class WaitingHandler : public StreamHandler,
     }
     return handler_->OnMessage(bytes);
   }
-  // Whoever has not written yet has not found that there is no room.
+  // A handler that has not written yet cannot be waiting for buffer space.
   void OnWritable() override {
     if (IsAuthorizedOrDefer(&writable_)) handler_->OnWritable();
   }
@@ -81,15 +81,15 @@ class WaitingHandler : public StreamHandler,
   }
 
  private:
-  // False: it is noted, to be passed on later.
+  // Returns false if the event was deferred.
   bool IsAuthorizedOrDefer(bool* happened) {
     const MutexLock lock(&mutex_);
     *happened = !through_;
     return through_;
   }
 
-  // Passes on what came first of what waits. False if there is nothing, and
-  // then all goes through.
+  // Delivers the oldest deferred event. Returns false if there is none; later
+  // events are then delivered directly.
   bool PassOne() {
     std::optional<std::string> message;
     bool writable = false, reads_done = false, done = false;

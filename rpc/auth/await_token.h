@@ -9,11 +9,11 @@
 
 namespace strata::rpc {
 
-// A client may log in at one member and go on at another, which has not applied
-// the login yet. From then on a call of `method` with such a token waits until
-// this member has. On a member that is still joining, which knows no keys,
-// users or members yet, every call waits but Status and health checks. `node`
-// outlives the method.
+// A client may log in at one member and then call another, which has not
+// applied the login yet. This makes calls of `method` with such a token wait
+// until it has. On a member that is still joining, and so has no keys, users or
+// members yet, all calls wait except Status and health checks. `node` outlives
+// the method.
 void AwaitToken(server::Node* node, UnaryMethod* method);
 void AwaitToken(server::Node* node, StreamMethod* method);
 // The same wait for a caller that is not a method. Calls `done` once, on any

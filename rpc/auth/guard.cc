@@ -13,8 +13,8 @@
 namespace strata::rpc {
 namespace {
 
-// A learner serves next to nothing, as clients take it for a member. Of Range
-// it serves what is serializable.
+// A learner rejects most methods, because clients would treat it as a voter. It
+// serves Range only if the request is serializable.
 bool LearnersServe(std::string_view path) {
   return path == "/etcdserverpb.KV/Range" ||
          path == "/etcdserverpb.Maintenance/Status" ||

@@ -20,8 +20,9 @@ namespace {
 
 namespace protobuf = google::protobuf;
 
-// Who may make the request, by etcd 3.5.33, 3.6.14 and 3.7.1. The user has no
-// roles, so kRoot also stands for requests that need permission for a key.
+// The least privilege that the request needs in etcd 3.5.33, 3.6.14 and 3.7.1.
+// The user has no roles, so kRoot also covers requests that need permission for
+// a key.
 enum class Least { kAnyone, kUser, kRoot };
 
 struct Expectation {

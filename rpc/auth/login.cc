@@ -13,7 +13,7 @@ void Login::Start(server::Node* node, Loop* loop,
                   Reply reply) {
   auto login = std::make_shared<Login>(node, loop, request.name(),
                                        request.password(), std::move(reply));
-  // A change of the password that has been answered holds.
+  // The read index makes every acknowledged password change visible.
   node->ReadIndex([login](const Status& status) {
     if (!status.ok()) return login->reply_(status);
     login->Check();
@@ -33,7 +33,7 @@ void Login::Check() {
   const bool unknown = kept.status().reason() == Reason::kAuthFailed;
   if (!kept.ok() && !unknown) return reply_(kept.status());
   checked_at_ = unknown ? 0 : kept->revision;
-  // Who does not exist takes as long as who does.
+  // An unknown user takes as long to check as a known one.
   node_->auth()->logins()->Check(
       name_, password_, unknown ? "" : kept->hash,
       [self = shared_from_this()](const StatusOr<bool>& right) {

@@ -14,14 +14,13 @@
 
 namespace strata::rpc {
 
-// One call of Authenticate. The password is checked here, and never logged;
-// what goes through the log is the user's name and a new secret, so that all
-// members know the token. If users or roles change in between, all of it is
-// done again.
+// One Authenticate call. The password is checked here, and never enters the
+// log. The entry has the user's name and a new secret, so that all members know
+// the token. If users or roles change concurrently, the login starts over.
 class Login : public std::enable_shared_from_this<Login> {
  public:
-  // `loop` carries on with what the threads that check passwords have found:
-  // those yield to all others, who must not wait for them.
+  // `loop` continues after the password check. The threads that check passwords
+  // have low priority, so no other work may wait for them.
   static void Start(server::Node* node, Loop* loop,
                     const etcdserverpb::AuthenticateRequest& request,
                     Reply reply);
@@ -38,7 +37,7 @@ class Login : public std::enable_shared_from_this<Login> {
   const std::string name_;
   const std::string password_;
   const Reply reply_;
-  uint64_t checked_at_ = 0;  // auth's revision
+  uint64_t checked_at_ = 0;  // the auth revision
   etcdserverpb::InternalRaftRequest request_;
 };
 

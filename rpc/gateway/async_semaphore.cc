@@ -30,7 +30,7 @@ void AsyncSemaphore::Leave() {
 }
 
 void AsyncSemaphore::GiveUp(Ticket ticket) {
-  // What it holds goes when the lock is free again.
+  // Destroy the callback after unlocking.
   std::map<Ticket, std::function<bool()>>::node_type gone;
   const MutexLock lock(&mutex_);
   gone = waiting_.extract(ticket);

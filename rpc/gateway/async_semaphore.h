@@ -10,19 +10,19 @@
 
 namespace strata::rpc {
 
-// Lets so many in at a time; the others wait, the first one first. Thread-safe.
+// An asynchronous FIFO semaphore with `places` permits. Thread-safe.
 class AsyncSemaphore {
  public:
   using Ticket = uint64_t;
 
-  // Who has waited enters on `loop`, which outlives them.
+  // Callbacks that had to wait run on `loop`, which outlives them.
   AsyncSemaphore(uint32_t places, Loop* loop) : places_(places), loop_(loop) {}
 
-  // Calls `enter` when there is a place, at once or later. False from it: it is
-  // not wanted any more. Who took it leaves it.
+  // Calls `enter` when a permit is free, immediately or later. It returns false
+  // to decline the permit; otherwise the caller must call Leave.
   Ticket Enter(std::function<bool()> enter);
   void Leave();
-  // Who still waits with this ticket goes; it may be on its way in already.
+  // Cancels a wait. Its callback may already be scheduled.
   void GiveUp(Ticket ticket);
 
  private:

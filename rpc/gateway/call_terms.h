@@ -12,18 +12,19 @@
 
 namespace strata::rpc {
 
-// What a request's headers ask of its call: "Grpc-Timeout", and of the metadata
-// in "Grpc-Metadata-..." what has a meaning here.
+// The call options in a request's headers: "Grpc-Timeout", and the supported
+// "Grpc-Metadata-..." headers.
 struct CallSettings {
   bool asks_for_leader = false;
   std::string client_version = {};
-  std::string token = {};  // of the user who calls
+  std::string token = {};  // the caller's
   std::optional<Duration> timeout = {};
   std::string peer = {};  // the client's address
 
-  // No certificate says who calls here: the one there may be is a proxy's.
+  // A client certificate does not identify the caller here: it may be a
+  // proxy's.
   server::Credentials credentials() const { return {.token = token}; }
-  // Less than any call takes.
+  // Whether the timeout is too short for any call.
   bool expired() const;
   CallMetadata Metadata(bool is_stream) const {
     return {.is_stream = is_stream,
@@ -35,7 +36,7 @@ struct CallSettings {
   }
 };
 
-// InvalidArgument, in the words of etcd's gateway, for what is no timeout.
+// InvalidArgument, with the message of etcd's gateway, for a malformed timeout.
 StatusOr<CallSettings> ReadCallTerms(const HttpRequest& request);
 
 }  // namespace strata::rpc

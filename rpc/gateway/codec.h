@@ -12,19 +12,19 @@
 
 namespace strata::rpc {
 
-// The messages of one method, between JSON and bytes. A value.
+// Converts the messages of one method between JSON and protobuf. A value.
 class Codec {
  public:
-  // Of "/etcdserverpb.KV/Range", as a gateway of that level reads it. CHECKs
-  // that there is such a method.
+  // `method` is like "/etcdserverpb.KV/Range", and must exist (CHECK). Follows
+  // the rules of etcd's gateway at `level`.
   Codec(std::string_view method, Level level);
 
-  // The request that the JSON value `text` is; an empty text is an empty one.
+  // Converts a JSON value to a request. Empty text is an empty request.
   StatusOr<std::string> Decode(std::string_view text) const;
   StatusOr<std::string> Encode(std::string_view response) const;
 
-  // What the API says the method is; a handler of ours may be a stream though
-  // the client knows none.
+  // As the API declares the method. Strata may implement a unary method as a
+  // stream.
   bool client_streams() const { return client_streams_; }
   bool server_streams() const { return server_streams_; }
 

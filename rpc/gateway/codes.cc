@@ -12,13 +12,13 @@ std::string CodeText(Code code) {
   return std::to_string(static_cast<int>(code));
 }
 
-// As gateways have it since etcd 3.6.
+// The error format of the gateway since etcd 3.6.
 std::string CodeAndMessage(const Status& status) {
   return R"({"code":)" + CodeText(status.code()) + R"(,"message":)" +
          QuoteJson(status.message()) + "}";
 }
 
-// What Go calls it.
+// Go's text for the status.
 std::string_view HttpStatusText(int status) {
   switch (status) {
     case 200:

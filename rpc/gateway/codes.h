@@ -5,13 +5,13 @@
 #include "rpc/http/handler.h"
 #include "strata/level.h"
 
-// Errors as the JSON gateway of an etcd of some level answers them.
+// Errors in the format of etcd's JSON gateway at a given level.
 namespace strata::rpc {
 
 // 404 for NotFound, and so on.
 int HttpStatusOf(Code code);
 
-// The answer to a call that failed before there was anything to answer.
+// The response to a call that failed before its first message.
 HttpResponse GatewayError(const Status& status, Level level);
 
 // The last object of a stream that fails: {"error":{...}}.

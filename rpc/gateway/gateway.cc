@@ -23,19 +23,19 @@ namespace {
 
 constexpr std::string_view kRoot = "/v3/";
 constexpr std::string_view kOldRoot = "/v3beta/";
-// What a stream's client may send in all.
+// The limit on a stream's whole request body.
 constexpr uint64_t kMaxStreamBodyBytes = uint64_t{1} << 40;
 
 // A response exists as a message, as text in a buffer that has grown, and in
 // the transport's output. Field names and quotes add to each key-value.
 constexpr server::ResponseCost kJsonCost = {.per_byte = 4, .per_key = 256};
 
-// A request is so much longer in JSON: base64 of the bytes, names, quotes.
+// JSON enlarges a request with base64, field names and quotes.
 uint64_t MaxBodyBytes(const GatewayOptions& options) {
   return 2 * (options.max_request_bytes + limits::kGrpcOverheadBytes);
 }
 
-// What the calls of all methods have in common.
+// The state that the calls of all methods share.
 struct GatewayDeps {
   explicit GatewayDeps(const GatewayOptions& given) : options(given) {
     const uint32_t places = options.max_concurrent_streams;
@@ -44,14 +44,14 @@ struct GatewayDeps {
   }
 
   const GatewayOptions options;
-  std::unique_ptr<AsyncSemaphore> semaphore;  // null: all may come in
+  std::unique_ptr<AsyncSemaphore> semaphore;  // null: unlimited
 };
 
 Status DeadlineExceeded() {
   return Status(Code::kDeadlineExceeded, "context deadline exceeded");
 }
 
-// A method that is no stream.
+// Serves one unary method.
 class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
  public:
   UnaryPlace(std::shared_ptr<GatewayDeps> world, UnaryMethod method)
@@ -60,7 +60,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
         codec_(method_.path, options().level) {}
 
   class Call;
-  // Null if it is answered already.
+  // Returns null if it has already replied.
   std::shared_ptr<Call> Serve(const HttpRequest& head, const std::string& body,
                               std::shared_ptr<server::CallBudget> budget,
                               const HttpReply& reply) const;
@@ -75,7 +75,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
   const Codec codec_;
 };
 
-// One call of it. Answered once: by the method, or when its time is over.
+// One call. Gets one reply: the method's, or a timeout.
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
   Call(std::shared_ptr<const UnaryPlace> place, CallSettings terms,
@@ -105,7 +105,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
     });
   }
 
-  // Its client has gone: what still waits is not done any more.
+  // The client has disconnected, so cancel work that has not started.
   void GiveUp() {
     budget_->Cancel();
     if (answered_.exchange(true)) return;
@@ -159,7 +159,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   // Shared with the exchange, which lasts until the response is sent.
   const std::shared_ptr<server::CallBudget> budget_;
   const HttpReply reply_;
-  google::protobuf::Arena arena_;  // the request's, until it is answered
+  google::protobuf::Arena arena_;  // holds the request until the reply
   IoThread* home_ = nullptr;  // that received the request; constant after Start
   std::atomic<bool> answered_ = false;
   std::atomic<Loop::TimerId> timer_ = 0;
@@ -183,7 +183,7 @@ std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
   return call;
 }
 
-// One exchange of it.
+// The HTTP exchange of a unary call.
 class UnaryExchange : public HttpHandler {
  public:
   UnaryExchange(std::shared_ptr<const UnaryPlace> place, HttpRequest request,
@@ -262,7 +262,7 @@ HttpRoute FixedRoute(std::string path, uint64_t max_body_bytes,
                       const HttpReply& reply) { reply(answer(level)); });
 }
 
-// A route that is for POST alone.
+// A route that accepts only POST.
 HttpRoute PostRoute(HttpRoute route, Level level) {
   auto refusal = std::make_shared<const HttpRoute>(
       FixedRoute(route.path, route.max_body_bytes, NoSuchMethod, level));

@@ -19,13 +19,14 @@ class IoPool;  // rpc/net/io_pool.h
 
 struct GatewayOptions {
   Level level = Level::V3_5();
-  // Where a stream's handler is given what it asked for: it may ask with its
-  // own lock held. Runs nothing that blocks. Outlives the routes.
+  // Runs the reads that a stream's handler requests, because it may hold its
+  // own lock when it does. Runs nothing that blocks. Outlives the routes.
   Loop* loop = nullptr;
-  // As the gRPC server's, whose one client etcd's gateway is.
+  // The gRPC server's limits. In etcd, the gateway is one client of that
+  // server.
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
   uint32_t max_concurrent_streams = UINT32_MAX;  // calls beyond it wait
-  Admission admit = {};                          // as there
+  Admission admit = {};                          // as in the gRPC server
   LeaderStreams* leader_streams = nullptr;  // outlives the routes; null: none
   // Both or neither. A unary response that is produced on `node_loop` is
   // converted to JSON on the thread of `http_threads` that received its
@@ -35,12 +36,12 @@ struct GatewayOptions {
   const IoPool* http_threads = nullptr;
 };
 
-// The API in JSON: POST /v3/kv/range and so on, also under /v3beta, for each of
-// the methods that has a place there. In process: the handlers are those that
-// gRPC calls. A stream's answers are objects on lines of their own,
-// {"result":...}; what the client sends on one may follow each other in the
-// body, which need not end. What the methods refer to outlives the routes.
-// Headers say how long a call may take and what it needs (call_terms.h).
+// The JSON API: POST /v3/kv/range and so on, also under /v3beta, for each
+// method that has a gateway path. Calls the gRPC handlers in process. Each
+// response of a stream is one line, {"result":...}; its requests follow each
+// other in the body, which may stay open. Objects that the methods refer to
+// outlive the routes. Headers carry the timeout and other options
+// (call_terms.h).
 std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
                                      const std::vector<UnaryMethod>& methods,
                                      const std::vector<StreamMethod>& streams);

@@ -12,7 +12,7 @@
 namespace strata::rpc {
 namespace {
 
-// What etcd 3.4.23 said to the same requests, but for the header's ids.
+// The expected responses are those of etcd 3.4.23, without the header's IDs.
 class GatewayTest : public testing::Test {
  protected:
   void SetUp() override { Open(Level::V3_4()); }
@@ -111,7 +111,7 @@ TEST_F(GatewayTest, Transaction) {
       R"("value":"YmF6"}],"count":"1"}}]})");
 }
 
-// What is wrong with a request is said in Go's words.
+// Errors have Go's text.
 TEST_F(GatewayTest, BadRequests) {
   const std::string unmarshal = "json: cannot unmarshal ";
   const std::string into = " into Go value of type ";
@@ -182,7 +182,7 @@ TEST_F(GatewayTest, NumbersAsProtoJsonTakesThem) {
   }
 }
 
-// As its calls are streams of one client's connection.
+// In etcd, the gateway's calls are streams of one client connection.
 TEST_F(GatewayTest, CallsBeyondTheStreamsWait) {
   Open(Level::V3_4(), /*max_concurrent_streams=*/1);
   auto watch = Begin("/v3/watch");
@@ -195,7 +195,7 @@ TEST_F(GatewayTest, CallsBeyondTheStreamsWait) {
   const auto waits = Begin("/v3/kv/range");
   waits->Send(R"({"key":"Zm9v"})");
   waits->EndBody();
-  // Whose client goes is not done later.
+  // A waiting call is dropped if its client disconnects.
   auto gone = Begin("/v3/kv/put");
   gone->Send(R"({"key":"Z29uZQ=="})");
   gone->EndBody();
@@ -289,7 +289,8 @@ TEST_F(GatewayTest, WatchWithManyRequests) {
             "{\"result\":{\"header\":{\"revision\":\"1\"},\"created\":true}}\n"
             "{\"result\":{\"header\":{\"revision\":\"1\"},\"watch_id\":\"1\","
             "\"created\":true}}\n");
-  // What cannot be read ends what is sent, not what is received.
+  // A malformed request ends the client's half of the stream, but not the
+  // responses.
   watch->Send(" ");
   watch->EndBody();
   Post("/v3/kv/put", R"({"key":"Zm9v","value":"YmFy"})");
@@ -305,8 +306,8 @@ TEST_F(GatewayTest, WatchWithManyRequests) {
   EXPECT_FALSE(answer.over);
 }
 
-// Takes a message at a time and asks for the next from elsewhere, under the
-// lock that its callbacks take.
+// Reads one message at a time. Requests the next from another thread, holding
+// the lock that its callbacks take.
 class OneAtATime : public StreamHandler {
  public:
   OneAtATime(Loop* loop, std::shared_ptr<StreamSink> sink)
@@ -377,7 +378,7 @@ TEST_F(GatewayTest, Snapshot) {
   EXPECT_TRUE(got.ends_with("\"}}\n"));
 }
 
-// Calls that are streams inside, and none to their clients.
+// Unary methods that are implemented as streams.
 TEST_F(GatewayTest, LockAndElection) {
   const std::string locked = Post("/v3/lock/lock", R"({"name":"bA=="})");
   EXPECT_TRUE(

@@ -32,7 +32,7 @@ Status CannotUnmarshal(std::string_view what, std::string_view type) {
                               " into Go value of type " + std::string(type));
 }
 
-// "(line 1:8)", of what is written in the text of `rules`.
+// Returns "(line 1:8)" for `written`, a substring of rules.text.
 std::string LineAndColumn(const JsonRules& rules, std::string_view written) {
   const std::string_view before =
       rules.text.substr(0, written.data() - rules.text.data());
@@ -50,7 +50,8 @@ Status UnexpectedToken(const JsonRules& rules, const JsonValue& value) {
                               ": unexpected token " + std::string(value.raw));
 }
 
-// "1e3" as "1000", "1.0" as "1"; nullopt for a fraction, or what is too long.
+// Converts "1e3" to "1000" and "1.0" to "1"; nullopt for a fraction or too many
+// digits.
 std::optional<std::string> WholeNumber(std::string_view written) {
   constexpr int kMaxExponent = 30;  // more digits than any number has
   const size_t e = std::min(written.find_first_of("eE"), written.size());
@@ -73,7 +74,7 @@ std::optional<std::string> WholeNumber(std::string_view written) {
     exponent -= decimals;
   }
   if (exponent > kMaxExponent) return std::nullopt;
-  // It ends at a digit that is not 0, at the latest.
+  // This stops at the first non-zero digit, at the latest.
   for (; exponent < 0; ++exponent) {
     if (!digits.ends_with('0')) return std::nullopt;
     digits.pop_back();
@@ -90,14 +91,14 @@ std::optional<Number> ToNumber(std::string_view text) {
   return number;
 }
 
-// What encoding/json makes of a number, in quotes or not. In quotes is JSON of
-// its own, of which null is no number and no error.
+// Reads a number, quoted or not, as encoding/json does. Quoted text is parsed
+// as JSON, where null is neither a number nor an error.
 template <typename Number>
 StatusOr<Number> ReadGoNumber(const JsonValue& value, std::string_view type) {
   const JsonValue* number = &value;
   StatusOr<JsonValue> inside = JsonValue();
   if (value.kind == Kind::kString) {
-    // Its end counts as a blank, which may be what is wrong.
+    // Go treats the end of the text as a space, which its error may name.
     inside =
         ParseJson(std::string(value.raw.substr(1, value.raw.size() - 2)) + " ");
     if (!inside.ok()) {
@@ -115,7 +116,7 @@ StatusOr<Number> ReadGoNumber(const JsonValue& value, std::string_view type) {
   return CannotUnmarshal("number " + number->text, type);
 }
 
-// And what protojson does, which takes a whole number however it is written.
+// Reads a number as protojson does, which accepts an integer in any notation.
 template <typename Number>
 std::optional<Number> ReadProtoNumber(const JsonValue& value) {
   std::string_view text = value.text;
@@ -186,7 +187,7 @@ class FieldWriter {
   const Reflection* const out_;
 };
 
-// As protojson says it.
+// Returns protojson's error text.
 Status FieldWriter::Invalid(const JsonValue& value) const {
   return InvalidArgumentError("proto: " + LineAndColumn(rules_, value.raw) +
                               ": invalid value for " + field_->type_name() +
@@ -251,7 +252,7 @@ Status FieldWriter::ReadEnum(const JsonValue& value) {
   if (value.kind == Kind::kString) {
     const EnumValueDescriptor* const named = type.FindValueByName(value.text);
     if (named == nullptr) {
-      // A name that is not known is passed over, as a field's.
+      // An unknown enum name is ignored, like an unknown field.
       if (rules_.protojson) return Status::Ok();
       return InvalidArgumentError("unknown value " + QuoteJson(value.text) +
                                   " for enum " + GoName(type));
@@ -310,7 +311,7 @@ Status FieldWriter::ReadMessage(const JsonValue& value) {
                       : out_->MutableMessage(message_, field_));
 }
 
-// protojson takes no field twice, nor two of which only one can be set.
+// protojson rejects a repeated field name, and two fields of one oneof.
 Status CheckTwice(const JsonRules& rules, const JsonValue& name,
                   const FieldDescriptor& field, std::set<const void*>* seen) {
   if (!seen->insert(&field).second) {

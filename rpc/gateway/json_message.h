@@ -12,22 +12,22 @@
 // Messages of the API as JSON, as etcd's gateway reads and writes them.
 namespace strata::rpc {
 
-// Whose rules, and words, a request is read by.
+// Selects the parsing rules and error messages.
 struct JsonRules {
-  // Go's protojson, which gateways have since etcd 3.6; else encoding/json.
+  // Go's protojson, which etcd uses since 3.6; otherwise encoding/json.
   bool protojson = false;
-  std::string_view text = {};  // all that was parsed, for places in it
+  std::string_view text = {};  // the whole input, for error positions
 };
 
-// Sets the fields that `value` names, by their names in the .proto file or in
-// camel case. Numbers may be in quotes, bytes are base64, an enum is its name
-// or its number, null leaves a field as it is; names that are not known are
-// passed over. InvalidArgument, in the words of Go's packages, for the rest.
+// Sets the fields that `value` names, by their .proto names or in camel case.
+// Numbers may be quoted, bytes are base64, an enum is a name or a number, and
+// null leaves a field unchanged. Unknown names are ignored. Anything else is
+// InvalidArgument, with Go's error text.
 Status ReadJson(const JsonRules& rules, const JsonValue& value,
                 google::protobuf::Message* message);
 
-// On one line; names as in the .proto file, 64-bit numbers in quotes, what has
-// its default left out. Internal for a string that is no UTF-8.
+// Returns one line, with .proto field names and quoted 64-bit numbers. Omits
+// default values. Internal for a string that is not valid UTF-8.
 StatusOr<std::string> WriteJson(const google::protobuf::Message& message);
 // The same for a serialized message of `type`.
 StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,

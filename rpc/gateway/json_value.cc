@@ -11,7 +11,7 @@ namespace {
 
 using Kind = JsonValue::Kind;
 
-// As protobuf's own bound on messages in messages.
+// Matches protobuf's limit on nested messages.
 constexpr int kMaxDepth = 100;
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr std::string_view kReplacement = "\xef\xbf\xbd";  // U+FFFD
@@ -66,8 +66,7 @@ std::string QuotedByte(char c) {
   return quoted + "'";
 }
 
-// Goes through a text once. What is wrong is said as Go's encoding/json says
-// it.
+// A single-pass parser, with the error messages of Go's encoding/json.
 class Parser {
  public:
   explicit Parser(std::string_view text) : text_(text) {}
@@ -178,7 +177,7 @@ Status Parser::ParseNumber(JsonValue* value) {
   return Status::Ok();
 }
 
-// One at least.
+// Requires at least one digit.
 Status Parser::ParseDigits(std::string_view where) {
   if (!IsDigit(Peek())) return Unexpected(where);
   while (IsDigit(Peek())) ++at_;
@@ -367,7 +366,7 @@ size_t JsonSplitter::FindEnd() {
   return std::string::npos;
 }
 
-// Of a number, a word, or what is neither.
+// The end of a number, a keyword or an invalid token.
 size_t JsonSplitter::LiteralEnd() const {
   const size_t end = buffer_.find_first_of(" \t\r\n,:{}[]\"", 1);
   if (end == std::string::npos && ended_) return buffer_.size();

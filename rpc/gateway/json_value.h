@@ -11,7 +11,7 @@
 
 namespace strata::rpc {
 
-// A JSON value that still knows how it was written. A value, but for `raw`.
+// A JSON value that keeps its source text. A value type, except for `raw`.
 struct JsonValue {
   enum class Kind { kNull, kBool, kNumber, kString, kArray, kObject };
 
@@ -20,21 +20,22 @@ struct JsonValue {
   std::vector<JsonValue> elements = {};  // of an array, and members' values
   std::vector<JsonValue> names = {};     // of an object's members: strings
   Kind kind = Kind::kNull;
-  // What was parsed, borrowed from there; of an array or an object its bracket.
+  // The source text, borrowed from the input. For an array or object, only its
+  // bracket.
   std::string_view raw = {};
 
   // "array", "number", ...
   std::string_view KindName() const;
 };
 
-// Reads one value, which is all that `text` is, but for blanks. InvalidArgument
-// if it is none, in the words of Go's encoding/json ("unexpected EOF" if it
-// ends too early), or nested too deep. What is no UTF-8 in a string becomes
-// U+FFFD.
+// Parses `text`, which must be one value and optional white space.
+// InvalidArgument if it is nested too deeply or malformed, with the message of
+// Go's encoding/json ("unexpected EOF" if truncated). Invalid UTF-8 in a string
+// becomes U+FFFD.
 StatusOr<JsonValue> ParseJson(std::string_view text);
 
-// Cuts a stream of bytes into the JSON values in it, which follow each other
-// with or without blanks between them. Used by one thread.
+// Splits a byte stream into consecutive JSON values, with or without white
+// space between them. Used by one thread.
 class JsonSplitter {
  public:
   explicit JsonSplitter(size_t max_value_bytes)
@@ -43,22 +44,21 @@ class JsonSplitter {
   void Feed(std::string_view bytes) { buffer_.append(bytes); }
   void End() { ended_ = true; }
 
-  // The next value's text, as soon as it is whole; nullopt: not yet, or, after
-  // End, no more. What is no JSON comes out for ParseJson to refuse.
-  // InvalidArgument, as ParseJson's, if the stream ended inside a value,
-  // ResourceExhausted if one is too long; no call after that.
+  // Returns the text of the next complete value; nullopt if there is none yet
+  // or, after End, none left. Invalid JSON is returned for ParseJson to reject.
+  // InvalidArgument, as from ParseJson, if the stream ended inside a value;
+  // ResourceExhausted if one is too long. Do not call again after an error.
   StatusOr<std::optional<std::string>> Next();
 
  private:
-  // Where the value at the start ends; npos: not here yet.
+  // Returns the end of the first value; npos if it is incomplete.
   size_t FindEnd();
   size_t LiteralEnd() const;
 
   const size_t max_value_bytes_;
   std::string buffer_;
   bool ended_ = false;
-  // How far the value at the start of buffer_ has been looked at, and what was
-  // found.
+  // The scanner's position and state within the first value of buffer_.
   size_t at_ = 0;
   int depth_ = 0;
   bool in_string_ = false;

@@ -10,8 +10,8 @@
 
 namespace strata::rpc {
 
-// Streams whose clients asked for a leader, to be ended when there is none any
-// more. Thread-safe.
+// The streams that require a leader, so that they can be ended when it is lost.
+// Thread-safe.
 class LeaderStreams {
  public:
   void Add(const std::shared_ptr<StreamSink>& stream) {

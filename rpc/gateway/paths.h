@@ -7,8 +7,8 @@
 
 namespace strata::rpc {
 
-// Where the JSON gateway has a method of gRPC: "/v3/kv/range" for
-// "/etcdserverpb.KV/Range", some at two places; none if nowhere.
+// Returns the gateway paths of a gRPC method: "/v3/kv/range" for
+// "/etcdserverpb.KV/Range". Some methods have two, or none.
 std::vector<std::string> GatewayPaths(std::string_view method);
 
 }  // namespace strata::rpc

@@ -27,7 +27,7 @@ std::string Join(const StreamMessage& message) {
   return bytes;
 }
 
-// What can happen to an exchange, from any thread.
+// The pending events of an exchange, which any thread may add.
 struct Happened {
   std::string body = {};
   bool body_end = false;
@@ -44,7 +44,7 @@ struct Happened {
 
 class StreamExchange;
 
-// The way out: a handler writes from one thread at a time.
+// The response side. A handler writes from one thread at a time.
 class LineSink : public StreamSink {
  public:
   LineSink(std::shared_ptr<const StreamPlace> place, CallSettings terms,
@@ -82,13 +82,14 @@ class LineSink : public StreamSink {
   std::atomic<bool> in_line_ = false;  // a line has begun and not ended
   Mutex mutex_;
   enum { kNothing, kBeginning, kBegun } response_ GUARDED_BY(mutex_) = kNothing;
-  std::optional<Status> end_ GUARDED_BY(mutex_);  // that came while it began
-  // Of a method that is no stream.
+  std::optional<Status> end_ GUARDED_BY(mutex_);  // arrived during Begin
+  // The response of a unary method.
   std::string answer_ GUARDED_BY(mutex_);
 };
 
-// The handler's callbacks come one at a time, by whichever thread brings the
-// news: one that finds another at it leaves its news there.
+// Serializes the handler's callbacks. They run on the thread that reports an
+// event, unless another thread is already running them; then the event is left
+// for that thread.
 class StreamExchange : public HttpHandler,
                        public std::enable_shared_from_this<StreamExchange> {
  public:
@@ -152,14 +153,14 @@ class StreamExchange : public HttpHandler,
   JsonSplitter values_;
   bool entered_ = false;  // through the semaphore, if there is one
   bool body_ended_ = false;
-  bool reading_ = true;      // the handler takes messages
-  bool delivered_ = false;   // one, at least
-  bool reads_done_ = false;  // and the handler knows
+  bool reading_ = true;      // the handler accepts messages
+  bool delivered_ = false;   // at least one message
+  bool reads_done_ = false;  // reported to the handler
 
   Mutex mutex_;
   Happened news_ GUARDED_BY(mutex_);
   bool processing_ GUARDED_BY(mutex_) = false;
-  bool wants_body_ GUARDED_BY(mutex_) = false;  // OnBody may go on
+  bool wants_body_ GUARDED_BY(mutex_) = false;  // OnBody may continue
   bool body_waits_ GUARDED_BY(mutex_) = false;  // it has returned false
 };
 
@@ -206,7 +207,7 @@ void LineSink::Finish(const Status& status) {
       {.status = 200, .headers = JsonHeaders(), .body = std::move(answer)});
 }
 
-// Another thread may end it meanwhile: a timer, or who looks for a leader.
+// Another thread may end the call concurrently: a timer, or the leader check.
 void LineSink::Begin() {
   {
     const MutexLock lock(&mutex_);
@@ -283,7 +284,7 @@ void StreamExchange::Process(const Happened& news) {
   if (news.done) return End();
   if (news.writable && handler_ != nullptr) handler_->OnWritable();
   if (news.read_more) reading_ = true;
-  // What follows the last message is not looked at.
+  // Input after the last message is ignored.
   if (reads_done_) return WantBody();
   values_.Feed(news.body);
   if (news.body_end) {
@@ -343,8 +344,8 @@ void StreamExchange::Deliver(std::string_view value) {
   if (!place_->codec.client_streams()) EndReads();
 }
 
-// As etcd's gateway: what cannot be read is told if it comes first; later it
-// only ends what the client sends.
+// As in etcd's gateway, a malformed first message is reported. A later one only
+// ends the client's half of the stream.
 void StreamExchange::Refuse(const Status& status) {
   if (!delivered_) {
     const bool unknown = place_->codec.client_streams() &&
@@ -374,7 +375,7 @@ void StreamExchange::WantBody() {
   sink_->ReadMore();
 }
 
-// The answer to what is no call, when all of it is there.
+// Rejects an invalid call, once its whole request has arrived.
 class Refusal : public HttpHandler {
  public:
   Refusal(HttpResponse response, std::shared_ptr<HttpSink> sink)

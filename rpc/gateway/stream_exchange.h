@@ -16,7 +16,7 @@
 
 namespace strata::rpc {
 
-// What the exchanges of one streaming method have in common; outlives them.
+// The state that the exchanges of one streaming method share; outlives them.
 struct StreamPlace {
   StreamMethod method;
   Codec codec;
@@ -29,9 +29,9 @@ struct StreamPlace {
   std::shared_ptr<JsonParts> parts = std::make_shared<JsonParts>();
 };
 
-// One call of a streaming method over HTTP: the JSON values in the body are the
-// client's messages, and each answer is a line. A method that the API does not
-// have as a stream gets one value, and its answer is the whole body.
+// One call of a streaming method over HTTP. The JSON values in the body are the
+// requests, and each response is a line. A method that the API declares as
+// unary gets one value, and its response is the whole body.
 std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<const StreamPlace> place, const HttpRequest& request,
     std::shared_ptr<HttpSink> sink);

@@ -18,13 +18,13 @@ namespace strata::rpc {
 class GrpcConnection;
 struct GrpcMethod;
 
-// What a call's headers say.
+// A call's parsed request headers.
 struct CallHeaders {
   const GrpcMethod* method = nullptr;
   bool asks_for_leader = false;
   std::string client_version = {};  // client-api-version
-  std::string token = {};           // of the user who calls
-  bool gzip = false;  // messages may be compressed, and the answers are
+  std::string token = {};           // the caller's
+  bool gzip = false;                // requests may be compressed, responses are
   std::optional<Duration> timeout = {};  // grpc-timeout
 };
 
@@ -33,11 +33,11 @@ struct CallHeaders {
 class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
  public:
   enum class Event {
-    kOpened,     // the headers are there
+    kOpened,     // the headers have arrived
     kMessage,    // with its bytes
     kReadsDone,  // the client sends no more
     kReadMore,   // the handler wants more
-    kWritable,   // there is room again
+    kWritable,   // the stream is writable again
     kAnswered,   // a unary response is ready to be sent
     kExpired,    // the deadline has passed
     kOver,       // closed in both directions; a stream's last event
@@ -77,7 +77,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     MessageReader reader;
     OutQueue out;
     std::optional<Status> end = {};  // to be sent after `out`
-    bool refused = false;            // what still comes in is dropped
+    bool refused = false;            // further input is dropped
     bool responding = false;         // the response was begun
     bool deferred = false;           // and is waiting for data
     bool reads_done = false;

@@ -26,8 +26,8 @@ constexpr int32_t kConnectionWindowBytes = 1 << 20;
 // paced requests hold more than 1/kUploadShare of the budget.
 constexpr uint64_t kPacedBytes = kCallWindowBytes / 2;
 constexpr uint64_t kUploadShare = 8;
-// Unary calls served at once on a connection until the size of its responses is
-// known.
+// Unary calls served concurrently on a connection until the size of its
+// responses is known.
 constexpr size_t kServedUnseen = 16;
 // With more frames than this queued for a client that does not read, we stop
 // reading from it, as a Go server does. Message frames do not count: flow
@@ -127,13 +127,13 @@ nghttp2_session* GrpcConnection::Callbacks::NewSession(
   nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, Close);
   nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, Sent);
   nghttp2_session_callbacks_set_send_data_callback(callbacks, SendData);
-  // The window of a call is given back as its handler takes its messages.
+  // The window of a call is replenished as its handler consumes its messages.
   nghttp2_option_set_no_auto_window_update(option, 1);
   nghttp2_option_set_no_closed_streams(option, 1);
   // nghttp2's header rules are stricter than a Go server's: see HeadReader.
   nghttp2_option_set_no_http_messaging(option, 1);
   // A client may cancel any number of calls. The cost is bounded: a call being
-  // served counts until it is answered, and stays charged for its request
+  // served counts until it has its response, and stays charged for its request
   // (HasRoomForAnswer, LetGo).
   nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, 1);
   nghttp2_session* session = nullptr;
@@ -259,7 +259,7 @@ bool GrpcConnection::KeepAlive(Time now, Time* again) {
   if (!settled_) {
     *again = begun_ + kSettingsTimeout;
     if (now >= *again) return false;
-    // The client may send its settings at once and then stay idle.
+    // The client may send its settings immediately and then stay idle.
     if (options.keepalive_interval > Duration::zero()) {
       *again = std::min(*again, now + options.keepalive_interval);
     }
@@ -287,7 +287,7 @@ void GrpcConnection::Close(std::vector<CallEvent>* events) {
   if (session_ == nullptr) return;
   std::move(events_.begin(), events_.end(), std::back_inserter(*events));
   events_.clear();
-  // nghttp2 does not tell of calls that end with their session.
+  // nghttp2 does not report calls that end with their session.
   for (const auto& call : calls_) {
     MarkOver(call.get());
     events->push_back({call, GrpcCall::Event::kOver});
@@ -373,7 +373,8 @@ void GrpcConnection::ReceivedRequest(int32_t stream, bool ends) {
 
 void GrpcConnection::Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes) {
   GrpcCall* const call = begun.get();
-  // An HTTP exchange stays charged until its handler has been told of the end.
+  // An HTTP exchange stays charged until its handler has been notified of the
+  // end.
   call->http2_.held = !call->http2_.is_grpc();
   call->http2_.index = calls_.size();
   calls_.push_back(std::move(begun));
@@ -483,7 +484,8 @@ bool GrpcConnection::MayServe(GrpcCall* call, std::string* request) {
 bool GrpcConnection::HasRoomForAnswer() const {
   const uint64_t max = shared_->max_unsent_bytes;
   if (unsent_ > max) return false;
-  // Cancelled calls count too: they hold their request until they are answered.
+  // Cancelled calls count too: they hold their request until they have a
+  // response.
   if (serving_ >= shared_->options.max_concurrent_streams) return false;
   if (usual_answer_ == 0) return serving_ < kServedUnseen;
   return serving_ == 0 || unsent_ + (serving_ + 1) * usual_answer_ <= max;

@@ -30,7 +30,8 @@ class GrpcWorker;
 //
 // Only the worker's poller reads. Input becomes call events, which are
 // delivered with no lock held. Any thread may send: it either writes to the
-// socket at once or leaves that to the poller, as GrpcWorker::SendsNow decides.
+// socket directly or leaves that to the poller, as GrpcWorker::SendsNow
+// decides.
 class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
  public:
   // Owns the socket from now on.
@@ -43,7 +44,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
 
   // --- The poller only ---
 
-  // What the poller has noted.
+  // The poller's state for this connection.
   struct PollState {
     bool queued = false;  // queued for reading
     bool ending = false;  // the client writes no more
@@ -68,11 +69,11 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool MayServe(GrpcCall* call, std::string* request);
   // Called when the socket is writable. Returns true if it was blocked.
   bool CanWrite();
-  // Takes no more calls, and says so to the client.
+  // Stops accepting calls, and sends GOAWAY.
   void GoAway();
   // Whether no call is left, and all was sent.
   bool Drained() const;
-  // Pings an idle client, and gives up on one that does not answer or read.
+  // Pings an idle client, and gives up on one that does not respond or read.
   // Returns whether the connection is still good; sets `again` to the next
   // check.
   bool Tick(Time now, Time* again);
@@ -93,10 +94,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Ends a unary call with its response or with an error. A response is never
   // refused here: its request may have been applied.
   void Answer(GrpcCall* call, StatusOr<std::string> answer);
-  // Whether there is room for another message. If not, kWritable will follow.
+  // Whether the call can queue another message. If not, kWritable will follow.
   bool HasRoom(const GrpcCall* call);
-  // The handler has taken one of the call's messages, and will take more;
-  // `bytes` of it are kept no longer.
+  // The handler has consumed a message, releasing `bytes`, and accepts more.
   void TookMessage(GrpcCall* call, size_t bytes);
 
   // Sends the headers (lowercase names) and whole body of an HTTP response;
@@ -114,14 +114,14 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   }
   // Whether the call's stream is closed.
   bool IsOver(const GrpcCall* call) const;
-  // Releases the call's budget once its handler has been told of the end.
+  // Releases the call's budget once its handler has been notified of the end.
   void Forget(GrpcCall* call);
 
  private:
   class Hold;
   struct Callbacks;
 
-  // What comes in.
+  // Input.
   void Received(const nghttp2_frame* frame) REQUIRES(mutex_);
   void ReceivedHead(int32_t stream, bool ends) REQUIRES(mutex_);
   void ReceivedRequest(int32_t stream, bool ends) REQUIRES(mutex_);
@@ -134,7 +134,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void Begin(std::shared_ptr<GrpcCall> begun, size_t head_bytes = 0)
       REQUIRES(mutex_);
   GrpcCall* Find(int32_t stream) const REQUIRES(mutex_);
-  // Ends a call by an error, and drops what still comes in on it.
+  // Fails a call, and drops its further input.
   void Refuse(GrpcCall* call, const Status& status) REQUIRES(mutex_);
   void GiveWindow(GrpcCall* call) REQUIRES(mutex_);
   // Gives window to the large unary requests that are being received. While
@@ -181,7 +181,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   void SendData(GrpcCall* call, std::string_view frame_head, size_t size)
       REQUIRES(mutex_);
   void Sent(const nghttp2_frame* frame) REQUIRES(mutex_);
-  // Sends what there is, or has the poller do it.
+  // Sends the pending output, or leaves that to the poller.
   void SendSoon(bool now) REQUIRES(mutex_);
   // Sends about kTurnBytes at most and leaves the rest to the poller.
   void FlushHeld() REQUIRES(mutex_);
@@ -195,7 +195,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
       account_;  // shared with the calls
   const Time begun_;
   const ConnectionInfo info_;
-  const HttpSite* const http_;  // none: gRPC alone
+  const HttpSite* const http_;  // null: only gRPC
   // Written and closed under the mutex. Only the poller closes it, so the
   // poller reads without the mutex.
   const std::unique_ptr<Socket> socket_;
@@ -206,9 +206,9 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   HeadReader head_ GUARDED_BY(mutex_);           // parses incoming headers
   std::string out_ GUARDED_BY(mutex_);           // for the socket
   bool blocked_ GUARDED_BY(mutex_) = false;      // the socket is full
-  bool failed_ GUARDED_BY(mutex_) = false;       // sending has failed for good
+  bool failed_ GUARDED_BY(mutex_) = false;       // a permanent send error
   bool flush_asked_ GUARDED_BY(mutex_) = false;  // the poller will flush
-  bool settled_ GUARDED_BY(mutex_) = false;  // the client's settings have come
+  bool settled_ GUARDED_BY(mutex_) = false;  // the client's SETTINGS arrived
   bool over_ GUARDED_BY(mutex_) = false;     // the client is to be sent away
   bool paced_ GUARDED_BY(mutex_) = false;    // an upload waits for window
   size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;

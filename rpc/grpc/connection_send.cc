@@ -9,7 +9,7 @@
 #include "rpc/grpc/head.h"
 #include "rpc/grpc/worker.h"
 
-// What goes out on a connection.
+// The output side of a connection.
 namespace strata::rpc {
 namespace {
 
@@ -22,9 +22,9 @@ constexpr size_t kTurnBytes = 1 << 20;
 // on one without.
 constexpr size_t kKeptBytes = 16 << 10;
 constexpr size_t kKeptIdleBytes = 1 << 10;
-// Growing the buffer copies what is in it. So it begins with room for a bit
-// more than the last flush: at least a usual batch of answers, at most one
-// write and the frame that fills it.
+// Growing the buffer copies it. So its initial capacity is a bit more than the
+// last flush: at least a typical batch of responses, at most one write plus the
+// frame that fills it.
 constexpr size_t kFirstBytesMin = 4 << 10;
 constexpr size_t kFirstBytesMax = kSendBytes + (17 << 10);
 // A larger message of a stream is left to the poller: the thread it comes from
@@ -154,7 +154,7 @@ void GrpcConnection::SubmitData(GrpcCall* call) {
 void GrpcConnection::SubmitEnd(GrpcCall* call, const Status& status) {
   GrpcCall::Http2& http2 = call->http2_;
   if (!http2.is_grpc()) {
-    // An exchange whose response has not begun may still be answered.
+    // An exchange whose response has not begun may still get one.
     if (!http2.responding) return;
     if (!status.ok()) return SubmitReset(call);
   }

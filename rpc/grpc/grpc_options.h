@@ -17,7 +17,7 @@ struct GrpcServerOptions {
   uint32_t max_concurrent_streams = UINT32_MAX;  // of one connection
   // Clients that ping more often are sent away.
   Duration keepalive_min_time = std::chrono::seconds(5);
-  // Clients are pinged this often when idle, and closed if they do not answer
+  // Clients are pinged this often when idle, and closed if they do not respond
   // for `keepalive_timeout`; 0: never.
   Duration keepalive_interval = std::chrono::hours(2);
   Duration keepalive_timeout = std::chrono::seconds(20);
@@ -35,10 +35,10 @@ struct GrpcServerOptions {
   // A poller that has waited for the log for one to two intervals is replaced
   // (poller_turns.h). Other calls may be delayed that long, once.
   Duration poller_check_interval = std::chrono::milliseconds(2);
-  // For this long after a call arrives, two processors poll rather than sleep:
+  // For this long after a call arrives, two threads poll rather than sleep:
   // base/loop/idle_poll.h. 0: they sleep.
   Duration idle_poll_time = Duration::zero();
-  // The common name of a client's certificate says which user it is
+  // The common name of a client's certificate identifies the user
   // (--client-cert-auth).
   bool certificates_name_users = false;
   // Unset: all calls are served.

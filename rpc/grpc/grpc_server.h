@@ -16,7 +16,7 @@
 
 namespace strata::rpc {
 
-// Serves gRPC methods, and plain HTTP/2 beside them, on the connections it is
+// Serves gRPC methods, and plain HTTP/2 as well, on the connections it is
 // given. Unknown methods return Unimplemented. Thread-safe.
 class GrpcServer {
  public:
@@ -37,9 +37,8 @@ class GrpcServer {
   // Ends the streams that require a leader, after a long time without one.
   virtual void FinishStreamsForLeader() = 0;
 
-  // Refuses new calls, ends the streams, lets other calls that are being served
-  // end, cancels what has not after `grace`. Blocks until every handler has
-  // replied.
+  // Rejects new calls and ends the streams. Other calls in progress get `grace`
+  // to finish, and are then canceled. Blocks until every handler has replied.
   virtual void Shutdown(Duration grace) = 0;
 };
 

@@ -36,7 +36,7 @@ class Client {
       : stub_(grpc::CreateChannel("127.0.0.1:" + std::to_string(port),
                                   grpc::InsecureChannelCredentials())) {}
 
-  // "Code: text", or the answer.
+  // Returns the response, or "Code: text".
   std::string Call(const std::string& path, const std::string& request,
                    std::chrono::milliseconds patience = std::chrono::hours(1)) {
     grpc::ClientContext context;
@@ -82,7 +82,7 @@ class GrpcServerTest : public testing::Test {
     if (server_ != nullptr) server_->Shutdown(std::chrono::seconds(10));
   }
 
-  // Answers from the loop, after `work` there.
+  // Runs `work` on the loop, and replies from there.
   UnaryMethod ThroughLog(const std::string& name,
                          std::function<void(const std::string&)> work) {
     return {.path = "/test.Test/" + name,
@@ -156,7 +156,7 @@ TEST_F(GrpcServerTest, CallsOfABusyPollerResumeOnIt) {
   EXPECT_GE(on_poller, kCalls - 2);
 }
 
-// Both kinds of slices: copied, and handed over.
+// Covers both copied and moved slices.
 TEST_F(GrpcServerTest, LargeAnswers) {
   Start({{"/test.Test/Grow",
           [](const server::Credentials&, std::string_view request,
@@ -177,7 +177,7 @@ TEST_F(GrpcServerTest, MessagesThatAreTooLarge) {
   EXPECT_EQ(client_->Call("/test.Test/Echo", std::string(max + 1, 'x')),
             "ResourceExhausted: grpc: received message larger than max (" +
                 std::to_string(max + 1) + " vs. " + std::to_string(max) + ")");
-  // Far beyond it gRPC itself hangs up.
+  // Far above the limit, gRPC itself rejects the call.
   EXPECT_TRUE(client_->Call("/test.Test/Echo", std::string(5 * max, 'x'))
                   .starts_with("ResourceExhausted: "));
   EXPECT_EQ(client_->Call("/test.Test/Echo", "x"), "echo x");
@@ -226,8 +226,8 @@ TEST_F(GrpcServerTest, ShutdownWaitsForWhatIsBeingServed) {
   server_.reset();
 }
 
-// A client that gives up has not given back what its call holds: some are being
-// served, and others wait for those.
+// Canceled calls keep their resources while they are being served, and other
+// calls wait for them.
 TEST_F(GrpcServerTest, CallsThatWereTakenBackCountUntilTheyAreOver) {
   constexpr size_t kBytes = 400 << 10;
   constexpr size_t kBudget = 30 * kBytes;
@@ -262,7 +262,7 @@ TEST_F(GrpcServerTest, CallsThatWereTakenBackCountUntilTheyAreOver) {
     holds = false;
     for (const Reply& reply : held) reply(std::string("late"));
   }
-  // All is back.
+  // All resources are released.
   for (size_t i = 0; i < 2 * kCalls; ++i) {
     EXPECT_EQ(call(std::chrono::seconds(10)), "answered");
   }
@@ -286,7 +286,7 @@ GrpcServerOptions PollerIsNeverReplaced() {
   return {.poller_check_interval = std::chrono::hours(1)};
 }
 
-// The thread that takes a call, and the one that does its work.
+// The thread that receives a call also does its work.
 TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
   std::thread::id worked, took;
   UnaryMethod put =
@@ -308,7 +308,8 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
   EXPECT_EQ(carried_through, 100);
 }
 
-// Nor do several: what comes while the thread is at work is its next batch.
+// Concurrent calls need no other thread either: those that arrive while the
+// thread is busy form its next batch.
 TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   std::mutex mutex;
   std::map<std::string, std::thread::id> took;
@@ -343,7 +344,7 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   EXPECT_EQ(carried_through, 200);
 }
 
-// Nor do those who watch what was put.
+// Watchers of the written keys need no other thread either.
 TEST_F(GrpcServerTest, WatchersAreFedByTheThreadThatLogged) {
   int fed_by_it = 0;  // touched on the feeder only
   Start({ThroughLog("Put",
@@ -369,8 +370,8 @@ TEST_F(GrpcServerTest, WatchersAreFedByTheThreadThatLogged) {
   EXPECT_EQ(most, 100);
 }
 
-// As with a disk that stalls: what does not need it is answered meanwhile, and
-// what does waits its turn. Again and again, as the two threads change places.
+// Simulates a stalled disk: calls that do not need it are still served, and the
+// others wait. Repeated, because the two threads swap roles.
 TEST_F(GrpcServerTest, CallsGoOnWhileTheLogHangs) {
   std::optional<std::promise<void>> hung, go_on;
   Start({Echo(), ThroughLog("Put", [&](const std::string& text) {
@@ -380,7 +381,7 @@ TEST_F(GrpcServerTest, CallsGoOnWhileTheLogHangs) {
          })});
   Client other(port_);
   for (int round = 0; round < 4; ++round) {
-    // Until it is alone for the server, too.
+    // Until the server, too, treats it as a lone call.
     for (int i = 0; i < 70; ++i) {
       EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
     }

@@ -26,7 +26,7 @@ namespace {
 constexpr uint64_t kMaxRequestBytes = 1000;
 constexpr auto kLong = std::chrono::seconds(10);
 
-// One stream of a client, every step of which is waited for.
+// A client stream whose operations block.
 class ClientStream {
  public:
   ClientStream(int port, const std::string& path)
@@ -79,7 +79,7 @@ class ClientStream {
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> call_;
 };
 
-// What the handlers of a test were told, and what they do about it.
+// The events that a test's handlers received, and their reactions.
 struct Script {
   std::function<bool(StreamSink*, std::string)> on_message =
       [](StreamSink*, const std::string&) { return true; };
@@ -204,8 +204,8 @@ TEST_F(GrpcStreamTest, OtherStreamsGoOnAfterOneIsCancelled) {
   EXPECT_TRUE(script_.WaitDone(2));
 }
 
-// A client that sends and does not read: its messages are not read either, so
-// that no more answers wait than the queue has room for.
+// If a client sends but does not read, the server stops reading too, so that
+// the queue of responses stays bounded.
 TEST_F(GrpcStreamTest, AClientThatDoesNotReadIsNotReadFrom) {
   std::atomic<size_t> received = 0;
   const std::string answer(8 << 10, 'x');
@@ -216,9 +216,9 @@ TEST_F(GrpcStreamTest, AClientThatDoesNotReadIsNotReadFrom) {
   };
   Start();
   auto stream = Talk();
-  constexpr size_t kMessages = 2000;  // 16 MB of answers
+  constexpr size_t kMessages = 2000;  // 16 MB of responses
   for (size_t i = 0; i < kMessages; ++i) ASSERT_TRUE(stream->Send("more"));
-  // What the sockets, their windows and the queue can hold, and no more.
+  // No more than the sockets, their windows and the queue can hold.
   std::this_thread::sleep_for(std::chrono::milliseconds(100));
   EXPECT_LT(received.load(), kMessages / 2);
   for (size_t i = 0; i < kMessages; ++i) ASSERT_EQ(stream->Receive(), answer);
@@ -227,7 +227,7 @@ TEST_F(GrpcStreamTest, AClientThatDoesNotReadIsNotReadFrom) {
   EXPECT_EQ(stream->End(), "OK");
 }
 
-// The other way round: a handler that writes as long as there is room.
+// The other direction: a handler writes as long as the sink is writable.
 TEST_F(GrpcStreamTest, AHandlerWaitsForRoom) {
   std::atomic<int> written = 0;
   constexpr int kMessages = 5000;
@@ -254,7 +254,7 @@ TEST_F(GrpcStreamTest, AHandlerWaitsForRoom) {
   EXPECT_EQ(stream->End(), "OK");
 }
 
-// Large pieces are not copied: what they refer to is let go once it is sent.
+// Large pieces are not copied, and are released once they are sent.
 TEST_F(GrpcStreamTest, SharedPieces) {
   auto value = std::make_shared<const std::string>(1 << 20, 'v');
   const std::weak_ptr<const std::string> watched = value;

@@ -62,7 +62,7 @@ TEST_F(HeadReaderTest, ACall) {
   EXPECT_EQ(head.timeout, 100ms);
   EXPECT_TRUE(head.gzip);
   EXPECT_TRUE(head.asks_for_leader);
-  // Nothing of it is in the next one.
+  // No state carries over to the next request.
   ASSERT_EQ(ReadCall({{"hasleader", "false"}}), Kind::kCall);
   const CallHeaders next = reader_.TakeCall();
   EXPECT_EQ(next.timeout, std::nullopt);

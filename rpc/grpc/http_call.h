@@ -51,7 +51,7 @@ class HttpCall : public GrpcCall, public HttpSink {
   void Open();
   // Passes queued pieces of the body to the handler until it pauses.
   void Deliver();
-  // Answers in place of the handler, if it has not.
+  // Responds with an error, unless the handler has responded.
   void Refuse(int status, std::string_view text);
   void DropHandler();
   void End();
@@ -69,7 +69,7 @@ class HttpCall : public GrpcCall, public HttpSink {
   std::deque<std::string> pieces_;
   uint64_t body_bytes_ = 0;
   bool too_long_ = false;    // a 413 is yet to be sent
-  bool paused_ = false;      // the handler wants no piece now
+  bool paused_ = false;      // the handler has paused the body
   size_t let_go_bytes_ = 0;  // size of the last piece; 0 if handler keeps it
   bool reads_done_ = false;
 };

@@ -11,8 +11,8 @@
 
 namespace strata::rpc {
 
-// Bytes in front of each message of gRPC: a flag, 1 if it is compressed, and
-// its length, big-endian. gRPC's "HTTP2 protocol", Length-Prefixed-Message.
+// The size of the prefix of each gRPC message: a flag, 1 if it is compressed,
+// and its length, big-endian. See Length-Prefixed-Message in "gRPC over HTTP2".
 inline constexpr size_t kMessageHeadBytes = 5;
 
 // Splits a call's input, which arrives in pieces of any size, into messages.
@@ -25,8 +25,8 @@ class MessageReader {
   MessageReader(uint64_t max_message_bytes, bool gzip)
       : max_message_bytes_(max_message_bytes), gzip_(gzip) {}
 
-  // Adds the messages that `bytes` completes to `messages`. An error, in a Go
-  // server's words, ends the call; nothing more is to be added after it.
+  // Adds the messages that `bytes` completes to `messages`. An error has a Go
+  // server's text and ends the call; do not call Add after it.
   Status Add(std::string_view bytes, std::vector<std::string>* messages);
 
   // Bytes buffered for an incomplete message.

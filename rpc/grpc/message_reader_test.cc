@@ -93,7 +93,7 @@ TEST(MessageReaderTest, CompressedBeyondWhatIsAllowed) {
   EXPECT_EQ(reader.Add(Framed(packed, 1), &messages).ToString(),
             "ResourceExhausted: grpc: received message after decompression "
             "larger than max (900000 vs. 5000)");
-  // One that says it is small.
+  // A message that claims to be small.
   packed.replace(packed.size() - 4, 4, "\1\0\0\0"s);
   MessageReader second(5000, /*gzip=*/true);
   EXPECT_EQ(second.Add(Framed(packed, 1), &messages).ToString(),

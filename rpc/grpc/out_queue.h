@@ -11,7 +11,7 @@
 
 namespace strata::rpc {
 
-// What is in front of each message of a call.
+// The prefix of each message of a call.
 enum class Framing {
   kGrpc,            // gRPC's head
   kGrpcCompressed,  // gRPC's head, with the compressed flag set

@@ -64,8 +64,8 @@ void PollerTurns::CheckLater(uint64_t carried) {
 void PollerTurns::CheckOnPoller(uint64_t carried) {
   MutexLock lock(&mutex_);
   checking_ = false;
-  // The checks go on while calls are carried, so that no call wakes the
-  // standby.
+  // The checks continue while the poller runs the log, so that no call wakes
+  // the standby.
   if (carried_ != carried) return CheckLater(carried_);
   if (!in_carry_) return;
   std::swap(poller_, standby_);

@@ -11,12 +11,12 @@
 
 namespace strata::rpc {
 
-// Which of a worker's two threads is its poller.
+// Decides which of a worker's two threads is its poller.
 //
-// Nobody polls while the poller carries calls through the log, so a second
-// thread stands by. If the poller does not come back soon, the second takes the
-// next turn, and the first one stands by. Where that happens again and again,
-// the poller is spared the carrying for a while.
+// The poller does not poll while it runs the log inline ("carries" calls), so a
+// second thread stands by. If the poller does not return soon, the two swap
+// roles. If that happens repeatedly, the poller stops running the log inline
+// for a while.
 class PollerTurns {
  public:
   // Polls for as long as IsCurrent(turn).
@@ -49,19 +49,19 @@ class PollerTurns {
 
   // --- The poller ---
 
-  // Asked once in a round that has calls for the log.
+  // Call once per round that has calls for the log.
   bool MayCarry();
   // Suspends carrying, after a call has waited for a log it does not need.
   void Spare();
   // Runs `work`, which may wait for the disk. Afterwards the caller's turn may
   // be over, and it must touch nothing of the poller's. REQUIRES: has_standby()
   void Carry(const std::function<void()>& work, bool several);
-  // Whether the poller has come back from a Carry since this was last asked.
+  // Whether the poller has returned from a Carry since the last call.
   bool TakeCameBack();
 
  private:
   void BeginTurn(uint64_t turn);
-  // On the standby: takes over if Carry number `carried` still goes on.
+  // On the standby: takes over if Carry number `carried` is still running.
   void CheckOnPoller(uint64_t carried);
   void CheckLater(uint64_t carried) REQUIRES(mutex_);
 

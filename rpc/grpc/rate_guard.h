@@ -9,8 +9,8 @@
 
 namespace strata::rpc {
 
-// Lets `burst` through at once, and one more for each `interval` that passes.
-// A value; for one thread.
+// A token bucket: allows a burst of `burst`, and one more per `interval`. A
+// value; for one thread.
 class RateGuard {
  public:
   RateGuard(uint32_t burst, Duration interval)

@@ -40,7 +40,7 @@ struct GrpcSocket {
   const HttpSite* http = nullptr;  // serves non-gRPC requests
 };
 
-// What the workers of one server share. Outlives them.
+// The state that the workers of one server share. Outlives them.
 struct GrpcShared {
   GrpcShared(const GrpcServerOptions& given, std::vector<UnaryMethod> unary,
              std::vector<StreamMethod> streams, const NodeLoops& node_loops);

@@ -1,4 +1,4 @@
-// A whole member behind gRPC, whose disk stalls.
+// Tests a whole member behind gRPC while its disk stalls.
 
 #include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/grpcpp.h>
@@ -22,7 +22,7 @@
 namespace strata::rpc {
 namespace {
 
-// Lets nobody through while it is closed.
+// Blocks all threads while it is closed.
 class Gate {
  public:
   void Close() { open_ = std::promise<void>(), passed_ = open_.get_future(); }
@@ -34,13 +34,13 @@ class Gate {
   std::shared_future<void> passed_;
 };
 
-// One call; the answer parsed, or nothing.
+// Makes one call, and parses the response.
 template <typename Response>
 grpc::Status Call(grpc::GenericStub* stub, const std::string& method,
                   const google::protobuf::Message& request,
                   Response* response) {
   grpc::ClientContext context;
-  // Nothing takes so long, on a busy machine either.
+  // Long enough even on a busy machine.
   context.set_deadline(std::chrono::system_clock::now() +
                        std::chrono::seconds(100));
   grpc::CompletionQueue queue;
@@ -158,8 +158,8 @@ class StalledDiskTest : public testing::Test {
   std::unique_ptr<grpc::GenericStub> writer_, reader_;
 };
 
-// Whoever it is that waits in the sync: the first round finds a server that has
-// seen one call at a time, the next ones one that has just changed its threads.
+// Covers either thread waiting in the sync: in the first round the server has
+// seen one call at a time, in later ones it has just swapped its threads.
 TEST_F(StalledDiskTest, ReadsGoOnAndNothingIsAcknowledged) {
   for (int round = 0; round < 3; ++round) {
     const std::string before = "before " + std::to_string(round);

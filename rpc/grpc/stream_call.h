@@ -15,9 +15,8 @@ namespace strata::rpc {
 
 class GrpcWorker;
 
-// A call with any number of messages, each way. Its handler is called by the
-// poller alone. Messages that the handler does not take wait here, at most a
-// call's window of them.
+// A streaming call. Only the poller calls its handler. Messages that the
+// handler has not accepted yet are queued here, up to the call's window.
 class GrpcStreamCall : public GrpcCall, public StreamSink {
  public:
   GrpcStreamCall(GrpcWorker* worker, std::shared_ptr<GrpcConnection> connection,
@@ -48,7 +47,7 @@ class GrpcStreamCall : public GrpcCall, public StreamSink {
   // Bound to the poller.
   std::shared_ptr<StreamHandler> handler_;  // none: not opened, or over
   std::deque<std::string> messages_;
-  bool paused_ = false;      // the handler wants no message now
+  bool paused_ = false;      // the handler has paused reading
   size_t paused_bytes_ = 0;  // size of the last message delivered
   bool reads_done_ = false;
 };

@@ -63,7 +63,7 @@ void GrpcWorker::Run(Loop* poller, Loop* standby) {
   turns_.Start(poller, standby, [this](uint64_t turn) { Poll(turn); });
 }
 
-// --- What other threads ask for ---
+// --- Requests from other threads ---
 
 template <typename Fill>
 void GrpcWorker::Leave(const Fill& fill) {
@@ -385,7 +385,7 @@ void GrpcWorker::ServeForLog() {
   };
   if (!turns_.MayCarry()) return serve();
   const bool several = calls.size() > 1;
-  // The answers go first, then the events.
+  // The responses go first, then the events.
   const auto applied = [this, several] {
     if (several) FlushLeft();
   };

@@ -29,11 +29,11 @@ namespace strata::rpc {
 // The connections of some clients, and their calls. One thread polls them;
 // everything here is bound to that thread unless noted otherwise.
 //
-// The poller itself carries calls through the log: the calls of one round form
-// a batch, for which it runs the node's loops, including the sync. Calls that
-// arrive meanwhile form the next batch. This saves waking other threads, which
-// takes as long as the rest of a call. PollerTurns decides which thread polls
-// meanwhile.
+// The poller itself runs the log inline: the calls of one round form a batch,
+// for which it runs the node's loops, including the sync. Calls that arrive
+// during that form the next batch. This saves waking other threads, which takes
+// as long as the rest of a call. PollerTurns decides which thread polls in that
+// time.
 //
 // Waking the poller is the main cost of a response. So with few calls being
 // served, the responding thread sends. With many, responses come in batches,
@@ -47,28 +47,28 @@ class GrpcWorker final : public server::CallOrigin {
   GrpcWorker& operator=(const GrpcWorker&) = delete;
 
   Status Open();
-  // Serves, on `poller`, until Shutdown is through. Both loops have nothing
-  // else to do; without `standby` no call is carried through. They must end
-  // before the worker does.
+  // Serves on `poller` until Shutdown completes. Both loops are dedicated;
+  // without `standby` the log is never run inline. They must end before the
+  // worker does.
   void Run(Loop* poller, Loop* standby);
 
   // --- Any thread ---
 
   // Serves `socket`. If the worker has ended, the destructor closes the socket.
   void Adopt(GrpcSocket socket);
-  // Ends all streams, those to come included.
+  // Ends all current and future streams.
   void FinishStreams();
   // Ends the streams that require a leader, because there is none.
   void FinishStreamsForLeader();
-  // Takes no more calls, and ends when the current calls have ended. They are
-  // cut off after `grace`.
+  // Stops accepting calls, and exits when the current ones have ended. They are
+  // aborted after `grace`.
   void Shutdown(Duration grace);
   // Blocks until the worker has ended. The loops must not end before that.
   void WaitUntilDone();
 
   GrpcShared* shared() const { return shared_; }
 
-  // What follows is for connections and calls.
+  // The remaining methods are for connections and calls.
 
   // Has the poller deliver `events` to their calls.
   void Post(std::vector<CallEvent> events);
@@ -86,7 +86,7 @@ class GrpcWorker final : public server::CallOrigin {
   // Whether the caller should flush after each response. False for a batch of
   // several calls, which the poller flushes together.
   bool FlushesAnswers() const;
-  // The answer of a call that was served has been sent.
+  // Records that a call's response has been sent.
   void CountSent() { serving_.fetch_sub(1, std::memory_order_relaxed); }
 
   // --- The poller ---
@@ -96,7 +96,7 @@ class GrpcWorker final : public server::CallOrigin {
   void Closed(const GrpcCall* stream);
 
  private:
-  // What other threads leave for the poller.
+  // The work that other threads queue for the poller.
   struct Mail {
     std::vector<GrpcSocket> sockets = {};  // to be served
     std::vector<CallEvent> events = {};
@@ -109,7 +109,7 @@ class GrpcWorker final : public server::CallOrigin {
     }
   };
 
-  // Polls until all has ended, or another thread has become the poller.
+  // Polls until shutdown is complete, or another thread has become the poller.
   void Poll(uint64_t turn);
   // Returns false if another thread has become the poller, and so owns all of
   // the poller's state.
@@ -169,12 +169,12 @@ class GrpcWorker final : public server::CallOrigin {
 
   PollerTurns turns_;
   std::latch done_{1};
-  std::atomic<int> serving_ = 0;         // unary calls not yet answered
+  std::atomic<int> serving_ = 0;         // unary calls without a response yet
   std::atomic<Time> sent_now_ = Time();  // when a thread last sent by itself
 
   Mutex mail_mutex_;
   Mail mail_ GUARDED_BY(mail_mutex_);
-  std::atomic<bool> awake_ = false;  // the poller will look at its mail
+  std::atomic<bool> awake_ = false;  // the poller will check its mail
 };
 
 }  // namespace strata::rpc

@@ -42,8 +42,7 @@ HttpResponse RefuseHost(const HttpRequest& request) {
                   "attacks (CVE-2018-5702).\n"};
 }
 
-// The headers for the origin of a request; none if it is not among those
-// allowed.
+// The CORS headers for a request's origin; none if that is not allowed.
 Headers CorsHeaders(const HttpAccess& access, const HttpRequest& request) {
   std::string origin = "*";
   if (!AllowsAll(access.origins)) {
@@ -62,7 +61,7 @@ bool IsAtOrBelow(std::string_view path, std::string_view root) {
          (path.size() == root.size() || path[root.size()] == '/');
 }
 
-// Adds headers to whatever is answered.
+// Adds headers to every response.
 class HeaderSink : public HttpSink {
  public:
   HeaderSink(Headers headers, std::shared_ptr<HttpSink> sink)
@@ -91,7 +90,7 @@ class HeaderSink : public HttpSink {
   const std::shared_ptr<HttpSink> sink_;
 };
 
-// Answers the same, whatever was asked; the body is passed over.
+// Returns a fixed response, and ignores the request body.
 class FixedHandler : public HttpHandler {
  public:
   FixedHandler(HttpResponse response, std::shared_ptr<HttpSink> sink)
@@ -138,7 +137,7 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
         return std::make_shared<FixedHandler>(HttpResponse{},
                                               std::move(with_headers));
       }
-      // Those with a place of their own are what they mean.
+      // Exact routes need no path cleaning.
       if (is_tree) {
         const std::string clean = CleanPath(request.path);
         if (clean != request.path) {

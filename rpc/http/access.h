@@ -9,20 +9,20 @@
 
 namespace strata::rpc {
 
-// Who may ask from a browser. Empty, or with "*" in it: all.
+// Restricts requests from browsers. An empty set, or one with "*", allows all.
 struct HttpAccess {
-  // --cors: origins that are told that they may.
+  // --cors: the allowed origins.
   std::set<std::string> origins = {};
-  // --host-whitelist: the names that a client without TLS may know us by. A
-  // page that has its own name lead here is refused by it.
+  // --host-whitelist: the host names that a client without TLS may use. This
+  // defeats DNS rebinding.
   std::set<std::string> hosts = {};
 };
 
-// The routes of a listener, each behind the rules above: their responses carry
-// the headers of CORS, OPTIONS is answered, a request for another host is
-// refused with 421, and what no route has with 404. A path such as "//health"
-// is sent to the one that it means. Responses for `no_cors_path` and the paths
-// below it carry no CORS headers, whatever --cors says.
+// Wraps a listener's routes in the rules above. Responses get CORS headers,
+// OPTIONS is handled, a request for another host gets 421, and an unknown path
+// 404. A path such as "//health" is redirected to its clean form. Responses for
+// `no_cors_path` and the paths below it have no CORS headers, regardless of
+// --cors.
 std::vector<HttpRoute> WithAccess(HttpAccess access,
                                   std::vector<HttpRoute> routes,
                                   const std::string& no_cors_path = "");

@@ -24,14 +24,14 @@ namespace asio = boost::asio;
 namespace http = boost::beast::http;
 using boost::system::error_code;
 
-// Of a streamed body: what waits to be sent.
+// The limit on unsent bytes of a streamed body.
 constexpr size_t kMaxUnsentBytes = 1 << 20;
 // A longer body is sent from the request, without a copy.
 constexpr size_t kMaxCopiedBodyBytes = 64 << 10;
 
 class Exchange;
 
-// What the requests of one client share. Bound to the thread.
+// The state that the requests of one client share. Bound to the thread.
 struct ClientState {
   IoThread* const thread;
   TlsContext* const tls;
@@ -39,7 +39,8 @@ struct ClientState {
   std::set<std::shared_ptr<Exchange>> in_flight = {};
 };
 
-// Bound to the IoThread, but for what the writer of a streamed body uses.
+// Bound to the IoThread, except for the fields that the writer of a streamed
+// body uses.
 class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
  public:
   Exchange(ClientState* client, FetchRequest request,
@@ -66,10 +67,10 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   void Talk();
   void QueueHead();
   void Flush();
-  // Moves more of the body to out_; true: there is something.
+  // Moves more of the body to out_. Returns false if there is none.
   bool TakeUnsent();
   void Read();
-  // False: it is over.
+  // Returns false if the exchange has ended.
   bool Parse(std::string_view bytes);
   void Broken(const Status& status);
   void Finish(const Status& status);
@@ -83,15 +84,15 @@ class Exchange : public Fetch, public std::enable_shared_from_this<Exchange> {
   Endpoint endpoint_;
   std::shared_ptr<FetchHandler> handler_;  // null: done
   std::optional<Deadline> deadline_;
-  ConnectionPool* pool_ = nullptr;  // set while it has a place there
+  ConnectionPool* pool_ = nullptr;  // set while it holds a permit
   std::unique_ptr<Dialer> dialer_;
   std::unique_ptr<ClientConnection> connection_;  // null until TLS is complete
   bool reused_ = false;    // connection_ is from the pool, and has been silent
-  std::string buffer_;     // the head, or a chunk of a streamed body
-  std::string_view out_;   // what is left to write of buffer_ or the body
-  std::string_view next_;  // a long body, until the head is written
+  std::string buffer_;     // the headers, or a chunk of a streamed body
+  std::string_view out_;   // the unwritten part of buffer_ or the body
+  std::string_view next_;  // a long body, sent after the headers
   bool awaiting_write_ = false;
-  std::string in_;  // what the parser wants to see again
+  std::string in_;  // input that the parser has not consumed
   http::response_parser<http::string_body> parser_;
   bool head_given_ = false;
 
@@ -134,8 +135,9 @@ void Exchange::Connect() {
 
 void Exchange::Dial() {
   deadline_->Clear();
-  // A busy member accepts immediately but is slow to shake hands. Giving up
-  // early would only bring it more handshakes, none of which ends in time.
+  // A busy member accepts immediately but is slow to complete the handshake.
+  // Giving up early would only add more handshakes, none of which would finish
+  // in time.
   const DialOptions options = {.timeout = request_.connect_timeout,
                                .handshake_timeout = request_.idle_timeout,
                                .protocols = {.http_1_1 = false, .h2 = false}};
@@ -219,8 +221,8 @@ void Exchange::Flush() {
   }
 }
 
-// One piece, then others have their turn: a stream of appends must not keep the
-// one with heartbeats from being read.
+// Reads once and then yields: a stream of appends must not starve the one with
+// heartbeats.
 void Exchange::Read() {
   const auto self = shared_from_this();
   char* const scratch = thread_->scratch();
@@ -377,7 +379,7 @@ class Client : public HttpClient {
   Time Now() const override { return thread_.Now(); }
   void Stop() override {
     if (stopped_.exchange(true)) return;
-    // Nothing runs on the thread after what stops it.
+    // Nothing runs on the thread after this function.
     thread_.Run([this] {
       for (const auto& each : std::exchange(state_.in_flight, {})) {
         each->Abandon();

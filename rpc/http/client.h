@@ -40,16 +40,16 @@ struct FetchRequest {
   std::string host = {};
 };
 
-// What comes of a request; on the client's thread, one at a time, nothing after
-// OnDone.
+// Receives a response. Calls are serialized on the client's thread, and none
+// follows OnDone.
 class FetchHandler {
  public:
   virtual ~FetchHandler() = default;
-  // Its body is empty. False: cancels.
+  // Gets the status and headers; the body is empty. Returning false cancels.
   virtual bool OnHead(const HttpResponse& head) = 0;
-  // A piece of the body, borrowed. False: cancels.
+  // Gets a borrowed piece of the body. Returning false cancels.
   virtual bool OnBody(std::string_view bytes) = 0;
-  // Ok: the response is whole. NotFound: no process listens there.
+  // OK if the response is complete. NotFound if the connection was refused.
   virtual void OnDone(const Status& status) = 0;
 };
 
@@ -59,8 +59,8 @@ class Fetch {
   virtual ~Fetch() = default;
   // OnDone follows, unless the client is stopped.
   virtual void Cancel() = 0;
-  // More of a streamed body. Blocks while much of it waits; not on the client's
-  // thread.
+  // Appends to a streamed body. Blocks while too much is unsent, so it must not
+  // be called on the client's thread.
   virtual Status Write(std::string_view bytes) = 0;
   virtual void EndBody() = 0;
 };
@@ -69,7 +69,8 @@ class Fetch {
 // (connection_pool.h). Thread-safe.
 class HttpClient {
  public:
-  // `tls` is for https URLs, and outlives the client; null: there are none.
+  // `tls` is for https URLs, and outlives the client. It may be null if there
+  // are none.
   static std::unique_ptr<HttpClient> New(
       const std::string& name, TlsContext* tls = nullptr,
       ThreadPriority priority = ThreadPriority::kNormal);
@@ -82,12 +83,12 @@ class HttpClient {
   virtual void Post(std::function<void()> function) = 0;
   virtual void After(Duration delay, std::function<void()> function) = 0;
   virtual Time Now() const = 0;
-  // No handler or function is running or will run. Blocks.
+  // Blocks until no handler or function is running or will run.
   virtual void Stop() = 0;
 };
 
-// A request whose response is small: all of it, or what went wrong. `done` is
-// called once on the client's thread, or never if that is stopped.
+// Fetches a small response into memory. `done` is called once on the client's
+// thread, or never if the client is stopped.
 std::shared_ptr<Fetch> FetchWhole(
     HttpClient* client, FetchRequest request,
     std::function<void(StatusOr<HttpResponse>)> done);
@@ -97,7 +98,7 @@ void FetchFromAny(HttpClient* client, std::vector<std::string> urls,
                   FetchRequest request,
                   const std::function<void(StatusOr<HttpResponse>)>& done);
 
-// FetchWhole, waited for.
+// Like FetchWhole, but blocks.
 StatusOr<HttpResponse> FetchAndWait(HttpClient* client, FetchRequest request);
 
 }  // namespace strata::rpc

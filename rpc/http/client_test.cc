@@ -25,7 +25,7 @@
 namespace strata::rpc {
 namespace {
 
-// A server of which the test decides when each step happens.
+// A server whose steps the test controls.
 class SteppedServer {
  public:
   explicit SteppedServer(const std::string& scheme = "https") {

@@ -8,11 +8,11 @@
 namespace strata::rpc {
 namespace {
 
-// How long, and how much, is read after the last response, so that the client
-// gets it before it learns that nobody listens any more.
+// Limits for the lingering close: input is discarded after the last response,
+// so that the client receives it before a reset.
 constexpr Duration kLinger = std::chrono::seconds(1);
 constexpr size_t kLingerBytes = 256 << 10;
-// What a client may send ahead of the response to its last request.
+// The limit on pipelined input while a response is pending.
 constexpr size_t kUnreadBytes = IoThread::kScratchBytes;
 constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 
@@ -102,7 +102,7 @@ void HttpConnection::Close() {
 void HttpConnection::AwaitRead() {
   if (awaiting_read_ || state_ == State::kClosed) return;
   if (state_ == State::kPaused) return;
-  // What is known to have come must be used first.
+  // Buffered input must be consumed first.
   if (state_ == State::kAnswering && !unread_.empty()) return;
   awaiting_read_ = true;
   stream_->AwaitRead(Bound(&HttpConnection::OnReadable));
@@ -110,7 +110,7 @@ void HttpConnection::AwaitRead() {
 
 void HttpConnection::OnReadable() {
   awaiting_read_ = false;
-  if (state_ == State::kPaused) return;  // ReadMore will look
+  if (state_ == State::kPaused) return;  // ReadMore resumes
   char* const scratch = shared_->thread->scratch();
   const ByteStream::Result got =
       stream_->Read(scratch, IoThread::kScratchBytes);
@@ -127,8 +127,8 @@ void HttpConnection::OnReadable() {
 }
 
 void HttpConnection::OnPeerEnd() {
-  // A client may have ended its side behind its request: it still gets what has
-  // been answered. What has not, it does not wait for.
+  // A client may half-close after its request. It still gets a response that is
+  // complete, but a pending one is dropped.
   if (answered_ && !out_.empty()) {
     close_after_ = true;
     return;
@@ -241,7 +241,7 @@ bool HttpConnection::OnBodyPiece(std::string_view bytes) {
   too_long_ = body_bytes_ > max_body_bytes_;
   if (too_long_) return false;
   if (!begun_) read_deadline_.Set(shared_->options.body_timeout);
-  // The exchange can be over before its body is: the rest is of no interest.
+  // The exchange can end before its body does; the rest is discarded.
   return handler_ == nullptr || handler_->OnBody(bytes);
 }
 
@@ -253,7 +253,7 @@ void HttpConnection::OnBodyEnd() {
   handler_->OnBodyEnd();
 }
 
-// --- answering ---
+// --- responding ---
 
 void HttpConnection::Refuse(int status, std::string text) {
   const HttpRequest& request = parser_->head();
@@ -283,7 +283,7 @@ void HttpConnection::OnExchange() {
   if (output.aborted) return Close();
   if (output.begun && !begun_) {
     begun_ = true;
-    // From now on the body comes as the handler's protocol has it.
+    // Once the response has started, the request body has no timeout.
     if (state_ != State::kHead) read_deadline_.Clear();
   }
   for (std::string& bytes : output.bytes) out_.push_back(std::move(bytes));

@@ -20,7 +20,7 @@
 
 namespace strata::rpc {
 
-// What a server's connections on one thread share. Outlives them.
+// The state that a server's connections on one thread share. Outlives them.
 struct HttpShared {
   IoThread* thread = nullptr;
   HttpServerOptions options = {};
@@ -55,50 +55,49 @@ class OutputCharge {
   Time waited_ = {};  // the sum of those intervals
 };
 
-// One connection: a request after another, each an exchange with a handler.
-// Bound to the IoThread.
+// One connection, which serves requests in sequence, each as an exchange with a
+// handler. Bound to the IoThread.
 class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
  public:
-  // `closed` is called once, when it is of no more use.
+  // `closed` is called once, when the connection can be destroyed.
   HttpConnection(const HttpShared* shared, std::unique_ptr<ByteStream> stream,
                  ConnectionInfo info,
                  std::function<void(HttpConnection*)> closed);
 
   void Start(std::string_view first_bytes);
-  // Closes as soon as there is no exchange, or it is one that is answered in
-  // pieces.
+  // Closes as soon as the connection is idle, or its response is streamed.
   void Drain();
   void Close();
 
  private:
   enum class State {
-    kHead,       // of a request, or what comes before it
-    kBody,       // is read
-    kPaused,     // the handler does not want more of it now
-    kAnswering,  // the request is whole
-    kLingering,  // all is sent; until the client has seen it
+    kHead,       // reading headers, or idle
+    kBody,       // reading the body
+    kPaused,     // the handler has paused the body
+    kAnswering,  // the request is complete
+    kLingering,  // all is sent; waiting for the client to close
     kClosed,
   };
   using Outcome = RequestParser::Outcome;
 
-  // A function that does nothing once the connection is gone.
+  // A function that does nothing once the connection is destroyed.
   std::function<void()> Bound(void (HttpConnection::*method)());
 
   void NextRequest();
   void AwaitRead();
   void OnReadable();
   void OnPeerEnd();
-  // What was read before and not used, and `bytes`.
+  // Processes the buffered input, followed by `bytes`.
   void Consume(std::string_view bytes);
-  // Returns what is left.
+  // Returns the unconsumed bytes.
   std::string_view Parse(std::string_view bytes);
-  // What has come out of the parser; false: it shall not go on.
+  // Handle the parser's results. Return false to stop parsing.
   bool OnParsed(Outcome outcome);
   bool OnHead();
   bool OnBodyPiece(std::string_view bytes);
   void OnBodyEnd();
 
-  // Answers in place of a handler, and closes.
+  // Responds with an error instead of a handler, and closes.
   void Refuse(int status, std::string text);
   void OnExchange();
   void EndExchange();
@@ -117,13 +116,13 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
 
   State state_ = State::kHead;
   std::optional<RequestParser> parser_;
-  std::string unread_;  // bytes that came and are not parsed
+  std::string unread_;  // received but not parsed
   bool awaiting_read_ = false;
   bool draining_ = false;
-  bool first_ = true;  // request
+  bool first_ = true;  // the first request
   size_t lingered_bytes_ = 0;
 
-  // Of the exchange, if there is one.
+  // The state of the current exchange, if any.
   std::shared_ptr<HttpExchange> exchange_;
   std::shared_ptr<HttpHandler> handler_;
   uint64_t max_body_bytes_ = 0;
@@ -131,12 +130,12 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   bool too_long_ = false;
   bool begun_ = false;
 
-  // What is to be sent, of this exchange or the one before.
+  // Unsent output, of this exchange or the previous one.
   std::deque<std::string> out_;
-  size_t out_offset_ = 0;  // of the first one: what has been sent
+  size_t out_offset_ = 0;  // the bytes sent of out_.front()
   bool awaiting_write_ = false;
   bool answered_ = false;     // all of the response is in out_
-  bool close_after_ = false;  // it
+  bool close_after_ = false;  // this response
 
   OutputCharge output_;
 

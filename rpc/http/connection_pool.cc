@@ -45,7 +45,7 @@ void ConnectionPool::Put(std::unique_ptr<ClientConnection> connection) {
   if (idle_.size() == 2) expiry_.Set(kIdlePeriod);
 }
 
-// A server sends nothing on an idle connection, but for records of TLS itself.
+// A server sends nothing on an idle connection, except TLS control records.
 void ConnectionPool::Watch(ClientConnection* connection) {
   connection->AwaitRead([this, connection] {
     char byte = 0;

@@ -28,8 +28,8 @@ class ClientConnection {
 };
 
 // The connections to one server: keeps those that are idle, and limits how many
-// are in use, so that a burst of requests is no burst of TLS handshakes. Bound
-// to the thread.
+// are in use, so that a burst of requests does not cause a burst of TLS
+// handshakes. Bound to the thread.
 class ConnectionPool {
  public:
   static constexpr int kMaxConnections = 64;
@@ -38,7 +38,7 @@ class ConnectionPool {
       : expiry_(thread, [this] { CloseSurplus(); }) {}
 
   // Calls `start`, inline or when an earlier request leaves. If it returns
-  // true, it has taken a place and must call Leave, but not inline.
+  // true, it has taken a permit and must call Leave, but not inline.
   void Enter(std::function<bool()> start);
   void Leave();
 

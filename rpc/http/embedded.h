@@ -6,7 +6,7 @@
 
 namespace strata::rpc {
 
-// A file that is part of the program: tools/build/embed.bzl makes them.
+// A file that is compiled into the program by tools/build/embed.bzl.
 struct EmbeddedFile {
   std::string_view name;  // without folders
   std::string_view tag;   // changes with the bytes

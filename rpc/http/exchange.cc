@@ -7,7 +7,8 @@ namespace {
 
 // Small pieces are sent together.
 constexpr size_t kGatheredBytes = 16 << 10;
-// Who has more to say has other things to do, too.
+// Larger writes are left to the connection, so that the handler's thread is not
+// held up.
 constexpr size_t kWrittenAtOnce = 32 << 10;
 
 }  // namespace
@@ -50,7 +51,7 @@ void HttpExchange::Begin(int status, std::vector<HttpRequest::Header> headers) {
 bool HttpExchange::Writable() const {
   if (queued_bytes_ < write_buffer_bytes_) return true;
   was_full_ = true;
-  // It may have been sent just before: then nobody would call.
+  // Check again: if the queue has just drained, no OnWritable would follow.
   return queued_bytes_ < write_buffer_bytes_;
 }
 
@@ -64,8 +65,9 @@ void HttpExchange::Write(std::string bytes) {
   Wake();
 }
 
-// Nothing queued: the connection has sent all, the head too, and writes nothing
-// before it is woken. If writing fails it will find the same.
+// If nothing is queued, the connection has sent everything, including the
+// headers, and writes nothing until it is woken. If this write fails, the
+// connection will get the same error.
 std::string HttpExchange::WriteNow(std::string bytes) {
   if (queued_bytes_ > 0 || output_.aborted || bytes.size() > kWrittenAtOnce) {
     return bytes;
@@ -137,7 +139,7 @@ void HttpExchange::End() {
 
 ResponseForm HttpExchange::Form() const {
   ResponseForm form = form_;
-  // What is left of the body would be taken for the next request.
+  // The rest of the body would be parsed as the next request.
   form.close = form.close || !body_ended_;
   return form;
 }

@@ -17,13 +17,13 @@
 
 namespace strata::rpc {
 
-// A handler's way out: makes bytes of what it says, on the handler's thread,
-// and has the connection take them on its own. A small piece of a begun
-// response is written at once, if nothing waits before it and the stream lets
-// any thread write: another would have to wake for it. Thread-safe.
+// A handler's sink. Serializes the response on the handler's thread, and queues
+// it for the connection's thread. To save a wakeup, a small piece of a started
+// response is written directly, if nothing is queued and the stream allows
+// writes from any thread. Thread-safe.
 class HttpExchange : public HttpSink {
  public:
-  // What the connection has to do.
+  // The pending work for the connection.
   struct Output {
     std::deque<std::string> bytes = {};
     bool begun = false;
@@ -34,7 +34,7 @@ class HttpExchange : public HttpSink {
     bool close = false;  // the connection ends with the response
   };
 
-  // `wake` has the connection call Take() on `thread`. `stream` is not used
+  // `wake` makes the connection call Take() on `thread`. `stream` is not used
   // after End.
   HttpExchange(IoThread* thread, ByteStream* stream, const ResponseForm& form,
                uint64_t write_buffer_bytes, std::function<void()> wake);
@@ -51,25 +51,26 @@ class HttpExchange : public HttpSink {
   // For the connection.
 
   Output Take();
-  // So many bytes of the connection's own are sent before what the handler
-  // says; Sent() will tell of them, too.
+  // Counts `bytes` that the connection itself sends before the handler's
+  // output. Sent() reports them too.
   void Precede(uint64_t bytes) { queued_bytes_ += bytes; }
-  // So many bytes are on their way, of those that were taken or came before
-  // them; true: Writable() was false and is not any more.
+  // Reports that `bytes` of the taken or preceding output were sent. Returns
+  // true if the exchange has become writable again.
   bool Sent(uint64_t bytes);
-  // The body is whole: the connection may go on after the response.
+  // The request body is complete, so the connection may be reused.
   void BodyEnded();
-  // From now on the response, if its head is not made yet, ends the connection.
+  // Closes the connection after the response, unless its headers are already
+  // formatted.
   void CloseAfter();
-  // Ends it, unless a response has begun already (false).
+  // Ends the exchange. Returns false instead if a response has started.
   bool EndUnanswered();
-  // All of HttpSink does nothing from now on. Before the stream is closed.
+  // Turns all HttpSink methods into no-ops. Call before the stream is closed.
   void End();
 
  private:
   bool over() const REQUIRES(mutex_) { return thread_ == nullptr; }
   ResponseForm Form() const REQUIRES(mutex_);
-  // Returns what could not be written now.
+  // Returns the bytes that could not be written now.
   std::string WriteNow(std::string bytes) REQUIRES(mutex_);
   void Queue(std::string bytes) REQUIRES(mutex_);
   void Wake() REQUIRES(mutex_);
@@ -78,10 +79,10 @@ class HttpExchange : public HttpSink {
   const uint64_t write_buffer_bytes_;
   const std::function<void()> wake_;
   mutable std::atomic<bool> was_full_ = false;
-  std::atomic<uint64_t> queued_bytes_ = 0;  // and not sent
+  std::atomic<uint64_t> queued_bytes_ = 0;  // not yet sent
 
   mutable Mutex mutex_;
-  IoThread* thread_ GUARDED_BY(mutex_);  // null once it is over
+  IoThread* thread_ GUARDED_BY(mutex_);  // null after End
   ResponseForm form_ GUARDED_BY(mutex_);
   bool body_ended_ GUARDED_BY(mutex_) = false;
   bool chunked_ GUARDED_BY(mutex_) = false;

@@ -26,7 +26,8 @@ bool Is(std::string_view name, std::string_view other) {
                                {other.data(), other.size()});
 }
 
-// Status line and the handler's headers; learns from them what follows.
+// Formats the status line and the handler's headers, and derives the body's
+// framing from them.
 std::string BeginHead(int status,
                       const std::vector<HttpRequest::Header>& headers,
                       int64_t wall_now, ResponseForm* form, bool* has_length) {

@@ -9,20 +9,20 @@
 
 namespace strata::rpc {
 
-// What of a request its response depends on.
+// The properties of a request that its response depends on.
 struct ResponseForm {
   bool http_1_0 = false;
   bool head_only = false;  // the method is HEAD
-  bool close = false;      // the connection ends with it
+  bool close = false;      // close the connection afterwards
 };
 
 // A whole response as bytes.
 std::string FormatResponse(const HttpResponse& response,
                            const ResponseForm& form, int64_t wall_now);
 
-// The head of a response in pieces. Sets `chunked`: each piece must be framed;
-// if not and there is no length, the connection's end is the body's, which
-// `form->close` then says.
+// Formats the headers of a streamed response. Sets `chunked` if each piece must
+// be framed. Otherwise, without a length, closing the connection ends the body,
+// and `form->close` is set.
 std::string FormatHead(int status,
                        const std::vector<HttpRequest::Header>& headers,
                        int64_t wall_now, ResponseForm* form, bool* chunked);
@@ -30,7 +30,7 @@ std::string FormatHead(int status,
 std::string FormatChunk(std::string_view bytes);
 inline constexpr std::string_view kLastChunk = "0\r\n\r\n";
 
-// "Not Found" of 404.
+// Returns "Not Found" for 404.
 std::string_view ReasonOf(int status);
 
 }  // namespace strata::rpc

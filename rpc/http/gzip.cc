@@ -21,15 +21,15 @@ Bytef* BytesOf(std::string_view text) {
   return reinterpret_cast<Bytef*>(const_cast<char*>(text.data()));
 }
 
-// As large as what is compressed: a new window is cleared first, which for a
-// small answer would be most of the work.
+// Fits the window to the input: a new window is cleared first, which would be
+// most of the work for a small response.
 int WindowBitsFor(size_t size) {
   int bits = kMinWindowBits;
   while (bits < kMaxWindowBits && size > (size_t{1} << bits)) ++bits;
   return bits;
 }
 
-// Ends what inflateInit2 has begun.
+// Owns an inflate stream.
 class Inflater {
  public:
   Inflater() {

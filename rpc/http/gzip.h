@@ -12,14 +12,14 @@ namespace strata::rpc {
 
 std::string GzipCompress(std::string_view bytes);
 
-// At most `max_bytes` + 1 of what was compressed: with one too many there is
-// more than allowed. No more memory than that is used, whatever `bytes` claims.
-// Its errors are a Go server's.
+// Returns at most `max_bytes` + 1 bytes; the extra byte means that the limit is
+// exceeded. Uses no more memory than that, whatever size `bytes` claims. Errors
+// match those of a Go server.
 StatusOr<std::string> GzipDecompress(std::string_view bytes,
                                      uint64_t max_bytes);
 
-// What `bytes` says at its end it is without compression, modulo 2^32; 0 if it
-// is no gzip.
+// Returns the uncompressed size in the trailer, modulo 2^32; 0 if `bytes` is
+// not gzip.
 uint32_t GzipClaimedSize(std::string_view bytes);
 
 }  // namespace strata::rpc

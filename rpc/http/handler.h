@@ -9,16 +9,16 @@
 #include <utility>
 #include <vector>
 
-// An HTTP exchange without a transport: what rpc/api/stream.h is for calls of
-// gRPC. The JSON gateway, the plain paths (/health, /metrics) and the paths for
-// other members are handlers; what carries them knows sockets and TLS.
+// An HTTP exchange, independent of the transport, as rpc/api/stream.h is for
+// gRPC calls. The JSON gateway, the plain paths (/health, /metrics) and the
+// peer paths are handlers. The transport deals with sockets and TLS.
 namespace strata::server {
 class ConnectionBudget;  // server/load/budget.h
 }  // namespace strata::server
 
 namespace strata::rpc {
 
-// The head of a request. A value.
+// A request without its body. A value.
 struct HttpRequest {
   using Header = std::pair<std::string, std::string>;
 
@@ -27,7 +27,7 @@ struct HttpRequest {
 
   std::string method;  // "GET"
   std::string path;    // "/v3/kv/range": decoded, without the query
-  std::string query;   // "serializable=true": as it came
+  std::string query;   // "serializable=true": not decoded
   std::vector<Header> headers;
   std::string peer;  // "127.0.0.1:34567"
   bool tls = false;
@@ -46,51 +46,52 @@ struct HttpResponse {
   bool prepaid = false;
 };
 
-// The way out of an exchange. Any thread. Once it is over (OnDone) all of it
-// does nothing. It may run the transport: hold no lock that a handler's
-// callbacks take unless it is that handler's own.
+// The response side of an exchange. Any thread. After OnDone, all methods are
+// no-ops. They may run the transport, so hold no lock that a handler's
+// callbacks take, except this handler's own.
 class HttpSink {
  public:
   virtual ~HttpSink() = default;
 
-  // A response in one piece. Ends the exchange.
+  // Sends a complete response, and ends the exchange.
   virtual void Reply(HttpResponse response) = 0;
 
-  // Or in many: Begin, any number of Writes, Finish. Without a Content-Length
-  // header the body is sent in chunks, each Write at once.
+  // A streamed response is Begin, any number of Writes, and Finish. Without a
+  // Content-Length header the body is chunked, and each Write is sent
+  // immediately.
   virtual void Begin(int status, std::vector<HttpRequest::Header> headers) = 0;
-  // Whether there is room for one more. A client that does not read leaves
-  // none; OnWritable is called after this has been false.
+  // Whether the write buffer has space; it fills up if the client does not
+  // read. After false, OnWritable is called.
   virtual bool Writable() const = 0;
   virtual void Write(std::string bytes) = 0;
   virtual void Finish() = 0;
   // Instead of Finish: closes the connection, so that the client knows that the
-  // body is not whole.
+  // body is incomplete.
   virtual void Abort() = 0;
 
-  // After OnBody has returned false: has more of the body read.
+  // Resumes reading the body after OnBody has returned false.
   virtual void ReadMore() = 0;
 };
 
-// One exchange. Its functions are called one at a time, none after OnDone, with
-// which the transport lets go of it.
+// Handles one exchange. Calls are serialized. OnDone is the last, after which
+// the transport releases the handler.
 class HttpHandler {
  public:
   virtual ~HttpHandler() = default;
 
-  // A piece of the body, borrowed during the call. True: go on to read; false:
-  // not until ReadMore.
+  // A piece of the body, borrowed during the call. Returning false pauses
+  // reading until ReadMore.
   virtual bool OnBody(std::string_view bytes) = 0;
-  // That was all of the body.
+  // The body is complete.
   virtual void OnBodyEnd() = 0;
-  // There may be room to write again.
+  // The sink may be writable again.
   virtual void OnWritable() = 0;
-  // The exchange is over: answered, or the connection is gone.
+  // The response is complete, or the connection was closed.
   virtual void OnDone() = 0;
 };
 
 struct HttpRoute {
-  std::string path;  // "/health"; one that ends with '/' holds for all below it
+  std::string path;  // "/health"; a trailing '/' matches all paths below
   // Longer bodies are refused with 413, before or while they are read.
   uint64_t max_body_bytes = 0;
   // Begins an exchange. Any thread.
@@ -99,7 +100,7 @@ struct HttpRoute {
       open;
 };
 
-// A route whose handler wants the whole body and gives a whole response.
+// A route whose handler takes the whole body and returns a whole response.
 // `reply` is called once, on any thread.
 using HttpReply = std::function<void(HttpResponse)>;
 HttpRoute WholeBodyRoute(
@@ -107,8 +108,7 @@ HttpRoute WholeBodyRoute(
     std::function<void(HttpRequest request, std::string body, HttpReply reply)>
         serve);
 
-// The route for `path`: the one with exactly it, else the longest that holds
-// for all below; null if there is none.
+// Returns the exact route for `path`, else the longest prefix route, else null.
 const HttpRoute* FindRoute(const std::vector<HttpRoute>& routes,
                            std::string_view path);
 

@@ -12,7 +12,7 @@ namespace http = boost::beast::http;
 RequestParser::RequestParser(uint64_t max_head_bytes, OnBody on_body)
     : max_head_bytes_(max_head_bytes), on_body_(std::move(on_body)) {
   header_limit(static_cast<uint32_t>(max_head_bytes));
-  // The route has one, and which route it is is not known yet.
+  // The route sets the limit, and is not known yet.
   body_limit(std::numeric_limits<uint64_t>::max());
   eager(false);
 }
@@ -34,7 +34,7 @@ size_t RequestParser::Parse(std::string_view bytes, Outcome* outcome) {
     const size_t taken = put({bytes.data() + used, bytes.size() - used}, error);
     used += taken;
     if (!head_seen_) head_bytes_ += taken;
-    // Also what comes after the head in lines: extensions, trailers.
+    // The limit also applies to chunk extensions and trailers.
     if (head_bytes_ > max_head_bytes_ ||
         (error == http::error::need_more &&
          bytes.size() - used > max_head_bytes_)) {
@@ -80,7 +80,7 @@ void RequestParser::on_response_impl(int, View, int, Error&) {}
 
 void RequestParser::on_field_impl(http::field, View name_string, View value,
                                   Error&) {
-  if (head_seen_) return;  // a trailer, which nobody asked for
+  if (head_seen_) return;  // ignore trailers
   head_.headers.emplace_back(std::string(name_string), std::string(value));
 }
 

@@ -10,37 +10,38 @@
 
 namespace strata::rpc {
 
-// One request, from bytes as they come. Used by one thread. Knows Beast: only
-// for the .cc files of this folder.
+// Parses one request incrementally. Used by one thread. Exposes Beast, so only
+// the .cc files of this folder may include it.
 class RequestParser : private boost::beast::http::basic_parser<true> {
  public:
-  // Takes a piece of the body; false: no more for now.
+  // Receives a piece of the body. Returning false pauses parsing.
   using OnBody = std::function<bool(std::string_view)>;
 
   enum class Outcome {
-    kNeedMore,     // all that was of use is parsed
-    kHead,         // the head is whole, seen once; go on with the rest
+    kNeedMore,     // all usable input is parsed
+    kHead,         // the headers are complete; reported once
     kPaused,       // OnBody returned false
-    kEnd,          // the request is whole
-    kMalformed,    // no HTTP
+    kEnd,          // the request is complete
+    kMalformed,    // not valid HTTP
     kHeadTooLong,  // more than `max_head_bytes`
   };
 
   RequestParser(uint64_t max_head_bytes, OnBody on_body);
 
-  // Returns how many of `bytes` are done with; the rest must come again, with
-  // what follows.
+  // Returns the number of bytes consumed. The caller must pass the rest again,
+  // with the following input.
   size_t Parse(std::string_view bytes, Outcome* outcome);
 
-  // Once the head is whole. Without the path's and query's splitting.
+  // Valid once the headers are complete. The target is not split into path and
+  // query.
   HttpRequest& head() { return head_; }
   const std::string& target() const { return target_; }
   bool http_1_0() const { return version_ < 11; }
   bool keeps_alive() const { return keep_alive(); }
-  // What the head says: 0 if the body comes in chunks.
+  // The Content-Length; 0 for a chunked body.
   uint64_t announced_bytes() const;
   bool expects_continue() const;
-  // Whether something has come of it.
+  // Whether any input has arrived.
   bool begun() const { return got_some(); }
 
  private:

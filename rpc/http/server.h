@@ -19,37 +19,38 @@
 namespace strata::rpc {
 
 struct HttpServerOptions {
-  // Request line and headers together; more is 431.
+  // The limit on the request line and headers; 431 if exceeded.
   uint64_t max_head_bytes = 64 << 10;
-  // From the connection's beginning, or the first byte of a later request, to
-  // the end of its head; later is 408.
+  // From the start of the connection, or the first byte of a later request, to
+  // the end of the headers; 408 if exceeded.
   Duration head_timeout = std::chrono::seconds(10);
   // Between two requests.
   Duration idle_timeout = std::chrono::minutes(5);
-  // For the next piece of a body, until the response has begun; later is 408.
+  // For the next piece of a body, until the response has begun; 408 if
+  // exceeded.
   Duration body_timeout = std::chrono::seconds(30);
-  // A client that takes nothing of what is sent for so long is cut off; sooner
-  // if the budget is short (StallGuard).
+  // A client that reads nothing for this long is disconnected; sooner if the
+  // budget is low (StallGuard).
   Duration write_timeout = std::chrono::seconds(60);
-  // What waits to be sent on a connection before Writable() is false.
+  // The unsent bytes per connection at which Writable() becomes false.
   uint64_t write_buffer_bytes = 1 << 20;
-  // What unsent output is charged to; null: nothing.
+  // The budget that unsent output is charged to; may be null.
   std::shared_ptr<server::Budget> budget = nullptr;
 };
 
-// What is served, for whoever else carries exchanges: HTTP/2.
+// The routes, for another transport of exchanges (HTTP/2).
 struct HttpSite {
   IoThread* thread;  // calls the handlers
   const std::vector<HttpRoute>* routes;
 };
 
-// HTTP/1.1: what carries an exchange of rpc/http/handler.h. All bounded by its
-// options, but for how long a handler takes. A path without a route is 404;
-// what a handler does not serve of a method (405) is its own to say.
+// The HTTP/1.1 transport for the exchanges of rpc/http/handler.h. Its options
+// bound everything except a handler's duration. A path without a route gets
+// 404; rejecting a method (405) is up to the handler.
 //
-// Connections are assigned to the server's threads in turn. A handler is called
-// on its connection's thread, and so must not block. With several threads,
-// different exchanges run concurrently.
+// Connections are assigned to the server's threads round-robin. A handler is
+// called on its connection's thread, and so must not block. With several
+// threads, different exchanges run concurrently.
 class HttpServer {
  public:
   // `threads`, at least one, must outlive the server.
@@ -73,9 +74,9 @@ class HttpServer {
   // thread.
   virtual const HttpSite* NextSite() = 0;
 
-  // Takes no new connections and requests, aborts what is answered in pieces,
-  // lets other exchanges end, and cuts off what has not after `grace`. No
-  // handler is called after it has returned. Not on the server's threads.
+  // Stops accepting connections and requests, and aborts streamed responses.
+  // Other exchanges get `grace` to finish. No handler is called after it has
+  // returned. Not on the server's threads.
   virtual void Shutdown(Duration grace) = 0;
 };
 

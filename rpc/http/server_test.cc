@@ -22,7 +22,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A socket of a client that waits for 5 seconds at most.
+// A client socket with a timeout of 5 seconds.
 class Client {
  public:
   explicit Client(int port, int receive_bytes = 0) {
@@ -56,8 +56,8 @@ class Client {
            static_cast<ssize_t>(bytes.size());
   }
 
-  // What has come once it contains `end`, and no more; what there is if the
-  // connection ends before.
+  // Returns the input up to and including `end`, or all input if the connection
+  // closes first.
   std::string ReadUntil(const std::string& end) {
     while (read_.find(end) == std::string::npos && ReadSome()) {
     }
@@ -68,7 +68,7 @@ class Client {
     read_.erase(0, size);
     return taken;
   }
-  // All until the end; "timeout" if there is none.
+  // Reads until the connection closes. Appends "timeout" if it does not.
   std::string ReadAll() {
     while (ReadSome()) {
     }
@@ -102,7 +102,7 @@ class Client {
   std::string read_;
 };
 
-// What a handler of the tests has seen, and its sink.
+// The events that a test handler has seen, and its sink.
 struct Seen {
   std::mutex mutex;
   std::condition_variable changed;
@@ -222,7 +222,7 @@ TEST_F(HttpServerTest, RequestsOnOneConnection) {
   EXPECT_NE(
       client.Ask(Post("/echo/", "body"), "body").find("POST /echo/? body"),
       std::string::npos);
-  // In chunks, in pieces, and the next request behind it.
+  // A chunked body in several writes, followed by a pipelined request.
   client.Send("POST /echo/1 HTTP/1.1\r\nTransfer-Encoding: chu");
   client.Send("nked\r\n\r\n3;x=y\r\nabc\r\n2\r\nd");
   client.Send("e\r\n0\r\nTrailer: x\r\n\r\n" + Get("/echo/2") +
@@ -262,7 +262,8 @@ TEST_F(HttpServerTest, HeadHasNoBody) {
   EXPECT_TRUE(client.Ask(Get("/echo/"), "? ").starts_with("HTTP/1.1 200"));
 }
 
-// A request, what its refusal begins with, and whether it ends the connection.
+// Each case is a request, the start of its error response, and whether the
+// connection closes.
 TEST_F(HttpServerTest, Refusals) {
   Start({.max_head_bytes = 1000});
   const std::vector<std::pair<std::string, std::string>> cases = {
@@ -298,7 +299,7 @@ TEST_F(HttpServerTest, Refusals) {
   EXPECT_NE(client.Ask(Get("/echo/"), "? ").find("200 OK"), std::string::npos);
 }
 
-// What comes after a refusal is read for a while only.
+// Input after a rejection is read only for a limited time.
 TEST_F(HttpServerTest, AFloodAfterARefusal) {
   Start();
   Client client(port_);
@@ -322,7 +323,7 @@ TEST_F(HttpServerTest, SlowRequestsAreCutOff) {
   Client idle(port_);
   EXPECT_NE(idle.Ask(Get("/echo/"), "? ").find("200 OK"), std::string::npos);
   EXPECT_EQ(idle.ReadAll(), "");
-  // Drop by drop is as slow.
+  // Trickling bytes does not extend the timeout.
   Client drops(port_);
   for (int sent = 0; sent < 20; ++sent) {
     drops.Send("x");
@@ -341,7 +342,7 @@ TEST_F(HttpServerTest, PiecesBothWaysAtOnce) {
   seen->sink->Write("one");
   EXPECT_NE(client.ReadUntil("3\r\none\r\n").find("chunked\r\n"),
             std::string::npos);
-  usleep(100'000);  // a body that goes on has no timeout
+  usleep(100'000);  // a streaming body has no timeout
   client.Send("2\r\nab\r\n");
   EXPECT_TRUE(seen->Await([&] { return seen->body == "ab"; }));
   seen->sink->Write(std::string(17, 'x'));
@@ -354,8 +355,8 @@ TEST_F(HttpServerTest, PiecesBothWaysAtOnce) {
   EXPECT_TRUE(seen->AwaitDone());
 }
 
-// Who says something writes it, and does not wait for the server's thread; what
-// the client's socket does not take is left to that, in its order.
+// A handler writes directly, without waiting for the server's thread. That
+// thread sends the bytes that the socket does not accept, in order.
 TEST_F(HttpServerTest, WritesFromTheHandlersThread) {
   Start();
   Client client(port_);
@@ -363,7 +364,7 @@ TEST_F(HttpServerTest, WritesFromTheHandlersThread) {
   const auto seen = Opened();
   seen->sink->Begin(200, {});
   client.ReadUntil("\r\n\r\n");
-  thread_.Run([] {});  // it knows that the head is sent
+  thread_.Run([] {});  // it sees that the headers are sent
   std::promise<void> busy;
   thread_.Post([&] { busy.get_future().wait(); });
   seen->sink->Write("now");
@@ -403,7 +404,7 @@ TEST_F(HttpServerTest, ABodyIsReadAsItsHandlerWants) {
   const auto seen = Opened();
   EXPECT_TRUE(seen->Await([&] { return seen->body == "abc"; }));
   client.Send("def");
-  usleep(100'000);  // no timeout while it is us who wait
+  usleep(100'000);  // no timeout while the server is waiting
   EXPECT_EQ(seen->body, "abc");
   seen->sink->ReadMore();
   EXPECT_TRUE(seen->Await([&] { return seen->body == "abcdef"; }));
@@ -414,8 +415,8 @@ TEST_F(HttpServerTest, ABodyIsReadAsItsHandlerWants) {
   EXPECT_TRUE(client.ReadUntil("\r\n\r\n").starts_with("HTTP/1.1 204 "));
 }
 
-// The interim answer is not a part of what the handler says, and so does not
-// count as sent of it: else there would never be room for the first word.
+// The interim response is not the handler's output, and must not count as such.
+// Otherwise the sink would never become writable.
 TEST_F(HttpServerTest, AnInterimAnswerTakesNothingOfTheBound) {
   Start({.write_buffer_bytes = 100});
   Client client(port_);
@@ -431,7 +432,7 @@ TEST_F(HttpServerTest, AnInterimAnswerTakesNothingOfTheBound) {
     seen->sink->Begin(200, {});
     EXPECT_NE(client.ReadUntil("\r\n\r\n").find(" 200 "), std::string::npos);
     EXPECT_TRUE(seen->sink->Writable()) << "all has been sent";
-    // A handler that was refused is told that there is room.
+    // A handler that found the sink full gets OnWritable.
     seen->sink->Write(std::string(40'000, 'x'));
     if (!seen->sink->Writable()) {
       EXPECT_TRUE(seen->Await([&] { return seen->writable > 0; }));
@@ -445,8 +446,8 @@ TEST_F(HttpServerTest, AnInterimAnswerTakesNothingOfTheBound) {
 
 constexpr uint64_t kFarTooMuch = 50'000'000;
 
-// Writes until there is no room, nor any made by the kernel's buffers. Returns
-// how much.
+// Writes until the sink and the kernel's buffers are full. Returns the bytes
+// written.
 uint64_t Fill(const Seen& seen) {
   const std::string piece(10'000, 'x');
   uint64_t written = 0;
@@ -469,7 +470,7 @@ TEST_F(HttpServerTest, AClientThatReadsSlowly) {
   seen->sink->Begin(200, {});
   const uint64_t written = Fill(*seen);
   ASSERT_LT(written, kFarTooMuch);
-  // All of it comes, and the handler is told that there is room again.
+  // All data arrives, and the handler gets OnWritable.
   seen->writable = 0;
   auto reading = std::async(std::launch::async, [&] {
     return client.ReadUntil("\r\n0\r\n\r\n").size();
@@ -565,13 +566,13 @@ TEST_F(HttpServerTest, ShutdownCutsOffAfterItsGrace) {
   server_->Shutdown(50ms);
   EXPECT_TRUE(seen->done);
   EXPECT_EQ(client.ReadAll(), "");
-  seen->sink->Reply({});  // nobody is there any more
+  seen->sink->Reply({});  // the client has disconnected
   server_ = nullptr;
 }
 
 TEST_F(HttpServerTest, UnixSocket) {
   Start();
-  // Short: the name of a socket has 108 bytes.
+  // Keep it short: a socket's path is limited to 108 bytes.
   const std::string path =
       "/tmp/strata-http-" + std::to_string(getpid()) + ".sock";
   const std::string address = "unix:" + path;
@@ -603,7 +604,7 @@ TEST_F(HttpServerTest, AddressesThatCannotBeListenedOn) {
   EXPECT_FALSE(server_->Listen("no host:1", listen_).ok());
 }
 
-// The descriptors that are left are for other things.
+// The remaining descriptors are reserved for other uses.
 TEST_F(HttpServerTest, TooManyConnections) {
   const int probe = socket(AF_INET, SOCK_STREAM, 0);
   close(probe);

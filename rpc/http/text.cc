@@ -10,7 +10,7 @@
 namespace strata::rpc {
 namespace {
 
-// Of "%41+b": "A b". What is not two hexadecimal digits stays as it is.
+// Decodes "%41+b" to "A b". Leaves invalid escapes unchanged.
 std::string Decode(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
@@ -28,7 +28,7 @@ std::string Decode(std::string_view text) {
   return decoded;
 }
 
-// "%2F" -> '/'; false if it is no escape.
+// "%2F" -> '/'; false for an invalid escape.
 bool Unescape(std::string_view text, std::string* out) {
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '%') {
@@ -47,7 +47,7 @@ bool Unescape(std::string_view text, std::string* out) {
   return true;
 }
 
-// So that it can stand in a header and in a page.
+// Escapes a path for use in a header or an HTML page.
 std::string Escape(std::string_view path) {
   constexpr std::string_view kHex = "0123456789ABCDEF";
   constexpr std::string_view kPlain = "-_.~$&+,/:;=@";

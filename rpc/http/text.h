@@ -10,8 +10,7 @@
 
 #include "rpc/http/handler.h"
 
-// The small change of HTTP: paths, queries, dates, and the answers a Go server
-// gives in plain text.
+// HTTP helpers: paths, queries, dates, and a Go server's plain-text responses.
 namespace strata::rpc {
 
 // Splits "/a%20b?c=d", or "http://host/a?c=d", into path and query; false if it
@@ -23,26 +22,26 @@ bool SplitTarget(std::string_view target, HttpRequest* request);
 std::vector<std::string> QueryValues(std::string_view query,
                                      std::string_view name);
 
-// "Sun, 06 Nov 1994 08:49:37 GMT", of nanoseconds since 1970.
+// Formats nanoseconds since 1970 as "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string HttpDate(int64_t wall_now);
 
-// Whether a response with this status has no body, whatever it says.
+// Whether a response with this status has no body, regardless of its headers.
 bool HasNoBody(int status);
 
-// The header that says that a body is not to be guessed at.
+// The headers of a plain-text body whose type must not be sniffed.
 HttpRequest::Header PlainText();
 HttpRequest::Header NoSniff();
 
-// A refusal in text, with a newline at its end.
+// A plain-text error response, with a trailing newline.
 HttpResponse TextError(int status, std::string_view text);
 // "404 page not found"
 HttpResponse PageNotFound();
-// 301 to a decoded path on this server; `query` as it came.
+// A 301 redirect to a decoded path on this server; `query` is not decoded.
 HttpResponse MovedTo(std::string_view method, std::string_view path,
                      std::string_view query);
 // "/health" for "//health" and "/x/../health"; a '/' at the end stays.
 std::string CleanPath(std::string_view path);
-// What a request of another method than GET is answered; none for a GET.
+// Returns the error response for any method but GET; nullopt for a GET.
 std::optional<HttpResponse> RefuseAllButGet(const HttpRequest& request);
 // A route that refuses other methods in that way.
 HttpRoute GetRoute(

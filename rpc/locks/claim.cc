@@ -108,7 +108,7 @@ void Claim::Entered(const TxnResult& result) {
       return Proclaim();
     }
   }
-  if (done_ == nullptr) return TakeBack();  // abandoned meanwhile
+  if (done_ == nullptr) return TakeBack();  // abandoned since
   Look();
 }
 
@@ -188,8 +188,8 @@ void Claim::End(StatusOr<Held> outcome) {
   reader_.Stop();
   if (done_ == nullptr) return;
   if (!outcome.ok()) {
-    // Delete the key, or later claimants would wait until its lease ends. A key
-    // from an earlier claim stays: that claimant may hold the name.
+    // Delete the key, or later claimants would wait until its lease expires. A
+    // key from an earlier claim stays: that claimant may hold the name.
     if (made_key_) TakeBack();
     outcome = Status(Code::kUnknown, outcome.status().message());
   }
@@ -205,7 +205,7 @@ void Claim::Abandon() {
   });
 }
 
-// Deletes the key as root: the caller may have lost its permission meanwhile.
+// Deletes the key as root: the caller may since have lost its permission.
 void Claim::TakeBack() {
   auto request = std::make_shared<InternalRaftRequest>();
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
@@ -216,7 +216,7 @@ void Claim::TakeBack() {
   world_.node->Propose(
       borrowed, [self = shared_from_this(),
                  request](const StatusOr<server::ApplyResult>& result) {
-        // The caller has been told that it holds nothing, so the key must go.
+        // The claim was reported as failed, so its key must be deleted.
         if (result.status().reason() == Reason::kTooManyRequests) {
           self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
           return;

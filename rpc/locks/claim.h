@@ -31,7 +31,7 @@ struct ClaimDeps {
 // also follow. Each claimant puts its own key: "name/" and its lease in
 // hexadecimal. The oldest key holds the name; every other claimant waits for
 // the deletion of the key created just before its own. After the wait the claim
-// checks its own key again, and fails if the lease has ended meanwhile.
+// checks its own key again, and fails if the lease has expired.
 class Claim : public std::enable_shared_from_this<Claim> {
  public:
   static constexpr int64_t kGrantedSeconds = 60;
@@ -82,7 +82,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void End(StatusOr<Held> outcome);
   void TakeBack();
 
-  // Proposes, and goes on with `next` on the loop, or ends with the error.
+  // Proposes the request, then runs `next` on the loop, or fails the claim.
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,
                std::function<void(server::ApplyResult)> next);
 

@@ -30,7 +30,7 @@ class ClaimTest : public testing::Test {
     }
   }
 
-  // In the name of root, if there are users.
+  // Proposes as root, if there are users.
   void Propose(InternalRaftRequest request) {
     member_.node()->auth()->NameRoot(&request);
     std::promise<Status> done;
@@ -89,11 +89,11 @@ class ClaimTest : public testing::Test {
         }));
     return held->get_future();
   }
-  // Until the key of a claim that waits is there.
+  // Waits until the key of a waiting claim exists.
   void AwaitRevision(int64_t revision) {
     while (member_.node()->store()->revision() < Revision(revision)) Turn();
   }
-  // Until so many claims wait for others.
+  // Waits until `claims` claims are blocked by others.
   void AwaitWaiting(int64_t claims) {
     while (member_.node()->watch_hub()->counters().watcher_total < claims) {
       Turn();
@@ -159,7 +159,7 @@ TEST_F(ClaimTest, ACampaignThatFailsLeavesTheKeyOfAnEarlierOne) {
   Delete("n/2");
   EXPECT_FALSE(later.get().ok());
   EXPECT_TRUE(earlier.get().ok());
-  // What the failed one may have proposed is applied before this.
+  // Any proposal of the failed claim is applied before this.
   Delete("n/2");
   EXPECT_EQ(ValueOf("n/1"), "one");
 }

@@ -70,8 +70,8 @@ Status CheckLeader(const Request& request) {
   return request.leader().key().empty() ? errors::EmptyKey() : Status::Ok();
 }
 
-// Tells a client of each leader and each value it proclaims. Its steps run on
-// the world's loop.
+// Streams each leader, and each value that it proclaims, to a client. Its steps
+// run on the loop of its ClaimDeps.
 class Observer : public StreamHandler,
                  public std::enable_shared_from_this<Observer> {
  public:

@@ -14,7 +14,7 @@ namespace strata::rpc {
 
 // Begins a call; `credentials` are borrowed until it ends. The returned
 // function is called when the call ends, even without a response, since the
-// client may have gone.
+// client may have disconnected.
 template <typename Request>
 using LongCall =
     std::function<std::function<void()>(const server::Credentials& credentials,

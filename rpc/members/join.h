@@ -47,8 +47,8 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request);
 std::optional<Level> FoundingLevel(HttpClient* client,
                                    const JoinRequest& request, Logger* logger);
 
-// Calls `done` on the client's thread with whether anybody serves HTTP at one
-// of `urls`; does not block.
+// Calls `done` on the client's thread with whether an HTTP server responds at
+// one of `urls`; does not block.
 void Probe(HttpClient* client, std::vector<std::string> urls,
            std::function<void(const Status&)> done);
 

@@ -79,7 +79,7 @@ class HttpLeaderClient : public server::LeaderClient {
   PeerTransport* const transport_;
 };
 
-// Ok if the leader has answered.
+// Ok if the leader has responded.
 Status LeaseError(const StatusOr<HttpResponse>& response) {
   if (!response.ok()) return errors::TimedOut();
   if (response->status == 404) {

@@ -55,7 +55,7 @@ HttpResponse PromoteRefusal(const Status& status) {
   return Text(is_refused ? 412 : 500, reason);
 }
 
-// The sender takes this member for the leader. A follower must not forward the
+// The sender believes that this member leads. A follower must not forward the
 // request, which could then circulate forever.
 bool Leads(const server::Node& node) {
   return node.replication().leader == node.member_id();

@@ -20,11 +20,10 @@ inline constexpr std::string_view kPromotePath = "/members/promote/";
 inline constexpr std::string_view kCheckPromotionPath =
     "/members/check-promotion/";
 
-// The paths of the peer port beside raft's, as etcd has them: /version,
-// /members, /members/promote/ID, /members/hashkv,
-// /downgrade/enabled, /leases and /leases/internal.
-// `node` outlives them, as does the worker, where hashes are computed.
-// Thread-safe.
+// The peer port's paths other than raft's, as in etcd: /version, /members,
+// /members/promote/ID, /members/hashkv, /downgrade/enabled, /leases and
+// /leases/internal. `node` outlives them, as does the worker, where hashes are
+// computed. Thread-safe.
 std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker);
 
 }  // namespace strata::rpc::peer

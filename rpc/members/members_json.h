@@ -15,7 +15,7 @@ namespace strata::rpc::peer {
 std::string EncodeMembersJson(const snapshot::Membership& membership);
 StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json);
 
-// What /version answers: {"etcdserver":"3.5.0","etcdcluster":"3.5.0"}; a
+// The response of /version: {"etcdserver":"3.5.0","etcdcluster":"3.5.0"}; a
 // cluster version that is not known yet is "not_decided".
 struct Versions {
   std::string server;

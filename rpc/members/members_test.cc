@@ -14,7 +14,7 @@
 namespace strata::rpc::peer {
 namespace {
 
-// As a member of etcd 3.4.23 answered.
+// The response of an etcd 3.4.23 member.
 constexpr char kMembers[] =
     R"([{"id":491137535911294882,"peerURLs":["http://127.0.0.1:24122"],)"
     R"("name":"m2","clientURLs":["http://127.0.0.1:24102"]},)"
@@ -45,7 +45,7 @@ TEST(MembersJsonTest, Versions) {
   EXPECT_EQ(EncodeVersionsJson({"3.4.23", ""}), open);
 }
 
-// A member that tells who is in the cluster, and at which version.
+// A fake member that reports the cluster's members and version.
 class JoinTest : public testing::Test {
  protected:
   void SetUp() override {
@@ -181,7 +181,7 @@ TEST(NamesTest, UrlsAreTheSameIfTheirHostsAre) {
   // etcd leaves these as they are.
   EXPECT_FALSE(names.AreSame({"http://localhost:1"}, {"http://10.0.0.1:1"}));
   EXPECT_FALSE(names.AreSame({"unix://a:1"}, {"unix://b:1"}));
-  // DNS may come later than a member.
+  // A DNS record may appear after the member has started.
   EXPECT_TRUE(names.AreSame({"http://late:1"}, {"http://10.0.0.1:1"}));
   EXPECT_EQ(paused, 3);
   EXPECT_FALSE(names.AreSame({"http://never:1"}, {"http://10.0.0.1:1"}));

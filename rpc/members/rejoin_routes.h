@@ -22,7 +22,8 @@ inline constexpr std::string_view kRejoinPath = "/members/rejoin";
 HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers);
 // For a member without --auto-rejoin, which refuses all applications.
 HttpRoute RejoinDisabledRoute(server::Node* node);
-// For a member that runs no node yet. Raft's paths reveal who dials it.
+// For a member that runs no node yet. Raft's paths reveal which members dial
+// it.
 std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin);
 
 std::unique_ptr<server::rejoin::Network> NewRejoinNetwork(HttpClient* client);

@@ -49,8 +49,8 @@ class ClientTable {
 
   // Allocates only for a client that is new to the table.
   void Add(const CallMetadata& call);
-  // Forgets the oldest period. A full shard drops its less busy half, so that
-  // new clients get their chance.
+  // Forgets the oldest period. A full shard drops its less busy half, to make
+  // space for new clients.
   void NextPeriod();
   Summary Read(size_t max_clients) const;
 

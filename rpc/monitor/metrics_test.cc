@@ -12,7 +12,7 @@
 namespace strata::rpc {
 namespace {
 
-// Keeps what was logged.
+// Records the log lines.
 class KeepingLogger : public Logger {
  public:
   bool Enabled(LogLevel) const override { return true; }
@@ -240,7 +240,7 @@ TEST_F(MetricsTest, SlowCallsAreTold) {
   EXPECT_LT(told, 40);  // no more than ten a second
 }
 
-// A client that takes no notice of what it is told.
+// A sink that discards everything.
 class DeafSink : public StreamSink {
  public:
   bool Writable() const override { return true; }

@@ -43,9 +43,8 @@ struct HealthCounts {
   std::map<std::pair<std::string, std::string>, Check> checks;  // type, name
 };
 
-// The paths that need no protocol but HTTP, as etcd answers them: /health,
-// /livez and /readyz with their checks, /version, /metrics, /debug/vars.
-// Thread-safe; outlives its routes.
+// The plain HTTP paths, as in etcd: /health, /livez and /readyz with their
+// checks, /version, /metrics, /debug/vars. Thread-safe; outlives its routes.
 class PlainHttp {
  public:
   explicit PlainHttp(PlainHttpOptions options);

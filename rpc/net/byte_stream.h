@@ -21,15 +21,15 @@ struct ConnectionInfo {
 };
 
 // An established connection, plain or TLS. Nothing here blocks: the caller
-// tries to read or write, and is told when to try again. So an idle connection
-// holds no buffer. Bound to an IoThread. Closed by its destructor.
+// tries to read or write, and is notified when to try again. So an idle
+// connection holds no buffer. Bound to an IoThread. Closed by its destructor.
 class ByteStream {
  public:
   enum class Outcome {
     kDone,    // `bytes` were transferred, at least one
     kWait,    // nothing now: await
-    kEnd,     // reading: the other end has written all it will
-    kFailed,  // the connection is of no more use
+    kEnd,     // reading: end of file
+    kFailed,  // the connection is unusable
   };
   struct Result {
     Outcome outcome = Outcome::kFailed;
@@ -54,8 +54,7 @@ class ByteStream {
   virtual void AwaitRead(Ready ready) = 0;
   virtual void AwaitWrite(Ready ready) = 0;
 
-  // Nothing more will be written: the other end sees the end, after what was
-  // written before.
+  // Half-closes the connection: the other end reads end-of-file after the data.
   virtual void EndWrite() = 0;
   virtual void Close() = 0;
 };
@@ -64,9 +63,9 @@ class ByteStream {
 class PlainStream : public ByteStream {
  public:
   // Like Read, but does not consume the bytes that have arrived so far. While
-  // they are unread, AwaitRead fires at once.
+  // they are unread, AwaitRead fires immediately.
   virtual Result Peek(char* into, size_t size) = 0;
-  // Gives the socket away. Nothing else may be called after it.
+  // Releases ownership of the socket. No other method may be called afterwards.
   virtual int Release() = 0;
 };
 

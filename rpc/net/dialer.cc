@@ -176,7 +176,7 @@ class SocketDialer : public Dialer {
 
   void Failed(int fd, int error) {
     connecting_.erase(fd);
-    // A refusal says more than "no route" for the other IP version.
+    // A refusal is more informative than "no route" for the other IP version.
     if (!refused()) error_ = error;
     TryNext();
   }

@@ -10,8 +10,8 @@ namespace strata::rpc {
 namespace {
 
 // One Deadline serves all timers. It is set for the earliest and left alone
-// while later timers come and go, so a call that is answered soon and cancels
-// its timer costs no system call.
+// while later timers come and go, so a call that completes soon and cancels its
+// timer costs no system call.
 class IoLoop : public Loop {
  public:
   explicit IoLoop(IoThread* thread)

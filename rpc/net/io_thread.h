@@ -13,8 +13,8 @@ class io_context;
 
 namespace strata::rpc {
 
-// A thread that waits for sockets. What is bound to it (byte streams,
-// listeners, connections) is used on it alone. SIGPIPE is blocked on it.
+// A thread that waits for sockets. Objects that are bound to it (byte streams,
+// listeners, connections) are used only on it. SIGPIPE is blocked on it.
 class IoThread {
  public:
   static constexpr size_t kScratchBytes = 64 << 10;
@@ -24,7 +24,7 @@ class IoThread {
   // Joins. REQUIRES: all objects bound to the thread were closed on the thread.
   ~IoThread();
 
-  // Runs `function` on the thread, after all that was posted before. Any
+  // Runs `function` on the thread, after the functions posted before. Any
   // thread.
   void Post(std::function<void()> function);
   // Runs `function` on the thread and waits for its end. Not on the thread.

@@ -120,7 +120,7 @@ class SocketListener : public Listener {
     // Frees the port even if a new child process has not closed its copy yet.
     shutdown(fd_.get(), SHUT_RDWR);
     if (!unix_path_.empty()) {
-      // If it is gone already, all the better.
+      // Ignore a file that is already missing.
       options_.env->Remove(unix_path_).IgnoreError();
     }
   }

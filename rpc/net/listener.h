@@ -16,9 +16,9 @@ namespace strata::rpc {
 struct ListenOptions {
   Env* env = nullptr;  // removes a dead server's unix socket file
   Logger* logger = Logger::Null();
-  // A connection whose descriptor is at least this number is closed at once,
-  // since all lower descriptors are in use. 0: the process's limit less
-  // kReservedDescriptors.
+  // A connection whose descriptor is at least this number is closed
+  // immediately, since all lower descriptors are in use. 0: the process's limit
+  // less kReservedDescriptors.
   int max_descriptor = 0;
   // Several processes may listen on the address; each connection goes to one.
   bool reuse_port = false;

@@ -12,7 +12,8 @@ namespace strata::rpc {
 // to. Null: the node runs the work itself.
 struct NodeLoops {
   CombiningLoop* node = nullptr;
-  // Waits for the disk; null: there is none, or the node's loop does.
+  // Waits for the disk; null if there is no log loop, or the node's loop does
+  // that.
   CombiningLoop* log = nullptr;
   // Feeds watchers; null: they are fed by a thread of their own.
   CombiningLoop* feeder = nullptr;

@@ -24,15 +24,15 @@ class Relay {
   void Start();
 
  private:
-  // One way.
+  // One direction.
   struct Way {
     ByteStream* from;
     ByteStream* to;
     std::string waiting = {};  // read, and not yet written
-    bool ended = false;        // `from` has ended, and `to` was told
+    bool ended = false;        // `from` has ended; `to` is half-closed
   };
 
-  // False: the relay is gone.
+  // Return false if the relay was destroyed.
   bool Move(Way* way);
   bool Write(Way* way, std::string_view bytes);
   void Continue(Way* way);

@@ -40,7 +40,7 @@ class Socket {
   void Shutdown();
   // REQUIRES: no other thread uses it. Reads and writes fail from now on.
   void Close();
-  // Gives up what the constructor took, and leaves this object closed.
+  // Returns the constructor's arguments, and leaves this object closed.
   Parts Release();
 
  private:

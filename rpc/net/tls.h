@@ -48,7 +48,7 @@ struct TlsOptions {
   std::string server_name = {};
   // Our certificate is self-signed, and those of servers we dial may be too.
   bool self_signed = false;
-  // Nobody connects to us, and we need no certificate.
+  // Accepts no connections, and so needs no certificate.
   bool client_only = false;
 
   bool empty() const { return cert_file.empty() && key_file.empty(); }
@@ -144,7 +144,7 @@ class TlsConfig {
 // restart. Thread-safe.
 class TlsContext {
  public:
-  // Reads the files; an error says what is wrong with them, as etcd's.
+  // Reads the files. Errors describe the problem as etcd's do.
   static StatusOr<std::unique_ptr<TlsContext>> Make(const TlsOptions& options,
                                                     Env* env, Logger* logger);
 

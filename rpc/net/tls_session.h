@@ -15,9 +15,8 @@ struct ssl_st;
 
 namespace strata::rpc {
 
-// One end of TLS on a socket that it borrows. It never blocks and waits for
-// nothing, so one thread may shake hands and others serve the connection.
-// Thread-safe.
+// One end of TLS on a socket that it borrows. It never blocks, so one thread
+// may perform the handshake and others serve the connection. Thread-safe.
 class TlsSession {
  public:
   using Result = ByteStream::Result;
@@ -25,7 +24,7 @@ class TlsSession {
   // The server's end.
   TlsSession(int fd, std::shared_ptr<const TlsConfig> config,
              const TlsProtocols& protocols);
-  // The end of a client that means to reach `host`, a name or an address.
+  // The client's end, for a connection to `host`, a name or an address.
   TlsSession(int fd, std::shared_ptr<const TlsConfig> config,
              const TlsProtocols& protocols, const std::string& host);
   ~TlsSession();
@@ -52,7 +51,7 @@ class TlsSession {
   enum class Need { kNothing, kReadable, kWritable };
   Need need() const;
 
-  // Tells the other end that nothing follows, if the socket has room for that.
+  // Sends close_notify, if the socket's buffer has space.
   void EndWrite();
   // The socket is not touched any more, and every call fails.
   void Detach();
@@ -74,7 +73,7 @@ class TlsSession {
   const std::unique_ptr<Wire> wire_ PT_GUARDED_BY(mutex_);
   TlsHandshake handshake_ GUARDED_BY(mutex_);
   ssl_st* ssl_ GUARDED_BY(mutex_) = nullptr;
-  bool dead_ GUARDED_BY(mutex_) = false;  // OpenSSL must not be asked again
+  bool dead_ GUARDED_BY(mutex_) = false;  // OpenSSL must not be called again
   Status failure_ GUARDED_BY(mutex_);
   bool established_ GUARDED_BY(mutex_) = false;  // the handshake is complete
   bool has_read_ GUARDED_BY(mutex_) = false;     // application data

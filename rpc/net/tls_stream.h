@@ -20,12 +20,12 @@ class TlsStream : public ByteStream {
   // Receives the result of TlsSession::Handshake.
   using Done = std::function<void(const Status&)>;
 
-  // Our end is the server's. Takes the socket.
+  // Acts as the server. Takes ownership of the socket.
   static std::unique_ptr<TlsStream> Server(
       IoThread* thread, int fd, std::shared_ptr<const TlsConfig> config,
       const TlsProtocols& protocols);
-  // Our end is the client's, which means to reach `host`, a name or an address,
-  // and names the protocols that it speaks, if any.
+  // Acts as the client of `host`, a name or an address, and offers the given
+  // protocols, if any.
   static std::unique_ptr<TlsStream> Client(
       IoThread* thread, int fd, std::shared_ptr<const TlsConfig> config,
       const std::string& host,
@@ -39,7 +39,7 @@ class TlsStream : public ByteStream {
 
   // After Handshake: the names in the peer's verified certificate, if any.
   virtual x509::Identity peer_identity() const = 0;
-  // Gives the connection away, with the bytes already read from it. No other
+  // Releases the connection, with the bytes already read from it. No other
   // method may be called afterwards.
   virtual std::unique_ptr<Socket> Release(std::string first_bytes) = 0;
 };

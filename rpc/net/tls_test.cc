@@ -27,8 +27,7 @@ std::array<int, 2> SocketPair() {
   return ends;
 }
 
-// Collects what a stream has until it ends, and writes what it is given. Bound
-// to the thread.
+// Reads a stream to its end, and writes the given data. Bound to the thread.
 class Talker {
  public:
   explicit Talker(std::unique_ptr<ByteStream> stream)
@@ -100,7 +99,7 @@ class TlsTest : public testing::Test {
     return (*context)->Current().value();
   }
 
-  // What both ends say of their handshake: "server, client".
+  // Returns the handshake's result at both ends: "server, client".
   std::string Shake(const std::shared_ptr<const TlsConfig>& config,
                     const std::string& host) {
     return Shake(config, host, config);
@@ -154,7 +153,7 @@ TEST_F(TlsTest, Handshakes) {
             std::string::npos);
 }
 
-// What the options allow holds for whom we dial, too.
+// The options' restrictions also apply to servers that are dialed.
 TEST_F(TlsTest, AServerMustBeOneThatIsAllowed) {
   TlsOptions options = SelfSigned();
   const auto server = Config(options);
@@ -217,7 +216,7 @@ TEST_F(TlsTest, ManyBytesBothWaysThroughARelay) {
   EXPECT_EQ(done.get_future().wait_for(5s), std::future_status::ready);
 }
 
-// Its new owner polls by edges: a read must say if it has left something.
+// Its new owner polls edge-triggered, so a read must report leftover input.
 TEST_F(TlsTest, AReleasedSocketLosesNothingThatWasReadAhead) {
   ASSERT_EQ(Shake(Config(SelfSigned()), "localhost"), "OK, OK");
   const std::string large(40'000, 'x');
@@ -241,14 +240,14 @@ TEST_F(TlsTest, AReleasedSocketLosesNothingThatWasReadAhead) {
   EXPECT_EQ(got.outcome, ByteStream::Outcome::kEnd);
 }
 
-// This thread does not block SIGPIPE, as those of a node do not.
+// Like a node's threads, this one does not block SIGPIPE.
 TEST_F(TlsTest, AWriteToAClientThatIsGoneFailsWithoutASignal) {
   ASSERT_EQ(Shake(Config(SelfSigned()), "localhost"), "OK, OK");
   thread_.Run([&] { client_->Close(); });
   EXPECT_EQ(server_->Write("hello").outcome, ByteStream::Outcome::kFailed);
 }
 
-// Nobody reads at the other end: what waits in the relay is bounded.
+// The other end does not read; the relay's buffer must stay bounded.
 TEST_F(TlsTest, ARelayDoesNotTakeWhatItCannotGive) {
   const std::array<int, 2> in = SocketPair();
   const std::array<int, 2> out = SocketPair();

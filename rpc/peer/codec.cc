@@ -12,7 +12,7 @@ constexpr size_t kNumberBytes = 8;
 constexpr char kHeartbeatFrame = 0;
 constexpr char kFollowingFrame = 1;
 constexpr char kMessageFrame = 2;
-// An entry with nothing in it still has its kind, term and index.
+// Even an empty entry has a type, a term and an index.
 constexpr uint64_t kMaxFrameEntries = kMaxFrameBytes / 8;
 
 Status TooLong(uint64_t bytes) {
@@ -20,8 +20,7 @@ Status TooLong(uint64_t bytes) {
                        " bytes or entries");
 }
 
-// Takes a number, and as many bytes, off the front of `in`; nothing if they
-// have not all come.
+// Removes a length-prefixed block from the front of `in`, if it is complete.
 Status TakeBlock(std::string_view* in, bool* whole, std::string_view* block) {
   *whole = in->size() >= kNumberBytes;
   if (!*whole) return Status::Ok();
@@ -112,7 +111,7 @@ Status AppendDecoder::TakeFollowing(std::string_view* in, bool* whole,
   const uint64_t count = LoadBig64(in->data());
   if (count > kMaxFrameEntries) return TooLong(count);
   in->remove_prefix(kNumberBytes);
-  // Nothing is decoded before all has come: it may come in many pieces.
+  // Decode nothing until the frame is complete: it may arrive in many pieces.
   std::vector<std::string_view> blocks;
   for (uint64_t i = 0; i < count; ++i) {
     RETURN_IF_ERROR(TakeBlock(in, whole, &blocks.emplace_back()));

@@ -13,16 +13,16 @@
 // them. Values, no I/O; each belongs to one connection.
 namespace strata::rpc::peer {
 
-// A frame that says it is longer is taken for damage.
+// A frame that claims to be longer is treated as corrupt.
 inline constexpr uint64_t kMaxFrameBytes = 128 << 20;
-// The HTTP status of a message that a member has taken.
+// The HTTP status of a message that a member has accepted.
 inline constexpr int kNoContent = 204;
 
 // Whether this only keeps a connection alive.
 bool IsLinkHeartbeat(const raft::Message& message);
 raft::Message LinkHeartbeat();
 
-// What came of a connection and is not decoded yet.
+// A connection's input that is not decoded yet.
 class FrameBuffer {
  public:
   void Append(std::string_view bytes);
@@ -33,10 +33,10 @@ class FrameBuffer {
 
  private:
   std::string bytes_;
-  size_t begin_ = 0;  // decoded before
+  size_t begin_ = 0;  // the bytes already decoded
 };
 
-// One kind of stream, to be written: appends frames to `out`.
+// Encodes one kind of stream, by appending frames to `out`.
 class Encoder {
  public:
   virtual ~Encoder() = default;
@@ -44,12 +44,12 @@ class Encoder {
   void EncodeHeartbeat(std::string* out) { Encode(LinkHeartbeat(), out); }
 };
 
-// One kind of stream, as its bytes come in, however they are cut.
+// Decodes one kind of stream incrementally, from arbitrary pieces.
 class Decoder {
  public:
   virtual ~Decoder() = default;
-  // Adds the messages that are whole now, without those that only keep the
-  // connection alive. DataLoss: drop the connection.
+  // Appends the messages that are now complete, except link heartbeats. After
+  // DataLoss, drop the connection.
   virtual Status Decode(std::string_view bytes,
                         std::vector<raft::Message>* messages) = 0;
 };
@@ -85,8 +85,8 @@ class AppendDecoder : public Decoder {
                 std::vector<raft::Message>* messages) override;
 
  private:
-  // Each takes one frame off the front of `in`, or nothing if it is not whole:
-  // then `*whole` is false.
+  // Each removes one frame from the front of `in`. If that is incomplete, they
+  // remove nothing and set `*whole` to false.
   Status TakeFrame(std::string_view* in, bool* whole,
                    std::vector<raft::Message>* messages);
   Status TakeFollowing(std::string_view* in, bool* whole,

@@ -13,8 +13,8 @@
 namespace strata::rpc::peer {
 namespace {
 
-// What members of etcd sent: testdata/capture.py. Those of 3.4.23 are in
-// testdata itself, those of later releases in folders.
+// Streams captured from etcd by testdata/capture.py. Those of 3.4.23 are in
+// testdata, those of later releases in its subfolders.
 std::string Captured(const std::string& name) {
   std::ifstream file("rpc/peer/testdata/" + name, std::ios::binary);
   EXPECT_TRUE(file.is_open()) << name;
@@ -42,7 +42,7 @@ std::string EncodeAll(Encoder* encoder,
   return out;
 }
 
-// A message stream without what only keeps it alive.
+// Strips the link heartbeats from a message stream.
 std::string WithoutHeartbeats(std::string_view stream) {
   std::string heartbeat;
   MessageEncoder().EncodeHeartbeat(&heartbeat);
@@ -55,7 +55,7 @@ std::string WithoutHeartbeats(std::string_view stream) {
   return kept;
 }
 
-// The same of an append stream, whose frames are walked by hand.
+// The same for an append stream, whose frames are parsed here.
 std::string AppendsWithoutHeartbeats(std::string_view stream) {
   std::string kept;
   while (!stream.empty()) {
@@ -75,7 +75,7 @@ std::string AppendsWithoutHeartbeats(std::string_view stream) {
   return kept;
 }
 
-// A whole stream, which says the same however it is cut into pieces.
+// Decodes a stream, and checks that the size of the pieces does not matter.
 std::vector<raft::Message> DecodeMessages(std::string_view stream) {
   std::vector<raft::Message> first;
   for (const size_t piece : {size_t{1}, size_t{7}, size_t{100000}}) {
@@ -143,8 +143,8 @@ TEST(CodecTest, SnapshotAndPipelineOfEtcd) {
   EXPECT_EQ(raft::EncodeMessage(*posted), Captured("pipeline.bin"));
 }
 
-// Later releases leave out an empty snapshot (3.6) and fields that are 0 (3.7),
-// so ours encode to other bytes; those say the same.
+// Later releases omit an empty snapshot (3.6) and zero fields (3.7), so Strata
+// encodes different but equivalent bytes.
 class LaterEtcdTest : public testing::TestWithParam<std::string> {
  protected:
   static std::string Of(const std::string& name) {
@@ -230,7 +230,7 @@ TEST(CodecTest, AppendsThatFollowHaveNoHead) {
             "0000000000000009"
             "080010031806220162"
             "0000000000000004");
-  // One that does not: it starts again at 5.
+  // An append that does not follow the previous one: it starts again at 5.
   std::string third;
   encoder.Encode(Append(3, 3, 5, {}), &third);
   EXPECT_EQ(third[0], 2);

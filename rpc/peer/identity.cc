@@ -12,9 +12,9 @@ namespace strata::rpc::peer {
 namespace {
 
 constexpr std::string_view kClusterHeader = "X-Etcd-Cluster-ID";
-constexpr std::string_view kNoVersion = "2.0.0";  // etcd 2.0 says nothing
+constexpr std::string_view kNoVersion = "2.0.0";  // etcd 2.0 sends none
 
-// major.minor; {0, 0} if it is no version.
+// Returns major.minor; {0, 0} for an invalid version.
 std::pair<int, int> MajorMinor(std::string_view version) {
   std::pair<int, int> result;
   const char* const end = version.data() + version.size();

@@ -9,43 +9,43 @@
 #include "base/types.h"
 #include "rpc/http/handler.h"
 
-// Who a member says it is, in headers, and whom it talks to: format.md. Values.
+// The headers that identify a member and its peer (format.md). Values.
 namespace strata::rpc::peer {
 
 struct PeerIdentity {
   MemberId member = {};
   ClusterId cluster = {};
-  std::string version = {};  // of the release we stand in for: "3.5.0"
+  std::string version = {};  // the emulated etcd release: "3.5.0"
   std::vector<std::string> peer_urls = {};
 
   friend bool operator==(const PeerIdentity&, const PeerIdentity&) = default;
 };
 
-// The oldest release whose members we talk to.
+// The oldest release that a peer may run.
 inline constexpr std::string_view kMinClusterVersion = "3.0.0";
 
-// What is in every request to a member; `to` of a stream's.
+// The headers of every request to a member. Stream requests also have `to`.
 std::vector<HttpRequest::Header> RequestHeaders(
     const PeerIdentity& self, std::optional<MemberId> to = std::nullopt);
 
-// The refusal of a request whose method is another, whose release does not go
-// with ours or whose cluster is another; nullopt: it is welcome.
+// Returns the error response for a request with the wrong method, an
+// incompatible release or another cluster ID; otherwise nullopt.
 std::optional<HttpResponse> CheckRequest(const PeerIdentity& self,
                                          const HttpRequest& request,
                                          std::string_view method);
 
-// As Go's http.Error writes it: the text is a line.
+// Like Go's http.Error, appends a newline to the text.
 HttpResponse TextResponse(const PeerIdentity& self, int status,
                           std::string_view text);
 // 204, with the cluster's id.
 HttpResponse DoneResponse(const PeerIdentity& self);
 
-// "2026-11-21T18:59:07.253424854Z" of nanoseconds since 1970.
+// Formats nanoseconds since 1970 as "2026-11-21T18:59:07.253424854Z".
 std::string UtcTime(int64_t nanoseconds);
 
-// An id as paths and headers have it; nullopt if it is none.
+// Parses an ID in a path or header; nullopt if it is invalid.
 std::optional<uint64_t> ParseHexId(std::string_view text);
-// The value of X-PeerURLs and X-Server-From, if both are there.
+// The value of X-PeerURLs and X-Server-From, if both are present.
 struct Sender {
   MemberId member;
   std::vector<std::string> urls;

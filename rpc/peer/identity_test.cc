@@ -31,7 +31,7 @@ TEST(IdentityTest, VersionsAndClusters) {
     changed[at].second = value;
     return CheckRequest(self, Request(changed), "GET");
   };
-  // A newer release that goes with ours, and one that does not any more.
+  // A newer release that is compatible, and one that is not.
   EXPECT_FALSE(with(1, "3.6.1").has_value());
   EXPECT_EQ(with(2, "3.5.0")->body, "incompatible version\n");
   EXPECT_EQ(with(1, "2.3.0")->status, 412);

@@ -8,12 +8,13 @@
 namespace strata::rpc::peer {
 namespace {
 
-// What waits for a member that does not read. Appends are bounded by what raft
-// has on its way; this is for the case that it is wrong.
+// Queue limits for a member that does not read. Raft's flow control already
+// bounds the appends; this is a backstop.
 constexpr size_t kMaxQueuedAppends = 64 << 20;
 constexpr size_t kMaxQueuedMessages = 16 << 20;
 
-// In ticks of 100 ms. A reader gives up after 5 s; a probe as often as etcd's.
+// In ticks of 100 ms. A reader times out after 5 s; probes are as frequent as
+// etcd's.
 constexpr int kKeepAliveTicks = 15;
 constexpr int kProbeTicks = 40;
 
@@ -135,7 +136,7 @@ void Peer::Send(const raft::Message& message) {
 }
 
 bool Peer::Enqueue(const raft::Message& message) {
-  // An append never takes the way of heartbeats: they would wait behind it.
+  // Appends never use the stream of heartbeats, which they would delay.
   const bool append = message.type == raft::MessageType::kAppend;
   StreamWriter* const writer =
       append ? appends_out_.get() : messages_out_.get();
@@ -200,8 +201,8 @@ void Peer::Tick() {
 
 std::optional<Duration> Peer::ActiveFor() const {
   const int64_t since = active_since_;
-  // Known before the next tick: a member that has just died is not to be
-  // counted on for a quorum.
+  // Check the streams now, not at the next tick: a member that has just died
+  // must not count toward a quorum.
   if (since == 0 || !messages_in_->working() || !messages_out_->working()) {
     return std::nullopt;
   }

@@ -25,14 +25,14 @@
 
 namespace strata::rpc::peer {
 
-// All that connects us with one other member. Thread-safe.
+// All connections to one other member. Thread-safe.
 class Peer {
  public:
   struct Options {
     MemberId member = {};
     std::vector<std::string> urls = {};
-    // It is no member yet, or we do not know it as one yet: it is answered, but
-    // not listened to.
+    // The peer is not known as a member yet. Messages are sent to it, but its
+    // streams are not dialed.
     bool stranger = false;
     HttpClient* client = nullptr;
     HttpClient* append_client = nullptr;  // for the stream of appends
@@ -41,15 +41,17 @@ class Peer {
     Logger* logger = nullptr;
     const Greeter* greeter = nullptr;
     std::function<PeerIdentity()> self = {};
-    // On the thread of the stream's client. `appends`: of which stream.
+    // Called on the thread of the stream's client. `appends` identifies the
+    // stream.
     std::function<void(bool appends, std::vector<raft::Message>)> receive = {};
-    // Something was lost on the way to it. Any thread, not under a lock.
+    // A message to the peer was lost. Any thread, not under a lock.
     std::function<void()> lost = {};
-    // It was there, and now nobody listens at its addresses. Any thread.
+    // The peer was up, and now refuses connections at all addresses. Any
+    // thread.
     std::function<void()> gone = {};
-    std::function<void()> removed = {};  // it says that we are removed
+    std::function<void()> removed = {};  // this member was removed
   };
-  // Begins to dial.
+  // Starts dialing.
   explicit Peer(Options options);
   ~Peer() { Stop(); }
 
@@ -57,27 +59,27 @@ class Peer {
   // the form in which entries are sent (server/members/entry_form.h).
   void SetRelease(std::string_view server_version);
 
-  // For the next Flush.
+  // Queues the message for the next Flush.
   void Send(const raft::Message& message);
   void SendSnapshot(server::OutgoingSnapshot snapshot);
   void Flush();
-  // Lets go of all connections; sends and hands on nothing more. Blocks while
-  // a snapshot is cut off.
+  // Closes all connections, and stops sending and delivering. Blocks while a
+  // snapshot transfer is aborted.
   void Stop();
 
   // Dials the missing streams now, instead of after their back-off.
   void Redial();
 
-  // It has dialled a stream. `appends`: which one.
+  // Serves a stream that the peer has dialed. `appends` identifies the stream.
   std::shared_ptr<HttpHandler> Attach(bool appends,
                                       const std::shared_ptr<HttpSink>& sink);
 
-  // The rest of a period of keeping alive, measuring and looking has passed:
-  // call it every kTickPeriod.
+  // Tick drives keep-alives, probes and the activity check. Call it every
+  // kTickPeriod.
   static constexpr Duration kTickPeriod = std::chrono::milliseconds(100);
   void Tick();
 
-  // For how long messages have gone both ways; nullopt: they do not.
+  // How long both directions have been connected; nullopt if they are not.
   std::optional<Duration> ActiveFor() const;
   MemberId member() const { return options_.member; }
   bool stranger() const { return options_.stranger; }
@@ -105,13 +107,13 @@ class Peer {
   const std::shared_ptr<StreamWriter> messages_out_;
   const std::shared_ptr<StreamWriter> appends_out_;
   const std::shared_ptr<Pipeline> pipeline_;
-  // Used on their clients' threads, but for working().
+  // Used on their clients' threads, except for working().
   const std::shared_ptr<StreamReader> messages_in_;
   const std::shared_ptr<StreamReader> appends_in_;
   SnapshotSender snapshots_;
   std::atomic<bool> stopped_ = false;
   std::atomic<int64_t> active_since_ = 0;  // 0: not active
-  int ticks_ = 0;                          // used by Tick alone
+  int ticks_ = 0;                          // used only by Tick
 };
 
 }  // namespace strata::rpc::peer

@@ -14,8 +14,8 @@
 
 namespace strata::rpc::peer {
 
-// Messages to a member that has no stream to us (yet): a POST each, a few at a
-// time. They may overtake each other. Thread-safe.
+// Sends messages to a member that has not dialed a stream yet, with one POST
+// each and a few in parallel. They may be reordered. Thread-safe.
 class Pipeline : public std::enable_shared_from_this<Pipeline> {
  public:
   struct Options {
@@ -24,11 +24,11 @@ class Pipeline : public std::enable_shared_from_this<Pipeline> {
     std::function<std::vector<HttpRequest::Header>()> headers = {};
     std::function<void()> lost = {};  // a message did not arrive
     std::function<void(size_t bytes)> sent = {};
-    std::function<void()> removed = {};  // it says that we are removed
+    std::function<void()> removed = {};  // this member was removed
   };
   explicit Pipeline(Options options) : options_(std::move(options)) {}
 
-  // False: too many wait.
+  // Returns false if the queue is full.
   bool Send(const raft::Message& message);
   // Sends nothing more.
   void Stop();

@@ -17,7 +17,7 @@ constexpr std::string_view kProgress = "/raft/snapshot/progress/";
 constexpr uint64_t kMaxSnapshotBytes = uint64_t{1} << 40;
 constexpr Duration kWarnInterval = std::chrono::seconds(10);
 
-// 0 if it is no number.
+// Returns 0 for an invalid number.
 uint64_t ParseDecimal(std::string_view text) {
   uint64_t number = 0;
   const auto [end, error] =
@@ -25,7 +25,7 @@ uint64_t ParseDecimal(std::string_view text) {
   return error == std::errc() && end == text.data() + text.size() ? number : 0;
 }
 
-// Has been answered; what follows does not matter.
+// Discards the rest of a request that already has its response.
 class Answered : public HttpHandler {
  public:
   bool OnBody(std::string_view) override { return true; }
@@ -208,8 +208,8 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
       sink);
 }
 
-// Of a snapshot whose connection broke: how much of it is here. The other end
-// may know of the break before we do.
+// Reports how much of an interrupted snapshot has been received. The sender may
+// notice the broken connection before this member does.
 void RaftRoutes::TellProgress(const HttpRequest& request,
                               const HttpReply& reply) {
   const auto self = host_->Self();
@@ -256,7 +256,7 @@ HttpResponse RaftRoutes::Probe(const HttpRequest& request) const {
   if (request.method != "GET") {
     return TextResponse(*self, 405, "Method Not Allowed");
   }
-  // Nobody looks at the second value but to subtract it: the other's clock.
+  // The caller uses "Now" only to compute the clock difference.
   return {
       .status = 200,
       .headers = {{"Content-Type", "text/plain; charset=utf-8"}},

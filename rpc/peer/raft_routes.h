@@ -19,22 +19,22 @@
 
 namespace strata::rpc::peer {
 
-// What other members ask of us below /raft. Thread-safe.
+// Serves other members' requests below /raft. Thread-safe.
 class RaftRoutes {
  public:
-  // What they belong to. Thread-safe.
+  // The transport that owns the routes. Thread-safe.
   class Host {
    public:
     virtual ~Host() = default;
     // Nullopt: not known yet, or stopping.
     virtual std::optional<PeerIdentity> Self() const = 0;
     virtual std::shared_ptr<Peer> FindPeer(MemberId member) const = 0;
-    // Somebody who is no member, as far as we know, says where it is.
+    // A sender that is not a known member has announced its URLs.
     virtual void MeetStranger(const Sender& sender) = 0;
     virtual void Deliver(std::vector<raft::Message> messages) = 0;
   };
 
-  // Snapshots that come are written on `disk`.
+  // Incoming snapshots are written on `disk`.
   RaftRoutes(Host* host, const ReceiverGate* gate, const Greeter* greeter,
              Loop* disk, Logger* logger)
       : host_(host),
@@ -56,7 +56,7 @@ class RaftRoutes {
   HttpResponse TakeMessage(const HttpRequest& request, std::string_view body);
   HttpResponse Probe(const HttpRequest& request) const;
   bool IsRemoved(MemberId member) const;
-  // Who asks may be a member that we have not heard of yet.
+  // The caller may be a member that this one does not know yet.
   void Meet(const HttpRequest& request);
   // CheckRequest, with a log line for a refusal; then CheckCaller.
   std::optional<HttpResponse> Check(const PeerIdentity& self,
@@ -67,7 +67,7 @@ class RaftRoutes {
                                           const HttpRequest& request);
   HttpResponse Refusal(const PeerIdentity& self, const HttpRequest& request,
                        int status, std::string_view text) const;
-  // `message` is a literal, in etcd's words because scripts wait for it.
+  // `message` is a literal, with etcd's text because scripts wait for it.
   void Warn(std::string_view message, const PeerIdentity& self,
             const HttpRequest& request);
 

@@ -9,8 +9,8 @@
 
 namespace strata::rpc::peer {
 
-// The way to the receiver, which can be shut: then no call is running or will
-// come. Thread-safe; not from within a call to the receiver.
+// Guards access to the receiver. After Shut, no call is running or will start.
+// Thread-safe; not from within a call to the receiver.
 class ReceiverGate {
  public:
   void Open(server::Receiver* receiver) {

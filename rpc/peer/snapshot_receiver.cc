@@ -9,17 +9,18 @@
 namespace strata::rpc::peer {
 namespace {
 
-// What is read ahead of the disk.
+// The limit on input that is not yet written to disk.
 constexpr size_t kMaxUnread = 1 << 20;
 constexpr size_t kLengthBytes = 8;
 
-// The disk has others to serve, so that it rests as long as a step took it that
-// was not short. A step is so much of what came, compressed perhaps.
+// The disk is shared, so after a step that was not short, the receiver pauses
+// for as long as the step took. A step is kStepBytes of input, possibly
+// compressed.
 constexpr size_t kStepBytes = 64 << 10;
 constexpr Duration kShortStep = std::chrono::milliseconds(2);
 constexpr Duration kLongestRest = std::chrono::seconds(1);
 
-// For a sender that dials again.
+// How long a partial snapshot waits for its sender to reconnect.
 constexpr Duration kKeepBroken = std::chrono::seconds(30);
 
 }  // namespace
@@ -71,8 +72,8 @@ void SnapshotReceiver::OnDone() {
   options_.disk->Post([self = shared_from_this()] { self->Over(); });
 }
 
-// What came of an unfinished one is removed where it was written, if nobody can
-// go on with it.
+// Unless the transfer can be resumed, a partial snapshot is removed, on the
+// loop that wrote it.
 void SnapshotReceiver::Over() {
   is_over_ = true;
   const bool whole = std::exchange(whole_, false);

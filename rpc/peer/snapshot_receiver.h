@@ -19,33 +19,32 @@ namespace strata::rpc::peer {
 
 class SnapshotReceiver;
 
-// Snapshots whose connections broke, kept for a while so that their senders,
-// members of ours, can go on where they were: at most one. That one came whole
-// is remembered as long, as its sender may not have got the answer. Bound to
-// the disk's loop.
+// Keeps at most one interrupted snapshot for a while, so that its sender, a
+// Strata member, can resume it. A complete snapshot is remembered just as long,
+// because its sender may have missed the response. Bound to the disk's loop.
 class BrokenSnapshots : public std::enable_shared_from_this<BrokenSnapshots> {
  public:
   struct Broken {
     MemberId from = {};
-    std::string name = {};  // the sender's for it
+    std::string name = {};  // chosen by the sender
     std::unique_ptr<server::IncomingSnapshot> snapshot =
-        {};              // null: it was whole
-    uint64_t bytes = 0;  // of the database that it has
+        {};              // null: it was complete
+    uint64_t bytes = 0;  // database bytes received
   };
   explicit BrokenSnapshots(Loop* disk) : disk_(disk) {}
 
-  // It could be kept, if its connection broke.
+  // Registers a transfer that can be resumed if its connection breaks.
   void Begun(std::weak_ptr<SnapshotReceiver> receiver) {
     begun_ = std::move(receiver);
   }
-  // The sender has lost the connection that its snapshot came on: it has ended,
-  // whether that is known here or not.
+  // The sender has lost the snapshot's connection. Ends that transfer, even if
+  // this member has not noticed yet.
   void Break(MemberId from, const std::string& name);
   void Keep(Broken broken);
-  // 0: it is not here.
+  // Returns 0 for an unknown snapshot.
   uint64_t BytesOf(MemberId from, const std::string& name) const;
   std::optional<Broken> Take(MemberId from, const std::string& name);
-  // Before another one begins.
+  // Call before another transfer begins.
   void Drop() { kept_.reset(); }
 
  private:
@@ -55,8 +54,8 @@ class BrokenSnapshots : public std::enable_shared_from_this<BrokenSnapshots> {
   uint64_t kept_so_far_ = 0;
 };
 
-// The other end of a SnapshotSender: a POST whose body goes to the receiver's
-// disk, on `disk`, while no more of it is read than a bounded piece.
+// Receives the POST of a SnapshotSender and writes its body to the receiver's
+// disk, on `disk`, with bounded read-ahead.
 class SnapshotReceiver : public HttpHandler,
                          public std::enable_shared_from_this<SnapshotReceiver> {
  public:
@@ -66,12 +65,12 @@ class SnapshotReceiver : public HttpHandler,
     Loop* disk = nullptr;
     Logger* logger = nullptr;
     bool compressed = false;  // the body is zstd
-    // Of a sender who can go on: its name for the snapshot, and where it goes
-    // on.
+    // If the sender can resume: its name for the snapshot, and the resume
+    // offset.
     std::string name = {};
     uint64_t offset = 0;
     std::shared_ptr<BrokenSnapshots> broken = {};
-    // Of who sends it; null: it is no member.
+    // Returns the sender's counters; null if it is not a member.
     std::function<std::shared_ptr<PeerCounters>(MemberId from)> counters = {};
   };
   SnapshotReceiver(Options options, std::shared_ptr<HttpSink> sink)
@@ -86,7 +85,7 @@ class SnapshotReceiver : public HttpHandler,
   bool Is(MemberId from, const std::string& name) const {
     return from == from_ && name == options_.name;
   }
-  // As if the connection had ended: what comes on it from now on is not taken.
+  // Acts as if the connection had ended, and ignores further input.
   void Break();
 
  private:
@@ -94,14 +93,14 @@ class SnapshotReceiver : public HttpHandler,
 
   // On the disk's loop:
   void Work();
-  // Takes over what has come, once what was taken is done with.
+  // Takes the new input, once the previous input is processed.
   Next More();
-  // Does a part of what was taken; how long that took.
+  // Processes part of the input. Returns how long that took.
   Duration Step();
-  // What came, still compressed perhaps.
+  // `bytes` is raw input, possibly compressed.
   Status Unpack(std::string_view bytes);
   Status Take(std::string_view bytes);
-  // Takes the message off the front of what has come. Ok if it is not whole.
+  // Removes the message from the front of the input. OK if it is incomplete.
   Status TakeHead();
   Status Resume();
   // The connection has ended.
@@ -117,7 +116,7 @@ class SnapshotReceiver : public HttpHandler,
   Mutex mutex_;
   std::string unread_ GUARDED_BY(mutex_);    // for Work
   bool working_ GUARDED_BY(mutex_) = false;  // Work is posted
-  bool paused_ GUARDED_BY(mutex_) = false;   // to be asked for more
+  bool paused_ GUARDED_BY(mutex_) = false;   // needs a ReadMore
   bool body_ended_ GUARDED_BY(mutex_) = false;
   bool over_ GUARDED_BY(mutex_) = false;
 
@@ -128,13 +127,13 @@ class SnapshotReceiver : public HttpHandler,
   std::string head_;
   bool begun_ = false;
   bool refused_ = false;
-  bool is_over_ = false;  // by its end, or broken off
+  bool is_over_ = false;  // completed or interrupted
   bool whole_ = false;    // finished, now or on an earlier connection
   MemberId from_;
   std::shared_ptr<PeerCounters> counters_;  // null: not counted
   Time began_ = {};
   std::unique_ptr<server::IncomingSnapshot> snapshot_;
-  uint64_t bytes_ = 0;  // of the database, with those before the offset
+  uint64_t bytes_ = 0;  // of the database, including the offset
 };
 
 }  // namespace strata::rpc::peer

@@ -13,27 +13,27 @@
 namespace strata::rpc::peer {
 namespace {
 
-// The receiver makes all of it durable before it answers.
+// The receiver makes the whole snapshot durable before it responds.
 constexpr Duration kIdleTimeout = std::chrono::seconds(60);
 
 Status Cut() { return UnavailableError("the transport has stopped"); }
 
-// A broken connection is dialled again so often, at first after this long.
+// The number of attempts after a broken connection, and the first delay.
 constexpr int kTries = 5;
 constexpr Duration kFirstDelay = std::chrono::milliseconds(200);
 
 constexpr Duration kLeastWait = std::chrono::milliseconds(5);
 
-// Of the time that was lost, so much is made up for.
+// The rate limiter catches up on at most this much lost time.
 constexpr Duration kMostCredit = std::chrono::milliseconds(100);
 
-// Lets bytes through at a rate.
+// A rate limiter.
 class Pace {
  public:
   Pace(uint64_t bytes_per_second, Time now)
       : rate_(bytes_per_second), due_(now) {}
 
-  // How long to wait, after these.
+  // Returns how long to wait after sending `bytes`.
   Duration After(size_t bytes, Time now) {
     if (rate_ == 0) return Duration::zero();
     due_ = std::max(due_, now - kMostCredit) +
@@ -45,7 +45,7 @@ class Pace {
 
  private:
   const uint64_t rate_;
-  Time due_;  // of what was let through
+  Time due_;  // of the bytes sent so far
 };
 
 bool IsLate(const server::OutgoingSnapshot& snapshot, uint64_t sent_bytes) {
@@ -129,12 +129,12 @@ void SnapshotSender::Wait(Duration delay) {
   if (delay == Duration::zero()) return;
   auto over = std::make_shared<std::promise<void>>();
   options_.client->After(delay, [over] { over->set_value(); });
-  // Not for ever: a client that is stopped calls nobody.
+  // Bounded, because a stopped client runs no callbacks.
   over->get_future().wait_for(2 * delay);
 }
 
-// How much of it the other end has; nothing if it does not say, as etcd, or
-// cannot be reached.
+// Returns how many bytes the receiver has; nullopt if it is unreachable or,
+// like etcd, does not support the query.
 std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
   FetchRequest request;
   request.url = options_.urls->Pick();
@@ -159,8 +159,8 @@ std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
 
 Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
                                bool ours) {
-  // Who has just been added may need a snapshot before it has given us a
-  // stream, which would have said it.
+  // A new member may need a snapshot before it has opened a stream, whose
+  // headers would show that it runs Strata.
   ours = ours || AskProgress("none").has_value();
   const raft::SnapshotMetadata& metadata = snapshot.message.snapshot->metadata;
   // Another image of the same entry may have other bytes.
@@ -175,7 +175,7 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
     Wait(delay);
     delay *= 2;
     const std::optional<uint64_t> offset = AskProgress(name);
-    // Who cannot say it now may have it.
+    // The receiver may have the data, even if it cannot respond now.
     if (!offset.has_value()) continue;
     options_.logger->Info("resuming an interrupted snapshot transfer",
                           {{"from-byte", *offset}});
@@ -254,7 +254,7 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
     return {.status = UnavailableError(std::to_string(response->status) + " " +
                                        response->body)};
   }
-  // What cannot be read will not be so the next time.
+  // A read error is permanent, so it is not retried.
   const bool broken = status.ok() || status.code() == Code::kUnavailable;
   return {.status = status.ok() ? response.status() : status, .broken = broken};
 }

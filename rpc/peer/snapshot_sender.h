@@ -16,33 +16,32 @@
 
 namespace strata::rpc::peer {
 
-// Snapshots to one member, one after another: a POST whose body is read from
-// the store while it is sent, on a thread and a connection of its own.
-// Thread-safe.
+// Sends snapshots to one member, one at a time. Each is a POST whose body is
+// streamed from the store, on a dedicated thread and connection. Thread-safe.
 class SnapshotSender {
  public:
   struct Options {
-    HttpClient* client = nullptr;  // for nothing else: it may be busy for long
+    HttpClient* client = nullptr;  // dedicated: it may be busy for long
     Logger* logger = nullptr;
     std::shared_ptr<Urls> urls = {};
     std::function<std::vector<HttpRequest::Header>()> headers = {};
     std::shared_ptr<PeerCounters> counters = {};
-    // Of the database, unless it would be late; 0: no bound.
+    // The rate limit for the database, unless it is overdue; 0: unlimited.
     uint64_t bytes_per_second = 0;
-    bool compress = true;  // for members of ours
+    bool compress = true;  // for Strata members
   };
   explicit SnapshotSender(Options options) : options_(std::move(options)) {}
   ~SnapshotSender() { Stop(); }
 
-  // `snapshot.done` is called from the thread. `ours`: the other end is known
-  // to be a member of ours, which reads zstd and lets us go on after a break;
-  // else it is asked.
+  // `snapshot.done` is called on the sender's thread. `ours` means that the
+  // receiver is known to be a Strata member, which supports zstd and
+  // resumption; otherwise it is queried.
   void Send(server::OutgoingSnapshot snapshot, bool ours);
-  // Cuts what is on its way; every `done` has been called. Blocks.
+  // Aborts the transfers, and blocks until every `done` has been called.
   void Stop();
 
  private:
-  // What is wrong, and whether another try may go on.
+  // The error, and whether another attempt may resume the transfer.
   struct Outcome {
     Status status = {};
     bool broken = false;
@@ -62,7 +61,7 @@ class SnapshotSender {
   Mutex mutex_;
   bool stopped_ GUARDED_BY(mutex_) = false;
   std::shared_ptr<Fetch> fetch_ GUARDED_BY(mutex_);
-  std::unique_ptr<Loop> thread_ GUARDED_BY(mutex_);  // made when needed
+  std::unique_ptr<Loop> thread_ GUARDED_BY(mutex_);  // created on demand
 };
 
 }  // namespace strata::rpc::peer

@@ -6,7 +6,7 @@
 #include "base/random.h"
 #include "rpc/peer/testing/transport_testing.h"
 
-// Snapshots on their way from one member to another.
+// Tests snapshot transfers between members.
 namespace strata::rpc::peer {
 namespace {
 
@@ -57,7 +57,7 @@ TEST_F(SnapshotsTest, SnapshotsArriveWhole) {
   one_.transport->SendSnapshot(Snapshot(kBytes, Told()));
   ASSERT_TRUE(one_.inbox.Await([&] { return sent_ + failed_ > 0; }));
   EXPECT_EQ(sent_, 1);
-  // Both are ours, so it was compressed on its way.
+  // Both members run Strata, so the snapshot was compressed.
   EXPECT_LT(relay_.bytes(), kBytes / 4);
   EXPECT_TRUE(two_.inbox.database == DatabaseOf(Snapshot(kBytes, nullptr)));
   ASSERT_EQ(two_.inbox.messages.size(), 1U);
@@ -77,7 +77,7 @@ TEST_F(SnapshotsTest, EmptyPiecesDoNotEndTheBody) {
   EXPECT_EQ(two_.inbox.database, "data");
 }
 
-// Nor does it take a stream to know that the other is ours.
+// The sender detects a Strata member even without a stream.
 TEST_F(SnapshotsTest, SnapshotsToWhoIsNewAreCompressedToo) {
   one_.transport->SetPeer(MemberId(2), {relay_.url()});
   constexpr size_t kBytes = 10'000'000;
@@ -88,8 +88,8 @@ TEST_F(SnapshotsTest, SnapshotsToWhoIsNewAreCompressedToo) {
   EXPECT_LT(relay_.bytes(), kBytes / 4);
 }
 
-// Connections that break are no reason to begin anew. What is sent stays a
-// quarter behind the next cut, so that none comes too late.
+// A transfer resumes after a broken connection. The sender stays a quarter
+// behind the next cut, so that no cut comes too late.
 void SnapshotsTest::SendOverBreaks(const std::function<void()>& cut) {
   Connect();
   constexpr size_t kBytes = 40'000'000;
@@ -160,7 +160,7 @@ TEST_F(SnapshotsTest, SnapshotsAreSentNoFasterThanAllowed) {
   EXPECT_GT(std::chrono::steady_clock::now() - begin, milliseconds(900));
 }
 
-// What is allowed would take it an hour.
+// At the rate limit it would take an hour.
 TEST_F(SnapshotsTest, ASnapshotInAHurryIsSentAsFastAsItGoes) {
   Member three(3, 0xc, {}, {}, {.bytes_per_second = 10'000});
   three.transport->SetPeer(MemberId(2), {two_.url()});
@@ -170,7 +170,8 @@ TEST_F(SnapshotsTest, ASnapshotInAHurryIsSentAsFastAsItGoes) {
   EXPECT_TRUE(one_.inbox.Await([&] { return sent_ == 1; }));
 }
 
-// At the allowed rate all would take 100 s, and what is not due takes one.
+// At the rate limit the whole snapshot would take 100 s, and the part that is
+// not due takes 1 s.
 TEST_F(SnapshotsTest, OnlyWhatIsDueIsSentFasterThanAllowed) {
   Member three(3, 0xc, {}, {}, {.bytes_per_second = 200'000});
   three.transport->SetPeer(MemberId(2), {two_.url()});
@@ -182,7 +183,7 @@ TEST_F(SnapshotsTest, OnlyWhatIsDueIsSentFasterThanAllowed) {
   EXPECT_GT(std::chrono::steady_clock::now() - begin, milliseconds(500));
 }
 
-// Others that use the disk get as much of it.
+// Other users of the disk get an equal share.
 TEST_F(SnapshotsTest, ASlowDiskRestsBetweenWrites) {
   Connect();
   two_.inbox.write_takes = milliseconds(50);
@@ -193,12 +194,12 @@ TEST_F(SnapshotsTest, ASlowDiskRestsBetweenWrites) {
             2 * two_.inbox.writes * two_.inbox.write_takes);
 }
 
-// The rest is not waited for by the connection's end.
+// The end of the connection does not wait for the pause.
 TEST_F(SnapshotsTest, AConnectionMayEndWhileTheDiskRests) {
   Connect();
   two_.inbox.write_takes = milliseconds(3);
   server::OutgoingSnapshot snapshot = Snapshot(0, Told());
-  // It does not end by itself; and more than is taken at once, compressed too.
+  // A body that does not end, and exceeds the read-ahead even when compressed.
   snapshot.write_database = [](const server::OutgoingSnapshot::Sink& sink) {
     Random random(1);
     std::string bytes(24 << 20, 0);
@@ -211,7 +212,7 @@ TEST_F(SnapshotsTest, AConnectionMayEndWhileTheDiskRests) {
   ASSERT_TRUE(two_.inbox.Await([&] { return two_.inbox.writes > 3; }));
   one_.transport->Stop();
   EXPECT_EQ(failed_, 1);
-  // What is on its way still comes.
+  // Data in flight still arrives.
   EXPECT_TRUE(two_.inbox.Eventually([&] {
     return two_.transport->Stats()[0].snapshots_received.failed == 1;
   }));
@@ -225,7 +226,7 @@ TEST_F(SnapshotsTest, FailedSnapshotsAreTold) {
   one_.transport->SendSnapshot(Snapshot(10'000'000, Told()));
   ASSERT_TRUE(one_.inbox.Await([&] { return failed_ == 1; }));
   two_.inbox.disk_is_full = false;
-  // The store cannot be read to its end: the receiver must not take it.
+  // Reading the store fails midway, so the receiver must reject the snapshot.
   server::OutgoingSnapshot broken = Snapshot(10, Told());
   broken.write_database = [](const server::OutgoingSnapshot::Sink& sink) {
     RETURN_IF_ERROR(sink("half"));

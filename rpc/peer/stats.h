@@ -43,8 +43,8 @@ class SnapshotCounters {
   Histogram took_{kBounds};
 };
 
-// Of one member, since it is known: what etcd's etcd_network_peer_* metrics
-// show. A value.
+// One peer's statistics since it was added, for the etcd_network_peer_*
+// metrics. A value.
 struct PeerStats {
   // As etcd's: 0.1 ms, doubled 15 times, and beyond.
   static constexpr int kRoundTripBuckets = 17;
@@ -56,8 +56,8 @@ struct PeerStats {
   uint64_t sent_bytes = 0;
   uint64_t received_bytes = 0;
   uint64_t sent_failures = 0;
-  uint64_t received_failures = 0;  // not understood, or too many waited
-  uint64_t times_lost = 0;         // it was active and then was not
+  uint64_t received_failures = 0;  // malformed, or the queue was full
+  uint64_t times_lost = 0;         // changes from active to inactive
   std::array<uint64_t, kRoundTripBuckets> round_trips = {};
   Duration round_trips_total = {};
   Duration last_round_trip = {};
@@ -65,7 +65,7 @@ struct PeerStats {
   SnapshotStats snapshots_received = {};
 };
 
-// Counts them. Thread-safe.
+// The counters behind PeerStats. Thread-safe.
 class PeerCounters {
  public:
   std::atomic<uint64_t> sent_bytes = 0;

@@ -8,8 +8,8 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// Between a stream's end and the next dial: as etcd at first, then longer, but
-// not so long that a member that comes back waits for us.
+// The backoff before redialing a stream. It starts as in etcd, and stays short
+// enough not to delay a member that returns.
 constexpr Duration kFirstBackOff = milliseconds(20);
 constexpr Duration kMaxBackOff = milliseconds(500);
 constexpr size_t kMaxRefusalBytes = 1024;
@@ -99,7 +99,7 @@ void StreamReader::Warn(std::string_view message, const std::string& error) {
                                   {"error", error}});
 }
 
-// Scripts wait for these lines, so those that etcd has are in its words.
+// Scripts wait for these lines, so those that etcd has use its text.
 void StreamReader::LogEnd(const Status& status) {
   // The handshake logs a mismatch at both ends, and at a limited rate.
   if (!verdict_.ok()) return;
@@ -122,7 +122,7 @@ void StreamReader::LogEnd(const Status& status) {
        refusal_.empty() ? "HTTP status " + std::to_string(status_) : refusal_);
 }
 
-// One that was there and then refuses at all its addresses is gone.
+// A member that was up and now refuses connections at all addresses has exited.
 void StreamReader::NoticeRefusal(const Status& status) {
   if (status_ != 0) refused_ = 0;
   if (status_ != 0 || !was_there_ || status.code() != Code::kNotFound) return;

@@ -17,8 +17,8 @@
 
 namespace strata::rpc::peer {
 
-// Our end of a stream that another member writes for us: dials it, hands on
-// what comes, and dials again when it ends. Bound to the client's thread.
+// Reads a stream that another member writes: dials it, delivers its messages,
+// and redials when it ends. Bound to the client's thread.
 class StreamReader : public std::enable_shared_from_this<StreamReader> {
  public:
   struct Options {
@@ -36,12 +36,12 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
     std::function<std::unique_ptr<Decoder>()> make_decoder = {};
     std::function<void(std::vector<raft::Message>)> receive = {};
     std::function<void(size_t bytes)> received = {};
-    std::function<void()> not_understood = {};  // what came
+    std::function<void()> not_understood = {};  // malformed input
     // Gets the X-Server-Version of each stream that is established.
     std::function<void(std::string_view)> release = {};
-    // It was there, and now nobody listens at its addresses.
+    // The peer was up, and now refuses connections at all addresses.
     std::function<void()> gone = {};
-    std::function<void()> removed = {};  // it says that we are removed
+    std::function<void()> removed = {};  // this member was removed
   };
   explicit StreamReader(Options options) : options_(std::move(options)) {}
 
@@ -49,12 +49,11 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Start() {
     if (fetch_ == nullptr) Dial();
   }
-  // Hands on nothing more.
+  // Stops delivering messages.
   void Stop();
   // Whether there is a stream. Any thread.
   bool working() const { return working_; }
-  // Whether the other end said, last time, that it takes snapshots in zstd. Any
-  // thread.
+  // Whether the peer last announced support for zstd snapshots. Any thread.
   bool reads_zstd() const { return reads_zstd_; }
 
  private:
@@ -74,7 +73,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool stopped_ = false;
   bool was_working_ = false;  // since the last dial
   bool was_there_ = false;    // since it was last gone
-  size_t refused_ = 0;        // dials in a row, as nobody listens
+  size_t refused_ = 0;        // consecutive refused connections
   Duration back_off_ = {};
   uint64_t dials_ = 0;
   Status verdict_;   // of the handshake, on the response
@@ -83,7 +82,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   std::unique_ptr<Decoder> decoder_;
   int status_ = 0;           // of the response
   std::string refusal_;      // its text
-  std::string last_logged_;  // an error is logged once in a row
+  std::string last_logged_;  // suppresses repeated errors
 };
 
 }  // namespace strata::rpc::peer

@@ -5,7 +5,7 @@
 namespace strata::rpc::peer {
 namespace {
 
-// A block of frames is written at once and closed when it reaches this.
+// Frames are batched into blocks of about this size, each sent in one write.
 constexpr size_t kBlockBytes = 64 << 10;
 
 }  // namespace

@@ -15,35 +15,34 @@
 
 namespace strata::rpc::peer {
 
-// Our end of a stream that another member has dialled, to hear from us: writes
-// messages into the answer of its request. It dials again when that ends, and
-// the new connection takes the place of the old. Thread-safe.
+// Writes messages to a stream that another member has dialed, as the response
+// to its request. When that ends the member redials, and the new connection
+// replaces the old one. Thread-safe.
 class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
  public:
   struct Options {
     // Makes the encoder of a new connection.
     std::function<std::unique_ptr<Encoder>()> make_encoder = {};
-    size_t max_queued_bytes = 0;  // one more message is dropped
-    // The connection is gone and messages with it. Not under a lock of ours.
+    size_t max_queued_bytes = 0;  // further messages are dropped
+    // The connection was lost, with its messages. Called without a lock held.
     std::function<void()> lost = {};
     std::function<void(size_t bytes)> sent = {};
   };
   explicit StreamWriter(Options options) : options_(std::move(options)) {}
 
-  // Writes to `sink` from now on, after the head. What it returns is to be told
-  // of that exchange.
+  // Sends the headers, and writes to `sink` from now on. Returns the handler
+  // for that exchange.
   std::shared_ptr<HttpHandler> Attach(const std::shared_ptr<HttpSink>& sink,
                                       std::vector<HttpRequest::Header> headers);
   bool working() const { return working_; }
 
   enum class Outcome { kTaken, kNoStream, kFull };
-  // Takes `message` for the next Flush.
+  // Queues `message` for the next Flush.
   Outcome Send(const raft::Message& message);
   void Flush();
-  // Tells the reader that we are there, if it has heard nothing for a while:
-  // call it at least every 5/3 s.
+  // Sends a link heartbeat if the stream was idle. Call at least every 5/3 s.
   void KeepAlive();
-  // Drops the connection; another may come.
+  // Drops the connection; the peer may redial.
   void Close();
 
  private:
@@ -57,7 +56,7 @@ class StreamWriter : public std::enable_shared_from_this<StreamWriter> {
   std::atomic<bool> working_ = false;
 
   Mutex mutex_;
-  // Whose sink this is.
+  // The exchange that sink_ belongs to.
   const Exchange* exchange_ GUARDED_BY(mutex_) = nullptr;
   // Null: no connection.
   std::shared_ptr<HttpSink> sink_ GUARDED_BY(mutex_);

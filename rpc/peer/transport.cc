@@ -15,7 +15,7 @@
 namespace strata::rpc::peer {
 namespace {
 
-// Those who ask and are no members, as far as we know.
+// The limit on callers that are not known members.
 constexpr size_t kMaxStrangers = 16;
 
 class HttpTransport : public PeerTransport, private RaftRoutes::Host {
@@ -73,7 +73,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
 
   std::shared_ptr<Peer> MakePeer(MemberId member, std::vector<std::string> urls,
                                  bool stranger) REQUIRES(mutex_);
-  // Of a stream, on its reader's thread.
+  // Delivers a stream's messages, on its reader's thread.
   void DeliverAndRun(bool appends, std::vector<raft::Message> messages);
   void Tick();
 
@@ -83,7 +83,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   ReceiverGate gate_;
   Greeter greeter_;
   const std::unique_ptr<HttpClient> client_;
-  // Its thread may wait for the disk; no heartbeat comes through it.
+  // Its thread may wait for the disk, so it carries no heartbeats.
   const std::unique_ptr<HttpClient> append_client_;
   const std::unique_ptr<HttpClient> snapshot_client_;
   const std::unique_ptr<Loop> disk_;
@@ -91,7 +91,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
 
   mutable SharedMutex mutex_;
   std::optional<PeerIdentity> self_ GUARDED_BY(mutex_);
-  // Before Identify.
+  // Peers that were set before Identify.
   std::map<MemberId, std::vector<std::string>> unmade_ GUARDED_BY(mutex_);
   Peers peers_ GUARDED_BY(mutex_);
   size_t strangers_ GUARDED_BY(mutex_) = 0;
@@ -177,7 +177,7 @@ void HttpTransport::Deliver(std::vector<raft::Message> messages) {
   std::vector<MemberId> dropped;
   gate_.With([&](server::Receiver* receiver) {
     for (raft::Message& message : messages) {
-      // A snapshot without its database is of no use.
+      // A snapshot without its database is useless.
       if (message.to != self->member ||
           message.type == raft::MessageType::kSnapshot) {
         continue;
@@ -279,7 +279,7 @@ void HttpTransport::Stop() {
   }
   gate_.Shut();
   for (const auto& [member, peer] : peers) peer->Stop();
-  // Peers that were let go of before are stopped there.
+  // Wait for the removed peers, which are stopped on that loop.
   std::promise<void> stopped;
   disk_->Post([&] { stopped.set_value(); });
   stopped.get_future().wait();

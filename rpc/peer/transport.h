@@ -17,29 +17,29 @@
 namespace strata::rpc::peer {
 
 // The transport between real members: etcd's peer protocol (format.md) over
-// HTTP/1.1. It dials; what others ask of it comes through Routes(), which the
-// peer port has to serve.
+// HTTP/1.1. It dials other members. Their requests arrive through Routes(),
+// which the peer port must serve.
 class PeerTransport : public server::Transport {
  public:
-  // `tls` is for members with https URLs, and outlives the transport; null:
-  // there are none. The readers of streams run `loops` with what they bring:
-  // all of them the node's, those of appends the log's too.
+  // `tls` is for members with https URLs, and outlives the transport; it may be
+  // null if there are none. After delivering messages, stream readers run
+  // `loops` inline: all run the node's loop, and append readers also the log's.
   static std::unique_ptr<PeerTransport> New(
       Logger* logger, TlsContext* tls = nullptr,
       const server::SnapshotSendOptions& snapshots = {},
       const NodeLoops& loops = {});
 
-  // Who we are. Before that nothing is sent, and requests are answered with
+  // Sets this member's identity. Until then nothing is sent, and requests get
   // 503. Any thread, once.
   virtual void Identify(const PeerIdentity& self) = 0;
   // As it was given to Identify; nothing before that. Any thread.
   virtual std::optional<PeerIdentity> Self() const = 0;
 
-  // The paths below /raft; they must not be asked any more when the transport
-  // is destroyed.
+  // The paths below /raft. They must not be used after the transport is
+  // destroyed.
   virtual std::vector<HttpRoute> Routes() = 0;
 
-  // For how long messages have gone both ways; nullopt: they do not.
+  // How long both directions have been connected; nullopt if they are not.
   virtual std::optional<Duration> ActiveFor(MemberId member) const = 0;
   virtual std::vector<PeerStats> Stats() const = 0;
   // Empty: not known.

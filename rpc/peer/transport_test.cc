@@ -44,8 +44,8 @@ TEST_F(TransportTest, MessagesArriveInOrderAndWhole) {
       [&] { return two_.transport->Stats().at(0).received_failures == 1; }));
 }
 
-// Who reads an append carries it through to the disk, and while it waits there,
-// who reads heartbeats has the node to itself.
+// The append reader runs the loops through to the disk write. While it waits
+// there, the heartbeat reader can run the node's loop.
 TEST_F(TransportTest, ReadersRunTheReceiversLoops) {
   struct Seen {
     std::thread::id node;
@@ -91,11 +91,10 @@ TEST_F(TransportTest, ReadersRunTheReceiversLoops) {
   three.transport->Stop();
 }
 
-// The first append is held up until the heartbeat that was sent behind all of
-// them is there.
+// The first append blocks until the heartbeat, sent after all appends, arrives.
 TEST_F(TransportTest, HeartbeatsDoNotWaitBehindAppends) {
   std::binary_semaphore heartbeat(0);
-  bool overtaken = false;  // whoever reads appends writes it
+  bool overtaken = false;  // written by the append reader
   Member three(3, 0xc, {}, [&](raft::MessageType type) {
     if (type == raft::MessageType::kHeartbeat) return heartbeat.release();
     if (!overtaken) overtaken = heartbeat.try_acquire_for(kPatience);
@@ -115,7 +114,7 @@ TEST_F(TransportTest, HeartbeatsDoNotWaitBehindAppends) {
   EXPECT_TRUE(overtaken);
 }
 
-// One whose connections are cut may be well; one that refuses new ones is not.
+// Cut connections do not show that a member has exited, but refused ones do.
 TEST_F(TransportTest, TellsThatAMemberIsGone) {
   Connect();
   relay_.Cut();
@@ -131,7 +130,7 @@ TEST_F(TransportTest, CutConnectionsAreDialledAgain) {
   Connect();
   for (uint64_t round = 1; round <= 3; ++round) {
     relay_.Cut();
-    // One of many arrives, be it by another way.
+    // One of many messages arrives, over any route.
     bool arrived = false;
     const auto end = std::chrono::steady_clock::now() + kPatience;
     while (!arrived && std::chrono::steady_clock::now() < end) {
@@ -191,7 +190,7 @@ TEST_F(TransportTest, ARemovedMemberIsTold) {
 }
 
 TEST_F(TransportTest, AStrangerIsAnswered) {
-  // Two does not know one: it gets what it sends, and may answer it.
+  // Member 2 does not know member 1, but receives its messages and may respond.
   one_.transport->SetPeer(MemberId(2), {two_.url()});
   one_.transport->Send({Heartbeat(1, 2, 5)});
   ASSERT_TRUE(two_.inbox.Await([&] { return !two_.inbox.messages.empty(); }));

@@ -9,8 +9,7 @@
 
 namespace strata::rpc::peer {
 
-// Where a member is to be found: one URL is used until it fails, then the next.
-// Thread-safe.
+// A member's URLs. One is used until it fails, then the next. Thread-safe.
 class Urls {
  public:
   explicit Urls(std::vector<std::string> urls) : urls_(std::move(urls)) {}

@@ -9,7 +9,7 @@
 namespace strata::rpc::peer {
 namespace {
 
-// The fastest: a leader has better things to do, and links are fast.
+// The fastest level: a leader's CPU time is scarce, and links are fast.
 constexpr int kLevel = 1;
 
 }  // namespace

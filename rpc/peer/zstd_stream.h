@@ -13,7 +13,7 @@ struct ZSTD_DCtx_s;
 
 namespace strata::rpc::peer {
 
-// A stream of zstd (RFC 8878), piece by piece. Used by one thread.
+// A streaming zstd (RFC 8878) compressor. Used by one thread.
 class ZstdWriter {
  public:
   using Sink = std::function<Status(std::string_view bytes)>;
@@ -24,7 +24,7 @@ class ZstdWriter {
   ZstdWriter& operator=(const ZstdWriter&) = delete;
 
   Status Write(std::string_view bytes);
-  // That was all.
+  // Ends the stream.
   Status Finish();
 
  private:
@@ -44,9 +44,9 @@ class ZstdReader {
   ZstdReader(const ZstdReader&) = delete;
   ZstdReader& operator=(const ZstdReader&) = delete;
 
-  // DataLoss if it is no zstd.
+  // DataLoss if the input is not valid zstd.
   Status Write(std::string_view bytes);
-  // Whether the stream has come to its own end.
+  // Whether the end of the zstd stream was reached.
   bool whole() const { return whole_; }
 
  private:

@@ -61,8 +61,7 @@ std::string TestAnswer::Header(const std::string& name) const {
   return "";
 }
 
-// Has room for everything. Asked for more, it says so to nobody: a test sends
-// when it likes.
+// Always writable. Ignores ReadMore, because the test decides when to send.
 class TestExchange::Sink : public HttpSink {
  public:
   void Reply(HttpResponse response) override {

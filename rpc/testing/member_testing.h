@@ -14,7 +14,7 @@
 // For tests: a member with its services, and HTTP without a server.
 namespace strata::rpc {
 
-// A member on a fresh directory of its own, kept in memory but for its log.
+// A member in a fresh directory. Everything except its log is in memory.
 class TestMember {
  public:
   explicit TestMember(Level level);
@@ -36,7 +36,7 @@ class TestMember {
   std::unique_ptr<Services> services_;
 };
 
-// What a client has got so far.
+// The response received so far.
 struct TestAnswer {
   int status = 0;  // 0: nothing yet
   std::vector<HttpRequest::Header> headers = {};
@@ -51,15 +51,15 @@ struct TestAnswer {
 // One exchange with the handler that `routes` have for it. Used by one thread.
 class TestExchange {
  public:
-  // Begins with the head alone.
+  // Starts the exchange, without a body.
   TestExchange(const std::vector<HttpRoute>& routes, HttpRequest request);
-  ~TestExchange();  // as a client that goes away
+  ~TestExchange();  // like a client that disconnects
 
-  // Whether the handler wants more at once.
+  // Returns whether the handler is ready for more.
   bool Send(const std::string& body);
   void EndBody();
-  // Waits until it is over, or the body has `lines` lines; a test fails after
-  // ten seconds of it.
+  // Waits until the exchange ends or the body has `lines` lines. Fails the test
+  // after ten seconds.
   TestAnswer Wait(size_t lines = SIZE_MAX);
 
  private:

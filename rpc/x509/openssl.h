@@ -51,7 +51,7 @@ inline std::string_view BytesOf(const ASN1_STRING* string) {
           static_cast<size_t>(ASN1_STRING_length(string))};
 }
 
-// What was written to a memory BIO.
+// Returns the contents of a memory BIO.
 inline std::string ContentOf(BIO* bio) {
   char* data = nullptr;
   const long size = BIO_get_mem_data(bio, &data);

@@ -35,7 +35,7 @@ Relay::~Relay() {
   stopped_ = true;
   Stall(false);
   shutdown(listener_, SHUT_RDWR);
-  accepting_.reset();  // what has come until now is cut too
+  accepting_.reset();  // first, so that Cut sees every connection
   Cut();
   copying_.clear();
   for (const int fd : fds_) close(fd);

@@ -14,8 +14,8 @@
 
 namespace strata::rpc::peer {
 
-// For tests: passes bytes on from a port of its own to another one, both on
-// this machine, as long as it is let. Thread-safe.
+// A TCP proxy between two local ports, for tests that inject network faults.
+// Thread-safe.
 class Relay {
  public:
   explicit Relay(int to);
@@ -25,14 +25,15 @@ class Relay {
     return "http://127.0.0.1:" + std::to_string(port_);
   }
   void Cut();
-  // Only who has dialled learns of it, this time and after it.
+  // Cuts connections so that only the dialing side notices, now and in later
+  // cuts.
   void CutNearEnds();
-  // The next connection that brings `text` is cut, and that is lost.
+  // Cuts the next connection that carries `text`, and drops that data.
   void LoseOnce(const std::string& text);
   bool HasLost();
-  // Nothing is passed on while it is stalled.
+  // Nothing is forwarded while it is stalled.
   void Stall(bool stalled);
-  // Both ways, so far.
+  // The bytes forwarded so far, in both directions.
   uint64_t bytes() const { return bytes_; }
 
  private:
@@ -53,7 +54,7 @@ class Relay {
   // Guarded by mutex_.
   bool stalled_ = false;
   std::string to_lose_;
-  std::vector<int> fds_;  // by twos: who has dialled, and the other end
+  std::vector<int> fds_;  // in pairs: the dialing side, then the other
   std::vector<std::unique_ptr<Loop>> copying_;
 
   std::unique_ptr<Loop> accepting_ = NewThreadedLoop("relay");

@@ -18,13 +18,13 @@
 #include "rpc/peer/testing/relay.h"
 #include "rpc/peer/transport.h"
 
-// For tests: members that are a transport behind a real port, and no more.
+// For tests: members that consist only of a transport on a real port.
 namespace strata::rpc::peer {
 
-// Nothing that is awaited takes so long, on a busy machine either.
+// Long enough for any wait, even on a busy machine.
 inline constexpr auto kPatience = std::chrono::seconds(100);
 
-// Keeps what comes.
+// Records everything that it receives.
 class Inbox : public server::Receiver {
  public:
   bool Receive(raft::Message message) override;
@@ -52,9 +52,10 @@ class Inbox : public server::Receiver {
     }
     changed.notify_all();
   }
-  // Whether `done` comes true while we wait; it looks at what is below.
+  // Waits until `done`, which reads the fields below, is true. False on
+  // timeout.
   bool Await(const std::function<bool()>& done);
-  // The same for what is not below: looks again and again.
+  // Like Await, but polls, for conditions on other state.
   bool Eventually(const std::function<bool()>& done);
   void Rest(std::chrono::milliseconds time);
   size_t Count(raft::MessageType type) const;
@@ -71,7 +72,7 @@ class Inbox : public server::Receiver {
   int snapshots = 0;    // begun
   int unreachable = 0;
   bool removed_here = false;
-  std::string database;       // of the snapshot that came whole
+  std::string database;       // of the completed snapshot
   bool disk_is_full = false;  // no snapshot can be written
   std::chrono::milliseconds write_takes{};
   int writes = 0;
@@ -105,16 +106,16 @@ raft::Message Heartbeat(uint64_t from, uint64_t to, uint64_t commit);
 
 class TransportTest : public testing::Test {
  protected:
-  // Each knows the other; what 1 asks of 2 goes through the relay.
+  // Makes the members peers. Member 1's requests to 2 go through the relay.
   void Connect();
-  // What is told how a snapshot of one's ends.
+  // Returns a callback that counts the outcome of a snapshot from one_.
   std::function<void(bool)> Told() {
     return [this](bool ok) {
       one_.inbox.Change([&] { ++(ok ? sent_ : failed_); });
     };
   }
 
-  // Of snapshots; told by the members until they end.
+  // Snapshot outcomes, which the members report until they are destroyed.
   std::atomic<int> sent_ = 0;
   std::atomic<int> failed_ = 0;
   Member one_{1};
