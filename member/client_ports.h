@@ -43,7 +43,7 @@ class ClientPorts {
     server::Node* node = nullptr;
     rpc::NodeLoops loops = {};
     rpc::Services* services = nullptr;
-    Loop* timer = nullptr;                   // times checks, looks for a leader
+    Loop* timer = nullptr;                   // timed checks, leader monitor
     Loop* worker = nullptr;                  // long reads
     console::Recorder* recorder = nullptr;   // Shutdown stops it
     rpc::HttpClient* peer_client = nullptr;  // null: single-node
@@ -66,7 +66,8 @@ class ClientPorts {
       const ServerOptions& options, const Parts& parts,
       rpc::Listeners listeners);
   // REQUIRES: Shutdown has returned, and the node and the timer have stopped.
-  // Until then, they may reply to HTTP requests whose clients have gone.
+  // Until then, they may reply to HTTP requests whose clients have
+  // disconnected.
   ~ClientPorts();
 
   // Stops listening and lets requests in flight finish.

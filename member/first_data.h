@@ -18,10 +18,10 @@
 
 namespace strata::member {
 
-// Decides with which data a new cluster begins, on a thread of its own: that of
-// its own archive, that of the --restore-* flags, or none. Only the member
-// whose name sorts first restores, as a cluster of one that the others join,
-// so members never have to agree on a point of a backup.
+// Chooses a new cluster's initial data, on a thread of its own: from its own
+// archive, from the --restore-* flags, or none. Only the member whose name
+// sorts first restores, as a cluster of one that the others join, so members
+// never have to agree on a point of a backup.
 class FirstData {
  public:
   using Founding = server::rejoin::Founding;

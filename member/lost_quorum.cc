@@ -22,7 +22,7 @@ using server::rejoin::Survivor;
 constexpr int kLostQuorumTimeouts = 4;
 constexpr Duration kLostQuorumRepeat = std::chrono::seconds(30);
 
-// Empty unless the member has had a cluster, and reaches no majority of it.
+// Empty unless the member has had a cluster, and cannot reach a majority of it.
 std::string LostQuorumText(const QuorumDeps& deps) {
   const server::Node& node = *deps.node;
   if (node.replication().leader != MemberId() || !HasCopy(node)) return "";

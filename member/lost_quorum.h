@@ -12,8 +12,8 @@
 #include "server/rejoin/recovery_call.h"
 #include "server/replication/transport.h"
 
-// What a running member does about a lost quorum: it logs the way out, and
-// serves `stratactl cluster recover`.
+// Handles a lost quorum in a running member: logs how to recover, and serves
+// `stratactl cluster recover`.
 namespace strata::member {
 
 // The pointers outlive the calls, the login threads and the loop that use them.

@@ -9,8 +9,9 @@
 
 namespace strata::member {
 
-// What a member without a client port advertises. A cluster recognizes a member
-// that has started before by its client URLs, and refuses its empty directory.
+// The URL that a member without a client port advertises. A cluster recognizes
+// a member that has started before by its client URLs, and refuses its empty
+// directory.
 inline constexpr char kNoClientUrl[] = "unix://no-client-port:0";
 
 // Returns InvalidArgument, naming the field, for a value with which the member

@@ -26,7 +26,8 @@ StatusOr<NewOrders> FindNewOrders(const ServerOptions& options, Logger* logger);
 Status NoteOrders(const ServerOptions& options,
                   const server::NodeOptions& opened);
 
-// Whether the member was recovered or restored alone, for its peers to join.
+// Whether the member was recovered or restored as a single member, for its
+// peers to join.
 bool AwaitsPeers(const ServerOptions& options);
 
 // The options with which a member restarts for `stratactl cluster recover`.

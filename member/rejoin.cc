@@ -35,7 +35,7 @@ class RejoiningServer final : public Server {
   Status Stop() override;
 
  private:
-  // Starts nodes until one runs, or one fails for good.
+  // Starts nodes until one runs, or one fails permanently.
   Status Run(server::rejoin::Start start,
              const std::function<bool(Duration)>& pause);
   void OnFatal(const Status& failure);

@@ -21,7 +21,8 @@ class Service;  // archive/writer/service.h
 
 namespace strata::member {
 
-// What the owner of a Server adds to it. Thread-safe, and outlives the Server.
+// The features that the owner of a Server adds to it. Thread-safe, and outlives
+// the Server.
 class ServerExtension {
  public:
   virtual ~ServerExtension() = default;

@@ -9,12 +9,12 @@
 #include "rpc/http/handler.h"
 #include "server/node/node.h"
 
-// The small change of the console's routes.
+// Helpers for the console's routes.
 namespace strata::console {
 
 using Json = nlohmann::ordered_json;
 
-// JSON that no cache keeps. Text that is no UTF-8 gets U+FFFD in its place.
+// An uncacheable JSON response. Invalid UTF-8 is replaced with U+FFFD.
 rpc::HttpResponse JsonAnswer(const Json& json);
 rpc::HttpResponse JsonTextAnswer(std::string json);
 
@@ -33,8 +33,8 @@ rpc::HttpRoute RoleRoute(
         serve);
 
 // Calls `done`, on any thread, with the request's credentials once this member
-// can judge them (rpc/auth/await_token.h). As in the JSON gateway, a client
-// certificate identifies nobody: it may be a proxy's.
+// can verify them (rpc/auth/await_token.h). As in the JSON gateway, a client
+// certificate identifies no user: it may be a proxy's.
 void AwaitCredentials(
     server::Node* node, const rpc::HttpRequest& request,
     std::function<void(const StatusOr<server::KeptCredentials>&)> done);

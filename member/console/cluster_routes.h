@@ -11,8 +11,8 @@
 
 namespace strata::console {
 
-// What this member knows of the cluster; it asks no other one. A GET each, for
-// users. Ids are hexadecimal, other 64-bit numbers are text.
+// This member's view of the cluster; it queries no other member. Each route is
+// a GET, for any user. Ids are hexadecimal, other 64-bit numbers are text.
 //
 //   /console/members  {"self":"8e9e05c52164694d","leader":"8e9e05c52164694d",
 //       "term":"2","last":17,"committed":17,"applied":17,"version":"3.5.30",
@@ -25,7 +25,8 @@ namespace strata::console {
 //       member that is reached has a "round_trip".
 //   /console/leases   {"total":3,"leases":[{"id":"7587848","ttl":60,"keys":1,
 //       "left":42}]}
-//       At most 200, at the leader those that end first; only there is "left"
+//       At most 200, at the leader those that expire first; only there is
+//       "left"
 //       known, in seconds. The caller must be allowed to read all their keys.
 //
 // `node` and `worker` outlive the routes. `peers`, which may be null, is called

@@ -21,11 +21,11 @@
 namespace strata::console {
 namespace {
 
-// What of the other routes the page asks for.
+// The other routes that the page reads from.
 constexpr std::string_view kReads[] = {"/metrics", "/v3/kv/range", "/v3/watch",
                                        "/v3/lease/timetolive",
                                        "/v3/auth/authenticate"};
-// The same for its changes: each says what it expects to find.
+// The routes that the page writes to. Each write states its precondition.
 constexpr std::string_view kWrites[] = {"/v3/kv/txn", "/v3/lease/revoke"};
 
 rpc::HttpRoute Refusal(std::string path, uint64_t max_body_bytes,
@@ -76,7 +76,7 @@ rpc::HttpRoute ForOwnPage(rpc::HttpRoute route) {
   return route;
 }
 
-// What the page has to know before it asks for anything else; for all.
+// The data that the page needs before any other request. Open to anyone.
 rpc::HttpResponse AnswerSession(
     const ConsoleOptions& options,
     const StatusOr<server::KeptCredentials>& credentials) {
@@ -151,7 +151,7 @@ rpc::HttpRoute RootRoute() {
         if (!IsBrowser(request) || (!is_root && request.path != "/console/")) {
           return reply(rpc::PageNotFound());
         }
-        // Relative, so that it holds behind a proxy that adds a prefix.
+        // Relative, so that it works behind a proxy that adds a prefix.
         reply({.status = 302,
                .headers = {{"Location", is_root ? "console" : "../console"}}});
       });

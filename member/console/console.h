@@ -27,13 +27,13 @@ struct ConsoleOptions {
   bool writes = false;
 };
 
-// The console: a page at /console, and below it all that the page asks. So a
-// proxy that lets nothing but /console through lets nobody do more than the
-// page can. `served` are the routes of the JSON gateway and /metrics, some of
-// which are served below /console too, as they are.
+// The console: a page at /console, and all routes that it uses below that path.
+// So a proxy that forwards only /console allows no more than the page can do.
+// `served` are the routes of the JSON gateway and /metrics; some of them are
+// also served, unchanged, below /console.
 //
-// Requests that a page of another origin makes are refused. Pass kConsolePath
-// to WithAccess, so that --cors does not apply here.
+// Cross-origin requests are rejected. Pass kConsolePath to WithAccess, so that
+// --cors does not apply here.
 std::vector<rpc::HttpRoute> ConsoleRoutes(
     const ConsoleOptions& options, const std::vector<rpc::HttpRoute>& served);
 

@@ -95,7 +95,7 @@ TEST_F(ConsoleTest, LevelsComeInPagesOfOneRevision) {
   Put("a/0");
   Delete("k200/x");
   KeyLevelRequest request = {.revision = then, .max_entries = 2};
-  // What is counted is what is there now.
+  // The counts are those of the current revision.
   EXPECT_EQ(Level(request), "a/(301) k100/(1) >k200/x");
   request.from = "k200/x";
   EXPECT_EQ(Level(request), "k200/(0) k300/(1) >");
@@ -123,7 +123,7 @@ TEST_F(ConsoleTest, ASearchGoesOnWhereItStopped) {
   EXPECT_EQ(found.front(), "k105");
   EXPECT_EQ(steps.front(), 26u);  // the third is k125
   for (const uint64_t step : steps) EXPECT_LE(step, 30u);
-  // The prefix itself is no find.
+  // The prefix itself is not searched.
   request = {.prefix = "k1", .text = "k"};
   EXPECT_TRUE(SearchKeys(store(), request)->found.empty());
 }

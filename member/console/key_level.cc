@@ -12,8 +12,8 @@
 namespace strata::console {
 namespace {
 
-// Keys read at a time: few behind a folder, as there may be another; more where
-// keys follow each other.
+// Keys per read: few after a folder, as another may follow; more in a run of
+// plain keys.
 constexpr int64_t kFewKeys = 2;
 constexpr int64_t kManyKeys = 128;
 

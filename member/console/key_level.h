@@ -37,8 +37,8 @@ struct KeyLevel {
 };
 
 // Costs a few searches for each entry, however many keys lie below a folder:
-// only a heap of deleted keys that is not compacted has to be walked over. The
-// errors are Store::Range's.
+// only deleted keys that are not yet compacted have to be scanned. The errors
+// are Store::Range's.
 StatusOr<KeyLevel> ReadKeyLevel(const engine::Store& store,
                                 const KeyLevelRequest& request);
 

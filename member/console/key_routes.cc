@@ -29,8 +29,8 @@ constexpr size_t kHistoryChanges = 50;
 constexpr uint64_t kMaxKeyBodyBytes =
     2 * (limits::kMaxRequestBytes + limits::kGrpcOverheadBytes);
 
-// What is asked, with its numbers and bytes decoded. Fields that are missing
-// are empty.
+// A parsed request, with its numbers and bytes decoded. Missing fields are
+// empty.
 class Question {
  public:
   static StatusOr<Question> Parse(const std::string& body) {
@@ -71,7 +71,7 @@ class Question {
 
 std::string Text(Revision revision) { return std::to_string(revision.value()); }
 
-// What may be read, and the reading of it.
+// A key range to authorize, and the function that reads it.
 struct Reading {
   std::string key;
   std::string end;  // empty: the one key
@@ -148,11 +148,11 @@ StatusOr<Reading> ForHistory(const Question& question,
       }};
 }
 
-// As the ranges of the API are read (rpc/api/kv_service.cc).
+// Reads as the API's Range does (rpc/api/kv_service.cc).
 StatusOr<Json> ReadFor(const server::Credentials& credentials,
                        const Reading& reading, server::Auth* auth) {
   ASSIGN_OR_RETURN(const server::Access access, auth->AccessOf(credentials));
-  // As the API has it, "\0" is the key of those who ask for all.
+  // As in the API, a request for all keys starts at "\0".
   const std::string key =
       reading.key.empty() ? std::string(1, '\0') : reading.key;
   RETURN_IF_ERROR(access.CheckRead({.key = key, .end = reading.end}));
@@ -172,7 +172,7 @@ StatusOr<Json> Answer(Understand understand,
 }
 
 // One request. Connections take turns on the pool, and a request whose client
-// has gone is not read.
+// has disconnected is skipped.
 class KeyExchange : public rpc::HttpHandler,
                     public std::enable_shared_from_this<KeyExchange> {
  public:

@@ -9,10 +9,10 @@
 
 namespace strata::console {
 
-// What the page asks of the keys that the API would have to read them all for.
-// Each is a POST of a JSON object and costs this member a bounded amount of
-// work, on `worker`. Bytes are base64, revisions decimal text, as in the JSON
-// gateway; so are errors. Callers see what they may read.
+// Queries for the page that would need a full scan through the API. Each is a
+// POST of a JSON object and costs this member a bounded amount of work, on
+// `worker`. Bytes are base64, revisions decimal text, as in the JSON gateway;
+// so are errors. Callers see only keys that they may read.
 //
 //   /console/keys     one level of the tree (key_level.h)
 //       {"prefix":"L2Ev","from":"","revision":"0"}

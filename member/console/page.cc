@@ -30,8 +30,8 @@ std::string_view TypeOf(std::string_view name) {
   return "text/html; charset=utf-8";
 }
 
-// Has the browser load all scripts at once, and not one after another as they
-// name each other.
+// Makes the browser load all scripts in parallel, instead of following their
+// imports one by one.
 std::string Scripts() {
   std::string links;
   for (const rpc::EmbeddedFile& file : ConsoleFiles()) {
@@ -51,7 +51,7 @@ rpc::HttpResponse AnswerFile(const rpc::EmbeddedFile& file,
                   {"Content-Security-Policy", std::string(kPolicy)},
                   // With no-referrer some browsers send "Origin: null".
                   {"Referrer-Policy", "same-origin"},
-                  // Asked for again each time, so that no page is older than
+                  // Revalidated on each load, so that the page always matches
                   // its server.
                   {"Cache-Control", "no-cache"},
                   {"ETag", tag},

@@ -7,10 +7,9 @@
 
 namespace strata::console {
 
-// The files of member/console/page, which are part of the program: /console is
-// index.html, the others are below it. They say to the browser that they load
-// nothing from elsewhere, run no script but their own, and make no HTML of
-// text.
+// The files of member/console/page, compiled into the program: /console is
+// index.html, the others are below it. Their content security policy forbids
+// external resources, other scripts, and converting text to HTML.
 std::vector<rpc::HttpRoute> PageRoutes();
 
 }  // namespace strata::console

@@ -24,8 +24,8 @@ void AddHistogram(const HistogramValue& value, HistogramValue* sum) {
   }
 }
 
-// Of the values counted between two readings; interpolates within a bucket, as
-// Prometheus does.
+// The quantile of the values counted between two readings. Interpolates within
+// a bucket, as Prometheus does.
 double Quantile(const HistogramValue& before, const HistogramValue& now,
                 double part) {
   std::vector<double> grown;

@@ -39,7 +39,7 @@ class PrefixScan {
  public:
   PrefixScan(const engine::Store* store, const PrefixScanOptions& options);
 
-  // Does a bounded amount of work. True: finished.
+  // Does a bounded amount of work. Returns true when finished.
   StatusOr<bool> Step();
   // In key order, so the whole store comes first, and a prefix before those
   // below it. Omits a prefix whose keys all share a longer one.
@@ -54,7 +54,7 @@ class PrefixScan {
   };
   struct OpenPrefix {
     PrefixSize size = {};
-    // What lies directly below it.
+    // Its direct children.
     int folders = 0;
     bool has_key = false;
   };

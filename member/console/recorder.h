@@ -33,7 +33,7 @@ struct RecorderOptions {
 };
 
 // Keeps a member's recent past in bounded memory, for its own console and for
-// those of the other members. Looks at the member once a second. Thread-safe.
+// those of the other members. Samples the member once a second. Thread-safe.
 class Recorder {
  public:
   enum class Report {

@@ -67,8 +67,8 @@ rpc::HttpResponse NotResponding() {
   return rpc::TextError(502, "the member does not respond on its peer port");
 }
 
-// Passes on neither the peer's headers nor its errors: the page would take a
-// refusal of the token for its own member's.
+// Forwards neither the peer's headers nor its errors: the page would mistake a
+// rejected token for a rejection by its own member.
 rpc::HttpResponse Relayed(StatusOr<rpc::HttpResponse> response) {
   if (!response.ok()) return NotResponding();
   switch (response->status) {

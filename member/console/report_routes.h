@@ -15,10 +15,11 @@
 //   GET /console/timeline?member=8e9e05c52164694d
 //   GET /console/clients?member=8e9e05c52164694d
 //
-// The default is the member that is asked. A request for another member is
-// forwarded to its peer port, and fails with 502 if it does not respond within
-// about two seconds. etcd and older versions of Strata have no reports: their
-// status is {"version":"3.5.33","etcd":true}, and the rest fails with 501.
+// The default is the member that receives the request. A request for another
+// member is forwarded to its peer port, and fails with 502 if it does not
+// respond within about two seconds. etcd and older versions of Strata have no
+// reports: their status is {"version":"3.5.33","etcd":true}, and the rest fails
+// with 501.
 //
 // With auth on, the clients need root, which both members check; the other
 // reports need a user. All arguments outlive the routes.

@@ -122,7 +122,7 @@ Status StandbyServer::OpenAndStart() {
       const archive::StandbyState state,
       archive::StandbyDirectory::ReadState(options_.env, options_.node));
   if (state.phase == StandbyPhase::kFollowing) {
-    // Mistakes in the options are found before anything is created.
+    // Invalid options are detected before anything is created.
     RETURN_IF_ERROR(OpenSource());
     RETURN_IF_ERROR(CheckPromotedOptions());
     if (state.timeline.empty()) {

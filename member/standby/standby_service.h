@@ -18,9 +18,10 @@
 
 namespace strata::member {
 
-// What --standby-of adds to one start of a member, before or after promotion.
-// With the defaults it adds only metrics, which are all 0. The fields must not
-// change while the member runs, and their pointees must outlive it.
+// The features that --standby-of adds to one start of a member, before or after
+// promotion. With the defaults it adds only metrics, which are all 0. The
+// fields must not change while the member runs, and their pointees must outlive
+// it.
 struct StandbyService final : ServerExtension {
   // Points the node at its source and its own directory.
   void Configure(server::NodeOptions* node,
@@ -33,8 +34,8 @@ struct StandbyService final : ServerExtension {
 
   // REQUIRES: active()
   Status CheckReady() const;
-  // How long ago the standby had all that was archived; nothing if it has not
-  // read the archive since its start. REQUIRES: active()
+  // The time since the standby last had all archived entries; nullopt if it has
+  // not read the archive since its start. REQUIRES: active()
   std::optional<Duration> Lag() const;
 
   bool active() const { return source != nullptr; }

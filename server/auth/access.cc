@@ -9,7 +9,7 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// Who has the right to these needs no look at the keys of a lease.
+// A caller with permission for all keys needs no check of a lease's keys.
 constexpr KeyRange kAllKeys = {.key = std::string_view("\0", 1),
                                .end = std::string_view("\0", 1)};
 
@@ -18,7 +18,7 @@ KeyRange RangeOf(const Request& request) {
   return {.key = request.key(), .end = request.range_end()};
 }
 
-// What only root may ask.
+// Whether the request requires the root role.
 bool NeedsRoot(const InternalRaftRequest& request) {
   return request.has_auth_enable() || request.has_auth_disable() ||
          request.has_auth_user_add() || request.has_auth_user_delete() ||
@@ -85,8 +85,8 @@ Status Access::CheckLeaseRead(const engine::LeaseTable& leases,
   return Status::Ok();
 }
 
-// Who may not write all keys of a lease could otherwise put one on it, and so
-// have it deleted with them.
+// Attaching a key to a lease requires write permission for all of the lease's
+// keys. Otherwise the caller could get its key deleted with them.
 Status Access::Check(const etcdserverpb::PutRequest& put,
                      const engine::LeaseTable& leases) const {
   RETURN_IF_ERROR(CheckWrite({.key = put.key()}));
@@ -116,8 +116,7 @@ Status Access::CheckAll(const google::protobuf::RepeatedPtrField<
   return Status::Ok();
 }
 
-// Both branches, whichever will be taken: else a caller would learn by the
-// refusal what a compare has found.
+// Checks both branches, or a denial would reveal the result of the compare.
 Status Access::Check(const etcdserverpb::TxnRequest& txn,
                      const engine::LeaseTable& leases) const {
   if (!limited_) return Status::Ok();

@@ -15,23 +15,24 @@
 
 namespace strata::server {
 
-// A user, and what the user's roles add up to. Made when one of them changes.
+// A user with the combined permissions of its roles. Rebuilt when either
+// changes.
 struct Account {
   std::string password_hash = {};
-  bool no_password = false;  // only a certificate says who it is
+  bool no_password = false;  // authenticates only by certificate
   std::vector<std::string> roles = {};
   bool is_root = false;  // has the role "root"
   KeyPermissions read = {};
   KeyPermissions write = {};
 };
 
-// What one caller may do, as users and roles were when it was made
-// (AuthStore::AccessOf). Refusals are etcd's. A value.
+// One caller's permissions, as of the call to AuthStore::AccessOf. Errors match
+// etcd's. A value.
 class Access {
  public:
-  // Everything: auth is off.
+  // Allows everything: auth is off.
   Access() = default;
-  // `refused`: what every question about keys is answered with, if not OK.
+  // If `refused` is not OK, every check of keys returns it.
   Access(Caller caller, std::shared_ptr<const Account> account, Status refused)
       : limited_(true),
         caller_(std::move(caller)),
@@ -40,22 +41,22 @@ class Access {
 
   // Whether auth was on.
   bool limited() const { return limited_; }
-  // Who it is about; nobody, while auth is off.
+  // The caller; anonymous while auth is off.
   const Caller& caller() const { return caller_; }
 
   Status CheckRead(const KeyRange& range) const;
   Status CheckWrite(const KeyRange& range) const;
-  // Whether the caller is somebody, or has the role "root".
+  // Check that the caller is authenticated, or has the role "root".
   Status CheckUser() const;
   Status CheckRoot() const;
 
-  // All that a request touches; those of a lease are keys too.
+  // Checks all keys that a request touches, including those of its leases.
   Status Check(const etcdserverpb::InternalRaftRequest& request,
                const engine::LeaseTable& leases) const;
   Status Check(const etcdserverpb::TxnRequest& txn,
                const engine::LeaseTable& leases) const;
-  // All keys of the lease, which may be gone. As in etcd, root passes even if
-  // users or roles have changed since its token was issued.
+  // Check all keys of the lease, which need not exist. As in etcd, root passes
+  // even if users or roles have changed since its token was issued.
   Status CheckLeaseRead(const engine::LeaseTable& leases, LeaseId id) const;
   Status CheckLeaseWrite(const engine::LeaseTable& leases, LeaseId id) const;
 

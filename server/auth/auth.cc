@@ -11,7 +11,7 @@
 namespace strata::server {
 namespace {
 
-// Whose requests the member's own are, as etcd's.
+// The member's own requests run as this user, as in etcd.
 constexpr std::string_view kRootUser = "root";
 
 void Name(const Caller& caller, etcdserverpb::InternalRaftRequest* request) {

@@ -18,41 +18,41 @@
 
 namespace strata::server {
 
-// Who may do what, as the services of a member ask it. Thread-safe.
+// Authentication and authorization for a member's services. Thread-safe.
 class Auth {
  public:
   // The error names the option that is wrong.
   static Status CheckOptions(const NodeOptions& options, const NodeDeps& world);
-  // REQUIRES: CheckOptions is OK, but for files that have changed since
+  // REQUIRES: CheckOptions is OK, except for files that have changed since
   static StatusOr<std::unique_ptr<Auth>> New(Level level,
                                              const NodeOptions& options,
                                              const NodeDeps& world);
 
-  // The replicated part; changed by the apply thread alone.
+  // The replicated part; only the apply thread changes it.
   AuthStore* mutable_store() { return &store_; }
   const AuthStore& store() const { return store_; }
   Logins* logins() { return logins_.get(); }
   Tokens* tokens() { return tokens_.get(); }
 
-  // Who calls: nobody if the call does not say it, or while auth is off.
-  // InvalidAuthToken if it says so with a token of nobody's.
+  // Returns the caller: anonymous if the call has no credentials, or while auth
+  // is off. InvalidAuthToken for an unknown token.
   StatusOr<Caller> Identify(const Credentials& credentials) const;
-  // The same caller, and what that one may do.
+  // Like Identify, but also returns the caller's permissions.
   StatusOr<Access> AccessOf(const Credentials& credentials) const;
-  // Whether somebody calls, or somebody with the role "root".
+  // Check that the caller is authenticated, or has the role "root".
   Status CheckUser(const Credentials& credentials) const;
   Status CheckRoot(const Credentials& credentials) const;
   // Like CheckUser, unless the options open the member list to all. Logs a
   // hint, at most once a minute, when it refuses an anonymous caller.
   Status CheckMemberList(const Credentials& credentials) const;
-  // After something has been read for `access`: AuthOldRevision if users or
-  // roles have changed meanwhile.
+  // Call after reading data for `access`. Returns AuthOldRevision if users or
+  // roles have changed since it was created.
   Status CheckUnchanged(const Access& access) const;
   // Names the caller in a request that goes through the log, where it is
   // checked again.
   Status NameCaller(const Credentials& credentials,
                     etcdserverpb::InternalRaftRequest* request) const;
-  // For what the member itself asks.
+  // Names root as the caller, for the member's own requests.
   void NameRoot(etcdserverpb::InternalRaftRequest* request) const;
 
   // Whether this member will know the token when it has applied more than

@@ -10,9 +10,9 @@
 
 namespace strata::server {
 
-// What an entry about users and roles answers; each kind has its part of it.
+// The result of an auth entry. Each kind of request sets some of the fields.
 struct AuthResult {
-  // Of auth, when the entry had been applied.
+  // The auth state after the entry was applied.
   bool enabled = false;
   uint64_t revision = 0;
   LogIndex entry = {};

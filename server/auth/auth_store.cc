@@ -18,11 +18,10 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// The user that is always there while auth is on, and the role of those who may
-// do everything.
+// The user that must exist while auth is on, and the role with all permissions.
 constexpr std::string_view kRoot = "root";
 
-// Of the auth table.
+// Keys in the auth table.
 constexpr std::string_view kEnabledKey = "authEnabled";
 constexpr std::string_view kRevisionKey = "authRevision";
 
@@ -40,14 +39,14 @@ Status ReadRecords(const engine::Store& store, engine::Table table,
   return Status::Ok();
 }
 
-// A table takes no longer one, and members of etcd end where one is logged.
+// A table cannot store a longer key, and etcd members crash on such an entry.
 Status CheckName(const std::string& name) {
   return name.size() <= engine::kMaxBackendKeyBytes
              ? Status::Ok()
              : InvalidArgumentError("etcdserver: a name is too long");
 }
 
-// An interval that has keys, or one without an end.
+// Accepts a single key, a non-empty range or an open-ended one.
 bool IsValid(const KeyRange& range) {
   return !range.key.empty() &&
          (range.single() || range.open_ended() || range.key < range.end);
@@ -120,7 +119,7 @@ Access AuthStore::AccessOf(const Caller& caller) const {
 StatusOr<AuthStore::Password> AuthStore::PasswordOf(
     const std::string& user) const {
   if (!enabled()) return errors::AuthNotEnabled();
-  // Before the account: if that changes now, the login is done again.
+  // Read the revision first: if the account changes now, the login is repeated.
   const uint64_t at = revision();
   const auto account = Find(user);
   if (account == nullptr) return errors::AuthFailed();
@@ -154,7 +153,7 @@ StatusOr<AuthResult> AuthStore::Apply(const InternalRaftRequest& request,
   return result;
 }
 
-// False: it is a change.
+// Serves a read-only request. Returns false if it is a write.
 StatusOr<bool> AuthStore::Answer(const InternalRaftRequest& request,
                                  AuthResult* result) const {
   if (request.has_auth_status()) return true;
@@ -250,8 +249,9 @@ Status AuthStore::AddUser(const etcdserverpb::AuthUserAddRequest& request,
   return Status::Ok();
 }
 
-// A member of etcd 3.4 logs the password and leaves the hash to each member.
-// Here all make the same one: the salt comes from what they all know.
+// An etcd 3.4 member logs the password, and each member hashes it. Strata
+// members all compute the same hash, because the salt comes from replicated
+// state.
 StatusOr<std::string> AuthStore::HashToKeep(const std::string& password,
                                             const std::string& hashed) const {
   const bool was_logged = !password.empty() || level_.LogsPasswords();
@@ -260,8 +260,8 @@ StatusOr<std::string> AuthStore::HashToKeep(const std::string& password,
     PasswordSalt salt;
     StoreBig64(salt.data(), random.Next());
     StoreBig64(salt.data() + sizeof(uint64_t), random.Next());
-    // What is too long is refused by all, as by the newest etcd 3.4. A zero
-    // byte is no error there, and ends what is hashed here.
+    // All members reject a password that is too long, like the newest etcd 3.4.
+    // A zero byte is not an error there; here it ends the hashed part.
     const size_t bytes = password.size() > kMaxPasswordBytes
                              ? password.size()
                              : password.find('\0');
@@ -374,7 +374,7 @@ Status AuthStore::GrantPermission(
   if (found == roles_.end()) return errors::RoleNotFound();
   authpb::Role role = found->second;
   auto* const all = role.mutable_keypermission();
-  // As etcd: the first one of that key is looked at alone.
+  // As in etcd, only the first permission with that key is examined.
   const auto place =
       std::lower_bound(all->begin(), all->end(), permission, SortsBefore);
   if (place != all->end() && place->key() == permission.key() &&
@@ -416,7 +416,7 @@ Status AuthStore::RevokePermission(
   return Status::Ok();
 }
 
-// The password was checked by the member that was asked.
+// The member that received the request has checked the password.
 Status AuthStore::Login(
     const etcdserverpb::InternalAuthenticateRequest& request) const {
   if (!enabled()) return errors::AuthNotEnabled();
@@ -485,7 +485,7 @@ std::shared_ptr<const Account> AuthStore::MakeAccount(
     const auto role = roles_.find(name);
     if (role == roles_.end()) continue;
     for (const authpb::Permission& each : role->second.keypermission()) {
-      const int type = each.permtype();  // another one grants nothing
+      const int type = each.permtype();  // other types grant nothing
       const bool both = type == authpb::Permission::READWRITE;
       if (both || type == authpb::Permission::READ) {
         account->read.Grant(PermittedRange(each));

@@ -21,16 +21,15 @@
 
 namespace strata::server {
 
-// Users, roles and what they may do: part of the replicated state, kept in the
-// store's auth tables as etcd keeps them. Changed by the apply thread; read by
-// any.
+// Users, roles and their permissions: part of the replicated state, stored in
+// the auth tables in etcd's format. Changed by the apply thread; read by any.
 //
-// Each change has a revision, auth's own. A request that was allowed under an
-// older one is refused when it is applied, so that nothing is done with rights
-// which its user had lost when the log ordered it.
+// Each change increments the auth revision. A request that was authorized under
+// an older revision is rejected when it is applied, so it cannot use
+// permissions that its user lost earlier in the log.
 class AuthStore {
  public:
-  // Of a store in which nothing of auth has changed yet.
+  // The auth revision of a new store.
   static constexpr uint64_t kFirstRevision = 1;
 
   // Both outlive this object. `bcrypt_cost` is for passwords that members of
@@ -41,13 +40,13 @@ class AuthStore {
         tokens_(tokens),
         logger_(logger) {}
 
-  // What the store holds: before any other call, and when its content has been
-  // replaced.
+  // Loads the state from the store. Call before any other method, and whenever
+  // the store's content has been replaced.
   Status Restore(const engine::Store& store);
 
-  // Whether the entry is one about users and roles, which Apply takes.
+  // Whether the request concerns users or roles, and so is for Apply.
   static bool Takes(const etcdserverpb::InternalRaftRequest& request);
-  // REQUIRES: Takes(request), and its caller may ask it
+  // REQUIRES: Takes(request), and its caller is authorized
   StatusOr<AuthResult> Apply(const etcdserverpb::InternalRaftRequest& request,
                              LogIndex index, engine::Store* store);
 
@@ -57,18 +56,18 @@ class AuthStore {
   uint64_t revision() const {
     return revision_.load(std::memory_order_acquire);
   }
-  // Grows with every change, also one that has no revision.
+  // Counts all changes, including those that do not increment the revision.
   uint64_t changes() const { return changes_.load(std::memory_order_acquire); }
   size_t roles() const { return role_count_.load(std::memory_order_relaxed); }
-  // Everything, while auth is off.
+  // Allows everything while auth is off.
   Access AccessOf(const Caller& caller) const;
 
   struct Password {
     std::string hash;
     uint64_t revision = 0;  // of auth, when it was read
   };
-  // What a login is checked against. AuthNotEnabled, AuthFailed for no user, or
-  // NoPasswordUser.
+  // Returns the hash that a login is checked against, or AuthNotEnabled,
+  // AuthFailed for an unknown user, or NoPasswordUser.
   StatusOr<Password> PasswordOf(const std::string& user) const;
 
  private:
@@ -94,7 +93,7 @@ class AuthStore {
       engine::Store* store);
   Status Dispatch(const etcdserverpb::InternalRaftRequest& request,
                   engine::Store* store);
-  // What only asks.
+  // Read-only requests.
   Status Login(const etcdserverpb::InternalAuthenticateRequest& request) const;
   Status TellUser(const std::string& name, AuthResult* result) const;
   Status TellRole(const std::string& name, AuthResult* result) const;
@@ -105,9 +104,9 @@ class AuthStore {
                                    const std::string& hashed) const;
   void PutUser(const authpb::User& user, engine::Store* store);
   void PutRole(const authpb::Role& role, engine::Store* store);
-  // The change has its revision.
+  // Increments the auth revision for a change.
   void Commit(engine::Store* store);
-  // Makes the account of a user anew, or those of all who have the role.
+  // Rebuild the account of a user, or of all users that have the role.
   void Refresh(const std::string& user);
   void RefreshThoseOf(const std::string& role);
   std::shared_ptr<const Account> MakeAccount(const authpb::User& user) const;

@@ -112,7 +112,7 @@ TEST_F(AuthStoreTest, RolesAddUp) {
   EXPECT_EQ(AccessOf("ann").CheckRead({"a", "c"}), Status::Ok());
   EXPECT_EQ(AccessOf("ann").CheckWrite({"b", ""}), Status::Ok());
   EXPECT_EQ(AccessOf("ann").CheckWrite({"a", ""}), errors::PermissionDenied());
-  // A role that changes changes who has it.
+  // Changing a role affects the users that have it.
   ASSERT_EQ(Grant("writes", "a", "\0"sv), Status::Ok());
   EXPECT_EQ(AccessOf("ann").CheckWrite({"x", "\0"sv}), Status::Ok());
   InternalRaftRequest request;
@@ -121,8 +121,7 @@ TEST_F(AuthStoreTest, RolesAddUp) {
   EXPECT_EQ(AccessOf("ann").CheckWrite({"b", ""}), errors::PermissionDenied());
 }
 
-// Nothing is done with rights that a user no longer had when the log ordered
-// the request.
+// A request cannot use permissions that its user lost earlier in the log.
 TEST_F(AuthStoreTest, RightsOfBeforeAChangeAreOld) {
   EnableWithRoot();
   const uint64_t before = auth_.revision();
@@ -176,7 +175,7 @@ TEST_F(AuthStoreTest, IsRestoredFromItsTables) {
   EXPECT_EQ(ann.CheckRead({"l", ""}), errors::PermissionDenied());
 }
 
-// What a member of etcd 3.4 has logged: each member makes the same hash of it.
+// All members compute the same hash for a password that etcd 3.4 has logged.
 TEST_F(AuthStoreTest, HashesAPasswordThatWasLogged) {
   InternalRaftRequest request;
   request.mutable_auth_user_add()->set_name("ann");

@@ -9,18 +9,19 @@ namespace strata::server {
 class CallBudget;  // server/load/budget.h
 class CallOrigin;  // server/load/call_origin.h
 
-// What a call says of who makes it. Borrowed from the call.
+// The caller's credentials. Borrowed from the call.
 struct Credentials {
   std::string_view token = {};
-  // Of the client's certificate, where that says who a user is.
+  // The name in the client's certificate, if that identifies a user.
   std::string_view certificate_name = {};
-  // What the response is charged to; null for a call without a transport.
+  // The budget that the response is charged to; null for a call without a
+  // transport.
   CallBudget* budget = nullptr;
   // Null: the call continues on whichever thread ends its wait.
   CallOrigin* origin = nullptr;
 };
 
-// The same, to be kept after the call.
+// An owning copy of Credentials, which may outlive the call.
 struct KeptCredentials {
   KeptCredentials() = default;
   explicit KeptCredentials(const Credentials& credentials)

@@ -29,12 +29,12 @@ const EVP_MD* DigestOf(std::string_view bits) {
   return bits == "512" ? EVP_sha512() : nullptr;
 }
 
-// Of each of the two numbers of a signature of ES.
+// The size of each of the two integers in an ECDSA signature.
 size_t NumberBytes(const EVP_PKEY* key) {
   return (static_cast<size_t>(EVP_PKEY_get_bits(key)) + 7) / 8;
 }
 
-// From OpenSSL's form of such a signature to that of tokens, and back.
+// Convert such a signature from OpenSSL's DER to a token's format, and back.
 std::string ToNumbers(std::string_view der, size_t bytes) {
   const auto* at = reinterpret_cast<const unsigned char*>(der.data());
   const std::unique_ptr<ECDSA_SIG, Freeing<ECDSA_SIG_free>> signature(
@@ -64,7 +64,7 @@ std::string FromNumbers(std::string_view numbers) {
   return result;
 }
 
-// PEM text without what editors add and OpenSSL minds: a byte order mark,
+// Removes the artifacts of editors that OpenSSL rejects: a byte order mark,
 // indentation, empty lines and lone carriage returns.
 std::string TidyPem(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
@@ -131,7 +131,7 @@ StatusOr<std::unique_ptr<const JwtKey>> JwtKey::New(
   return std::unique_ptr<const JwtKey>(std::move(key));
 }
 
-// A key of any of the forms that there are: of its kind alone, or of all.
+// Reads a key in any PEM format, generic or specific to its algorithm.
 JwtKey::Pkey JwtKey::Read(const std::string& text, int selection) {
   const std::string pem = TidyPem(text);
   const std::unique_ptr<BIO, Freeing<BIO_free_all>> input(
@@ -145,7 +145,7 @@ JwtKey::Pkey JwtKey::Read(const std::string& text, int selection) {
     return Pkey(key);
   }
   if (selection != EVP_PKEY_PUBLIC_KEY) return nullptr;
-  // A certificate has one too.
+  // A certificate also contains a key.
   static_cast<void>(BIO_reset(input.get()));
   const std::unique_ptr<X509, Freeing<X509_free>> certificate(
       PEM_read_bio_X509(input.get(), nullptr, nullptr, nullptr));

@@ -11,23 +11,22 @@
 
 namespace strata::server {
 
-// Signs and checks by one of the methods that JSON Web Tokens name: HS, RS, PS
-// and ES with 256, 384 or 512, and EdDSA. Thread-safe.
+// Signs and verifies with one of the JWT algorithms: HS, RS, PS and ES with
+// 256, 384 or 512, and EdDSA. Thread-safe.
 //
-// It stands on OpenSSL alone, as Debian 12 has no library to trust with it: all
-// but rhonabwy lack PS or EdDSA, and rhonabwy, which nobody maintains any more,
-// unpacks a token before it checks who signed it, so that anybody's keeps it
-// busy for long.
+// It uses only OpenSSL, because Debian 12 has no suitable JWT library. All but
+// rhonabwy lack PS or EdDSA. rhonabwy is unmaintained, and decompresses a token
+// before it verifies the signature, so any client could keep it busy.
 class JwtKey {
  public:
-  // The texts of the key files, as PEM (of HS: any bytes, as `private_text`);
-  // empty: none. The error says what is wrong with them.
+  // Takes the contents of the key files in PEM (for HS, any bytes as
+  // `private_text`); empty if there is none. The error explains an invalid key.
   static StatusOr<std::unique_ptr<const JwtKey>> New(
       std::string_view method, const std::string& public_text,
       const std::string& private_text);
 
   const std::string& method() const { return method_; }
-  // Without a private key tokens are only checked.
+  // Without a private key, tokens can only be verified.
   bool may_sign() const { return may_sign_; }
 
   // REQUIRES: may_sign()

@@ -21,7 +21,7 @@ StatusOr<std::string> ReadIfNamed(Env* env, const std::string& path) {
   return ReadFile(env, path, kMaxKeyBytes);
 }
 
-// One of the first two parts of a token; null if it is no object.
+// Decodes a token's header or payload; null if it is not a JSON object.
 Json ReadPart(std::string_view text) {
   const StatusOr<std::string> bytes = DecodeBase64Url(text);
   if (!bytes.ok()) return nullptr;
@@ -29,7 +29,7 @@ Json ReadPart(std::string_view text) {
   return part.is_object() ? part : Json();
 }
 
-// A time of a token, in seconds since 1970; `missing` if it says none.
+// Reads a time claim, in seconds since 1970; `missing` if it is absent.
 std::optional<double> ReadTime(const Json& claims, const char* name,
                                double missing) {
   const auto found = claims.find(name);
@@ -136,7 +136,8 @@ std::optional<JwtTokens::Seen> JwtTokens::Parse(std::string_view token,
     return std::nullopt;
   }
   const Json head = ReadPart(token.substr(0, first));
-  // The method is ours: a token does not choose how it is checked.
+  // Require the configured algorithm: a token must not choose how it is
+  // verified.
   const auto method = head.find("alg");
   if (method == head.end() || *method != key.method()) return std::nullopt;
   const StatusOr<std::string> signature =

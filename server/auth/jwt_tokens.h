@@ -16,10 +16,10 @@
 
 namespace strata::server {
 
-// JSON Web Tokens: whoever has the key knows them, without having been told.
-// They name the user and auth's revision, so a user has to log in again after
-// each change of users or roles; and they last for a fixed time. Key files are
-// read again when they have changed.
+// JSON Web Tokens, which any holder of the key can verify without shared state.
+// A token names the user and the auth revision, so users must log in again
+// after each change of users or roles. It has a fixed lifetime. Key files are
+// reloaded when they change.
 class JwtTokens final : public Tokens {
  public:
   // The error names the file or the option that is wrong.
@@ -34,13 +34,12 @@ class JwtTokens final : public Tokens {
   void Add(std::string_view, const std::string&) override {}
   StatusOr<std::string> Issue(std::string_view secret, LogIndex entry,
                               const Caller& caller) override;
-  // What has been signed stays so until its time is over; its revision says
-  // that it is old.
+  // A signed token is valid until it expires; its revision marks it as stale.
   void Forget(std::string_view) override {}
   void ForgetAll() override {}
 
  private:
-  // What is found in a token is kept, as a signature takes long to check.
+  // Verified tokens are cached, because checking a signature is slow.
   static constexpr size_t kMaxSeen = 10'000;
 
   struct Seen {
@@ -56,7 +55,7 @@ class JwtTokens final : public Tokens {
 
   int64_t WallSeconds() const;
   StatusOr<std::shared_ptr<const JwtKey>> ReadKey();
-  // As the files are; those of before, while new ones are of no use.
+  // Returns the key from the files, or the previous one while they are invalid.
   std::shared_ptr<const JwtKey> Key();
   std::optional<Seen> Parse(std::string_view token, const JwtKey& key) const;
 
@@ -68,7 +67,7 @@ class JwtTokens final : public Tokens {
   Mutex mutex_;
   std::shared_ptr<const JwtKey> key_ GUARDED_BY(mutex_);
   std::string texts_ GUARDED_BY(mutex_);  // of the files, when last read
-  Time look_at_ GUARDED_BY(mutex_) = {};  // again at the files
+  Time look_at_ GUARDED_BY(mutex_) = {};  // the next check of the files
   std::unordered_map<std::string, Seen> seen_ GUARDED_BY(mutex_);
 };
 

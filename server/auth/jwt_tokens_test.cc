@@ -16,7 +16,8 @@ namespace {
 
 using std::chrono::seconds;
 
-// A new key of RSA, a curve, or ED25519, as the two files that openssl makes.
+// A new RSA, elliptic-curve or ED25519 key, as the two files that openssl
+// writes.
 struct KeyPair {
   explicit KeyPair(const std::string& kind) {
     const bool is_curve = kind.starts_with("P-");
@@ -105,7 +106,7 @@ TEST_F(JwtTokensTest, SignsAndChecksByEachMethod) {
     other[other.size() / 2] ^= 1;
     EXPECT_FALSE((*signs)->Find(other, 9).has_value()) << method;
     if (!shares) continue;
-    // Who has the public key alone checks.
+    // The public key is enough to verify.
     const auto checks = Make(method, keys->shared, "");
     ASSERT_TRUE(checks.ok()) << method << ": " << checks.ToString();
     EXPECT_EQ((*checks)->Find(*token, 9)->user, "ann") << method;
@@ -138,7 +139,7 @@ TEST_F(JwtTokensTest, EndsWithItsTimeAndWithItsKey) {
   sim_.RunFor(seconds(11));
   EXPECT_FALSE((*tokens)->Find(token, 1).has_value());
   const std::string next = *(*tokens)->Issue("", LogIndex(1), ann);
-  // What is of no use changes nothing.
+  // An invalid key file has no effect.
   Write("priv", "half a ke");
   sim_.RunFor(seconds(2));
   EXPECT_TRUE((*tokens)->Find(next, 1).has_value());
@@ -147,7 +148,7 @@ TEST_F(JwtTokensTest, EndsWithItsTimeAndWithItsKey) {
   EXPECT_FALSE((*tokens)->Find(next, 1).has_value());
 }
 
-// A token does not say how it is to be checked.
+// A token cannot choose its algorithm.
 TEST_F(JwtTokensTest, AnotherMethodIsNobodys) {
   const KeyPair rsa("RSA");
   const auto tokens = Make("RS256", rsa.shared, "");

@@ -11,7 +11,7 @@ void KeyPermissions::Grant(const KeyRange& range) {
   if (range.key.empty()) return;
   Interval interval{.begin = std::string(range.key), .end = {}};
   if (range.single()) {
-    interval.end = interval.begin + '\0';  // the next key there can be
+    interval.end = interval.begin + '\0';  // the smallest next key
   } else if (!range.open_ended()) {
     interval.end = range.end;
     if (interval.end <= interval.begin) return;

@@ -15,12 +15,12 @@ class KeyPermissions {
   // An empty range, which early releases of etcd let an administrator grant,
   // grants nothing.
   void Grant(const KeyRange& range);
-  // To be called after the last Grant, before Covers.
+  // Call after the last Grant, before Covers.
   void Merge();
 
-  // Whether every key of `range` is granted. Of a range that ends before it
-  // begins, and so has no keys, the first one counts. (In etcd the same, or a
-  // refusal: that depends on how its tree of ranges has grown.)
+  // Whether every key of `range` is granted. For a range that ends before it
+  // begins, only its first key is checked. (etcd does the same or denies it,
+  // depending on the shape of its interval tree.)
   bool Covers(const KeyRange& range) const;
 
  private:

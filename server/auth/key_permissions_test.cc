@@ -45,7 +45,7 @@ TEST(KeyPermissionsTest, OfARangeWithoutKeysTheFirstOneCounts) {
   EXPECT_FALSE(Granted({{"f", "a"}}).Covers({"b", ""}));
 }
 
-// Against the definition, key by key.
+// Compares with a brute-force check of each key.
 TEST(KeyPermissionsTest, CoversWhatIsCoveredKeyByKey) {
   constexpr std::string_view kLetters = "abcdefgh";
   Random random(7);

@@ -10,8 +10,8 @@
 namespace strata::server {
 namespace {
 
-// A hash of the same cost that is nobody's: 53 letters that no password gives,
-// as far as anybody knows.
+// A dummy hash of the same cost: 53 characters that no known password hashes
+// to.
 std::string NobodysHash(int cost) {
   const std::string digits = std::to_string(cost);
   return "$2a$" + std::string(digits.size() < 2 ? "0" : "") + digits + "$" +
@@ -32,7 +32,7 @@ Logins::Logins(std::vector<Loop*> threads, const SecretSource& secrets,
 void Logins::Check(const std::string& user, std::string password,
                    std::string hash, std::function<void(StatusOr<bool>)> done) {
   if (password.size() > kMaxCheckedBytes) return done(false);
-  // Names that are nobody's take turns as if they were one user.
+  // All unknown users share one turn in the queue.
   const std::string turn = hash.empty() ? "" : user;
   const Digest digest = DigestOf(user, password, hash);
   Job job = {.digest = digest,
@@ -75,7 +75,7 @@ Logins::Admission Logins::Add(const std::string& user, Job* job) {
     ++waiting_in_all_;
     thread = threads_[next_thread_++ % threads_.size()];
   }
-  // Which one it does is decided when the thread is free.
+  // The job is chosen when the thread becomes free.
   thread->Post([self = shared_from_this()] { self->DoNext(); });
   return Admission::kQueued;
 }
@@ -123,8 +123,8 @@ void Logins::DoNext() {
 Logins::Digest Logins::DigestOf(const std::string& user,
                                 const std::string& password,
                                 const std::string& hash) const {
-  // The hash has no zero byte, nor is the user's name in doubt: its length is
-  // in front.
+  // The encoding is unambiguous: the name has a length prefix, and the hash has
+  // no zero byte.
   const std::string all =
       std::to_string(user.size()) + ' ' + user + hash + '\0' + password;
   Digest digest = {};

@@ -18,14 +18,13 @@
 
 namespace strata::server {
 
-// Fills the bytes with what nobody can guess.
+// Fills the bytes from a cryptographically secure source.
 using SecretSource = std::function<void(std::span<char>)>;
 
-// Checks and hashes passwords, each of which takes a processor some 50 ms, on
-// threads that have nothing else to do and yield to all others. Users take
-// turns, so that one whose clients all log in at once does not keep the others
-// out; beyond kMaxWaiting, of which one user has at most half, the next is
-// refused.
+// Checks and hashes passwords, each of which takes about 50 ms of CPU time, on
+// dedicated low-priority threads. Users are served round-robin, so that a burst
+// of one user's logins does not starve the others. At most kMaxWaiting jobs
+// wait, and at most half as many per user; more are rejected.
 //
 // A password that was right is cached, so a thousand clients of one user that
 // come back after a leader change cost a few checks. The cache holds keyed
@@ -36,7 +35,7 @@ using SecretSource = std::function<void(std::span<char>)>;
 //  - A check skips the queue only if no other waits and no guess is running.
 //  - A queued check skips bcrypt only if no guess for its user is running.
 //  - A full queue refuses right and wrong passwords alike, and a guess is
-//    hashed even if its caller has gone.
+//    hashed even if its caller has disconnected.
 //
 // Thread-safe.
 class Logins : public std::enable_shared_from_this<Logins> {
@@ -44,22 +43,24 @@ class Logins : public std::enable_shared_from_this<Logins> {
   static constexpr size_t kMaxWaiting = 10'000;
   static constexpr size_t kMaxWaitingOfOne = kMaxWaiting / 2;
 
-  // Held by shared_ptr: what is under way keeps it. The threads outlive it.
+  // Owned by shared_ptr, because jobs in progress keep it alive. The threads
+  // outlive it.
   Logins(std::vector<Loop*> threads, const SecretSource& secrets, int cost);
   Logins(const Logins&) = delete;
   Logins& operator=(const Logins&) = delete;
 
-  // Whether it is the user's password, of which `hash` is kept. An empty hash
-  // is nobody's, and takes as long to find out. TooManyRequests, at once.
+  // Checks the password against the user's stored `hash`. An empty hash matches
+  // no password, but takes just as long. A full queue gives TooManyRequests
+  // immediately.
   void Check(const std::string& user, std::string password, std::string hash,
              std::function<void(StatusOr<bool>)> done);
-  // The hash to keep of a new password.
+  // Hashes a new password for storage.
   void Hash(const std::string& user, std::string password,
             std::function<void(StatusOr<std::string>)> done);
 
  private:
   static constexpr size_t kMaxKnown = 10'000;
-  // The system's crypt library takes no more, and no such password is kept.
+  // The limit of the system's crypt library. No stored password is longer.
   static constexpr size_t kMaxCheckedBytes = 511;
   using Digest = std::array<char, 32>;
 

@@ -50,7 +50,7 @@ TEST_F(LoginsTest, KnowsAPasswordThatWasRight) {
   EXPECT_EQ(Check("secret", hash), "right");
   EXPECT_EQ(Check("secret", hash), "known");
   EXPECT_EQ(Check("Secret", hash), "wrong");
-  // Of a user that there is not, and of one whose password has changed.
+  // An unknown user, and one whose password has changed.
   EXPECT_EQ(Check("secret", ""), "wrong");
   EXPECT_EQ(Check("secret", HashOf("other")), "wrong");
 }
@@ -104,7 +104,8 @@ TEST(LoginsOnThreadsTest, ACachedPasswordIsCheapUnlessAGuessIsRunning) {
       std::vector<Loop*>{first.get(), second.get()},
       [](std::span<char> bytes) { std::ranges::fill(bytes, 'x'); },
       kDefaultBcryptCost);
-  // Checks all at once; returns the CPU time until the last one's response.
+  // Checks all concurrently; returns the CPU time until the last one's
+  // response.
   const auto cost_of = [&](const std::vector<std::string>& passwords) {
     std::vector<std::future<std::clock_t>> ends;
     const std::clock_t began = std::clock();
@@ -138,8 +139,7 @@ TEST_F(LoginsTest, RefusesWhatBcryptWouldCutOff) {
   EXPECT_TRUE(HashOf(std::string(72, 'x')).starts_with("$2a$"));
 }
 
-// One user's many clients do not keep another out, nor do many names that are
-// nobody's.
+// Neither one user's many clients nor many unknown names starve another user.
 TEST_F(LoginsTest, UsersTakeTurns) {
   std::string order;
   const auto check = [&](const std::string& user) {

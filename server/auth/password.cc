@@ -9,17 +9,18 @@ namespace strata::server {
 namespace {
 
 constexpr size_t kPrefixBytes = 4;  // "$2a$"
-// Go writes "a" and means what the crypt library calls "b"; its own "a" has a
-// guard against old faults that gives other hashes now and then.
+// Go writes "2a" for the variant that the crypt library calls "2b". The
+// library's "2a" has a countermeasure for an old bug, which changes some
+// hashes.
 constexpr std::string_view kStored = "$2a$";
 constexpr std::string_view kMeant = "$2b$";
 
-// Empty if the library does not take the setting.
+// Empty if the library rejects the setting.
 std::string Crypt(std::string_view password, const std::string& setting) {
   const auto data = std::make_unique<crypt_data>();  // 32 KB, zeros
   const std::string phrase(password);
   const char* const hash = crypt_r(phrase.c_str(), setting.c_str(), data.get());
-  // An error is told by a text that begins with '*', or by null.
+  // An error is reported as null, or as a text that begins with '*'.
   std::string result = hash == nullptr || *hash == '*' ? "" : hash;
   OPENSSL_cleanse(data.get(), sizeof *data);
   return result;

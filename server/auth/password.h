@@ -8,25 +8,25 @@
 
 #include "base/status.h"
 
-// Passwords as etcd keeps them: bcrypt's hashes, "$2a$10$...". Each function
-// takes long on purpose, twice as long with each step of the cost.
+// Password hashes in etcd's format: bcrypt, "$2a$10$...". These functions are
+// slow by design; each step of the cost doubles the time.
 namespace strata::server {
 
 inline constexpr int kMinBcryptCost = 4;
 inline constexpr int kMaxBcryptCost = 31;
 inline constexpr int kDefaultBcryptCost = 10;
 
-// bcrypt looks at no more.
+// bcrypt ignores further bytes.
 inline constexpr size_t kMaxPasswordBytes = 72;
 
 using PasswordSalt = std::array<char, 16>;
 
-// Refuses a password of more than 72 bytes, or with a zero byte:
-// bcrypt looks at nothing behind either.
+// Rejects a password of more than 72 bytes, or with a zero byte, because bcrypt
+// would ignore the rest.
 StatusOr<std::string> HashPassword(std::string_view password, int cost,
                                    const PasswordSalt& salt);
 
-// False too if `hash` is none of bcrypt's.
+// Also false if `hash` is not a bcrypt hash.
 bool IsPassword(std::string_view password, std::string_view hash);
 
 }  // namespace strata::server

@@ -51,7 +51,7 @@ bool SimpleTokens::IsAhead(std::string_view token, LogIndex applied) const {
                                        : parts->number >= applied.value();
 }
 
-// Bytes are taken as long as they give each letter the same chance.
+// Uses rejection sampling, so that all letters are equally likely.
 std::string SimpleTokens::NewSecret() {
   constexpr size_t kFairBytes = 256 / kLetters.size() * kLetters.size();
   std::string secret;

@@ -15,12 +15,12 @@
 
 namespace strata::server {
 
-// etcd's simple tokens: sixteen random letters, a dot, and a number that says
-// from which log entry they come. Members keep them in memory, each for as long
-// as it is used there.
+// etcd's simple tokens: sixteen random letters, a dot, and a number that
+// identifies the login's log entry. Each member keeps a token in memory for as
+// long as it is used there.
 class SimpleTokens final : public Tokens {
  public:
-  // A token that nobody has used for `ttl` ends. `clock` outlives this object.
+  // A token expires when it is unused for `ttl`. `clock` outlives this object.
   SimpleTokens(Level level, Duration ttl, const Loop* clock,
                SecretSource secrets)
       : level_(level), ttl_(ttl), clock_(clock), secrets_(std::move(secrets)) {}
@@ -36,7 +36,7 @@ class SimpleTokens final : public Tokens {
   void ForgetAll() override;
 
  private:
-  // The one that was used longest ago has to go for the next one.
+  // Beyond this, the least recently used token is evicted.
   static constexpr size_t kMaxTokens = 200'000;
 
   struct Token {
@@ -45,7 +45,7 @@ class SimpleTokens final : public Tokens {
     Time used = {};
   };
 
-  // Drops those whose time is over, and the oldest of more than `keep`.
+  // Drops expired tokens, and the oldest ones beyond `keep`.
   void DropOld(size_t keep) REQUIRES(mutex_);
 
   const Level level_;
@@ -54,8 +54,8 @@ class SimpleTokens final : public Tokens {
   const SecretSource secrets_;
 
   Mutex mutex_;
-  std::list<Token> tokens_ GUARDED_BY(mutex_);  // the last one used is first
-  // By their secrets, which lie in the list.
+  std::list<Token> tokens_ GUARDED_BY(mutex_);  // most recently used first
+  // By secret; the keys point into the list.
   std::unordered_map<std::string_view, std::list<Token>::iterator> by_secret_
       GUARDED_BY(mutex_);
 };

@@ -24,7 +24,7 @@ class SimpleTokensTest : public testing::Test {
 
 TEST_F(SimpleTokensTest, ASecretIsSixteenLetters) {
   EXPECT_EQ(tokens_.NewSecret(), "aaaaaaaaaaaaaaaa");
-  next_ = static_cast<char>(0xff);  // not taken: it would favour some letters
+  next_ = static_cast<char>(0xff);  // rejected: it would bias the letters
   EXPECT_EQ(tokens_.NewSecret(), "aaaaaaaaaaaaaaaa");
 }
 

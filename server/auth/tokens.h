@@ -11,36 +11,36 @@
 
 namespace strata::server {
 
-// Who asks for something, as far as this member knows.
+// The identity of a caller, as this member knows it.
 struct Caller {
-  std::string user = {};  // empty: nobody
-  // Of auth, when this was known; 0: nobody. What users may do has changed if
-  // auth's revision is greater by now.
+  std::string user = {};  // empty: anonymous
+  // The auth revision at which the caller was identified; 0: anonymous. If the
+  // current one is higher, permissions have changed since.
   uint64_t revision = 0;
 };
 
-// What users show after they have logged in. Thread-safe.
+// Issues and validates the tokens of logged-in users. Thread-safe.
 class Tokens {
  public:
   virtual ~Tokens() = default;
 
-  // Whose token it is; nothing if it is nobody's, or its time is over.
-  // `revision` is auth's as it is now.
+  // Returns the token's user; nullopt if it is unknown or expired. `revision`
+  // is the current auth revision.
   virtual std::optional<Caller> Find(std::string_view token,
                                      uint64_t revision) = 0;
   // Whether it comes from a log entry after `applied`, so that this member will
   // know it later.
   virtual bool IsAhead(std::string_view token, LogIndex applied) const = 0;
 
-  // A login is a log entry. It has a new secret, of which all members make the
-  // same token when they apply it (Add); the member that was asked tells the
-  // client.
+  // A login is a log entry with a new secret. All members derive the same token
+  // from it when they apply it (Add), and the member that received the request
+  // returns the token to the client.
   virtual std::string NewSecret() = 0;
   virtual void Add(std::string_view secret, const std::string& user) = 0;
   virtual StatusOr<std::string> Issue(std::string_view secret, LogIndex entry,
                                       const Caller& caller) = 0;
 
-  // Nobody is this user any more; or any user.
+  // Invalidate the tokens of one user, or of all users.
   virtual void Forget(std::string_view user) = 0;
   virtual void ForgetAll() = 0;
 };

@@ -19,8 +19,8 @@ bool IsDecided(const std::string& version) {
   return !version.empty() && version != kLeastVersion;
 }
 
-// A member that is alone may skip releases. A member with peers may not: they
-// would get entries that they cannot read.
+// A single member may skip releases. A member with peers may not: they would
+// get entries that they cannot read.
 StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
                         bool alone) {
   ASSIGN_OR_RETURN(const Level found, Level::OfClusterVersion(version));
@@ -60,8 +60,8 @@ Status CheckMembers(const NodeDeps& world, const Cluster& cluster,
   return Status::Ok();
 }
 
-// Whether the backend has what the entry changes, so that it is not applied
-// again. A v2 request leaves nothing there.
+// Whether the backend already has the entry's changes, so that it is not
+// applied again. A v2 request stores nothing there.
 bool IsStored(const raft::Entry& entry, const Command& command,
               LogIndex applied) {
   const auto* request =
@@ -109,7 +109,7 @@ StatusOr<Departure> PlanDeparture(const NodeOptions& options,
   return departure;
 }
 
-// Does all of CheckLog but for the level. Returns the cluster version at the
+// Does all of CheckLog except for the level. Returns the cluster version at the
 // end of the log.
 StatusOr<std::string> CheckEntries(const NodeOptions& options,
                                    const NodeDeps& world, const WalContent& log,
@@ -122,7 +122,7 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
   Cluster cluster(dir->snapshot_membership, dir->snapshot_conf_state,
                   options.max_learners);
   cluster.SetStored(dir->stored_conf_state);
-  std::vector<Command> undecided;  // up to the first change of members
+  std::vector<Command> undecided;  // up to the first membership change
   bool undecided_change = false;
   Command command;
   for (const raft::Entry& entry : log.entries) {

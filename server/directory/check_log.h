@@ -24,11 +24,11 @@ struct Departure {
 // and the cluster version are rebuilt from the others.
 EntryFilter StartFilter(const NodeOptions& options);
 
-// Looks at the whole log before any of it is applied, or repaired, and refuses
-// what this version cannot honour. Sets the ids, `alone` and `level` in *dir,
-// which must already hold the state of the backend and the newest snapshot.
-// Entries up to that snapshot are ignored. A restored directory takes its
-// level, and from 3.6 on its cluster version, from the database. Sets
+// Checks the whole log before any of it is applied or repaired, and rejects a
+// log that this version does not support. Sets the ids, `alone` and `level` in
+// *dir, which must already hold the state of the backend and the newest
+// snapshot. Entries up to that snapshot are ignored. A restored directory takes
+// its level, and from 3.6 on its cluster version, from the database. Sets
 // *departure if the member is to leave its cluster.
 Status CheckLog(const NodeOptions& options, const NodeDeps& world,
                 const WalContent& log, DataDir* dir,

@@ -22,7 +22,7 @@ struct DataPaths {
   std::string wal;       // data_dir/member/wal
   std::string snap;      // data_dir/member/snap
   std::string database;  // data_dir/member/snap/db, or .../leveldb
-  std::string index;     // data_dir/member/index; ours alone
+  std::string index;     // data_dir/member/index; Strata only
   // data_dir/member/shared-log; exists if the directory copies a plug-in's log
   std::string shared;
 };
@@ -62,16 +62,16 @@ StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
     const NodeOptions& options, const NodeDeps& world, const DataPaths& paths);
 
 // Opens or creates the directory and takes the locks. Anything this version
-// cannot honour (other members without a transport, entries it cannot apply, a
-// higher level) is found before anything in the directory is changed.
+// does not support (other members without a transport, entries it cannot apply,
+// a higher level) is found before anything in the directory is changed.
 //
 // A new cluster's log begins, on every member, with the same entries that add
 // them all, as etcd writes it. A joining member's log is empty: the leader
-// fills it. A member that is forced into a new cluster keeps what is known to
-// be committed, and its log says that the others are gone. A snapshot that was
-// fully received but not yet installed when the process ended is installed now.
-// If the newest raft snapshot has no `.snap` file (etcd 3.8 writes none), one
-// is made from the members in the database.
+// fills it. A member that is forced into a new cluster keeps the entries known
+// to be committed, and its log records the removal of the others. A snapshot
+// that was fully received but not yet installed when the process exited is
+// installed now. If the newest raft snapshot has no `.snap` file (etcd 3.8
+// writes none), one is made from the members in the database.
 StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
                               const NodeDeps& world);
 

@@ -11,8 +11,8 @@
 
 namespace strata::server {
 
-// Ids as etcd makes them for a cluster that is started from its flags, so that
-// the same flags give the same ids. Pure functions.
+// Computes IDs as etcd does for a cluster that is started from its flags, so
+// that the same flags give the same IDs. Pure functions.
 
 // The first 8 bytes, big-endian, of SHA-1 over the sorted peer URLs and the
 // cluster token.

@@ -7,7 +7,7 @@
 namespace strata::server {
 namespace {
 
-// What etcd prints for a member started without any flag.
+// The IDs that etcd prints for a member started without flags.
 TEST(Identity, OfEtcdsDefaultFlags) {
   MemberId member = MakeMemberId({"http://localhost:2380"}, "etcd-cluster");
   EXPECT_EQ(HexId(member.value()), "8e9e05c52164694d");

@@ -23,9 +23,10 @@ etcdserverpb::InternalRaftRequest SelfAttributesRequest(
 etcdserverpb::InternalRaftRequest ClusterVersionRequest(
     const Level& level, const std::string& version);
 
-// What a single member writes into its log each time it starts, as a raft
-// leader would: a new term with its own vote, the empty entry that opens it,
-// and, where they changed, its name and client URLs and the cluster's version.
+// The records that a single member writes into its log each time it starts, as
+// a raft leader would: a new term with its own vote, the empty entry that opens
+// it, and, where they changed, its name and client URLs and the cluster's
+// version.
 class Opening {
  public:
   Opening(const NodeOptions& options, const DataDir& dir,

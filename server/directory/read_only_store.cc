@@ -27,7 +27,8 @@ namespace {
 
 // The pauses between the attempts to read the files.
 constexpr std::array kPausesMs = {0, 0, 0, 1, 2, 4, 8, 16, 32, 64, 128, 256};
-// In so many attempts a missing index file is taken to be just replaced.
+// For this many attempts, a missing index file is assumed to be in the middle
+// of a replacement.
 constexpr size_t kIndexAttempts = 3;
 
 // Drops all work, so that a store neither flushes, compacts nor scrubs.

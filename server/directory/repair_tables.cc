@@ -13,7 +13,7 @@ namespace {
 
 using Records = std::map<std::string, std::string>;
 
-// Members are compared by what their JSON says: etcd's has fields of its own.
+// Compares members by their decoded fields, because etcd's JSON has extra ones.
 bool Says(engine::Table table, const std::string& record,
           const std::string& wanted) {
   if (record == wanted) return true;

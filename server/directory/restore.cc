@@ -27,7 +27,7 @@ constexpr uint64_t kPieceBytes = 1 << 20;
 // The key of the voters in etcd 3.5 and later. The new log supersedes it.
 constexpr std::string_view kConfState = "confState";
 
-// The cluster that is made, and which of its members this is.
+// The new cluster, and this member's place in it.
 struct NewMember {
   snapshot::MemberRecord self = {};
   std::vector<snapshot::MemberRecord> members = {};
@@ -316,7 +316,7 @@ StatusOr<RestoredMember> RestoreSnapshot(Env* env,
     made_db = newest.status();
   }
   if (!made_db.ok()) {
-    // This call created all that it removes. Report the first error.
+    // Everything removed here was created by this call. Report the first error.
     env->RemoveAll(is_new ? node.data_dir : paths.member).IgnoreError();
     return made_db;
   }

@@ -21,7 +21,7 @@ inline constexpr char kRestoringName[] = ".restoring";
 
 // The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
-  std::string snapshot = {};  // what `snapshot save` wrote, or a db file
+  std::string snapshot = {};  // from `snapshot save`, or a db file
   std::string name = "default";
   std::string data_dir = {};  // empty: NAME.etcd
   std::string wal_dir = {};   // empty: data_dir/member/wal

@@ -141,7 +141,7 @@ void Snapshotter::Recorded(const Point& point, const Status& status) {
   world_.logger->Info("saved snapshot to disk",
                       {{"snapshot-index", point.index.value()}});
   taken_ = point.wanted;
-  // A snapshot requested meanwhile does not wait for the next entry.
+  // A snapshot requested during the last one does not wait for the next entry.
   if (cluster_->snapshots_wanted() != taken_ && !Stopped()) return TakeNow();
   Done();
 }

@@ -11,7 +11,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-// Reads what a database says of its cluster, as of its last applied entry.
+// Reads the cluster state from a database, as of its last applied entry.
 namespace strata::server {
 
 using TableRows = std::vector<std::pair<std::string, std::string>>;

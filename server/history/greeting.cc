@@ -12,7 +12,7 @@ bool KnownToDiffer(uint64_t a, uint64_t b) {
   return a != 0 && b != 0 && a != b;
 }
 
-// Raft takes entries with equal index and term for equal, so a term with two
+// Raft treats entries with the same index and term as equal, so a term with two
 // leaders is fatal even if its entries are not committed.
 bool ReuseATerm(const History& a, const History& b) {
   for (const Epoch& one : a.epochs) {

@@ -10,7 +10,7 @@
 
 namespace strata::server {
 
-// What one member tells another about itself. A value.
+// The self-description that a member sends to its peers. A value.
 struct Greeting {
   uint64_t process = 0;  // random for each start
   // The process that the sender is connected to at the receiver's URLs, or 0.
@@ -28,7 +28,7 @@ std::optional<Greeting> DecodeGreeting(std::string_view bytes);
 
 enum class Relation {
   kSame,      // one has applied a prefix of the other's log
-  kUnproven,  // only their keys can tell
+  kUnproven,  // only comparing their keys can decide
   kForeign,
 };
 

@@ -10,8 +10,8 @@
 
 #include "base/types.h"
 
-// What tells one history of a store from another; see README.md. Values. In all
-// of them 0 means "unknown", which proves nothing.
+// The values that distinguish one history of a store from another; see
+// README.md. In all of them 0 means "unknown", which proves nothing.
 namespace strata::server {
 
 // How a history began. The numbers are stored.

@@ -37,7 +37,7 @@ class HistoryTracker {
     bool alone = false;
   };
   // Continues from a store that was just opened. Reads all keys of a restored
-  // one, unless the member is alone.
+  // one, unless this is the only member.
   Status Load(engine::Store* store, const Start& start);
 
   // `entries` were appended to the log, and replace those from the first on.

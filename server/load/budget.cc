@@ -29,7 +29,7 @@ uint64_t Budget::CeilingFor(uint64_t held) const {
 }
 
 bool Budget::Take(uint64_t bytes, uint64_t ceiling) {
-  // Not add-then-undo: a large refused charge would fail others meanwhile.
+  // Not add-then-undo: a large refused charge would make concurrent ones fail.
   uint64_t used = used_.load(kRelaxed);
   do {
     if (used + bytes > ceiling) return false;

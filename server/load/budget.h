@@ -104,7 +104,7 @@ class CallBudget {
   CallBudget(const CallBudget&) = delete;
   CallBudget& operator=(const CallBudget&) = delete;
 
-  // The client has gone, or no longer waits for the response.
+  // The client has disconnected, or no longer waits for the response.
   void Cancel() { cancelled_.store(true, std::memory_order_relaxed); }
   bool cancelled() const { return cancelled_.load(std::memory_order_relaxed); }
   // Identifies the connection.
@@ -149,7 +149,7 @@ class StallGuard {
   void Sent(uint64_t bytes);
   // No output is waiting.
   void Reset() { *this = StallGuard(); }
-  // `timeout` applies while the budget has room. `budget` may be null.
+  // `timeout` applies while the budget is not low. `budget` may be null.
   bool MustClose(Time now, Duration timeout, const Budget* budget);
 
  private:

@@ -83,7 +83,7 @@ TEST_F(BudgetTest, AStalledClientIsClosedSoonerWhenMemoryIsShort) {
   };
   EXPECT_FALSE(must_close(0));
   EXPECT_FALSE(must_close(59));
-  guard.Sent(100);  // a trickle is no progress
+  guard.Sent(100);  // a trickle is not progress
   EXPECT_TRUE(must_close(60));
   guard.Sent(StallGuard::kProgressBytes);
   CallBudget call(Connect());

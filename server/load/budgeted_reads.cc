@@ -12,8 +12,8 @@ namespace {
 // small key-values. And the work of one slice on the pool.
 constexpr size_t kShortWork = 512;
 constexpr size_t kSliceWork = 4096;
-// What is left of kShortWork under load (IsBusy), so that a flood of requests
-// does not occupy the thread that receives them.
+// Replaces kShortWork under load (IsBusy), so that a flood of requests does not
+// occupy the thread that receives them.
 constexpr size_t kTinyWork = 64;
 
 // Does `work` and charges for it. The response is only measured until it is

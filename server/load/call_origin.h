@@ -11,8 +11,8 @@ namespace strata::server {
 class CallOrigin {
  public:
   virtual ~CallOrigin() = default;
-  // Runs `rest` once: on that thread, or at once if waking it would cost more.
-  // Any thread. REQUIRES: the call has not been answered.
+  // Runs `rest` once: on that thread, or inline if waking it would cost more.
+  // Any thread. REQUIRES: the call has no response yet.
   virtual void Resume(std::function<void()> rest) = 0;
 };
 

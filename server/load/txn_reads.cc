@@ -161,7 +161,7 @@ void TxnReads::PreviewPut(const PutRequest& put) {
   }
 }
 
-// Adds what the read will return of the transaction's own puts.
+// Adds the transaction's own puts that the read will return.
 void TxnReads::PreviewRead(const RangeRequest& request) {
   if (request.count_only) return;
   for (const PutRequest* put : puts_) {

@@ -12,11 +12,11 @@
 
 namespace strata::server {
 
-// Keeps the cluster's version at what all members can do: the lowest of their
-// releases. The leader looks at the releases every `downgrade_check_period` and
-// proposes a change; a member that does not lead proposes none. The version
-// falls only for a downgrade that a client has asked for, or when a backup is
-// restored to members of an older release.
+// Keeps the cluster version at the lowest release of its members. The leader
+// checks the releases every `downgrade_check_period` and proposes a change;
+// other members propose none. The version decreases only for a downgrade that a
+// client has requested, or when a backup is restored to members of an older
+// release.
 class ClusterVersion {
  public:
   // Both outlive this object.
@@ -42,7 +42,7 @@ class ClusterVersion {
  private:
   void WarnIfBelowCluster();
   void Decide(const Releases& others);
-  // Some member has not answered, and there is no version yet.
+  // Some member has not responded, and there is no version yet.
   void DecideFirst();
   bool EndsAMember(const Releases& others);
   Status CheckDowngrade(const std::string& target) const;

@@ -76,7 +76,7 @@ TEST_F(ClusterVersionTest, AnOlderMemberOfARestoredClusterGetsAVersion) {
 
 TEST_F(ClusterVersionTest, OnlyALeaderProposes) {
   member_.context->reign = 0;
-  EXPECT_EQ(Enable("3.4"), Status::Ok());  // passed on to the leader
+  EXPECT_EQ(Enable("3.4"), Status::Ok());  // forwarded to the leader
   const size_t before = member_.consensus->requests.size();
   Watch();
   member_.sim.RunFor(seconds(20));

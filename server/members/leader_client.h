@@ -15,9 +15,9 @@
 
 namespace strata::server {
 
-// What a member says of its program.
+// The release that a member reports.
 struct MemberRelease {
-  std::string version = {};  // of etcd, or of the etcd that it stands in for
+  std::string version = {};  // of etcd, or the one that Strata emulates
   // True for strata, which supports new voters that have no vote yet.
   bool knows_new_voters = false;
   bool has_cluster_version = true;
@@ -27,7 +27,7 @@ struct MemberRelease {
 struct LeaseDescription {
   int64_t left_seconds = 0;
   int64_t ttl_seconds = 0;             // as granted
-  std::vector<std::string> keys = {};  // if they were asked for
+  std::vector<std::string> keys = {};  // if requested
 };
 
 // A request to make a learner a voter.
@@ -55,8 +55,8 @@ class LeaderClient {
   virtual void PromoteMember(
       MemberId leader, const Promotion& promotion,
       std::function<void(StatusOr<snapshot::Membership>)> reply) = 0;
-  // Asks any member for the hash of its keys. OutOfRange: the member does not
-  // have that revision, not yet or not any more.
+  // Requests a member's hash of its keys. OutOfRange if the revision is
+  // compacted or in the future there.
   virtual void HashKv(MemberId member, Revision revision,
                       std::function<void(StatusOr<MemberHash>)> reply) = 0;
   // The same with `extra` time before it times out, for a large database.
@@ -68,7 +68,7 @@ class LeaderClient {
   // Asks any member for its release.
   virtual void Release(MemberId member,
                        std::function<void(StatusOr<MemberRelease>)> reply) = 0;
-  // Asks whether anybody serves HTTP at one of `urls`, which are those of a
+  // Checks whether an HTTP server responds at one of `urls`, which belong to a
   // member that is new or about to be added.
   virtual void LookAt(const std::vector<std::string>& urls,
                       std::function<void(const Status&)> reply) = 0;

@@ -15,9 +15,8 @@
 
 namespace strata::server {
 
-// Changes of the cluster's members that clients ask for, refused by etcd's
-// rules and in its words. Node's methods of the same names say what each does.
-// Any thread, but for PromoteAsLeader.
+// Serves clients' membership changes, with etcd's rules and error messages. See
+// Node's methods of the same names. Any thread, except for PromoteAsLeader.
 class MemberChanges {
  public:
   using AddReply = std::function<void(StatusOr<snapshot::MemberRecord>)>;
@@ -47,7 +46,7 @@ class MemberChanges {
                      const AddReply& reply);
   void LookAtNewVoter(const snapshot::MemberRecord& record,
                       std::function<void()> done);
-  // Proposes the change and answers with the members after it.
+  // Proposes the change, and replies with the resulting members.
   void Propose(raft::ConfChange change, MembersReply reply);
   void ForwardPromotion(MemberId leader, const Promotion& promotion,
                         MembersReply reply);

@@ -188,13 +188,13 @@ TEST(MemberContextTest, WhoJoinsAsALearnerIsOneBeforeItsFirstSnapshot) {
   Cluster* const cluster = &joining.context->cluster;
   EXPECT_TRUE(joining.context->IsLearner());
 
-  // What the snapshot says counts from then on.
+  // From then on the snapshot's membership applies.
   snapshot::Membership membership = cluster->membership();
   membership.members[self] = {.id = self};
   cluster->Replace(membership, cluster->conf_state());
   EXPECT_FALSE(joining.context->IsLearner());
 
-  // One that becomes a voter by itself serves clients meanwhile.
+  // A learner that is promoted automatically already serves clients.
   options.join->members[0].becomes_voter = true;
   EXPECT_FALSE(FakeMember({2, 3}, options).context->IsLearner());
 }

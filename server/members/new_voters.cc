@@ -12,7 +12,8 @@ namespace strata::server {
 namespace {
 
 // A new voter has caught up if it lacks at most this many entries, which a
-// leader sends at once. If it lacked more, the others would wait for its vote.
+// leader sends in one batch. If it lacked more, the others would wait for its
+// vote.
 constexpr uint64_t kNearlyAll = 1000;
 
 // How long a new voter may be silent before the first warning, and the interval

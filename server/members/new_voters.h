@@ -12,17 +12,17 @@
 
 namespace strata::server {
 
-// Gives new voters their vote as soon as they have caught up
-// (server/state/new_voter.h); and learners too, with `auto_promote_learners`.
-// The leader does it. Bound to the member's loop.
+// On the leader, promotes new voters as soon as they have caught up
+// (server/state/new_voter.h); also other learners, with
+// `auto_promote_learners`. Bound to the member's loop.
 class NewVoters {
  public:
   // All outlive this object.
   NewVoters(MemberContext* member, Consensus* consensus, MemberChanges* changes)
       : member_(member), consensus_(consensus), changes_(changes) {}
 
-  // Looks at all learners now and then after each election timeout, for as long
-  // as this member leads in `term`. To be called once for each such term.
+  // Checks all learners now and after each election timeout, for as long as
+  // this member leads in `term`. Call once for each such term.
   void Watch(Term term);
 
  private:

@@ -14,7 +14,7 @@ namespace strata::server {
 namespace {
 
 // A refused peer dials again within a second, so an older greeting is from a
-// process that has gone.
+// process that has exited.
 constexpr Duration kGreetingLifetime = std::chrono::seconds(3);
 // Longer than a peer takes to notice that this member's last process has died.
 constexpr Duration kCopyPatience = std::chrono::seconds(10);

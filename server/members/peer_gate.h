@@ -31,7 +31,7 @@ class PeerGate final : public Handshake {
   Status Called(MemberId member, std::string_view greeting) override;
   bool Refuses(MemberId member) const override;
 
-  // Judges a greeting that came with a raft message.
+  // Checks a greeting that came with a raft message.
   Status Heard(MemberId member, const Greeting& theirs);
   // The admitted peers that send greetings.
   std::vector<MemberId> Admitted() const;
@@ -50,7 +50,7 @@ class PeerGate final : public Handshake {
     Keys keys = Keys::kUnchecked;
     int failed_comparisons = 0;
     bool connected = false;
-    // Since when it says that another process is this member.
+    // Since when the peer has reported another process as this member.
     std::optional<Time> sees_other_since;
   };
 

@@ -38,7 +38,7 @@ void Peers::Apply(const raft::ConfChange& change) {
   } else if (changed) {
     transport->SetPeer(changed->id, changed->peer_urls);
   } else {
-    // The removed member hears of its removal through this connection first.
+    // The removed member learns of its removal through this connection first.
     member_->timers.After(
         member_->options.election_timeout,
         [transport, gone = change.node] { transport->RemovePeer(gone); });

@@ -7,9 +7,9 @@
 
 namespace strata::server {
 
-// Tells the transport who the other members are, as the applied log says it;
-// and stops a member that finds itself removed. Bound to the member's loop, but
-// for Start. REQUIRES: the member has a transport.
+// Keeps the transport's peers in sync with the applied membership, and stops
+// this member if it is removed. Bound to the member's loop, except for Start.
+// REQUIRES: the member has a transport.
 class Peers {
  public:
   // `member` outlives this object.
@@ -19,11 +19,11 @@ class Peers {
   void Start();
   // A snapshot has brought another membership.
   void Replace(const snapshot::Membership& membership);
-  // A change of members has been applied.
+  // Call when a membership change has been applied.
   void Apply(const raft::ConfChange& change);
-  // This member has been removed from the cluster. It goes on for two election
-  // timeouts and then stops: if it leads, it may still have to commit its own
-  // removal.
+  // This member has been removed from the cluster. It keeps running for two
+  // election timeouts and then stops: if it leads, it may still have to commit
+  // its own removal.
   void RemoveSelf();
 
  private:

@@ -28,7 +28,7 @@ class Publisher {
   Publisher(MemberContext* member, Consensus* consensus)
       : member_(member), consensus_(consensus) {}
 
-  // Call once, before any request, unless the member is alone.
+  // Call once, before any request, unless this is the only member.
   void HoldRequests();
   // Proposes until the list is right. Bound to the member's loop.
   void Publish();

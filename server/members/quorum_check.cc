@@ -74,7 +74,7 @@ Status QuorumCheck::CheckRemove(MemberId id) const {
   if (rest.empty() || CountStarted(rest) < Quorum(rest.size())) {
     return errors::NotEnoughStarted();
   }
-  // The removal of a member that is down makes no quorum weaker.
+  // Removing a member that is down cannot endanger the quorum.
   if (id != member_->self && !member_->world.transport->Active(id)) {
     return Status::Ok();
   }
@@ -83,8 +83,8 @@ Status QuorumCheck::CheckRemove(MemberId id) const {
                                        : errors::UnhealthyCluster();
 }
 
-// etcd asks only that enough members have started. Here enough must also be up:
-// the cluster would count on the vote of a learner that has gone silent.
+// etcd requires only that enough members have started. Here enough must also be
+// up: the cluster would count on the vote of a learner that has gone silent.
 Status QuorumCheck::CheckPromote(MemberId id) const {
   if (!member_->options.strict_reconfig_check) return Status::Ok();
   const snapshot::Membership membership = member_->cluster.membership();

@@ -11,7 +11,7 @@
 
 namespace strata::server {
 
-// Refuses a change of members that could cost the cluster its quorum, as etcd's
+// Refuses a membership change that could cost the cluster its quorum, as etcd's
 // --strict-reconfig-check does. A member has started if the cluster knows its
 // name, and is up if its connections work. Without that option every check
 // passes. Thread-safe. REQUIRES: the member has a transport.

@@ -18,8 +18,7 @@ namespace strata::server {
 // A release of etcd: its major and minor number.
 using Release = std::array<int, 2>;
 
-// The release that "3.4", "3.4.0" or "3.4.0-rc.1" names; nothing if the text is
-// no version.
+// Parses "3.4", "3.4.0" or "3.4.0-rc.1"; nullopt for an invalid version.
 std::optional<Release> ParseRelease(std::string_view text);
 // The first version of the release: "3.4.0".
 std::string ToVersion(const Release& release);
@@ -27,8 +26,8 @@ std::string ToVersion(const Release& release);
 // The release of each other member, or the error from asking for it.
 using Releases = std::map<MemberId, StatusOr<MemberRelease>>;
 
-// Asks all other members. `done` is called on the member's loop when each has
-// answered or failed, or at once if there is nobody to ask. Any thread.
+// Queries all other members. `done` is called on the member's loop when each
+// has responded or failed, or immediately if there are none. Any thread.
 void AskReleases(MemberContext* member,
                  const std::function<void(const Releases&)>& done);
 

@@ -21,7 +21,7 @@ class AppliedPosition {
   AppliedPosition(MemberContext* member, engine::Store* store)
       : member_(member), store_(store) {}
 
-  // From now on `snapshotter` hears of what is applied.
+  // From now on `snapshotter` is notified of applied entries.
   void SetSnapshotter(Snapshotter* snapshotter) { snapshotter_ = snapshotter; }
 
   // The entry has been applied. After the last one of a batch the next two
@@ -30,7 +30,7 @@ class AppliedPosition {
     index_ = index;
     term_ = term;
   }
-  // Mends the tables if that is not done yet; stops the member if it fails.
+  // Repairs the tables if that is not done yet; stops the member if it fails.
   void MendTablesOrFail() {
     if (!tables_mended_) MendNowOrFail();
   }
@@ -49,7 +49,7 @@ class AppliedPosition {
   // later: applies the entries up to `last`, which the store already has, to
   // the membership only. The log is the only source of the membership.
   Status ReplayMembers(const DataDir& dir, LogIndex last);
-  // The state of a snapshot has taken the place of everything.
+  // Call when a snapshot has replaced the whole state.
   Status Replace(const raft::SnapshotMetadata& snapshot);
   // Makes the tables match the membership in the log
   // (server/directory/repair_tables.h). Does nothing until index() has caught

@@ -118,7 +118,7 @@ TEST_F(FullDiskTest, AQuotaThatTheFileSystemDoesNotReportIsFreedToo) {
   FillAndFreeTwice(kLargeBytes, 1, kDiskBytes / 2);
 }
 
-// The compaction copies every leaf, for which the reserve is too small at once.
+// The compaction copies every leaf, more than the reserve can hold at one time.
 TEST_F(FullDiskTest, EverySecondValueIsFreed) {
   ASSERT_EQ(node_.Open(), Status::Ok());
   Fill(kLargeBytes);

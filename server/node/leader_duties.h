@@ -11,9 +11,8 @@
 
 namespace strata::server {
 
-// Begins and ends what a member does only while it leads: it keeps the clock of
-// the leases, looks after the cluster's version, and gives new voters their
-// vote. Bound to the member's loop.
+// Starts and stops the leader-only tasks: expiring leases, updating the cluster
+// version, and promoting new voters. Bound to the member's loop.
 //
 // The duties begin when the first entry of the leader's own term is applied. By
 // then it knows all lease changes of earlier leaders, including revocations.
@@ -28,11 +27,11 @@ class LeaderDuties {
         version_(version),
         new_voters_(new_voters) {}
 
-  // This member was alone and kept the clock of the leases, which goes on: the
-  // leases do not get more time at its first election.
+  // This member has been expiring leases as a single member. Their timers
+  // continue, and are not extended at its first election.
   void KeepLeases() { keeps_leases_ = true; }
 
-  // What raft says of itself has changed.
+  // Call when raft's role or leader has changed.
   void LeaderChanged(const raft::SoftState& now);
   // An entry of this term has been applied.
   void Applied(Term term) {
@@ -51,7 +50,7 @@ class LeaderDuties {
 
   Term leading_in_;       // 0: this member does not lead
   MemberId leader_;       // 0: there is none
-  MemberId last_leader_;  // stays while there is none
+  MemberId last_leader_;  // kept while there is no leader
   bool keeps_leases_ = false;
 };
 

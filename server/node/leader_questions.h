@@ -16,15 +16,15 @@
 
 namespace strata::server {
 
-// Asks the leader for what only the leader knows. While there is no leader, or
-// the member asked no longer leads, retries for as long as etcd lets a request
-// take. Any thread.
+// Sends requests that only the leader can serve. While there is no leader, or
+// the target no longer leads, retries for as long as etcd lets a request take.
+// Any thread.
 class LeaderQuestions {
  public:
   template <typename Result>
   using Reply = std::function<void(StatusOr<Result>)>;
-  // Asks `leader`, which may be this member, and passes its answer on, or
-  // TimedOut after `timeout`. Called once for each try.
+  // Sends the request to `leader`, which may be this member, and forwards its
+  // response, or TimedOut after `timeout`. Called once per attempt.
   template <typename Result>
   using TryLeader = std::function<void(MemberId leader, Duration timeout,
                                        Reply<Result> answer)>;
@@ -33,8 +33,8 @@ class LeaderQuestions {
   LeaderQuestions(MemberContext* member, Consensus* consensus)
       : member_(member), consensus_(consensus) {}
 
-  // `reply` is called once, on any thread. If the member stops before there is
-  // an answer, it gets Stopped.
+  // `reply` is called once, on any thread. If the member stops first, it gets
+  // Stopped.
   template <typename Result>
   void Ask(TryLeader<Result> try_leader, Reply<Result> reply) {
     if (member_->world.leader_client == nullptr) {
@@ -60,7 +60,7 @@ class LeaderQuestions {
     Question() = default;
     Question(const Question&) = delete;
     Question& operator=(const Question&) = delete;
-    // A member that stops drops the question unanswered.
+    // A member that stops drops the request without a response.
     ~Question() {
       if (reply != nullptr) reply(errors::Stopped());
     }
@@ -74,7 +74,7 @@ class LeaderQuestions {
     Time give_up = {};
   };
 
-  // Whether the next leader, or the same one a little later, may say otherwise.
+  // Whether a retry, at the same or the next leader, may succeed.
   static bool MayChange(const Status& status) {
     return status.reason() == Reason::kNoLeader ||
            status.reason() == Reason::kNotLeader ||
@@ -82,8 +82,7 @@ class LeaderQuestions {
            status.reason() == Reason::kTimedOut;
   }
 
-  // A leader that does not answer is waited for no longer than it takes the
-  // others to elect another one.
+  // Waits for an unresponsive leader only as long as an election takes.
   template <typename Result>
   void Try(std::shared_ptr<Question<Result>> question) {
     const MemberId leader = consensus_->leader();

@@ -14,7 +14,7 @@ using std::chrono::seconds;
 
 class LeaderQuestionsTest : public testing::Test {
  protected:
-  // Asks for a number, which the leader `answer` gives or refuses.
+  // Requests a number, for which the leader returns `answer`.
   void Ask(const StatusOr<int>& answer) {
     answer_ = answer;
     questions_.Ask<int>(
@@ -72,7 +72,7 @@ TEST_F(LeaderQuestionsTest, WithoutALeaderItIsGivenUp) {
 TEST_F(LeaderQuestionsTest, AMemberThatStopsAnswers) {
   Ask(errors::NotLeader());
   member_.sim.RunFor(seconds(1));
-  member_.loop->Halt();  // drops what waits
+  member_.loop->Halt();  // drops pending tasks
   EXPECT_EQ(reply_->status(), errors::Stopped());
 }
 

@@ -19,9 +19,9 @@
 namespace strata::server {
 
 // Serves the lease requests that bypass the log. Only the leader knows how much
-// time a lease has left, so other members ask the leader, unless the replicator
-// has a LeaseKeeper.
-// Node's methods of the same names say what each does. Any thread.
+// time a lease has left, so other members forward them to it, unless the
+// replicator has a LeaseKeeper. Node's methods of the same names say what each
+// does. Any thread.
 class LeaseRequests {
  public:
   // All outlive this object.

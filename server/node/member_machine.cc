@@ -190,7 +190,7 @@ void MemberMachine::ApplyOne(const CommittedEntry& entry,
   duties_.Applied(entry.term);
 }
 
-// Damage in the store has halted this member. Any other ends it.
+// If damage in the store has not halted this member, it is fatal.
 Status MemberMachine::ReportDamage() {
   if (!IsHalted()) Fail(applier_.damage());
   return Undecided(applier_.damage());
@@ -241,7 +241,7 @@ void MemberMachine::Observe(const raft::Entry& entry) {
                        entry.data);
 }
 
-// Runs before the reply, after which the request is gone.
+// Runs before the reply, after which the request is destroyed.
 void MemberMachine::ObserveProposed(const CommittedEntry& entry) {
   if (entry.entry != nullptr) return Observe(*entry.entry);
   if (!applier_.damage().ok()) return;
@@ -285,7 +285,7 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
   if (status.ok() && !stored) status = CheckCommand(command, entry.index);
   if (!status.ok()) return Fail(status);
   if (stored) {
-    // The store says nothing of the cluster's members: only the log does.
+    // The membership comes only from the log, not from the store.
     status = member_->cluster.Apply(command, /*store=*/nullptr);
     if (!status.ok()) Fail(status);
     return;
@@ -313,8 +313,8 @@ void MemberMachine::ApplyLogged(const raft::Entry& entry,
   });
 }
 
-// Takes from the quota what the request may add, and returns whether there was
-// room for it.
+// Charges the request's possible growth to the quota, and returns whether it
+// fit.
 bool MemberMachine::TakeRoom(const etcdserverpb::InternalRaftRequest& request) {
   const uint64_t cost = QuotaCost(request);
   if (cost == 0) return true;
@@ -323,10 +323,10 @@ bool MemberMachine::TakeRoom(const etcdserverpb::InternalRaftRequest& request) {
   return has_room;
 }
 
-// Members may have different quotas and must stay alike, so all of them apply
-// what was decided, and its client gets the result. A member without room
-// raises the alarm, which is an entry too: after it, all members refuse what
-// adds data.
+// Members may have different quotas but must not diverge, so all of them apply
+// a committed entry, and its client gets the result. A member that is over its
+// quota raises the alarm, which is an entry too: after it, all members reject
+// requests that add data.
 void MemberMachine::Answer(
     bool had_room, StatusOr<ApplyResult> result,
     const std::function<void(StatusOr<ApplyResult>)>& reply) {

@@ -11,8 +11,8 @@
 
 namespace strata::server {
 
-// How a member opens a store, at its start and when a snapshot has come.
-// `member` outlives the store.
+// The options with which a member opens a store, at startup and after receiving
+// a snapshot. `member` outlives the store.
 engine::StoreOptions MakeStoreOptions(MemberContext* member);
 
 // The store of a member.

@@ -36,14 +36,13 @@ struct FollowerState {
   std::string version = {};  // the member's release; empty: not known yet
 };
 
-// One member: the place where engine, log, snapshot and replication meet. The
-// API of everything above (rpc/ and strata.h): change through Propose, read
+// One member: combines the engine, log, snapshots and replication. It is the
+// API for all layers above (rpc/ and strata.h): write through Propose, read
 // through ReadIndex and store().
 //
-// Opening finds or makes `data_dir`/member/{wal,snap/db} as etcd lays it out,
-// takes its locks, replays the log, and is ready to serve when it returns. A
-// directory this version cannot honour is an error that names what it is, and
-// nothing in it is changed.
+// Open finds or creates `data_dir`/member/{wal,snap/db} in etcd's layout, locks
+// it, replays the log, and is ready to serve when it returns. A directory that
+// this version cannot use is left unchanged, and the error says why.
 class Node {
  public:
   static StatusOr<std::unique_ptr<Node>> Open(const NodeOptions& options,
@@ -52,8 +51,8 @@ class Node {
 
   // Any thread. Sets the request's header id. `request` is borrowed, and must
   // not change, until `reply` has returned; `reply` is called exactly once, on
-  // the node's loop or, for a request refused at once, on the caller's thread.
-  // Validate first: server/state/validate.h.
+  // the node's loop or, for a request rejected immediately, on the caller's
+  // thread. Validate first: server/state/validate.h.
   void Propose(etcdserverpb::InternalRaftRequest* request,
                std::function<void(StatusOr<ApplyResult>)> reply) {
     ProposeWithSync(request, std::nullopt, std::move(reply));
@@ -86,17 +85,17 @@ class Node {
 
   // --- leases; any thread ---
 
-  // An id for a lease whose client leaves the choice to us.
+  // Generates an ID for a lease whose client did not choose one.
   virtual LeaseId NewLeaseId() = 0;
-  // Gives the lease its full time again and replies with that time in seconds.
-  // NotFound if the lease has ended; its keys are then gone. While there is no
+  // Resets the lease's TTL and replies with it in seconds. NotFound if the
+  // lease has expired; its keys are then already deleted. While there is no
   // leader or it does not respond, retries for as long as a request may take.
   virtual void RenewLease(LeaseId id,
                           std::function<void(StatusOr<int64_t>)> reply) = 0;
   // The lease's remaining time; NotFound if it has ended, even if its keys
   // still exist. FailedPrecondition "not leader" unless this member leads.
   virtual StatusOr<Duration> LeaseTimeLeft(LeaseId id) const = 0;
-  // Lets the lease end after `left` at the latest. For a single member.
+  // Makes the lease expire after `left` at the latest. For a single member.
   virtual void ShortenLease(LeaseId id, Duration left) = 0;
   // Asks the leader to describe the lease, retrying as RenewLease does.
   virtual void DescribeLease(
@@ -105,8 +104,8 @@ class Node {
   // Returns all leases; on the leader they are sorted by expiry.
   virtual std::vector<LeaseId> Leases() const = 0;
 
-  // --- the cluster's members; any thread ---
-  // Refusals are etcd's. Unimplemented without a transport.
+  // --- membership; any thread ---
+  // Errors match etcd's. Unimplemented without a transport.
 
   using MembersReply = std::function<void(StatusOr<snapshot::Membership>)>;
   // Adds a member at these URLs. As in etcd, its id is derived from the URLs
@@ -128,16 +127,16 @@ class Node {
   void PromoteMember(MemberId id, MembersReply reply) {
     Promote({.id = id}, std::move(reply));
   }
-  // The others, as this member knows them; none if it does not lead. `done` is
+  // Describes the other members; empty unless this member leads. `done` is
   // called on the node's loop.
   virtual void DescribeFollowers(
       std::function<void(const std::vector<FollowerState>&)> done) = 0;
-  // This member, the leader, hands over to `to`.
+  // Transfers leadership from this member, the leader, to `to`.
   virtual void MoveLeader(MemberId to,
                           std::function<void(const Status&)> done) = 0;
 
-  // --- going back to the release before; any thread ---
-  // A target is "3.4" or "3.4.0". Refusals are etcd's.
+  // --- downgrade; any thread ---
+  // A target is "3.4" or "3.4.0". Errors match etcd's.
 
   virtual void ValidateDowngrade(const std::string& target,
                                  std::function<void(const Status&)> done) = 0;
@@ -154,7 +153,7 @@ class Node {
   virtual Status CheckDamage() const = 0;
 
   // The error that puts get because of a full disk, here or on so many members
-  // that the others are no quorum; OK if there is none. Any thread.
+  // that the others are not a quorum; OK if there is none. Any thread.
   virtual Status CheckDiskSpace() const = 0;
 
   virtual Auth* auth() = 0;            // users and roles
@@ -162,7 +161,7 @@ class Node {
   // Notified of every applied change. Its streams must end before the node.
   virtual engine::WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;
-  // False for a learner that becomes a voter by itself.
+  // False for a learner that is promoted automatically.
   virtual bool is_learner() const = 0;
   virtual ClusterId cluster_id() const = 0;
   // Empty for a node without a transport or an observer. Any thread.

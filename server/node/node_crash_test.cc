@@ -1,5 +1,5 @@
-// A whole node loses power at every disk operation of its life: the making of
-// the directory, puts, backend commits, rotations, raft snapshots, restarts.
+// Simulates a power loss at every disk operation of a node: creating the
+// directory, puts, backend commits, rotations, raft snapshots and restarts.
 #include <gtest/gtest.h>
 
 #include <algorithm>
@@ -33,7 +33,7 @@ void Configure(SimNode* node, BackendKind backend) {
   options.backend = backend;
 }
 
-// Puts until something fails; how many were acknowledged in all.
+// Puts until one fails. Returns the total number acknowledged.
 int64_t Work(SimNode* node, int64_t begin, int64_t end) {
   for (int64_t i = begin; i < end; ++i) {
     const StatusOr<Revision> put = node->Put(KeyOf(i), ValueOf(i));
@@ -44,8 +44,8 @@ int64_t Work(SimNode* node, int64_t begin, int64_t end) {
   return end;
 }
 
-// The life that is cut short: opened, worked, killed, opened and worked again.
-// How many puts were acknowledged.
+// The workload: open, write, kill, open and write again. Returns the number of
+// acknowledged puts.
 int64_t Live(FakeEnv* env, BackendKind backend, bool fsync) {
   SimNode node(env);
   Configure(&node, backend);
@@ -56,8 +56,8 @@ int64_t Live(FakeEnv* env, BackendKind backend, bool fsync) {
   return Work(&node, 30, 40);
 }
 
-// Empty if all that was acknowledged is there, whole, and besides it at most
-// the put that was under way; and if the node goes on from there.
+// Returns "" if all acknowledged puts are intact, at most the put in flight was
+// added, and the node can continue.
 std::string Violation(FakeEnv* env, BackendKind backend, int64_t acknowledged) {
   SimNode node(env);
   Configure(&node, backend);
@@ -80,7 +80,7 @@ std::string Violation(FakeEnv* env, BackendKind backend, int64_t acknowledged) {
   return "";
 }
 
-// The first violation after any of the ways in which the power loss can end.
+// Returns the first violation among all outcomes of the power loss.
 std::string ViolationAfter(const FakeEnv& env, BackendKind backend,
                            int64_t acknowledged) {
   const size_t things = std::min(env.UnsyncedThings(), kMaskedThings);
@@ -134,7 +134,7 @@ TEST(NodeCrash, NothingAcknowledgedIsLostOverLeveldb) {
   EXPECT_GT(outcome.points, 100u);
 }
 
-// The planted bug: what is acknowledged was never synced.
+// An injected bug: acknowledged writes are never synced.
 TEST(NodeCrash, FindsAnAcknowledgementBeforeTheSync) {
   EXPECT_NE(LosePowerEverywhere(BackendKind::kBtree, /*fsync=*/false).violation,
             "");

@@ -42,7 +42,7 @@ class NodeTest : public testing::Test {
       ASSERT_TRUE(revision.ok()) << revision.status();
     }
   }
-  // A directory of a stopped node, its backend changed by `change`.
+  // Stops the node, and modifies its backend with `change`.
   void ChangeBackend(const std::function<void(engine::Batch*)>& change) {
     node_.Kill();
     BtreeOptions options;
@@ -55,7 +55,7 @@ class NodeTest : public testing::Test {
     ASSERT_TRUE((*backend)->Write(batch).ok());
     ASSERT_TRUE((*backend)->Sync().ok());
   }
-  // The log of a stopped node, with one more entry.
+  // Stops the node, and appends an entry to its log.
   void AppendEntry(raft::EntryType type, std::string data) {
     node_.Kill();
     WalContent content;
@@ -138,7 +138,7 @@ TEST_F(NodeTest, ReleasesOldSegmentsAndStartsFromTheSnapshot) {
   EXPECT_EQ(node_->membership().cluster_version, "3.5.0");
 }
 
-// As etcd: 0 is all of them.
+// As in etcd, 0 keeps all.
 TEST_F(NodeTest, KeepsAllSegmentsAndSnapshotsIfAskedTo) {
   node_.options().snapshot_count = 50;
   node_.options().snapshot_catch_up_entries = 10;
@@ -159,7 +159,7 @@ TEST_F(NodeTest, KeepsAllSegmentsAndSnapshotsIfAskedTo) {
   }
 }
 
-// As etcd: 0 is the default. It is not a snapshot for each entry.
+// As in etcd, 0 means the default, not a snapshot per entry.
 TEST_F(NodeTest, TakesASnapshotAfterTheDefaultsEntriesIfNoNumberIsGiven) {
   node_.options().snapshot_count = 0;
   node_.options().snapshot_catch_up_entries = 0;
@@ -171,7 +171,7 @@ TEST_F(NodeTest, TakesASnapshotAfterTheDefaultsEntriesIfNoNumberIsGiven) {
   }
 }
 
-// Raft had no use for them: this member was quicker than they.
+// Raft ignored these snapshots, because this member had already caught up.
 TEST_F(NodeTest, RemovesDatabasesThatCameTooLate) {
   node_.options().snapshot_count = 50;
   ASSERT_TRUE(node_.Open().ok());
@@ -190,7 +190,7 @@ TEST_F(NodeTest, RemovesDatabasesThatCameTooLate) {
   EXPECT_TRUE(env_.Exists(path(LogIndex(1'000'000), "")));
 }
 
-// Large entries fill the log long before they are many.
+// Large entries fill the log long before they reach the count.
 TEST_F(NodeTest, TakesASnapshotAfterSoManyBytesOfTheLog) {
   const auto snapshots = [this] {
     const auto names = env_.List("data/member/snap").value();
@@ -265,8 +265,8 @@ TEST_F(NodeTest, RefusesEntriesItCannotApply) {
   ExpectRefusedAndUntouched("strata has no v2 API");
 }
 
-// Earlier versions, and etcd, logged these and ended with them, at each start
-// again.
+// etcd and earlier Strata versions logged these, and then crashed at every
+// start.
 TEST_F(NodeTest, StartsOnALogThatEndedEarlierVersions) {
   InternalRaftRequest alarm;
   alarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
@@ -321,7 +321,8 @@ TEST_F(NodeTest, KeepsTheLevelOfTheDirectory) {
   ExpectRefusedAndUntouched("cluster cannot be downgraded");
 }
 
-// As etcd's members do, the older ones when their cluster's version changes.
+// Like etcd members, which in older releases write it when the cluster version
+// changes.
 TEST_F(NodeTest, WritesTheStorageVersionFrom36On) {
   const auto written = [this] {
     return *node_->store()->Get(engine::Table::kMeta, "storageVersion");
@@ -333,7 +334,7 @@ TEST_F(NodeTest, WritesTheStorageVersionFrom36On) {
   EXPECT_EQ(written(), "3.6.0");
   ChangeBackend([](engine::Batch* batch) {
     batch->Erase(engine::Table::kMeta,
-                 "storageVersion");  // earlier versions of ours
+                 "storageVersion");  // earlier Strata versions
   });
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(written(), "3.6.0");
@@ -380,7 +381,7 @@ TEST_F(NodeLeaseTest, KeysGoWhenTheirLeaseEnds) {
   ASSERT_TRUE(PutWithLease("a", 7).ok());
   ASSERT_TRUE(PutWithLease("c", 8).ok());
   ASSERT_TRUE(PutWithLease("d", 7).ok());
-  ASSERT_TRUE(node_.Put("d", "free").ok());  // hangs on it no more
+  ASSERT_TRUE(node_.Put("d", "free").ok());  // detached from the lease
   const Revision before = node_->store()->revision();
   node_.RunFor(std::chrono::milliseconds(9900));
   EXPECT_TRUE(node_.Get("a").has_value());
@@ -393,7 +394,7 @@ TEST_F(NodeLeaseTest, KeysGoWhenTheirLeaseEnds) {
   EXPECT_EQ(node_->Leases(), std::vector{LeaseId(8)});
 }
 
-// At every stage: in the log alone, and in the backend.
+// At every stage: only in the log, and in the backend.
 TEST_F(NodeLeaseTest, LeasesAndTheirKeysSurviveARestart) {
   for (const auto rest :
        {Duration::zero(), Duration(std::chrono::seconds(1))}) {
@@ -418,7 +419,7 @@ TEST_F(NodeLeaseTest, LeasesAndTheirKeysSurviveARestart) {
   }
 }
 
-// Over a restart only if it is asked for, or the level says so.
+// A checkpoint survives a restart only if an option or the level enables that.
 TEST_F(NodeLeaseTest, WhatIsLeftAtACheckpoint) {
   node_.options().lease_checkpoints = true;
   for (const bool persisted : {false, true}) {
@@ -455,7 +456,7 @@ TEST_F(NodeLeaseTest, ARenewedLeaseStays) {
 
 class NodeAlarmTest : public NodeTest {
  protected:
-  // The alarms that the answer names.
+  // Returns the number of alarms in the response.
   size_t Alarm(etcdserverpb::AlarmRequest::AlarmAction action,
                etcdserverpb::AlarmType type, uint64_t member = 1) {
     InternalRaftRequest request;
@@ -504,7 +505,7 @@ TEST_F(NodeAlarmTest, UnderNoSpaceOnlyWhatAddsDataIsRefused) {
   EXPECT_TRUE(Txn(false).ok());
   EXPECT_TRUE(Delete("k").ok());
   EXPECT_TRUE(Compact(2).ok());
-  // Raised it stays, through a restart from the log and from the backend.
+  // The alarm survives restarts from the log and from the backend.
   for (int i = 0; i < 2; ++i) {
     ASSERT_TRUE(node_.Open().ok());
     EXPECT_EQ(node_->alarms().size(), 2u);
@@ -528,7 +529,7 @@ TEST_F(NodeAlarmTest, UnderCorruptNearlyAllIsRefused) {
     EXPECT_EQ(status.code(), Code::kDataLoss);
   }
   EXPECT_EQ(node_.Get("k"), "v");
-  EXPECT_TRUE(node_.fatal().ok());  // a refusal, no damage met
+  EXPECT_TRUE(node_.fatal().ok());  // a rejection, not damage
   Alarm(kDeactivate, etcdserverpb::CORRUPT);
   EXPECT_TRUE(node_.Put("k", "w").ok());
 }
@@ -547,7 +548,7 @@ TEST_F(NodeAlarmTest, TheQuotaRaisesTheAlarm) {
   EXPECT_LT(puts, 110);
   ASSERT_EQ(node_->alarms().size(), 1u);
   EXPECT_EQ(node_->alarms()[0].member, node_->member_id());
-  // Deleting and compacting makes room; then the alarm can be cleared.
+  // Deleting and compacting frees space; then the alarm can be cleared.
   for (int i = 1; i < puts; ++i) {
     ASSERT_TRUE(Delete("k" + std::to_string(i)).ok());
   }

@@ -13,8 +13,8 @@
 
 namespace strata::server {
 
-// The requests that a member makes without a client: it ends leases, records
-// what is left of them, compacts, and reports damage. Any thread.
+// The requests that a member makes without a client: it revokes expired leases,
+// checkpoints their remaining TTL, compacts, and reports damage. Any thread.
 class OwnRequests {
  public:
   // All outlive this object.

@@ -125,8 +125,8 @@ void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
   });
 }
 
-// Whatever is logged must be applied in the end. So a request is refused here
-// while applying takes too long. Large requests are refused first, so that a
+// Every logged entry must eventually be applied, so requests are rejected here
+// while applying takes too long. Large requests are rejected first, so that a
 // flood of them leaves space for small ones.
 Status Proposals::CheckLoad(uint64_t memtable_bytes,
                             uint64_t request_bytes) const {

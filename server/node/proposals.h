@@ -31,12 +31,13 @@ namespace strata::server {
 // exceeds the quota or the disk, or if the backlog is too long. Any thread,
 // except for the methods that Consensus binds to the loop.
 //
-// Every put comes through here, so what Propose needs is in this object itself.
+// Every put passes through here, so this object holds the state that Propose
+// needs.
 class Proposals final : public Consensus {
  public:
   using Reply = std::function<void(StatusOr<ApplyResult>)>;
-  // Replaces the replicator by one that can change the members.
-  // Calls back at once or on the loop.
+  // Replaces the replicator by one that can change the members. Calls back
+  // immediately or on the loop.
   using Grow = std::function<void(std::function<void(const Status&)> done)>;
 
   // All outlive this object.
@@ -47,7 +48,7 @@ class Proposals final : public Consensus {
   // another replicator takes over.
   void Start(Replicator* replicator) { replicator_ = replicator; }
 
-  // Node::Propose. `required_term`: as for ProposeOwn; 0 for what clients ask.
+  // Node::Propose. `required_term`: as for ProposeOwn; 0 for client requests.
   void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
                Reply reply, std::optional<bool> sync = std::nullopt);
   // If no limit would make Propose refuse or delay `write`, encodes it into

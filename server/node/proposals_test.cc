@@ -15,7 +15,7 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// Keeps what is proposed.
+// Records the proposals.
 class FakeReplicator final : public Replicator {
  public:
   Capabilities capabilities() const override { return {}; }
@@ -48,7 +48,7 @@ class ProposalsTest : public testing::Test {
     request.mutable_put()->set_value(std::string(bytes, 'v'));
     return request;
   }
-  // What is answered at once; OK if the request is in the log's hands.
+  // Returns the immediate error; OK if the request reached the replicator.
   Status Propose(InternalRaftRequest* request) {
     Status answer;
     proposals_.Propose(Term(), request,

@@ -9,7 +9,7 @@
 
 namespace strata::server {
 
-// A member's quota, and the room left in it. A small value type, tied to one
+// A member's quota, and how much of it is left. A small value type, tied to one
 // store; any thread.
 class QuotaRoom {
  public:
@@ -23,10 +23,10 @@ class QuotaRoom {
   // Negative: there is no limit.
   int64_t bytes() const { return bytes_; }
 
-  // How many bytes of live data may be added. What counts is the data and not
-  // the space that the file takes, and data that is not flushed yet counts too:
-  // `memtable_bytes` is what the store's memtable_bytes() has just said.
-  // Compressed rows count with their plain size.
+  // How many bytes of live data may be added. The quota counts data, including
+  // unflushed data, not the file's size. `memtable_bytes` is the store's
+  // current memtable_bytes(). Compressed rows count with their uncompressed
+  // size.
   uint64_t Left(uint64_t memtable_bytes) const {
     if (bytes_ < 0) return UINT64_MAX;
     const engine::BackendSizes sizes = store_->Sizes();

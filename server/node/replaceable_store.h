@@ -13,8 +13,8 @@
 namespace strata::server {
 
 // A store whose whole content can be replaced by another member's snapshot
-// while calls go on: each call sees either the old content or the new. A read
-// result stays valid as long as the caller holds it.
+// concurrently with calls: each call sees either the old content or the new. A
+// read result stays valid as long as the caller holds it.
 //
 // Reads may come from any thread. Changes, Abandon and Replace are bound to the
 // apply thread.
@@ -23,11 +23,11 @@ class ReplaceableStore final : public engine::Store {
   explicit ReplaceableStore(std::unique_ptr<engine::Store> store)
       : current_(std::move(store)), store_(current_) {}
 
-  // Ends the background work of the old content, and tells whoever waited for
-  // it. To be called before the files of that content are touched.
+  // Cancels the old content's background work, and notifies its waiters. Call
+  // before that content's files are touched.
   void Abandon() override { current_->Abandon(); }
-  // Takes the new content. The old one stays in memory until nobody reads it
-  // and DropOld() has been called.
+  // Switches to the new content. The old one stays in memory until it has no
+  // readers and DropOld() has been called.
   void Replace(std::unique_ptr<engine::Store> next);
   void DropOld();
 
@@ -110,7 +110,7 @@ class ReplaceableStore final : public engine::Store {
 
   mutable Mutex mutex_;
   std::shared_ptr<engine::Store> store_
-      GUARDED_BY(mutex_);  // current_, for the others
+      GUARDED_BY(mutex_);  // current_, for other threads
   std::shared_ptr<engine::Store> old_ GUARDED_BY(mutex_);
   Revision held_from_ GUARDED_BY(mutex_);
   Revision gone_before_ GUARDED_BY(mutex_);

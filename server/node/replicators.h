@@ -64,8 +64,8 @@ class Replicators {
   // Blocks; not on the loop.
   Status AwaitStart();
 
-  // Calls `done` when others can be added to this member: at once if it has
-  // raft, else on the loop after it has gone over. Any thread.
+  // Calls `done` when members can be added: immediately if this member uses
+  // raft, otherwise on the loop after it has switched to raft. Any thread.
   void Grow(std::function<void(const Status&)> done);
 
   // Stops the replicator. A leader first transfers its leadership, so that the

@@ -84,7 +84,7 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<engine::Store> store,
                    snapshot::DecodeV2Store(snapshot.data));
   member_->cluster.Replace(membership, snapshot.metadata.conf_state);
   state_.peers->Replace(membership);
-  // Restore auth first, before anybody can read the keys that it protects.
+  // Restore auth first, before the keys that it protects become readable.
   RETURN_IF_ERROR(state_.auth->Restore(*store));
   ReplaceableStore* const current = state_.store;
   current->Replace(std::move(store));

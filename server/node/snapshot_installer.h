@@ -19,16 +19,16 @@
 
 namespace strata::server {
 
-// Replaces the whole state of this member by that of a snapshot which another
-// member has sent. Bound to the member's loop.
+// Replaces this member's whole state with a snapshot from another member. Bound
+// to the member's loop.
 //
-// The old content is read while the new one is opened on the flusher, which
-// takes long for a large one. After a crash at any point the log knows of the
-// snapshot, and the next open finds its database under one of two names: that
-// of an incoming database or that of the member's own.
+// The old content stays readable while the new one is opened on the flusher,
+// which is slow for a large one. After a crash at any point the log records the
+// snapshot, and the next open finds its database under either the incoming name
+// or the regular one.
 class SnapshotInstaller {
  public:
-  // What a snapshot replaces; all outlive the installer.
+  // The state that a snapshot replaces; all of it outlives the installer.
   struct State {
     ReplaceableStore* store = nullptr;
     Alarms* alarms = nullptr;
@@ -47,7 +47,7 @@ class SnapshotInstaller {
                std::function<void(const Status&)> done);
 
  private:
-  // On the flusher. Fills in the data of a snapshot that came without.
+  // On the flusher. Fills in the snapshot's data if that is missing.
   StatusOr<std::unique_ptr<engine::Store>> Open(raft::Snapshot* snapshot);
   Status Adopt(std::unique_ptr<engine::Store> store,
                const raft::Snapshot& snapshot);

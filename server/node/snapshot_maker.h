@@ -13,9 +13,8 @@
 
 namespace strata::server {
 
-// Makes the snapshots that a member which is far behind gets from this one:
-// etcd's snapshot message, and the database of the same entry. Bound to the
-// member's loop.
+// Creates snapshots for members that are far behind: etcd's snapshot message,
+// and the database at the same entry. Bound to the member's loop.
 class SnapshotMaker {
  public:
   // All outlive this object.
@@ -23,9 +22,9 @@ class SnapshotMaker {
                 engine::Store* store)
       : member_(member), consensus_(consensus), store_(store) {}
 
-  // ReplicatedMachine::MakeSnapshot. What is sent is what the backend has after
-  // a flush, so it has at least the entries that are applied now.
-  // REQUIRES: the tables are mended (AppliedPosition).
+  // ReplicatedMachine::MakeSnapshot. Sends the backend's content after a flush,
+  // so it includes all entries that are applied now. REQUIRES: the tables are
+  // repaired (AppliedPosition).
   void Make(raft::Message message,
             std::function<void(StatusOr<OutgoingSnapshot>)> done);
 

@@ -293,7 +293,7 @@ Status Admissions::CheckTurn(const Case& pending) {
   if (pending.old && admitted_.contains(name)) {
     return UnavailableError(name + " has just been replaced");
   }
-  // Replacing a learner does not change who is missing from the voters.
+  // Replacing a learner does not change which voters are missing.
   if (pending.old && pending.old->is_learner) return Status::Ok();
   for (const auto& [id, answer] : pending.answers) {
     const snapshot::MemberRecord& member = pending.membership.members.at(id);

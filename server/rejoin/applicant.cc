@@ -27,7 +27,7 @@ void AddUnlessKnown(const Urls& urls, std::vector<Urls>* members) {
   }
 }
 
-// Why a peer that runs no node keeps this member from going on.
+// Why a peer that runs no node keeps this member from proceeding.
 std::string Obstacle(const StatusOr<PeerState>& answer) {
   if (!answer.ok()) return "does not answer: " + answer.status().message();
   if (answer->condition == Condition::kForeign) {
@@ -94,12 +94,12 @@ void Applicant::Dialed(const Urls& urls) {
   if (!urls.empty() && callers_.size() < kMaxCallers) {
     return AddUnlessKnown(urls, &callers_);
   }
-  // A caller that cannot be asked still shows that a cluster exists.
+  // A caller that cannot be queried still shows that a cluster exists.
   listen_until_ = context_->deps.loop->Now() + kListenTime;
   dialed_by_unknown_ = true;
 }
 
-// Asks the listed peers first, so that their answers line up with listed_.
+// Queries the listed peers first, so that their responses line up with listed_.
 void Applicant::Poll() {
   if (options_.deadline && context_->deps.loop->Now() >= *options_.deadline) {
     return done_(Status::Ok());
@@ -122,9 +122,9 @@ void Applicant::Wait(const std::string& reason) {
   strand_.After(quarter + quarter * jitter / 100, [this] { Poll(); });
 }
 
-// Whether the cluster of a running member that is not listed is not this
-// member's. It may dial only because an address was reused, so it must also
-// have one of the listed peers.
+// Whether a running member that is not listed belongs to another cluster. It
+// may be dialing a reused address, so its cluster must also contain one of the
+// listed peers.
 bool Applicant::IsStranger(const PeerState& caller) const {
   if (caller.members.empty()) return false;
   if (MayFound() && !listed_.empty() && !HasListed(caller.members)) return true;

@@ -36,7 +36,7 @@ struct OpenNode {
   Loop* worker = nullptr;
 };
 
-// What the parts of a Rejoin share. Bound to deps.loop.
+// The state that the parts of a Rejoin share. Bound to deps.loop.
 struct Context {
   Context(const NodeOptions& node_options, const Deps& given);
 

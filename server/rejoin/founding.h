@@ -8,7 +8,7 @@
 
 namespace strata::server::rejoin {
 
-// What a member does once it knows that all listed members are empty.
+// A member's action once it knows that all listed members are empty.
 struct Founding {
   enum class Action {
     kFound,     // founds an empty cluster

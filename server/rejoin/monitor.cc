@@ -87,8 +87,9 @@ void Monitor::EndUsedInvitations() {
   }
 }
 
-// An alarm does not prove who is wrong: the periodic check blames a follower
-// whenever it differs from the leader. So each member compares for itself.
+// An alarm does not prove which member is wrong: the periodic check blames a
+// follower whenever it differs from the leader. So each member compares for
+// itself.
 void Monitor::Compared(const HashVote& vote) {
   const std::vector<MemberId> alarms = CorruptMembers(*open_.node);
   minority_votes_ = vote.in_minority && !alarms.empty()

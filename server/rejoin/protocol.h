@@ -13,7 +13,7 @@
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
 
-// What members tell each other so that one of them can rejoin. README.md
+// The messages that members exchange so that one of them can rejoin. README.md
 // explains why the exchange is safe.
 namespace strata::server::rejoin {
 

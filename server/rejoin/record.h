@@ -13,7 +13,7 @@
 
 namespace strata::server::rejoin {
 
-// How far this directory has come in finding its place in a cluster.
+// This directory's progress in joining a cluster.
 struct Record {
   enum class Phase {
     kNone,     // there is no record
@@ -38,7 +38,7 @@ struct Record {
   bool learner = false;  // see Application::learner
   std::string damage = {};
   // The leader has agreed to replace the damaged member, so the removal of its
-  // id is no longer taken for an operator's.
+  // id is not attributed to an operator.
   bool agreed = false;
   // The log lacks entries that the member acknowledged: it must not vote again.
   bool forgetful = false;
@@ -74,8 +74,8 @@ class RecordFile {
   Record record_;
 };
 
-// What operators have ordered for this directory, so that each order acts once.
-// Unlike the Record, it outlasts a rejoin and needs no --auto-rejoin.
+// The operator's commands that this directory has executed, so that each acts
+// once. Unlike the Record, it outlasts a rejoin and needs no --auto-rejoin.
 struct Orders {
   bool force_flag_used = false;  // the last start had --force-new-cluster
   std::vector<std::string> recovery_ids = {};  // used ones, the oldest first

@@ -20,7 +20,7 @@ class Admissions;
 class Applicant;
 class Monitor;
 
-// What is known when a member starts.
+// The inputs to a member's start.
 struct Start {
   // Why the previous node of this process ended; OK if there was none.
   Status failure = {};
@@ -87,12 +87,12 @@ class Rejoin {
   Strand strand_;
 };
 
-// Whether to start again after this failure of a node. Prepare then tells a
-// removal that the member asked for from an operator's.
+// Whether to start again after this failure of a node. Prepare then
+// distinguishes a removal that the member requested from an operator's.
 bool MayHeal(const Status& failure);
 
 // Describes a running member. Those without the option respond too, so that
-// others do not take them for etcd. Any thread.
+// others do not mistake them for etcd. Any thread.
 PeerState DescribeNode(const Node& node);
 // The reply of such a member to an application.
 Status RejoinDisabledError();

@@ -11,12 +11,13 @@
 #include "server/rejoin/protocol.h"
 #include "server/rejoin/strand.h"
 
-// Queries of several members at once. Each `done` runs on the strand.
+// Concurrent queries of several members. Each `done` runs on the strand.
 namespace strata::server::rejoin {
 
 using Answers = std::vector<StatusOr<PeerState>>;
 
-// Asks each of `members` to describe itself. The answers are in the same order.
+// Asks each of `members` to describe itself. The responses are in the same
+// order.
 void Survey(Network* network, const Strand& strand,
             const std::vector<Urls>& members,
             const std::function<void(const Answers&)>& done);

@@ -38,7 +38,7 @@ class DiskReserve final : public LogSpace {
     std::function<void()> became_low = nullptr;
   };
 
-  // What is reported for a disk whose free space is unknown or larger.
+  // The value reported for a disk whose free space is unknown or larger.
   static constexpr int64_t kPlenty = int64_t{1} << 50;
 
   // Adopts the file of an earlier process, if there is one. Changes nothing.

@@ -74,14 +74,14 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   struct Sizes {
     int64_t segment = 0;
     int64_t unit = 0;  // the thresholds are multiples of it
-    // What the backend may have to copy before it frees anything.
+    // The bytes that the backend may have to copy before it frees anything.
     int64_t copied = 0;
     int64_t copies = 0;  // but no more than this many times its live data
     bool log_releases = false;
     bool log_elsewhere = false;  // --wal-dir is set
     bool may_shrink = false;
   };
-  // What the last sample of keys showed.
+  // The result of the last sample of keys.
   struct KeySample {
     uint64_t keys = 0;  // in the store at that time
     int64_t mean_bytes = 0;

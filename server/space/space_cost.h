@@ -16,7 +16,7 @@ int64_t SpaceCost(const etcdserverpb::InternalRaftRequest& request,
 // The same for a request that stores `records` keys or leases.
 int64_t SpaceCost(int64_t records, uint64_t encoded_bytes);
 
-// What a log entry does to the disk. An entry that is no request does nothing.
+// A log entry's effect on disk space. An entry without a request has none.
 struct EntryEffect {
   int64_t cost = 0;  // see SpaceCost
   bool compacts = false;

@@ -53,7 +53,7 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
 
   // The error for requests that add data, or OK.
   Status Check() const;
-  // The error for all requests, which could not be answered here, or OK.
+  // The error for all requests, which could not be served here, or OK.
   Status CheckStall() const;
   bool stalled(Stall stall) const {
     return (stalls_.load() & static_cast<int>(stall)) != 0;
@@ -88,7 +88,8 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
 
   std::optional<SpaceClaim> Claim(int64_t cost);
   Status NoSpaceHere() const;
-  // Answers the first waiter; false if there is none or it has to wait on.
+  // Resumes the first waiter. Returns false if there is none, or it must keep
+  // waiting.
   bool ResumeFirst();
   void Poll();
 

@@ -156,8 +156,9 @@ StatusOr<ApplyResult> Applier::RevokeLease(LeaseId id) {
   return ApplyResult();
 }
 
-// The remaining times are for the next leader; this leader's clock goes on. As
-// in etcd, the request stops at the first lease that no longer exists.
+// The remaining times are for the next leader; this leader's timers keep
+// running. As in etcd, the request stops at the first lease that no longer
+// exists.
 StatusOr<ApplyResult> Applier::CheckpointLeases(
     const etcdserverpb::LeaseCheckpointRequest& request) {
   for (const etcdserverpb::LeaseCheckpoint& lease : request.checkpoints()) {

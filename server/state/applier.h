@@ -33,8 +33,8 @@ struct AppliedTo {
 };
 
 // Turns log entries into changes of the store and the cluster: one switch, the
-// same for an entry just proposed and for one replayed. Deterministic: what it
-// does depends on the log alone. Bound to the apply thread.
+// same for an entry just proposed and for one replayed. Deterministic: its
+// effects depend only on the log. Bound to the apply thread.
 class Applier {
  public:
   // `compacted` is called on the store's flusher when a compaction up to that
@@ -50,8 +50,8 @@ class Applier {
         hook_(to.hook),
         compacted_(std::move(compacted)) {}
 
-  // The request's answer, or the refusal that is the outcome of applying it.
-  // `waiter` decides only which key-values the answer has: deferred_reads.h.
+  // Returns the request's result, or the error with which it is rejected.
+  // `waiter` decides only which key-values the result has: deferred_reads.h.
   StatusOr<ApplyResult> Apply(const etcdserverpb::InternalRaftRequest& request,
                               LogIndex index, Term term, Waiter waiter);
 
@@ -63,14 +63,14 @@ class Applier {
   StatusOr<PlainWrite::Result> Apply(const PlainWrite& write, LogIndex index,
                                      Term term);
 
-  // Answers a request that changes no table, without an entry.
+  // Serves a request that changes no table, without an entry.
   StatusOr<ApplyResult> Query(
       const etcdserverpb::InternalRaftRequest& request) {
     return Admit(request, store_->applied(), Waiter::kClient);
   }
 
-  // Replays an entry. What it asked for may be refused, as it was the first
-  // time; not OK only if the entry cannot be applied at all.
+  // Replays an entry. Its request may be rejected, as it was the first time;
+  // returns an error only if the entry cannot be applied at all.
   Status Replay(const raft::Entry& entry);
 
   // Not OK once an entry met damage: it may be half applied, and none may

@@ -32,9 +32,9 @@ struct AlarmResult {
   std::vector<AlarmRecord> alarms;
 };
 
-// What applying one log entry gave. std::monostate for entries whose answer
-// says nothing more (a lease revoked, a new leader's empty entry, membership).
-// Only Node::ProposeDeferred returns a DeferredResult.
+// The result of applying one log entry. std::monostate for entries without a
+// result (a lease revocation, a new leader's empty entry, membership). Only
+// Node::ProposeDeferred returns a DeferredResult.
 using ApplyResult = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                  TxnResult, CompactResult, LeaseGrantResult,
                                  AlarmResult, AuthResult, DeferredResult>;

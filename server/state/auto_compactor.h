@@ -45,7 +45,7 @@ class AutoCompactor {
     AutoCompactor* compactor GUARDED_BY(mutex);
   };
 
-  // How often a revision is noted, and the history looked at.
+  // The interval between samples of the revision, and checks for compaction.
   Duration Step() const;
   void Schedule();
   void Look();

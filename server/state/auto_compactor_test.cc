@@ -74,7 +74,7 @@ TEST_F(AutoCompactorTest, AFailureIsTriedAgainSoon) {
   world_.RunFor(minutes(12));
   EXPECT_EQ(compactions_, (Compactions{{600, 1}, {660, 1}, {720, 61}}));
   outcome_ = EtcdError(Reason::kCompacted);
-  world_.RunFor(minutes(5));  // as good as done: others compact too
+  world_.RunFor(minutes(5));  // counts as success: others compact too
   EXPECT_EQ(compactions_.size(), 4u);
 }
 

@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view kClusterVersionKey = "clusterVersion";
 constexpr std::string_view kDowngradeKey = "downgrade";
 
-// Takes a number off the front.
+// Removes a number from the front of `text`.
 bool TakeNumber(std::string_view* text) {
   const size_t digits =
       std::min(text->find_first_not_of("0123456789"), text->size());
@@ -87,7 +87,7 @@ Status Cluster::Apply(const Command& command, engine::Store* store) {
   }
   if (const auto* request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
-    // What was refused the first time is refused again.
+    // A request that was rejected the first time is rejected again.
     Apply(*request, store).IgnoreError();
   }
   return Status::Ok();
@@ -360,7 +360,7 @@ Status Cluster::CheckLocked(const raft::ConfChange& change) const {
   if (change.node == MemberId()) return errors::MemberNotFound();
   const auto& removed = membership_.removed;
   if (std::find(removed.begin(), removed.end(), change.node) != removed.end()) {
-    return errors::MemberNotFound();  // etcd's answer to a removed id
+    return errors::MemberNotFound();  // etcd's error for a removed ID
   }
   const bool known = membership_.members.contains(change.node);
   switch (change.type) {

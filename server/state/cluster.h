@@ -18,10 +18,10 @@
 
 namespace strata::server {
 
-// The cluster's version while that of some member is not known.
+// The cluster's version while some member's version is unknown.
 inline constexpr char kLeastVersion[] = "3.0.0";
 
-// Learners at a time, as in etcd.
+// The maximum number of learners, as in etcd.
 inline constexpr size_t kMaxLearners = 1;
 
 // The value of each record of the removed members.
@@ -34,19 +34,21 @@ std::optional<std::string> StorageVersion(const std::string& cluster_version);
 std::string EncodePromotion(MemberId id);
 bool IsPromotion(const raft::ConfChange& change);
 
-// Members are to be replaced by those of an earlier release, one by one.
+// The state of a downgrade, in which members are replaced one by one with an
+// earlier release.
 struct Downgrade {
   bool enabled = false;
   std::string target = {};  // "3.4.0"
 };
 
-// Who is in the cluster and at which version, as the log says. Changed on one
+// The cluster's membership and version, according to the log. Changed on one
 // thread (replay, then the node's loop); copied from any.
 //
 // As in etcd, two things are kept apart. The members table has names, URLs and
 // the learner mark: it serves for display and addressing, and in many
 // directories it is wrong. Raft's configuration starts from a snapshot and
-// changes with the applied entries. Only that configuration says who votes.
+// changes with the applied entries. Only that configuration determines the
+// voters.
 class Cluster {
  public:
   Cluster() = default;
@@ -58,9 +60,9 @@ class Cluster {
         membership_(std::move(start)),
         counted_(raft::Configuration::From(counted)) {}
 
-  // Applies what concerns the cluster; other commands change nothing, nor does
-  // one that is refused. `store` gets the same change in its tables; null while
-  // entries are replayed that the backend already has.
+  // Applies a command that concerns the cluster; other commands and rejected
+  // ones have no effect. `store` gets the same change in its tables; it is null
+  // while replaying entries that the backend already has.
   Status Apply(const Command& command, engine::Store* store);
   // Returns the reason if the request is refused; all members get the same one.
   Status Apply(const etcdserverpb::InternalRaftRequest& request,
@@ -79,7 +81,7 @@ class Cluster {
   // Loads the downgrade state, which a Membership lacks. Call before any other
   // method, and whenever the store's content has been replaced.
   Status Restore(const engine::Store& store);
-  // A snapshot of another member has taken the place of everything.
+  // Call when a received snapshot has replaced the whole state.
   void Replace(snapshot::Membership membership, const raft::ConfState& counted);
 
   snapshot::Membership membership() const;
@@ -92,7 +94,7 @@ class Cluster {
   uint64_t snapshots_wanted() const { return snapshots_wanted_; }
   std::optional<snapshot::MemberRecord> Find(MemberId id) const;
   bool IsRemoved(MemberId id) const;
-  // False for a learner that becomes a voter by itself.
+  // False for a learner that is promoted automatically.
   bool IsLearner(MemberId id) const;
   // Raft's configuration: its voters and learners.
   raft::ConfState conf_state() const;
@@ -103,7 +105,7 @@ class Cluster {
   Status ApplyConfChange(const raft::ConfChange& change, engine::Store* store);
   Status CheckLocked(const raft::ConfChange& change) const REQUIRES(mutex_);
   Status CheckAdd(const raft::ConfChange& change) const REQUIRES(mutex_);
-  // `with_new_voters` includes learners that become voters by themselves.
+  // `with_new_voters` includes learners that are promoted automatically.
   size_t CountLearners(bool with_new_voters) const REQUIRES(mutex_);
   Status CheckUrls(const snapshot::MemberRecord& member) const REQUIRES(mutex_);
   Status ApplyV2(const etcdserverpb::Request& request, engine::Store* store);

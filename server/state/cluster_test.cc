@@ -58,7 +58,7 @@ TEST_F(ClusterTest, UnlessTheDatabaseSaysThatItWasMade) {
   EXPECT_FALSE(cluster_.Find(kOther)->is_learner);
 }
 
-// Asked for before the promotion, applied after it.
+// Proposed before the promotion, applied after it.
 TEST_F(ClusterTest, AnUpdateMakesNoLearnerOfAVoter) {
   Promote();
   Update(/*is_learner=*/true);
@@ -67,7 +67,7 @@ TEST_F(ClusterTest, AnUpdateMakesNoLearnerOfAVoter) {
   EXPECT_EQ(cluster_.Find(kOther)->peer_urls, std::vector<std::string>{"new"});
 }
 
-// A member of etcd 3.4 that read it would take the password for empty.
+// An etcd 3.4 member would read it as an empty password.
 TEST_F(ClusterTest, AHashWithoutItsPasswordIsHiddenFromEtcd34) {
   etcdserverpb::InternalRaftRequest request;
   request.mutable_auth_user_add()->set_hashedpassword("aGFzaA==");

@@ -12,7 +12,7 @@
 
 namespace strata::server {
 
-// What a log entry asks for. std::monostate: the empty entry of a new leader.
+// A decoded log entry. std::monostate: the empty entry of a new leader.
 using Command = std::variant<std::monostate, raft::ConfChange,
                              etcdserverpb::InternalRaftRequest>;
 
@@ -31,9 +31,9 @@ inline const google::protobuf::MessageLite& LoggedMessage(
   return request;
 }
 
-// OK if every member can apply or refuse the command and stay like the others,
-// which is nearly always so. Otherwise the error names the entry and what it
-// needs, and the member stops. A whole log is checked before anything changes.
+// OK if every member can apply or refuse the command without diverging, which
+// is nearly always so. Otherwise the error names the entry and what it needs,
+// and the member stops. A whole log is checked before anything changes.
 Status CheckCommand(const Command& command, LogIndex index);
 
 // Appends the keys that a request probably writes, for Store::Prefetch: of a
@@ -51,7 +51,7 @@ struct V2Put {
   std::string value;  // JSON {"name":..,"clientURLs":[..]}, or the version
 };
 // NotFound for other requests that change nothing, as there are no v2 keys;
-// Unimplemented for those that would make one.
+// Unimplemented for those that would create one.
 StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request);
 
 }  // namespace strata::server

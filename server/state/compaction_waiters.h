@@ -12,8 +12,8 @@ namespace strata::server {
 // The callers that wait for a compaction to free its space. Thread-safe.
 class CompactionWaiters {
  public:
-  // Calls `done` once a compaction at or above `revision` has finished: at
-  // once, on the caller's thread, if one has.
+  // Calls `done` once a compaction at or above `revision` has finished:
+  // immediately, on the caller's thread, if one has.
   void Wait(Revision revision, std::function<void()> done);
   void Finished(Revision revision);
 

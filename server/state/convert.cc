@@ -60,7 +60,7 @@ void AppendOps(
             std::make_unique<TxnRequest>(FromProto(op.request_txn())));
         break;
       case etcdserverpb::RequestOp::REQUEST_NOT_SET:
-        break;  // etcd passes over an empty operation
+        break;  // etcd ignores an empty operation
     }
   }
 }
@@ -91,7 +91,7 @@ void ToProto(const Compare& compare, etcdserverpb::Compare* message) {
   }
 }
 
-// Where each kind of operation goes in a RequestOp.
+// Stores each kind of operation in its field of a RequestOp.
 struct OpToProto {
   etcdserverpb::RequestOp* op;
 

@@ -4,9 +4,9 @@
 #include "engine/requests.h"
 #include "proto/rpc.pb.h"
 
-// Between etcd's messages and the store's requests. What FromProto returns
-// borrows its bytes from the message. A number that is none of an enum's names
-// is passed on as it is: validation and the store say what etcd does with it.
+// Converts between etcd's messages and the store's requests. The results of
+// FromProto borrow bytes from the message. An unknown enum value is kept;
+// validation and the store then treat it as etcd does.
 namespace strata::server {
 
 RangeRequest FromProto(const etcdserverpb::RangeRequest& request);

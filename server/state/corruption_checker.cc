@@ -56,7 +56,7 @@ class CorruptionChecker::State
                const engine::HashKvResult& after, const Answers& answers);
   void CheckCompaction();
   void CheckNewest(std::vector<engine::HashKvResult> hashes);
-  // Whether all others have answered for that compaction.
+  // Returns whether all other members have responded for that compaction.
   bool CompareCompaction(Revision compacted, const engine::HashKvResult& own,
                          const Answers& answers);
   void Raise(MemberId member, const std::string& why);
@@ -100,7 +100,7 @@ void CorruptionChecker::State::AskOthers(
   }
 }
 
-// --- by time ---
+// --- the periodic check ---
 
 void CorruptionChecker::State::CheckByTime() {
   Later(options_.period, &State::CheckByTime);
@@ -112,7 +112,8 @@ void CorruptionChecker::State::CheckByTime() {
   });
 }
 
-// Confirms that this member still leads and has all that the others had hashed.
+// Confirms that this member still leads, and has all data that the others
+// hashed.
 void CorruptionChecker::State::Confirm(const engine::HashKvResult& before,
                                        const Answers& answers) {
   world_.read_index(

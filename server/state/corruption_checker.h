@@ -35,14 +35,14 @@ class CorruptionChecker {
   struct World {
     MemberId self = {};
     Loop* loop = nullptr;
-    Loop* worker = nullptr;  // where hashes are computed, which takes long
+    Loop* worker = nullptr;  // computes hashes, which is slow
     engine::Store* store = nullptr;
     Logger* logger = nullptr;
     std::function<bool()> leads = {};
     std::function<std::vector<MemberId>()> others = {};
     // Whether there is a hash of the revision of a compaction (level.h).
     bool hashes_compact_revision = true;
-    // Asks a member; the answer comes on any thread, once.
+    // Requests a member's hash. The callback runs once, on any thread.
     std::function<void(MemberId, Revision,
                        std::function<void(StatusOr<MemberHash>)>)>
         ask = {};

@@ -11,7 +11,7 @@
 namespace strata::server {
 namespace {
 
-// Leases looked at in one step of the loop.
+// The number of leases examined per step of the loop.
 constexpr size_t kStepLeases = 1000;
 // Delay before a refused revocation (too many requests) is retried.
 constexpr Duration kRetry = std::chrono::seconds(1);
@@ -63,7 +63,7 @@ void Lessor::Demote() {
     ended_.clear();
     checkpoints_.clear();
   }
-  // The next leader decides whether these leases end.
+  // The next leader decides whether these leases expire.
   for (const auto& reply : waiting) reply(errors::LeaderChanged());
 }
 
@@ -191,7 +191,7 @@ std::optional<Time> Lessor::NextWork() const {
   return end.has_value() ? std::min(*end, checkpoint) : checkpoint;
 }
 
-// At most one timer waits, for the earliest work there is.
+// At most one timer is pending, for the earliest work.
 void Lessor::ScheduleWork() {
   const std::optional<Time> next = NextWork();
   if (!next.has_value() || (work_at_.has_value() && *work_at_ <= *next)) return;
@@ -223,7 +223,7 @@ void Lessor::Work() {
 }
 
 void Lessor::StartRevokes() {
-  if (std::exchange(starting_, true)) return;  // a refusal came back at once
+  if (std::exchange(starting_, true)) return;  // a synchronous failure
   for (;;) {
     LeaseId id;
     {
@@ -301,8 +301,8 @@ Lessor::LeftOf Lessor::TakeDueCheckpoints() {
         std::chrono::ceil<std::chrono::seconds>(lease.due - now).count();
     if (left < lease.ttl_seconds) {
       due.emplace_back(lease.id, left);
-      // The mark is set before the entry is applied: a renewal that comes
-      // meanwhile must be behind that entry in the log.
+      // Set the mark before the entry is applied: a concurrent renewal must
+      // follow that entry in the log.
       lease.checkpointed = lease.checkpointing = true;
     } else {
       SetCheckpoint(&lease, kCheckpointInterval);
@@ -324,8 +324,8 @@ void Lessor::StartCheckpoint() {
       due, [this, due](const Status& status) { EndCheckpoint(due, status); });
 }
 
-// Leases whose checkpoint the log has not taken are tried again. The others got
-// the time of their next one when the entry was applied.
+// Failed checkpoints are retried. The other leases were rescheduled when the
+// entry was applied.
 void Lessor::EndCheckpoint(const LeftOf& leases, const Status& status) {
   const MutexLock lock(&mutex_);
   checkpointing_ = false;

@@ -26,15 +26,15 @@ namespace strata::server {
 // time, on the leader only. Each expired lease is revoked by one log entry, and
 // many revocations can be in flight at a time.
 //
-// A lease never ends before its time has passed on this clock since it was
+// A lease never expires before its TTL has passed on this clock since it was
 // granted, renewed or taken over here, whichever was last. After a restart or
-// with a new leader all begin anew, at most with their full time (or what was
-// left at their last checkpoint) and a little more.
+// with a new leader all timers restart, with at most the full TTL (or the
+// remainder at the last checkpoint) plus a small extension.
 //
 // With checkpoints, the remaining time of each long lease is logged every five
-// minutes, so a lease that nobody renews ends however often the leader changes.
-// The next renewal clears the checkpoint, also through the log, before its
-// client gets the response.
+// minutes, so a lease that is not renewed expires however often the leader
+// changes. The next renewal clears the checkpoint, also through the log, before
+// its client gets the response.
 //
 // Thread-safe; replies come from the caller's thread or the loop.
 class Lessor {
@@ -59,15 +59,15 @@ class Lessor {
   Lessor& operator=(const Lessor&) = delete;
 
   // Promote is called when this member becomes the leader. It starts the clock
-  // of all `leases`, adding `extend` for the time in which nobody could renew
-  // them. After Demote, this member expires no leases.
+  // of all `leases`, adding `extend` for the time in which no client could
+  // renew them. After Demote, this member expires no leases.
   void Promote(const std::vector<engine::LeaseRecord>& leases, Duration extend);
   void Demote();
   // Stops revoking, and waits for work running on the loop; do not call it on
   // the loop. Everything that a revocation needs must live until Stop returns.
   void Stop();
 
-  // Returns the TTL that is granted when a client asks for `asked_seconds`.
+  // Returns the TTL that is granted when a client requests `asked_seconds`.
   int64_t LastingSeconds(int64_t asked_seconds) const {
     return std::max(asked_seconds, least_seconds_);
   }
@@ -78,15 +78,14 @@ class Lessor {
   void Checkpointed(LeaseId id, int64_t remaining_seconds);
 
   bool leading() const;
-  // Gives the lease its full time again; `reply` gets that in seconds, or
-  // NotFound, or FailedPrecondition "not leader". For a lease whose time has
-  // passed it waits for the revocation, so that whoever is told NotFound finds
-  // the keys gone.
+  // Resets the lease's TTL. `reply` gets it in seconds, or NotFound, or
+  // FailedPrecondition "not leader". For an expired lease it waits for the
+  // revocation, so that NotFound implies that the keys are deleted.
   void Renew(LeaseId id, std::function<void(StatusOr<int64_t>)> reply);
-  // Lets the lease end after `left` at the latest, unless it is renewed.
+  // Makes the lease expire after `left` at the latest, unless it is renewed.
   void Shorten(LeaseId id, Duration left);
 
-  // Not below zero. Nothing for a lease that is not there or has ended.
+  // Never negative. nullopt for an unknown or expired lease.
   std::optional<Duration> Remaining(LeaseId id) const;
   // Returns the leases, sorted by expiry.
   std::vector<LeaseId> List() const;
@@ -127,7 +126,7 @@ class Lessor {
   LeftOf TakeDueCheckpoints() REQUIRES(mutex_);
   void StartCheckpoint();  // on the loop
   void EndCheckpoint(const LeftOf& leases, const Status& status);
-  // `cleared`: the log has been told that the lease has all of its time.
+  // `cleared`: the lease's checkpoint has been cleared through the log.
   void Renew(LeaseId id, bool cleared,
              std::function<void(StatusOr<int64_t>)> reply);
   // Clears the lease's checkpoint through the log, and then renews the lease.

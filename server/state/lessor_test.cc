@@ -21,7 +21,8 @@ class LessorTest : public ::testing::Test {
   void Grant(int64_t id, int64_t ttl) {
     lessor_.Granted({.id = LeaseId(id), .ttl_seconds = ttl});
   }
-  // The lease's time in seconds, or -1 if it is not there; -2: no answer yet.
+  // Returns the TTL in seconds; -1 if the lease is not found; -2 if there is no
+  // response yet.
   int64_t Renew(int64_t id) {
     auto answer = std::make_shared<int64_t>(-2);
     lessor_.Renew(LeaseId(id), [answer](StatusOr<int64_t> ttl) {
@@ -40,7 +41,7 @@ class LessorTest : public ::testing::Test {
   int under_way_ = 0;
   int most_under_way_ = 0;
   Status outcome_;       // of revocations
-  Duration delay_ = {};  // until it is there
+  Duration delay_ = {};  // until it is reported
   SimWorld world_;
   std::unique_ptr<SimLoop> loop_ = world_.NewLoop("node");
   Lessor lessor_{loop_.get(), [this](LeaseId id, auto done) {
@@ -84,7 +85,7 @@ TEST_F(LessorTest, ARenewedLeaseHasItsFullTimeAgain) {
   EXPECT_NEAR(revoked_.at(1), 45, 0.1);
 }
 
-// Who is told that a lease is gone finds its keys gone.
+// NotFound implies that the lease's keys are deleted.
 TEST_F(LessorTest, ARenewalOfAnEndedLeaseWaitsForItsRevocation) {
   delay_ = seconds(2);
   Grant(1, 5);
@@ -98,7 +99,7 @@ TEST_F(LessorTest, ARenewalOfAnEndedLeaseWaitsForItsRevocation) {
   EXPECT_EQ(revoked_.size(), 1u);
 }
 
-// Whether it ends, the next leader knows.
+// The next leader decides whether it expires.
 TEST_F(LessorTest, ARenewalThatWaitsIsToldOfALostLeader) {
   delay_ = seconds(2);
   Grant(1, 5);
@@ -116,14 +117,14 @@ TEST_F(LessorTest, ARefusedRevocationIsTriedAgain) {
   Grant(1, 5);
   world_.RunFor(seconds(9));
   EXPECT_TRUE(revoked_.empty());
-  EXPECT_EQ(Remaining(1), -1);  // its time has passed all the same
+  EXPECT_EQ(Remaining(1), -1);  // it has expired anyway
   outcome_ = Status::Ok();
   world_.RunFor(seconds(2));
   EXPECT_EQ(revoked_.size(), 1u);
 }
 
-// More end than can be revoked at once; one that waits for its turn is revoked
-// by its client meanwhile, and granted again under its id.
+// More leases expire than can be revoked concurrently. While one is queued, its
+// client revokes it and grants it again with the same ID.
 TEST_F(LessorTest, ALeaseGrantedAnewDoesNotEndWithTheOldOne) {
   delay_ = milliseconds(500);
   for (int id = 1; id <= 1001; ++id) Grant(id, 5);
@@ -171,7 +172,7 @@ TEST_F(LessorTest, AFollowerEndsNothingAndANewLeaderBeginsAnew) {
       seconds(1));
   EXPECT_NEAR(Remaining(1), 6, 0.1);
   EXPECT_NEAR(Remaining(2), 9, 0.1);
-  EXPECT_EQ(Renew(2), 20);  // what was left counts no more
+  EXPECT_EQ(Renew(2), 20);  // the checkpoint no longer applies
   EXPECT_NEAR(Remaining(2), 20, 0.1);
 }
 
@@ -236,7 +237,7 @@ TEST_F(LessorCheckpointTest, TheLogIsToldWhatIsLeftOfLongLeases) {
   EXPECT_TRUE(lessor_.List().empty());
 }
 
-// Else the next leader would end a lease too early.
+// Otherwise the next leader would expire the lease too early.
 TEST_F(LessorCheckpointTest, ARenewalTakesItBackFirst) {
   Grant(1, 1000);
   world_.RunFor(seconds(301));
@@ -249,7 +250,7 @@ TEST_F(LessorCheckpointTest, ARenewalTakesItBackFirst) {
   EXPECT_EQ(Renew(1), 1000);
   EXPECT_EQ(left_.at(1), 0);
   EXPECT_EQ(entries_, 3u);
-  // One that is renewed again and again costs no entries.
+  // A lease that is renewed regularly needs no entries.
   for (int i = 0; i < 100; ++i) {
     world_.RunFor(seconds(100));
     EXPECT_EQ(Renew(1), 1000);
@@ -257,7 +258,7 @@ TEST_F(LessorCheckpointTest, ARenewalTakesItBackFirst) {
   EXPECT_EQ(entries_, 3u);
 }
 
-// Of the checkpoint that is under way the renewed lease must know too.
+// A renewal must also clear a checkpoint that is in flight.
 TEST_F(LessorCheckpointTest, ARenewalMeetsACheckpointUnderWay) {
   delay_ = seconds(2);
   Grant(1, 1000);

@@ -6,7 +6,7 @@
 #include "raft/types.h"
 #include "snapshot/snap_file.h"
 
-// Voters that come in without a vote.
+// New voters join as learners.
 //
 // A new voter counts for the quorum even if it is unreachable, so a second
 // member with a wrong address would halt the cluster. If all members run

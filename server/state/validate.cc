@@ -55,7 +55,7 @@ Status CheckLimits(const etcdserverpb::TxnRequest& txn, int64_t max_ops,
 class KeySet {
  public:
   void Add(std::string_view begin, std::string_view end) {
-    if (begin >= end) return;  // etcd's blind spot, and ranges of nothing
+    if (begin >= end) return;  // etcd's blind spot, and empty ranges
     auto at = intervals_.upper_bound(begin);
     if (at != intervals_.begin() && std::prev(at)->second >= begin) --at;
     while (at != intervals_.end() && at->first <= end) {
@@ -86,7 +86,7 @@ class KeySet {
 
 using Keys = std::set<std::string_view>;
 
-// What one branch of a transaction, with all nested in it, puts and deletes.
+// The keys that one branch puts and deletes, including its nested transactions.
 struct Changes {
   Keys puts;
   KeySet deletes;
@@ -129,8 +129,9 @@ Status CollectNested(const etcdserverpb::TxnRequest& txn, Changes* changes) {
   return Status::Ok();
 }
 
-// In etcd's order, which decides what is found: the deletes of this level, then
-// each nested transaction against what came before, then the puts.
+// Follows etcd's order, which decides which overlaps are found: the deletes of
+// this level, then each nested transaction against all earlier operations, then
+// the puts.
 Status CollectOverlaps(const Ops& ops, Changes* changes) {
   CollectDeletes(ops, changes);
   for (const etcdserverpb::RequestOp& op : ops) {
@@ -144,8 +145,8 @@ Status CollectOverlaps(const Ops& ops, Changes* changes) {
   return Status::Ok();
 }
 
-// Finds what CollectOverlaps does. Without nested transactions the order does
-// not matter, and the puts need no set.
+// Finds the same overlaps as CollectOverlaps. Without nested transactions the
+// order does not matter, and the puts need no set.
 Status CheckOverlaps(const Ops& ops) {
   Changes changes;
   if (std::ranges::any_of(ops, &etcdserverpb::RequestOp::has_request_txn)) {

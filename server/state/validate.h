@@ -22,10 +22,10 @@ Status CheckDeleteRange(const etcdserverpb::DeleteRangeRequest& request);
 // including its nested transactions, must not put a key twice, nor put and
 // delete it; but the two branches of a nested transaction exclude each other.
 //
-// etcd's own blind spot is kept, as members must agree: a delete that goes on
+// etcd's own blind spot is kept, as members must agree: a delete that extends
 // to the end of the key space (range_end "\0") is never found to overlap. Only
-// a put behind it that needs the deleted key is refused, as it ends members of
-// etcd.
+// a later put that needs the deleted key is refused, because it crashes etcd
+// members.
 Status CheckTxn(const etcdserverpb::TxnRequest& request, int64_t max_ops);
 
 // Transactions nest at most this deep, so that the protobuf library (100

@@ -100,7 +100,7 @@ TEST(ValidateTest, OperationsAreCountedByTheLongestOfThreeLists) {
   EXPECT_EQ(Txn(two, 1), kTooMany);
   const std::string compares = "compare { key: 'a' } compare { key: 'b' }";
   EXPECT_EQ(Txn(compares, 1), kTooMany);
-  // What the outer one leaves over is for those inside.
+  // Nested transactions get the remainder of the outer one's limit.
   EXPECT_EQ(Txn(Nested(two), 3), kOk);
   EXPECT_EQ(Txn(Nested(two), 2), kTooMany);
 }
@@ -132,7 +132,7 @@ TEST(ValidateTest, APutKeyIsNotDeleted) {
   EXPECT_EQ(Txn(Success(Put("bb")) + Success(Delete("b"))), kOk);
   EXPECT_EQ(Txn(Success(Put("b")) + Failure(Delete("b"))), kOk);
   EXPECT_EQ(Txn(Success(Delete("a", "c")) + Success(Delete("b"))), kOk);
-  // One interval inside, before, across and beside another.
+  // One interval inside, before, across and next to another.
   const std::string deletes = Success(Delete("d", "f")) +
                               Success(Delete("b", "e")) +
                               Success(Delete("f", "g"));
@@ -148,7 +148,7 @@ TEST(ValidateTest, NestedDeletesCountForWhatComesAfterThem) {
   const std::string put = Nested(Success(Put("b")));
   const std::string del = Nested(Success(Delete("a", "c")));
   EXPECT_EQ(Txn(del + put), kDuplicate);
-  EXPECT_EQ(Txn(put + del), kOk);  // etcd looks back only
+  EXPECT_EQ(Txn(put + del), kOk);  // etcd checks only earlier operations
   EXPECT_EQ(Txn(del + Success(Put("b"))), kDuplicate);
   EXPECT_EQ(Txn(put + Success(Delete("a", "c"))), kDuplicate);
 }
@@ -157,7 +157,7 @@ TEST(ValidateTest, ADeleteToTheEndIsNeverFoundToOverlap) {
   EXPECT_EQ(Txn(Success(Put("b")) + Success(Delete("a", "\\000"))), kOk);
 }
 
-// etcd ends with it, and at each start again.
+// etcd crashes on such a put, and again at every restart.
 TEST(ValidateTest, APutDoesNotKeepWhatIsDeletedBefore) {
   const std::string gone = "InvalidArgument: etcdserver: key not found";
   const std::string del = Success(Delete("b", "\\000"));

@@ -13,7 +13,7 @@
 
 namespace strata::server {
 
-// What a member has done since it was opened. A value; durations in seconds.
+// A member's statistics since it was opened. A value; durations in seconds.
 struct NodeStats {
   engine::StoreStats store = {};
 

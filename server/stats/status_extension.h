@@ -16,8 +16,8 @@ inline bool IsLocalDiskFull(const Status& space) {
   return space.reason() == Reason::kDiskFull;
 }
 
-// What a Strata member adds to etcd's StatusResponse, in fields that etcd's
-// clients skip. False is not sent, so most responses are exactly etcd's.
+// The fields that a Strata member adds to etcd's StatusResponse; etcd's clients
+// skip them. False is not sent, so most responses are exactly etcd's.
 struct StatusExtension {
   static constexpr uint32_t kAvoidsLeadershipField = 1001;
   static constexpr uint32_t kAwaitsVoteField = 1002;

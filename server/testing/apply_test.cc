@@ -9,7 +9,7 @@
 #include "server/state/command.h"
 #include "server/testing/apply_trial.h"
 
-// What the log says is done or refused, and no entry ends a member.
+// Every entry is applied or rejected; none crashes a member.
 namespace strata::server {
 namespace {
 
@@ -43,7 +43,7 @@ TEST(ApplyTest, EveryKindCanBeApplied) {
   }
 }
 
-// etcd 3.4 and 3.5 take any bytes.
+// etcd 3.4 and 3.5 accept any bytes.
 TEST(ApplyTest, ANameThatIsNoTextIsWrittenOut) {
   std::string add, data;
   wire::AppendBytes(&add, etcdserverpb::AuthUserAddRequest::kNameFieldNumber,

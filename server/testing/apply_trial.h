@@ -10,15 +10,14 @@
 #include "server/testing/random_entries.h"
 #include "server/testing/sim_node.h"
 
-// For tests: whatever a log holds, all members that apply it survive and reach
-// the same state.
+// For tests: checks that all members survive any log, and reach the same state.
 namespace strata::testing {
 
 // A second member of the cluster, which no message reaches.
 inline constexpr MemberId kSilentMember(0x1234);
 
 // A node over a btree on a disk in memory, with a log that the test writes. A
-// failed CHECK says what ended it.
+// fatal error fails a CHECK.
 class TrialMember {
  public:
   // If `of_two`, the cluster also has kSilentMember, and committed entries come
@@ -30,7 +29,8 @@ class TrialMember {
   void Log(const std::vector<raft::Entry>& entries);
   // Starts the member, applies the whole log, and opens a watcher on all keys.
   void Start();
-  // Proposes the entry's request. The member must be running and alone.
+  // Proposes the entry's request. The member must be running as the only
+  // member.
   void Ask(const raft::Entry& entry);
   // Flushes everything applied, including compactions, to the backend.
   void Flush();

@@ -22,7 +22,7 @@
 
 namespace strata::server {
 
-// Commits each proposal at once, and records it.
+// Commits each proposal immediately, and records it.
 class FakeConsensus final : public Consensus {
  public:
   // Proposals are applied to the cluster of `member` and the tables of `store`.

@@ -46,7 +46,7 @@ class FakeTransport final : public Transport {
   Receiver* receiver_ = nullptr;
 };
 
-// Remembers which requests were applied, and answers them.
+// Records the applied requests, and replies to them.
 class FakeMachine final : public ReplicatedMachine {
  public:
   void Apply(std::span<const CommittedEntry> entries) override {

@@ -82,7 +82,7 @@ class RaftReplicatorTest : public testing::Test {
     ASSERT_TRUE(replicator_->leading());
     ASSERT_GT(replicator_->GetStatus().term, before);
   }
-  // Runs until every message has been answered and the loops are idle.
+  // Runs until every message has a response and the loops are idle.
   void Settle() {
     int rounds = 0;
     do {
@@ -229,7 +229,7 @@ class RaftReplicatorTest : public testing::Test {
     transport_.receiver()->Unreachable(kOthers[1]);
     Settle();
   }
-  // kOthers[1] says that it has nothing of the log.
+  // kOthers[1] rejects an append, reporting an empty log.
   void RefuseAppend() {
     transport_.receiver()->Receive({.type = MessageType::kAppendResponse,
                                     .to = kSelf,

@@ -8,8 +8,7 @@
 #include "proto/raft_internal.pb.h"
 #include "raft/types.h"
 
-// For tests: entries of every kind that a log can hold, whoever has written
-// them.
+// For tests: random log entries of every kind, from any writer.
 namespace strata::testing {
 
 // A number below `n`, from a seed or a fuzzer.
@@ -19,8 +18,8 @@ using Chance = std::function<uint64_t(uint64_t n)>;
 // also use. Uses reflection, so new fields and kinds of request are covered.
 void FillRandomly(const Chance& chance, google::protobuf::Message* message);
 
-// A request, perhaps of several kinds at once or of none, a bare v2 request, or
-// a change of members in one of the two forms. It has no index and no term.
+// Returns a request (possibly of several kinds or of none), a bare v2 request,
+// or a membership change in either format. It has no index and no term.
 raft::Entry RandomEntry(const Chance& chance);
 
 // The kinds of request: all fields of InternalRaftRequest but ID and header.

@@ -30,13 +30,13 @@ class SimNode {
   // As a kill -9: what was posted is dropped, nothing is flushed.
   void Kill();
 
-  // The answer, or Unavailable "no answer" if none comes in simulated time.
+  // Returns the result, or Unavailable "no answer" after a simulated timeout.
   StatusOr<ApplyResult> Propose(etcdserverpb::InternalRaftRequest request);
   StatusOr<Revision> Put(std::string_view key, std::string_view value);
   // The value; nullopt if there is none.
   std::optional<std::string> Get(std::string_view key,
                                  Revision revision = Revision());
-  // Lets the background work be done.
+  // Runs background work.
   void RunFor(Duration duration) { world_.RunFor(duration); }
 
   Node* operator->() { return node_.get(); }
