@@ -28,7 +28,7 @@ constexpr size_t kSplitKeysMax = 1024;
 
 // Reads pages with ViewSource::Range.
 //
-// etcd answers a descending Range by loading and sorting the whole range,
+// etcd serves a descending Range by loading and sorting the whole range,
 // whatever the limit, which would make a reverse scan quadratic. So a long
 // reverse scan first reads the keys in ascending order and remembers a few of
 // them. Each page then sorts only the keys after the nearest split key.

@@ -11,7 +11,7 @@
 namespace strata::archive {
 namespace {
 
-// Of timelines, or of one timeline's bases or gaps.
+// The limit on listed timelines, or on one timeline's bases or gaps.
 constexpr size_t kMaxListed = 1'000'000;
 
 constexpr uint64_t kNoVersion = 10'000'000'000;

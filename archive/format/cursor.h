@@ -59,7 +59,7 @@ class Cursor {
   const Position& position() const { return position_; }
 
  private:
-  // What is kept of an entry, to compare overlaps.
+  // An entry's summary, for comparing overlapping segments.
   struct Seen {
     uint32_t checksum = 0;
     Revision revision = {};

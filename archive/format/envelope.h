@@ -9,7 +9,7 @@
 #include "archive/format/keys.h"
 #include "base/status.h"
 
-// What all objects share (format.md): a version, the object's name,
+// The envelope of all objects (format.md): a version, the object's name,
 // compression, encryption and a checksum. Pure functions.
 namespace strata::archive {
 

@@ -55,7 +55,8 @@ std::optional<std::array<uint64_t, kCount>> NumbersAfter(
   return numbers;
 }
 
-// Those that begin the last part of a name in a timeline's folder.
+// Returns the numbers that begin the last part of a name in a timeline's
+// folder.
 template <size_t kCount>
 std::optional<std::array<uint64_t, kCount>> NumbersOf(
     std::string_view name, const std::array<int, kCount>& bases) {

@@ -31,7 +31,7 @@ class Prefetcher {
   bool Want(const ObjectInfo& object);
   // ObjectStore::Get, whether the object was wanted or not.
   StatusOr<std::string> Take(const std::string& name);
-  // Drops all that was wanted, after waiting for it.
+  // Waits for all requested objects, and drops them.
   void Clear();
 
  private:

@@ -83,7 +83,7 @@ class SegmentBuilder {
   std::string entries_;
   std::string uncertainties_;
   std::vector<HashCheckpoint> hashes_;
-  // Of the last entry, whose data ends entries_.
+  // These describe the last entry, whose data is at the end of entries_.
   Position last_;
   Term term_;
   raft::EntryType type_ = raft::EntryType::kNormal;

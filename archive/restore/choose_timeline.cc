@@ -73,7 +73,7 @@ Timelines WithRevision(const Catalog& catalog, const Timelines& all,
   return wrote.empty() ? inherited : wrote;
 }
 
-// Those that had begun at `time`, and had no successor then.
+// Returns the timelines that had begun at `time`, and had no successor then.
 Timelines CurrentAt(Timelines all, int64_t time) {
   std::erase_if(all,
                 [time](const auto* each) { return BeginTime(*each) > time; });

@@ -19,7 +19,8 @@ inline constexpr char kPromoteMethod[] = "/strata.Standby/Promote";
 struct PromoteRequest {
   bool force = false;
   bool keep_revision = false;
-  // Not sent. In the server, until it replies: whether the client has gone.
+  // Not sent. In the server, until it replies: whether the client has
+  // disconnected.
   std::function<bool()> abandoned = [] { return false; };
 
   std::string Encode() const {

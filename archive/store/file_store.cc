@@ -23,7 +23,7 @@ constexpr int64_t kLeftoverSeconds = 3600;
 constexpr size_t kWriteBytes = 4 << 20;
 // For races with other processes, which are rare and brief.
 constexpr int kRaceAttempts = 8;
-// Of temporary files and folders in the root.
+// The prefix of temporary files and folders in the root.
 constexpr char kTemporaryPrefix[] = ".incomplete-";
 
 // One call of List.
@@ -306,7 +306,7 @@ Status FileStore::Walk(const std::string& folder, Listing* listing) {
                IsFile(name)) {
       if (name > listing->after) listing->found.push_back({name, 0});
     } else if (file.status().code() == Code::kUnknown) {
-      waiting.push_back(name + "/");  // if it is no folder, Walk fails
+      waiting.push_back(name + "/");  // Walk fails unless it is a folder
     } else if (file.status().code() != Code::kNotFound) {
       return file.status();
     }

@@ -27,10 +27,10 @@ struct StoreDeps {
   std::map<std::string, std::string> variables = {};
 };
 
-// Opens "file:///directory" or "s3://bucket/prefix". Fails only for a mistake
-// in the configuration: the destination is not contacted, so it may be away.
-// The directory or the bucket is never created; while it is missing, the
-// store's calls return FailedPrecondition.
+// Opens "file:///directory" or "s3://bucket/prefix". Fails only for a
+// configuration error: the destination is not contacted, so it may be
+// unavailable. The directory or the bucket is never created; while it is
+// missing, the store's calls return FailedPrecondition.
 StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(std::string_view url,
                                                        const S3Options& s3,
                                                        const StoreDeps& deps);

@@ -1,4 +1,4 @@
-// Who uploads, and what happens when the destination or a member fails.
+// Tests which member uploads, and failures of the destination or a member.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

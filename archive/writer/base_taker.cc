@@ -52,7 +52,7 @@ bool BaseTaker::Launch(TimelineWriter* timeline) {
   if (index > timeline->accounted()) return false;
   const std::optional<Backlog::Point> point = deps_.backlog->PointAt(index);
   if (!point || index < std::max(timeline->end().gap, timeline->floor())) {
-    Cancel();  // entries were dropped meanwhile, so a later base is needed
+    Cancel();  // entries were dropped, so a later base is needed
     return false;
   }
   timeline->BeginBase(index);

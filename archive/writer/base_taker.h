@@ -45,7 +45,7 @@ class BaseTaker {
 
   // REQUIRES: !busy()
   void Prepare();
-  // Pins what the store has flushed, at once. REQUIRES: !busy()
+  // Immediately pins the state that the store has flushed. REQUIRES: !busy()
   void PinNow();
   // Starts the upload if an image is pinned and `timeline` has reached it.
   // Returns whether it did.

@@ -35,7 +35,7 @@ enum class Verdict : uint8_t {
   kUnknown   // nothing overlaps; that may change
 };
 
-// Judges the timeline up to entry `top`, which both it and `history` have
+// Checks the timeline up to entry `top`, which both it and `history` have
 // reached. It compares entries backwards, until one has a request id or is at
 // `proven`, up to which an earlier proof holds.
 //

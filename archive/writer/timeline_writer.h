@@ -18,7 +18,7 @@ namespace strata::archive {
 // error.
 class TimelineWriter {
  public:
-  // What one Append has written.
+  // The result of one Append.
   struct Appended {
     std::optional<GapName> gap = std::nullopt;
     uint64_t entry_bytes = 0;  // before compression

@@ -66,7 +66,7 @@ TEST_F(StrataTest, OpensANewVolumeThatHasLostAndFound) {
   EXPECT_TRUE(Env::Posix()->Exists(lost));
 }
 
-// Whoever has the directory of a secured cluster has all rights.
+// A program that owns the directory of a secured cluster has all permissions.
 TEST_F(StrataTest, OpensADirectoryWithAuth) {
   ASSERT_TRUE(db_->Put("a", "1").ok());
   ASSERT_TRUE(db_->Close().ok());
@@ -172,7 +172,7 @@ TEST_F(StrataTest, ATransactionIsAllOrNothing) {
   put.value = "1";
   txn.success.emplace_back(put);
   put.key = "b";
-  put.ignore_value = true;  // of a key that is not there
+  put.ignore_value = true;  // of a missing key
   put.value = "";
   txn.success.emplace_back(put);
   EXPECT_EQ(db_->Txn(txn).status().message(), "etcdserver: key not found");
@@ -303,7 +303,7 @@ TEST_F(StrataTest, Leases) {
 
   const auto chosen = db_->GrantLease(1);
   ASSERT_TRUE(chosen.ok());
-  EXPECT_EQ(db_->GetLease(*chosen)->ttl_seconds, 2);  // the least there is
+  EXPECT_EQ(db_->GetLease(*chosen)->ttl_seconds, 2);  // the minimum TTL
   EXPECT_EQ(db_->Leases(), (std::vector<LeaseId>{*chosen, LeaseId(7)}));
 
   EXPECT_TRUE(db_->RevokeLease(*lease).ok());

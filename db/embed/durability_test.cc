@@ -8,8 +8,8 @@
 #include "strata.h"
 #include "strata/storage_options.h"
 
-// What each mode promises, against a disk that loses power: on which sectors
-// that were not synced stay or go as a seed says.
+// Tests each mode's guarantees against a power loss, in which a seed decides
+// which unsynced sectors survive.
 namespace strata::embed {
 namespace {
 
@@ -31,7 +31,7 @@ void Put(Db* db, int64_t i) {
   CHECK_OK(db->Put("key" + std::to_string(i), Value(i)));
 }
 
-// How many of the changes are there: all up to some one, and none after it.
+// Returns how many changes survived, and checks that they are a prefix.
 int64_t Prefix(Env* env) {
   const auto db = OpenOn(env, {});
   const int64_t count = db->revision().value() - 1;
@@ -61,8 +61,8 @@ TEST(DurabilityTest, EachWriteLosesNothing) {
   CHECK_OK(db->Close());
 }
 
-// Puts on a thread of its own, as often as it has been allowed to: it would
-// otherwise get far ahead of who checks what it has done.
+// Puts on a thread of its own, only as often as allowed, so that it does not
+// get far ahead of the checks.
 class Writer {
  public:
   explicit Writer(Db* db)
@@ -89,7 +89,7 @@ class Writer {
   std::thread thread_;
 };
 
-// While puts go on: at whatever moment, what is left is a prefix.
+// A power loss at any moment during the puts leaves a prefix.
 void LoseManyTimes(const Durability& durability) {
   FakeEnv env;
   const auto db = OpenOn(&env, durability);
@@ -99,7 +99,7 @@ void LoseManyTimes(const Durability& durability) {
     for (uint64_t seed = 1; seed <= 4; ++seed) {
       const int64_t before = writer.acknowledged();
       writer.Allow(kPuts);
-      // The rest of them goes on meanwhile.
+      // The remaining puts continue concurrently.
       while (writer.acknowledged() < before + kPuts / 5) {
         std::this_thread::yield();
       }
@@ -119,7 +119,8 @@ TEST(DurabilityTest, NoneLeavesAPrefix) {
   LoseManyTimes({.mode = DurabilityMode::kNone});
 }
 
-// Whether a power loss right after a put takes it, at least once in some tries.
+// Whether a power loss right after a put loses it, in at least one of several
+// attempts.
 bool LosesTheNewest(const Durability& durability) {
   FakeEnv env;
   const auto db = OpenOn(&env, durability);
@@ -154,7 +155,7 @@ TEST(DurabilityTest, IntervalSyncsByItself) {
   CHECK_OK(db->Close());
 }
 
-// The end of the process takes nothing: what the system has been given stays.
+// A process crash loses nothing that was written to the OS.
 TEST(DurabilityTest, AKilledProcessLosesNothing) {
   for (const DurabilityMode mode :
        {DurabilityMode::kEachWrite, DurabilityMode::kInterval,

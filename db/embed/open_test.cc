@@ -1,4 +1,5 @@
-// What opening and closing a store costs, and the options that control it.
+// Tests the cost of opening and closing a store, and the options that control
+// it.
 
 #include <gtest/gtest.h>
 #include <sys/stat.h>

@@ -67,7 +67,7 @@ StatusOr<int64_t> VerifyRound(const ReadView& view) {
   return InternalError("missing keys in round " + std::to_string(round));
 }
 
-// What the children report, in a file that all processes map.
+// The children's reports, in a file that all processes map.
 struct Board {
   std::atomic<int64_t> acknowledged;
   std::atomic<int64_t> truncations;

@@ -8,15 +8,15 @@
 namespace strata::embed {
 namespace {
 
-// So the queue of proposals, which has room for twice as many, refuses nobody:
-// the store's own, such as the ends of leases, are in it too.
+// The proposal queue holds twice as many, so it never rejects a caller. It also
+// holds the store's own requests, such as lease revocations.
 constexpr uint64_t kCallersMax = limits::kMaxPendingProposals / 2;
 constexpr uint64_t kCallersBytesMax = limits::kMaxPendingProposalBytes / 2;
 
 static_assert(limits::kMaxPendingRevokes + kCallersMax <
               limits::kMaxPendingProposals);
 
-// Space may be made; what else a disk tells is for good.
+// A full disk may recover; any other disk error is permanent.
 bool IsTransient(const Status& failure) {
   return failure.code() == Code::kResourceExhausted;
 }
@@ -65,7 +65,7 @@ Status WriteGate::Wait() {
   const uint64_t failures = failures_;
   do {
     if (!asked_) {
-      // It would write by itself, but maybe much later.
+      // The store would flush by itself, but possibly much later.
       asked_ = true;
       const auto tried = [this](const Status& status) {
         {
@@ -89,7 +89,8 @@ void WriteGate::Leave(uint64_t bytes) {
   MutexLock lock(&mutex_);
   --callers_;
   bytes_ -= bytes;
-  // What was theirs is in the memtable now, so mostly there is no more room.
+  // The writer's bytes have moved to the memtable, so usually nothing was
+  // freed.
   if (store_ == nullptr || (waiting_ > 0 && !IsFull())) changed_.NotifyAll();
 }
 

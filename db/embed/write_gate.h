@@ -9,21 +9,20 @@
 
 namespace strata::embed {
 
-// Slows the callers of an embedded store down to what its disk takes. What is
-// being changed, together with the changes that the backend does not have yet,
-// is bounded: who comes while there is more waits until some of it has been
-// written. Thread-safe.
+// Applies backpressure to the writers of an embedded store. Bounds the sum of
+// the writes in progress and the changes that the backend does not have yet.
+// Beyond that limit, a new writer waits for a flush. Thread-safe.
 class WriteGate {
  public:
-  // With `max_bytes` or more, nobody gets in.
+  // Writers wait while `max_bytes` or more are pending.
   explicit WriteGate(uint64_t max_bytes) : max_bytes_(max_bytes) {}
 
-  // Before the first Enter. `store` is there until Close has returned.
+  // Call before the first Enter. `store` must exist until Close has returned.
   void Open(engine::Store* store);
 
-  // Lets in who brings `bytes`, and has to Leave with as many; waits for that
-  // if `may_wait`. On an error nobody is let in: the disk has failed or is
-  // full, or the gate has been closed.
+  // Reserves `bytes`; the caller must release them with Leave(bytes). Waits for
+  // capacity if `may_wait`. Fails, without reserving, if the disk has failed or
+  // is full, or the gate is closed.
   Status Enter(uint64_t bytes, bool may_wait);
   void Leave(uint64_t bytes);
   // Calls Leave at the end of its scope.
@@ -39,7 +38,7 @@ class WriteGate {
   // The store has written some of its memtable, or could not. Any thread.
   void OnFlushDone(const Status& status);
 
-  // Ends all waiting, and returns when nobody is inside any more.
+  // Fails all waiting calls, and returns when all writers have left.
   void Close();
 
  private:
@@ -54,10 +53,10 @@ class WriteGate {
   uint64_t callers_ GUARDED_BY(mutex_) = 0;            // inside
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;              // theirs
   uint64_t waiting_ GUARDED_BY(mutex_) = 0;
-  // Whether the store has been asked to write its memtable.
+  // Whether a flush of the memtable has been requested.
   bool asked_ GUARDED_BY(mutex_) = false;
   uint64_t failures_ GUARDED_BY(mutex_) = 0;
-  // The last one; one that is for good stays.
+  // The latest failure; a permanent one is never replaced.
   Status failure_ GUARDED_BY(mutex_);
 };
 

@@ -42,7 +42,7 @@ class WriteGateTest : public testing::TestWithParam<DurabilityMode> {
     CHECK_OK(db);
     db_ = *std::move(db);
   }
-  // Nothing gets from the tail into the backend meanwhile.
+  // While held, nothing is flushed to the backend.
   void Hold(bool held) {
     const std::lock_guard lock(mutex_);
     held_ = held;
@@ -56,13 +56,13 @@ class WriteGateTest : public testing::TestWithParam<DurabilityMode> {
     if (put.ok()) ++accepted_;
     return put.status();
   }
-  // On a thread of its own, until an error comes.
+  // Puts on a separate thread until a put fails.
   void PutUntilRefused() {
     writer_ = std::thread([this] {
       for (int i = 0; refusal_.ok(); ++i) refusal_ = Put(0, i);
     });
   }
-  // Until the tail is full but for a few, which is where they wait.
+  // Waits until the memtable is nearly full, where the writers block.
   void AwaitFullTail() const {
     while (accepted_ * 5 / 4 * kValueBytes < kMemtableBytesMax) {
       std::this_thread::yield();
@@ -89,7 +89,7 @@ TEST_P(WriteGateTest, WritersWaitForTheDisk) {
     });
   }
   AwaitFullTail();
-  // Long enough for who does not wait to go far beyond.
+  // Long enough for an unthrottled writer to far exceed the limit.
   std::this_thread::sleep_for(std::chrono::milliseconds(300));
   EXPECT_LE(accepted_ * kValueBytes,
             kMemtableBytesMax + kThreads * kValueBytes);
@@ -113,7 +113,7 @@ TEST_P(WriteGateTest, ClosingEndsTheWait) {
   PutUntilRefused();
   AwaitFullTail();
   std::thread closer([this] { CHECK_OK(db_->Close()); });
-  writer_.join();  // while the disk still stands
+  writer_.join();  // while the disk is still stalled
   EXPECT_EQ(refusal_.message(), "etcdserver: server stopped");
   Hold(false);
   closer.join();

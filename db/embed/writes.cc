@@ -152,7 +152,7 @@ Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
 
 StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,
                                               std::optional<bool> sync) {
-  // Whoever has the directory may do everything.
+  // The owner of the directory has all permissions.
   node_->auth()->NameRoot(request);
   const uint64_t bytes = request->ByteSizeLong();
   // A write that outgrows the reserve could be neither finished nor undone.

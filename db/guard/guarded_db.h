@@ -16,8 +16,8 @@
 
 namespace strata::api {
 
-// What a program holds: it forwards Db's calls through `Runner`, which is a
-// Guard or has the same methods. `Base` is Db, Member or Client.
+// The object that a program holds. It forwards Db's calls through `Runner`,
+// which is a Guard or has the same methods. `Base` is Db, Member or Client.
 template <typename Base, typename Runner = Guard>
 class GuardedDb : public Base {
  public:

@@ -11,11 +11,11 @@
 namespace strata::archive::s3 {
 namespace {
 
-// Of an error, or of a response whose body is not used.
+// The size limit for an error, or a response whose body is not used.
 constexpr uint64_t kMaxMessageBytes = 64 << 10;
 // A thousand keys of 1024 bytes, each byte escaped.
 constexpr uint64_t kMaxListingBytes = 8 << 20;
-// What the kernel may still be sending after the last write has returned.
+// The bytes that the kernel may still be sending after the last write.
 constexpr uint64_t kSocketBufferBytes = 4 << 20;
 
 bool IsSuccess(const rpc::HttpResponse& response) {

@@ -18,7 +18,8 @@
 namespace strata::archive::s3 {
 namespace {
 
-// Of a token and of a response. STS takes tokens of up to 20,000 characters.
+// The size limit for a token and a response. STS accepts tokens of up to 20,000
+// characters.
 constexpr uint64_t kMaxRoleBytes = 64 << 10;
 constexpr char kEcsAgent[] = "169.254.170.2";
 

@@ -24,7 +24,7 @@ struct StoreFault {
   uint64_t count = UINT64_MAX;  // matching calls that are then affected
   // The call first blocks this long, or until ClearFaults or Cancel.
   Duration delay = {};
-  // What it then returns; OK for a call that is only slow.
+  // The call's result; OK for a call that is only slow.
   Status status = UnavailableError("injected outage");
   // The call takes effect although it fails.
   bool response_lost = false;

@@ -11,7 +11,7 @@
 namespace strata::archive {
 namespace {
 
-// One member's way to the bucket.
+// One member's connection to the bucket.
 class Link final : public ObjectStore {
  public:
   Link(MemoryBucket* bucket, const bool* cut)

@@ -30,8 +30,8 @@ class Participant {
   // Closes the store if this is the writer. REQUIRES: no Call, now or later
   Status StopWriting();
 
-  // Returns the writer's reply, whichever process that comes to be. While it
-  // waits, it calls `check`, whose error ends the call. Thread-safe.
+  // Returns the writer's reply, even if the writer changes. While it waits, it
+  // calls `check`, whose error ends the call. Thread-safe.
   StatusOr<std::string> Call(
       const Request& request,
       const std::function<Status(CallId)>& check = nullptr);

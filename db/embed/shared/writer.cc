@@ -50,7 +50,7 @@ Status Writer::Start() {
   RETURN_IF_ERROR(db_.Start(directory_, this));
   const FaultDomain::Effect effect;
   if (effect.refused()) return AbandonedError();
-  // The replay has answered the calls that are in the log.
+  // The replay has replied to the calls that are in the log.
   mailbox_.Requeue();
   RestoreLeases();
   return Status::Ok();
@@ -244,11 +244,11 @@ void Writer::Commit(std::vector<Write>* writes) {
   waiting_after_sync_.reset();
   db_.WriteGroup(group);
   for (size_t i = 0; i < group.size(); ++i) {
-    // OnApplied has answered those that were applied.
+    // OnApplied has replied to those that were applied.
     const Status& refusal = group[i].status;
     if (!refusal.ok()) Answer((*writes)[i].call, Encode(refusal));
   }
-  // Callers that were just answered often write again. If the next sync began
+  // Callers that just got a reply often write again. If the next sync began
   // without them, they would take turns with the others, at half the rate.
   if (!syncs) return;
   AwaitCalls(group.size() + waiting_after_sync_.value_or(0),

@@ -16,7 +16,7 @@
 
 namespace strata::embed::shared {
 
-// Has the store open, and answers the calls of all processes. Exists only while
+// Has the store open, and serves the calls of all processes. Exists only while
 // its process holds kWriterLock. Used by one thread at a time.
 class Writer final : private server::ApplyHook {
  public:
@@ -24,7 +24,7 @@ class Writer final : private server::ApplyHook {
          SharedMemory* memory);
   ~Writer() override { Close(/*has_successor=*/true).IgnoreError(); }
 
-  // Opens the store, and completes what the previous writer has left.
+  // Opens the store, and completes the previous writer's unfinished calls.
   Status Start();
   // Returns when `stopping` is set and Mailbox::posted is notified, or when the
   // FaultDomain fails.
@@ -51,7 +51,7 @@ class Writer final : private server::ApplyHook {
   void Answer(CallId call, const std::string& reply);
   void RestoreLeases();
   void ExtendWaitingLeases(Loop* loop);
-  // Answers the call, or adds it to `writes`.
+  // Serves the call, or adds it to `writes`.
   Status Dispatch(CallId call, std::vector<Write>* writes);
   Status AddWrite(CallId call, const Request& request,
                   std::vector<Write>* writes);
