@@ -12,7 +12,7 @@
 
 namespace {
 
-// A link named etcdctl makes it one: help and messages say so too.
+// If run through a link named etcdctl, help and messages use that name.
 std::string ProgramName(const std::string& called) {
   const std::string name = called.substr(called.rfind('/') + 1);
   return name == "etcdctl" ? name : "stratactl";

@@ -24,8 +24,8 @@
 
 namespace {
 
-// SIGTERM and SIGINT, once blocked, reach WaitForSignal alone. The second one
-// ends the process at once.
+// Once SIGTERM and SIGINT are blocked, only WaitForSignal receives them. A
+// second signal ends the process immediately.
 sigset_t StopSignals() {
   sigset_t signals;
   sigemptyset(&signals);
@@ -34,7 +34,8 @@ sigset_t StopSignals() {
   return signals;
 }
 
-// To what it may be: connections need descriptors. Go does the same for etcd.
+// Raises the limit to its maximum, because connections need descriptors. Go
+// does the same for etcd.
 void RaiseFileLimit() {
   rlimit limit = {};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
@@ -42,7 +43,7 @@ void RaiseFileLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
-// Before there is a second thread.
+// Call before a second thread exists.
 void PrepareProcess() {
   RaiseFileLimit();
   const sigset_t signals = StopSignals();
@@ -58,7 +59,7 @@ void WaitForSignal(strata::Logger* logger) {
                {{"signal", signal == SIGTERM ? "terminated" : "interrupt"}});
 }
 
-// True if a signal came meanwhile.
+// Returns true if a signal arrived during the pause.
 bool PauseOrStop(strata::Duration duration) {
   const sigset_t signals = StopSignals();
   const auto seconds =
@@ -69,7 +70,7 @@ bool PauseOrStop(strata::Duration duration) {
   return sigtimedwait(&signals, nullptr, &time) > 0;
 }
 
-// It has done what it was told to; a supervisor is not to start it again.
+// Removal is not a failure, so a supervisor must not restart the member.
 int EndRemoved(strata::Logger* logger) {
   logger->Warn(
       "the member has been permanently removed from the cluster; to add it "

@@ -16,8 +16,8 @@ namespace {
 
 constexpr char kInterrupt = 3;  // Ctrl-C
 
-// While it lives, the terminal does not show what is typed. Ctrl-C then ends a
-// line instead of the process, which would leave the terminal so.
+// Disables terminal echo while it exists. Ctrl-C then ends the line instead of
+// the process, which would leave echo off.
 class Unseen {
  public:
   Unseen() {
@@ -61,8 +61,8 @@ Status AsEtcdctl(const Status& status) {
       status.reason() == Reason::kNoMemberAvailable) {
     return status.WithMessage("context deadline exceeded (" + message + ")");
   }
-  // etcd's clients know the errors that begin with "etcdserver:"; others they
-  // pass on as gRPC has them.
+  // etcd's clients recognize errors that begin with "etcdserver:", and report
+  // others in gRPC's format.
   if (!message.starts_with("auth: ")) return status;
   return status.WithMessage(
       "rpc error: code = " + std::string(CodeName(status.code())) +
@@ -113,7 +113,7 @@ StatusOr<std::string> Context::CallBytes(std::string_view method,
 }
 
 StatusOr<std::string> Context::AskSecretly(const std::string& prompt) {
-  // Before the prompt: what is typed in answer to it is not shown.
+  // Disable echo before the prompt, so that no input is shown.
   std::optional<Unseen> unseen;
   if (in == &std::cin && isatty(STDIN_FILENO) != 0) unseen.emplace();
   *out << prompt << std::flush;

@@ -25,7 +25,7 @@ namespace strata::ctl {
 
 // Where the program runs. Streams are borrowed.
 struct World {
-  // By which it was called. As "etcdctl" it calls itself so.
+  // The name by which the program was invoked, which it uses in messages.
   std::string program = "stratactl";
   std::map<std::string, std::string> variables = {};  // of the environment
   Env* env = nullptr;
@@ -45,13 +45,13 @@ class Context : public World {
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
 
-  // What stands behind the command's name, without its flags.
+  // The words after the command's name, without its flags.
   std::vector<std::string> arguments;
-  // How many of them stand before a "--"; nothing if there is none.
+  // The number of arguments before a "--"; nullopt if there is none.
   std::optional<size_t> before_dashes;
   // The command that runs: command->flags.Given("cluster").
   const Command* command = nullptr;
-  // Prints answers in the format that was asked for. When it refuses one, the
+  // Prints responses in the requested format. If that does not support one, the
   // exit status is kBadFeature, whatever the command returns.
   Output* output = nullptr;
 
@@ -60,28 +60,27 @@ class Context : public World {
   ClientOptions client;
   // Limits a whole streamed response: --command-timeout if it was set, else 0.
   Duration stream_timeout{};
-  // What is larger is not sent.
+  // Larger requests are not sent.
   uint64_t max_request_bytes = 2 << 20;
   // The user's clusters by name, for the command that lists them.
   ContextsFile contexts;
-  // --user without a password: it is asked for before the first call.
+  // --user without a password: prompt for it before the first call.
   bool ask_password = false;
   // The command line's flags for reaching the cluster, without secrets, to
   // append to a suggested command. Each has a space before it.
   std::string connection_arguments;
 
-  // Connects to it. Made when first asked for, so that a mistake in a command's
-  // arguments is told before one in the endpoints.
+  // The channel to the cluster. Created on first use, so that an error in a
+  // command's arguments is reported before one in the endpoints.
   StatusOr<client::Channel*> channel();
-  // Whether no client could be made of the options: a mistake in the arguments.
+  // Whether the options were invalid for a client, which is a usage error.
   bool client_refused() const { return client_refused_; }
 
   // Call, below, without the messages.
   StatusOr<std::string> CallBytes(std::string_view method, std::string request,
                                   client::CallSettings terms);
 
-  // Asks for something that is not to be seen: "Password: ". Canceled if the
-  // user would rather end.
+  // Prompts for input without echo: "Password: ". Canceled if the user aborts.
   StatusOr<std::string> AskSecretly(const std::string& prompt);
   // A line of input without a byte order mark and a final \r. Refuses UTF-16.
   StatusOr<std::string> PasswordOf(std::string line) const;
@@ -91,8 +90,8 @@ class Context : public World {
   bool client_refused_ = false;
 };
 
-// The status of a call with the words that scripts look for in etcdctl's
-// errors. Call has it so.
+// Returns the status with etcdctl's error text, which scripts match. Call
+// already does this.
 Status AsEtcdctl(const Status& status);
 
 // `word` as one argument in a shell, with only printable characters.
@@ -101,7 +100,7 @@ std::string ShellWord(std::string_view word);
 // Adds advice to the error of a call that had no user.
 line::Outcome SuggestUser(line::Outcome outcome);
 
-// One question, one answer: messages of proto.
+// Makes a unary call with protobuf messages.
 //
 //   ASSIGN_OR_RETURN(const auto answer,
 //                    Call<etcdserverpb::AlarmResponse>(

@@ -28,7 +28,7 @@ std::string Value(const std::map<std::string, std::string>& variables,
   return found == variables.end() ? "" : found->second;
 }
 
-// The top-level key that `key` may be a mistake for; empty if there is none.
+// The top-level key that `key` may be a misspelling of; empty if there is none.
 std::string IntendedKey(const std::string& key) {
   const std::string lower = Lower(key);
   if (lower.find("current") != std::string::npos) return "current";

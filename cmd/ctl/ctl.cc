@@ -157,7 +157,7 @@ class Program {
         world_.program + " help\" for the v3 commands");
   }
 
-  // What the command line leaves open, variables say, and then the context.
+  // Settings that the command line omits come from variables, then the context.
   Status ReadSettings(const Command& command) {
     Flags* const flags = &root_.flags;
     RETURN_IF_ERROR(SetFromVariables(world_.variables, flags));

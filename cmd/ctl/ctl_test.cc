@@ -15,7 +15,7 @@
 namespace strata::ctl {
 namespace {
 
-// The program without a cluster: what it says and how it ends.
+// Tests the program's output and exit status without a cluster.
 class CtlTest : public testing::Test {
  protected:
   int Call(const std::vector<std::string>& words) {

@@ -21,8 +21,8 @@ bool IsSecure(const std::string& endpoint) {
   return endpoint.starts_with("https://") || endpoint.starts_with("unixs:");
 }
 
-// etcdctl's rule for endpoints without a scheme. To skip the check of a
-// certificate does not ask for one.
+// etcdctl's rule for endpoints without a scheme. Skipping certificate
+// verification does not imply TLS.
 bool UsesTls(const Settings& settings) {
   return !settings.insecure_transport || !settings.cacert.empty() ||
          !settings.cert.empty() || !settings.key.empty() ||
@@ -141,7 +141,7 @@ ClientOptions ClientOptionsOf(const Settings& settings) {
   options.tls.trust_any_server =
       settings.insecure_skip_tls_verify &&
       (tls || std::ranges::any_of(settings.endpoints, IsSecure));
-  // The client takes https for granted if there are any TLS options.
+  // The client assumes https if there are any TLS options.
   for (std::string& endpoint : options.endpoints) {
     if (!HasScheme(endpoint) && tls == options.tls.empty()) {
       endpoint = (tls ? "https://" : "http://") + endpoint;

@@ -13,7 +13,7 @@
 #include "cmd/ctl/line.h"
 #include "strata/client_options.h"
 
-// The flags that all commands have, and what etcdctl makes of them.
+// The global flags, interpreted as etcdctl does.
 namespace strata::ctl {
 
 using Variables = std::map<std::string, std::string>;
@@ -54,16 +54,16 @@ void AddGlobalFlags(Settings* settings, Flags* flags);
 // "ETCDCTL_WRITE_OUT" of "write-out".
 std::string VariableOf(const std::string& flag);
 
-// Gives the flags that were not on the command line their variable's value, or
-// else the one of the context in use. A variable without a value is none.
+// Set the flags that were not on the command line from their variables, or else
+// from the current context. An empty variable counts as unset.
 Status SetFromVariables(const Variables& variables, Flags* flags);
 Status SetFromContext(const ContextsFile& file, const std::string& name,
                       Flags* flags);
 
-// The cluster they mean, without asking anybody.
+// Converts the settings to client options, without any I/O.
 ClientOptions ClientOptionsOf(const Settings& settings);
-// --discovery-srv: its endpoints as DNS has them. Those without TLS are left
-// out, with a word on `err`, unless they are accepted.
+// Returns the endpoints of --discovery-srv from DNS. Unless they are allowed,
+// those without TLS are omitted, with a warning on `err`.
 StatusOr<std::vector<std::string>> DiscoverEndpoints(const Settings& settings,
                                                      std::ostream* err);
 

@@ -12,10 +12,10 @@
 // a cluster rather than as a member.
 namespace strata::daemon {
 
-// What the process provides to a proxy command.
+// The services that the process provides to a proxy command.
 struct ProxyProcess {
   std::string notify_socket = {};  // systemd's NOTIFY_SOCKET
-  // Returns when the process is to end.
+  // Blocks until the process should exit.
   std::function<void(Logger*)> wait;
 };
 

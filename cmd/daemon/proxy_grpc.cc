@@ -24,7 +24,7 @@
 namespace strata::daemon {
 namespace {
 
-// Calls that have not ended this long after the signal are cut off.
+// Calls that have not ended this long after the signal are canceled.
 constexpr Duration kProxyGrace = std::chrono::seconds(10);
 
 struct GrpcProxyFlags {
@@ -171,7 +171,7 @@ Status CheckFlags(const GrpcProxyFlags& flags) {
   }
   const std::string& cert = flags.options.cluster.tls.cert_file;
   if (cert.empty()) return Status::Ok();
-  // Members would take that name for the user of every client of the proxy.
+  // Members would authenticate every client of the proxy as that name.
   ASSIGN_OR_RETURN(const std::string name,
                    rpc::ReadCommonName(Env::Posix(), cert));
   if (name.empty()) return Status::Ok();

@@ -13,7 +13,7 @@ namespace strata::daemon {
 // Opens the directory and serves until `wait` returns, then lets requests in
 // flight finish and closes. `wait` is called once all ports listen. `pause`
 // sleeps while startup waits for other members, and returns true to give up.
-// `on_fatal` is called if the node cannot go on, and must end the process.
+// `on_fatal` is called if the node cannot continue, and must end the process.
 Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<bool(Duration)>& pause,
              const std::function<void()>& wait,

@@ -30,8 +30,8 @@ std::string FlagNames(const Command& command) {
   return text::Joined(names, " ");
 }
 
-// All commands ("'lease grant'") but help, behind which the names of the others
-// may stand.
+// Returns all commands ("'lease grant'") except help, which takes the others'
+// names as arguments.
 std::vector<std::string> Paths(const Command& root) {
   std::vector<std::string> paths;
   Walk(root, [&paths](const Command& command) {
@@ -41,8 +41,8 @@ std::vector<std::string> Paths(const Command& root) {
   return paths;
 }
 
-// What may stand behind a flag that takes a value: one of its words, or what
-// the shell itself proposes, files.
+// Completes a flag's value: with one of its words, or else with the shell's
+// default, file names.
 std::string ValueCases(const Command& root) {
   std::string cases;
   std::string others;
@@ -63,10 +63,10 @@ std::string ValueCases(const Command& root) {
   return cases + "    " + others + ") return ;;\n";
 }
 
-// The part that bash and zsh have in common. It gets the words before the one
-// that is typed in `before` and that one in `current`, and leaves in `found`
-// what it may be. Its names are none that a shell gives a meaning, as zsh does
-// to `path` and `words`.
+// The part that bash and zsh share. It gets the preceding words in `before` and
+// the word being typed in `current`, and stores the candidates in `found`. It
+// avoids variable names that are special in a shell, such as zsh's `path` and
+// `words`.
 std::string WordsFunction(const Command& root) {
   std::string words;
   Walk(root, [&](const Command& command) {

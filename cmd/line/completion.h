@@ -5,9 +5,9 @@
 
 #include "cmd/line/command.h"
 
-// Scripts by which shells complete what is typed: commands, flags, and the
-// values of flags that have few. They know the tree as it was when they were
-// made, and never run the program.
+// Generates shell completion scripts for commands, flags, and the values of
+// flags that have few. A script contains the command tree as of its generation,
+// and never runs the program.
 namespace strata::line {
 
 // Adds the command `completion`, for bash, zsh, fish and PowerShell.

@@ -29,7 +29,7 @@ Setter Store(Value* target, Parse parse) {
   };
 }
 
-// The type of a flag's value. A switch may stand without one, for "true".
+// The type of a flag's value. A switch without a value means "true".
 enum class Kind { kSwitch, kText, kNumber, kSize, kDuration, kList, kOther };
 
 // One flag of a command, or of all.
@@ -40,7 +40,7 @@ struct Flag {
   Kind kind = Kind::kOther;
   std::string shown_default;
   Setter set;  // fails with the messages of Go's flag package
-  std::vector<std::string> words = {};  // the values there are, for completion
+  std::vector<std::string> words = {};  // its possible values, for completion
   std::string group = "Options";        // its heading in the help
   bool is_unsigned = false;
   bool required = false;
@@ -60,7 +60,7 @@ struct Flag {
   std::string Normalized(const std::string& value) const;
 };
 
-// The flags of a command. What a target holds when its flag is added is the
+// The flags of a command. A target's value when its flag is added is the
 // default. Targets outlive the parse.
 class Flags {
  public:

@@ -11,10 +11,10 @@ namespace strata::line {
 namespace {
 
 constexpr size_t kColumns = 80;
-// Where a long left column ends, and the text begins a line of its own.
+// If the left column is wider than this, the text starts on a new line.
 constexpr size_t kLeftMax = 26;
 
-// `text` in lines, all but the first behind `indent` blanks.
+// Wraps `text`, and indents all lines but the first by `indent`.
 std::string Wrapped(const std::string& text, size_t indent) {
   std::string out;
   size_t column = indent;
@@ -80,7 +80,7 @@ class Sections {
   std::vector<Section> sections_;
 };
 
-// What follows a flag's name, by Kind.
+// The type shown after a flag's name, indexed by Kind.
 constexpr const char* kKindNames[] = {"",          " text", " number", " size",
                                       " duration", " list", " value"};
 

@@ -7,8 +7,8 @@
 
 namespace strata::line {
 
-// What a command takes and does; of the root, all commands in their groups.
-// Lines have at most 80 columns.
+// Returns a command's help; for the root, it lists all commands by group. Lines
+// have at most 80 columns.
 std::string Help(const Command& command);
 
 // The command's own and inherited flags, under their headings.

@@ -32,7 +32,7 @@ constexpr double kDurationMax = 9.2e18;
 
 Status ParseError() { return InvalidArgumentError("parse error"); }
 
-// Takes "1.5ms" off the front of `text`.
+// Consumes a term such as "1.5ms" from `text`.
 StatusOr<double> TakeTerm(std::string_view* text) {
   const size_t size =
       std::min(text->find_first_not_of("0123456789."), text->size());
@@ -129,7 +129,7 @@ StatusOr<Duration> ParseDuration(std::string_view text) {
 }
 
 StatusOr<int64_t> ParseInt(const std::string& text, int base) {
-  // Go takes a plus too.
+  // Go also accepts a plus sign.
   const bool plus = text.starts_with('+') && !text.starts_with("+-");
   return Parse<int64_t>("ParseInt", text, text.data() + (plus ? 1 : 0), base);
 }

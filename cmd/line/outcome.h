@@ -8,7 +8,7 @@
 
 namespace strata::line {
 
-// What etcdctl's exit statuses say. Scripts go by them.
+// etcdctl's exit statuses, on which scripts depend.
 enum class Exit {
   kOk = 0,
   kError = 1,          // whatever has no number of its own
@@ -20,11 +20,11 @@ enum class Exit {
   kBadArguments = 128,
 };
 
-// How a command ended. A failure is told on stderr as "Error: <message>" by who
-// ran the command, and by nobody else.
+// A command's result. Only the code that ran the command prints a failure, to
+// stderr, as "Error: <message>".
 class Outcome {
  public:
-  Outcome() = default;  // it did what it was told to
+  Outcome() = default;  // success
   // NOLINTNEXTLINE: implicit, so that a command may return a Status
   Outcome(Status status, Exit exit = Exit::kError)
       : status_(std::move(status)),
@@ -34,7 +34,8 @@ class Outcome {
   static Outcome BadArguments(std::string message) {
     return {InvalidArgumentError(std::move(message)), Exit::kBadArguments};
   }
-  // What there is to say is said already: the command that `lock` ran failed.
+  // A failure without a message, as when the command that `lock` ran has
+  // failed.
   static Outcome Silently(int exit_code) {
     Outcome outcome;
     outcome.exit_code_ = exit_code;

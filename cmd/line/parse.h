@@ -16,7 +16,7 @@ struct ParsedLine {
   Status status;                       // the first error
   Command* command = nullptr;          // the last one that is named
   std::vector<std::string> arguments;  // without names of commands and flags
-  // How many of them stand before a "--"; nothing if there is none.
+  // The number of arguments before a "--"; nullopt if there is none.
   std::optional<size_t> before_dashes;
   bool help = false;     // --help, -h
   bool version = false;  // --version, on a line without errors

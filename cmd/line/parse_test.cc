@@ -15,7 +15,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-// Flags as Go's programs take them.
+// Tests that flags are parsed as in Go programs.
 class ParseTest : public testing::Test {
  protected:
   ParseTest() {

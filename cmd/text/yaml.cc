@@ -112,7 +112,7 @@ class TreeBuilder {
       child.line = entry.first.Mark().line + 1;
       child.key_offset = Offset(entry.first);
       bytes_ += child.key.size();
-      // yaml-cpp takes a last line "a:b" for a key without a value.
+      // yaml-cpp parses a last line "a:b" as a key without a value.
       if (child.kind == Kind::kNull &&
           from.Style() != YAML::EmitterStyle::Flow &&
           !EndsAKey(std::string_view(file_.text).substr(child.key_offset))) {
@@ -189,7 +189,7 @@ int FirstIgnoredLine(const std::string& text) {
   return later.line;
 }
 
-// Like HiddenMistake, with the mistakes that only YAML minds.
+// Like HiddenMistake, with the mistakes that matter only in YAML.
 std::string_view YamlMistake(std::string_view line) {
   const size_t begin = std::min(line.find_first_not_of(" \t"), line.size());
   if (line.substr(0, begin).find('\t') != std::string_view::npos) {

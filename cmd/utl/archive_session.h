@@ -19,8 +19,9 @@
 
 namespace strata::utl {
 
-// What the `archive` commands share: the open archive and its catalog, a
-// progress bar, warnings, and cancellation by a signal. Used by one thread.
+// The state that the `archive` commands share: the open archive and its
+// catalog, a progress bar, warnings, and cancellation by a signal. Used by one
+// thread.
 class ArchiveSession {
  public:
   using Work = std::function<line::Outcome(ArchiveSession* session)>;

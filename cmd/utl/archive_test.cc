@@ -134,7 +134,7 @@ TEST_P(ArchiveCommandTest, ListsRangesAndRecordsVerifications) {
   EXPECT_THAT(Run("list -w json").out, HasSubstr("\"verified\":"));
 }
 
-// What the report of a deleted object must contain.
+// The text that the report of a deleted object must contain.
 std::string ReportOfDeletion(const std::string& name) {
   if (name.ends_with(".gap")) return "no gap is recorded";
   if (name.find("/expired/") != std::string::npos) return ".base is missing";

@@ -138,7 +138,7 @@ Status ListRoles(const Context& context, const AuthArguments& options) {
   return Status::Ok();
 }
 
-// What --name says has no place among the arguments: the first is the file.
+// With --name, the first positional argument is the file, not the user.
 Status PlaceArguments(AuthArguments* options) {
   if (options->name.empty()) {
     return options->user.empty()

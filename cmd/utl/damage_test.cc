@@ -4,7 +4,7 @@
 #include "base/testing/fake_env.h"
 #include "cmd/utl/testing/utl_testing.h"
 
-// Whatever is in the files, the commands that read end with 0 or 1, say why,
+// With any file contents, the read-only commands exit with 0 or 1, explain why,
 // and change nothing.
 namespace strata::utl {
 namespace {
@@ -69,7 +69,8 @@ TEST_F(DamageTest, AnyLengthLeavesThemReading) {
   }
 }
 
-// A page with a wrong checksum is told, and shown as far as it has its form.
+// A page with a wrong checksum is reported, and shown as far as it is
+// well-formed.
 TEST_F(DamageTest, WhatIsOnADamagedPageIsShown) {
   const std::string db = Content(&env_, kDb);
   const size_t value = db.rfind("green");

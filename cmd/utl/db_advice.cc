@@ -23,7 +23,7 @@ struct AdviceArguments {
   std::string snapshots;
 };
 
-// What can be read of the tree that a meta names.
+// Reads as much as possible of the tree that a meta page points to.
 void ReadState(const engine::btree::Inspection& file, int slot,
                StateFacts* state) {
   const engine::btree::Tree tree = file.TreeOf(slot);
@@ -96,8 +96,8 @@ snapshot::RaftSnapshot ReadSnapFiles(const Context& context,
   return newest;
 }
 
-// The members, as the newest .snap file and the log after it say. If there is a
-// gap between the two, or damage in the log, the db file knows better.
+// The members according to the newest .snap file and the log after it. If there
+// is a gap between the two, or damage in the log, the db file is used instead.
 std::vector<snapshot::MemberRecord> ReadMembers(
     const snapshot::RaftSnapshot& snapshot, const LogReport& log,
     const Facts& facts) {
@@ -117,7 +117,7 @@ std::vector<snapshot::MemberRecord> ReadMembers(
        log.whole() ? log.entries : log.membership_changes) {
     if (entry.index <= snapshot.index) continue;
     const auto command = server::DecodeCommand(entry);
-    // What cannot be read tells nothing of members.
+    // Skip entries that cannot be decoded.
     if (command.ok()) cluster.Apply(*command, nullptr).IgnoreError();
   }
   std::vector<snapshot::MemberRecord> members;
@@ -140,8 +140,8 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
   LogFacts& log = facts->log;
   log.exists = Wal::Exists(context.env, log.directory);
   if (!log.exists) return LogReport();
-  // Whether the log reaches what is applied is asked of it below, for each
-  // state of the db file.
+  // Whether the log reaches the applied index is checked below, for each state
+  // of the db file.
   auto checked = CheckLog(context, log.directory, LogIndex());
   if (checked.status().code() == Code::kDataLoss) {
     log.faults.push_back(checked.status().message());

@@ -9,10 +9,10 @@
 namespace strata::utl {
 namespace {
 
-// Faults in the answer; more are only counted.
+// The number of faults that are listed; further ones are only counted.
 constexpr size_t kFaultsListed = 1000;
 
-// Gathers what is wrong with a file, and counts what is there.
+// Collects a file's faults, and counts its contents.
 class Check {
  public:
   explicit Check(std::string path) : path_(std::move(path)) {}
@@ -47,7 +47,7 @@ bool Check::Add(const Status& fault) {
   return true;
 }
 
-// Beyond the form of a page: what its records mean.
+// Checks the meaning of a page's records, in addition to its structure.
 void Check::LookAt(const engine::btree::PageSource& source,
                    const engine::btree::Checker::Visit& visit) {
   if (!visit.page.is_leaf()) return;

@@ -43,8 +43,8 @@ bool IsTable(const std::string& bucket) {
   return false;
 }
 
-// That the newest state of the file is whole, and that a copy of its tables is
-// a copy of all there is. Metas may be damaged, if one is left.
+// Checks that the file's newest state is intact, and that copying its tables
+// copies all data. One meta page may be damaged.
 Status CheckCopyable(const engine::btree::Inspection& file) {
   const int newest = file.metas().Newest();
   if (newest < 0) return file.faults().front();
@@ -147,7 +147,7 @@ StatusOr<Sizes> Copy(const Context& context, CopyPlan plan,
                            &sizes.after);
   }
   if (!written.ok()) {
-    env->Remove(plan.to).IgnoreError();  // the first error is the one to tell
+    env->Remove(plan.to).IgnoreError();  // return the original error
     return written;
   }
   RETURN_IF_ERROR(finish());

@@ -15,7 +15,7 @@ struct DumpArguments {
   bool secrets = false;
 };
 
-// A change of the key table, its parts apart.
+// Decodes a change of the key table into its fields.
 Json ChangeJson(std::string_view key, std::string_view value) {
   engine::ChangeId id;
   bool tombstone = false;

@@ -28,7 +28,7 @@ struct KeysArguments {
   int64_t revision = 0;
 };
 
-// A key as it was at some revision. Copies: the walk goes on.
+// A key at some revision. Owns its data, because the walk continues.
 struct KeyState {
   Revision create;
   Revision mod;
@@ -59,7 +59,7 @@ StatusOr<KeySource> OpenKeySource(const Context& context,
                                    live.status().message());
 }
 
-// In the server's words.
+// Errors have the server's text.
 Status CheckRevision(int64_t revision, Revision compacted, Revision last) {
   if (revision <= 0) return Status::Ok();
   if (Revision(revision) < compacted) return errors::Compacted();

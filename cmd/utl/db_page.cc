@@ -16,7 +16,7 @@ struct PageArguments {
   bool hex = false;
 };
 
-// A page with those that follow it, and what the walk says of it.
+// A page with its overflow pages, and what the tree walk found out about it.
 struct Whole {
   uint64_t first = 0;
   uint64_t pages = 1;
@@ -46,7 +46,8 @@ std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
   return text;
 }
 
-// What the header says, where no tree can: so many pages, if they are there.
+// For a page outside any tree: the page count in its header, if the file has
+// that many.
 uint64_t PagesByHeader(const engine::btree::Inspection& file, uint64_t page) {
   const auto header = engine::btree::Load<engine::btree::PageHeader>(
       file.data() + page * file.page_size());

@@ -116,7 +116,7 @@ StatusOr<SchemaVersion> VersionOfLog(const Context& context,
   return needed;
 }
 
-// The reasons to refuse that --force overrides, in etcdutl's words.
+// The reasons to refuse that --force overrides, with etcdutl's text.
 Status CheckMigration(SchemaVersion current, SchemaVersion target,
                       SchemaVersion log) {
   if (current.major != target.major) {

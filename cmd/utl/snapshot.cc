@@ -38,7 +38,7 @@ class Summer {
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
       if (bucket_ == engine::TableName(engine::Table::kKey)) Decompress(&item);
       status_.hash = crc32c::Extend(status_.hash, item.key);
-      // Of a bucket inside, only the name counts.
+      // For a nested bucket, only the name is hashed.
       if (item.flags == 0) {
         status_.hash = crc32c::Extend(status_.hash, item.value);
       }

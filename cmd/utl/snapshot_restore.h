@@ -17,7 +17,7 @@ struct RestoreArguments {
 };
 
 void AddRestoreFlags(RestoreArguments* options, line::Flags* flags);
-// Those of them that describe the new member and its cluster.
+// Adds only the flags that describe the new member and its cluster.
 void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags);
 
 }  // namespace strata::utl

@@ -60,8 +60,8 @@ TEST_F(UtlTest, Keys) { Transcript("keys.txt"); }
 TEST_F(UtlTest, Log) { Transcript("wal.txt"); }
 TEST_F(UtlTest, Users) { Transcript("auth.txt"); }
 
-// Every byte of a page that is in use is explained, once; what is called unused
-// is zeros.
+// Every byte of a page in use is explained exactly once, and "unused" bytes are
+// zeros.
 TEST_F(UtlTest, EveryByteHasAMeaning) {
   const auto file = engine::btree::Inspection::Open(&env_, kDb);
   ASSERT_TRUE(file.ok()) << file.status();
@@ -228,7 +228,7 @@ TEST_F(UtlTest, CopyLeavesADamagedMetaBehind) {
   const LineResult copy = RunLine(&env_, {"db", "copy", "--out", "new", kDb});
   ASSERT_EQ(copy.code, 0) << copy.err;
   EXPECT_EQ(RunLine(&env_, {"db", "check", "new"}).code, 0);
-  // It is there now.
+  // The output file exists now.
   EXPECT_EQ(RunLine(&env_, {"db", "copy", "--out", "new", kDb}).code, 1);
 }
 

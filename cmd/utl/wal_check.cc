@@ -8,7 +8,7 @@
 namespace strata::utl {
 namespace {
 
-// What the db file beside the log has applied; 0 if there is none to ask.
+// The applied index of the db file next to the log; 0 if there is no such file.
 StatusOr<LogIndex> AppliedBeside(const Context& context,
                                  const std::string& data_dir) {
   const std::string path = DatabaseIn(data_dir);

@@ -4,7 +4,7 @@
 namespace strata::ctl {
 namespace {
 
-// Gives the role root to the user root, and makes it if there is none.
+// Grants the role root to the user root, creating the role if it is missing.
 Status GrantRoot(Context& context) {
   etcdserverpb::AuthRoleAddRequest role;
   role.set_name("root");

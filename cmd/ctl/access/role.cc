@@ -22,7 +22,7 @@ line::Outcome SetRange(const RangeOptions& options,
                        Range* range) {
   const std::string& key = arguments[first];
   const bool has_end = arguments.size() > first + 1;
-  // An end is not looked at behind an empty key.
+  // A range end is ignored after an empty key.
   if (options.prefix && options.from_key && (key.empty() || !has_end)) {
     return line::Outcome::BadArguments(
         "--from-key and --prefix flags are mutually exclusive");

@@ -7,7 +7,8 @@
 namespace strata::ctl {
 namespace {
 
-// Typed twice, unseen; or without any questions the first word of a line.
+// Prompts twice without echo or, if not interactive, reads the first word of a
+// line.
 line::Outcome ReadPassword(Context& context, const std::string& user,
                            bool interactive, std::string* password) {
   if (!interactive) {
@@ -93,7 +94,7 @@ line::Outcome DeleteUser(Context& context) {
   return context.output->UserDelete(user, answer);
 }
 
-// The user's roles, each with what it may do.
+// Prints the user's roles with their permissions.
 line::Outcome ShowDetail(Context& context, const std::string& user,
                          const etcdserverpb::AuthUserGetResponse& answer) {
   context.output->Say("User: " + user);

@@ -20,7 +20,7 @@ line::Outcome ListAlarms(Context& context) {
   return context.output->Alarm(answer);
 }
 
-// All that there are: a server takes back one at a time.
+// Disarms all alarms; a server clears one per request.
 line::Outcome Disarm(Context& context) {
   if (!context.arguments.empty()) {
     return line::Outcome::BadArguments(

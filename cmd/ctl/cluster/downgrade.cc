@@ -17,7 +17,7 @@ StatusOr<DowngradeResponse> CallDowngrade(
                                  request);
 }
 
-// What is wrong with the arguments of a command that takes a version.
+// Validates the arguments of a command that takes a version.
 line::Outcome CheckVersion(const Context& context) {
   if (context.arguments.empty()) {
     return line::Outcome::BadArguments("TARGET_VERSION not provided");

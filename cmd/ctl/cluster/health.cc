@@ -12,7 +12,8 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// What is wrong with a member that can still read; empty: nothing.
+// Describes the alarms of a member that can still read; empty if there are
+// none.
 std::string AlarmsText(const StatusOr<std::string>& bytes) {
   etcdserverpb::AlarmResponse answer;
   if (!bytes.ok() || !answer.ParseFromString(*bytes)) {
@@ -29,7 +30,7 @@ std::string AlarmsText(const StatusOr<std::string>& bytes) {
   return text;
 }
 
-// The questions to one endpoint. Lives until it has told its answer.
+// The health check of one endpoint. Lives until it has reported its result.
 class Checkup {
  public:
   struct Finding {
@@ -68,7 +69,7 @@ class Checkup {
   }
 
   void OnRead(const Status& status) {
-    // A user who may not read this key knows all the same that reads work.
+    // A permission error still shows that reads work.
     if (!status.ok() && status.reason() != Reason::kPermissionDenied) {
       return Finish(AsEtcdctl(status).message());
     }

@@ -8,9 +8,9 @@
 
 namespace strata::ctl {
 
-// Asks all endpoints at the same time, each for what needs a quorum: a read,
-// and then, as etcdctl does from 3.5 on, whether there are alarms. Waits at
-// most the command's timeout. The answers are in the order of `endpoints`.
+// Checks all endpoints concurrently, with requests that need a quorum: a read
+// and then, like etcdctl 3.5 and later, the alarm list. Waits at most the
+// command's timeout. The results are in the order of `endpoints`.
 StatusOr<std::vector<EndpointHealth>> CheckHealth(
     Context& context, const std::vector<std::string>& endpoints);
 

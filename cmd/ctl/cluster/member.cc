@@ -13,7 +13,7 @@ namespace {
 
 using google::protobuf::RepeatedPtrField;
 
-// Checks them as etcd's client does, before a server is asked.
+// Validates the URLs before the request is sent, as etcd's client does.
 line::Outcome SetPeerUrls(const std::string& urls,
                           RepeatedPtrField<std::string>* target) {
   if (urls.empty()) {
@@ -32,7 +32,7 @@ line::Outcome TakeId(Context& context, uint64_t* id) {
   return ResolveMember(context, context.arguments[0], id);
 }
 
-// What the new member is to be started with.
+// Prints the variables with which to start the new member.
 void PrintVariables(const std::string& name, const std::string& peer_urls,
                     const etcdserverpb::MemberAddResponse& answer,
                     std::ostream* out) {

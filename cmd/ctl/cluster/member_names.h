@@ -20,7 +20,7 @@ std::string LabelOf(const etcdserverpb::Member& member);
 StatusOr<uint64_t> FindMember(const Members& members, const std::string& word);
 
 // Like FindMember, with the cluster's current members. A hexadecimal number
-// that is no member's name is passed on as an ID, for the server to judge.
+// that is no member's name is used as an ID, which the server validates.
 line::Outcome ResolveMember(Context& context, const std::string& word,
                             uint64_t* id);
 

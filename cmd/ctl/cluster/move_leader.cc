@@ -24,7 +24,7 @@ line::Outcome MoveLeader(Context& context) {
                              {.is_read = true, .endpoint = endpoint}));
     const uint64_t leader = status.leader();
     if (status.header().member_id() != leader) continue;
-    // The leader alone can do it.
+    // Only the leader can transfer leadership.
     etcdserverpb::MoveLeaderRequest request;
     request.set_targetid(target);
     ASSIGN_OR_RETURN(const auto answer,

@@ -38,7 +38,7 @@ struct Survey {
   uint64_t leader = 0;
 
   Members List() const;
-  const MemberHealth* Find(uint64_t id) const;  // null if it is no member
+  const MemberHealth* Find(uint64_t id) const;  // null if it is not a member
   size_t CountVoters(const Ids& except = {}) const;
   size_t CountHealthyVoters(const Ids& except) const;
   // The healthy voter that is best suited to lead, or null.

@@ -25,8 +25,8 @@ line::Outcome Campaign(Context& context) {
   return NotFoundError("elect: session expired");
 }
 
-// Prints what the leader says, from `revision` on, until it leaves or somebody
-// has come. False: interrupted.
+// Waits until the leader's key is deleted, printing its new values, or, without
+// `leaves`, until a candidate appears. Returns false if interrupted.
 StatusOr<bool> Follow(Context& context, Session* session, bool leaves) {
   while (true) {
     const SessionEvent happening = session->Next();

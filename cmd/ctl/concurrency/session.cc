@@ -59,7 +59,7 @@ Session::~Session() {
   if (lease_ == 0) return;
   etcdserverpb::LeaseRevokeRequest request;
   request.set_id(lease_);
-  // Without an answer it ends by itself.
+  // If the revocation fails, the lease expires.
   const auto answer = Call<etcdserverpb::LeaseRevokeResponse>(
       *context_, "/etcdserverpb.Lease/LeaseRevoke", request);
   answer.status().IgnoreError();
@@ -131,7 +131,7 @@ Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
   while (true) {
     const SessionEvent happening = Next();
     RETURN_IF_ERROR(WaitError(happening));
-    bool deleted = happening.watched.canceled();  // and so looked for again
+    bool deleted = happening.watched.canceled();  // so the queue is read again
     for (const mvccpb::Event& event : happening.watched.events()) {
       deleted = deleted || event.type() == mvccpb::Event::DELETE;
     }

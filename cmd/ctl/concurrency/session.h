@@ -14,15 +14,15 @@
 #include "cmd/ctl/live/watch_feed.h"
 #include "proto/rpc.pb.h"
 
-// Locks and elections as etcd's clients have them: who takes part has a key
-// below the name, "name/694d81...", which ends with its lease; the oldest key
-// is who holds the lock, or leads.
+// Locks and elections by the recipe of etcd's clients. Each participant has a
+// key below the name, "name/694d81...", which is deleted with its lease. The
+// oldest key holds the lock, or leads.
 namespace strata::ctl {
 
-// What happens meanwhile.
+// An event that occurs while a session waits.
 struct SessionEvent {
   enum class What {
-    kInterrupt,  // a signal asks to end
+    kInterrupt,  // a signal requests the exit
     kLeaseLost,
     kWatch,
   } what;
@@ -30,21 +30,21 @@ struct SessionEvent {
   size_t watch = 0;  // which one of the session's
 };
 
-// One that takes part. Used by the main thread.
+// One participant. Used by the main thread.
 class Session {
  public:
-  // For who only looks on, without a lease.
+  // Without Enter, it is an observer and has no lease.
   explicit Session(Context* context);
-  // Ends the lease, and so gives the place back at once.
+  // Revokes the lease, which leaves the queue immediately.
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
-  // Takes a place in the queue, with a lease that is kept alive from now on.
+  // Joins the queue, with a lease that is kept alive from now on.
   Status Enter(const std::string& name, const std::string& value,
                int64_t ttl_seconds);
-  // Until there is nobody before us. Canceled if interrupted, NotFound if the
-  // lease was lost meanwhile. The answer has our key.
+  // Waits until this session is first in the queue. Canceled if interrupted,
+  // NotFound if the lease is lost. The response contains its key.
   StatusOr<etcdserverpb::RangeResponse> WaitForTurn();
 
   // Once the cluster has responded to this session, retries through an outage
@@ -53,7 +53,7 @@ class Session {
   StatusOr<etcdserverpb::RangeResponse> Read(
       const etcdserverpb::RangeRequest& request);
 
-  // Reports changes of what `request` says; replaces the watch before.
+  // Watches the keys of `request`, replacing the previous watch.
   Status Watch(const etcdserverpb::WatchCreateRequest& request);
   void EndWatch();
   SessionEvent Next();
@@ -73,7 +73,7 @@ class Session {
   int64_t revision_ = 0;  // of the key's creation
   std::unique_ptr<LoopBound<client::LeaseKeeper>> keeper_;
   std::unique_ptr<WatchFeed> watches_;
-  size_t watch_ = 0;  // the latest; what earlier ones said does not count
+  size_t watch_ = 0;  // the latest; events of earlier ones are ignored
 };
 
 // The oldest key below `prefix`, or the youngest that is not after

@@ -11,7 +11,7 @@ namespace {
 using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 
-// All parts as one answer.
+// Merges all parts into one response.
 StatusOr<RangeResponse> GetStream(Context& context,
                                   const RangeRequest& request) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());

@@ -32,7 +32,7 @@ line::Outcome BadFeature(std::string message) {
   return {InvalidArgumentError(std::move(message)), line::Exit::kBadFeature};
 }
 
-// In any case of letters; null: there is no such word.
+// Case-insensitive. Returns null for an unknown word.
 template <typename Value, size_t kCount>
 const Value* FindWord(const std::pair<std::string_view, Value> (&words)[kCount],
                       std::string word) {

@@ -11,7 +11,8 @@
 #include "cmd/line/outcome.h"
 #include "proto/rpc.pb.h"
 
-// What get, put and del ask for, as commands and as lines of a transaction.
+// Builds the requests of get, put and del, as commands and as lines of a
+// transaction.
 namespace strata::ctl {
 
 struct GetOptions {
@@ -51,8 +52,7 @@ void AddGetFlags(GetOptions* options, Flags* flags);
 void AddPutFlags(PutOptions* options, Flags* flags);
 void AddDelFlags(DelOptions* options, Flags* flags);
 
-// Fill `request` with what the options and arguments say, or tell what is wrong
-// with them.
+// Fill `request` from the options and arguments, or return a usage error.
 line::Outcome MakeGet(const GetOptions& options,
                       const std::vector<std::string>& arguments,
                       etcdserverpb::RangeRequest* request);

@@ -32,7 +32,7 @@ bool TakeNumber(std::string_view* text, size_t digits, int base,
   return error == std::errc() && parsed == end;
 }
 
-// What stands behind a backslash. False: nothing that Go knows.
+// Consumes the escape after a backslash. Returns false if Go does not know it.
 bool TakeEscape(std::string_view* text, std::string* out) {
   constexpr std::string_view kLetters = "abfnrtv\\\"";
   constexpr std::string_view kMeanings = "\a\b\f\n\r\t\v\\\"";
@@ -64,8 +64,7 @@ bool TakeEscape(std::string_view* text, std::string* out) {
   return true;
 }
 
-// The end of the word at `begin`, behind it; npos if it is a quote that none
-// closes.
+// Returns the position after the word at `begin`; npos for an unclosed quote.
 size_t WordEnd(std::string_view line, size_t begin) {
   const char quote = line[begin];
   if (quote == '\'') {
@@ -191,7 +190,7 @@ StatusOr<std::vector<std::string>> SplitWords(std::string_view line) {
     }
     const size_t end = WordEnd(line, at);
     if (end == std::string_view::npos) {
-      ++at;  // A quote that none closes is passed over, as etcdctl does.
+      ++at;  // Like etcdctl, skip an unclosed quote.
       continue;
     }
     std::string_view word = line.substr(at, end - at);

@@ -9,7 +9,7 @@
 #include "cmd/line/outcome.h"
 #include "proto/rpc.pb.h"
 
-// The lines by which txn and `watch -i` are told what to do:
+// Parses the input lines of txn and `watch -i`:
 //
 //   mod("key") > "0"
 //   val("key") = "value"
@@ -21,7 +21,7 @@ namespace strata::ctl {
 // The words of a line. "..." has the escapes of Go's strings, '...' has none.
 StatusOr<std::vector<std::string>> SplitWords(std::string_view line);
 
-// Takes a string of Go's off the front of `text`: "a\tb" or `a b`.
+// Consumes a Go string literal from `text`: "a\tb" or `a b`.
 StatusOr<std::string> TakeQuoted(std::string_view* text);
 
 StatusOr<etcdserverpb::Compare> ParseCompare(const std::string& line);

@@ -21,11 +21,11 @@ namespace {
 
 using etcdserverpb::WatchResponse;
 
-// Answers that wait to be printed before no more are read.
+// Reading pauses while this many responses wait to be printed.
 constexpr size_t kWaitingMax = 64;
 
-// Watches whose answers are printed one after the other, each event followed by
-// a run of the program that its watch has.
+// Prints the responses of several watches in sequence. After each event it runs
+// that watch's program, if any.
 class Printer {
  public:
   Printer(Context* context, client::Channel* channel)
@@ -42,7 +42,7 @@ class Printer {
   }
   void RequestProgress() { watches_.RequestProgress(); }
 
-  // Prints one answer, when it comes. `over`: it was the last one of its watch.
+  // Waits for a response and prints it. Sets `over` if its watch has ended.
   line::Outcome PrintNext(bool* over) {
     const auto [program, answer] = answers_.Pop();
     *over = answer.canceled();
@@ -88,7 +88,7 @@ class Printer {
   Context* const context_;
   // Each with the program of its watch.
   Inbox<std::pair<std::vector<std::string>, WatchResponse>> answers_;
-  WatchFeed watches_;  // ends before what its answers need
+  WatchFeed watches_;  // last: its callbacks use the fields above
 };
 
 WatchVariables VariablesOf(const Context& context) {
@@ -100,7 +100,7 @@ WatchVariables VariablesOf(const Context& context) {
           .range_end = value("ETCDCTL_WATCH_RANGE_END")};
 }
 
-// A line of `watch -i`. What is wrong with it is said, and the next one read.
+// Executes a line of `watch -i`. An error is printed, and reading continues.
 void TakeLine(const Context& context, const std::string& line,
               Printer* printer) {
   const auto words = SplitWords(line);
@@ -136,7 +136,8 @@ void TakeLine(const Context& context, const std::string& line,
 line::Outcome WatchLines(Context& context) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context.channel());
   Printer printer(&context, channel);
-  // Ends with the process: whoever reads the lines waits for nothing else.
+  // This thread ends with the process, because the main one waits only for
+  // input.
   std::thread([&printer, &context] {
     while (true) {
       bool over = false;

@@ -11,7 +11,7 @@
 #include "cmd/ctl/line.h"
 #include "proto/rpc.pb.h"
 
-// What `watch` is told, by its command line or by a line of `watch -i`.
+// The arguments of `watch`, from its command line or a line of `watch -i`.
 namespace strata::ctl {
 
 struct WatchOptions {
@@ -36,7 +36,7 @@ struct WatchWords {
 // The options outlive the flags.
 void AddWatchFlags(WatchOptions* options, Flags* flags);
 
-// `before_dashes` as Parse gives it. What is wrong is told in etcdctl's words.
+// `before_dashes` is from Parse. Errors have etcdctl's text.
 StatusOr<WatchWords> ReadWatchWords(const WatchOptions& options,
                                     const WatchVariables& variables,
                                     const std::vector<std::string>& arguments,

@@ -12,7 +12,7 @@
 
 namespace strata::ctl {
 
-// What happened on other threads and waits for the main one, which prints it.
+// A queue of events from other threads for the main one, which prints them.
 // Thread-safe.
 template <typename T>
 class Inbox {
@@ -25,8 +25,8 @@ class Inbox {
     on_room_ = std::move(on_room);
   }
 
-  // False: it is full, and the sender should wait for on_room. What comes all
-  // the same is kept.
+  // Returns false if the inbox is full; the sender should then wait for
+  // on_room. The item is kept either way.
   bool Push(T item) {
     const MutexLock lock(&mutex_);
     items_.push_back(std::move(item));

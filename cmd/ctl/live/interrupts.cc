@@ -12,8 +12,8 @@
 namespace strata::ctl {
 namespace {
 
-// A signal's function may do little more than write to a pipe. Set before the
-// function is in use, and so without a lock.
+// A signal handler can do little more than write to a pipe. Set before the
+// handler is installed, so it needs no lock.
 int wake_pipe[2] = {-1, -1};
 
 constexpr char kSignal = 's';

@@ -6,10 +6,10 @@
 
 namespace strata::ctl {
 
-// While it lives, the first SIGINT or SIGTERM calls a function, on a thread of
-// its own, instead of ending the process: for commands that have something to
-// give back, or a program that gets the signal too. Later ones do nothing. One
-// at a time.
+// While it exists, the first SIGINT or SIGTERM calls a function on a separate
+// thread instead of ending the process. For commands that must release
+// something, or whose child also gets the signal. Later signals are ignored.
+// Only one may exist at a time.
 class Interrupts {
  public:
   explicit Interrupts(std::function<void()> on_interrupt);

@@ -25,7 +25,7 @@ std::vector<char*> Pointers(const std::vector<std::string>& texts) {
   return pointers;
 }
 
-// Ours, but for those that are given anew.
+// This process's environment, with `variables` overriding it.
 std::vector<std::string> Environment(
     const std::vector<std::pair<std::string, std::string>>& variables) {
   std::vector<std::string> environment;

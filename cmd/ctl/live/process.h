@@ -9,8 +9,8 @@
 
 namespace strata::ctl {
 
-// Runs a program to its end, with our output, an empty input and more
-// variables. A failure has its exit status; its message is that of Go's
+// Runs a program to completion, with this process's output, an empty input and
+// additional variables. A failure has its exit status, and the message of Go's
 // os/exec: "exit status 3", "signal: killed".
 line::Outcome RunProgram(
     const std::vector<std::string>& words,

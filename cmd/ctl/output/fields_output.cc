@@ -43,7 +43,7 @@ class FieldsOutput : public GenericOutput {
   Status RoleList(const etcdserverpb::AuthRoleListResponse& answer) override;
 
  private:
-  // All that is not above: the header alone, or nothing.
+  // For all other responses: prints only the header, if there is one.
   Status Any(const Message& answer) override;
 
   template <typename Value>

@@ -5,7 +5,7 @@
 
 #include "cmd/ctl/output/output.h"
 
-// One of them makes each Output; options.format is theirs.
+// The factories of the Outputs, one for each options.format.
 namespace strata::ctl {
 
 std::unique_ptr<Output> NewSimpleOutput(const OutputOptions& options);

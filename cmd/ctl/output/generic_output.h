@@ -5,7 +5,8 @@
 
 namespace strata::ctl {
 
-// For formats to which nearly all answers are alike: a message with fields.
+// The base of formats that print nearly all responses alike, as a message with
+// fields.
 class GenericOutput : public Output {
  public:
   Status Get(const etcdserverpb::RangeResponse& answer) override {

@@ -14,7 +14,7 @@ class JsonOutput : public GenericOutput {
 
   Status Watch(const etcdserverpb::WatchResponse& answer) override;
 
-  // The header's fields stand among the others here.
+  // Here the header's fields are at the top level.
   Status Grant(const etcdserverpb::LeaseGrantResponse& answer) override {
     return PrintFlat(answer, [&] {
       json_.Name("ID").Add(answer.id());
@@ -190,7 +190,7 @@ void JsonOutput::AddHexMember(const etcdserverpb::Member& member) {
   json_.End('}');
 }
 
-// Of 3.5 and 3.6, which have a text of their own for this.
+// etcdctl 3.5 and 3.6 have a special format for this.
 Status JsonOutput::PrintOldHexMembers(
     const etcdserverpb::MemberListResponse& answer) {
   json_.Begin('{');

@@ -13,7 +13,7 @@ namespace strata::ctl {
 class JsonWriter {
  public:
   enum class Escape {
-    kNeeded,  // what JSON has to have escaped
+    kNeeded,  // the escapes that JSON requires
     kAsGo,    // '<', '>', '&' and the line ends of Unicode too
   };
   explicit JsonWriter(Escape escape) : escape_(escape) {}
@@ -22,7 +22,7 @@ class JsonWriter {
   void End(char bracket) { text_ += bracket; }         // '}' or ']'
   JsonWriter& Name(std::string_view name);
 
-  // Bytes that are no UTF-8 become U+FFFD.
+  // Invalid UTF-8 becomes U+FFFD.
   void Add(std::string_view text) { AddString(text); }
   void Add(const char* text) { AddString(text); }
   void Add(bool value) { AddRaw(value ? "true" : "false"); }

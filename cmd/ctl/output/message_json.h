@@ -13,7 +13,7 @@ class MessageJson {
     // As etcdctl: bytes in base64, numbers for ids and enumerations, no field
     // that is 0 or empty.
     kEtcdctl,
-    // Format::kPlain: all fields but messages and ids that are not there.
+    // Format::kPlain: all fields, except missing messages and IDs.
     kPlain,
   };
   // Fields that the release does not know are left out of etcdctl's style.
@@ -22,7 +22,7 @@ class MessageJson {
       : style_(style), release_(release), writer_(*writer) {}
 
   void Add(const google::protobuf::Message& message);
-  // Its fields alone, into the object that has been begun.
+  // Adds only its fields, to the object that is open.
   void AddFields(const google::protobuf::Message& message);
 
  private:

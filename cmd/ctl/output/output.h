@@ -12,8 +12,8 @@
 #include "base/status.h"
 #include "proto/rpc.pb.h"
 
-// What stratactl prints: for the same answer of a server the bytes that etcdctl
-// has, in each of its formats, for scripts that read them.
+// stratactl's output. For the same response it prints the same bytes as etcdctl
+// in each format, so that scripts keep working.
 //
 //   auto output = Output::New({.format = Format::kJson, .out = &std::cout});
 //   RETURN_IF_ERROR(output->Get(answer));
@@ -24,14 +24,14 @@ enum class Format {
   kSimple,
   kJson,  // bytes are base64, 64-bit ids are numbers
   kFields,
-  kTable,     // for lists of members and endpoints alone
+  kTable,     // only for lists of members and endpoints
   kProtobuf,  // the server's bytes
   // JSON for people and jq, one object a line: text is text, other bytes are
   // {"base64": "..."}, and ids are strings, which no reader rounds.
   kPlain,
 };
 
-// "json"; nothing for a word that is no format.
+// Parses a name such as "json"; nullopt if it is unknown.
 std::optional<Format> ParseFormat(std::string_view name);
 
 // Which etcdctl's output is wanted, where the releases differ.
@@ -46,12 +46,12 @@ struct OutputOptions {
   // release has them so.
   bool hex = false;
   Release release = Release::k3_7;
-  // Both borrowed. Some releases say on `err` what others say on `out`.
+  // Both are borrowed. Some releases print to `err` what others print to `out`.
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;
 };
 
-// An endpoint that was asked for its health.
+// The result of an endpoint's health check.
 struct EndpointHealth {
   std::string endpoint;
   bool health = false;
@@ -69,10 +69,10 @@ struct EndpointHashKv {
   etcdserverpb::HashKVResponse hash;
 };
 
-// One function for each answer. They give OK, or, where the format has no such
-// answer, a Status with etcdctl's words ("table not supported as output
-// format"); refused() is then true, and the program exits with status 4.
-// Used by one thread.
+// One method per response. Each returns OK or, if the format does not support
+// the response, a Status with etcdctl's text ("table not supported as output
+// format"); refused() is then true, and the program exits with status 4. Used
+// by one thread.
 class Output {
  public:
   static std::unique_ptr<Output> New(const OutputOptions& options);
@@ -84,7 +84,7 @@ class Output {
   bool refused() const { return refused_; }
 
   // A line that etcdctl prints whatever the format ("compacted revision 5"),
-  // without its end. Plain has it as {"message": "..."}.
+  // without its newline. Plain prints it as {"message": "..."}.
   virtual void Say(std::string_view line);
 
   // get --print-value-only. REQUIRES: the format is simple.
@@ -103,7 +103,7 @@ class Output {
                         const etcdserverpb::LeaseRevokeResponse& answer) = 0;
   virtual Status KeepAlive(
       const etcdserverpb::LeaseKeepAliveResponse& answer) = 0;
-  // `keys`: they were asked for.
+  // `keys`: they were requested.
   virtual Status TimeToLive(const etcdserverpb::LeaseTimeToLiveResponse& answer,
                             bool keys) = 0;
   virtual Status Leases(const etcdserverpb::LeaseLeasesResponse& answer) = 0;

@@ -15,7 +15,7 @@
 namespace strata::ctl {
 namespace {
 
-// What a server answered, in protobuf's text.
+// Parses a response in protobuf's text format.
 template <typename Answer>
 Answer Parse(std::string text) {
   constexpr std::string_view kHeader = "HEADER";
@@ -207,7 +207,7 @@ std::map<std::string, Printed> AllAnswers() {
   return all;
 }
 
-// Bytes that are no text, for the transcripts: "<01>".
+// Escapes unprintable bytes for the transcripts: "<01>".
 std::string Visible(const std::string& bytes) {
   std::string text;
   for (size_t at = 0; at < bytes.size();) {
@@ -242,7 +242,7 @@ class OutputTest : public testing::Test {
     return {out.str(), err.str()};
   }
 
-  // "get json hex release=3.4" is the answer `get` in that format.
+  // "get json hex release=3.4" prints the response `get` in that format.
   void Transcript(const std::string& name) {
     const auto print = [this](const TranscriptCommand& command) {
       const Result result = Print(
@@ -278,7 +278,7 @@ TEST_F(OutputTest, ProtobufIsWhatTheServerSent) {
             "Error: protobuf not supported as output format\n");
 }
 
-// Most formats know nearly all answers, table knows four.
+// Most formats support nearly all responses; table supports four.
 TEST_F(OutputTest, RefusesWhatTheFormatDoesNotHave) {
   size_t refused = 0;
   for (const auto& [name, print] : answers_) {
@@ -290,7 +290,8 @@ TEST_F(OutputTest, RefusesWhatTheFormatDoesNotHave) {
     EXPECT_EQ(Print(name, {.format = Format::kPlain}).err, "");
     EXPECT_EQ(Print(name, {.format = Format::kJson}).err, "");
   }
-  // Members, health, status twice, hashes, and what is no answer.
+  // Members, health, status twice, hashes, and one entry that is not a
+  // response.
   EXPECT_EQ(refused, answers_.size() - 6);
 }
 

@@ -35,7 +35,7 @@ std::string PermissionsText(std::string_view role,
     if (permission.permtype() != authpb::Permission::WRITE) reads += line;
     if (permission.permtype() != authpb::Permission::READ) writes += line;
   }
-  // This role may do all without a permission that says so.
+  // This role has all permissions implicitly.
   if (role == "root" && answer.perm().empty() && release >= Release::k3_6) {
     reads = writes = "\t" + RangeText("", kOpenEnd) + "\n";
   }

@@ -12,7 +12,7 @@ namespace strata::ctl {
 // that of a range, not empty.
 std::string RangeText(std::string_view key, std::string_view range_end);
 
-// What a role may read and write, in lines.
+// Describes a role's read and write permissions, in several lines.
 std::string PermissionsText(std::string_view role,
                             const etcdserverpb::AuthRoleGetResponse& answer,
                             Release release);

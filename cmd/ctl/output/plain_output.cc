@@ -37,7 +37,7 @@ class PlainOutput : public GenericOutput {
     }
     return Status::Ok();
   }
-  // Answers that do not say whose they are.
+  // These responses do not contain the name that they refer to.
   Status RoleGet(std::string_view role,
                  const etcdserverpb::AuthRoleGetResponse& answer) override {
     PrintOf("role", role, answer);

@@ -4,8 +4,8 @@
 namespace strata::ctl {
 namespace {
 
-// The answers' bytes. Some are less than the server sent, as in etcdctl, whose
-// client has types of its own for them.
+// Prints the encoded responses. Some omit fields that the server sent, as in
+// etcdctl, whose client has its own types for them.
 class ProtobufOutput : public GenericOutput {
  public:
   explicit ProtobufOutput(const OutputOptions& options)

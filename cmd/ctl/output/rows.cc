@@ -40,7 +40,7 @@ List HealthList(const std::vector<EndpointHealth>& endpoints) {
 }
 
 List StatusList(const std::vector<EndpointStatus>& endpoints, Release release) {
-  // Added in 3.6 are the columns that this says something of.
+  // The columns that depend on this were added in 3.6.
   const bool more = release >= Release::k3_6;
   const auto add = [more](Row* row, const Row& cells) {
     if (more) row->insert(row->end(), cells.begin(), cells.end());

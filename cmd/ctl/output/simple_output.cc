@@ -178,7 +178,7 @@ class SimpleOutput : public Output {
   }
 
  private:
-  // One line of the parts.
+  // Prints the parts as one line.
   template <typename... Parts>
   Status Print(const Parts&... parts) {
     (out() << ... << parts) << "\n";
@@ -269,8 +269,8 @@ Status SimpleOutput::Health(const std::vector<EndpointHealth>& endpoints) {
 
 Status SimpleOutput::Alarm(const etcdserverpb::AlarmResponse& answer) {
   for (const auto& alarm : answer.alarms()) {
-    // A message in its own notation, in which older releases end each field
-    // with a blank.
+    // Protobuf's text format, in which older releases end each field with a
+    // space.
     Row fields;
     if (alarm.memberid() != 0) {
       fields.push_back("memberID:" + std::to_string(alarm.memberid()));

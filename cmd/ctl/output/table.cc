@@ -15,7 +15,7 @@ namespace {
 // ASCII tables break cells that are wider, between words.
 constexpr size_t kWrapWidth = 30;
 
-// What a table is drawn with.
+// The characters that a table is drawn with.
 struct Strokes {
   const char* across;
   const char* down;
@@ -48,8 +48,9 @@ size_t Width(const Cell& cell) {
   return width;
 }
 
-// Lines of at most `width`, or the longest word's width, as even as can be: the
-// sum of the squares of what all but the last leave free is the least.
+// Wraps to at most `width`, or the longest word's width, with minimum
+// raggedness: it minimizes the sum of the squared free space of all lines but
+// the last.
 Cell Wrap(const std::string& text, size_t width) {
   const Cell words = Split(text, ' ');
   width = std::max(width, Width(words));
@@ -57,7 +58,7 @@ Cell Wrap(const std::string& text, size_t width) {
     uint64_t cost = std::numeric_limits<uint64_t>::max();
     size_t end = 0;
   };
-  // The best first line of what begins with each word.
+  // The best first line for the text from each word on.
   std::vector<Line> lines(words.size() + 1);
   lines.back().cost = 0;
   for (size_t begin = words.size(); begin-- > 0;) {

@@ -29,7 +29,7 @@ std::string HumanBytes(uint64_t bytes) {
                                                  "TB", "PB", "EB"};
   if (bytes < 10) return std::to_string(bytes) + " B";
   const auto size = static_cast<double>(bytes);
-  // By logarithms, whose last digits make "1000 MB" of 10^9 there too.
+  // Uses logarithms, like etcdctl, so 10^9 is printed as "1000 MB".
   const double unit = std::floor(std::log(size) / std::log(1000.0));
   const double value =
       std::floor(size / std::pow(1000.0, unit) * 10 + 0.5) / 10;

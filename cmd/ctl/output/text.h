@@ -18,7 +18,7 @@ std::string PaddedId(uint64_t id);
 // "25 kB"
 std::string HumanBytes(uint64_t bytes);
 
-// "[a b]", of what a range-for over strings gives.
+// Formats a range of strings as "[a b]".
 template <typename Strings>
 std::string ListText(const Strings& strings) {
   return "[" + text::Joined(strings, " ") + "]";

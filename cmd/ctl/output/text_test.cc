@@ -20,7 +20,7 @@ TEST(TextTest, QuotesAsGoDoes) {
   // Letters stay; blanks that look like others, and private ones, do not.
   EXPECT_EQ(Quoted("\u00e9\u65e5\U0001f600"), "\"\u00e9\u65e5\U0001f600\"");
   EXPECT_EQ(Quoted("\u00a0\u200b\U000f0000"), R"("\u00a0\u200b\U000f0000")");
-  // A byte of no character, and a character that stands for one.
+  // Invalid UTF-8, and the replacement character.
   EXPECT_EQ(Quoted("\xff\xc3"), R"("\xff\xc3")");
   EXPECT_EQ(Quoted("\ufffd"), "\"\ufffd\"");
 }

@@ -127,7 +127,7 @@ class Certs {
     return {};
   }
 
-  // Signs all before it writes any, so that a mistake changes nothing.
+  // Signs all before it writes any, so that an error changes nothing.
   line::Outcome Renew() {
     ASSIGN_OR_RETURN(const x509::KeyPair ca, directory_.ReadAuthority());
     std::vector<std::string> names = arguments_;

@@ -49,7 +49,7 @@ const Workload* FindWorkload(const std::string& name) {
   return nullptr;
 }
 
-// The prefix is the check's own: what it finds there is not its to delete.
+// The check deletes its prefix afterwards, so that must not contain other keys.
 line::Outcome CheckEmpty(Context& context, const std::string& prefix) {
   etcdserverpb::RangeRequest request;
   SetPrefix(prefix, &request);
@@ -109,7 +109,7 @@ Status CleanUp(Context& context, const CheckOptions& options) {
   return Status::Ok();
 }
 
-// Makes the load and takes its keys away again. Canceled if interrupted.
+// Runs the load and deletes its keys. Canceled if interrupted.
 StatusOr<LoadResult> Run(Context& context, const CheckOptions& options,
                          const Load& load, const std::string& unit,
                          uint64_t total) {

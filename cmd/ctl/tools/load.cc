@@ -19,7 +19,7 @@ double Seconds(Duration duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
-// All of it is used on the channel's loop, but for what is atomic.
+// Bound to the channel's loop, except for the atomic fields.
 class Maker : public std::enable_shared_from_this<Maker> {
  public:
   Maker(client::Channel* channel, const Load& load,
@@ -84,7 +84,7 @@ class Maker : public std::enable_shared_from_this<Maker> {
     so_far_.slowest_s = std::max(so_far_.slowest_s, took);
     sum_ += took;
     squares_ += took * took;
-    // Without a rate the next one goes at once.
+    // Without a rate limit, send the next put immediately.
     if (load_.per_second == 0 && !stop_) MakeDue(loop_->Now() - begun_);
   }
 

@@ -12,14 +12,14 @@
 
 namespace strata::ctl {
 
-// Puts of random keys, as `check` makes them.
+// The workload of `check`: puts of random keys.
 struct Load {
   std::string prefix = {};
   size_t key_bytes = 0;
   size_t value_bytes = 0;
-  uint64_t per_second = 0;  // 0: as fast as the answers come
-  uint64_t clients = 0;     // puts on their way at once
-  uint64_t total = 0;       // ends after so many, if not 0,
+  uint64_t per_second = 0;  // 0: unlimited
+  uint64_t clients = 0;     // puts in flight
+  uint64_t total = 0;       // stops after this many, if not 0,
   Duration duration{};      // or after this
   Duration timeout{};       // of one put
 };
@@ -36,9 +36,9 @@ struct LoadResult {
   }
 };
 
-// Makes the load, and blocks until the last put is answered. `on_progress` is
-// called about every second with the number of answers. Ends early when `stop`
-// is set.
+// Runs the load, and blocks until the last response. `on_progress` is called
+// about every second with the number of responses. Ends early when `stop` is
+// set.
 LoadResult MakeLoad(client::Channel* channel, const Load& load,
                     const std::atomic<bool>& stop,
                     const std::function<void(uint64_t answered)>& on_progress);

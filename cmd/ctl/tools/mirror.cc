@@ -25,8 +25,8 @@ using etcdserverpb::WatchResponse;
 constexpr int64_t kPageKeys = 1000;
 constexpr size_t kWaitingMax = 64;
 constexpr Duration kReportEvery = std::chrono::seconds(30);
-// A transaction is sent when it reaches this, so that the request is none that
-// a server refuses for its size.
+// A transaction is sent at this size, so that no server rejects it as too
+// large.
 constexpr size_t kTxnBytesMax = 512 << 10;
 
 struct MirrorOptions {
@@ -44,8 +44,8 @@ struct MirrorOptions {
   std::string password = {};
 };
 
-// The cluster that is written to. Changes are the same when they are made
-// twice, so they are retried; once one has succeeded, through any outage.
+// The destination cluster. Changes are idempotent, so they are retried; once
+// one has succeeded, through any outage.
 class Destination {
  public:
   Destination(std::unique_ptr<client::Channel> channel,
@@ -67,7 +67,7 @@ class Destination {
     return Status::Ok();
   }
 
-  // Makes all changes so far.
+  // Writes all buffered changes.
   Status Flush() {
     if (request_.success().empty()) return Status::Ok();
     Status status;
@@ -132,7 +132,7 @@ StatusOr<std::unique_ptr<client::Channel>> ConnectTo(
   return client::Channel::New(client);
 }
 
-// Copies all there is at one revision, and returns it.
+// Copies all keys at one revision, and returns that revision.
 StatusOr<int64_t> CopyAll(Context& context, const MirrorOptions& options,
                           Destination* destination) {
   RangeRequest request;
@@ -157,7 +157,7 @@ StatusOr<int64_t> CopyAll(Context& context, const MirrorOptions& options,
   return request.revision();
 }
 
-// One revision at a time, as a transaction may change a key once.
+// One revision at a time, because a transaction may change a key only once.
 Status CopyChanges(const WatchResponse& changes, Destination* destination) {
   int64_t revision = 0;
   for (const mvccpb::Event& event : changes.events()) {

@@ -50,7 +50,7 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
   ASSIGN_OR_RETURN(
       const server::RestoredMember made,
       server::RestoreSnapshot(context.env, *options, Logger::Null()));
-  // As etcdctl's log: scripts find nothing on standard output.
+  // Like etcdctl's log, this goes to stderr, and stdout stays empty.
   *context.err << "restored " << options->snapshot << " to " << made.data_dir
                << ": member " << HexId(made.member.value()) << " of cluster "
                << HexId(made.cluster.value()) << ", revision "

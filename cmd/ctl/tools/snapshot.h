@@ -5,8 +5,8 @@
 
 namespace strata::ctl {
 
-// snapshot save <filename>. Under that name stands a whole and checked
-// snapshot, or what was there before.
+// snapshot save <filename>. The file is replaced only by a complete, verified
+// snapshot.
 line::Outcome SaveSnapshot(Context& context);
 
 }  // namespace strata::ctl

@@ -23,7 +23,7 @@ struct TopOptions {
   bool cluster = false;
 };
 
-// What a member counts, at one time.
+// A member's counters at one time.
 struct Sample {
   Time at{};
   double requests = 0;
@@ -40,7 +40,7 @@ std::string Whole(double value) {
   return std::to_string(static_cast<int64_t>(value));
 }
 
-// What happened a second since the sample before; "-" without one.
+// The rate per second since the previous sample; "-" if there is none.
 std::string Rate(double now, double before, Duration passed, double scale,
                  const char* format) {
   const double seconds = std::chrono::duration<double>(passed).count();
@@ -125,7 +125,7 @@ std::string Lines(const std::vector<Row>& rows, bool with_header) {
   for (const Row& row : all) {
     for (size_t i = 0; i < kColumns; ++i) {
       const std::string gap(widths[i] - row[i].size(), ' ');
-      // Words to the left, numbers to the right.
+      // Text is aligned left, numbers right.
       text += i < 3 ? row[i] + gap : gap + row[i];
       text += i + 1 < kColumns ? "  " : "\n";
     }

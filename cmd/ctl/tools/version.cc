@@ -27,7 +27,7 @@ void AddVersion(Command* root) {
       root->Add("version", "Prints this program's version", Group::kTools);
   version->offline = true;
   version->run = [](Context& context) -> line::Outcome {
-    // As etcdctl it has the version of one: scripts look at it.
+    // When run as etcdctl, report an etcdctl version, because scripts check it.
     const std::string api = ApiVersion(context.output->options().release);
     const std::string own =
         context.program == "etcdctl" ? api + ".0" : std::string(kVersion);

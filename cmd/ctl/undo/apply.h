@@ -11,7 +11,7 @@
 
 namespace strata::ctl::undo {
 
-// What became of a change.
+// The outcome of a change.
 enum class Fate : uint8_t {
   kPending,
   kWritten,   // or the key was already as planned

@@ -42,7 +42,7 @@ class ArchiveSource : public KeySource {
   virtual StatusOr<int64_t> SeekTime(std::optional<int64_t> time) = 0;
   virtual Status SeekRevision(int64_t revision) = 0;
 
-  // Where `revision` came from, for people. REQUIRES: it was sought last.
+  // Where `revision` came from, for messages. REQUIRES: it was sought last.
   virtual std::string Describe(int64_t revision) const = 0;
   virtual const std::vector<std::string>& warnings() const = 0;
 };

@@ -84,7 +84,7 @@ Status Plan::Write(const std::function<Status(ChangeWriter*)>& fill) {
   RETURN_IF_ERROR(fill(&writer));
   RETURN_IF_ERROR(writer.Flush());
   end_ = writer.end();
-  // The magic comes last, so an incomplete file is not taken for a plan.
+  // The magic comes last, so an incomplete file is not mistaken for a plan.
   RETURN_IF_ERROR(file_->WriteAt(0, kPlanMagic));
   return Save(start);
 }

@@ -36,7 +36,7 @@ struct Checkpoint {
   uint64_t written = 0;
   uint64_t conflicts = 0;
   uint64_t too_large = 0;
-  uint64_t expired = 0;  // their lease ended after the plan was made
+  uint64_t expired = 0;  // their lease expired after planning
 };
 
 // A file with the changes of one undo, in the order of writing. It is locked

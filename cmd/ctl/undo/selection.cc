@@ -96,8 +96,8 @@ bool Selection::Contains(const KeyValue& kv) const {
       key->name.find('/') != std::string_view::npos) {
     return false;
   }
-  // An extension API server may lay out its keys differently, so the object
-  // has the last word if it is readable.
+  // An extension API server may lay out its keys differently, so the object's
+  // own metadata decides if it is readable.
   const std::optional<ObjectMeta> meta = ParseObjectMeta(kv.value());
   return !meta || meta->space == space;
 }

@@ -108,7 +108,7 @@ void AddRunFlags(UndoFlags* undo, Flags* flags) {
              "The directory for temporary files; by default $TMPDIR or /tmp");
 }
 
-// Returns what is wrong, or nothing.
+// Returns the usage error, or an empty string.
 std::string CheckResumeFlags(const Flags& flags) {
   for (const Flag& flag : flags.all()) {
     if (flag.given && flag.name != "resume" && flag.name != "yes" &&

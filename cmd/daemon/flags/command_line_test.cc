@@ -67,7 +67,7 @@ TEST(CommandLineTest, AutoRejoinAndAvoidLeadership) {
       Serving({}, {{"ETCD_AVOID_LEADERSHIP", "true"}}).node.avoid_leadership);
 }
 
-// Of any release of etcd, as each writes it when it says what it was told.
+// The flags of every etcd release, with values as each release logs them.
 TEST(CommandLineTest, TakesAllFlagsOfEtcd) {
   const StratadOptions options =
       Serving({"--raft-read-timeout=5s",
@@ -312,7 +312,7 @@ TEST(CommandLineTest, HttpAndLogFlagsArrive) {
       1);
 }
 
-// What etcd starts with, as people, shells and templates write it.
+// Spellings that etcd accepts from people, shells and templates.
 TEST(CommandLineTest, AsPeopleTypeIt) {
   const StratadOptions options =
       Serving({"--listen-client-urls=HTTP://127.0.0.1:2, http://127.0.0.1:1 ,",

@@ -48,13 +48,13 @@ TEST(ConfigFileTest, Sections) {
       "cert-file=c\nclient-cert-auth=true\nclient-cert-allowed-cn=y\n"
       "peer-cert-file=p\npeer-cert-allowed-cn=x\n"
       "discovery-token=t\ndiscovery-endpoints=a,b\ndiscovery-user=u\n");
-  // What a merge brings counts less than what stands there.
+  // Explicit keys override merged ones.
   EXPECT_EQ(Flags("x: &tls {cert-file: c, key-file: k}\n"
                   "client-transport-security: {key-file: own, <<: *tls}\n"),
             "x=!is a section, not a value\ncert-file=c\nkey-file=own\n");
 }
 
-// As Windows, old editors and other countries save it.
+// Encodings and line ends from Windows, old editors and other locales.
 TEST(ConfigFileTest, EncodingsAndLineEnds) {
   const std::string plain = "name: m\u00fc\nwal-dir: w\n";
   const std::string expected = "name=m\u00fc\nwal-dir=w\n";
@@ -66,7 +66,7 @@ TEST(ConfigFileTest, EncodingsAndLineEnds) {
     utf16 += {c, '\0'};
   }
   EXPECT_EQ(Flags(utf16), expected);
-  // Which letter 0xfc is, nobody can tell; in a comment it does not matter.
+  // The encoding of 0xfc is unknown, which does not matter in a comment.
   EXPECT_EQ(
       Flags("# f\xfcr\nname: m\xfc\n"),
       "name=m\xfc!in line 2 is not valid UTF-8; save the file as UTF-8\n");
@@ -97,7 +97,7 @@ TEST(ConfigFileTest, WhatIsNone) {
   std::vector<std::string> warnings;
   EXPECT_EQ(ReadConfigFile("/nonexistent/file", &warnings).status().code(),
             Code::kNotFound);
-  // What a container gets for a file that is not there.
+  // A container gets a directory in place of a missing file.
   EXPECT_FALSE(ReadConfigFile("/tmp", &warnings).ok());
   EXPECT_EQ(ReadConfigFile("/dev/zero", &warnings).status().code(),
             Code::kOutOfRange);
@@ -115,7 +115,7 @@ class ConfiguredTest : public testing::Test {
   }
 };
 
-// As with etcd, nothing but the file counts then.
+// As in etcd, all other sources are then ignored.
 TEST_F(ConfiguredTest, TheFileAlone) {
   const CommandLine line = Parse(
       "name: abc\nmax-txn-ops: 7\ngrpc-keepalive-min-time: 3000000000\n"
@@ -200,7 +200,8 @@ feature-gates: LeaseCheckpoint=true
   EXPECT_EQ(line.options.node.name, "m0");
   EXPECT_TRUE(line.options.reuse_port);
   EXPECT_TRUE(line.options.node.lease_checkpoints);
-  // The file itself, and what is not here: enable-v2 and enable-pprof.
+  // One for the file itself, and one each for the unsupported enable-v2 and
+  // enable-pprof.
   EXPECT_EQ(line.options.warnings.size(), 3U);
 }
 
@@ -213,7 +214,7 @@ TEST_F(ConfiguredTest, ByTheEnvironment) {
   EXPECT_EQ(line.options.node.name, "abc");
 }
 
-// None of it keeps etcd from starting.
+// etcd starts despite all of these keys.
 TEST_F(ConfiguredTest, KeysThatEtcdPassesOver) {
   const CommandLine line = Parse(
       "Name: abc\nWal-Dri: x\nlogging: {level: info}\n"
@@ -249,12 +250,12 @@ TEST_F(ConfiguredTest, YamlsOwnNotations) {
   EXPECT_EQ(node.name, "no");
   EXPECT_EQ(node.auto_compaction.period, std::chrono::hours(24));
   EXPECT_EQ(line.options.client_urls.size(), 2U);
-  // Only a command line has to have it too.
+  // Only a command line must also set the advertised URLs.
   EXPECT_EQ(node.advertise_client_urls,
             std::vector<std::string>{"http://localhost:2379"});
 }
 
-// With a file they are not looked at.
+// With a file, variables are ignored.
 TEST_F(ConfiguredTest, VariablesBesideAFile) {
   EXPECT_TRUE(Parse("name: a\n", {}, {{"ETCD_MAX_WALS", "many"}}).serve);
 }

@@ -17,7 +17,7 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-// etcd's name of systemd's log, which takes what we write to stderr.
+// etcd's name for systemd's journal, which captures stderr.
 constexpr std::string_view kJournal = "systemd/journal";
 
 spdlog::level::level_enum ToSpdlog(LogLevel level) {

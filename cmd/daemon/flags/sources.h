@@ -20,7 +20,7 @@ struct ConfigValue {
   std::string problem = {};  // why the value is unusable; empty if usable
 };
 
-// What is wrong with a command line, and the exit code it deserves.
+// A usage error and its exit code.
 struct FlagError {
   int exit_code = 0;  // 0: nothing is wrong
   std::string text;

@@ -14,8 +14,8 @@
 #include "member/urls.h"
 #include "server/state/auto_compactor.h"
 
-// The values that etcd's flags take, in Go's notation and with etcd's words for
-// what is wrong.
+// Parsers for the values of etcd's flags, with Go's syntax and etcd's error
+// text.
 namespace strata::daemon {
 
 // Adds a comma-separated list. Unlike in pflag, a repeated flag replaces it.

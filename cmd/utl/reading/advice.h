@@ -72,8 +72,8 @@ struct Facts {
   std::vector<snapshot::MemberRecord> others =
       {};  // includes this one if it is unknown
   std::vector<BackupFacts> backups = {};
-  // What a trial start found: that it works, or the damage that stops it.
-  // Neither is set if there was no trial.
+  // The result of a trial start: success, or the damage that stops it. Neither
+  // is set if there was no trial.
   bool starts = false;
   std::string start_fault = {};
 

@@ -83,7 +83,7 @@ TEST(AdviceTest, ALogFromTheFirstEntryMakesTheFileAgain) {
   ASSERT_FALSE(advice.empty());
   EXPECT_TRUE(Says(advice[0], "move away db, a.snap"));
   EXPECT_EQ(advice[0].loses, "nothing");
-  // What can be read comes last.
+  // Salvaging the readable data is the last resort.
   EXPECT_TRUE(Says(advice.back(), "db dump"));
   EXPECT_TRUE(Says(advice.back(), "30 records"));
 }

@@ -140,7 +140,7 @@ void DbReader::ForEachStored(std::string_view bucket,
     VisitLeaf(found->where, found->leaf, visit);
     return;
   }
-  // A walk over this bucket's tree alone.
+  // Walk only this bucket's tree.
   engine::btree::Meta meta = tree_.meta;
   meta.root.root = found->root;
   meta.freelist = engine::btree::kNoFreelist;

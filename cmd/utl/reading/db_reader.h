@@ -50,7 +50,7 @@ struct ChangeRecord {
 // and Finish() then returns an error. Used by one thread.
 class DbReader {
  public:
-  // Not OK if the file is missing, in use, or no meta is sound.
+  // Not OK if the file is missing, in use, or has no valid meta page.
   static StatusOr<std::unique_ptr<DbReader>> Open(const Context& context,
                                                   const std::string& path);
 

@@ -7,8 +7,8 @@
 #include "engine/key_value.h"
 #include "raft/types.h"
 
-// What the bytes in the files mean, in one line each. Never fails: what is not
-// understood is shown as it is.
+// One-line descriptions of the data in the files. Never fails: data that cannot
+// be decoded is shown raw.
 namespace strata::utl {
 
 // "5.0", and "5.0t" for a tombstone.

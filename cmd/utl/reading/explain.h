@@ -10,7 +10,7 @@
 
 namespace strata::utl {
 
-// Some bytes of a file and what they are.
+// A byte range of a file, and its meaning.
 struct ByteRange {
   uint64_t offset = 0;  // in the file
   uint64_t bytes = 0;
@@ -36,7 +36,7 @@ class PageExplainer {
   void AddMeta();
   void AddFreelist();
   void AddChecksum();  // at the page's end
-  void AddMark();      // behind a meta
+  void AddMark();      // after a meta
   // A page of elements in [at, end).
   void AddElements(uint64_t at, uint64_t end, const std::string& label,
                    const std::string& bucket);

@@ -12,7 +12,7 @@ namespace {
 using Kind = LogPiece::Kind;
 
 void NoteEntry(raft::Entry entry, LogReport* report) {
-  // After a snapshot from the leader, the log resumes behind that snapshot.
+  // After a snapshot from the leader, the log resumes after that snapshot.
   const bool resumes = entry.index > report->last_index + 1 &&
                        !report->snapshots.empty() &&
                        entry.index == report->snapshots.back().index + 1;

@@ -10,7 +10,7 @@
 
 namespace strata::utl {
 
-// What a check of a log found.
+// The result of checking a log.
 struct LogReport {
   std::vector<Status> faults;
   std::string metadata;   // of the first record
@@ -27,7 +27,7 @@ struct LogReport {
   // The membership changes that can be read, even in a damaged log.
   std::vector<raft::Entry> membership_changes;
   std::vector<raft::Entry> entries;  // after the oldest usable snapshot
-  std::string torn;                  // what a start would cut; empty: nothing
+  std::string torn;                  // the tail that a start would cut, if any
 
   bool whole() const { return faults.empty(); }
 };

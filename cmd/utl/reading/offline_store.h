@@ -15,8 +15,8 @@ namespace strata::utl {
 class OfflineStore {
  public:
   enum class Use {
-    kRead,   // the file stays as it is, whatever the store would write
-    kWrite,  // what the store writes goes into the file
+    kRead,   // the store's writes are discarded
+    kWrite,  // the store's writes go to the file
   };
 
   // Takes the file's lock. A damaged file is refused. `level` is "3.4" and so

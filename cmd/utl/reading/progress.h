@@ -9,8 +9,8 @@
 
 namespace strata::utl {
 
-// "checking: 12345 of 99999 pages, 12%" on stderr, if that is a terminal; gone
-// when the work is done.
+// "checking: 12345 of 99999 pages, 12%" on stderr, if that is a terminal;
+// erased when the work is done.
 class Progress {
  public:
   Progress(const Context& context, std::string what, std::string unit,

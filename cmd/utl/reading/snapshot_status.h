@@ -18,7 +18,7 @@ struct SnapshotStatus {
   std::string version;    // the storage version; empty before 3.6
 };
 
-// Checks the file first; DataLoss, in etcd's words, if it is damaged or does
+// Checks the file first; DataLoss, with etcd's text, if it is damaged or does
 // not match the SHA-256 at its end. Unavailable if it is in use.
 StatusOr<SnapshotStatus> ReadSnapshotStatus(const Context& context,
                                             const std::string& path);

@@ -9,7 +9,7 @@
 
 namespace strata::utl {
 
-// What a command looks at: a file, or the files of a data directory.
+// A command's input: a file, or the files of a data directory.
 struct Target {
   std::string file;
   std::string data_dir;
