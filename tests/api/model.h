@@ -15,7 +15,7 @@
 
 namespace strata::api_test {
 
-// What a Db should contain: a full copy of the keys for each revision. It is as
+// A Db's expected contents: a full copy of the keys for each revision. It is as
 // simple as possible, and shares no logic with the store. A value.
 class Model {
  public:

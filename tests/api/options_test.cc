@@ -12,7 +12,8 @@
 #include "base/testing/fake_env.h"
 #include "tests/api/stores.h"
 
-// What db.h and options.h promise about the embedded store's disk and clock.
+// Tests the guarantees of db.h and options.h about the embedded store's disk
+// and clock.
 namespace strata::api_test {
 namespace {
 

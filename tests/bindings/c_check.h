@@ -3,7 +3,7 @@
 
 #include "strata/c.h"
 
-// What the tests of the C API share. A failed expectation ends the program.
+// Helpers for the tests of the C API. A failed expectation ends the program.
 
 #define B(text) STRATA_LITERAL(text)
 #define EXPECT(condition) expect(condition, #condition, __FILE__, __LINE__)

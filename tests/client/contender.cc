@@ -1,14 +1,14 @@
-// One of those who want a lock or to lead, for tests with etcdctl as another.
-// On an endpoint:
+// Contends for a lock or for leadership, in tests where etcdctl is another
+// contender:
 //
 //   contender ENDPOINT turns NAME COUNT DIRECTORY
-//       locks NAME so many times, and makes and removes DIRECTORY each time:
-//       who finds it there is not alone
+//       locks NAME COUNT times, and creates and removes DIRECTORY each time;
+//       if it already exists, mutual exclusion was violated
 //   contender ENDPOINT hold NAME SECONDS
-//       locks NAME with a lease of so many, and says "held", "lost"; ends with
-//       its input
+//       locks NAME with a lease of SECONDS, and prints "held" and "lost";
+//       exits at the end of its input
 //   contender ENDPOINT lead NAME VALUE
-//       says "leads"; ends with its input
+//       prints "leads"; exits at the end of its input
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>

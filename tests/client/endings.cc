@@ -1,6 +1,6 @@
-// A client that ends at random moments: by its owner, by another thread, in one
-// of its own callbacks; with calls, watches and leases under way, and while it
-// connects. STRATA_ENDPOINT is a server's, ENDINGS how often.
+// Closes a client at random moments: from its owner, another thread or one of
+// its own callbacks; with calls, watches and leases in flight, and while it
+// connects. STRATA_ENDPOINT names the server, ENDINGS the number of rounds.
 
 #include <gtest/gtest.h>
 
@@ -23,7 +23,7 @@ int Number(const char* name, int otherwise) {
   return text == nullptr ? otherwise : std::stoi(text);
 }
 
-// What must be called once is, also when a client ends.
+// Checks that each callback runs exactly once, even if the client is closed.
 class Counter {
  public:
   template <typename T>

@@ -35,12 +35,12 @@ std::unique_ptr<Db> MakeView() {
 
 }  // namespace
 
-// A server's, if STRATA_ENDPOINT names one, else embedded. All tests share it,
-// and find it empty.
+// Uses the server at STRATA_ENDPOINT if that is set, else an embedded store.
+// All tests share it, and each finds it empty.
 std::unique_ptr<Db> MakeDb() {
   std::unique_ptr<Db> db = MakeView();
   for (const LeaseId lease : db->Leases()) {
-    db->RevokeLease(lease).IgnoreError();  // it may just have ended
+    db->RevokeLease(lease).IgnoreError();  // it may just have expired
   }
   const Keys all = KeysWithPrefix("");
   CHECK_OK(db->DeleteRange({.range = all.range()}));

@@ -1,7 +1,7 @@
-// What a program does with a store, whichever it is: the embedded one, or with
-// STRATA_ENDPOINT set a server's (STRATA_CA, STRATA_USER and STRATA_PASSWORD
-// say how to get in). Servers are shared by all tests, so each has keys of its
-// own and no test counts on a revision.
+// Tests that run on both an embedded store and, with STRATA_ENDPOINT set, a
+// server (STRATA_CA, STRATA_USER and STRATA_PASSWORD give the credentials). All
+// tests share a server, so each has its own keys and none depends on a specific
+// revision.
 
 #include <gtest/gtest.h>
 
@@ -250,7 +250,7 @@ TEST_F(StoreTest, AWatchIsStoppedFromAnotherThread) {
   EXPECT_EQ(Next(watch->get()), "nothing");
 }
 
-// It reads none of it for long, and then all.
+// The reader pauses for a long time, and then reads everything.
 TEST_F(StoreTest, ASlowReaderMissesNothing) {
   const std::string begin = Key("0");
   const std::string end = Key("9");

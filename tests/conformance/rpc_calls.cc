@@ -6,8 +6,8 @@
 // prints the reply in that form, or "error CODE: text", and a line "----".
 //
 // "ann@KV/Range ..." is a call by the user ann, with the token of her last
-// Auth/Authenticate; of who never logged in, with one that is nobody's.
-// "Watch/NAME ..." is about the watch stream of that name (watch_calls.h).
+// Auth/Authenticate, or an invalid token if she never logged in. "Watch/NAME
+// ..." is about the watch stream of that name (watch_calls.h).
 #include <grpcpp/grpcpp.h>
 
 #include <chrono>
@@ -30,7 +30,7 @@ using google::protobuf::TextFormat;
 
 constexpr auto kDeadline = std::chrono::seconds(20);
 
-// Whether the request could be read; what to print, if so.
+// Returns whether the request could be parsed, and if so sets the output.
 using Call = std::function<bool(const std::string& request, std::string* out)>;
 
 std::string Print(const google::protobuf::Message& message) {
@@ -39,7 +39,7 @@ std::string Print(const google::protobuf::Message& message) {
   return text;
 }
 
-// Who has logged in, and who makes the next call.
+// The logged-in users' tokens, and the user who makes the next call.
 std::map<std::string, std::string> tokens;
 std::string caller;
 
@@ -50,7 +50,7 @@ void AddToken(grpc::ClientContext* context) {
                        token == tokens.end() ? "wrong.1" : token->second);
 }
 
-// Logs in. The token is kept, and not printed: no two are alike.
+// Logs in. The token is stored but not printed, because it is random.
 Call Authenticate(etcdserverpb::Auth::Stub* stub) {
   return [=](const std::string& text, std::string* out) {
     etcdserverpb::AuthenticateRequest request;
@@ -89,7 +89,7 @@ Call Unary(Stub* stub, grpc::Status (Stub::*method)(grpc::ClientContext*,
   };
 }
 
-// The first answer of a stream that does not end by itself.
+// Returns the first response of a stream that never ends.
 Call HealthWatch(grpc::health::v1::Health::Stub* stub) {
   return [=](const std::string& text, std::string* out) {
     grpc::health::v1::HealthCheckRequest request;

@@ -13,18 +13,18 @@ namespace strata::testing {
 
 // Raw watch streams, by name, driven by text:
 //
-//   create_request { key: "a" }   a request, sent at once
-//   wait 3      the next responses until 3 events, or answers without events,
-//               have come; those of one watcher together, by its id
-//   quiet       what comes in 300 ms, which should be nothing
-//   half_close  nothing more will be sent
-//   end         the client cancels; what the call ended with
+//   create_request { key: "a" }   a request, sent immediately
+//   wait 3      prints responses until 3 events, or responses without events,
+//               have arrived; grouped by watcher ID
+//   quiet       prints what arrives in 300 ms, which should be nothing
+//   half_close  closes the sending side
+//   end         cancels the call, and prints its status
 class WatchCalls {
  public:
   explicit WatchCalls(const std::shared_ptr<grpc::Channel>& channel);
   ~WatchCalls();
 
-  // False if the text cannot be read; else what there is to print.
+  // Returns false if the text cannot be parsed; otherwise sets the output.
   bool Run(const std::string& stream, const std::string& text,
            std::string* out);
 

@@ -1,5 +1,5 @@
-// Prints what `etcdctl snapshot status -w json` prints of a db file, computed
-// with our own reader, after our own check of the file: db_status FILE
+// Prints the output of `etcdctl snapshot status -w json` for a db file, using
+// Strata's own reader and file check: db_status FILE
 #include <iostream>
 #include <memory>
 #include <string>

@@ -1,5 +1,5 @@
-// Changes the last byte of a key's newest value in a db file, as no server
-// would; sums and all else are as they should be: spoil_db FILE KEY
+// Changes the last byte of a key's newest value in a db file, and keeps
+// checksums and all other data valid: spoil_db FILE KEY
 #include <iostream>
 #include <memory>
 #include <string>

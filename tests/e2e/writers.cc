@@ -1,4 +1,5 @@
-// Many writers at once, until the server dies; says what was acknowledged.
+// Runs concurrent writers until the server dies, and prints the acknowledged
+// writes.
 //
 //   writers HOST:PORT WRITERS ROUND [WRITES]
 //
@@ -6,11 +7,10 @@
 //
 // Each writer has one request outstanding. Most put a key of their own that is
 // never written again; some put three keys in one txn; some overwrite a key.
-// When all have stopped or failed once it prints the ledger, one line a
-// write:
+// When all have stopped or failed once it prints the ledger, one line a write:
 //
 //   acked KIND KEY VALUE REVISION
-//   unknown KIND KEY VALUE        (sent, never answered: may be there or not)
+//   unknown KIND KEY VALUE        (sent, no response: may have been applied)
 //
 // KIND is put, txn (the keys are KEY/a, KEY/b, KEY/c) or over.
 #include <grpcpp/grpcpp.h>
@@ -34,11 +34,11 @@ constexpr const char* kParts[] = {"/a", "/b", "/c"};
 struct Options {
   std::string endpoint;
   int writers = 0;
-  std::string round;  // makes the keys of this run its own
+  std::string round;  // makes this run's keys unique
   int64_t writes = INT64_MAX;
 };
 
-// One writer: sends the next write when the last one was answered. Bound to the
+// One writer: sends the next write after the previous response. Bound to the
 // thread that drains its queue.
 class Writer {
  public:
@@ -68,7 +68,7 @@ class Writer {
     }
   }
 
-  // The answer came. Returns whether there is more to send.
+  // Handles the response. Returns whether there is more to send.
   bool Answered(std::ostream& ledger) {
     if (!status_.ok()) {
       ledger << "unknown " << kind_ << ' ' << key_ << ' ' << value_ << '\n';
@@ -111,7 +111,7 @@ class Writer {
   const std::unique_ptr<KV::Stub> stub_;
   grpc::CompletionQueue* const queue_;
 
-  // The write on its way.
+  // The write in flight.
   int64_t count_ = 0;
   std::string kind_, key_, value_;
   grpc::Status status_;

@@ -1,5 +1,5 @@
-// Entries of a log, of every kind and with any fields: members that apply them
-// in different ways live, and end up alike.
+// Fuzzes log entries of every kind, with any fields. Members that apply them in
+// different ways must survive and reach the same state.
 
 #include "server/testing/apply_trial.h"
 #include "tests/fuzz/input.h"

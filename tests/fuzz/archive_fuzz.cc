@@ -1,6 +1,5 @@
-// The decoders of an archive's names, key files and objects: valid ones with
-// some bytes changed, and with right checksums, are read or refused. Never a
-// crash.
+// Fuzzes the decoders of an archive's names, key files and objects, with
+// mutated valid inputs that have correct checksums. They must never crash.
 
 #include <string>
 

@@ -1,5 +1,5 @@
-// The keys and values of the key table: what can be decoded is encoded again as
-// it was, by us or at least to the same meaning.
+// Fuzzes the keys and values of the key table. Whatever decodes must encode to
+// the same bytes again, or at least to the same meaning.
 
 #include <string>
 
@@ -17,7 +17,7 @@ void TestKey(std::string_view bytes) {
   CHECK(engine::RevisionKey(id, tombstone).view() == bytes);
 }
 
-// What other decoders of the same bytes find must agree.
+// All decoders of the same bytes must agree.
 void TestValue(std::string_view bytes) {
   const auto kv = engine::DecodeKeyValue(bytes);
   std::string_view key;
@@ -34,7 +34,7 @@ void TestValue(std::string_view bytes) {
   const auto twice = engine::DecodeKeyValue(again);
   CHECK_OK(twice);
   CHECK(engine::EncodeKeyValue(*twice) == again);
-  if (again != bytes) return;  // not as we and etcd write it
+  if (again != bytes) return;  // not the canonical encoding
   CHECK(!has_key || key == kv->key);
   if (!splits) return;
   KeyValue empty = *kv;

@@ -1,5 +1,6 @@
-// The main of a fuzz target without libFuzzer: random inputs, so many or for so
-// long. It takes libFuzzer's flags of that name, and files to run again.
+// The main of a fuzz target without libFuzzer: runs random inputs, up to a
+// count or a time limit. It takes libFuzzer's flags for those, and files to
+// replay.
 //
 //   wal_fuzz -runs=1000 -seed=7 -max_total_time=60 [input file...]
 
@@ -37,7 +38,7 @@ void Run(std::string_view input) {
                          input.size());
 }
 
-// Mostly short ones: a few decisions can be told apart.
+// Mostly short inputs, whose few decisions are easy to isolate.
 std::string RandomInput(Random* random) {
   const size_t most = random->OneIn(4) ? kInputBytesMax : 64;
   std::string input(random->Below(most + 1), '\0');

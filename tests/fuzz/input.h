@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-// What each fuzz target defines; a failed CHECK or a sanitizer ends the run.
+// Each fuzz target defines this; a failed CHECK or a sanitizer ends the run.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 
 namespace strata::fuzz {
@@ -53,8 +53,8 @@ class Input {
   std::string_view rest_;
 };
 
-// Changes some bytes of `file`, most of them where `block` bytes begin, as that
-// is where headers are. Takes all that is left of `input`.
+// Changes some bytes of `file`, mostly at the start of a `block`, where the
+// headers are. Consumes the rest of `input`.
 inline void Damage(Input* input, size_t block, std::string* file) {
   while (!input->empty() && !file->empty()) {
     const uint64_t blocks = (file->size() + block - 1) / block;
@@ -62,7 +62,7 @@ inline void Damage(Input* input, size_t block, std::string* file) {
     const uint64_t within =
         input->Byte() % 4 == 0 ? input->Below(block) : input->Below(256);
     const uint64_t at = (start + within) % file->size();
-    // A small change of a number is more telling than any byte.
+    // A small change of a number finds more bugs than a random byte.
     const uint8_t how = input->Byte();
     char& byte = (*file)[at];
     if (how < 64) {

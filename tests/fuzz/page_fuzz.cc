@@ -1,6 +1,6 @@
-// A btree file with some bytes changed, or of any bytes at all: it is refused
-// with its place, or read, checked and written on; never a crash, and never
-// other content where every page has a sum.
+// Fuzzes btree files, mutated or entirely random. A file is either rejected
+// with the location of the damage, or read, checked and written to. It never
+// causes a crash, and never gives wrong content if every page has a checksum.
 
 #include <map>
 #include <string>
@@ -66,7 +66,7 @@ Status ReadAll(Backend* backend, Content* content) {
   return Status::Ok();
 }
 
-// A write that touches all, then one that takes all away.
+// Overwrites all records, and then deletes them.
 Status WriteAll(Backend* backend, const Content& content) {
   Batch batch;
   for (const auto& [place, value] : content) {
@@ -90,8 +90,8 @@ void CheckStatus(const Status& status) {
       << status;
 }
 
-// Makes the metas' checksums right again and takes the sums out, so that what
-// lies behind them is looked at.
+// Repairs the meta pages' checksums and removes the page checksums, so that the
+// code behind those checks is reached.
 void Reseal(std::string* file, const Layout& layout) {
   for (int slot = 0; slot < 2; ++slot) {
     char* const at = file->data() + slot * kPageSize + kHeaderBytes;

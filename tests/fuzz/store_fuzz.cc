@@ -1,6 +1,5 @@
-// Two stores, over a btree on a fake disk and over the mem backend, are told
-// the same and must answer the same; now and then the first is stopped and
-// opened again.
+// Sends the same commands to two stores, on a btree on a fake disk and on the
+// mem backend, and compares the results. The first is reopened occasionally.
 
 #include <memory>
 #include <string>
@@ -20,7 +19,7 @@ namespace {
 constexpr char kPath[] = "db";
 constexpr int kOperationsMax = 200;
 
-// A store with a script, run by the one thread there is.
+// A store with a script interpreter, in a single thread.
 class Subject {
  public:
   explicit Subject(SimWorld* world)
@@ -49,7 +48,7 @@ class Subject {
   std::string Run(const std::string& line) {
     return script_->Run(ParseTranscriptCommand(line));
   }
-  // To its end: what HashKV says depends on it.
+  // Waits for the compaction to finish, because HashKV depends on it.
   std::string Compact(Revision revision) {
     bool done = false;
     const Status status = store_->Compact(revision, [&done] { done = true; });

@@ -1,6 +1,6 @@
-// Segments of a log: a sound one with some bytes changed is refused, or opened
-// with a front part of what it held; records of any kind and content with right
-// sums are taken or refused. Never a crash.
+// Fuzzes log segments. A mutated valid segment is rejected, or opened with a
+// prefix of its records. Arbitrary records with correct checksums are accepted
+// or rejected. Neither causes a crash.
 
 #include <string>
 #include <vector>
@@ -97,7 +97,7 @@ void TestRecords(fuzz::Input* input) {
   while (!input->empty()) {
     const auto type = static_cast<RecordType>(input->Below(7));
     std::string data = input->Bytes(64);
-    // Many should go far.
+    // Make many of the records valid enough to reach deeper code.
     if (type == RecordType::kSnapshot && data.size() % 2 == 0) {
       data = EncodeSnapshot({LogIndex(data.size()), Term(1), {}});
     }

@@ -58,8 +58,8 @@ class MemoryLog : public std::enable_shared_from_this<MemoryLog> {
   const MemoryReplication* leader_ = nullptr;
 };
 
-// One instance's connection. The first to ask leads, until it is stopped or has
-// a fault. The mutex of its log guards all fields.
+// One instance's connection. The first to call IsLeader leads, until it is
+// stopped or has a fault. The mutex of its log guards all fields.
 class MemoryReplication final : public Replication {
  public:
   using ReadFilter = std::function<void(std::vector<Entry>*)>;

@@ -1,9 +1,9 @@
-// As `recorder record`, by strata::Client: threads that share one client, which
-// finds the members by itself, goes on with watches and keeps a lease alive.
+// Like `recorder record`, but with threads that share one strata::Client, which
+// fails over between members, resumes watches and keeps a lease alive.
 //
 //   client_recorder FILE SEED ENDPOINT...   until its standard input ends
 //
-// Exit code 3: a lease ended that was kept alive.
+// Exit code 3: a lease expired although it was kept alive.
 #include <atomic>
 #include <charconv>
 #include <chrono>

@@ -84,7 +84,7 @@ void CheckCall(const History::Call& call, int64_t floor, Truth* truth) {
                       .found = words[4] == "1"},
                      call.revision);
   } else {
-    // One that is serializable may be of any time.
+    // A serializable read may be arbitrarily stale.
     if (words[2] == "s") asked.floor = 0;
     CheckGet(asked, call, truth);
   }
@@ -225,7 +225,7 @@ void History::ShowAll(Truth* truth) const {
   }
 }
 
-// The calls in the order in which they ended, and what was known when each
+// Checks each call against the highest revision of those that ended before it
 // began.
 void History::CheckCalls(Truth* truth) const {
   std::vector<const Call*> by_start;
@@ -245,7 +245,7 @@ void History::CheckCalls(Truth* truth) const {
 
 void History::CheckWatches(Truth* truth) const {
   for (const auto& [name, log] : watchers_) {
-    // What it was told last may be before the end.
+    // A watcher need not have received all events by the end.
     for (const Violation& violation : CheckWatch(truth->watched(), log, 0)) {
       truth->Violated("watcher " + name + " is not " +
                       PromiseName(violation.promise) + ": " + violation.what);

@@ -14,9 +14,9 @@
 
 namespace strata::testing {
 
-// What clients of a cluster did and were told, and what its members had in the
-// end, as text, a line each. Words have no blanks; times are nanoseconds of one
-// clock; `-` is nothing.
+// The calls and responses of a cluster's clients, and its members' final
+// changes, as text with one record per line. Fields have no spaces; times are
+// nanoseconds of one clock; `-` is an empty field.
 //
 //   put START END CLIENT MEMBER REVISION KEY VALUE
 //   del START END CLIENT MEMBER REVISION KEY DELETED
@@ -30,8 +30,8 @@ namespace strata::testing {
 //   progress WATCHER REVISION
 //   shown MEMBER REVISION put|del KV_IN_HEX
 //
-// The end of a `lost` call is not known: it may be made, or not. No value is
-// put twice. `try` precedes a put, whose client may be killed before it can
+// The outcome of a `lost` call is unknown: it may have been applied. No value
+// is put twice. `try` precedes a put, whose client may be killed before it can
 // record the result. `shown` has all changes of a member, in order.
 class History {
  public:
@@ -49,7 +49,7 @@ class History {
   // InvalidArgument names the line that cannot be read.
   static StatusOr<History> Read(std::istream* in);
 
-  // What is wrong, the first thing; empty: nothing.
+  // Returns the first violation, or "".
   std::string Check() const;
 
   size_t calls() const { return calls_.size(); }
@@ -74,7 +74,7 @@ class History {
   void CheckWatches(Truth* truth) const;
 
   std::vector<Call> calls_;
-  std::set<std::string> values_;  // that somebody asked to put
+  std::set<std::string> values_;  // that any client tried to put
   std::map<std::string, WatchLog> watchers_;
   std::map<std::string, std::vector<ShownLine>> shown_;  // by member
   size_t lost_ = 0;

@@ -65,7 +65,7 @@ TEST(HistoryTest, WhatCanHaveBeenIsNoViolation) {
   EXPECT_EQ(Violation(Good()), "");
 }
 
-// One mistake of a cluster each.
+// Each case has one cluster bug.
 TEST(HistoryTest, FindsEveryPlantedMistake) {
   const struct {
     const char* what;
@@ -114,7 +114,7 @@ TEST(HistoryTest, FindsMembersThatDiffer) {
             std::string::npos);
 }
 
-// Of a request whose fate was unknown, one effect is fine, two are not.
+// A request with an unknown outcome may take effect once, but not twice.
 TEST(HistoryTest, FindsWhatWasMadeTwice) {
   const std::string once = AllShown("m0") + Shown("m0", 6, "k2", "e");
   EXPECT_EQ(Violation(kCalls + once), "");

@@ -1,13 +1,13 @@
-// Clients of a cluster that write down what they did and were told, and whether
-// it can have been (tests/history/history.h):
+// Runs clients that record their calls and responses, and checks the history
+// (tests/history/history.h):
 //
 //   recorder record FILE SEED ENDPOINT...   until its standard input ends
-//   recorder show FILE ENDPOINT...          adds what each member has
+//   recorder show FILE ENDPOINT...          adds each member's changes
 //   recorder check FILE                     exit code 1: a violation
 //
-// Each client has one call at a time, of at most two seconds; it goes to
-// another member when one has failed, and now and then anyway. Watchers begin
-// again where they were broken off, at another member.
+// Each client has one call in flight, for at most two seconds. It switches to
+// another member after a failure, and occasionally at random. Interrupted
+// watchers resume at another member.
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>
@@ -37,7 +37,7 @@ using std::chrono::milliseconds;
 constexpr int kClients = 12;
 constexpr int kWatchers = 4;
 constexpr uint64_t kKeys = 20;
-// What is shown of longer ones is how they begin.
+// Longer values are recorded by their prefix.
 constexpr size_t kLongValue = 64;
 constexpr auto kCall = std::chrono::seconds(2);
 constexpr auto kShow = std::chrono::seconds(30);
@@ -112,7 +112,7 @@ class Client {
     return Get(key, draw < 90);
   }
 
-  // Makes the call; true if it was answered.
+  // Makes the call; true if it got a response.
   template <typename Request, typename Response>
   bool Call(grpc::Status (KV::Stub::*method)(grpc::ClientContext*,
                                              const Request&, Response*),
@@ -164,7 +164,7 @@ class Client {
     return true;
   }
 
-  // On what it was last told of the key.
+  // A compare-and-swap on the key's last known revision.
   bool Swap(const std::string& key) {
     etcdserverpb::TxnRequest request;
     etcdserverpb::TxnResponse response;
@@ -247,15 +247,14 @@ class Watcher {
       std::this_thread::sleep_for(milliseconds(50));
     }
   }
-  // Again and again until Run has returned.
+  // Call repeatedly until Run has returned.
   void Stop() {
     const std::lock_guard lock(mutex_);
     if (context_ != nullptr) context_->TryCancel();
   }
 
  private:
-  // Streams end by themselves after a while, so that none hangs on a member
-  // that is cut off.
+  // Streams have a deadline, so that none hangs on a partitioned member.
   void Stream() {
     grpc::ClientContext context;
     context.set_deadline(In(milliseconds(random_.Between(500, 6000))));
@@ -342,7 +341,7 @@ int Record(const std::string& path, uint64_t seed,
   return file.ok() ? 0 : 2;
 }
 
-// Revision 0 if the member does not answer.
+// Revision 0 if the member does not respond.
 int64_t NewestRevision(KV::Stub* stub) {
   grpc::ClientContext context;
   context.set_deadline(In(kCall));
@@ -355,7 +354,7 @@ int64_t NewestRevision(KV::Stub* stub) {
              : 0;
 }
 
-// All changes up to `until`, as the member tells a watcher from the start.
+// Records the member's changes up to `until`, by watching from the start.
 bool ShowMember(const std::string& member, const std::string& endpoint,
                 int64_t until, File* file) {
   const auto stub = Watch::NewStub(Connect(endpoint));

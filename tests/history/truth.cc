@@ -13,7 +13,7 @@ void Truth::Violated(const std::string& what) {
   if (violation_.empty()) violation_ = what;
 }
 
-// --- what is decided ---
+// --- committed changes ---
 
 void Truth::Show(const std::string& member, int64_t revision,
                  std::span<const Shown> changes, Time seen) {
@@ -90,7 +90,7 @@ std::vector<std::pair<std::string_view, const Truth::Version*>> Truth::Range(
   return found;
 }
 
-// --- what clients were answered ---
+// --- responses to clients ---
 
 bool Truth::Sees(const Asked& asked, int64_t revision, bool changed) {
   if (revision < asked.floor + (changed ? 1 : 0)) {

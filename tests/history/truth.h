@@ -16,14 +16,14 @@
 
 namespace strata::testing {
 
-// What a cluster has decided, revision by revision: whatever a member shows
-// first at a revision, all others must show too. As every operation takes
-// effect at the revision that its answer names, this and two comparisons are
-// strict serializability: the answer is that of the state at its revision, and
+// A cluster's committed changes, by revision. The first member to show a
+// revision defines it, and all others must agree. Every operation takes effect
+// at the revision in its response, so two more checks give strict
+// serializability: the response matches the state at its revision, and
 // revisions follow real time.
 //
-// It knows no member and no wire: the simulator shows it stores, a recorded
-// history (history.h) what processes told.
+// Independent of members and transports: its input comes from the simulator's
+// stores, or from a recorded history (history.h).
 class Truth {
  public:
   struct Version {
@@ -38,8 +38,7 @@ class Truth {
     std::string kv = {};  // a KeyValue message
     bool tombstone = false;
   };
-  // What a client asked for, and the highest revision that anybody had been
-  // told when it did.
+  // A client's request, and the highest revision in any response before it.
   struct Asked {
     std::string what = {};
     int64_t floor = 0;
@@ -62,10 +61,10 @@ class Truth {
             std::span<const Shown> changes, Time seen);
   void Compacted(int64_t revision) { watched_.Compact(revision); }
 
-  // --- answers; what they name must have been shown ---
+  // --- responses; their revisions must have been shown ---
 
-  // Real time: what was told to anybody before this was asked is in the
-  // answer, and a change comes after it. False: it is not so.
+  // Checks real-time order: the response includes all revisions that were
+  // acknowledged before the request, and a change comes after them.
   bool Sees(const Asked& asked, int64_t revision, bool changed);
   void CheckPut(const Asked& asked, const std::string& key,
                 const std::string& value, int64_t revision);
@@ -77,7 +76,7 @@ class Truth {
                  const std::string& end, const std::vector<ReadKey>& read,
                  int64_t revision);
 
-  // All up to here is known.
+  // All revisions up to this one are known.
   int64_t known() const { return known_; }
   // The state of a key at a revision; nothing if it did not exist then.
   const Version* At(std::string_view key, int64_t revision) const;
@@ -91,7 +90,7 @@ class Truth {
                                       const Version& before, Time seen)>;
   void SetOnDelete(OnDelete on_delete) { on_delete_ = std::move(on_delete); }
 
-  // What is wrong, the first thing; empty: nothing.
+  // The first violation, or "".
   const std::string& violation() const { return violation_; }
   void Violated(const std::string& what);
 
@@ -101,7 +100,7 @@ class Truth {
   void Learn(int64_t revision, const Shown& change, Time seen);
 
   std::map<std::string, std::vector<Version>, std::less<>> keys_;
-  // By revision: what is stored, change after change.
+  // The stored changes of each revision, in order.
   std::unordered_map<int64_t, std::vector<std::string>> stored_;
   std::unordered_map<std::string, int64_t> made_at_;  // by value
   WatchTruth watched_;

@@ -49,7 +49,7 @@ class Actor {
     return std::to_string(start_) + " " + std::to_string(Now()) + " " +
            options_.name + " any ";
   }
-  // False: it is lost, and that has been written.
+  // Returns false, after recording the call as lost, if it failed.
   template <typename Result>
   bool Answered(const StatusOr<Result>& result, const std::string& what) {
     if (result.ok()) return true;
@@ -82,7 +82,7 @@ class Actor {
     Write("del", gone->revision, key + " " + std::to_string(gone->deleted));
   }
 
-  // On what it was last told of the key.
+  // A compare-and-swap on the key's last known revision.
   void Swap(const std::string& key) {
     const std::string value = NewValue();
     const Revision expected = last_[key];

@@ -51,7 +51,7 @@ Status RunWatcher(const std::string& name, KeyRange range, Db* db,
                   std::atomic<int64_t>* seen);
 
 // Keeps a lease alive, and replaces it if it expires during an outage. Returns
-// an error if it ends less than its TTL after a successful renewal.
+// an error if it expires less than its TTL after a successful renewal.
 Status KeepLease(Db* db, int64_t ttl_seconds,
                  const std::atomic<bool>& stopping);
 

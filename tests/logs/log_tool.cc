@@ -1,13 +1,13 @@
-// For etcd_log_test.py, on a member directory (of a server that is stopped):
+// For etcd_log_test.py, on the member directory of a stopped server:
 //
-//   log_tool reencode MEMBER   takes every record and .snap file apart, encodes
-//                              what was understood and compares the bytes
+//   log_tool reencode MEMBER   decodes every record and .snap file, encodes
+//                              them again and compares the bytes
 //   log_tool rewrite MEMBER SEGMENT_BYTES [release]
-//                              replaces the log and the newest .snap file by
-//                              ones made anew; without the segments and .snap
-//                              files that are not needed, if `release`
+//                              rewrites the log and the newest .snap file;
+//                              `release` omits the segments and .snap files
+//                              that are not needed
 //
-// Prints what it saw, one "name number" per line; exit code 1 on an error.
+// Prints its counts, one "name number" per line; exit code 1 on an error.
 
 #include <algorithm>
 #include <cstdlib>
@@ -53,7 +53,7 @@ class Tool {
 
   Env* const env_ = Env::Posix();
   const std::string member_;
-  uint32_t crc_ = 0;  // the sum so far, by our own encoder
+  uint32_t crc_ = 0;  // the running checksum of our encoder
   bool begun_ = false;
 };
 

@@ -265,7 +265,7 @@ TEST_F(ClusterTest, WritesWorkAgainOnceTheStoreIsBelowItsQuota) {
   options_[1].db.quota_bytes = 1 << 20;
   StartAll();
   const std::string value(200 << 10, 'v');
-  // The other members have room, so it takes b's alarm to refuse this.
+  // The other members have space, so only b's alarm can refuse this.
   ASSERT_TRUE(Eventually([&] {
     return at(0)->Put("k", value).status().code() == Code::kResourceExhausted;
   }));

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <vector>
 
-// Mistakes for tests to find. A test that links //tests/plants:MODULE has the
-// module's files with the mistakes of MODULE.txt in them instead of the files
-// themselves, and says which one is made.
+// Injected bugs (mutants) for tests to find. A test that links
+// //tests/plants:MODULE gets copies of the module's files with the bugs of
+// MODULE.txt, and selects which bug is active.
 namespace strata::planted {
 
 struct Mistake {
@@ -15,12 +15,12 @@ struct Mistake {
   std::string_view what;  // "a vote is in no hard state"
 };
 
-// Those of the modules that are linked.
+// The bugs of all linked modules.
 const std::vector<Mistake>& All();
 
-// While it lives, the mistake of this name is made in all threads; "" is none.
-// Whoever runs several simulations at once plants before the threads start.
-// REQUIRES: it is linked; no other mistake is made
+// While it exists, the bug of this name is active in all threads; "" is none.
+// To run simulations concurrently, create it before the threads start.
+// REQUIRES: the bug is linked, and no other is active
 class Scope {
  public:
   explicit Scope(std::string_view name);
@@ -32,9 +32,9 @@ class Scope {
   const Mistake* mistake_ = nullptr;
 };
 
-// For what plant.py writes: whether the mistake is to be made,
+// For the code that plant.py generates: whether the bug is active.
 bool Is(std::string_view name);
-// and which there are.
+// For the same code: registers a module's bugs.
 struct Linked {
   Linked(std::initializer_list<Mistake> mistakes);
 };

@@ -1,5 +1,5 @@
-// A program as it was written against the first release's strata.h. It uses
-// every name that the header gives, so that none can go, or change, unseen.
+// A program written against the first release's strata.h. It uses every name in
+// that header, so that none can be removed or changed unnoticed.
 #include <gtest/gtest.h>
 
 #include <cstdlib>
@@ -84,7 +84,7 @@ TEST(FirstRelease, KeysAndTheirPast) {
   ASSERT_TRUE(range.ok());
   EXPECT_EQ(range->count, 1);
   EXPECT_FALSE(range->more);
-  *range = {};  // what it points to belongs to the Db
+  *range = {};  // it points into the Db
 
   ASSERT_TRUE(db->Delete("k").ok());
   EXPECT_FALSE(db->Get("k")->has_value());

@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-// Runs of the simulator that have gone wrong once, and what was wrong. They are
-// run again by //tests/sim:sim_test. A seed stands for a run only as long as
-// the simulator asks chance in the same order: it is kept as one more run.
+// Simulator runs that once failed, and why. //tests/sim:sim_test reruns them. A
+// seed reproduces its run only as long as the simulator draws random numbers in
+// the same order; after that it is just one more run.
 namespace strata::regress {
 
 struct SimSeed {

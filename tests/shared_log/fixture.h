@@ -88,7 +88,7 @@ class SharedLogTest : public testing::Test {
     instance.link->SetLeader(true);
     return instance;
   }
-  // Writes until all that the log has now is trimmed.
+  // Writes until all current entries of the log are trimmed.
   void TrimAll(Db& db) {
     const uint64_t last = log_->content().entries.size();
     CHECK(Eventually([&] {

@@ -57,7 +57,7 @@ class SharedLogQueueTest : public testing::Test {
     };
     appender_.Add({}, std::move(proposal));
   }
-  // Twice, to show that refused and failed requests give their room back.
+  // Twice, to show that refused and failed requests release their capacity.
   void ExpectRoomFor(uint64_t limit, const std::function<void()>& add) {
     for (int round = 0; round < 2; ++round) {
       refused_ = failed_ = 0;

@@ -188,7 +188,7 @@ TEST_F(SharedLogTest, AReadThatNeverWaitsIsNotCalledInALoop) {
   std::atomic<int> reads = 0;
   const Instance a = Open("a");
   const Instance b = Open("b");
-  // With an entry in the log, Read returns at once.
+  // With an entry in the log, Read returns immediately.
   a.link->SetReadFilter([&](auto* entries) {
     const auto hidden = [](const auto& entry) { return entry.index > 2; };
     if (std::erase_if(*entries, hidden) > 0) ++reads;

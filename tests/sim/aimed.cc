@@ -2,9 +2,8 @@
 
 #include "tests/sim/nemesis.h"
 
-// Faults that are several things at once, at the moment at which a mistake in
-// the protocol or in the log would show. Chance alone brings them together too
-// seldom.
+// Targeted combinations of faults, timed to expose bugs in the protocol or the
+// log. Random faults coincide too rarely for that.
 namespace strata::sim {
 
 Ways Nemesis::AllWays(const Member& member) const {
@@ -51,7 +50,7 @@ void Nemesis::BringAimed(Fault fault) {
     default: {
       Member* const member = AnyUp();
       if (member == nullptr || crash_loops_[member] > 0) return;
-      // What gathers behind a slow disk is written at once.
+      // Entries that queue up behind a slow disk are written in one batch.
       member->SetDiskDelay(Draw(1, 50), {});
       crash_loops_[member] = static_cast<int>(random_.Between(3, 10));
       CrashLoop(member);
@@ -79,8 +78,8 @@ void Nemesis::SnapshotComes(MemberId to) {
   member->LosePowerAt(random_.Between(1, 30));
 }
 
-// The requests of two candidates are under way at once, and a voter forgets
-// what it did not make durable between them.
+// Two candidates' vote requests are in flight concurrently, and between them a
+// voter loses its unsynced state.
 void Nemesis::Elections(int times) {
   Network& network = cluster_->network();
   killing_voters_ = times > 0;
@@ -110,8 +109,8 @@ void Nemesis::Heard(const raft::Message& message) {
   });
 }
 
-// A leader that stands still does not see that it is deposed. What it was sent
-// before comes when it goes on; what is sent after does not.
+// A paused leader does not notice that it is deposed. When it resumes, it gets
+// the messages that were sent earlier, but not the later ones.
 void Nemesis::OldMail() {
   Member* const leader = cluster_->Leader();
   Member* const other = AnyUpBut(leader);
@@ -121,7 +120,7 @@ void Nemesis::OldMail() {
   const Ways ways = AllWays(*leader);
   const Duration still = Draw(50, 400);
   const Duration resume = still + Draw(1300, 5000);
-  // Sometimes it hears of all before it goes on.
+  // Sometimes the network heals before it resumes.
   const Duration heal =
       random_.OneIn(3) ? resume - Draw(10, 200) : resume + Draw(500, 9000);
   Later(still, [this, leader, ways] {
@@ -140,9 +139,9 @@ void Nemesis::OldMail() {
   });
 }
 
-// A leader stands still until leases have ended by its clock that are renewed
-// at the next one. When it goes on, it finds both: that they have ended, and
-// that it has been deposed.
+// A leader is paused until, by its clock, leases have expired that the next
+// leader has renewed. When it resumes, it sees both the expiries and that it
+// has been deposed.
 void Nemesis::OldLeases() {
   Member* const leader = cluster_->Leader();
   if (leader == nullptr || leader->paused()) return;
@@ -160,7 +159,7 @@ void Nemesis::OldLeases() {
   });
 }
 
-// After each start, until it has had enough.
+// Crashes the member after each start, until its count is used up.
 void Nemesis::CrashLoop(Member* member) {
   int& times = crash_loops_[member];
   if (times == 0) return;
@@ -168,9 +167,9 @@ void Nemesis::CrashLoop(Member* member) {
   member->LosePowerAt(random_.Between(1, 12));
 }
 
-// A quorum of the leader and one more has what the leader's own disk lacks.
-// Then the leader loses power and that one is cut off: what was acknowledged
-// must be there all the same.
+// An entry commits on the leader and one follower before the leader's own disk
+// has it. Then the leader loses power and that follower is partitioned.
+// Acknowledged writes must survive.
 void Nemesis::LoseLeader() {
   Member* const leader = cluster_->Leader();
   Member* const behind = AnyUpBut(leader);

@@ -11,8 +11,8 @@
 #include "server/errors.h"
 #include "tests/sim/cluster.h"
 
-// Users lose and get rights while they write, members stop and messages are
-// lost: nothing is written by who has no right to it.
+// Users lose and gain permissions while they write, members stop and messages
+// are lost. No write without permission may be applied.
 namespace strata::sim {
 namespace {
 
@@ -46,7 +46,7 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
     }
   }
 
-  // As a service does it: with the revision of auth that this member knows.
+  // Like a service, uses the auth revision that this member knows.
   Status Ask(Member* member, const std::string& user,
              InternalRaftRequest request) {
     request.mutable_header()->set_username(user);
@@ -55,7 +55,7 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
     return cluster_.Propose(member, std::move(request)).status();
   }
 
-  // Until it is done: a change of users may meet another one.
+  // Retries until it succeeds, because changes of users may conflict.
   template <typename Fill>
   void Must(const Fill& fill) {
     for (int attempt = 0; attempt < 100; ++attempt) {
@@ -104,7 +104,7 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
     });
   }
 
-  // The store's revision after everything that has been answered.
+  // The store's revision after all acknowledged requests.
   Revision Newest() {
     Revision newest;
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -133,7 +133,7 @@ class AuthTest : public testing::TestWithParam<uint64_t> {
 };
 
 TEST_P(AuthTest, NothingIsWrittenWithoutTheRight) {
-  // Since when a user has no right, if so.
+  // The revision since which each user has no permission, if any.
   std::array<std::optional<Revision>, kUsers> barred;
   barred.fill(Revision(1));
   size_t written = 0, refused = 0;
@@ -162,7 +162,7 @@ TEST_P(AuthTest, NothingIsWrittenWithoutTheRight) {
   }
   EXPECT_GT(written, 20u);
   EXPECT_GT(refused, 20u);
-  // Nor did one that was refused leave anything, and all members are alike.
+  // Rejected writes left no trace, and all members have the same state.
   cluster_.RunFor(seconds(5));
   for (size_t i = 0; i < cluster_.size(); ++i) {
     if (!cluster_.member(i).up()) CHECK_OK(cluster_.member(i).Start());

@@ -17,9 +17,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// A member that stands still is noticed after this, as by a ping.
+// A paused member is detected after this time, as if by a ping.
 constexpr Duration kPatience = seconds(3);
-// Streams that need a leader end when there has been none for so long.
+// Streams that require a leader end after this long without one.
 constexpr Duration kLeaderless = seconds(3);
 
 bool HasLeader(Member* member) {
@@ -54,7 +54,7 @@ ClientNetwork::Served::Served(SimWorld* world, server::Node* node)
   }
 }
 
-// Both ends of a stream. What is under way comes in its order, or not at all.
+// Both ends of a stream. Messages arrive in order, or not at all.
 class ClientNetwork::ServerStream
     : public rpc::StreamSink,
       public std::enable_shared_from_this<ServerStream> {
@@ -93,7 +93,7 @@ class ClientNetwork::ServerStream
     });
   }
 
-  // Nothing comes through any more.
+  // Breaks the stream in both directions.
   void Break(const Status& why) {
     broken_ = finished_ = true;
     network_->loop_->Post([self = shared_from_this()] { self->EndMember(); });
@@ -136,7 +136,7 @@ class ClientNetwork::ServerStream
 
   ClientNetwork* const network_;
   Loop* const client_;
-  std::shared_ptr<client::StreamReader> reader_;  // null: it has heard the end
+  std::shared_ptr<client::StreamReader> reader_;  // null after OnEnd
   std::shared_ptr<rpc::StreamHandler> handler_;
   std::deque<std::string> waiting_;  // for the handler
   bool paused_ = false;

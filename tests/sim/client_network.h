@@ -15,10 +15,9 @@
 
 namespace strata::sim {
 
-// Between clients and the members of a simulated cluster: members serve the
-// real services, the endpoint "http://m1:1" is the member named m1, and
-// connections break at random, with their calls before, at, or on their way
-// back from the member.
+// The network between clients and a simulated cluster. Members serve the real
+// services, and the endpoint "http://m1:1" is the member named m1. Connections
+// break at random: before, while or after a member handles a call.
 class ClientNetwork {
  public:
   ClientNetwork(Cluster* cluster, uint64_t seed);
@@ -26,9 +25,9 @@ class ClientNetwork {
 
   // For one client, on its loop.
   std::unique_ptr<client::Connector> NewConnector(Loop* loop);
-  // To be called before a member is killed.
+  // Call before a member is killed.
   void GoesDown(Member* member);
-  // One in so many calls breaks its connection; 0: none.
+  // One in `one_in` calls breaks its connection; 0: none.
   void SetBreaks(uint64_t one_in) { breaks_ = one_in; }
 
   uint64_t broken() const { return broken_; }
@@ -39,7 +38,7 @@ class ClientNetwork {
   class ServerStream;
   friend class ServerStream;
 
-  // A member's services, for one life of it.
+  // A member's services, from one start until it stops.
   struct Served {
     explicit Served(SimWorld* world, server::Node* node);
 
@@ -62,7 +61,7 @@ class ClientNetwork {
   std::unique_ptr<SimLoop> loop_;  // where members' ports are
   std::map<Member*, std::unique_ptr<Served>> served_;
   std::set<Connection*> connections_;
-  // Those that members serve, some of them for connections that are gone.
+  // The streams that members serve, including those of closed connections.
   std::map<Member*, std::vector<std::weak_ptr<ServerStream>>> streams_;
   uint64_t breaks_ = 0;
   uint64_t broken_ = 0;

@@ -22,10 +22,10 @@
 #include "tests/sim/client_network.h"
 #include "tests/sim/nemesis.h"
 
-// Our client's decisions, over the real services of members that are killed,
-// lose power, stand still and are cut off, on connections that break: what it
-// says was done is done once, its watches miss nothing and hear nothing twice,
-// and the lease that it keeps stays.
+// Tests the client's routing and retries against the real services, while
+// members are killed, lose power, pause and are partitioned, and connections
+// break. Acknowledged writes are applied once, watches neither miss nor repeat
+// events, and a lease that is kept alive survives.
 namespace strata::sim {
 namespace {
 
@@ -216,9 +216,9 @@ class Program {
       const StatusOr<int64_t> renewed = client::RenewedTtl(response);
       if (renewed.ok()) renewed_ = asked;
       const bool gone = renewed.status().code() == Code::kNotFound;
-      // Nobody knows whether it was granted until it has been renewed.
+      // Whether it was granted is unknown until it has been renewed.
       if (gone && renewed_ == Time()) return KeepLease();
-      // A clock that is 5 % fast ends it so much earlier.
+      // A clock that is 5 % fast expires it that much earlier.
       if (gone && wrong_.empty() &&
           loop_->Now() - renewed_ < seconds(kLeaseSeconds) * 9 / 10) {
         wrong_ = "a lease ended " +
@@ -243,13 +243,13 @@ class Program {
   uint64_t values_ = 0;
   uint64_t calls_ = 0;
   std::map<std::string, Revision> last_;
-  Time renewed_{};  // 0: it has not been yet
+  Time renewed_{};  // 0: never
   bool stopped_ = false;
   bool idle_ = true;
   std::string wrong_;
 };
 
-// All that a member has, as it tells a watcher from the start.
+// Records all of a member's changes, by watching from the start.
 void Show(Cluster* cluster, Member* member, std::ostream* history) {
   const auto stream = member->node()->watch_hub()->NewStream([] {});
   stream->Watch({.range = {.key = std::string_view("\0", 1),
@@ -312,7 +312,7 @@ Outcome RunSeed(uint64_t seed) {
   run_for(seconds(40));
   nemesis.Recover();
   run_for(seconds(5));
-  // Those that a fault of the disk had ended.
+  // Restart the members that a disk fault has stopped.
   for (size_t i = 0; i < cluster.size(); ++i) {
     if (!cluster.member(i).up()) cluster.member(i).Start().IgnoreError();
   }

@@ -119,7 +119,7 @@ Member* Cluster::AddEmpty() {
 
 StatusOr<server::ApplyResult> Cluster::Propose(
     Member* member, etcdserverpb::InternalRaftRequest request) {
-  // Shared, as an answer may come after this has given up waiting.
+  // Shared, because a response may arrive after the wait has timed out.
   struct Call {
     etcdserverpb::InternalRaftRequest request;
     std::optional<StatusOr<server::ApplyResult>> answer;

@@ -32,21 +32,21 @@ class Cluster {
   size_t size() const { return members_.size(); }
   Member& member(size_t at) { return *members_[at]; }
 
-  // All that are down.
+  // Starts all members that are down.
   Status StartAll();
   void RunFor(Duration duration) { world_.RunFor(duration); }
   bool RunUntil(const std::function<bool()>& done, Duration patience) {
     return world_.RunUntil(done, patience);
   }
-  // The one that leads in the highest term, as members see it; null if nobody.
+  // The member that considers itself the leader of the highest term, or null.
   Member* Leader();
-  // Waits for one.
+  // Waits for a leader.
   Member* WaitForLeader();
-  // `a` and all of `others` no longer hear each other.
+  // Partitions member `a` from all others.
   void Isolate(size_t a);
 
-  // Another member, down, that joins the cluster as it is known to `from` once
-  // it is started.
+  // Adds a stopped member which, when started, joins the cluster as `from`
+  // knows it.
   Member* AddNew(size_t from, MemberId id,
                  const std::vector<std::string>& urls);
   // Another member, down, with no data. Its flags list all members so far.
@@ -54,7 +54,7 @@ class Cluster {
   Member* AddEmpty();
   static std::vector<std::string> UrlsOf(size_t number);
 
-  // --- calls that run the world until they are answered ---
+  // --- calls that run the simulation until they complete ---
   StatusOr<server::ApplyResult> Propose(
       Member* member, etcdserverpb::InternalRaftRequest request);
   StatusOr<Revision> Put(Member* member, std::string_view key,
@@ -74,7 +74,7 @@ class Cluster {
   std::vector<std::unique_ptr<Member>> members_;
 };
 
-// What the member has of `key` now; nothing if there is none.
+// Reads `key` from the member's local store; nullopt if it is missing.
 std::optional<std::string> ReadHere(Member* member, std::string_view key);
 
 }  // namespace strata::sim

@@ -15,7 +15,7 @@ using std::chrono::seconds;
 
 class ClusterTest : public testing::Test {
  protected:
-  // All members show the same, and have applied the same.
+  // Expects the same data and applied index on all members.
   void ExpectEqual(Cluster* cluster) {
     std::optional<engine::HashKvResult> first;
     for (size_t i = 0; i < cluster->size(); ++i) {
@@ -47,7 +47,7 @@ TEST_F(ClusterTest, ThreeMembersElectOneAndAllHaveWhatIsPut) {
   }
   cluster.RunFor(seconds(3));
   ExpectEqual(&cluster);
-  // Each has told its name and URLs, and the leader the version.
+  // Each member has published its name and URLs, and the leader the version.
   const snapshot::Membership members = cluster.member(0)->membership();
   ASSERT_EQ(members.members.size(), 3U);
   EXPECT_EQ(members.cluster_version, "3.5.0");
@@ -140,8 +140,9 @@ TEST_F(ClusterTest, ALeaderThatIsCutOffAnswersNoReadAndNoWrite) {
   ExpectEqual(&cluster);
 }
 
-// The log goes on from a raft snapshot whose file is damaged: the start names
-// it and changes nothing, so that one who has a copy can put it there.
+// The log continues from a raft snapshot whose file is damaged. The start
+// fails, names the file and changes nothing, so that an operator can restore a
+// copy.
 TEST_F(ClusterTest, ADamagedRaftSnapshotIsNamedAndNothingIsChanged) {
   server::NodeOptions node;
   node.snapshot_count = 100;

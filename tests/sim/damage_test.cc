@@ -1,4 +1,4 @@
-// What a cluster does when one member's database is damaged while it runs.
+// Tests a cluster in which one running member's database is damaged.
 
 #include <gtest/gtest.h>
 
@@ -41,7 +41,7 @@ class DamageTest : public testing::Test {
     cluster_.RunFor(seconds(1));
   }
 
-  // Flips a bit of the value's first byte; a second call takes that back.
+  // Flips a bit of the value's first byte; a second call reverts that.
   static void Damage(Member* member) {
     const std::string path = "data/member/snap/db";
     const std::string file = ReadFile(member->env(), path, UINT64_MAX).value();
@@ -165,7 +165,7 @@ TEST_F(DamageTest, AMemberThatCannotDecideACompareHaltsButStillVotes) {
   Other(first_, halted)->Kill();
   EXPECT_TRUE(cluster_.Put(first_, "a", "b").ok());
 
-  // With the right bytes it applies what it had left out.
+  // With the bytes repaired, it applies the entries that it had skipped.
   halted->Kill();
   Damage(halted);
   CHECK_OK(halted->Start());

@@ -46,7 +46,7 @@ std::vector<Truth::ReadKey> KeysOf(
 
 }  // namespace
 
-// What one life of a member has for its clients.
+// A member's client-facing state, from one start until it stops.
 struct GreedyClients::Served {
   Served(server::Node* node, Loop* worker)
       : pool(std::make_shared<server::ReadPool>(std::vector<Loop*>{worker})),

@@ -14,8 +14,8 @@
 #include "tests/plants/planted.h"
 #include "tests/sim/cluster.h"
 
-// What has been wrong in etcd once, each as it could be brought about again
-// (docs/testing.md, "etcd's history"). The number is that of etcd's issue.
+// Regression scenarios for past etcd bugs (docs/testing.md, "etcd's history").
+// The numbers are those of etcd's issues.
 namespace strata::sim {
 namespace {
 
@@ -23,7 +23,7 @@ using etcdserverpb::InternalRaftRequest;
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// A client that watches, and what it was told: "put a=1 @5", "delete a @6",
+// A watcher, and the responses that it received: "put a=1 @5", "delete a @6",
 // "progress @7", "compacted @9", "canceled".
 class Watcher {
  public:
@@ -150,7 +150,7 @@ class HistoryTest : public testing::Test {
         [&] { return Leader() != nullptr && Leader() != than; }, seconds(30));
   }
 
-  // All members that are up have applied the same and show the same.
+  // Expects the same data and applied index on all running members.
   void ExpectEqual() {
     RunFor(seconds(3));
     std::optional<engine::HashKvResult> first;
@@ -164,8 +164,8 @@ class HistoryTest : public testing::Test {
     }
   }
 
-  // The member loses power at its n-th operation on the disk from now, or
-  // while `act` goes on, and is started again.
+  // The member loses power at its n-th disk operation from now, or during
+  // `act`, and is restarted.
   template <typename Act>
   void LosePowerIn(Member* member, uint64_t n, const Act& act) {
     member->LosePowerAt(n);
@@ -178,7 +178,7 @@ class HistoryTest : public testing::Test {
     RunFor(seconds(2));
   }
 
-  // A put that may have no answer, as its member may have lost power.
+  // A put that may get no response, because its member may lose power.
   std::shared_ptr<std::optional<int64_t>> TryPut(Member* at,
                                                  const std::string& key,
                                                  const std::string& value) {
@@ -204,8 +204,8 @@ class HistoryTest : public testing::Test {
 
 // --- crashes ---
 
-// 13766: the applied index was saved apart from the data; after a crash under
-// load entries were applied twice or not at all.
+// 13766: the applied index was saved separately from the data; after a crash
+// under load entries were applied twice or not at all.
 TEST_F(HistoryTest, Issue13766ACrashUnderLoadAppliesNothingTwice) {
   for (uint64_t n = 1; n < 60; n += 4) {
     SCOPED_TRACE(n);
@@ -239,8 +239,8 @@ TEST_F(HistoryTest, Issue14370OneMemberKeepsWhatItAcknowledged) {
   }
 }
 
-// 14685: a crash while the file was made smaller left an applied index that did
-// not fit the data.
+// 14685: a crash during defragmentation left an applied index that did not
+// match the data.
 TEST_F(HistoryTest, Issue14685ACrashWhileTheFileShrinks) {
   for (uint64_t n = 1; n < 40; n += 3) {
     SCOPED_TRACE(n);
@@ -283,8 +283,8 @@ TEST_F(HistoryTest, Issue17780ACrashDuringCompactionKeepsTheRevision) {
   }
 }
 
-// Ours: a disk that was full while terms went by. What is written again began
-// with a term later than its own.
+// A Strata bug: terms passed while a disk was full, and the retried write began
+// with a later term than its own.
 TEST_F(HistoryTest, TermsGoByWhileADiskIsFull) {
   Begin(3);
   Member* const full = Follower();
@@ -309,7 +309,7 @@ TEST_F(HistoryTest, TermsGoByWhileADiskIsFull) {
 
 // --- watches ---
 
-// 15220: progress was told before the events up to it.
+// 15220: progress was reported before the events up to it.
 TEST_F(HistoryTest, Issue15220ProgressComesAfterTheEvents) {
   Begin(3);
   for (int i = 0; i < 300; ++i) Put(Leader(), "a", std::to_string(i));
@@ -339,8 +339,8 @@ TEST_F(HistoryTest, Issue15220ProgressComesAfterTheEvents) {
   EXPECT_EQ(last, 321);
 }
 
-// 15271, 20221: whoever went on watching at a member that was behind got what
-// it had seen, or was told a revision before its own.
+// 15271, 20221: a watch that resumed at a lagging member got duplicate events,
+// or a revision before its start.
 TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
   server::NodeOptions node;
   node.watch_progress_interval = seconds(1);
@@ -366,7 +366,7 @@ TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
   EXPECT_EQ(watcher->Revisions(), std::vector<int64_t>{12});
 }
 
-// 17247: a transaction's events came twice.
+// 17247: a transaction's events were delivered twice.
 TEST_F(HistoryTest, Issue17247ATransactionsEventsComeOnce) {
   Begin(3);
   Watcher* const live = Watch(Follower(), {.range = {"a", "z"}});
@@ -388,7 +388,7 @@ TEST_F(HistoryTest, Issue17247ATransactionsEventsComeOnce) {
   EXPECT_EQ(live->Told(), late->Told());
 }
 
-// 17529: a watcher whose client took its time lost events.
+// 17529: a watcher with a slow client lost events.
 TEST_F(HistoryTest, Issue17529ASlowWatcherLosesNothing) {
   Begin(3);
   Watcher* const slow = Watch(Follower(), {.range = {"a", "z"}});
@@ -406,7 +406,7 @@ TEST_F(HistoryTest, Issue17529ASlowWatcherLosesNothing) {
   EXPECT_EQ(slow->Revisions(), fast->Revisions());
 }
 
-// 18089, 19179: a deletion at the compacted revision was not told.
+// 18089, 19179: a deletion at the compacted revision was not delivered.
 TEST_F(HistoryTest, Issue18089And19179ADeletionAtTheCompactedRevisionIsTold) {
   Begin(3);
   Put(Leader(), "a", "1");
@@ -435,7 +435,7 @@ TEST_F(HistoryTest, Issue18089And19179ADeletionAtTheCompactedRevisionIsTold) {
   EXPECT_EQ(before->Told(), std::vector<std::string>{"compacted @3"});
 }
 
-// Jepsen 2020: revision 0 is "from now on", and not the first there is.
+// Jepsen 2020: revision 0 means "from now on", not the first revision.
 TEST_F(HistoryTest, RevisionZeroIsFromNowOn) {
   Begin(3);
   Watcher* const empty = Watch(Follower(), {.range = {"a", ""}});
@@ -453,7 +453,7 @@ TEST_F(HistoryTest, RevisionZeroIsFromNowOn) {
 
 // --- state ---
 
-// 18667: a transaction that read a compacted revision was made on one member
+// 18667: a transaction that read a compacted revision was applied on one member
 // and not on the other, which had not compacted yet.
 TEST_F(HistoryTest, Issue18667ATransactionThatReadsWhatIsCompactedIsRefused) {
   Begin(3);
@@ -476,8 +476,8 @@ TEST_F(HistoryTest, Issue18667ATransactionThatReadsWhatIsCompactedIsRefused) {
   ExpectEqual();
 }
 
-// 21636 and others: what is refused for want of space is refused by all, also
-// by one that is started meanwhile.
+// 21636 and others: all members reject a write for lack of space, including one
+// that restarts during the alarm.
 TEST_F(HistoryTest, Issue21636AnAlarmHoldsOnAllMembersAlike) {
   Begin(3);
   Member* const small = Follower();
@@ -530,7 +530,7 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
   ASSERT_NE(cluster_->WaitForLeader(), nullptr);
   RunFor(seconds(1));
   const Term term = Leader()->node()->replication().term;
-  // It does not know yet; the others tell it, and do not listen.
+  // It does not know of its removal yet; the others report that, and ignore it.
   CHECK_OK(gone->Start());
   RunFor(seconds(8));
   EXPECT_EQ(gone->fatal().message(),
@@ -542,8 +542,8 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
   }
 }
 
-// 21694: new URLs made a learner a voter. 19557, 20793: a promotion was kept in
-// one of two stores, so that a restart or a snapshot made a learner again.
+// 21694: new URLs made a learner a voter. 19557, 20793: a promotion was saved
+// in only one of two stores, so that a restart or a snapshot reverted it.
 TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
   server::NodeOptions node;
   node.snapshot_count = 20;
@@ -596,14 +596,14 @@ TEST_F(HistoryTest, Issues21694And19557OnlyAPromotionPromotesAndForGood) {
   is_learner_everywhere(false);
 }
 
-// --- a leader that stands still ---
+// --- a paused leader ---
 
-// Each also with the mistake planted, which it must see.
+// Each test also runs with the bug injected, and must detect it.
 class OldLeaderTest : public HistoryTest,
                       public testing::WithParamInterface<bool> {};
 
-// 20418: a read was confirmed by answers to heartbeats from before the leader
-// stood still.
+// 20418: a read was confirmed by responses to heartbeats from before the leader
+// was paused.
 TEST_P(OldLeaderTest, Issue20418AReadIsNotConfirmedByOldAnswers) {
   const planted::Scope mistake(GetParam() ? "raft/any_read_round" : "");
   Begin(3);
@@ -629,8 +629,8 @@ TEST_P(OldLeaderTest, Issue20418AReadIsNotConfirmedByOldAnswers) {
   network.Heal();
 }
 
-// 15247: a leader that had been deposed while it stood still revoked leases,
-// which were renewed at the new one.
+// 15247: a leader that was deposed while paused revoked leases that the new
+// leader had renewed.
 TEST_P(OldLeaderTest, Issue15247ADeposedLeaderEndsNoLease) {
   const planted::Scope mistake(GetParam() ? "server/forward_revoke" : "");
   Begin(3);
@@ -658,8 +658,8 @@ INSTANTIATE_TEST_SUITE_P(AsItIsAndPlanted, OldLeaderTest, testing::Bool());
 
 // --- locks ---
 
-// Jepsen 2020, 11457: who waited for a lock got it although its lease, and so
-// its claim, had ended meanwhile.
+// Jepsen 2020, 11457: a waiter got the lock although its lease, and so its
+// claim, had expired during the wait.
 TEST_F(HistoryTest, ALockIsNotHeldByWhoseLeaseHasEnded) {
   Begin(3);
   const LeaseId holder(1);
@@ -693,7 +693,7 @@ TEST_F(HistoryTest, ALockIsNotHeldByWhoseLeaseHasEnded) {
   const auto second = claim(waiter);
   const auto last = claim(third);
   EXPECT_FALSE(second->has_value());
-  RunFor(seconds(8));  // nobody renews the waiter's lease
+  RunFor(seconds(8));  // the waiter's lease expires
   CHECK_OK(Delete(Leader(), (**first)->key, ""));
   RunFor(seconds(1));
   ASSERT_TRUE(second->has_value());

@@ -7,7 +7,8 @@
 #include "rpc/api/health_service.h"
 #include "tests/sim/cluster.h"
 
-// How members come in: new voters without a vote, levels, quotas that differ.
+// Tests joining members: new voters without a vote, levels, and different
+// quotas.
 namespace strata::sim {
 namespace {
 
@@ -18,7 +19,7 @@ class JoiningTest : public testing::Test {
   explicit JoiningTest(ClusterOptions options = {}) : cluster_(options) {
     CHECK_OK(cluster_.StartAll());
     CHECK(cluster_.WaitForLeader() != nullptr);
-    cluster_.RunFor(seconds(2));  // all have told their names
+    cluster_.RunFor(seconds(2));  // all have published their names
   }
 
   StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
@@ -91,7 +92,7 @@ TEST_F(JoiningTest, ANewMemberIsListedBeforeItServes) {
   EXPECT_TRUE(ReportsServing(member));
 }
 
-// With a vote that is not there the cluster would be at its end.
+// If the missing member had a vote, the cluster would lose its quorum.
 TEST_F(AloneTest, ASecondVoterVotesWhenItHasCaughtUp) {
   const auto wrong = Add(/*is_learner=*/false, 8);
   ASSERT_TRUE(wrong.ok()) << wrong.status();
@@ -100,7 +101,7 @@ TEST_F(AloneTest, ASecondVoterVotesWhenItHasCaughtUp) {
   CHECK_OK(Remove(wrong->id));
   const auto added = Add(/*is_learner=*/false, 1);
   ASSERT_TRUE(added.ok()) << added.status();
-  // As etcd: the next one waits until it has started.
+  // As in etcd, no other member can be added until it has started.
   EXPECT_EQ(Add(false, 2).status().message(),
             "etcdserver: re-configuration failed due to not enough started "
             "members");
@@ -115,7 +116,7 @@ TEST_F(AloneTest, ASecondVoterVotesWhenItHasCaughtUp) {
   EXPECT_FALSE(cluster_.Put(&cluster_.member(0), "a", "2").ok());
 }
 
-// Whoever leads then, and whatever has been started anew.
+// This holds across leader changes and restarts.
 TEST_F(JoiningTest, ItGetsItsVoteFromALaterLeaderToo) {
   const auto added = Add(/*is_learner=*/false, 3);
   ASSERT_TRUE(added.ok()) << added.status();
@@ -132,7 +133,8 @@ TEST_F(JoiningTest, ItGetsItsVoteFromALaterLeaderToo) {
   EXPECT_FALSE(Known(added->id).is_learner);
 }
 
-// It is no learner that was asked for: neither takes the other's place.
+// A new voter is not a requested learner: neither counts toward the other's
+// limit.
 TEST_F(JoiningTest, NewVotersDoNotCountAsLearners) {
   const auto voter = Add(/*is_learner=*/false, 7);
   ASSERT_TRUE(voter.ok()) << voter.status();
@@ -143,7 +145,7 @@ TEST_F(JoiningTest, NewVotersDoNotCountAsLearners) {
   CHECK_OK(Remove(voter->id));
   EXPECT_TRUE(Add(false, 7).ok());
   EXPECT_FALSE(Known(learner->id).becomes_voter);
-  cluster_.RunFor(seconds(1));  // the others hear of it
+  cluster_.RunFor(seconds(1));  // the others apply the change
   for (size_t i = 0; i < cluster_.size(); ++i) {
     EXPECT_EQ(cluster_.member(i).node()->membership(),
               cluster_.Leader()->node()->membership());
@@ -169,7 +171,7 @@ TEST_F(JoiningTest, NobodyReadsFromTheLogWhatEtcdRefuses) {
   EXPECT_FALSE(Known(next->id).is_learner);
 }
 
-// Its leaders promote nobody, and it counts learners by its own rule.
+// An etcd leader promotes no new voters, and counts learners by its own rule.
 TEST_F(JoiningTest, BesideAMemberOfEtcdAllIsAsInEtcd) {
   const auto waiting = Add(/*is_learner=*/false, 7);
   ASSERT_TRUE(waiting.ok());
@@ -212,7 +214,7 @@ TEST_F(LevelTest, ADowngradeWaitsForMembersThatItWouldEnd) {
   EXPECT_EQ(Version(), "3.4.0");
 }
 
-// The cluster's version is a makeshift then, and nothing to keep.
+// The cluster version is provisional then, and must not be kept.
 TEST(NewClusterTest, MembersRestartWhileOneHasNeverBeenThere) {
   ClusterOptions options;
   options.node.level = Level::V3_6();
@@ -258,8 +260,8 @@ TEST_F(OldLevelTest, ALevelIsRaisedOneReleaseAtATime) {
 
 // --- the quota ---
 
-// What was agreed on is applied by all, also by one that has no room for it.
-// Its alarm then holds for all.
+// All members apply a committed entry, even one that is over its quota. Its
+// alarm then applies to all.
 TEST_F(JoiningTest, AMemberWithASmallerQuotaRaisesTheAlarm) {
   Member* const small = Follower();
   small->Kill();
@@ -286,7 +288,7 @@ TEST_F(JoiningTest, AMemberWithASmallerQuotaRaisesTheAlarm) {
   }
 }
 
-// Each of them had room when it was proposed, all together have not.
+// Each put fit the quota when it was proposed, but together they exceed it.
 TEST_F(JoiningTest, APutThatIsAppliedWithoutRoomSucceedsAndRaisesTheAlarm) {
   Member* const leader = cluster_.Leader();
   leader->Kill();

@@ -43,7 +43,7 @@ void Nemesis::Wipe() {
 
 // Whether a quorum keeps its data, even if all learners that lost theirs are
 // promoted. A member that has not yet applied the last membership change still
-// counts the old voters, so it is of no use.
+// counts the old voters, so it does not help.
 bool Nemesis::SurvivesLossOf(const Member& victim) {
   const Member* const leader = cluster_->Leader();
   if (leader == nullptr || cluster_->world().Now() < no_wipe_until_) {

@@ -22,7 +22,7 @@ char ByteAt(Env* env, const std::string& path, uint64_t offset) {
   return byte;
 }
 
-// A byte alone may come to be the same in a page that was written anew.
+// A single byte may happen to be the same in a rewritten page.
 std::string Around(Env* env, const std::string& path, uint64_t offset) {
   constexpr uint64_t kBytes = 8;
   constexpr uint64_t kPageBytes = 4096;
@@ -42,7 +42,7 @@ std::string Around(Env* env, const std::string& path, uint64_t offset) {
   return bytes;
 }
 
-// What a start reads.
+// The files that a start reads.
 std::vector<std::string> FilesThatCount(Env* env) {
   std::vector<std::string> files;
   for (const std::string directory : {"data/member/wal", "data/member/snap"}) {
@@ -109,7 +109,7 @@ std::optional<uint64_t> Member::AnyOffset(const std::string& path,
   const auto file = env_->Open(path, OpenMode::kReadOnly);
   const auto size = file.ok() ? (*file)->Size() : file.status();
   if (!size.ok() || *size == 0) return std::nullopt;
-  // Most of a file is zeros, which mean little.
+  // Most of a file is zeros, where a flip has little effect.
   uint64_t offset = random->Below(*size);
   for (int i = 0; i < 50 && ByteAt(env_.get(), path, offset) == 0; ++i) {
     offset = random->Below(*size);
@@ -219,7 +219,7 @@ void Member::FlipBack() {
   Unflip();
 }
 
-// If it is still there: what nobody read may have been written anew.
+// Reverts the flip, unless the unread data has been rewritten since.
 void Member::Unflip() {
   if (!flipped_) return;
   const Flipped flipped = *std::exchange(flipped_, std::nullopt);

@@ -23,7 +23,7 @@ namespace strata::sim {
 // world and a simulated network. It is down until Start().
 class Member {
  public:
-  // `options` has all but the data directory.
+  // `options` sets everything except the data directory.
   Member(SimWorld* world, Network* network, MemberId id,
          server::NodeOptions options, uint64_t seed);
   ~Member();
@@ -33,16 +33,16 @@ class Member {
   // An error is kept in fatal(): the member stays down. With auto_rejoin this
   // only starts the process, which opens and reopens its node as stratad does.
   Status Start();
-  // As kill -9: what was posted is dropped, what was written stays.
+  // Like kill -9: posted functions are dropped, written data stays.
   void Kill();
-  // As a power loss: of what was not synced, anything may be lost.
+  // Like a power loss: any unsynced data may be lost.
   void LosePower(uint64_t seed);
   // The disk fails in the middle of the n-th operation from now, by losing
   // power.
   void LosePowerAt(uint64_t operation) { env_->PowerOffAt(operation); }
-  // All that it had is gone, as with a new disk.
+  // Erases all data, as with a new disk.
   void Wipe();
-  // A snapshot of its volume, and a copy of such a one in place of its own.
+  // Take a snapshot of its volume, and replace its volume with a copy of one.
   std::unique_ptr<FakeEnv> CopyDisk() const;
   void ReplaceDisk(const FakeEnv& disk);
   // From the next start on, raft's messages take that network.
@@ -50,31 +50,30 @@ class Member {
   const std::string& url() const {
     return options_.initial_advertise_peer_urls.front();
   }
-  // A bit flips in a file of its log, in its database or in a snapshot, and may
-  // be found at the next start or by a read; false if there is nothing yet. A
-  // start that fails for it is made again with the bit as it was, as by one who
-  // has a second copy: the failed one must have changed nothing.
-  // REQUIRES: it is down.
+  // Flips a bit in its log, database or a snapshot, which the next start or a
+  // read may detect. Returns false if there are no files yet. If a start fails
+  // because of it, the bit is restored, as from a backup, and the start is
+  // retried: the failed one must have changed nothing. REQUIRES: it is down.
   bool Rot(Random* random);
   // The same for the database of a member that is up; often in a current value.
   bool RotOpenDatabase(Random* random);
-  // Calls `look` while the flipped bit is as it was, unless that is so already.
+  // Calls `look` with the flipped bit temporarily restored.
   void WithoutRot(const std::function<void()>& look);
-  // Takes the flip back, unless the member has found it.
+  // Reverts the flip, unless the member has detected it.
   void UndoUnnoticedRot();
-  // A bit flips in one of its index files, and stays so. Nothing may fail for
-  // it.
+  // Permanently flips a bit in one of its index files. That must cause no
+  // failure.
   bool RotOpenIndex(Random* random);
   // Whether it has raised the CORRUPT alarm. REQUIRES: it is up.
   bool ReportsDamage() const;
-  // The members table in its database becomes wrong as in real directories,
-  // with members that never were, or with every member as a learner without a
-  // name; false if there is no database. Raft counts as before. REQUIRES: it is
-  // down.
+  // Corrupts the members table as seen in real directories: with members that
+  // never existed, or with every member as a nameless learner. Raft's
+  // configuration is unchanged. Returns false if there is no database.
+  // REQUIRES: it is down.
   bool SpoilMembersTable(bool ghosts);
-  // It was met while the member was up; to be killed and started again.
+  // Whether the running member detected the flip; it must then be restarted.
   bool rot_met() const { return rot_met_; }
-  // Whether this is what a bit that has flipped may lead to.
+  // Whether a flipped bit can cause this error.
   bool IsOfRot(const Status& status);
   uint64_t rots_found() const { return rots_found_; }
 
@@ -89,7 +88,7 @@ class Member {
   }
   // Whether it has run under an id whose data it had lost.
   bool reused_id() const { return reused_id_; }
-  // Takes a flipped bit back, as with a second copy; false if there is none.
+  // Reverts a flipped bit, as from a backup; false if there is none.
   bool Repair();
   void set_may_found(bool may_found) { may_found_ = may_found; }
   // Called before the process closes its own node.
@@ -109,21 +108,21 @@ class Member {
   bool powered_off() const { return env_->powered_off(); }
 
   void Pause() { clock_.paused = true; }
-  // With what is due before what has come in (member_loop.h).
+  // `timers_first` runs due timers before posted functions (member_loop.h).
   void Resume(bool timers_first = false);
   bool paused() const { return clock_.paused; }
   void SetClockRate(double rate) { clock_.rate = rate; }
-  // Each write of the log, and of the backend, takes so long.
+  // Sets the duration of each write to the log and to the backend.
   void SetDiskDelay(Duration log, Duration backend);
   void StallDisk(Duration duration);
 
  private:
-  // A bit that has flipped, and not back.
+  // A bit that is currently flipped.
   struct Flipped {
     std::string path;
     uint64_t offset = 0;
     int bit = 0;
-    std::string around;  // as it is since
+    std::string around;  // the bytes after the flip
   };
   std::optional<uint64_t> AnyOffset(const std::string& path, Random* random);
   std::optional<uint64_t> OffsetOfAValue(Random* random);

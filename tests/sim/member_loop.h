@@ -11,15 +11,15 @@
 
 namespace strata::sim {
 
-// What the loops of one member have in common.
+// The state that the loops of one member share.
 struct MemberClock {
-  double rate = 1;      // of its clock to the world's
+  double rate = 1;      // relative to the world's clock
   bool paused = false;  // as by SIGSTOP: nothing of it runs
 };
 
-// A loop of a member: on the world's clock through the member's own, which may
-// be fast or slow; it stands still while the member is paused, and what is
-// posted may take its time, as work of a slow disk does.
+// A member's loop. Its clock may run fast or slow, and it runs nothing while
+// the member is paused. Posted functions can be delayed, to simulate a slow
+// disk.
 class MemberLoop final : public Loop {
  public:
   MemberLoop(SimWorld* world, const std::string& name, const MemberClock* clock)
@@ -50,13 +50,12 @@ class MemberLoop final : public Loop {
     base_->Halt();
     held_.clear();
   }
-  // Each function that is posted takes so long before it runs.
+  // Delays each posted function by `delay`.
   void SetDelay(Duration delay) { delay_ = delay; }
   // Nothing that is posted from now on runs before `time`.
   void StallUntil(Time time) { busy_until_ = std::max(busy_until_, time); }
-  // The member is no longer paused. What is due and what was posted meanwhile
-  // comes in the order of time, or what is due comes first: a process that goes
-  // on does the one or the other.
+  // Ends the pause. Due timers and posted functions run either in time order or
+  // with the timers first; a real process that resumes may do either.
   void Resume(bool timers_first) {
     auto held = std::exchange(held_, {});
     if (timers_first) {

@@ -9,8 +9,8 @@
 #include "server/replication/leadership/log_holds.h"
 #include "tests/sim/cluster.h"
 
-// Changes of members, leaders, snapshots and leases: what happens without
-// faults, in etcd's words.
+// Tests membership changes, leaders, snapshots and leases without faults,
+// including etcd's error messages.
 namespace strata::sim {
 namespace {
 
@@ -22,7 +22,7 @@ class MembersTest : public testing::Test {
   explicit MembersTest(ClusterOptions options = {}) : cluster_(options) {
     CHECK_OK(cluster_.StartAll());
     CHECK(cluster_.WaitForLeader() != nullptr);
-    cluster_.RunFor(seconds(2));  // all have told their names
+    cluster_.RunFor(seconds(2));  // all have published their names
   }
 
   StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
@@ -36,7 +36,7 @@ class MembersTest : public testing::Test {
     return answer.value_or(UnavailableError("no answer"));
   }
 
-  // For a while nobody may.
+  // There may be no leader for a while.
   bool AnotherLeads(const Member* first) {
     const Member* const leader = cluster_.Leader();
     return leader != nullptr && leader != first;
@@ -100,7 +100,7 @@ TEST_F(MembersTest, ALearnerJoinsAndIsPromoted) {
   }));
   EXPECT_EQ(cluster_.Leader(), fresh);
   CHECK_OK(cluster_.Put(fresh, "a", "b"));
-  // And is a member still when it comes back.
+  // It is still a member after a restart.
   fresh->LosePower(3);
   ASSERT_NE(cluster_.WaitForLeader(), nullptr);
   CHECK_OK(cluster_.Put(cluster_.Leader(), "a", "c"));
@@ -109,7 +109,7 @@ TEST_F(MembersTest, ALearnerJoinsAndIsPromoted) {
   EXPECT_EQ(ReadHere(fresh, "a"), "c");
 }
 
-// Also of one that had a database before it had applied an entry.
+// Also for a member that had a database before it had applied an entry.
 TEST(MembersTable, GetsWhatTheLogSays) {
   Cluster cluster({});
   Member& first = cluster.member(0);
@@ -135,7 +135,7 @@ TEST_F(MembersTest, RefusalsAreEtcds) {
   ASSERT_TRUE(first.ok());
   EXPECT_EQ(Add(true, 8).status().message(),
             "etcdserver: too many learner members in cluster");
-  // Three of four, who have started, are enough; of five they are, too, but
+  // Three started members are a quorum of four. They are also one of five, but
   // only while all three are up.
   const auto fourth = Add(false, 9);
   ASSERT_TRUE(fourth.ok());
@@ -181,20 +181,20 @@ TEST_F(MembersTest, LeadershipMovesOnRequest) {
   EXPECT_EQ(wrong.message(), "etcdserver: not leader");
 }
 
-// A leader whose disk stands still hands over, and nobody waits for it.
+// A leader with a stalled disk transfers leadership, and blocks no writes.
 TEST_F(MembersTest, ALeaderWithAStalledDiskHandsOver) {
   Member* const first = cluster_.Leader();
   first->StallDisk(seconds(20));
   const Time begin = cluster_.world().Now();
   const auto put = cluster_.Put(Follower(), "a", "1");
   ASSERT_TRUE(put.ok()) << put.status().ToString();
-  // The others alone were a quorum.
+  // The others were a quorum without it.
   cluster_.RunUntil([&] { return AnotherLeads(first); }, seconds(5));
   EXPECT_NE(cluster_.Leader(), first);
   EXPECT_LT(cluster_.world().Now() - begin, seconds(8));
 }
 
-// As does one whose disk is full; the cluster goes on without an alarm.
+// So does one whose disk is full; the cluster continues without an alarm.
 TEST_F(MembersTest, ALeaderWithAFullDiskHandsOver) {
   Member* const first = cluster_.Leader();
   first->env()->SetCapacity(first->env()->UsedBytes());
@@ -207,7 +207,7 @@ TEST_F(MembersTest, ALeaderWithAFullDiskHandsOver) {
   EXPECT_NE(cluster_.Leader(), first);
   EXPECT_TRUE(first->fatal().ok()) << first->fatal().ToString();
   EXPECT_TRUE(cluster_.Leader()->node()->alarms().empty());
-  // With room again it catches up.
+  // Once it has space again, it catches up.
   first->env()->SetCapacity(UINT64_MAX);
   cluster_.RunFor(seconds(10));
   EXPECT_EQ(first->node()->store()->revision(),
@@ -216,7 +216,7 @@ TEST_F(MembersTest, ALeaderWithAFullDiskHandsOver) {
 
 // --- the first election after a start ---
 
-// When the first vote is asked for after all members have been started anew.
+// The time of the first vote request after all members have restarted.
 Duration FirstCampaign(uint64_t seed, bool advance) {
   ClusterOptions options;
   options.seed = seed;
@@ -237,10 +237,10 @@ Duration FirstCampaign(uint64_t seed, bool advance) {
   return *first;
 }
 
-// --initial-election-tick-advance: all but two ticks of the election timeout
-// are taken as gone once a quorum is connected; else it is waited out. The
-// timeout has a random part, and who has not yet applied what its log says of
-// the members lets one pass.
+// With --initial-election-tick-advance, all but two ticks of the election
+// timeout are skipped once a quorum is connected; without it, the whole timeout
+// passes. The timeout is randomized, and a member that has not yet applied the
+// membership changes in its log skips one election.
 TEST(ElectionTickAdvance, IsMadeOnlyIfAskedFor) {
   const server::NodeOptions defaults;
   constexpr uint64_t kSeeds = 10;
@@ -284,7 +284,7 @@ class VersionTest : public MembersTest {
   std::string Version() {
     return cluster_.Leader()->node()->membership().cluster_version;
   }
-  // One after another, with another level.
+  // Restarts the members one by one, at another level.
   void RestartAllAt(Level level) {
     for (size_t i = 0; i < cluster_.size(); ++i) {
       Member& member = cluster_.member(i);
@@ -329,7 +329,7 @@ TEST_F(VersionTest, FollowsTheLevelsOfAllMembers) {
   RestartAllAt(Level::V3_4());
   EXPECT_EQ(Version(), "3.4.0");
   EXPECT_EQ(Follower()->node()->level(), Level::V3_4());
-  // And up again, when the last has been started anew.
+  // The version rises again when the last member has restarted.
   for (size_t i = 0; i < cluster_.size(); ++i) {
     cluster_.member(i).options().level = Level::V3_5();
   }
@@ -362,24 +362,25 @@ class BoundsTest : public MembersTest {
   }
 };
 
-// Who has decided much that it has not applied takes on no more.
+// A member with many committed but unapplied entries rejects requests.
 TEST_F(BoundsTest, AMemberThatIsBehindRefusesRequests) {
-  // In order, as on a connection: what a member refuses because it lacks the
-  // append before is sent again only when its disk has answered.
+  // Deliver in order, as a connection does. An append that is rejected because
+  // its predecessor is missing is resent only after the member's disk has
+  // responded.
   cluster_.network().SetFaults(
       {.delay_min = milliseconds(1), .delay_max = milliseconds(1)});
   cluster_.RunFor(seconds(1));
   Member* const behind = Follower();
   behind->StallDisk(seconds(5));
   Fill(30);
-  cluster_.RunFor(milliseconds(500));  // it hears what was decided
+  cluster_.RunFor(milliseconds(500));  // it learns the commit index
   EXPECT_EQ(cluster_.Put(behind, "a", "1").status().message(),
             "etcdserver: too many requests");
   cluster_.RunFor(seconds(6));
   CHECK_OK(cluster_.Put(behind, "a", "1"));
 }
 
-// What its backend does not take is not piled up in memory.
+// Changes that its backend cannot store do not pile up in memory.
 TEST_F(BoundsTest, AMemberWhoseBackendIsFullAppliesNoMore) {
   Member* const full = cluster_.Leader();
   full->env()->SetCapacity(full->env()->UsedBytes());
@@ -411,7 +412,7 @@ class SnapshotTest : public MembersTest {
 
 TEST_F(SnapshotTest, AMemberThatIsFarBehindGetsTheDatabase) {
   Member* const behind = Follower();
-  // Its watcher must miss nothing of what is left.
+  // Its watcher must miss none of the uncompacted events.
   std::vector<int64_t> seen;
   const auto stream = behind->node()->watch_hub()->NewStream([] {});
   stream->Watch({.range = {.key = "w", .end = {}}, .start = Revision(1)});
@@ -436,7 +437,7 @@ TEST_F(SnapshotTest, AMemberThatIsFarBehindGetsTheDatabase) {
   const server::NodeStats stats = behind->node()->stats();
   EXPECT_GT(stats.received_save.counts.front(), 0U);
   EXPECT_FALSE(stats.installing);
-  // It goes on, and comes back as it was.
+  // It keeps working, and has the same state after a restart.
   CHECK_OK(cluster_.Put(behind, "a", "1"));
 }
 
@@ -477,7 +478,7 @@ TEST_F(SnapshotTest, ANewMemberGetsTheDatabaseAndVotes) {
   EXPECT_EQ(fresh->node()->membership().members.size(), 4U);
 }
 
-// Who may do what comes with the database.
+// The database includes the users and their permissions.
 TEST_F(SnapshotTest, ADatabaseBringsItsUsers) {
   Member* const behind = Follower();
   for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -493,8 +494,8 @@ TEST_F(SnapshotTest, ADatabaseBringsItsUsers) {
   EXPECT_TRUE(behind->node()->auth()->store().enabled());
 }
 
-// Power is lost at any of its disk's operations from the moment that a snapshot
-// is on its way: it must open again, and catch up.
+// Power is lost at each disk operation after a snapshot transfer has begun. The
+// member must reopen and catch up.
 TEST_F(SnapshotTest, ACrashWhileASnapshotIsInstalledLosesNothing) {
   uint64_t installed = 0;
   for (uint64_t point = 1; point <= 60; point += 2) {
@@ -516,7 +517,7 @@ TEST_F(SnapshotTest, ACrashWhileASnapshotIsInstalledLosesNothing) {
     ASSERT_EQ(behind->node()->store()->revision(),
               cluster_.Leader()->node()->store()->revision())
         << "point " << point;
-    // The next time, too, the log is not to go back far enough.
+    // In the next round, too, the log must not reach back far enough.
     cluster_.RunFor(server::LogHolds::kAfterwards);
     installed += cluster_.network().snapshots() - before;
   }
@@ -552,7 +553,7 @@ TEST_F(LeaseTest, FollowersAskTheLeaderAndANewLeaderGivesTheFullTime) {
   cluster_.Leader()->Kill();
   ASSERT_NE(cluster_.WaitForLeader(), nullptr);
   cluster_.RunFor(seconds(3));
-  // With the old leader it had ended by now.
+  // Under the old leader it would have expired by now.
   EXPECT_EQ(Follower()->node()->Leases().size(), 1U);
   CHECK_OK(Renew(Follower(), 7));
   cluster_.RunFor(seconds(7));
@@ -567,7 +568,7 @@ TEST_F(LeaseTest, ARenewalWaitsForTheNextLeader) {
   CHECK_OK(Renew(follower, 7));
 }
 
-// As etcd: for five seconds and two election timeouts.
+// As in etcd, after five seconds and two election timeouts.
 TEST_F(LeaseTest, WithoutALeaderARenewalIsGivenUpInTheEnd) {
   Grant(7, 60);
   Member* const left = Follower();
@@ -583,7 +584,7 @@ TEST_F(LeaseTest, WithoutALeaderARenewalIsGivenUpInTheEnd) {
   EXPECT_EQ(answer, errors::NoLeader());
 }
 
-// What it has applied itself does not count.
+// The follower's own applied state does not matter.
 TEST_F(LeaseTest, AFollowerDescribesALeaseAsItsLeaderKnowsIt) {
   Grant(7, 60);
   std::optional<StatusOr<server::LeaseDescription>> answer;
@@ -631,7 +632,7 @@ class CheckpointTest : public LeaseTest {
   }
 };
 
-// Without, a lease that lasts longer than the leaders do would never end.
+// Without checkpoints, a lease that outlasts each leader would never expire.
 TEST_F(CheckpointTest, ANewLeaderGoesOnFromWhatWasLeft) {
   Grant(7, 1000);
   cluster_.RunFor(seconds(310));
@@ -640,7 +641,7 @@ TEST_F(CheckpointTest, ANewLeaderGoesOnFromWhatWasLeft) {
     EXPECT_EQ(leases.Find(LeaseId(7))->remaining_seconds, 700);
   }
   EXPECT_LE(LeftAtANewLeader(7), seconds(702));
-  // A renewal is for the leader after that too.
+  // A renewal also holds for the next leader.
   CHECK_OK(Renew(Follower(), 7));
   EXPECT_GT(LeftAtANewLeader(7), seconds(990));
 }

@@ -40,12 +40,13 @@ Nemesis::Nemesis(Cluster* cluster, uint64_t seed,
   if (tables_.OneIn(2)) {
     spoils_ = tables_.OneIn(2) ? Fault::kStaleTable : Fault::kGhosts;
   }
-  // Some of all, so that what one hides another run shows.
+  // Choose a random subset, so that a bug that one fault masks shows in another
+  // run.
   for (size_t i = 0; i < kStrikes; ++i) {
     if (random_.OneIn(2)) chosen_.push_back(static_cast<Fault>(i));
   }
   if (chosen_.empty()) chosen_.push_back(Fault::kKill);
-  // One that is aimed comes more often.
+  // One targeted fault is made more frequent.
   const auto first = static_cast<uint64_t>(Fault::kLongCut);
   const auto focus = static_cast<Fault>(random_.Between(first, kStrikes - 1));
   chosen_.insert(chosen_.end(), chosen_.size() / 3, focus);
@@ -200,7 +201,7 @@ Ways Nemesis::WaysOf(Fault fault, size_t a) const {
     } else if (fault == Fault::kIsolate) {
       ways.insert(ways.end(), {{first, other}, {other, first}});
     } else if (b != beside) {
-      // a and the one after it against the rest.
+      // Partition a and its neighbor from the rest.
       for (const MemberId side : {first, cluster_->member(beside).id()}) {
         ways.insert(ways.end(), {{side, other}, {other, side}});
       }
@@ -369,7 +370,7 @@ void Nemesis::Promote() {
   }
 }
 
-// --- what comes of it ---
+// --- consequences ---
 
 // The member keeps running for a while, halted or not, so that clients and the
 // other members meet it in that state.

@@ -16,36 +16,36 @@
 
 namespace strata::sim {
 
-// What goes wrong. Each run has some of them, as its seed decides.
+// The kinds of fault. The seed selects a subset for each run.
 enum class Fault {
   kBadNetwork,   // messages are lost, late, repeated
-  kIsolate,      // one member hears nobody
+  kIsolate,      // one member is partitioned
   kSplit,        // two halves
-  kOneWay,       // one member is heard but does not hear, or the reverse
+  kOneWay,       // one member can only send, or only receive
   kFlap,         // cut and healed many times
   kKill,         // kill -9
-  kPowerLoss,    // what was not synced is lost, in part
+  kPowerLoss,    // some unsynced data is lost
   kPowerAtDisk,  // the same in the middle of a disk operation
   kAllLose,      // all members lose power
-  kPause,        // a process stands still
+  kPause,        // a process is paused
   kSlowDisk,
   kStalledDisk,
   kFullDisk,
-  kTransfer,  // the leader is asked to hand over
+  kTransfer,  // leadership is transferred
   kAddMember,
   kRemoveMember,
   kPromote,
-  kLongDown,  // a member is away until it needs a snapshot
+  kLongDown,  // a member is down until it needs a snapshot
   kRot,       // a bit flips on a member's disk
-  // Aimed: several things at the moment at which they hurt most (aimed.cc).
-  kLongCut,     // a member that works is cut off until it needs a snapshot
-  kInstall,     // the same, and it loses power while it installs that
-  kElections,   // leaders go again and again, and those who have just voted
-  kOldMail,     // a leader stands still, is deposed, and gets only old messages
-  kOldLeases,   // the same, until leases have ended that are renewed elsewhere
-  kCrashLoop,   // power goes off in the middle of a write, again and again
-  kLoseLeader,  // with all that its slow disk has not yet
-  // Found at a start, beside whatever else happens, in some runs.
+  // Targeted combinations, timed to do the most harm (aimed.cc).
+  kLongCut,     // a member is partitioned until it needs a snapshot
+  kInstall,     // the same, and it loses power while installing it
+  kElections,   // leaders, and members that just voted, crash repeatedly
+  kOldMail,     // a paused leader is deposed, and gets only old messages
+  kOldLeases,   // the same, until leases expire that were renewed elsewhere
+  kCrashLoop,   // repeated power losses in the middle of a write
+  kLoseLeader,  // the leader crashes with entries that its disk lacks
+  // Injected before a start, in addition to other faults, in some runs.
   kStaleTable,  // members as etcd 3.5.1 to 3.5.19 leave them in the database
   kGhosts,      // as etcdctl 3.4 does: with those of another cluster
   // A bit flips in a file that is open and verified; in some runs, often.
@@ -57,11 +57,11 @@ enum class Fault {
   kEmptyMember,  // a new member starts, and no operator adds it
 };
 inline constexpr size_t kFaults = 33;
-// What strikes by itself.
+// The number of faults that are scheduled on their own.
 inline constexpr size_t kStrikes = 26;
 std::string_view FaultName(Fault fault);
 
-// Brings faults over a cluster and takes them back again.
+// Injects faults into a cluster, and heals them.
 class Nemesis {
  public:
   // `goes_down` is called before a member is killed.
@@ -71,14 +71,15 @@ class Nemesis {
   // Call before Start() for clients that cannot expect DataLoss.
   void SpareOpenDatabases() { spares_databases_ = true; }
   void Start();
-  // No new faults, and all that can be are undone; members are started.
+  // Stops injecting faults, heals all that can be healed, and starts the
+  // members.
   void Recover();
   // A message was delivered.
   void Heard(const raft::Message& message);
-  // A snapshot is about to come in.
+  // A snapshot is about to arrive.
   void SnapshotComes(MemberId to);
-  // A member stopped itself, or its disk lost power: to be called often.
-  // Returns what must not be.
+  // Handles members that stopped themselves or lost power. Call it often.
+  // Returns a violation, or "".
   std::string Attend();
 
   // Whether the operator has tried to remove this id.
@@ -87,7 +88,7 @@ class Nemesis {
   const std::array<uint64_t, kFaults>& counts() const { return counts_; }
   uint64_t total() const;
   std::string LastLines() const;
-  // Called with each line of the story.
+  // Called with each line of the trace.
   using OnLine = std::function<void(Time, const std::string&)>;
   void SetOnLine(OnLine on_line) { on_line_ = std::move(on_line); }
 
@@ -99,7 +100,7 @@ class Nemesis {
   void BringMember(Fault fault, Member* member);
   void BringMembership(Fault fault);
   Ways WaysOf(Fault fault, size_t a) const;
-  // Cut now, mended after `time`.
+  // Cuts the links, and heals them after `time`.
   void CutFor(const Ways& ways, Duration time);
   void Flap(int times, const Ways& cut);
   void BringAimed(Fault fault);
@@ -109,7 +110,7 @@ class Nemesis {
   void OldLeases();
   void CrashLoop(Member* member);
   void LoseLeader();
-  // To the member and from it.
+  // The links to and from the member.
   Ways AllWays(const Member& member) const;
   Member* Find(MemberId id);
   Member* AnyUpBut(const Member* member);
@@ -122,7 +123,7 @@ class Nemesis {
   void StartLater(Member* member, Duration delay);
   void SpoilTable(Member* member);
   void RotOpenFiles(Fault fault);
-  // Restarts a member that has found damage; returns what must not be.
+  // Restarts a member that has found damage. Returns a violation, or "".
   std::string AttendDamage(Member* member);
   bool rejoins() const { return cluster_->member(0).options().auto_rejoin; }
   void StrikeRejoin();
@@ -141,7 +142,7 @@ class Nemesis {
   const std::function<void(Member*)> goes_down_;
   std::unique_ptr<SimLoop> loop_;
   std::vector<Fault> chosen_;
-  Random tables_;  // chance of its own
+  Random tables_;  // a separate generator
   std::optional<Fault> spoils_;
   Random rot_;  // for the open files
   // Until when a member that has raised the CORRUPT alarm keeps running.
@@ -152,11 +153,11 @@ class Nemesis {
   bool changing_members_ = false;
   size_t added_ = 0;
   std::vector<Member*> starting_;  // to be started later
-  // Losing power soon after each start, so many times more.
+  // The remaining number of power losses soon after a start, by member.
   std::map<Member*, int> crash_loops_;
   bool killing_voters_ = false;
   bool crash_at_install_ = false;
-  // Who each member last took for voters and learners, and for how long.
+  // Each member's last known configuration, and for how long it has had that.
   struct Seen {
     raft::ConfState members = {};
     Time since = {};

@@ -9,9 +9,9 @@ namespace strata::sim {
 namespace {
 
 constexpr size_t kPieceBytes = 64 << 10;
-// Of a database, on the way.
+// The transfer rate of a snapshot's database.
 constexpr double kBytesPerSecond = 50e6;
-// A snapshot's sender waits so long for an answer that was lost.
+// A snapshot's sender waits this long for a lost response.
 constexpr Duration kSnapshotPatience = std::chrono::seconds(2);
 
 }  // namespace
@@ -47,8 +47,8 @@ class SimTransport final : public server::Transport {
     peers_[member] = std::move(urls);
   }
   void RemovePeer(MemberId member) override { peers_.erase(member); }
-  // What it says tells where it is: one that has not yet heard of a new member
-  // can still answer it.
+  // A message reveals its sender's address, so a member can respond to a new
+  // member that it does not know yet.
   void Met(MemberId stranger) { peers_.try_emplace(stranger); }
   bool Active(MemberId member) const override {
     return network_->Reaches(self_, member) && network_->Reaches(member, self_);
@@ -120,7 +120,7 @@ class SimLeaderClient final : public server::LeaderClient {
   }
 
  private:
-  // An answer that takes its time may find that who asked has died.
+  // The caller may have died before a delayed response arrives.
   template <typename Result>
   std::function<void(StatusOr<Result>)> Home(
       std::function<void(StatusOr<Result>)> reply) {
@@ -202,7 +202,7 @@ void Network::SendOne(MemberId from, raft::Message message) {
     return;
   }
   const Time sent = world_->Now();
-  // A proposal that came twice would be made twice.
+  // A duplicated proposal would be applied twice.
   if (faults_.repeated > 0 && message.type != raft::MessageType::kPropose &&
       random_.Below(1000) < faults_.repeated) {
     loop_->After(DrawDelay(message), [this, from, to, message, sent] {
@@ -234,7 +234,7 @@ void Network::HandOver(MemberId from, MemberId to, raft::Message message,
   if (at == receivers_.end()) {
     ++dropped_;
     ReportCaller(from, to);
-    // Half of those that are down are so without their machines, which say it.
+    // For some members that are down, the host is up and refuses connections.
     const auto back = receivers_.find(from);
     if (at == receivers_.end() && back != receivers_.end() &&
         lives_[to] % 4 == 0 && !IsCut(to, from)) {
@@ -268,7 +268,7 @@ void Network::SendSnapshot(MemberId from, server::OutgoingSnapshot snapshot) {
   };
   const MemberId to = snapshot.message.to;
   const bool lost = !written.ok() || IsCut(from, to) || Lost();
-  // It may break off on the way.
+  // The transfer may be interrupted.
   const bool whole = !Lost();
   const Duration time =
       DrawDelay() +
@@ -302,7 +302,7 @@ void Network::DeliverSnapshot(MemberId from, const raft::Message& message,
     status = (*incoming)->Finish();
     ++snapshots_;
   }
-  // The answer may be lost, too: then it seems to have failed.
+  // The response may be lost too, which looks like a failure.
   done(status.ok() && whole && !IsCut(to, from));
 }
 
@@ -320,7 +320,7 @@ void Network::AskAny(MemberId from, MemberId member,
   loop_->After(
       lost ? kSnapshotPatience : DrawDelay(),
       [this, from, member, lost, life = lives_[from], call = std::move(call)] {
-        // Nobody is left to be told.
+        // The caller has died.
         if (lives_[from] != life) return;
         const auto at = nodes_.find(member);
         call(lost || at == nodes_.end() || !receivers_.contains(member)

@@ -20,31 +20,31 @@ namespace strata::sim {
 
 class SimTransport;
 
-// What the network does to messages, of each that is sent.
+// The faults that may affect each message.
 struct NetworkFaults {
   Duration delay_min = std::chrono::microseconds(100);
   Duration delay_max = std::chrono::milliseconds(1);
   // In thousandths.
   uint64_t lost = 0;
   uint64_t repeated = 0;
-  // Comes later than what is sent after it, by up to ten times delay_max.
+  // Reordered: delayed by up to ten times delay_max.
   uint64_t late = 0;
-  // Requests for votes come so much later at most.
+  // The maximum extra delay of vote requests.
   Duration vote_delay_max = Duration::zero();
 };
 
-// Ways that are cut or held, each from one member to another.
+// Directed links, each from one member to another.
 using Ways = std::vector<std::pair<MemberId, MemberId>>;
 
-// Between the members of a simulated cluster: it loses, delays, reorders and
-// repeats messages, and is cut in one direction or both.
+// The network between the members of a simulated cluster. It loses, delays,
+// reorders and duplicates messages, and can be cut in one direction or both.
 class Network {
  public:
   Network(SimWorld* world, uint64_t seed);
 
-  // A member's way to the others, for one life of it.
+  // A member's transport, for one start of it.
   std::unique_ptr<server::Transport> NewTransport(MemberId self);
-  // A member's way to its leader. `node` gives that member's node, null if it
+  // A member's client of its leader. `node` is that member's node, null if it
   // is down.
   std::unique_ptr<server::LeaderClient> NewLeaderClient(MemberId self);
   void SetNode(MemberId member, server::Node* node) { nodes_[member] = node; }
@@ -58,7 +58,7 @@ class Network {
   void SetSuccessor(MemberId earlier, MemberId member) {
     hosts_[member] = HostOf(earlier);
   }
-  // The others take `member` for one of etcd from now on, or not any more.
+  // Sets whether the others see `member` as an etcd member.
   void PassForEtcd(MemberId member, bool passes) {
     if (passes) {
       etcds_.insert(member);
@@ -68,7 +68,7 @@ class Network {
   }
 
   void SetFaults(const NetworkFaults& faults) { faults_ = faults; }
-  // A way may be cut by several; it is open when all have mended it.
+  // A link may be cut several times; it works again when each cut is mended.
   void Cut(MemberId from, MemberId to) {
     cuts_.insert({HostOf(from), HostOf(to)});
   }
@@ -76,9 +76,9 @@ class Network {
     for (const auto& [from, to] : ways) Cut(from, to);
   }
   void Mend(const Ways& ways);
-  // What goes this way from now on waits in a buffer of the receiver's host.
-  // Released, it comes, one after the other during `time`, even if the way has
-  // been cut meanwhile.
+  // From now on, messages on this link are buffered at the receiver's host.
+  // When released, they arrive in order during `time`, even if the link has
+  // since been cut.
   void Hold(MemberId from, MemberId to) { holds_.insert({from, to}); }
   void ReleaseHeld(Duration time);
   void Heal() { cuts_.clear(); }
@@ -87,11 +87,10 @@ class Network {
   uint64_t delivered() const { return delivered_; }
   uint64_t dropped() const { return dropped_; }
   uint64_t snapshots() const { return snapshots_; }
-  // Called with each message that is delivered, and when it was sent; null:
-  // nobody.
+  // Called with each delivered message and the time it was sent; may be null.
   using Observer = std::function<void(const raft::Message&, Time sent)>;
   void SetObserver(Observer observer) { observer_ = std::move(observer); }
-  // Called when a snapshot is about to come in at a member.
+  // Called when a snapshot is about to arrive at a member.
   using SnapshotObserver = std::function<void(MemberId to)>;
   void SetSnapshotObserver(SnapshotObserver observer) {
     snapshot_observer_ = std::move(observer);
@@ -119,7 +118,7 @@ class Network {
   bool IsCut(MemberId from, MemberId to) const {
     return cuts_.contains({HostOf(from), HostOf(to)});
   }
-  // Tells a member that waits on the host of `to` who sends to it.
+  // Reports the sender to a member that is waiting on the host of `to`.
   void ReportCaller(MemberId from, MemberId to);
   Duration DrawDelay();
   Duration DrawDelay(const raft::Message& message);
@@ -131,10 +130,10 @@ class Network {
   void DeliverSnapshot(MemberId from, const raft::Message& message,
                        const std::string& database, bool whole,
                        const std::function<void(bool)>& done);
-  // Runs `call` at `leader`, if it is there and leads, after a delay.
+  // Runs `call` at `leader`, if it is up and leads, after a delay.
   void Ask(MemberId from, MemberId leader,
            std::function<void(server::Node*)> call);
-  // The same of any member that is there.
+  // The same for any member that is up.
   void AskAny(MemberId from, MemberId member,
               std::function<void(server::Node*)> call);
 

@@ -8,11 +8,10 @@
 
 namespace strata::sim {
 
-// The mistakes that the simulator must find: of raft, of the log, of the
-// server.
+// The injected bugs of raft, the log and the server that the simulator must
+// find.
 std::vector<planted::Mistake> Plants();
-// The name of the first that has `text` in its name or sentence; "" if none
-// has.
+// The name of the first bug with `text` in its name or description, or "".
 std::string_view FindPlant(std::string_view text);
 
 }  // namespace strata::sim

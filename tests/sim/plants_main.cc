@@ -1,6 +1,6 @@
-// Plants each mistake and looks for it: how many seeds, and how much simulated
-// time, until the simulator finds it. --seeds=N and --minutes=M at most for
-// each; --only=TEXT: those that have it in their name or sentence.
+// Injects each bug, and reports how many seeds and how much simulated time the
+// simulator needs to find it. --seeds=N and --minutes=M limit each search.
+// --only=TEXT selects the bugs with TEXT in their name or description.
 #include <chrono>
 #include <cstdlib>
 #include <iostream>

@@ -10,8 +10,8 @@ namespace {
 
 constexpr uint64_t kSeeds = 12;
 
-// A simulator that finds nothing shows nothing. These are found soon; all of
-// them are looked for by hand: bazel run -c opt //tests/sim:find_plants
+// Checks that the simulator detects injected bugs. These are found quickly; to
+// search for all of them: bazel run -c opt //tests/sim:find_plants
 class PlantsTest : public ::testing::TestWithParam<const char*> {};
 
 TEST_P(PlantsTest, IsFound) {

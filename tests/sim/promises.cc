@@ -39,7 +39,7 @@ std::string Promises::Heard(const raft::Message& message) {
       return "";
     }
     case raft::MessageType::kAppendResponse: {
-      // To 0: only says to a leader of the past that there is a later term.
+      // A response with index 0 only informs a stale leader of the later term.
       if (message.reject || message.index == LogIndex()) return "";
       Promised& promised = promised_[message.from];
       promised.term = std::max(promised.term, message.term);
@@ -67,7 +67,7 @@ void Promises::Committed(Promised* promised, Term term) {
 std::string Promises::Check(MemberId member,
                             const server::ReplicatorStatus& status) const {
   const auto at = promised_.find(member);
-  // It has not begun yet, in this life.
+  // Raft has not started yet since the last restart.
   if (at == promised_.end() || status.term == Term()) return "";
   if (status.term < at->second.term) {
     return HexId(member.value()) + " is back in term " +

@@ -13,23 +13,23 @@
 
 namespace strata::sim {
 
-// What a member has promised by a message that others have got, it must keep
-// over every restart: one leader and one vote in a term, its term, and the
-// entries that it acknowledged, once they are known to be committed.
+// Checks that a member keeps, across restarts, the promises of its delivered
+// messages: one leader and one vote per term, its term, and the entries that it
+// acknowledged, once they are known to be committed.
 class Promises {
  public:
-  // A message is delivered. Returns what is wrong with it; empty: nothing.
+  // Records a delivered message. Returns a violation, or "".
   std::string Heard(const raft::Message& message);
-  // What the member shows now.
+  // Checks the member's current status.
   std::string Check(MemberId member,
                     const server::ReplicatorStatus& status) const;
 
-  // Terms in which somebody led.
+  // The number of terms that had a leader.
   size_t reigns() const { return leaders_.size(); }
 
  private:
   struct Promised {
-    Term term;  // the highest it answered in
+    Term term;  // the highest in which it responded
     std::map<Term, LogIndex> acknowledged = {};
     // Acknowledged, and committed in that very term.
     LogIndex committed = {};
@@ -38,7 +38,7 @@ class Promises {
 
   std::map<Term, MemberId> leaders_;
   std::map<std::pair<Term, MemberId>, MemberId> votes_;
-  std::map<Term, LogIndex> commits_;  // by what leaders say
+  std::map<Term, LogIndex> commits_;  // as reported by the leaders
   std::map<MemberId, Promised> promised_;
 };
 

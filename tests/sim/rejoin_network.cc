@@ -54,7 +54,8 @@ class SimRejoinNetwork final : public server::rejoin::Network {
  private:
   using Reply = std::function<void(const StatusOr<std::string>&)>;
 
-  // The caller may be gone when the request arrives, so nothing captures it.
+  // The caller may be destroyed when the request arrives, so nothing captures
+  // it.
   void Call(const std::string& url, Duration timeout,
             const std::function<void(Rejoin*, const Reply&)>& serve,
             Reply done) {

@@ -1,4 +1,5 @@
-// --auto-rejoin: who may found a cluster, and whom the leader admits.
+// --auto-rejoin: which members may found a cluster, and which the leader
+// admits.
 
 #include <algorithm>
 #include <optional>
@@ -23,7 +24,7 @@ Status RemoveAsOperator(Cluster* cluster, MemberId id) {
   });
 }
 
-// Flips a bit in each copy of `value`. A second call takes that back.
+// Flips a bit in each copy of `value`. A second call reverts that.
 void FlipValue(Member& member, const std::string& value) {
   const std::string path = "data/member/snap/db";
   const std::string file = ReadFile(member.env(), path, UINT64_MAX).value();
@@ -152,7 +153,7 @@ TEST_F(RejoinTest, AMemberThatListsOnlyItselfFindsTheClusterThatDialsIt) {
   ASSERT_TRUE(Heals());
   Pass(1);
   Empty(At(0));
-  // Once its old id is removed, nobody dials it.
+  // Once its old id is removed, no member dials it.
   ASSERT_TRUE(Await([&] { return At(1)->membership().removed.size() == 1; }));
   At(0).LosePower(1);
   Pass(5);

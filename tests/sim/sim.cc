@@ -2,10 +2,9 @@
 // or --hours-simulated=H, from --first on, on as many cores as --jobs says.
 // --auto-rejoin=1: members have that flag, and also lose their disks.
 // --operator=1: an operator's actions instead of the nemesis (operator.h).
-// --seconds: simulated, of each run. --plant=TEXT: with the planted mistake
-// that has it in its name or sentence. A run that fails is made again and drawn
-// as a page
-// (--timeline=FILE); then the program ends with 1.
+// --seconds: simulated, of each run. --plant=TEXT: injects the bug with TEXT in
+// its name or description. A failed run is repeated and drawn as a page
+// (--timeline=FILE); the program then exits with 1.
 #include <malloc.h>
 
 #include <algorithm>
@@ -174,7 +173,7 @@ void PrintSummary(const Totals& totals) {
             << std::endl;
 }
 
-// The same run once more, written down.
+// Repeats the run, and records its timeline.
 void Draw(const Flags& flags, uint64_t seed, const std::string& violation) {
   if (flags.with_operator) return;  // such a run has no timeline
   const std::string path =
@@ -212,7 +211,7 @@ void Report(const Flags& flags, uint64_t seed, const Outcome& outcome) {
 // Of this thread.
 thread_local uint64_t running_seed = 0;
 
-// A failed CHECK ends the program, and so tells no story.
+// A failed CHECK aborts the program without a trace, so print the seed.
 void TellSeed(int signal) {
   std::cerr << "seed=" << running_seed
             << "\nagain: bazel run //tests/sim -- --seed=" << running_seed
@@ -221,8 +220,8 @@ void TellSeed(int signal) {
   std::raise(signal);
 }
 
-// Seeds one after the other, on several threads: a run is in one of them, and
-// knows nothing of the others.
+// Runs consecutive seeds on several threads. Each run stays on one thread, and
+// shares nothing with the others.
 class Runner {
  public:
   explicit Runner(const Flags& flags)
@@ -300,7 +299,7 @@ class Runner {
 
 int main(int argc, char** argv) {
   std::signal(SIGABRT, strata::sim::TellSeed);
-  // Runs take and give back the same memory again and again.
+  // Runs allocate and free the same memory repeatedly.
   mallopt(M_MMAP_THRESHOLD, 1 << 30);
   mallopt(M_TRIM_THRESHOLD, 1 << 30);
   mallopt(M_TOP_PAD, 16 << 20);

@@ -6,8 +6,8 @@
 namespace strata::sim {
 namespace {
 
-// Fresh ones by hand: bazel run //tests/sim. Here the same each time, so that a
-// change of the code alone decides.
+// Fixed seeds, so that only a code change can alter the result. For new seeds:
+// bazel run //tests/sim.
 constexpr uint64_t kFirstSeed = 1000;
 constexpr uint64_t kSeeds = 6;
 
@@ -33,7 +33,7 @@ TEST(SimTest, NothingIsWrongInASmallAndALargeCluster) {
   Expect({.seed = 2, .members = 5, .duration = std::chrono::seconds(15)});
 }
 
-// What has gone wrong once.
+// Seeds that once failed.
 TEST(SimTest, KeptSeedsStayRight) {
   for (const regress::SimSeed& kept : regress::kSimSeeds) {
     SCOPED_TRACE(kept.what);
@@ -43,7 +43,7 @@ TEST(SimTest, KeptSeedsStayRight) {
   }
 }
 
-// The same seed is the same run.
+// The same seed gives the same run.
 TEST(SimTest, ARunIsRepeated) {
   const SimulationOptions options{.seed = 42,
                                   .duration = std::chrono::seconds(10)};

@@ -19,13 +19,13 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 constexpr Duration kStep = milliseconds(50);
-// All healed, a cluster works again within it.
+// Once all faults are healed, a cluster must recover within this time.
 constexpr Duration kRecovery = seconds(60);
 // Members rejoin in turn, and one that never starts delays them by a minute.
 constexpr Duration kRejoinRecovery = seconds(180);
-// A lease's longest time, with what a new leader adds, and some more.
+// The longest TTL, plus a new leader's extension and a margin.
 constexpr Duration kLeaseEnd = seconds(9);
-// What members can have to do in a step; more has no end.
+// More functions than this in one step indicate a livelock.
 constexpr uint64_t kMaxStepFunctions = 1'000'000;
 
 class Simulation {
@@ -73,7 +73,7 @@ class Simulation {
     node.pre_vote = !random_.OneIn(4);
     node.batch_interval = milliseconds(random_.Between(20, 300));
     node.watch_progress_interval = seconds(1);
-    // Not of random_: old seeds stay what they were.
+    // Not drawn from random_, so that old seeds keep their runs.
     node.index_file = {
         .changes = 10 + options_.seed % 100,
         .piece_bytes = 2000,
@@ -88,7 +88,7 @@ class Simulation {
   WorkloadOptions MakeWorkloadOptions() {
     WorkloadOptions options = options_.workload;
     skew_ = options_.faults && random_.OneIn(2) ? 0.05 : 0;
-    // Twice as much between two of them.
+    // The skew between two members can be twice that of one.
     options.clock_skew = 2.5 * skew_;
     options.greedy = options_.seed % 3 == 0;
     // Text that compresses well only with a dictionary.
@@ -167,7 +167,7 @@ class Simulation {
     CompareVoters(member);
   }
 
-  // Whoever has applied the same entries counts the same voters.
+  // Members at the same applied index must have the same voters.
   void CompareVoters(Member* member) {
     const raft::SnapshotMetadata now = member->node()->Applied();
     const auto [seen, first] = counted_.try_emplace(now.index, now.conf_state);
@@ -183,7 +183,7 @@ class Simulation {
     while (cluster_.world().Now() < end && truth_.violation().empty()) Step();
   }
 
-  // Those that are at the same revision now have the same hash.
+  // Members at the same revision must have the same hash.
   void CompareHashes() {
     std::map<std::pair<int64_t, int64_t>, uint32_t> hashes;
     for (size_t i = 0; i < cluster_.size(); ++i) {
@@ -217,7 +217,7 @@ class Simulation {
            (member.up() || !member.running());
   }
 
-  // All who are members are up and have all.
+  // Whether all members are up and have caught up.
   bool Converged() {
     Member* const leader = cluster_.Leader();
     if (leader == nullptr || !workload_.idle()) return false;
@@ -262,10 +262,10 @@ class Simulation {
     Converge();
     if (truth_.violation().empty()) WorkInMajority();
     Converge();
-    RunFor(seconds(2));  // watchers hear of all
+    RunFor(seconds(2));  // watchers get all events
   }
 
-  // Clients wait until all are equal.
+  // Pauses the clients until all members have converged.
   void Converge() {
     workload_.Stop();
     const Time end = cluster_.world().Now() +
@@ -280,8 +280,8 @@ class Simulation {
     StopTheRemoved();
   }
 
-  // One that was removed while it was away may never hear of it, nor of
-  // anything else.
+  // A member that was removed while it was down may never learn of that, or get
+  // any other message.
   void StopTheRemoved() {
     Member* const leader = cluster_.Leader();
     if (leader == nullptr) return;
@@ -294,7 +294,7 @@ class Simulation {
     }
   }
 
-  // More than half of the voters are enough, whoever they are.
+  // Any majority of the voters must be able to make progress.
   void WorkInMajority() {
     const snapshot::Membership membership =
         cluster_.Leader()->node()->membership();
@@ -440,7 +440,7 @@ class Simulation {
   Workload workload_;
   Nemesis nemesis_;
   Promises promises_;
-  std::map<LogIndex, raft::ConfState> counted_;  // whom, at an applied entry
+  std::map<LogIndex, raft::ConfState> counted_;  // the voters, by applied index
   std::optional<ClusterId> cluster_id_;
   uint64_t steps_ = 0;
 };

@@ -15,11 +15,11 @@ namespace strata::sim {
 struct SimulationOptions {
   uint64_t seed = 1;
   size_t members = 3;
-  // With faults; some more time goes by until all has healed.
+  // The duration of the faults; healing takes some more time.
   Duration duration = std::chrono::seconds(60);
   bool faults = true;
   WorkloadOptions workload = {};
-  // What happened is written down for a page; null: not.
+  // Records the events for a page; may be null.
   Timeline* timeline = nullptr;
   // Members have that option, and also lose their disks.
   bool auto_rejoin = false;
@@ -29,11 +29,11 @@ struct SimulationOptions {
 
 struct Outcome {
   std::string violation;  // empty: none
-  // What happened last; of a violation.
+  // The last events before a violation.
   std::string story;
   Duration simulated{};
   uint64_t operations = 0;
-  uint64_t failed = 0;  // of them; their fate is not known
+  uint64_t failed = 0;  // of those; outcome unknown
   uint64_t revisions = 0;
   uint64_t watch_events = 0;
   uint64_t messages = 0;
@@ -46,8 +46,8 @@ struct Outcome {
   std::map<std::string, uint64_t> operator_actions = {};
 };
 
-// One run, all of it decided by the seed: a cluster of whole nodes, clients,
-// faults; then everything is healed, must work and be equal everywhere.
+// One run, determined by the seed: a cluster of whole nodes, clients and
+// faults. Then all faults are healed, and the cluster must work and converge.
 Outcome Simulate(const SimulationOptions& options);
 
 }  // namespace strata::sim

@@ -7,7 +7,7 @@
 #include "base/check.h"
 #include "tests/sim/cluster.h"
 
-// What members count of what happens among them (server/stats/node_stats.h).
+// Tests the members' statistics (server/stats/node_stats.h).
 namespace strata::sim {
 namespace {
 
@@ -20,7 +20,7 @@ class StatsTest : public testing::Test {
     CHECK_OK(cluster_.StartAll());
     leader_ = cluster_.WaitForLeader();
     CHECK(leader_ != nullptr);
-    cluster_.RunFor(seconds(2));  // all have told their names
+    cluster_.RunFor(seconds(2));  // all have published their names
   }
 
   size_t Follower() { return &cluster_.member(0) == leader_ ? 1 : 0; }
@@ -53,7 +53,7 @@ TEST_F(StatsTest, HeartbeatsThatAreLate) {
   EXPECT_EQ(cluster_.member(Follower())->stats().late_heartbeats, 0u);
 }
 
-// By whom the leader was asked does not matter.
+// It does not matter which member forwarded the request.
 TEST_F(StatsTest, Promotions) {
   using Counts = std::map<std::string, uint64_t>;
   Member* const other = &cluster_.member(Follower());

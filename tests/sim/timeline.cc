@@ -31,7 +31,7 @@ std::string JsonString(const std::string& text) {
   std::string quoted = "\"";
   for (const char c : text) {
     if (c == '"' || c == '\\') quoted += '\\';
-    // No end of the script inside it, and no other line.
+    // Remove characters that could end the script element or the line.
     quoted += c == '<' || static_cast<unsigned char>(c) < ' ' ? ' ' : c;
   }
   return quoted + '"';

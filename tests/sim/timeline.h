@@ -15,17 +15,17 @@
 
 namespace strata::sim {
 
-// What happened in a run, to be looked at: members and their terms, messages,
-// what clients asked, faults. It keeps the newest of each kind.
+// Records a run for display: members and their terms, messages, client requests
+// and faults. Keeps the newest of each kind.
 class Timeline {
  public:
   void Message(const raft::Message& message, Time sent, Time received);
   void Operation(const Workload::Operation& operation);
   void Fault(Time time, const std::string& line);
-  // To be called often: what the member is now.
+  // Samples the member's state. Call it often.
   void State(Time time, Member* member);
 
-  // A page that needs no other file.
+  // Returns a self-contained page.
   std::string Html(const std::string& title) const;
 
  private:

@@ -3,9 +3,8 @@
 
 #include <string_view>
 
-// The page around a run's data (timeline.cc): it draws what is in the stretch
-// of time that is shown; the wheel makes that longer or shorter, dragging moves
-// it. Nothing is loaded from anywhere.
+// The page that displays a run's data (timeline.cc). The mouse wheel zooms the
+// time axis, and dragging pans it. It loads no external resources.
 namespace strata::sim {
 
 inline constexpr std::string_view kPageBegin = R"page(<!DOCTYPE html>

@@ -10,21 +10,21 @@
 
 namespace strata::sim {
 
-// The truth (tests/history/truth.h), as the stores of simulated members show
-// it.
+// The committed changes (tests/history/truth.h), read from the stores of
+// simulated members.
 class Truth : public testing::Truth {
  public:
   explicit Truth(SimWorld* world) : world_(world) {}
 
-  // Reads what the member has applied since it was last looked at.
+  // Reads the changes that the member has applied since the last call.
   void Look(Member* member);
-  // It was killed: what it shows next time is compared anew.
+  // The member was killed, so its changes are compared again from the start.
   void Forget(MemberId member) { cursors_.erase(member); }
 
  private:
   struct Cursor {
     int64_t next = 0;
-    int64_t revision = 0;  // the member's own, which never falls
+    int64_t revision = 0;  // the member's; never decreases
   };
 
   SimWorld* const world_;

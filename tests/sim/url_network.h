@@ -42,7 +42,7 @@ class UrlNetwork {
 
   // Null if no process can be reached.
   UrlTransport* Reach(const std::string& from, const std::string& to) const;
-  // Runs `function` after a network delay, unless `owner` has gone by then.
+  // Runs `function` after a network delay, unless `owner` is destroyed by then.
   void Later(std::weak_ptr<const void> owner, std::function<void()> function);
 
   Random random_;

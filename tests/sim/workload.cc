@@ -14,7 +14,7 @@ namespace strata::sim {
 namespace {
 
 constexpr size_t kLines = 200;
-// Compactions stay so far behind what is known.
+// Compactions stay this far behind the newest known revision.
 constexpr int64_t kKeepRevisions = 200;
 constexpr Duration kLeaseStep = std::chrono::milliseconds(500);
 constexpr Duration kWatchStep = std::chrono::milliseconds(300);
@@ -26,7 +26,7 @@ std::string Seconds(Time time) {
   return text.str();
 }
 
-// How a value is told of: long ones are filled up.
+// A value's short form for the trace, without its padding.
 std::string Short(const std::string& value) {
   return value.substr(0, value.find('.'));
 }
@@ -44,8 +44,8 @@ struct Workload::Call {
   uint64_t life = 0;
   std::string what;
   Time start{};
-  int64_t floor = 0;  // what was known to all when it began
-  // It is not known whether it was made: by somebody who tries it again.
+  int64_t floor = 0;  // highest acknowledged at its start
+  // Retries the call if its outcome is unknown.
   std::function<void()> again;
   bool ended = false;
   etcdserverpb::InternalRaftRequest request;
@@ -54,16 +54,16 @@ struct Workload::Call {
 
 struct Workload::Lease {
   size_t number = 0;
-  uint64_t grants = 0;  // asked for; the last one counts
+  uint64_t grants = 0;  // requested; only the last counts
   int64_t id = 0;       // 0: there is none
   int64_t ttl = 0;
   std::string key = {};
   bool has_key = false;
   bool busy = false;
   bool giving_up = false;  // is not renewed any more
-  // Asked as long as it is there.
+  // Renewals go to this member while it is up.
   Member* member = nullptr;
-  Time alive_until{};  // as its holder was told
+  Time alive_until{};  // according to the responses
   std::optional<Time> ended = {};
 };
 
@@ -217,7 +217,7 @@ std::string Workload::LastLines() const {
   return text;
 }
 
-// What it asked for may be made or not; nobody will say.
+// The outcome of its calls in flight stays unknown.
 void Workload::GoesDown(Member* member) {
   greedy_.GoesDown(member);
   for (const Shared& call : std::vector<Shared>(current_)) {
@@ -249,7 +249,8 @@ testing::Truth::Asked Workload::Asked(const Shared& call) {
   return {.what = call->what, .floor = call->floor};
 }
 
-// Brings the truth up to what the member has; the answer may be of that.
+// Updates the truth from the member first, as the response may depend on its
+// newest changes.
 void Workload::Told(const Shared& call, int64_t revision) {
   truth_->Look(call->member);
   told_ = std::max(told_, revision);
@@ -294,7 +295,8 @@ void Workload::Delete(size_t client, Member* member) {
           });
 }
 
-// Compare and swap, on what was last known of the key; else it reads.
+// A compare-and-swap on the key's last known revision; on a mismatch it reads
+// the key.
 void Workload::Txn(size_t client, Member* member) {
   const std::string key = AnyKey();
   const std::string value = NewValue(client);
@@ -305,8 +307,8 @@ void Workload::Txn(size_t client, Member* member) {
         .value = value});
 }
 
-// A revision of a key is replaced once: whoever asks twice is served once. Not
-// so if there was no key, which can be again.
+// A key's revision can be replaced only once, so a retry is idempotent. That
+// does not hold for a missing key, which can be missing again.
 void Workload::SwapAgain(const Shared& call,
                          const Truth::CompareAndSwap& swap) {
   if (swap.expected == 0 || random_.OneIn(2)) return;
@@ -403,7 +405,7 @@ void Workload::ReadStore(const Shared& call, const std::string& key,
 void Workload::Compact(size_t client, Member* member) {
   const int64_t revision = truth_->known() - kKeepRevisions;
   if (revision < 2) return Read(client, member, /*linearizable=*/true);
-  // What is removed has been seen.
+  // The truth already has the revisions that are compacted.
   const Shared call =
       NewCall(client, member, "compact " + std::to_string(revision));
   call->request.mutable_compaction()->set_revision(revision);
@@ -453,7 +455,7 @@ void Workload::GrantLease(Lease* lease, Member* member) {
   member->node()->Propose(
       &call->request, [this, call, lease, id, grant_number = lease->grants](
                           const StatusOr<server::ApplyResult>& result) {
-        // A late answer is of a lease that nobody waits for any more.
+        // Ignore a late response to an abandoned grant.
         if (lease->grants != grant_number) return;
         lease->busy = false;
         if (!result.ok()) return;
@@ -461,7 +463,7 @@ void Workload::GrantLease(Lease* lease, Member* member) {
         lease->alive_until = call->start + std::chrono::seconds(lease->ttl);
         lease_of_[id] = lease;
       });
-  // A member that goes down answers nothing.
+  // A member that goes down never responds.
   loop_->After(std::chrono::seconds(10), [lease, at = lease->grants] {
     if (lease->grants == at) lease->busy = false;
   });
@@ -494,7 +496,7 @@ void Workload::RenewLease(Lease* lease, Member* member) {
       });
 }
 
-// A key under a lease is deleted by nobody but the lease's end.
+// A key with a lease is deleted only by the lease's expiry.
 void Workload::LeaseKeyDeleted(const Truth::Version& before, Time seen) {
   const auto at = lease_of_.find(before.lease);
   if (before.lease == 0 || at == lease_of_.end()) return;

@@ -20,8 +20,8 @@
 namespace strata::sim {
 
 struct WorkloadOptions {
-  // Of all clients together: begun, whether those before are answered or not,
-  // as long as a client is free.
+  // The total for all clients. The load is open-loop, as long as a client is
+  // free.
   double operations_per_second = 110;
   size_t clients = 1000;
   size_t keys = 20;
@@ -29,14 +29,14 @@ struct WorkloadOptions {
   size_t leases = 4;
   // Also run GreedyClients.
   bool greedy = false;
-  // A member's clock goes by so much more or less.
+  // The maximum drift of a member's clock rate.
   double clock_skew = 0;
   std::string value_suffix = {};  // of every value
 };
 
-// Clients of a simulated cluster, each with one call at a time; what they are
-// answered is compared with the truth at once, watches in the end. Members are
-// told to be down before they are, so that nobody waits for them.
+// Clients of a simulated cluster, each with one call in flight. Responses are
+// checked against the truth immediately, and watches at the end. The workload
+// is notified before a member goes down, so that no client waits for it.
 class Workload {
  public:
   struct Operation {
@@ -46,7 +46,7 @@ class Workload {
     std::string member = {};
     std::string what = {};
     std::string answer = {};
-    bool ok = false;  // otherwise nobody knows whether it was made
+    bool ok = false;  // otherwise the outcome is unknown
 
     std::string ToString() const;
   };
@@ -56,25 +56,25 @@ class Workload {
   ~Workload();
 
   void Start();
-  // No new calls, and again.
+  // Pause and resume new calls.
   void Stop() { stopped_ = true; }
   void Resume() { stopped_ = false; }
-  // Leases are left to end.
+  // Lets the leases expire.
   void StopLeases() { leases_stopped_ = true; }
   // The member is about to be killed.
   void GoesDown(Member* member);
-  // Everybody has heard of all, the cluster works: what watchers were told is
-  // checked up to the end.
+  // Checks all watchers' events to the end. Call once the cluster works and all
+  // watchers have caught up.
   void CheckWatches();
-  // No lease is renewed any more since `since`, none may be there later than
-  // its time and some more.
+  // Checks that no lease is left. Call it once the longest TTL, plus a margin,
+  // has passed since StopLeases.
   void CheckLeases(Member* member);
 
   bool idle() const { return calls_ == 0 && greedy_.idle(); }
   GreedyClients& greedy() { return greedy_; }
   uint64_t operations() const { return operations_; }
   uint64_t failed() const { return failed_; }
-  // Puts that were made, as their clients know.
+  // The number of acknowledged puts.
   uint64_t puts() const { return puts_; }
   uint64_t events() const;
   // The newest operations, a line each.
@@ -100,7 +100,7 @@ class Workload {
   void Propose(
       const Shared& call,
       std::function<void(const Shared&, const server::ApplyResult&)> done);
-  // `call` is answered with `revision`.
+  // Records that the response to `call` has `revision`.
   void Told(const Shared& call, int64_t revision);
   static testing::Truth::Asked Asked(const Shared& call);
 
@@ -136,12 +136,12 @@ class Workload {
   GreedyClients greedy_;
   bool stopped_ = false;
   bool leases_stopped_ = false;
-  uint64_t calls_ = 0;  // under way
+  uint64_t calls_ = 0;  // in flight
   uint64_t operations_ = 0;
   uint64_t failed_ = 0;
   uint64_t puts_ = 0;
   uint64_t values_ = 0;
-  // The highest revision that anybody was told.
+  // The highest revision in any response.
   int64_t told_ = 1;
   std::vector<Shared> current_;  // by client
   std::vector<size_t> free_;     // clients

@@ -71,7 +71,7 @@ void WatchLog::Begin(int64_t start) {
 
 void WatchLog::Events(std::vector<WatchedEvent> events, bool more) {
   if (!events.empty()) {
-    // Of a fragment, the last revision may go on.
+    // The last revision of a fragment may continue in the next.
     resume_ = std::max(resume_, events.back().revision + (more ? 0 : 1));
   }
   steps_.push_back(
@@ -186,13 +186,14 @@ class WatchChecker {
         bookmark_ = std::max(bookmark_, step.revision);
         return;
       case Kind::kCompacted:
-        // Until it begins again it need not be told what is before.
+        // After a compaction, earlier events are optional until the watcher
+        // restarts.
         return SkipTo(step.revision);
     }
   }
 
-  // What comes next is what the watcher asked for. That may be what it has
-  // seen: it may go back as it likes.
+  // Expects the events from `start` on. A watcher may go back and request
+  // events that it has already seen.
   void Begin(int64_t start) {
     const auto first = std::lower_bound(
         expected_.begin(), expected_.end(), start,
@@ -205,7 +206,7 @@ class WatchChecker {
     bookmark_ = 0;
     seen_.clear();
     optional_.clear();
-    // Of the compacted revision only some is left.
+    // Only some events of the compacted revision remain.
     if (start <= truth_.compacted()) SkipTo(start);
   }
 
@@ -218,7 +219,7 @@ class WatchChecker {
     for (const WatchedEvent& event : step.events) Event(event);
     open_ = step.more;
     if (step.more || next_ >= expected_.size()) return;
-    // It ends with a whole revision.
+    // A response must end with a whole revision.
     const WatchedEvent& after = *expected_[next_];
     if (after.revision == last_revision_ && !optional_.contains(&after)) {
       Report(Promise::kAtomic, after, "its revision came without it");
@@ -292,7 +293,7 @@ class WatchChecker {
     }
   }
 
-  // What is left up to `revision` need not come.
+  // Makes the remaining events up to `revision` optional.
   void SkipTo(int64_t revision) {
     for (size_t at = next_;
          at < expected_.size() && expected_[at]->revision <= revision; ++at) {
@@ -309,11 +310,11 @@ class WatchChecker {
   const WatchTruth& truth_;
   const WatchLog& log_;
   std::vector<const WatchedEvent*> expected_;
-  size_t next_ = 0;  // in expected_: what has to come
+  size_t next_ = 0;  // the next event in expected_
   int sessions_ = 0;
-  // Of the present one:
-  bool fresh_ = true;  // nothing has come yet
-  // What need not come, as it may have been compacted.
+  // The state since the last Begin:
+  bool fresh_ = true;  // no event has arrived yet
+  // Events that may be missing, because they may have been compacted.
   std::set<const WatchedEvent*> optional_;
   std::set<std::pair<int64_t, std::string>> seen_;
   int64_t last_revision_ = 0;

@@ -7,21 +7,20 @@
 #include <string>
 #include <vector>
 
-// Whether what watchers were told is what they were promised
-// (engine/watch/watch_hub.h). It knows no store and no wire: whoever uses it, a
-// simulator or a load against a server, writes down what was changed and what
-// was received, and asks in the end.
+// Checks watch responses against the guarantees of engine/watch/watch_hub.h.
+// Independent of stores and transports: a simulator or a load generator records
+// the changes and the responses, and runs the check at the end.
 namespace strata::testing {
 
-// What can be wrong, by the name of the promise that it breaks.
+// The guarantees that a watch can violate.
 enum class Promise {
   kOrdered,       // an event came after one of a later revision
   kUnique,        // an event came twice
   kReliable,      // an event between others was left out
-  kAtomic,        // a revision came in parts that did not say so
-  kResumable,     // left out or repeated where a watcher went on after a break
-  kBookmarkable,  // progress was told and an event up to it had not come
-  kFaithful,      // an event is none that was made, or has the wrong value
+  kAtomic,        // a revision was split without the fragment flag
+  kResumable,     // an event was lost or repeated on resumption
+  kBookmarkable,  // progress was reported before an earlier event
+  kFaithful,      // an event never happened, or has the wrong value
 };
 std::string PromiseName(Promise promise);
 
@@ -30,13 +29,13 @@ struct WatchedEvent {
   bool is_delete = false;
   std::string key = {};
   std::string value = {};  // of a put
-  // The value before, if it was told.
+  // The previous value, if it was sent.
   std::optional<std::string> prev = std::nullopt;
 
   std::string ToString() const;
 };
 
-// All changes that were made: a model of the store. Append in order.
+// A model of the store: all applied changes. Append them in order.
 class WatchTruth {
  public:
   void Put(int64_t revision, const std::string& key, const std::string& value);
@@ -48,13 +47,13 @@ class WatchTruth {
   int64_t compacted() const { return compacted_; }
 
  private:
-  std::vector<WatchedEvent> events_;  // with the values before
+  std::vector<WatchedEvent> events_;  // with previous values
   std::map<std::string, std::string> now_;
   int64_t compacted_ = 0;
 };
 
-// What one watcher asked for and was told, over any number of streams: it
-// begins, is told, breaks off, and begins again at what it has not seen.
+// One watcher's request and responses, over any number of streams. After an
+// interruption it resumes at the first revision that it has not seen.
 class WatchLog {
  public:
   struct Wanted {
@@ -69,22 +68,22 @@ class WatchLog {
 
   explicit WatchLog(Wanted wanted) : wanted_(std::move(wanted)) {}
 
-  // It was created, to be told all from `start` on.
+  // The watch was created with this start revision.
   void Begin(int64_t start);
   // A response; `more`: it is a fragment, and not the last.
   void Events(std::vector<WatchedEvent> events, bool more = false);
   void Progress(int64_t revision);
-  // Cancelled, as what it should be told next has been compacted.
+  // The watch was canceled, because its next revision has been compacted.
   void Compacted(int64_t revision);
 
-  // Where it should begin again to miss nothing: after the last whole revision
-  // or progress that it was told, or at the compacted revision.
+  // The revision at which to resume: after the last whole revision or progress
+  // notification, or at the compacted revision.
   int64_t resume() const { return resume_; }
   const Wanted& wanted() const { return wanted_; }
   size_t events() const;
 
-  // The log as it would be if the promise had been broken, to try a checker
-  // with; nothing if it has no place for that.
+  // Returns a copy of the log that violates `promise`, to test a checker;
+  // nullopt if the log has no suitable place.
   std::optional<WatchLog> Spoiled(Promise promise) const;
 
  private:
@@ -108,9 +107,8 @@ struct Violation {
   std::string what;  // "event 7 put a=1: ..."
 };
 
-// All that is wrong with a log, the first of each kind. `until`: it has been
-// told of all up to this revision when the log ends; 0: it is not known how
-// far.
+// Returns the first violation of each kind. The watcher must have received all
+// events up to `until`; 0 if that is unknown.
 std::vector<Violation> CheckWatch(const WatchTruth& truth, const WatchLog& log,
                                   int64_t until);
 

@@ -28,7 +28,7 @@ class CheckerTest : public ::testing::Test {
                      .end = std::string(1, '\0'),
                      .prev_kv = true});
   }
-  // The events of a revision, as they are right.
+  // The correct events of a revision.
   std::vector<WatchedEvent> At(int64_t revision) const {
     std::vector<WatchedEvent> events;
     for (const WatchedEvent& event : truth_.events()) {
@@ -41,7 +41,7 @@ class CheckerTest : public ::testing::Test {
     a.insert(a.end(), b.begin(), b.end());
     return a;
   }
-  // The names of what is broken: "" if nothing.
+  // The names of the violated guarantees; "" if there are none.
   std::string Broken(const WatchLog& log, int64_t until = 6) const {
     std::string names;
     for (const Violation& violation : CheckWatch(truth_, log, until)) {
@@ -129,7 +129,8 @@ TEST_F(CheckerTest, Atomic) {
   log_.Events(rest);
   log_.Events(Join(At(5), At(6)));
   EXPECT_EQ(Broken(log_), "atomic");
-  // Fragments may do that; where it broke off the revision is asked for again.
+  // Fragments may split a revision; after an interruption it is requested
+  // again.
   fragmented.Events(first, /*more=*/true);
   EXPECT_EQ(fragmented.resume(), 4);
   WatchLog broken_off = fragmented;
@@ -195,16 +196,17 @@ TEST_F(CheckerTest, WhatWasCompactedNeedNotCome) {
   EXPECT_EQ(log_.resume(), 4);
   log_.Begin(4);
   auto some = At(4);
-  some.erase(some.begin() + 1);  // the tombstone went
+  some.erase(some.begin() + 1);  // the tombstone was compacted
   log_.Events(some);
   log_.Events(Join(At(5), At(6)));
   EXPECT_EQ(Broken(log_), "");
-  // But all after it.
+  // All later events are required.
   WatchLog lost = NewLog();
   lost.Begin(4);
   lost.Events(At(6));
   EXPECT_EQ(Broken(lost), "reliable");
-  // Who got it after all, and goes back before it, is to get it again.
+  // A watcher that received it anyway, and restarts before it, must get it
+  // again.
   WatchLog again = NewLog();
   again.Begin(2);
   again.Events(At(2));

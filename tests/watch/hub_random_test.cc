@@ -24,7 +24,7 @@ std::string Key(uint64_t i) {
   return std::string(1, static_cast<char>('a' + i));
 }
 
-// A watcher: its stream, what it was told.
+// A watcher, with its stream and its responses.
 struct Watching {
   explicit Watching(WatchLog::Wanted wanted) : log(std::move(wanted)) {}
 
@@ -35,8 +35,8 @@ struct Watching {
   bool active = false;
 };
 
-// A store and a hub whose loops take turns as the seed decides, clients that
-// take when they like, and a record of all of it.
+// A store and a hub whose loops are scheduled by the seed, clients that read at
+// random times, and a record of all events.
 class RandomWorld {
  public:
   explicit RandomWorld(uint64_t seed)
@@ -82,7 +82,7 @@ class RandomWorld {
     if (random_.OneIn(50)) hub_->Check();
   }
 
-  // Everybody takes all; what is wrong then.
+  // Drains all watchers, and returns the violations.
   std::string Finish() {
     BeginAll();
     for (int quiet = 0; quiet < 3; ++quiet) {
@@ -151,7 +151,7 @@ class RandomWorld {
     truth_.Put(revision, key, value);
     now_.insert(key);
   }
-  // More than may wait for a watcher.
+  // Writes more events than a watcher can queue.
   void Burst() {
     for (uint64_t i = 0; i < limits::kWatchPendingEvents * 2; ++i) {
       Put(store_->revision().value() + 1);
@@ -168,7 +168,8 @@ class RandomWorld {
     EndEntry();
   }
 
-  // Begins where it was, or a little before, on any stream; or cancels.
+  // Resumes the watcher on any stream, at or shortly before its position, or
+  // cancels it.
   void Begin(Watching* watching) {
     if (watching->active) {
       if (random_.OneIn(3)) Stream(watching->stream)->Cancel(watching->id);
@@ -197,7 +198,7 @@ class RandomWorld {
     }
   }
 
-  // The connection is gone, with what had not been taken.
+  // Drops the connection, with its unread responses.
   void BreakOff(const std::string& name) {
     streams_.erase(name);
     for (const auto& watching : watching_) {

@@ -1,13 +1,13 @@
-// Watchers under load, and whether they were told what they were promised:
+// Checks the watch guarantees under load:
 //
 //   watch_load HOST:PORT WATCHERS SECONDS SEED
 //
-// One writer changes keys, alone, in transactions and by ranges, and compacts;
-// watchers on a quarter as many streams begin anywhere, cancel, begin again,
-// read slowly. Whoever runs it may kill and restart the server meanwhile. In
-// the end every log is checked (tests/watch/checker.h), then spoiled in every
-// way that has a name, to see that the checker finds it. Exit code 1 if
-// anything is wrong.
+// One writer changes keys (singly, in transactions and by ranges) and compacts.
+// Watchers, on a quarter as many streams, start at any revision, cancel,
+// restart and read slowly. The server may be killed and restarted during the
+// run. At the end every log is checked (tests/watch/checker.h), and then
+// mutated to violate each guarantee, to test the checker. Exit code 1 on any
+// violation.
 #include <grpcpp/grpcpp.h>
 
 #include <atomic>
@@ -44,7 +44,8 @@ std::string Key(uint64_t i) {
   return "k" + std::to_string(i / 10) + std::to_string(i % 10);
 }
 
-// Large values keep slow readers behind; what is logged is before the bar.
+// Large values keep slow readers behind. Only the part before the "|" is
+// logged.
 std::string Padded(const std::string& value, Random* random) {
   return value + "|" + std::string(random->Below(4000), 'x');
 }
@@ -52,7 +53,7 @@ std::string Unpadded(const std::string& value) {
   return value.substr(0, value.find('|'));
 }
 
-// The one who writes, and so knows what was written.
+// The only writer, which therefore knows all changes.
 class Writer {
  public:
   Writer(const std::shared_ptr<grpc::Channel>& channel, uint64_t seed)
@@ -129,7 +130,7 @@ class Writer {
     const int64_t before = revision_;
     if (stub_->Txn(&context, request, &response).ok()) {
       revision_ = response.header().revision();
-    } else if (!Learn()) {  // it may have been made or not
+    } else if (!Learn()) {  // its outcome is unknown
       return false;
     }
     if (revision_ == before) return true;
@@ -157,7 +158,7 @@ class Writer {
     return stub_->Compact(&context, request, &response).ok() || Learn();
   }
 
-  // Waits for the server to be there, and asks for its revision.
+  // Waits until the server responds, and reads its revision.
   bool Learn() {
     const auto end = std::chrono::steady_clock::now() + kPatience;
     while (std::chrono::steady_clock::now() < end) {
@@ -195,7 +196,7 @@ class Client {
     from_.resize(logs_.size());
   }
 
-  // Until all watchers know all up to `*until`, once that is not 0.
+  // Runs until all watchers have reached `*until`, once that is not 0.
   void Run(const std::atomic<int64_t>* until) {
     const auto end = std::chrono::steady_clock::now() + std::chrono::hours(1);
     while (!finished_ && std::chrono::steady_clock::now() < end) {
@@ -207,7 +208,8 @@ class Client {
     const std::lock_guard lock(mutex_);
     if (context_ != nullptr) context_->TryCancel();
   }
-  // From time to time, by somebody else: also wakes who waits for an event.
+  // Called periodically by another thread. Also wakes a reader that waits for
+  // an event.
   void AskForProgress() {
     etcdserverpb::WatchRequest request;
     request.mutable_progress_request();
@@ -238,8 +240,8 @@ class Client {
     {
       const std::lock_guard lock(mutex_);
       context_ = std::make_unique<grpc::ClientContext>();
-      // A call that waits also sees to the connection; if all only try and
-      // sleep, gRPC looks at it every 5 s.
+      // A waiting call drives the connection. If all calls fail fast and sleep,
+      // gRPC polls it only every 5 s.
       context_->set_wait_for_ready(true);
       stream_ = stub_->Watch(context_.get());
     }
@@ -261,7 +263,7 @@ class Client {
     if (!finished_) std::this_thread::sleep_for(milliseconds(50));
   }
 
-  // Goes on where the watcher was, or begins anywhere else.
+  // Resumes at the watcher's position, or starts at a random revision.
   void Create(size_t i) {
     etcdserverpb::WatchRequest request;
     auto* create = request.mutable_create_request();
@@ -320,7 +322,7 @@ class Client {
     return events;
   }
 
-  // A progress response for all of them says that nothing is missing.
+  // A progress response for the whole stream shows that no event is missing.
   bool IsFinished(const Responses& response, int64_t until) {
     if (until == 0 || response.watch_id() != -1) return false;
     for (const bool active : active_) {
@@ -355,11 +357,11 @@ class Client {
   Random random_;
   std::vector<WatchLog> logs_;
   std::vector<bool> active_;
-  std::vector<int64_t> from_;   // what was asked for last
+  std::vector<int64_t> from_;   // the last requested start
   std::vector<int64_t> known_;  // in the end
   std::atomic<bool> finished_ = false;
 
-  std::mutex mutex_;  // of writes, and of what they are written to
+  std::mutex mutex_;  // guards writes and their stream
   std::unique_ptr<grpc::ClientContext> context_;
   std::unique_ptr<Stream> stream_;
 };
@@ -374,7 +376,7 @@ int Check(const WatchTruth& truth, const WatchLog& log, int64_t until) {
   return wrong;
 }
 
-// Whether the checker finds what is done to a log that was right.
+// Checks that the checker detects each mutation of a correct log.
 int Spoil(const WatchTruth& truth, const WatchLog& log, int64_t until) {
   int missed = 0;
   for (const Promise promise :
