@@ -105,7 +105,7 @@ int Run(const strata::daemon::StratadOptions& options) {
   return EXIT_FAILURE;
 }
 
-// `gateway` and `grpc-proxy`; nothing if a store is to be served.
+// Runs `gateway` or `grpc-proxy`; nullopt if the command is to serve a store.
 std::optional<int> RunProxy(
     const std::vector<std::string>& arguments,
     const std::map<std::string, std::string>& environment) {

@@ -23,7 +23,7 @@
 
 namespace strata::ctl {
 
-// Where the program runs. Streams are borrowed.
+// The program's environment. Streams are borrowed.
 struct World {
   // The name by which the program was invoked, which it uses in messages.
   std::string program = "stratactl";
@@ -36,7 +36,7 @@ struct World {
   bool err_is_terminal = false;  // progress is shown there
 };
 
-// The world of a command, made by ctl.cc from the global flags. Used by the
+// A command's context, which ctl.cc builds from the global flags. Used by the
 // main thread.
 class Context : public World {
  public:
@@ -76,7 +76,7 @@ class Context : public World {
   // Whether the options were invalid for a client, which is a usage error.
   bool client_refused() const { return client_refused_; }
 
-  // Call, below, without the messages.
+  // Like Call, below, with encoded messages.
   StatusOr<std::string> CallBytes(std::string_view method, std::string request,
                                   client::CallSettings terms);
 

@@ -3,7 +3,7 @@
 
 #include "cmd/ctl/line.h"
 
-// The families of commands. Each Add adds its own below its argument.
+// The command groups. Each Add function adds its subcommands to its argument.
 namespace strata::ctl {
 
 // keys/

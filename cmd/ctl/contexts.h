@@ -20,8 +20,8 @@
 //     laptop:
 //       endpoints: [http://127.0.0.1:2379]
 //
-// What a context may set are the flags that all commands have. The paths in
-// cacert, cert and key may begin with ~/ or be relative to the file.
+// A context may set any global flag. The paths in cacert, cert and key may
+// begin with ~/ or be relative to the file.
 namespace strata::ctl {
 
 struct NamedContext {

@@ -51,7 +51,7 @@ struct Settings {
 // The settings outlive the flags.
 void AddGlobalFlags(Settings* settings, Flags* flags);
 
-// "ETCDCTL_WRITE_OUT" of "write-out".
+// Returns "ETCDCTL_WRITE_OUT" for "write-out".
 std::string VariableOf(const std::string& flag);
 
 // Set the flags that were not on the command line from their variables, or else

@@ -11,10 +11,10 @@ namespace strata::line {
 // etcdctl's exit statuses, on which scripts depend.
 enum class Exit {
   kOk = 0,
-  kError = 1,          // whatever has no number of its own
-  kBadConnection = 2,  // no client could be made of the global flags
+  kError = 1,          // any error without a code of its own
+  kBadConnection = 2,  // the global flags gave no usable client
   kInvalidInput = 3,   // of txn and watch, on standard input
-  kBadFeature = 4,     // a flag's value that it does not know, as --write-out's
+  kBadFeature = 4,     // an unknown flag value, as for --write-out
   kInterrupted = 5,    // and an unhealthy cluster
   kIo = 6,
   kBadArguments = 128,

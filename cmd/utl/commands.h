@@ -4,7 +4,7 @@
 #include "cmd/utl/reading/command.h"
 #include "cmd/utl/reading/context.h"
 
-// The families of commands. Each Add adds its own below its argument.
+// The command groups. Each Add function adds its subcommands to its argument.
 namespace strata::utl {
 
 void AddDbCheck(Command* db);

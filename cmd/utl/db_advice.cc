@@ -75,7 +75,7 @@ Status ReadDb(const Context& context, const std::string& path, DbFacts* db) {
   return Status::Ok();
 }
 
-// The newest .snap file that is whole; all of them are listed.
+// Returns the newest intact .snap file, and lists all of them.
 snapshot::RaftSnapshot ReadSnapFiles(const Context& context,
                                      const std::string& directory,
                                      Facts* facts) {

@@ -55,7 +55,8 @@ uint64_t PagesByHeader(const engine::btree::Inspection& file, uint64_t page) {
   return wanted <= file.pages() - page ? wanted : 1;
 }
 
-// The bucket whose form the first key of a page that is in no tree has.
+// Guesses the bucket of a page outside any tree, from the format of its first
+// key.
 std::string GuessBucket(const engine::btree::Inspection& file, uint64_t page) {
   const std::string_view bytes(file.data() + page * file.page_size(),
                                file.page_size());

@@ -24,7 +24,7 @@ struct Large {
 };
 
 struct BucketStats {
-  uint64_t branch_pages = 0;  // without those that follow them
+  uint64_t branch_pages = 0;  // without overflow pages
   uint64_t leaf_pages = 0;
   uint64_t overflow_pages = 0;
   int depth = 0;  // levels of pages; 0: inline

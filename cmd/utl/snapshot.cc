@@ -19,7 +19,7 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 
-// Sums up the buckets of the first level as the walk meets them.
+// Totals the top-level buckets in the order of the walk.
 class Summer {
  public:
   explicit Summer(const engine::btree::Tree& tree)

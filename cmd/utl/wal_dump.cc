@@ -19,7 +19,7 @@ struct WalDumpArguments {
   uint64_t limit = 0;
 };
 
-// A record taken apart.
+// The decoded fields of a record.
 struct Parts {
   Json index = {};
   Json term = {};

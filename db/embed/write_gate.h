@@ -31,11 +31,12 @@ class WriteGate {
     WriteGate* gate;
     uint64_t bytes;
   };
-  // Whether no caller is inside, and Enter would succeed without waiting, given
-  // the store's memtable_bytes(). A write that is not queued need not enter.
+  // Whether no write is in progress, and Enter would succeed without waiting,
+  // given the store's memtable_bytes(). A write that is not queued need not
+  // enter.
   bool IsClear(uint64_t memtable_bytes);
 
-  // The store has written some of its memtable, or could not. Any thread.
+  // Call after each flush of the memtable, successful or not. Any thread.
   void OnFlushDone(const Status& status);
 
   // Fails all waiting calls, and returns when all writers have left.
@@ -50,8 +51,8 @@ class WriteGate {
   Mutex mutex_;
   CondVar changed_;
   engine::Store* store_ GUARDED_BY(mutex_) = nullptr;  // null: closed
-  uint64_t callers_ GUARDED_BY(mutex_) = 0;            // inside
-  uint64_t bytes_ GUARDED_BY(mutex_) = 0;              // theirs
+  uint64_t callers_ GUARDED_BY(mutex_) = 0;            // writers inside
+  uint64_t bytes_ GUARDED_BY(mutex_) = 0;              // reserved by them
   uint64_t waiting_ GUARDED_BY(mutex_) = 0;
   // Whether a flush of the memtable has been requested.
   bool asked_ GUARDED_BY(mutex_) = false;

@@ -9,7 +9,7 @@
 #include "base/testing/fake_env.h"
 #include "strata.h"
 
-// Writers that are faster than the disk below the tables.
+// Tests writers that outpace the database's disk.
 namespace strata::embed {
 namespace {
 

@@ -16,7 +16,7 @@
 #include "rpc/gateway/gateway.h"
 #include "rpc/testing/member_testing.h"
 
-// Who may use each route of the console, and from which site.
+// Tests which roles and origins may use each route of the console.
 namespace strata::console {
 namespace {
 

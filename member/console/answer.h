@@ -22,7 +22,7 @@ double Seconds(Duration duration);
 std::string IdText(MemberId id);  // hexadecimal; empty for 0
 std::string AlarmName(const server::AlarmRecord& alarm);
 
-// Who may use a route while auth is on.
+// The role that a route requires while auth is on.
 enum class Role { kAnyone, kUser, kRoot };
 
 // A route for GET. Refusals are the JSON gateway's.

@@ -25,8 +25,7 @@ namespace strata::console {
 //       member that is reached has a "round_trip".
 //   /console/leases   {"total":3,"leases":[{"id":"7587848","ttl":60,"keys":1,
 //       "left":42}]}
-//       At most 200, at the leader those that expire first; only there is
-//       "left"
+//       At most 200, at the leader those that end first; only there is "left"
 //       known, in seconds. The caller must be allowed to read all their keys.
 //
 // `node` and `worker` outlive the routes. `peers`, which may be null, is called

@@ -42,7 +42,7 @@ void RefuseAsLearner(const server::Node* node, StreamMethod* method) {
   };
 }
 
-// Who may call a method while auth is on.
+// The permission that a method requires while auth is on.
 enum class Rule {
   kNobody,  // the method is not listed
   kAnyone,

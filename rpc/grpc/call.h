@@ -47,7 +47,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
            CallHeaders head, uint64_t max_message_bytes);
   virtual ~GrpcCall() = default;
 
-  // On the poller's thread, which holds no lock.
+  // Called on the poller's thread, without a lock.
   virtual void Happened(Event event, std::string bytes) = 0;
   // Whether it has more than one message each way.
   virtual bool is_stream() const = 0;
@@ -87,7 +87,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     bool held = false;             // waiting or being served: request is kept
     mutable bool starved = false;  // HasRoom() has returned false
     size_t untaken = 0;            // messages that the handler has not taken
-    size_t unconsumed = 0;         // bytes for which no window was given back
+    size_t unconsumed = 0;         // bytes not yet returned to the window
     uint64_t charged = 0;          // to the connection's account
   };
 

@@ -71,7 +71,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool CanWrite();
   // Stops accepting calls, and sends GOAWAY.
   void GoAway();
-  // Whether no call is left, and all was sent.
+  // Whether no call is left, and all output was sent.
   bool Drained() const;
   // Pings an idle client, and gives up on one that does not respond or read.
   // Returns whether the connection is still good; sets `again` to the next
@@ -186,7 +186,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   // Sends about kTurnBytes at most and leaves the rest to the poller.
   void FlushHeld() REQUIRES(mutex_);
   void AskFlush() REQUIRES(mutex_);
-  // How many bytes the socket took.
+  // Returns the number of bytes that the socket accepted.
   size_t WriteOut() REQUIRES(mutex_);
 
   GrpcWorker* const worker_;
@@ -209,7 +209,7 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   bool failed_ GUARDED_BY(mutex_) = false;       // a permanent send error
   bool flush_asked_ GUARDED_BY(mutex_) = false;  // the poller will flush
   bool settled_ GUARDED_BY(mutex_) = false;  // the client's SETTINGS arrived
-  bool over_ GUARDED_BY(mutex_) = false;     // the client is to be sent away
+  bool over_ GUARDED_BY(mutex_) = false;     // a GOAWAY is due
   bool paced_ GUARDED_BY(mutex_) = false;    // an upload waits for window
   size_t last_flush_bytes_ GUARDED_BY(mutex_) = 0;
   PingGuard ping_guard_ GUARDED_BY(mutex_);

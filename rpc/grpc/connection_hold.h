@@ -11,7 +11,7 @@
 namespace strata::rpc {
 
 // Holds the connection's mutex. After unlocking, posts to the worker the events
-// that arose meanwhile.
+// that arose while it was held.
 class SCOPED_CAPABILITY GrpcConnection::Hold {
  public:
   explicit Hold(GrpcConnection* connection) ACQUIRE(connection->mutex_)

@@ -15,7 +15,7 @@ namespace strata::rpc {
 struct GrpcServerOptions {
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
   uint32_t max_concurrent_streams = UINT32_MAX;  // of one connection
-  // Clients that ping more often are sent away.
+  // Clients that ping more often are disconnected.
   Duration keepalive_min_time = std::chrono::seconds(5);
   // Clients are pinged this often when idle, and closed if they do not respond
   // for `keepalive_timeout`; 0: never.

@@ -70,7 +70,7 @@ class HeadReader {
   bool is_grpc_ = false;  // by its content-type
 };
 
-// "application/grpc", also with something after it.
+// Matches "application/grpc", with or without a suffix.
 bool IsGrpcType(std::string_view content_type);
 
 // Parses gRPC's TimeoutValue and TimeoutUnit ("3S", "100m"); nullopt if
@@ -80,8 +80,8 @@ std::optional<Duration> ParseTimeout(std::string_view text);
 // have more than eight digits. It is clamped to the range of Duration.
 std::optional<Duration> ParseAnyTimeout(std::string_view text);
 
-// A status' message as the grpc-message header has it: bytes that are not
-// printable ASCII, and '%', as %XX.
+// Encodes a status message for the grpc-message header: '%' and bytes that are
+// not printable ASCII become %XX.
 std::string PercentEncoded(std::string_view message);
 
 }  // namespace strata::rpc

@@ -25,7 +25,7 @@ class HeadReaderTest : public testing::Test {
     for (const auto& [name, value] : headers) reader_.Add(name, value);
     return reader_.End();
   }
-  // A call's head with `more`.
+  // Reads a call's headers, with `more` added.
   Kind ReadCall(const Headers& more) {
     Headers headers = {{":method", "POST"},
                        {":path", "/test.Test/Echo"},
@@ -116,7 +116,7 @@ TEST_F(HeadReaderTest, ARequestOfHttp) {
   EXPECT_EQ(*request.Find("Host"), "#initially=[a]");
   EXPECT_EQ(*request.Find("X-A"), "b");
   EXPECT_FALSE(reader_.truncated());
-  // No more is kept than a head may have.
+  // No more than the header limit is buffered.
   Headers endless = {{":path", "/health"}};
   for (int i = 0; i < 100; ++i)
     endless.emplace_back("x", std::string(1000, 'x'));

@@ -73,7 +73,7 @@ TEST(MessageReaderTest, Compressed) {
   const std::string packed = GzipCompress(large);
   MessageReader reader(1000, /*gzip=*/true);
   std::vector<std::string> messages;
-  // The flag is each message's own.
+  // Each message has its own compression flag.
   ASSERT_TRUE(reader
                   .Add(Framed(packed, 1) + Framed("plain") + Framed(packed, 1),
                        &messages)

@@ -13,13 +13,13 @@ namespace strata::rpc {
 
 // The prefix of each message of a call.
 enum class Framing {
-  kGrpc,            // gRPC's head
-  kGrpcCompressed,  // gRPC's head, with the compressed flag set
+  kGrpc,            // gRPC's length prefix
+  kGrpcCompressed,  // the same, with the compressed flag set
   kNone,            // nothing: they are pieces of a body
 };
 
 // A call's outgoing messages as a sequence of bytes, each message with its
-// head. A shared piece of a message is released as soon as it has been taken.
+// prefix. A shared piece of a message is released as soon as it has been taken.
 // Not thread-safe.
 class OutQueue {
  public:
@@ -36,13 +36,13 @@ class OutQueue {
   void Take(size_t count, std::string* to);
   void Clear();
 
-  // bytes() includes the heads; messages() includes partly taken messages.
+  // bytes() includes the prefixes; messages() includes partly taken messages.
   size_t bytes() const { return bytes_; }
   size_t messages() const { return count_; }
   Framing framing() const { return framing_; }
 
  private:
-  // One message that still needs its head, or a batch that has its heads.
+  // One message that still needs its prefix, or a batch that has its prefixes.
   struct Entry {
     StreamMessage message;
     size_t messages = 1;
@@ -55,7 +55,7 @@ class OutQueue {
   }
   std::string HeadOf(const Entry& entry) const;
   void Push(Entry entry);
-  // The untaken rest of the first entry's current head or piece.
+  // The untaken rest of the first entry's current prefix or piece.
   std::string_view Front() const;
   void Advance(size_t count);
 
@@ -64,11 +64,11 @@ class OutQueue {
   std::list<Entry> entries_;
   size_t count_ = 0;
   size_t bytes_ = 0;
-  // The read position in the first entry. Its head, built when the entry
+  // The read position in the first entry. Its prefix, built when the entry
   // reaches the front, comes before its pieces.
   std::string head_;
-  size_t piece_ = 0;   // 0: in the head; i: in piece i - 1
-  size_t offset_ = 0;  // within that head or piece
+  size_t piece_ = 0;   // 0: in the prefix; i: in piece i - 1
+  size_t offset_ = 0;  // within that prefix or piece
 };
 
 }  // namespace strata::rpc

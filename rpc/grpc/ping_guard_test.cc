@@ -10,8 +10,8 @@ namespace {
 using std::chrono::hours;
 using std::chrono::seconds;
 
-// The number of the ping that was one too many, each `apart` after the one
-// before; 0: none of a hundred was.
+// Sends pings `apart` apart, and returns the number of the first excessive one;
+// 0 if none of a hundred is.
 int TooMany(Duration apart, bool has_calls, bool sends = false) {
   PingGuard guard(seconds(5));
   Time now = hours(1000);

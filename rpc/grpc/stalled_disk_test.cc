@@ -81,8 +81,8 @@ class StalledDiskTest : public testing::Test {
     auto node = server::Node::Open(options, {.env = &env_,
                                              .loop = &loop_,
                                              .flusher = flusher_.get(),
-                                             // No zeros written ahead, whose
-                                             // syncs are not meant.
+                                             // No zero filling, whose syncs
+                                             // would be stalled too.
                                              .background = nullptr,
                                              .watch_feeder = worker_.get(),
                                              .logger = Logger::Null(),

@@ -26,7 +26,7 @@ class GrpcUnaryCall : public GrpcCall {
   bool is_stream() const override { return false; }
 
   bool through_log() const;
-  // Calls the method, on the poller or the thread that carries it through.
+  // Calls the method, on the poller or on the thread that runs the log inline.
   void Serve();
 
  private:

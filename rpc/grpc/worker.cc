@@ -25,7 +25,7 @@ constexpr int kServedDirectly = 2;
 constexpr Duration kBurst = std::chrono::microseconds(50);
 constexpr size_t kReadBytes = 64 << 10;
 constexpr int kSocketEvents = 64;
-// While it stops, a worker looks this often whether all was sent.
+// During shutdown, a worker checks this often whether all output was sent.
 constexpr int kStoppingPollMs = 5;
 
 Status StoppedError() {

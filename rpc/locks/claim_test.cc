@@ -73,7 +73,7 @@ class ClaimTest : public testing::Test {
     Propose(grant);
   }
 
-  // Without a value: of a lock. `user` has a certificate.
+  // Without a value, claims a lock. `user` has a certificate.
   Held Start(int64_t lease, std::optional<std::string> value,
              const std::string& user = "") {
     const auto held = std::make_shared<std::promise<StatusOr<Claim::Held>>>();

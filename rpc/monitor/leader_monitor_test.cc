@@ -28,13 +28,13 @@ TEST(LeaderMonitorTest, TellsOnceAfterThreeTimeouts) {
   EXPECT_EQ(lost, 1);
   world.RunFor(milliseconds(10000));
   EXPECT_EQ(lost, 1);
-  // A leader for a moment counts.
+  // A brief period with a leader resets the count.
   leader = true;
   world.RunFor(milliseconds(1000));
   leader = false;
   world.RunFor(milliseconds(2400));
   EXPECT_EQ(lost, 1);
-  world.RunFor(milliseconds(200));  // the third look
+  world.RunFor(milliseconds(200));  // the third check
   EXPECT_EQ(lost, 2);
   leader = true;
   world.RunFor(milliseconds(1000));

@@ -188,7 +188,7 @@ TEST_F(MetricsTest, HandlingTimesAreToldIfAskedFor) {
   EXPECT_EQ(Value(count), 1);
 }
 
-// By a clock of the test's own.
+// Uses a simulated clock.
 TEST(CallStatsTest, HandlingTimes) {
   SimWorld world;
   const auto loop = world.NewLoop("clock");

@@ -23,8 +23,8 @@ class SnapshotMaker {
       : member_(member), consensus_(consensus), store_(store) {}
 
   // ReplicatedMachine::MakeSnapshot. Sends the backend's content after a flush,
-  // so it includes all entries that are applied now. REQUIRES: the tables are
-  // repaired (AppliedPosition).
+  // so it includes all entries that are applied now.
+  // REQUIRES: the tables are repaired (AppliedPosition).
   void Make(raft::Message message,
             std::function<void(StatusOr<OutgoingSnapshot>)> done);
 

@@ -28,7 +28,7 @@ std::string LogRoot(const NodeOptions& options) {
          ".set-aside";
 }
 
-// The numbers of the sets below `root`. Other names are not ours.
+// The numbers of the sets below `root`. Other names are ignored.
 StatusOr<std::vector<uint64_t>> ListSets(Env* env, const std::string& root) {
   ASSIGN_OR_RETURN(const auto names, ListIfPresent(env, root));
   std::vector<uint64_t> sets;

@@ -6,8 +6,8 @@
 // prints the reply in that form, or "error CODE: text", and a line "----".
 //
 // "ann@KV/Range ..." is a call by the user ann, with the token of her last
-// Auth/Authenticate, or an invalid token if she never logged in. "Watch/NAME
-// ..." is about the watch stream of that name (watch_calls.h).
+// Auth/Authenticate, or an invalid token if she never logged in.
+// "Watch/NAME ..." is about the watch stream of that name (watch_calls.h).
 #include <grpcpp/grpcpp.h>
 
 #include <chrono>

@@ -53,7 +53,8 @@ class Member {
   // Flips a bit in its log, database or a snapshot, which the next start or a
   // read may detect. Returns false if there are no files yet. If a start fails
   // because of it, the bit is restored, as from a backup, and the start is
-  // retried: the failed one must have changed nothing. REQUIRES: it is down.
+  // retried: the failed one must have changed nothing.
+  // REQUIRES: it is down.
   bool Rot(Random* random);
   // The same for the database of a member that is up; often in a current value.
   bool RotOpenDatabase(Random* random);

@@ -181,7 +181,8 @@ TEST_F(MembersTest, LeadershipMovesOnRequest) {
   EXPECT_EQ(wrong.message(), "etcdserver: not leader");
 }
 
-// A leader with a stalled disk transfers leadership, and blocks no writes.
+// A leader with a stalled disk transfers leadership, and writes do not wait for
+// it.
 TEST_F(MembersTest, ALeaderWithAStalledDiskHandsOver) {
   Member* const first = cluster_.Leader();
   first->StallDisk(seconds(20));
@@ -437,7 +438,7 @@ TEST_F(SnapshotTest, AMemberThatIsFarBehindGetsTheDatabase) {
   const server::NodeStats stats = behind->node()->stats();
   EXPECT_GT(stats.received_save.counts.front(), 0U);
   EXPECT_FALSE(stats.installing);
-  // It keeps working, and has the same state after a restart.
+  // It keeps working.
   CHECK_OK(cluster_.Put(behind, "a", "1"));
 }
 

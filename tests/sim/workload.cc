@@ -45,7 +45,7 @@ struct Workload::Call {
   std::string what;
   Time start{};
   int64_t floor = 0;  // highest acknowledged at its start
-  // Retries the call if its outcome is unknown.
+  // Retries the call after an error, when its outcome is unknown.
   std::function<void()> again;
   bool ended = false;
   etcdserverpb::InternalRaftRequest request;

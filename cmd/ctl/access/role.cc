@@ -14,8 +14,8 @@ struct RangeOptions {
   bool from_key = false;
 };
 
-// The range that the arguments from `first` on and the flags mean, into a
-// permission or a request that has key and range_end.
+// Sets the key and range_end of a permission or request, from the flags and the
+// arguments from `first` on.
 template <typename Range>
 line::Outcome SetRange(const RangeOptions& options,
                        const std::vector<std::string>& arguments, size_t first,
@@ -37,7 +37,7 @@ line::Outcome SetRange(const RangeOptions& options,
   } else if (options.from_key) {
     SetFromKey(key, range);
   } else if (key.empty()) {
-    // The first key there can be: none is empty.
+    // The smallest possible key, as keys cannot be empty.
     range->set_key(std::string(1, '\0'));
   } else {
     range->set_key(key);

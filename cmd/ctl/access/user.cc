@@ -42,7 +42,8 @@ struct AddOptions {
   bool no_password = false;
 };
 
-// Name and password, from "name", "name:password", the flags or the user.
+// Gets the name and password from "name", "name:password", the flags or a
+// prompt.
 line::Outcome FillIn(Context& context, const AddOptions& options,
                      etcdserverpb::AuthUserAddRequest* request) {
   const std::string& argument = context.arguments[0];

@@ -47,7 +47,7 @@ class Checkup {
         finding_{.index = index, .health = {.endpoint = endpoint}} {}
 
   void Start() {
-    // Which key does not matter.
+    // Any key will do.
     etcdserverpb::RangeRequest request;
     request.set_key("health");
     const auto start = steady_clock::now();

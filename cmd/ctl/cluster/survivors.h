@@ -23,7 +23,7 @@ StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
 // none, or if they belong to different clusters.
 StatusOr<std::vector<Survivor>> FindSurvivors(Context& context);
 
-// Prints the way out if one of `endpoints` has lost its quorum.
+// Prints recovery instructions if one of `endpoints` has lost its quorum.
 void ReportLostQuorum(Context& context,
                       const std::vector<std::string>& endpoints);
 

@@ -11,8 +11,8 @@
 namespace strata::ctl {
 namespace {
 
-// A second argument that was meant as a second key deletes all between the two:
-// etcdctl 3.6 began to wait for second thoughts.
+// A second argument that was meant as another key deletes all keys between the
+// two. Since 3.6, etcdctl pauses so that the user can abort.
 void WarnOfRange(const Context& context) {
   if (context.output->options().release <= Release::k3_4) return;
   if (context.output->options().release == Release::k3_5) {

@@ -83,7 +83,7 @@ line::Outcome SetRevisions(const GetOptions& options, RangeRequest* request) {
   return {};
 }
 
-// Key and range_end, of get and of del.
+// Sets the key and range_end of get and del.
 template <typename Options, typename Request>
 void SetRange(const Options& options, const std::vector<std::string>& arguments,
               Request* request) {

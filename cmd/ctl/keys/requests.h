@@ -56,7 +56,8 @@ void AddDelFlags(DelOptions* options, Flags* flags);
 line::Outcome MakeGet(const GetOptions& options,
                       const std::vector<std::string>& arguments,
                       etcdserverpb::RangeRequest* request);
-// A value that is not among the arguments is all of `in`, if that is not null.
+// If the value is not among the arguments, it is read from `in`, unless that is
+// null.
 line::Outcome MakePut(const PutOptions& options,
                       const std::vector<std::string>& arguments,
                       std::istream* in, etcdserverpb::PutRequest* request);

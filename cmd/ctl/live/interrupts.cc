@@ -22,7 +22,7 @@ constexpr char kEnd = 'e';
 void Wake(char why) {
   const int saved = errno;
   const ssize_t written = write(wake_pipe[1], &why, 1);
-  static_cast<void>(written);  // A full pipe wakes as well.
+  static_cast<void>(written);  // A full pipe also wakes the reader.
   errno = saved;
 }
 

@@ -32,7 +32,7 @@ bool IsSince3_6(const FieldDescriptor& field) {
   return IsOneOf(kNew, field.name());
 }
 
-// "ResponseRange" of "response_range"
+// Returns "ResponseRange" for "response_range".
 std::string CapitalWords(std::string_view name) {
   std::string words;
   bool begins = true;
@@ -91,7 +91,7 @@ void MessageJson::AddOneof(const Message& message, const Field& field) {
     AddValue(message, field, -1);
     return;
   }
-  // Go has a struct for it, whose name shows.
+  // Go wraps a oneof field in a struct, whose name appears in the JSON.
   writer_.Name(CapitalWords(field.containing_oneof()->name())).Begin('{');
   writer_.Name(release_ == Release::k3_4 ? CapitalWords(field.name())
                                          : field.name());

@@ -26,18 +26,18 @@ enum class Format {
   kFields,
   kTable,     // only for lists of members and endpoints
   kProtobuf,  // the server's bytes
-  // JSON for people and jq, one object a line: text is text, other bytes are
-  // {"base64": "..."}, and ids are strings, which no reader rounds.
+  // JSON for people and jq, one object per line: text is unchanged, other bytes
+  // are {"base64": "..."}, and IDs are strings, so that no reader rounds them.
   kPlain,
 };
 
 // Parses a name such as "json"; nullopt if it is unknown.
 std::optional<Format> ParseFormat(std::string_view name);
 
-// Which etcdctl's output is wanted, where the releases differ.
+// The etcdctl release whose output is reproduced, where releases differ.
 enum class Release { k3_4, k3_5, k3_6, k3_7 };
 
-// "3.5", "v3.5.16"; nothing for a release that is not known.
+// Parses "3.5" or "v3.5.16"; nullopt for an unknown release.
 std::optional<Release> ParseRelease(std::string_view name);
 
 struct OutputOptions {

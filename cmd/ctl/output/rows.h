@@ -6,8 +6,8 @@
 #include "cmd/ctl/output/output.h"
 #include "cmd/ctl/output/table.h"
 
-// The lists that the formats simple and table both have, as that release has
-// them.
+// The lists that the simple and table formats share, with the columns of the
+// given release.
 namespace strata::ctl {
 
 struct List {

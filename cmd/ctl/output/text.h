@@ -7,7 +7,7 @@
 
 #include "cmd/text/strings.h"
 
-// Values as etcdctl, a program in Go, writes them.
+// Formats values as etcdctl, a Go program, does.
 namespace strata::ctl {
 
 // Hexadecimal, 16 wide: filled with zeros for leases, "-000000000000001" for

@@ -17,7 +17,8 @@ TEST(TextTest, QuotesAsGoDoes) {
   EXPECT_EQ(Quoted("a\"b\\"), R"("a\"b\\")");
   EXPECT_EQ(Quoted("\a\b\f\n\r\t\v"), R"("\a\b\f\n\r\t\v")");
   EXPECT_EQ(Quoted(std::string_view("\0\x1f\x7f", 3)), R"("\x00\x1f\x7f")");
-  // Letters stay; blanks that look like others, and private ones, do not.
+  // Letters are unchanged; look-alike spaces and private-use characters are
+  // escaped.
   EXPECT_EQ(Quoted("\u00e9\u65e5\U0001f600"), "\"\u00e9\u65e5\U0001f600\"");
   EXPECT_EQ(Quoted("\u00a0\u200b\U000f0000"), R"("\u00a0\u200b\U000f0000")");
   // Invalid UTF-8, and the replacement character.

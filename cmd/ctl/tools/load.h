@@ -26,8 +26,8 @@ struct Load {
 
 struct LoadResult {
   uint64_t answered = 0;
-  std::map<std::string, uint64_t> errors = {};  // how often each
-  double seconds = 0;                           // that all took
+  std::map<std::string, uint64_t> errors = {};  // the count of each
+  double seconds = 0;                           // the total duration
   double slowest_s = 0;
   double deviation_s = 0;
 

@@ -175,7 +175,7 @@ class Applier {
   }
 
   // A check normally finds why the transaction failed. It does not if a key was
-  // created and deleted again, which must not go on forever.
+  // created and deleted again, which must not repeat forever.
   Status Retry(const Status& checked) {
     RETURN_IF_ERROR(checked);
     if (++failures_ <= kMaxFailures) return Status::Ok();
