@@ -8,14 +8,14 @@
 
 namespace strata {
 
-// Base64 (RFC 4648). What cannot be decoded is InvalidArgument.
+// Base64 (RFC 4648). Malformed input is InvalidArgument.
 
-// With the usual alphabet, padded. Line ends in a text are passed over. Errors
-// name the place as Go's decoder does: clients of etcd's gateway see them.
+// Standard alphabet, padded. Decoding ignores line ends. Errors report the
+// position as Go's decoder does, because clients of the gateway see them.
 std::string EncodeBase64(std::string_view bytes);
 StatusOr<std::string> DecodeBase64(std::string_view text);
 
-// With "-_" for "+/" and without padding, as JSON Web Tokens have it.
+// With "-_" for "+/" and without padding, as in JSON Web Tokens.
 std::string EncodeBase64Url(std::string_view bytes);
 StatusOr<std::string> DecodeBase64Url(std::string_view text);
 

@@ -6,7 +6,7 @@ namespace {
 
 constexpr char kHexDigits[] = "0123456789abcdef";
 
-// -1 if `c` is no hexadecimal digit.
+// -1 if `c` is not a hexadecimal digit.
 int HexValue(char c) {
   if (c >= '0' && c <= '9') return c - '0';
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;

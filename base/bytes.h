@@ -54,8 +54,8 @@ void AppendVarint64(std::string* out, uint64_t v);
 constexpr size_t VarintSize(uint64_t v) {
   return (static_cast<size_t>(std::bit_width(v | 1)) + 6) / 7;
 }
-// Takes a varint off the front of `in`; false if there is none or it is longer
-// than 10 bytes.
+// Removes a varint from the front of `in`; false if there is none or it is
+// longer than 10 bytes.
 inline bool ConsumeVarint64(std::string_view* in, uint64_t* value) {
   if (!in->empty() &&
       static_cast<uint8_t>(in->front()) < 0x80) {  // as tags are
@@ -67,7 +67,7 @@ inline bool ConsumeVarint64(std::string_view* in, uint64_t* value) {
   const size_t limit = in->size() < 10 ? in->size() : 10;
   for (size_t i = 0; i < limit; ++i) {
     const auto byte = static_cast<uint8_t>((*in)[i]);
-    // The tenth byte has one bit of use; as protobuf does, the rest is dropped.
+    // Only one bit of the tenth byte is used; like protobuf, drop the rest.
     result |= static_cast<uint64_t>(byte & 0x7f) << (7 * i);
     if (byte < 0x80) {
       in->remove_prefix(i + 1);
@@ -86,14 +86,14 @@ inline bool AllZero(std::string_view bytes) {
           std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
 }
 
-// "6b6579" of "key", and back; false if it is not hexadecimal.
+// Convert "key" to "6b6579", and back; false for invalid hexadecimal.
 std::string ToHex(std::string_view bytes);
 bool FromHex(std::string_view hex, std::string* bytes);
 // Lower-case hexadecimal without leading zeros, as etcd prints ids.
 std::string HexId(uint64_t id);
 
-// For messages to people: printable ASCII but '\' stays, the rest becomes \xNN;
-// at most `limit` characters, then "...".
+// Escapes bytes for messages: printable ASCII except '\' stays, the rest
+// becomes \xNN; at most `limit` characters, then "...".
 std::string Printable(std::string_view bytes, size_t limit = 64);
 
 }  // namespace strata

@@ -5,9 +5,10 @@
 #include <sstream>
 #include <string>
 
-// CHECK is for our own mistakes and stays on in release builds: a false
+// CHECK is for programming errors and stays on in release builds: a false
 // condition prints file, line, condition and the streamed text to stderr and
-// aborts the process. What a disk, a peer or a user can cause is a Status.
+// aborts the process. Errors that a disk, a peer or a user can cause are
+// returned as a Status.
 //
 //   CHECK(index > applied_) << "index " << index;
 //   CHECK_EQ(a, b);

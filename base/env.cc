@@ -53,7 +53,7 @@ Status WriteFileAtomically(Env* env, const std::string& path,
   Status status = WriteAndSync(env, temporary, content);
   if (status.ok()) status = env->Rename(temporary, path);
   if (!status.ok()) {
-    // The first error is the one to tell; a leftover is overwritten next time.
+    // Return the original error; the next attempt overwrites a leftover file.
     env->Remove(temporary).IgnoreError();
     return status;
   }

@@ -12,14 +12,15 @@ namespace strata {
 
 // Joins with one '/': JoinPath("data", "member/wal").
 std::string JoinPath(std::string_view directory, std::string_view name);
-// "a/b" of "a/b/c"; "." of "c".
+// Returns "a/b" for "a/b/c", and "." for "c".
 std::string DirName(std::string_view path);
 
 // Reads a whole file of at most `limit` bytes.
 StatusOr<std::string> ReadFile(Env* env, const std::string& path,
                                uint64_t limit);
-// Writes `path` so that after a crash it has its old content or all of the new:
-// a temporary file beside it, sync, rename, sync of the directory.
+// Writes `path` so that after a crash it has either the old content or all of
+// the new. Writes and syncs a temporary file next to it, renames that, and
+// syncs the directory.
 Status WriteFileAtomically(Env* env, const std::string& path,
                            std::string_view content);
 

@@ -1,4 +1,4 @@
-// What every Env keeps, the machine's and the fake one alike.
+// The contract of Env, tested on both the real and the fake one.
 
 #include "base/env.h"
 
@@ -58,7 +58,7 @@ std::string KindName(const testing::TestParamInfo<Kind>& info) {
 INSTANTIATE_TEST_SUITE_P(Both, EnvTest,
                          testing::Values(Kind::kPosix, Kind::kFake), KindName);
 
-// The error has this code and names the file and whatever else is given.
+// Expects an error with this code that names the file and the other given text.
 void ExpectError(const Status& status, Code code, std::string_view a,
                  std::string_view b = "") {
   EXPECT_EQ(code, status.code()) << status;

@@ -12,17 +12,17 @@
 
 namespace strata {
 
-// How often values were at most each bound, as they were counted. A value.
+// A snapshot of a Histogram's counts. A value.
 struct HistogramValue {
   std::span<const double> bounds = {};  // ascending
-  // Of the values above the bound before and up to this one; the last is for
-  // those above all bounds.
+  // The counts of values above the previous bound and up to this one. The last
+  // is for values above all bounds.
   std::vector<uint64_t> counts = {};
   double sum = 0;
 };
 
-// Counts values by their size. Thread-safe, without locks; what is read while
-// others count may be a value short in places.
+// A histogram. Thread-safe and lock-free; a concurrent read may miss the newest
+// values in some buckets.
 class Histogram {
  public:
   static constexpr size_t kMaxBounds = 24;
@@ -72,7 +72,8 @@ constexpr std::array<double, size> DoublingBounds(double first) {
   return bounds;
 }
 
-// Adds one to a count that this thread alone changes: no other waits for it.
+// Adds to a counter that only this thread changes, without an atomic
+// read-modify-write.
 inline void Bump(std::atomic<uint64_t>* count, uint64_t by = 1) {
   count->store(count->load(std::memory_order_relaxed) + by,
                std::memory_order_relaxed);

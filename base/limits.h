@@ -4,36 +4,37 @@
 #include <cstddef>
 #include <cstdint>
 
-// Every bound of the system in one place. Where etcd has a limit, its default
-// is ours; each line says which flag moves it.
+// All limits of the system, in one place. Where etcd has a limit, Strata uses
+// the same default. Comments name the flag that changes a limit.
 namespace strata::limits {
 
 // A client's request, without gRPC's own 512 KiB. --max-request-bytes
 inline constexpr uint64_t kMaxRequestBytes = 1536 * 1024;
 inline constexpr uint64_t kGrpcOverheadBytes = 512 * 1024;
-// Operations in one transaction; nested ones share what is left. --max-txn-ops
+// Operations in one transaction; nested ones share the remainder. --max-txn-ops
 inline constexpr uint64_t kMaxTxnOps = 128;
 
-// Single calls that one poller of the gRPC server has taken and not answered;
-// with more it does not read, and they wait with their clients.
+// Unary calls in progress per poller of the gRPC server. Beyond this it stops
+// reading, which applies backpressure to the clients.
 inline constexpr uint64_t kMaxCallsPerPoller = 16384;
-// What waits to be sent on one stream before its handler is asked to wait.
+// The output queued on one stream before its handler has to wait.
 inline constexpr uint64_t kStreamQueueBytes = 64 << 10;
 inline constexpr uint64_t kStreamQueueMessages = 64;
 // Watchers of one member.
 inline constexpr uint64_t kMaxWatchers = 10'000'000;
-// Events that wait for watchers, together; who is later reads the store.
+// Events buffered for all watchers together. A watcher that falls further
+// behind reads from the store.
 inline constexpr uint64_t kWatchWindowEvents = 65536;
 inline constexpr uint64_t kWatchWindowBytes = 16 << 20;
-// Events that wait for one watcher, beside those of a last whole revision.
+// Events queued for one watcher, plus the rest of the last revision.
 inline constexpr uint64_t kWatchPendingEvents = 256;
-// Watchers of one stream that are behind and fed at once.
+// Lagging watchers of one stream that are served in one step.
 inline constexpr uint64_t kWatchersPerStep = 512;
-// A response with events is closed when it reaches this, at the end of a
-// revision: what is kept for a client that has stopped reading.
+// A response with events is closed at the first revision boundary after this
+// size. This bounds the memory for a client that has stopped reading.
 inline constexpr uint64_t kWatchResponseBytes = 64 << 10;
-// Responses to the requests of one watch stream that wait for the client; with
-// more, nothing is read from it.
+// Queued responses to the requests of one watch stream; beyond this, the stream
+// is not read.
 inline constexpr uint64_t kWatchControls = 128;
 // Proposals waiting for the log; one more is "too many requests".
 inline constexpr uint64_t kMaxPendingProposals = 5000;
@@ -64,10 +65,10 @@ inline constexpr uint64_t kTailBytesMax = kMemtableBytesMax;
 inline constexpr int64_t kMinLeaseTtlSeconds = 2;
 inline constexpr int64_t kMaxLeaseTtlSeconds = 9'000'000'000;
 
-// Revocations of leases that have ended under way at once.
+// Revocations of expired leases in flight.
 inline constexpr int kMaxPendingRevokes = 1000;
 
-// Keys a range looks at before it lets go of the index for a moment.
+// Keys that a range examines before it briefly releases the index.
 inline constexpr uint64_t kRangeChunkKeys = 1000;
 // Revisions that a compaction has in memory at a time, at least: see
 // engine/work/compactor.h.
@@ -81,7 +82,7 @@ inline constexpr uint64_t kSnapshotCatchUpEntries = 5000;
 inline constexpr uint64_t kMaxWals = 5;
 inline constexpr uint64_t kMaxSnapshots = 5;
 
-// One append to a peer, and what may be on its way to it unanswered.
+// The size of one append to a peer, and the unacknowledged appends in flight.
 inline constexpr uint64_t kMaxAppendBytes = 1 << 20;
 inline constexpr uint64_t kMaxInflightAppends = 512;
 inline constexpr uint64_t kMaxInflightAppendBytes = 64 << 20;
@@ -97,20 +98,20 @@ inline constexpr uint64_t kMaxReadRounds = 8;
 
 // --- `stratad grpc-proxy` ---
 
-// What it keeps of what a watched range has told, for clients that have not
-// read it yet; who is later has a watcher of its own at the member. Of one
-// range, and of all.
+// Watch responses buffered for clients that have not read them yet, per range
+// and in total. A client that falls further behind gets its own upstream
+// watcher.
 inline constexpr uint64_t kProxyKeptBatches = 64;
 inline constexpr uint64_t kProxyKeptBytes = 1 << 20;
 inline constexpr uint64_t kProxyKeptBytesOfAll = 256 << 20;
-// Answers to serializable reads that it keeps.
+// Cached responses to serializable reads.
 inline constexpr uint64_t kProxyCacheAnswers = 2048;
 inline constexpr uint64_t kProxyCacheBytes = 64 << 20;
 inline constexpr uint64_t kProxyCacheAnswerBytes = 1 << 20;
-// Tokens of which it knows the user.
+// Tokens whose user the proxy remembers.
 inline constexpr uint64_t kProxyTokens = 65536;
-// Requests of one client's stream that wait for a member; with more, nothing is
-// read from it.
+// Requests of one client's stream that wait for a member; beyond this, the
+// stream is not read.
 inline constexpr uint64_t kProxyPendingRequests = 128;
 
 static_assert(kMaxRequestBytes < kMaxLogBatchBytes);
@@ -119,7 +120,7 @@ static_assert(kMaxInflightAppendBytes <= kMaxUncommittedBytes);
 static_assert(kMaxLogBatchBytes < kLogSegmentBytes);
 static_assert(kMemtableBytes < kMemtableBytesMax);
 static_assert(kSnapshotCatchUpEntries <= kSnapshotCount);
-// A response of a member's watch is kept.
+// A group's buffer must hold a whole watch response of a member.
 static_assert(kWatchResponseBytes <= kProxyKeptBytes);
 static_assert(kProxyKeptBytes < kProxyKeptBytesOfAll);
 static_assert(kProxyCacheAnswerBytes < kProxyCacheBytes);

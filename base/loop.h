@@ -14,9 +14,9 @@ namespace strata {
 // Monotonic time since an arbitrary start.
 using Time = std::chrono::nanoseconds;
 
-// Time and order, passed in. A loop runs posted functions one at a time, in the
-// order they were posted; what is bound to a loop needs no lock. Nothing
-// outside base/ reads a clock, sleeps or starts a thread.
+// An injected clock and executor. A loop runs posted functions one at a time,
+// in the order they were posted; state that is bound to a loop needs no lock.
+// Nothing outside base/ reads a clock, sleeps or starts a thread.
 //
 // ThreadedLoop (one thread) is the real one; SimLoop runs any number of loops
 // in one thread on a clock that moves only when there is nothing left to do.
@@ -32,7 +32,7 @@ class Loop {
   // Wall-clock nanoseconds since 1970; for display and file stamps only.
   virtual int64_t WallNow() const = 0;
 
-  // Runs `function` on the loop, after all that was posted before. Any thread.
+  // Runs `function` on the loop, after the functions posted before. Any thread.
   virtual void Post(Function function) = 0;
   // Runs `function` on the loop once `delay` has passed. Any thread.
   virtual TimerId After(Duration delay, Function function) = 0;
@@ -43,11 +43,11 @@ class Loop {
   virtual bool InLoop() const = 0;
 };
 
-// kLow: when there are more threads to run than processors, it gets a third of
-// what a normal one does.
+// kLow: when runnable threads outnumber the cores, the thread gets a third of a
+// normal one's CPU time.
 enum class ThreadPriority { kNormal, kLow };
 
-// One thread, joined by the destructor after all that was posted has run;
+// One thread, joined by the destructor after all posted functions have run;
 // timers not yet due are dropped.
 std::unique_ptr<Loop> NewThreadedLoop(
     const std::string& name, ThreadPriority priority = ThreadPriority::kNormal);

@@ -14,13 +14,11 @@ struct FreeLargeBuffer {
 };
 using LargeBuffer = std::unique_ptr<char[], FreeLargeBuffer>;
 
-// Memory that will be filled at once, in large pages where the system has them:
-// the first touch of 64 MB costs 32 faults then, not 16,384. Its content is not
-// set.
+// Allocates uninitialized memory that is about to be filled. It uses huge pages
+// where possible, so touching 64 MB costs 32 faults instead of 16,384.
 LargeBuffer NewLargeBuffer(size_t size);
 
-// Asks the processor to bring these bytes into its cache, without waiting. It
-// does no harm if they are not mapped.
+// Prefetches these bytes into the CPU cache. They need not be mapped.
 inline void PrefetchLines(const void* begin, size_t bytes) {
   constexpr size_t kLineBytes = 64;
   const auto address = reinterpret_cast<uintptr_t>(begin);
@@ -28,7 +26,7 @@ inline void PrefetchLines(const void* begin, size_t bytes) {
     // Added as integers, because `begin` may be null.
     // NOLINTNEXTLINE(performance-no-int-to-ptr)
     __builtin_prefetch(reinterpret_cast<const void*>(address + at));
-    // Without this gcc takes a function that only prefetches for one without
+    // Without this, gcc treats a function that only prefetches as having no
     // effect, and removes the calls to it.
     asm volatile("");
   }

@@ -10,7 +10,7 @@
 
 namespace strata {
 
-// std::mutex, for clang to check who holds it (thread_annotations.h).
+// std::mutex with clang's thread-safety annotations (thread_annotations.h).
 class CAPABILITY("mutex") Mutex {
  public:
   Mutex() = default;
@@ -30,8 +30,8 @@ class CAPABILITY("mutex") Mutex {
   std::mutex mutex_;
 };
 
-// Holds a mutex from here to the end of the block, but for what lies between an
-// Unlock and the next Lock.
+// Holds a mutex until the end of the block, except between an Unlock and the
+// next Lock.
 class SCOPED_CAPABILITY MutexLock {
  public:
   explicit MutexLock(Mutex* mutex) ACQUIRE(mutex) : mutex_(mutex) {
@@ -85,8 +85,8 @@ class CAPABILITY("mutex") SharedMutex {
   std::shared_mutex mutex_;
 };
 
-// Waits free the mutex and take it again. They may end without a reason, so ask
-// for the condition in a loop:
+// Waits release the mutex and reacquire it. They may wake spuriously, so check
+// the condition in a loop:
 //
 //   while (!ready_) changed_.Wait(&mutex_);
 class CondVar {

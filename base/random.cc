@@ -35,8 +35,7 @@ uint64_t Random::Next() {
 
 uint64_t Random::Below(uint64_t bound) {
   CHECK(bound > 0);
-  // The top of the range, where a remainder would favour small numbers, is
-  // drawn again.
+  // Rejects the top of the range, where a remainder would favour small numbers.
   const uint64_t rest = (UINT64_MAX % bound + 1) % bound;
   uint64_t draw = Next();
   while (draw > UINT64_MAX - rest) draw = Next();

@@ -24,7 +24,7 @@ class Random {
 
   // A seed that differs from run to run; for main() only.
   static uint64_t SeedFromSystem();
-  // Bytes that nobody can guess, for secrets.
+  // Cryptographically secure bytes, for secrets.
   static void FillFromSystem(std::span<char> bytes);
 
  private:

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "base/random.h"
 
-// Apart from the rest of Random, so that what must have no chance of its own
+// Separate from the rest of Random, so that code that must be deterministic
 // (raft) does not link it.
 namespace strata {
 

@@ -19,7 +19,7 @@ std::string Lower(std::string_view text);  // ASCII only
 // The end of the range of keys that begin with `prefix`: "a/" has "a0". Where
 // there is none ("", "\xff"), it is "\0", which stands for no end.
 std::string PrefixEnd(std::string_view prefix);
-// The same of a path, which ends with '/'.
+// The same for a path, which ends with '/'.
 std::string PathPrefixEnd(std::string prefix);
 
 }  // namespace strata

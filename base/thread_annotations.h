@@ -1,14 +1,14 @@
 #ifndef STRATA_BASE_THREAD_ANNOTATIONS_H_
 #define STRATA_BASE_THREAD_ANNOTATIONS_H_
 
-// Which lock guards what, said so that clang checks it (-Wthread-safety):
+// Lock annotations that clang checks (-Wthread-safety):
 //
 //   Mutex mutex_;
 //   int count_ GUARDED_BY(mutex_) = 0;    // read and written with it held
 //   void Grow() REQUIRES(mutex_);         // called with it held
 //   void Wait() EXCLUDES(mutex_);         // takes it: called without it
 //
-// Other compilers see nothing of them.
+// Other compilers ignore them.
 
 #ifdef __clang__
 #define STRATA_THREAD_ANNOTATION(x) __attribute__((x))
@@ -19,7 +19,7 @@
 // Abseil, which gRPC's headers include, may have defined four of them already,
 // with the same meaning.
 
-// Of data. PT_GUARDED_BY guards what a pointer leads to.
+// For data. PT_GUARDED_BY guards a pointer's target.
 #ifndef GUARDED_BY
 #define GUARDED_BY(x) STRATA_THREAD_ANNOTATION(guarded_by(x))
 #endif
@@ -31,13 +31,13 @@
   STRATA_THREAD_ANNOTATION(acquired_before(__VA_ARGS__))
 #endif
 
-// Of functions: what is held at the call and after it.
+// For functions: the locks that must or must not be held.
 #define REQUIRES(...) STRATA_THREAD_ANNOTATION(requires_capability(__VA_ARGS__))
 #define REQUIRES_SHARED(...) \
   STRATA_THREAD_ANNOTATION(requires_shared_capability(__VA_ARGS__))
 #define EXCLUDES(...) STRATA_THREAD_ANNOTATION(locks_excluded(__VA_ARGS__))
 
-// Of locks, and of functions that take or free one.
+// For lock types, and functions that acquire or release a lock.
 #define CAPABILITY(x) STRATA_THREAD_ANNOTATION(capability(x))
 #define SCOPED_CAPABILITY STRATA_THREAD_ANNOTATION(scoped_lockable)
 #define ACQUIRE(...) STRATA_THREAD_ANNOTATION(acquire_capability(__VA_ARGS__))

@@ -15,7 +15,7 @@ namespace {
 
 constexpr int64_t kNanosPerSecond = 1'000'000'000;
 
-// Takes the parts of a time off the front of lower-case text.
+// Consumes the parts of a time from lower-case text.
 class TimeScanner {
  public:
   explicit TimeScanner(std::string_view text) : rest_(text) {}

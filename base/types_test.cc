@@ -10,7 +10,7 @@
 namespace strata {
 namespace {
 
-// Numbers of different kinds do not mix, nor become one by themselves.
+// Different kinds of numbers do not mix, and do not convert implicitly.
 static_assert(!std::is_convertible_v<uint64_t, LogIndex>);
 static_assert(!std::is_convertible_v<LogIndex, uint64_t>);
 static_assert(!std::is_constructible_v<LogIndex, Term>);

@@ -7,8 +7,8 @@
 
 namespace strata {
 
-// The length of the character that `text` begins with: 1 to 4; 0 if that is
-// none, overlong, a surrogate or cut short.
+// Returns the length of the first character of `text`, 1 to 4; 0 if it is
+// invalid, overlong, a surrogate or truncated.
 inline size_t Utf8CharacterSize(std::string_view text) {
   const auto byte = [&](size_t at) { return static_cast<uint8_t>(text[at]); };
   if (text.empty()) return 0;

@@ -14,13 +14,13 @@ TEST(Utf8Test, Characters) {
       {"\xe2\x82\xac", 3},
       {"\xf0\x9f\x98\x80", 4},
       {"", 0},
-      {"\x80", 0},              // no beginning
-      {"\xc3", 0},              // cut short
-      {"\xc3(", 0},             // not gone on with
+      {"\x80", 0},              // a lone continuation byte
+      {"\xc3", 0},              // truncated
+      {"\xc3(", 0},             // no continuation byte
       {"\xc0\x80", 0},          // overlong
       {"\xe0\x80\x80", 0},      // overlong
       {"\xed\xa0\x80", 0},      // a surrogate
-      {"\xf4\x90\x80\x80", 0},  // after the last
+      {"\xf4\x90\x80\x80", 0},  // beyond U+10FFFF
       {"\xff", 0},
   };
   for (const auto& [text, size] : cases) {

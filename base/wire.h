@@ -28,7 +28,7 @@ inline constexpr uint64_t kMaxFieldNumber = (1 << 29) - 1;
 
 void AppendTag(std::string* out, uint32_t field, Type type);
 void AppendUint(std::string* out, uint32_t field, uint64_t value);
-// A negative int64 or int32 takes ten bytes, as protobuf has it.
+// A negative int64 or int32 takes ten bytes, as in protobuf.
 void AppendInt(std::string* out, uint32_t field, int64_t value);
 void AppendBytes(std::string* out, uint32_t field, std::string_view value);
 
@@ -64,12 +64,12 @@ struct Field {
 // Walks the fields of one message, in the order they are written:
 //   Reader reader(bytes);
 //   while (reader.Next(&field)) { ... }
-//   if (!reader.ok()) ...the bytes are no message...
+//   if (!reader.ok()) ...malformed message...
 class Reader {
  public:
   explicit Reader(std::string_view bytes) : rest_(bytes) {}
-  // Inline, so that a decoder keeps the reader and the field in registers: a
-  // start and a watch of the past do little else.
+  // Inline, so that a decoder keeps the reader and the field in registers.
+  // Decoding dominates startup and watches of the history.
   [[gnu::always_inline]] bool Next(Field* field) {
     if (!ok_ || rest_.empty()) return false;
     ok_ = ConsumeField(field);
@@ -95,7 +95,7 @@ class Reader {
       case Type::kBytes:
         return ConsumeVarint64(&rest_, &size) && Consume(size, &field->bytes);
     }
-    return false;  // a group, or no type at all
+    return false;  // a group, or an invalid type
   }
   bool ConsumeFixed(size_t size, uint64_t* value) {
     std::string_view bytes;

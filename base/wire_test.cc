@@ -8,7 +8,7 @@
 namespace strata::wire {
 namespace {
 
-// All fields, or none if the bytes are no message.
+// Returns all fields, or none if the message is malformed.
 std::vector<Field> Parse(std::string_view bytes, bool* ok) {
   std::vector<Field> fields;
   Reader reader(bytes);

@@ -89,12 +89,12 @@ STRATA_CRC_TARGET uint32_t AddByte(uint32_t sum, char byte) {
 
 #if defined(STRATA_CRC_TARGET)
 
-// The instruction takes three cycles but can start in each: three runs of
-// kLaneBytes side by side keep it busy.
+// The instruction has a latency of three cycles, but one can start every cycle.
+// Three interleaved lanes of kLaneBytes keep it busy.
 constexpr size_t kLaneBytes = 256;
 
-// kShift[i][b]: what byte b at place i of a sum becomes when kLaneBytes zeros
-// follow.
+// kShift[i][b]: the contribution of byte b at position i of a CRC, after
+// kLaneBytes zeros.
 using ShiftTables = std::array<std::array<uint32_t, 256>, 4>;
 
 constexpr uint32_t AfterZeros(uint32_t crc) {
@@ -150,7 +150,7 @@ STRATA_CRC_TARGET uint32_t ExtendHardware(uint32_t crc, std::string_view data) {
 
 #endif
 
-// Of two polynomials, modulo Castagnoli's. The highest bit is x^0.
+// Multiplies two polynomials, modulo Castagnoli's. The highest bit is x^0.
 uint32_t Product(uint32_t a, uint32_t b) {
   uint32_t product = 0;
   for (; a != 0; a <<= 1) {

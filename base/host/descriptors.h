@@ -38,7 +38,8 @@ void CloseDescriptor(int descriptor);
 // because a mapping keeps the locks of its file alive.
 void* MapFile(int descriptor, size_t size, int protection, off_t offset);
 
-// Releases the locks and read marks of an open file, for all who share it.
+// Releases the locks and read marks of an open file, for all descriptors that
+// share it.
 void UnlockDescriptor(int descriptor);
 
 void ShutDownSockets(const FaultDomain* domain);

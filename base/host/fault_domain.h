@@ -24,7 +24,7 @@ namespace strata {
 // effect. Thread-safe.
 class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
  public:
-  // What a failed allocation does.
+  // The effect of a failed allocation.
   enum class Role {
     kCall,      // throws; the code is exception-safe
     kCritical,  // waits briefly, then breaks the domain and throws

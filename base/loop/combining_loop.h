@@ -16,18 +16,18 @@
 
 namespace strata {
 
-// A loop that is run by whoever waits for it: a caller that needs an answer
-// runs the posted functions itself instead of waking a thread and waiting for
-// it, which saves two thread switches. With several waiting callers one runs
-// while the others sleep, and leaves as soon as it has its own answer. A thread
-// of the loop's own, the helper, runs timers and what nobody waits for. A
+// A loop that its waiting callers run: a caller that needs a result runs the
+// posted functions itself instead of waking a thread and waiting for it, which
+// saves two thread switches. With several waiting callers one runs while the
+// others sleep, and leaves as soon as it has its own result. A thread of the
+// loop's own, the helper, runs timers and functions that no caller waits for. A
 // sleeping caller is woken once: when it is done, or to be the next runner.
 //
 //   bool done = false;
 //   loop.RunUntilDone(&done, [&] { Start([&] { done = true; }); });
 //
 // As on every loop, functions run one at a time and in the order of their
-// posts. The destructor returns after all that was posted has run.
+// posts. The destructor returns after all posted functions have run.
 //
 // If a function throws, the loop runs nothing more: later work must not build
 // on a half-finished change. Once its FaultDomain is broken and no function is
@@ -122,7 +122,7 @@ class CombiningLoop : public Loop {
 
   // Runs all posted functions without the lock. Moves the sleepers that are
   // then done to `finished`.
-  // REQUIRES: nobody runs.
+  // REQUIRES: there is no runner.
   void RunBatch(Finished* finished) REQUIRES(mutex_);
   void EndRun(Finished* finished) REQUIRES(mutex_);
   bool EnterIfIdle();
@@ -145,13 +145,13 @@ class CombiningLoop : public Loop {
   mutable Mutex mutex_;
   std::vector<Function> posted_ GUARDED_BY(mutex_);
   std::vector<Function> batch_;                // the runner's, without the lock
-  std::thread::id runner_ GUARDED_BY(mutex_);  // none: nobody runs
+  std::thread::id runner_ GUARDED_BY(mutex_);  // none: no runner
   // Callers that will check posted_: those awake in RunUntilDone or RunAfter,
   // and the one in AwaitHelper.
   int callers_ GUARDED_BY(mutex_) = 0;
   bool halted_ GUARDED_BY(mutex_) = false;
   bool helper_runs_ GUARDED_BY(mutex_) = false;
-  bool taken_over_ GUARDED_BY(mutex_) = false;  // somebody is in AwaitHelper
+  bool taken_over_ GUARDED_BY(mutex_) = false;  // a caller is in AwaitHelper
   Sleepers sleepers_ GUARDED_BY(mutex_);
   std::vector<std::thread::id> own_callers_ GUARDED_BY(mutex_);  // RunOwnAfter
 

@@ -136,7 +136,7 @@ TEST(CombiningLoop, RunAfterLeavesTheRestToOthers) {
   EXPECT_NE(ran_on.get_future().get(), std::this_thread::get_id());
 }
 
-// What is posted while the loop's own thread is at work is not left to it.
+// A caller takes over functions that are posted while the helper is busy.
 TEST(CombiningLoop, TakesOverFromTheLoopsOwnThread) {
   CombiningLoop loop("test");
   std::promise<void> running, posted;
@@ -148,7 +148,8 @@ TEST(CombiningLoop, TakesOverFromTheLoopsOwnThread) {
   std::thread::id ran_on;
   EXPECT_TRUE(loop.TakeOverAfter([&] {
     loop.Post([&] { ran_on = std::this_thread::get_id(); });
-    // It goes on when we wait, or before: then there is nothing to take over.
+    // The helper continues while we wait, or earlier; then there is nothing to
+    // take over.
     posted.set_value();
   }));
   EXPECT_EQ(ran_on, std::this_thread::get_id());
@@ -175,7 +176,7 @@ TEST(CombiningLoop, RunOwnAfterLeavesToItselfOnlyWhatItPosts) {
   EXPECT_EQ(own, self);
 }
 
-// By all ways at once.
+// Uses all methods concurrently.
 TEST(CombiningLoop, PostersRunnersAndWaiters) {
   constexpr int kThreads = 10;
   constexpr int kCalls = 1000;

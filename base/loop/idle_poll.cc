@@ -40,7 +40,7 @@ void IdlePoll::Touch() {
 
 void IdlePoll::Run() {
   const sched_param none = {};
-  // At any other priority, polling would take processor time from real work.
+  // At any other priority, polling would take CPU time from real work.
   if (sched_setscheduler(/*pid=*/0, SCHED_IDLE, &none) != 0) return;
   for (;;) {
     polling_.fetch_add(1);

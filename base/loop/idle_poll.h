@@ -10,11 +10,11 @@
 
 namespace strata {
 
-// Keeps processors awake for a while after there was work. A processor that
-// falls asleep while a thread waits for the disk or a client is slow to wake:
-// in a virtual machine, as slow as the disk. On a polling processor the thread
-// resumes at once. The only cost is processor time: the polling threads are in
-// the scheduler's idle class, so every other thread takes precedence.
+// Keeps cores awake for a while after there was work. A core that goes idle
+// while a thread waits for the disk or a client is slow to wake: in a virtual
+// machine, as slow as the disk. On a polling core the thread resumes
+// immediately. The only cost is CPU time: the polling threads are in the
+// scheduler's idle class, so every other thread takes precedence.
 class IdlePoll {
  public:
   // Polls for `time` after each Touch, on `threads` threads; 0: not at all.

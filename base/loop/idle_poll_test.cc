@@ -11,8 +11,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-// Far beyond what it takes, also on a busy machine, where idle threads get next
-// to nothing.
+// Generous even on a busy machine, where idle threads get almost no CPU time.
 constexpr Duration kPatience = seconds(30);
 
 bool Becomes(const IdlePoll& poll, int polling) {

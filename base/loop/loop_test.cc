@@ -33,7 +33,7 @@ class Event {
   bool set_ = false;
 };
 
-// Waits until the loop has run what was posted so far.
+// Waits until the loop has run the functions posted so far.
 void Drain(Loop* loop) {
   Event done;
   loop->Post([&done] { done.Set(); });
@@ -141,7 +141,7 @@ TEST(ThreadedLoop, CancelOnTheLoopKeepsADueTimerFromStarting) {
   loop->Post([&] {
     loop->After(milliseconds(1), [&] { loop->Cancel(second); });
     second = loop->After(milliseconds(2), [&ran] { ran = true; });
-    // Both are due when the loop gets to look at timers again.
+    // Both are due when the loop next checks its timers.
     std::this_thread::sleep_for(milliseconds(5));
     loop->After(milliseconds(10), [&done] { done.Set(); });
   });

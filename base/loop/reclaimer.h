@@ -8,19 +8,19 @@
 
 namespace strata {
 
-// Frees the space of removed files a piece at a time. Closing a removed file
-// frees all of it at once, and a disk mounted with `discard` completes no sync
-// meanwhile, not even the log's.
+// Frees the space of removed files incrementally. Closing a removed file frees
+// all of it in one step, during which a disk mounted with `discard` completes
+// no sync, not even the log's.
 //
-// Thread-safe. A crash frees what is left, as the files have no names.
+// Thread-safe. A crash frees the rest, as the files have no names.
 class Reclaimer {
  public:
   static constexpr uint64_t kPieceBytes = 2 << 20;
 
-  // The work is done on `loop`, which may run steps after the Reclaimer has
-  // gone. Null: files are closed at once.
+  // The work runs on `loop`, possibly after the Reclaimer is destroyed. If it
+  // is null, files are closed immediately.
   explicit Reclaimer(Loop* loop);
-  // Frees what is left at once.
+  // Frees the remaining space immediately.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
   Reclaimer& operator=(const Reclaimer&) = delete;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kBytes = 10 * Reclaimer::kPieceBytes;
 
-// On the real disk: what counts is whom the kernel knows to have the file.
+// Uses the real disk, because only the kernel knows who else has a file open.
 class ReclaimerTest : public ::testing::Test {
  protected:
   ReclaimerTest() { CHECK_OK(file_->Resize(kBytes)); }

@@ -20,8 +20,8 @@ namespace {
 constexpr size_t kMaxThreadName = 15;  // the kernel's, without the final zero
 constexpr int kNice = 5;               // weight 335 of 1,024
 
-// One thread that takes all that was posted in one go and runs it without the
-// lock. A post wakes the thread only if it sleeps: a busy loop costs its
+// One thread that takes all posted functions as a batch and runs them without
+// the lock. A post wakes the thread only if it sleeps: a busy loop costs its
 // posters one uncontended lock and no system call.
 class ThreadedLoop : public Loop {
  public:

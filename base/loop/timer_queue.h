@@ -19,8 +19,8 @@ constexpr Duration BoundedDelay(Duration delay) {
                               std::chrono::hours(100 * 365 * 24));
 }
 
-// The timers of a loop, ordered by due time and then by insertion.
-// Used by one thread at a time. At most 16 million at once.
+// The timers of a loop, ordered by due time and then by insertion. Used by one
+// thread at a time. Holds at most 16 million.
 class TimerQueue {
  public:
   Loop::TimerId Add(Time due, Loop::Function function);

@@ -26,7 +26,7 @@ TEST(TimerQueueTest, ATimerThatIsGoneIsNotAnotherInItsPlace) {
   EXPECT_EQ(queue.Cancel(second), nullptr);
 }
 
-// Beside a map by time and number: the same timers in the same order.
+// Compares with a map ordered by time and insertion number.
 TEST(TimerQueueTest, DueFirstThenAddedFirstWhateverIsCancelled) {
   Random random(7);
   TimerQueue queue;

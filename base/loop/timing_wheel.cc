@@ -40,7 +40,7 @@ void TimingWheel::Unlink(Timer* timer) {
   }
 }
 
-// REQUIRES: the timer's tick lies after now_
+// REQUIRES: the timer's tick is after now_
 void TimingWheel::Place(Timer* timer) {
   const uint64_t apart = timer->tick_ ^ now_;
   const int level = (std::bit_width(apart) - 1) / kSlotBits;
@@ -86,7 +86,7 @@ std::optional<TimingWheel::Slot> TimingWheel::NextSlot() const {
 std::optional<Time> TimingWheel::NextWork() const {
   if (late_ != nullptr) return TickTime(now_);
   if (size_ == 0) return std::nullopt;
-  // What is left of the slot being drained lies at now_, and is found first.
+  // The rest of the slot being drained is at now_, and is found first.
   if (draining_.level != kLate &&
       levels_[draining_.level].slots[draining_.slot] != nullptr) {
     return TickTime(now_);

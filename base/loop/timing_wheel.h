@@ -11,15 +11,15 @@
 
 namespace strata {
 
-// Many timers that are mostly moved before they are due, in ticks of a tenth of
-// a second: setting, moving and cancelling one costs the same for a million as
-// for one (Varghese and Lauck, "Hashed and Hierarchical Timing Wheels", 1987,
-// scheme 7). A timer is due at the first tick not before its time; those of one
-// tick come in any order. Used by one thread at a time.
+// A timing wheel for many timers that are usually moved before they are due. A
+// tick is a tenth of a second. Setting, moving and cancelling a timer take
+// constant time (Varghese and Lauck, "Hashed and Hierarchical Timing Wheels",
+// 1987, scheme 7). A timer is due at the first tick not before its time; those
+// of one tick come in any order. Used by one thread at a time.
 //
 //   struct Lease : TimingWheel::Timer { ... };
 //   wheel.Set(&lease, now + ttl);
-//   while (wheel.Advance(now, 1000, &due)) { ...take a breath... }
+//   while (wheel.Advance(now, 1000, &due)) { ...yield... }
 class TimingWheel {
  public:
   static constexpr Duration kTick = std::chrono::milliseconds(100);
@@ -48,8 +48,8 @@ class TimingWheel {
   void Set(Timer* timer, Time due);
   void Cancel(Timer* timer);  // one that is not set is ignored
 
-  // Adds to `due`, and unsets, the timers due at `now`, looking at no more than
-  // `max`; true if there are more to look at.
+  // Unsets the timers that are due at `now`, and adds them to `due`. Examines
+  // at most `max`, and returns true if more remain.
   bool Advance(Time now, size_t max, std::vector<Timer*>* due);
 
   // Returns the earliest time at which Advance has work, or nullopt if no timer
@@ -66,8 +66,8 @@ class TimingWheel {
                 static_cast<uint64_t>(Duration::max() / kTick));
   static constexpr uint8_t kLate = kLevels;  // as a level: due already
 
-  // A timer of level n lies in the slot of its tick's n-th byte, which is the
-  // highest in which the tick differs from now_: so all slots with timers lie
+  // A timer of level n is in the slot of its tick's n-th byte, which is the
+  // highest in which the tick differs from now_: so all slots with timers are
   // ahead of now_'s own.
   struct Level {
     std::array<Timer*, kSlots> slots = {};

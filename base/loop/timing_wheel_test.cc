@@ -18,7 +18,7 @@ struct Item : TimingWheel::Timer {
   Time due{};
 };
 
-// All that is due at `now`.
+// Returns all timers that are due at `now`.
 std::vector<TimingWheel::Timer*> Due(TimingWheel* wheel, Time now) {
   std::vector<TimingWheel::Timer*> due;
   while (wheel->Advance(now, 1000, &due)) {

@@ -52,9 +52,9 @@ void AddGroup(const std::string& folder, GroupMemory* memory) {
   for (const char* name :
        {"/memory.max", "/memory.high", "/memory.limit_in_bytes"}) {
     std::ifstream file(folder + name);
-    if (file >> value) limit = std::min(limit, value);  // "max" is no number
+    if (file >> value) limit = std::min(limit, value);  // "max" is not a number
   }
-  uint64_t in_use = 0;  // what cannot be dropped
+  uint64_t in_use = 0;  // not reclaimable
   std::ifstream stat(folder + "/memory.stat");
   for (std::string name; stat >> name >> value;) {
     if (name == "anon" || name == "total_rss") in_use = value;

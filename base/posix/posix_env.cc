@@ -199,7 +199,7 @@ Status PosixEnv::MakeDirs(const std::string& path) {
                            modes_.directory | (info.st_mode & S_ISGID), 0);
   }
   Status synced = SyncDir(parent);
-  // The next attempt would take an existing directory to be durable.
+  // The next attempt would assume that an existing directory is durable.
   if (IsShortage(synced)) unlinkat(at.directory, at.name, AT_REMOVEDIR);
   return synced;
 }

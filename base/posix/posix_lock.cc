@@ -63,7 +63,7 @@ bool HoldsLock(const std::string& fdinfo, const std::string& inode) {
 }
 
 // The process that holds a lock on `inode`. /proc/locks has no process for an
-// open-file-description lock, so each process's open files are looked at; those
+// open-file-description lock, so each process's open files are examined; those
 // of other users are hidden from all but root.
 std::optional<std::string> FindHolder(const std::string& inode) {
   for (const std::string& process : Entries("/proc")) {

@@ -1,4 +1,4 @@
-// Locks between processes, of both kinds that an etcd takes.
+// Tests both kinds of inter-process locks that etcd takes.
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

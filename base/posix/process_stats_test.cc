@@ -27,7 +27,7 @@ TEST(ProcessStatsTest, TellsOfThisProcess) {
   EXPECT_EQ(ReadProcessStats().open_files, before.open_files + 1);
   close(file);
 
-  // Others may keep the processor for long.
+  // On a busy machine it may take long to get CPU time.
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(30);
   double worked = 0;
   while (worked < 0.05 && std::chrono::steady_clock::now() < end) {

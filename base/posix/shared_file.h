@@ -17,7 +17,7 @@ namespace strata {
 
 // A file through which processes share memory and locks. The locks belong to
 // this object, and end with it or its process. A forked child has neither them
-// nor the memory. No method waits. Thread-safe, but for Map.
+// nor the memory. No method waits. Thread-safe, except for Map.
 class SharedFile {
  public:
   // Requires write permission for the file and for the directory of `env`.

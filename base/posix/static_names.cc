@@ -1,6 +1,6 @@
-// For programs without shared libraries. glibc's own code reads /etc/hosts and
-// asks DNS; for whatever else /etc/nsswitch.conf names it would load plug-ins,
-// which belong to the glibc of the system that the program happens to run on.
+// For statically linked programs. glibc's built-in code reads /etc/hosts and
+// queries DNS. For other sources in /etc/nsswitch.conf it would load plug-ins
+// from the host's glibc, which may be another version.
 
 #include <nss.h>
 

@@ -38,7 +38,7 @@ std::string_view FakeContent::SectorBytes(uint64_t sector) const {
 }
 
 FakeContent::Sectors::iterator FakeContent::Place(uint64_t sector) {
-  // Most writes go on where the one before ended.
+  // Most writes are sequential.
   if (unsynced_.empty() || unsynced_.back().number < sector) {
     return unsynced_.end();
   }

@@ -36,7 +36,7 @@ class FakeRegion {
 class FakeContent {
  public:
   static constexpr uint64_t kSectorBytes = 512;
-  static constexpr uint64_t kBlockBytes = 4096;  // what space is counted in
+  static constexpr uint64_t kBlockBytes = 4096;  // the unit of allocation
 
   // REQUIRES: bytes_max is a multiple of kBlockBytes
   explicit FakeContent(uint64_t bytes_max);

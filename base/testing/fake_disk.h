@@ -29,8 +29,8 @@ struct FakeNode {
   bool is_directory() const { return content == nullptr; }
 };
 
-// The tree of names of the fake disk. Programs see `names`; a power loss goes
-// back to `synced_names` and makes any subset of the later changes. Not
+// The directory tree of the fake disk. Programs see `names`; a power loss
+// reverts to `synced_names` and applies any subset of the later changes. Not
 // thread-safe; FakeEnv guards it.
 class FakeDisk {
  public:
@@ -49,7 +49,7 @@ class FakeDisk {
   struct Change {
     std::shared_ptr<FakeNode> directory;
     std::string name;
-    std::shared_ptr<FakeNode> node;  // null: the name goes away
+    std::shared_ptr<FakeNode> node;  // null: the name is removed
   };
   // Makes the changes visible now. They become durable, atomically, when one of
   // their directories is synced.

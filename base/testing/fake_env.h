@@ -17,8 +17,8 @@
 namespace strata {
 
 struct FakeEnvOptions {
-  // Space for files' blocks (of 4 KiB); a write that needs more gets as far as
-  // there is room and fails as with ENOSPC.
+  // Space for files' blocks (of 4 KiB); a write that needs more is partial, and
+  // fails as with ENOSPC.
   uint64_t capacity_bytes = UINT64_MAX;
   // The maximum file size; a multiple of 4096. Each file reserves this much
   // address space, not memory. A lower value speeds up tests that make
@@ -60,14 +60,13 @@ struct DiskFault {
   Status status = ErrnoError("injected", 5);  // EIO: DataLoss
 };
 
-// A disk in memory that keeps env.h's promises and nothing beyond them: it
-// loses power, fills up, fails and rots. Thread-safe.
+// An in-memory disk with only the guarantees of env.h. It can lose power, fill
+// up, fail and corrupt data. Thread-safe.
 //
-// What is not synced is kept apart from what is: each 512-byte sector, each
-// file's length and each change of names is one thing that a power loss may
-// take or leave (power_loss.h); a rename is one thing. A shrinking that is lost
-// gives the cut bytes back. The names of removed files, too, come back if their
-// directory was not synced.
+// Unsynced state is tracked separately. Each 512-byte sector, each file's
+// length and each directory change is one "thing" that a power loss may keep or
+// drop (power_loss.h); a rename is atomic. A lost truncation restores the cut
+// bytes. Removed files also reappear if their directory was not synced.
 //
 // A test of all crash points of some work:
 //
@@ -86,7 +85,8 @@ struct DiskFault {
 //     }
 //   }
 //
-// Files must be closed before their FakeEnv goes; mappings may stay.
+// Files must be closed before their FakeEnv is destroyed; mappings may outlive
+// it.
 class FakeEnv : public Env {
  public:
   FakeEnv() : FakeEnv(FakeEnvOptions{}) {}
@@ -108,7 +108,7 @@ class FakeEnv : public Env {
   // Returns a copy of the disk as it would come up after losing power now:
   // everything is synced, nothing is locked, no fault is set.
   std::unique_ptr<FakeEnv> AfterPowerLoss(const PowerLoss& loss) const;
-  // Like AfterPowerLoss, but in place; power is back at once. Files opened
+  // Like AfterPowerLoss, but in place; power is back immediately. Files opened
   // before fail with Unavailable, old mappings show nothing new, and faults
   // stay set.
   void Crash(const PowerLoss& loss);
@@ -116,8 +116,8 @@ class FakeEnv : public Env {
   size_t UnsyncedThings() const;
 
   // Power goes off in the middle of the n-th operation from now (all but reads
-  // count; 1 is the next): what it changes is done but not synced, and it and
-  // all that follow fail with Unavailable "powered off", until Crash().
+  // count; 1 is the next): its change is applied but not synced, and it and all
+  // that follow fail with Unavailable "powered off", until Crash().
   void PowerOffAt(uint64_t n);
   bool powered_off() const;
   // Operations so far, without reads.
@@ -125,7 +125,7 @@ class FakeEnv : public Env {
   // Calls of Mapping::Prefetch so far.
   uint64_t prefetches() const { return *prefetches_; }
 
-  // Faults. Each operation takes the first one that fits it.
+  // Faults. Each operation triggers the first one that matches it.
   void Inject(const DiskFault& fault);
   void ClearFaults();
   // `observer` is called without a lock before each operation, reads included,
@@ -135,7 +135,7 @@ class FakeEnv : public Env {
   void SetCapacity(uint64_t bytes);
   uint64_t UsedBytes() const;
 
-  // Bit rot: the medium's bit flips, as if it had always been so.
+  // Flips a bit on the medium, without a write (bit rot).
   // REQUIRES: the file has the byte
   void FlipBit(const std::string& path, uint64_t offset, int bit);
 
@@ -152,7 +152,8 @@ class FakeEnv : public Env {
   Verdict Admit(const DiskAccess& access);
   Verdict TakeFault(const DiskAccess& access);
   void Observe(const DiskAccess& access) const;
-  // The length of the longest prefix of [offset, offset + size) that has room.
+  // The length of the longest prefix of [offset, offset + size) that fits on
+  // the disk.
   uint64_t Room(const FakeContent& content, uint64_t offset,
                 uint64_t size) const;
   StatusOr<std::shared_ptr<FakeNode>> FindDirectory(

@@ -1,4 +1,4 @@
-// What the fake disk loses, and how it fails.
+// Tests the fake disk's data loss and failures.
 
 #include "base/testing/fake_env.h"
 
@@ -31,7 +31,7 @@ std::string Read(Env* env, const std::string& path) {
   return content.ok() ? *content : "<" + content.ToString() + ">";
 }
 
-// "a=1 b=2" of the files in the root, as they are after a power loss.
+// Lists the files in the root as "a=1 b=2".
 std::string Listing(Env* env) {
   std::string text;
   for (const std::string& name : env->List("/").value()) {
@@ -40,7 +40,7 @@ std::string Listing(Env* env) {
   return text;
 }
 
-// All that may come of a power loss now.
+// All possible outcomes of a power loss now.
 std::set<std::string> Outcomes(const FakeEnv& env) {
   std::set<std::string> outcomes;
   const size_t things = env.UnsyncedThings();
@@ -57,7 +57,7 @@ std::string Sectors(std::string_view letters) {
   return bytes;
 }
 
-// "ab0" of what Sectors("ab") and 512 zeros hold; '?' if a sector is mixed.
+// Returns "ab0" for Sectors("ab") and 512 zeros; '?' if a sector is mixed.
 std::string Letters(const std::string& bytes) {
   std::string letters;
   for (size_t i = 0; i < bytes.size(); i += 512) {
@@ -459,7 +459,8 @@ TEST(Faults, AfterAFailedSyncALaterOneProvesNothing) {
   EXPECT_EQ(Set{"xyz"}, SectorOutcomes(env)) << "written anew";
 }
 
-// As Linux does: each open file is told once, and one that is opened later not.
+// As on Linux, the failure is reported once to each open file, but not to one
+// opened later.
 TEST(Faults, AFailedSyncIsToldToEachOpenFileOnce) {
   FakeEnv env;
   auto file = MakeSynced(&env, "f", "x");
@@ -566,7 +567,7 @@ TEST(Limits, AFileHasALargestSize) {
   EXPECT_FALSE(file->Map(8193, {}).ok());
 }
 
-// A plain model beside the disk: random work, then what was synced is there.
+// Runs random operations, and checks against a model that synced data survives.
 TEST(PowerLoss, SyncedBytesSurviveRandomWork) {
   for (uint64_t seed = 0; seed < 60; ++seed) {
     Random random(seed);

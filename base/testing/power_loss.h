@@ -8,13 +8,13 @@
 
 namespace strata {
 
-// Which of the things that were not synced survive a power loss. The fake disk
-// numbers them: first the changes of names, in the order they were made, then
-// for each file, in the order the files were made, its length and its sectors
-// in ascending order. Copyable; equal values give the same disk.
+// Selects the unsynced things that survive a power loss. The fake disk numbers
+// them: first the directory changes in order, then for each file, in order of
+// creation, its length and its sectors in ascending order. Copyable; equal
+// values give the same disk.
 class PowerLoss {
  public:
-  // Only what was synced.
+  // Only synced data survives.
   static PowerLoss Nothing();
   // Everything survives, as if the caches were flushed at the last moment.
   static PowerLoss Everything();
@@ -37,7 +37,7 @@ class PowerLoss {
   Kind kind_;
   uint64_t mask_;
   strata::Random random_;
-  uint64_t eighths_ = 0;  // chance that a thing survives, in eighths
+  uint64_t eighths_ = 0;  // survival probability, in eighths
   uint64_t next_ = 0;
 };
 

@@ -16,8 +16,8 @@ namespace strata {
 
 class SimWorld;
 
-// A loop of a SimWorld, in whose one thread it runs. Like a ThreadedLoop its
-// destructor runs what was posted; Halt() is for a process that is killed.
+// A loop that runs in its SimWorld's thread. As with a ThreadedLoop, the
+// destructor runs the posted functions; Halt() simulates a killed process.
 class SimLoop : public Loop {
  public:
   ~SimLoop() override;
@@ -31,14 +31,14 @@ class SimLoop : public Loop {
   void Cancel(TimerId timer) override;
   bool InLoop() const override;
 
-  // Drops what was posted and all timers, and whatever comes later.
+  // Drops all posted functions and timers, including future ones.
   void Halt();
-  // What would have run while the gate was closed.
+  // A function that was deferred while the gate was closed.
   struct Held {
     Function function;
-    bool timer;  // was due; else it was posted
+    bool timer;  // false: it was posted
   };
-  // While `closed` is true, what would run goes into `held` instead. Both
+  // While `closed` is true, runnable functions go into `held` instead. Both
   // outlive the loop.
   void SetGate(const bool* closed, std::deque<Held>* held) {
     closed_ = closed;
@@ -79,12 +79,12 @@ struct SimOptions {
   // True: the seed decides which loop is next; each loop keeps its own order.
   bool shuffle = false;
   uint64_t random_seed = 1;
-  // What WallNow() is at the start: 2024-01-01.
+  // The initial WallNow(): 2024-01-01.
   int64_t wall_start_ns = int64_t{1704067200} * 1000000000;
 };
 
-// Any number of loops on one virtual clock, in one thread. The clock stands
-// still while anything is posted or due and then jumps to the next timer; the
+// Any number of loops on one virtual clock, in one thread. The clock does not
+// advance while anything is posted or due and then jumps to the next timer; the
 // same options and the same functions give the same run.
 //
 //   SimWorld world({.shuffle = true, .random_seed = seed});

@@ -20,7 +20,7 @@ std::vector<std::string> Lines(const std::string& text) {
   return lines;
 }
 
-// Takes a word off the front of `rest`; *quoted if it began with a quote.
+// Removes a word from the front of `rest`; *quoted if it began with a quote.
 std::string TakeWord(std::string_view* rest, bool* quoted) {
   std::string word;
   bool inside = false;
@@ -43,7 +43,7 @@ std::string TakeWord(std::string_view* rest, bool* quoted) {
   return word;
 }
 
-// Copies a transcript line by line, with the handler's answers.
+// Copies a transcript line by line, with the handler's output.
 class Scribe {
  public:
   Scribe(const std::string& text, const TranscriptHandler& handler)

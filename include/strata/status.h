@@ -56,8 +56,8 @@ class [[nodiscard]] Status {
   Code code() const { return code_; }
   const std::string& message() const;
 
-  // Tells errors with one code apart. Every With... below keeps it. It does not
-  // count in comparisons.
+  // Distinguishes errors that have the same code. Every With... below keeps it.
+  // It does not count in comparisons.
   Reason reason() const { return reason_; }
   // The same error with this reason, or with this message. OK stays OK.
   Status WithReason(Reason reason) const;
