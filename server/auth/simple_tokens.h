@@ -45,7 +45,7 @@ class SimpleTokens final : public Tokens {
     Time used = {};
   };
 
-  // Drops expired tokens, and the oldest ones beyond `keep`.
+  // Drops those whose time is over, and the oldest of more than `keep`.
   void DropOld(size_t keep) REQUIRES(mutex_);
 
   const Level level_;
