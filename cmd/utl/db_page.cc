@@ -16,7 +16,7 @@ struct PageArguments {
   bool hex = false;
 };
 
-// A page with those that follow it, and what the walk says of it.
+// A page with its overflow pages, and what the tree walk found out about it.
 struct Whole {
   uint64_t first = 0;
   uint64_t pages = 1;
@@ -46,7 +46,8 @@ std::string RoleText(const engine::btree::PageMap& map, uint64_t asked,
   return text;
 }
 
-// What the header says, where no tree can: so many pages, if they are there.
+// For a page outside any tree: the page count in its header, if the file has
+// that many.
 uint64_t PagesByHeader(const engine::btree::Inspection& file, uint64_t page) {
   const auto header = engine::btree::Load<engine::btree::PageHeader>(
       file.data() + page * file.page_size());
@@ -54,7 +55,8 @@ uint64_t PagesByHeader(const engine::btree::Inspection& file, uint64_t page) {
   return wanted <= file.pages() - page ? wanted : 1;
 }
 
-// The bucket whose form the first key of a page that is in no tree has.
+// Guesses the bucket of a page outside any tree, from the format of its first
+// key.
 std::string GuessBucket(const engine::btree::Inspection& file, uint64_t page) {
   const std::string_view bytes(file.data() + page * file.page_size(),
                                file.page_size());

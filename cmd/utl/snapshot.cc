@@ -19,7 +19,7 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 
-// Sums up the buckets of the first level as the walk meets them.
+// Totals the top-level buckets in the order of the walk.
 class Summer {
  public:
   explicit Summer(const engine::btree::Tree& tree)
@@ -38,7 +38,7 @@ class Summer {
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
       if (bucket_ == engine::TableName(engine::Table::kKey)) Decompress(&item);
       status_.hash = crc32c::Extend(status_.hash, item.key);
-      // Of a bucket inside, only the name counts.
+      // For a nested bucket, only the name is hashed.
       if (item.flags == 0) {
         status_.hash = crc32c::Extend(status_.hash, item.value);
       }

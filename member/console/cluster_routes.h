@@ -11,8 +11,8 @@
 
 namespace strata::console {
 
-// What this member knows of the cluster; it asks no other one. A GET each, for
-// users. Ids are hexadecimal, other 64-bit numbers are text.
+// This member's view of the cluster; it queries no other member. Each route is
+// a GET, for any user. Ids are hexadecimal, other 64-bit numbers are text.
 //
 //   /console/members  {"self":"8e9e05c52164694d","leader":"8e9e05c52164694d",
 //       "term":"2","last":17,"committed":17,"applied":17,"version":"3.5.30",

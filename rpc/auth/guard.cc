@@ -13,8 +13,8 @@
 namespace strata::rpc {
 namespace {
 
-// A learner serves next to nothing, as clients take it for a member. Of Range
-// it serves what is serializable.
+// A learner rejects most methods, because clients would treat it as a voter. It
+// serves Range only if the request is serializable.
 bool LearnersServe(std::string_view path) {
   return path == "/etcdserverpb.KV/Range" ||
          path == "/etcdserverpb.Maintenance/Status" ||
@@ -42,7 +42,7 @@ void RefuseAsLearner(const server::Node* node, StreamMethod* method) {
   };
 }
 
-// Who may call a method while auth is on.
+// The permission that a method requires while auth is on.
 enum class Rule {
   kNobody,  // the method is not listed
   kAnyone,

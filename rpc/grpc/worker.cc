@@ -25,7 +25,7 @@ constexpr int kServedDirectly = 2;
 constexpr Duration kBurst = std::chrono::microseconds(50);
 constexpr size_t kReadBytes = 64 << 10;
 constexpr int kSocketEvents = 64;
-// While it stops, a worker looks this often whether all was sent.
+// During shutdown, a worker checks this often whether all output was sent.
 constexpr int kStoppingPollMs = 5;
 
 Status StoppedError() {
@@ -63,7 +63,7 @@ void GrpcWorker::Run(Loop* poller, Loop* standby) {
   turns_.Start(poller, standby, [this](uint64_t turn) { Poll(turn); });
 }
 
-// --- What other threads ask for ---
+// --- Requests from other threads ---
 
 template <typename Fill>
 void GrpcWorker::Leave(const Fill& fill) {
@@ -385,7 +385,7 @@ void GrpcWorker::ServeForLog() {
   };
   if (!turns_.MayCarry()) return serve();
   const bool several = calls.size() > 1;
-  // The answers go first, then the events.
+  // The responses go first, then the events.
   const auto applied = [this, several] {
     if (several) FlushLeft();
   };

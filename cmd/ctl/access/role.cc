@@ -14,15 +14,15 @@ struct RangeOptions {
   bool from_key = false;
 };
 
-// The range that the arguments from `first` on and the flags mean, into a
-// permission or a request that has key and range_end.
+// Sets the key and range_end of a permission or request, from the flags and the
+// arguments from `first` on.
 template <typename Range>
 line::Outcome SetRange(const RangeOptions& options,
                        const std::vector<std::string>& arguments, size_t first,
                        Range* range) {
   const std::string& key = arguments[first];
   const bool has_end = arguments.size() > first + 1;
-  // An end is not looked at behind an empty key.
+  // A range end is ignored after an empty key.
   if (options.prefix && options.from_key && (key.empty() || !has_end)) {
     return line::Outcome::BadArguments(
         "--from-key and --prefix flags are mutually exclusive");
@@ -37,7 +37,7 @@ line::Outcome SetRange(const RangeOptions& options,
   } else if (options.from_key) {
     SetFromKey(key, range);
   } else if (key.empty()) {
-    // The first key there can be: none is empty.
+    // The smallest possible key, as keys cannot be empty.
     range->set_key(std::string(1, '\0'));
   } else {
     range->set_key(key);

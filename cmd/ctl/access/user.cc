@@ -7,7 +7,8 @@
 namespace strata::ctl {
 namespace {
 
-// Typed twice, unseen; or without any questions the first word of a line.
+// Prompts twice without echo or, if not interactive, reads the first word of a
+// line.
 line::Outcome ReadPassword(Context& context, const std::string& user,
                            bool interactive, std::string* password) {
   if (!interactive) {
@@ -41,7 +42,8 @@ struct AddOptions {
   bool no_password = false;
 };
 
-// Name and password, from "name", "name:password", the flags or the user.
+// Gets the name and password from "name", "name:password", the flags or a
+// prompt.
 line::Outcome FillIn(Context& context, const AddOptions& options,
                      etcdserverpb::AuthUserAddRequest* request) {
   const std::string& argument = context.arguments[0];
@@ -93,7 +95,7 @@ line::Outcome DeleteUser(Context& context) {
   return context.output->UserDelete(user, answer);
 }
 
-// The user's roles, each with what it may do.
+// Prints the user's roles with their permissions.
 line::Outcome ShowDetail(Context& context, const std::string& user,
                          const etcdserverpb::AuthUserGetResponse& answer) {
   context.output->Say("User: " + user);

@@ -11,7 +11,8 @@
 #include "cmd/line/outcome.h"
 #include "proto/rpc.pb.h"
 
-// What get, put and del ask for, as commands and as lines of a transaction.
+// Builds the requests of get, put and del, as commands and as lines of a
+// transaction.
 namespace strata::ctl {
 
 struct GetOptions {
@@ -51,12 +52,12 @@ void AddGetFlags(GetOptions* options, Flags* flags);
 void AddPutFlags(PutOptions* options, Flags* flags);
 void AddDelFlags(DelOptions* options, Flags* flags);
 
-// Fill `request` with what the options and arguments say, or tell what is wrong
-// with them.
+// Fill `request` from the options and arguments, or return a usage error.
 line::Outcome MakeGet(const GetOptions& options,
                       const std::vector<std::string>& arguments,
                       etcdserverpb::RangeRequest* request);
-// A value that is not among the arguments is all of `in`, if that is not null.
+// If the value is not among the arguments, it is read from `in`, unless that is
+// null.
 line::Outcome MakePut(const PutOptions& options,
                       const std::vector<std::string>& arguments,
                       std::istream* in, etcdserverpb::PutRequest* request);

@@ -12,8 +12,8 @@
 namespace strata::ctl {
 namespace {
 
-// A signal's function may do little more than write to a pipe. Set before the
-// function is in use, and so without a lock.
+// A signal handler can do little more than write to a pipe. Set before the
+// handler is installed, so it needs no lock.
 int wake_pipe[2] = {-1, -1};
 
 constexpr char kSignal = 's';
@@ -22,7 +22,7 @@ constexpr char kEnd = 'e';
 void Wake(char why) {
   const int saved = errno;
   const ssize_t written = write(wake_pipe[1], &why, 1);
-  static_cast<void>(written);  // A full pipe wakes as well.
+  static_cast<void>(written);  // A full pipe also wakes the reader.
   errno = saved;
 }
 

@@ -7,7 +7,7 @@
 
 #include "cmd/text/strings.h"
 
-// Values as etcdctl, a program in Go, writes them.
+// Formats values as etcdctl, a Go program, does.
 namespace strata::ctl {
 
 // Hexadecimal, 16 wide: filled with zeros for leases, "-000000000000001" for
@@ -18,7 +18,7 @@ std::string PaddedId(uint64_t id);
 // "25 kB"
 std::string HumanBytes(uint64_t bytes);
 
-// "[a b]", of what a range-for over strings gives.
+// Formats a range of strings as "[a b]".
 template <typename Strings>
 std::string ListText(const Strings& strings) {
   return "[" + text::Joined(strings, " ") + "]";
