@@ -138,9 +138,10 @@ struct MemberOptions {
 // - Close transfers leadership first. It does not wait for a majority: calls
 //   that do return Unavailable, and it starts no automatic compaction.
 //
-// A Member never exits or aborts the process, raises no SIGPIPE and changes no
-// resource limit. Like every Db, it handles only SIGBUS, and only in its own
-// mapped files. Several can run in one process.
+// A Member ends the process only if an internal invariant fails, or a mapped
+// file is truncated while a result points into it. It raises no SIGPIPE and
+// changes no resource limit. Like every Db, it handles only SIGBUS, and only in
+// its own mapped files. Several can run in one process.
 class Member : public Db {
  public:
   // Opens or creates `directory`, and listens. Does not wait for an election.
