@@ -83,34 +83,36 @@ void Memtable::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   dirty_.store(true, std::memory_order_relaxed);
 }
 
-void Memtable::AddTo(Level level, Batch* batch) const {
-  ForEach(Revision(INT64_MAX), [batch](const Entry& entry) {
-    batch->PutBorrowed(Table::kKey,
-                       RevisionKey(entry.id, entry.tombstone).view(),
-                       entry.value);
+Batch Memtable::ToBatch(Level level) const {
+  Batch batch;
+  ForEach(Revision(INT64_MAX), [&batch](const Entry& entry) {
+    batch.PutBorrowed(Table::kKey,
+                      RevisionKey(entry.id, entry.tombstone).view(),
+                      entry.value);
   });
   {
     const MutexLock lock(&records_mutex_);
     for (const auto& [key, value] : records_) {
       if (value.has_value()) {
-        batch->Put(key.first, key.second, *value);
+        batch.Put(key.first, key.second, *value);
       } else {
-        batch->Erase(key.first, key.second);
+        batch.Erase(key.first, key.second);
       }
     }
   }
   // etcd never stores 0: it would read as "not known".
   if (index_ > LogIndex(0)) {
-    batch->Put(Table::kMeta, meta::kConsistentIndex,
-               meta::EncodeNumber(index_.value()));
+    batch.Put(Table::kMeta, meta::kConsistentIndex,
+              meta::EncodeNumber(index_.value()));
     if (level.StoresTerm() && term_ > Term(0)) {
-      batch->Put(Table::kMeta, meta::kTerm, meta::EncodeNumber(term_.value()));
+      batch.Put(Table::kMeta, meta::kTerm, meta::EncodeNumber(term_.value()));
     }
   }
   if (checksum_ != 0) {
-    batch->Put(Table::kMeta, meta::kChecksum,
-               EncodeChecksum(index_, term_, checksum_));
+    batch.Put(Table::kMeta, meta::kChecksum,
+              EncodeChecksum(index_, term_, checksum_));
   }
+  return batch;
 }
 
 const Memtable* ReadState::MemtableOf(Revision main) const {

@@ -89,9 +89,9 @@ class Memtable {
   uint64_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
   uint64_t sequence() const { return sequence_; }
 
-  // Adds all changes for the backend to `batch`, which borrows the values.
+  // Returns all changes for the backend, as a batch that borrows the values.
   // REQUIRES: no more changes are added
-  void AddTo(Level level, Batch* batch) const;
+  Batch ToBatch(Level level) const;
 
  private:
   static constexpr uint64_t kChangeOverhead = 64;

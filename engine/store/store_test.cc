@@ -315,7 +315,7 @@ TEST_F(StoreDiskTest, ARunIsNotCutInsideAnEntry) {
 }
 
 TEST_F(StoreDiskTest, AFullDiskKeepsTheTailAndRecovers) {
-  options_.batch_bytes = 1;
+  options_.batch_changes = 2;
   Open();
   disk_.Break(ResourceExhaustedError("no space left on device"));
   for (int i = 0; i < 20; ++i) Put("k" + std::to_string(i), "v");
@@ -327,8 +327,8 @@ TEST_F(StoreDiskTest, AFullDiskKeepsTheTailAndRecovers) {
   disk_.Break(Status::Ok());
   ASSERT_TRUE(FlushAndWait().ok());
   EXPECT_EQ(store_->flushed(), LogIndex(20));
-  // Full memtables were kept apart: one change, the index and the term.
-  EXPECT_LE(disk_.most_changes(), 3u);
+  // Full runs were kept apart: 2 changes, the index and the term.
+  EXPECT_LE(disk_.most_changes(), 4u);
   Drop();
   Open();
   EXPECT_EQ(Get("k7"), "rev=21 count=1\n  k7=v create=9 mod=9 version=1");

@@ -100,7 +100,7 @@ void MemtableFlusher::Freeze() {
   auto next = std::make_shared<ReadState>();
   next->active = active_;
   const WriterLock alone(&keyspace_->lock);
-  // Not a copy of frozen_: the first ones may be in the view already.
+  // Not a copy of frozen_: its first may be in the view already.
   next->frozen = keyspace_->state->frozen;
   next->frozen.push_back(frozen_.back());
   next->view = keyspace_->state->view;
@@ -145,43 +145,30 @@ Status MemtableFlusher::WriteFrozen() {
   return status;
 }
 
-// Memtables that have piled up share the syncs of a commit. Otherwise a fast
-// writer of small changes would outrun the flusher on any disk.
-StatusOr<MemtableFlusher::Memtables> MemtableFlusher::NextCommit() const {
-  const MutexLock lock(&mutex_);
-  RETURN_IF_ERROR(broken_);
-  Memtables memtables;
-  uint64_t bytes = 0;
-  for (const auto& memtable : frozen_) {
-    bytes += memtable->bytes();
-    if (!memtables.empty() && bytes > options_.batch_bytes) break;
-    memtables.push_back(memtable);
-  }
-  return memtables;
-}
-
 Status MemtableFlusher::TryWriteFrozen() {
-  ASSIGN_OR_RETURN(const Memtables memtables, NextCommit());
-  if (memtables.empty()) return Status::Ok();
+  std::shared_ptr<Memtable> memtable;
+  {
+    const MutexLock lock(&mutex_);
+    if (!broken_.ok()) return broken_;
+    if (!frozen_.empty()) memtable = frozen_.front();
+  }
+  if (memtable == nullptr) return Status::Ok();
   if (options_.before_flush != nullptr) {
     RETURN_IF_ERROR(options_.before_flush());
   }
   const Time began = worker_->loop()->Now();
-  Batch batch;
-  for (const auto& memtable : memtables)
-    memtable->AddTo(options_.level, &batch);
-  RETURN_IF_ERROR(backend_->Write(batch));
+  RETURN_IF_ERROR(backend_->Write(memtable->ToBatch(options_.level)));
   commit_write_.AddSeconds(worker_->loop()->Now() - began);
   RETURN_IF_ERROR(backend_->Sync());
   commit_.AddSeconds(worker_->loop()->Now() - began);
-  RETURN_IF_ERROR(SwapView(memtables.size()));
+  RETURN_IF_ERROR(SwapView(/*drop_frozen=*/true));
   ResetRetry();
   after_run_();
-  FinishFlush(memtables);
+  FinishFlush(*memtable);
   return Status::Ok();
 }
 
-Status MemtableFlusher::SwapView(size_t written) {
+Status MemtableFlusher::SwapView(bool drop_frozen) {
   ASSIGN_OR_RETURN(std::shared_ptr<const View> view, backend_->NewView());
   std::shared_ptr<const ReadState> old;  // may free much; outside the lock
   auto next = std::make_shared<ReadState>();
@@ -189,20 +176,18 @@ Status MemtableFlusher::SwapView(size_t written) {
   const WriterLock alone(&keyspace_->lock);
   const ReadState& now = *keyspace_->state;
   next->active = now.active;
-  next->frozen.assign(now.frozen.begin() + static_cast<ptrdiff_t>(written),
+  next->frozen.assign(now.frozen.begin() + (drop_frozen ? 1 : 0),
                       now.frozen.end());
   old = std::exchange(keyspace_->state, std::move(next));
   return Status::Ok();
 }
 
-void MemtableFlusher::FinishFlush(const Memtables& written) {
+void MemtableFlusher::FinishFlush(const Memtable& memtable) {
   const MutexLock lock(&mutex_);
-  for (const auto& memtable : written) {
-    frozen_.pop_front();
-    flushed_sequence_ = memtable->sequence();
-    if (memtable->index() > LogIndex(0)) {
-      flushed_.store(memtable->index().value(), std::memory_order_release);
-    }
+  frozen_.pop_front();
+  flushed_sequence_ = memtable.sequence();
+  if (memtable.index() > LogIndex(0)) {
+    flushed_.store(memtable.index().value(), std::memory_order_release);
   }
   TellWaiters(flushed_sequence_, Status::Ok());
   if (!frozen_.empty()) PostFlush();
@@ -285,20 +270,15 @@ uint64_t MemtableFlusher::newest_sequence() const {
   return active_->sequence() - (has_any ? 0 : 1);
 }
 
-bool MemtableFlusher::IsFlushed(uint64_t sequence) const {
-  const MutexLock lock(&mutex_);
-  return flushed_sequence_ >= sequence;
-}
-
 Status MemtableFlusher::FlushAll() {
-  uint64_t last;  // excludes memtables frozen later
+  uint64_t memtables;  // excludes memtables frozen later
   {
     const MutexLock lock(&mutex_);
     while (entry_open_) FaultDomain::Wait(&entry_ended_, &mutex_);
     if (active_->dirty()) Freeze();
-    last = active_->sequence() - 1;
+    memtables = frozen_.size();
   }
-  while (!IsFlushed(last)) RETURN_IF_ERROR(WriteFrozen());
+  for (uint64_t i = memtables; i > 0; --i) RETURN_IF_ERROR(WriteFrozen());
   return Status::Ok();
 }
 

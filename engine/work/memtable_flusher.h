@@ -26,8 +26,8 @@ namespace strata::engine {
 //   active memtable   the apply thread adds to it, one log entry after another
 //   frozen memtables  complete; frozen between two entries, at a threshold,
 //                     after a while or on demand
-//   backend           the waiting memtables are written as one batch and
-//                     synced; then a view that has them takes their place
+//   backend           a memtable is written as one batch and synced; then a
+//                     view that has it takes its place in the keyspace
 //
 // After a crash the backend has the state after some entry, whole, and at least
 // what flushed() had said; all memtables are lost, and the log brings them
@@ -88,7 +88,7 @@ class MemtableFlusher {
   void Close(const Status& status) REQUIRES(kWork);
 
   // Call after writing to the backend: gives readers a view of its new state.
-  Status ShowBackend() REQUIRES(kWork) { return SwapView(0); }
+  Status ShowBackend() REQUIRES(kWork) { return SwapView(false); }
   // Call after a failed write. Returns true if the backend is out of space, so
   // the caller may retry after NextRetry(). Otherwise all writing ends, and the
   // store's owner is told.
@@ -98,7 +98,6 @@ class MemtableFlusher {
   void ResetRetry() REQUIRES(kWork) { retry_delay_ = Duration::zero(); }
 
  private:
-  using Memtables = std::vector<std::shared_ptr<Memtable>>;
   struct Waiter {
     uint64_t sequence;
     std::function<void(Status)> done;
@@ -113,11 +112,8 @@ class MemtableFlusher {
   void FlushFrozen() REQUIRES(kWork);
   Status WriteFrozen() REQUIRES(kWork);
   Status TryWriteFrozen() REQUIRES(kWork);
-  StatusOr<Memtables> NextCommit() const;
-  bool IsFlushed(uint64_t sequence) const;
-  void FinishFlush(const Memtables& written) REQUIRES(kWork);
-  // `written`: how many of the frozen memtables the backend has gained.
-  Status SwapView(size_t written) REQUIRES(kWork);
+  void FinishFlush(const Memtable& memtable) REQUIRES(kWork);
+  Status SwapView(bool drop_frozen) REQUIRES(kWork);
   void TellWaiters(uint64_t sequence, const Status& status)
       REQUIRES(kWork, mutex_);
 

@@ -30,24 +30,6 @@ TEST(MemtableFlusherTest, WritesAfterAWhileOrWhenARunIsFull) {
   EXPECT_EQ(bed.backend.Rows(), 26u);
 }
 
-TEST(MemtableFlusherTest, WaitingMemtablesShareACommit) {
-  testing::WorkBed bed({.batch_changes = 10});
-  for (int i = 0; i < 50; ++i) bed.Put("a", "1");
-  bed.world.RunUntilIdle();
-  EXPECT_EQ(bed.backend.writes, 1);
-  EXPECT_EQ(bed.flusher.flushed(), LogIndex(50));
-  EXPECT_EQ(bed.backend.Rows(), 50u);
-  EXPECT_TRUE(bed.keyspace.CurrentState()->frozen.empty());
-}
-
-TEST(MemtableFlusherTest, ASharedCommitStaysWithinBatchBytes) {
-  testing::WorkBed bed({.batch_changes = 10, .batch_bytes = 25'000});
-  for (int i = 0; i < 50; ++i) bed.Put("a", std::string(1000, 'v'));
-  bed.world.RunUntilIdle();
-  EXPECT_EQ(bed.backend.writes, 3) << "two, two and one memtable";
-  EXPECT_EQ(bed.backend.Rows(), 50u);
-}
-
 TEST(MemtableFlusherTest, NoRunEndsWithinAnEntry) {
   testing::WorkBed bed;
   bed.Put("a", "1");

@@ -286,9 +286,9 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
   std::vector<engine::Batch> batches;
   batches.reserve(state->frozen.size() + 1);
   for (const auto& frozen : state->frozen) {
-    frozen->AddTo(level_, &batches.emplace_back());
+    batches.push_back(frozen->ToBatch(level_));
   }
-  state->active->AddTo(level_, &batches.emplace_back());
+  batches.push_back(state->active->ToBatch(level_));
   return backend_->WriteImageWith(batches, sink);
 }
 
