@@ -10,6 +10,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -57,6 +58,21 @@ StatusOr<std::vector<Writer>> PutWriters(const Options& options) {
       });
 }
 
+// The plug-in's statement without a store: the least that a put can cost.
+std::vector<Writer> AppendWriters(const Options& options) {
+  std::vector<Writer> writers;
+  while (writers.size() < options.writers) {
+    writers.push_back([log = NewPostgresReplication(options.connection,
+                                                    {.name = options.name})](
+                          const std::string& key, const std::string& value) {
+      const std::string bytes = key + value;
+      const std::string_view entry = bytes;
+      return log->Append({&entry, 1});
+    });
+  }
+  return writers;
+}
+
 Status Outcome(PGconn* connection, PGresult* result) {
   const bool ok = PQresultStatus(result) == PGRES_COMMAND_OK;
   PQclear(result);
@@ -95,6 +111,11 @@ StatusOr<std::vector<Writer>> InsertWriters(const Options& options) {
   return writers;
 }
 
+StatusOr<std::vector<Writer>> NewWriters(const Options& options) {
+  if (options.op == "append") return AppendWriters(options);
+  return options.op == "insert" ? InsertWriters(options) : PutWriters(options);
+}
+
 // Each value begins with the time at which its write began.
 Status RecordDelays(Db* db, Clock::time_point begin, Clock::time_point end,
                     Histogram* delays) {
@@ -113,9 +134,7 @@ Status RecordDelays(Db* db, Clock::time_point begin, Clock::time_point end,
 }
 
 StatusOr<Json> Measure(const Options& options) {
-  ASSIGN_OR_RETURN(
-      const std::vector<Writer> writers,
-      options.op == "insert" ? InsertWriters(options) : PutWriters(options));
+  ASSIGN_OR_RETURN(const std::vector<Writer> writers, NewWriters(options));
   std::unique_ptr<Db> watcher;
   if (options.op == "watch") {
     ASSIGN_OR_RETURN(watcher, OpenInstance(options, "watcher"));
@@ -160,7 +179,7 @@ int Main(int argc, char** argv) {
   CLI::App app("Puts through the PostgreSQL plug-in, or inserts directly.");
   Options options;
   app.add_option("--op", options.op)
-      ->check(CLI::IsMember({"put", "insert", "watch"}));
+      ->check(CLI::IsMember({"put", "append", "insert", "watch"}));
   app.add_option("--connection", options.connection, "for libpq")->required();
   app.add_option("--name", options.name, "of a new log or table");
   app.add_option("--dir", options.directory, "of a new store")->required();

@@ -21,10 +21,10 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
 postgres: Any = importlib.import_module("postgres")
 
-OPS = {"put": "Put", "insert": "INSERT", "watch": "Put to watch"}
+OPS = {"put": "Put", "append": "Append alone", "insert": "INSERT", "watch": "Put to watch"}
 # The operation, the number of writers, and whether PgBouncer is in between.
-ROWS = [("put", 1, False), ("insert", 1, False), ("put", 64, False), ("insert", 64, False), ("watch", 64, False),
-        ("put", 1, True), ("watch", 64, True)]
+ROWS = [("put", 1, False), ("append", 1, False), ("insert", 1, False), ("put", 64, False), ("insert", 64, False),
+        ("watch", 64, False), ("put", 1, True), ("watch", 64, True)]
 COLUMNS = {"per_second": "Writes/s", "p50_us": "p50, µs", "p99_us": "p99, µs"}
 
 

@@ -337,10 +337,11 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
                              .copier = copier_.get(),
                              .claims = claims_.get()};
   more_workers_ = AddWorkerThreads(&loops);
-  services_.emplace(node_.get(), loops, options_.kv,
-                    rpc::WatchServiceOptions{
-                        .max_request_bytes = options_.grpc.max_request_bytes},
-                    logger_);
+  services_.emplace(
+      node_.get(), loops, options_.kv,
+      rpc::WatchServiceOptions{.max_request_bytes =
+                                   options_.grpc.max_request_bytes},
+      logger_, /*linearizable_snapshots=*/options_.replication != nullptr);
   ClientPorts::Parts parts = {
       .node = node_.get(),
       .loops = {.node = &loop_,

@@ -70,7 +70,8 @@ std::vector<UnaryMethod> Services::Methods() {
 std::vector<StreamMethod> Services::Streams() {
   std::vector<StreamMethod> streams = {
       watch_.Watch(), RangeStreamMethod(node_, reads_, loops_.worker),
-      LeaseKeepAliveMethod(node_), SnapshotMethod(node_, loops_.copier),
+      LeaseKeepAliveMethod(node_),
+      SnapshotMethod(node_, loops_.copier, linearizable_snapshots_),
       HealthWatchMethod()};
   for (auto& more : {lock_.Streams(), election_.Streams()}) {
     streams.insert(streams.end(), more.begin(), more.end());

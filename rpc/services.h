@@ -40,9 +40,10 @@ class Services {
  public:
   Services(server::Node* node, const ServiceLoops& loops, KvOptions options,
            WatchServiceOptions watch_options = {},
-           Logger* logger = Logger::Null())
+           Logger* logger = Logger::Null(), bool linearizable_snapshots = false)
       : node_(node),
         loops_(loops),
+        linearizable_snapshots_(linearizable_snapshots),
         reads_(NewReadPool(loops)),
         kv_(node, reads_, options),
         lease_(node),
@@ -65,6 +66,7 @@ class Services {
 
   server::Node* const node_;
   const ServiceLoops loops_;
+  const bool linearizable_snapshots_;
   const std::shared_ptr<server::ReadPool> reads_;
   KvService kv_;
   LeaseService lease_;

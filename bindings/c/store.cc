@@ -2,7 +2,6 @@
 #include "bindings/c/store.h"
 
 #include "base/strings.h"
-#include "bindings/c/exit.h"
 #include "bindings/c/options.h"
 #include "strata/client.h"
 
@@ -37,15 +36,9 @@ const strata_error* strata_open(const char* directory,
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
     // Without a callback the store would abort. Later writes return the error.
     parsed.on_fatal = [](const Status&) {};
-    const auto open_store = [&]() -> StatusOr<StorePtr> {
-      ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
-      return std::make_shared<Store>(std::move(opened), parsed.shared);
-    };
-    ASSIGN_OR_RETURN(StorePtr store,
-                     parsed.replication == nullptr
-                         ? open_store()
-                         : OpenUntilExit(parsed.replication, open_store));
-    return static_cast<strata_db*>(RegisterHandle(std::move(store)));
+    ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
+    return static_cast<strata_db*>(RegisterHandle(
+        std::make_shared<Store>(std::move(opened), parsed.shared)));
   });
 }
 

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "cmd/line/help.h"
 #include "cmd/line/numbers.h"
+#include "cmd/line/password.h"
 #include "cmd/text/strings.h"
 
 namespace strata::line {
@@ -269,7 +270,7 @@ std::optional<Status> HandleUsage(const ParsedLine& line, std::ostream* out) {
 int Report(const Outcome& outcome, std::ostream* out, std::ostream* err) {
   out->flush();
   if (!outcome.status().ok()) {
-    *err << "Error: " << outcome.status().message() << "\n";
+    *err << "Error: " << WithoutPasswords(outcome.status().message()) << "\n";
   }
   return outcome.exit_code();
 }

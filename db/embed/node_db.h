@@ -133,7 +133,14 @@ class NodeDb : public Db {
   Result Await(const char* name, const Start& start,
                Duration timeout = Duration::max()) const {
     if (loop_->InLoop()) return WouldDeadlock(name);
-    return pending_.Await<Result>(start, timeout);
+    if (options_.replication == nullptr) {
+      return pending_.Await<Result>(start, timeout);
+    }
+    // That loop waits for neither the log nor a sync, so the caller runs it,
+    // which saves a thread switch.
+    return pending_.Await<Result>(
+        [&](const auto& reply) { loop_->RunAfter([&] { start(reply); }); },
+        timeout);
   }
   // Waits until the store has every write that was acknowledged anywhere.
   Status CatchUp(Duration timeout = Duration::max()) const;

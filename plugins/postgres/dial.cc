@@ -1,6 +1,7 @@
 #include "plugins/postgres/dial.h"
 
 #include <algorithm>
+#include <charconv>
 #include <chrono>
 #include <iterator>
 #include <list>
@@ -86,6 +87,17 @@ std::vector<Address> ListHosts(Keywords given) {
   return hosts;
 }
 
+// libpq applies connect_timeout only to connections that block. It makes 1
+// second 2.
+Duration ConnectTimeout(const Keywords& settings, Duration otherwise) {
+  const auto given = settings.find("connect_timeout");
+  if (given == settings.end()) return otherwise;
+  const std::string& text = given->second;
+  int seconds = 0;
+  std::from_chars(text.data(), text.data() + text.size(), seconds);
+  return seconds > 0 ? std::chrono::seconds(std::max(2, seconds)) : otherwise;
+}
+
 // libpq would block on the name, and never leave a silent address for the next.
 bool NeedsLookup(const Address& address) {
   const std::string& host = address.host;
@@ -133,17 +145,17 @@ class Dialer::Search {
 
   Dialer* const dialer_;
   const std::optional<Address> known_;
-  const Duration timeout_;
   Keywords settings_;
+  const Duration timeout_;
   std::list<Candidate> candidates_;
 };
 
 Dialer::Search::Search(Dialer* dialer, const DialOrder& order, Duration timeout)
     : dialer_(dialer),
       known_(order.known),
-      timeout_(timeout),
       settings_(
-          ToKeywords(PQconninfoParse(dialer->conninfo_.c_str(), nullptr))) {
+          ToKeywords(PQconninfoParse(dialer->conninfo_.c_str(), nullptr))),
+      timeout_(ConnectTimeout(settings_, timeout)) {
   const std::vector<Address> hosts = ListHosts(settings_);
   if (known_) candidates_.push_back({.address = *known_});
   for (size_t i = 0; i < hosts.size(); ++i) {

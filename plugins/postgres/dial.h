@@ -50,8 +50,8 @@ class Dialer {
 
   explicit Dialer(std::string conninfo) : conninfo_(std::move(conninfo)) {}
 
-  // An address fails when it has been silent for `timeout`. The error names
-  // every address.
+  // An address fails when it has been silent for `timeout`, or for the
+  // connection string's connect_timeout. The error names every address.
   StatusOr<Winner> Dial(const DialOrder& order, Duration timeout,
                         const Event& stop);
 

@@ -32,6 +32,8 @@ constexpr Advice kConnectAdvice[] = {
      "allow this host and user in the server's pg_hba.conf"},
     {"permission denied for database", Code::kPermissionDenied,
      "grant CONNECT on the database to this role"},
+    {"not currently accepting", Code::kUnavailable,
+     "the instance continues when the database allows connections again"},
     {"FATAL: database \"", Code::kFailedPrecondition,
      "create the database, or correct dbname in the connection string"},
     {"session is read-only", Code::kUnavailable,

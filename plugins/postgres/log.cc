@@ -127,6 +127,10 @@ StatusOr<uint64_t> Log::LastIndex(Session* session) {
   return rows.Number(0, kLastOfLog);
 }
 
+void Log::Close() {
+  for (Session* session : {&appender_, &barrier_, &reader_}) session->Close();
+}
+
 StatusOr<Rows> Log::Prove(Session* session, uint64_t marked_index) {
   const Deadline start = Now();
   STRATA_ASSIGN_OR_RETURN(

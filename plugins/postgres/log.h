@@ -32,6 +32,8 @@ class Log {
   StatusOr<uint64_t> LastIndex() { return LastIndex(&barrier_); }
   // The same on the caller's session. Thread-safe.
   StatusOr<uint64_t> LastIndex(Session* session);
+  // Closes the connections. REQUIRES: no call is in progress.
+  void Close();
 
  private:
   // Identifies an entry, even if a failover has given its index to another.

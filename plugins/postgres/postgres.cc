@@ -1,13 +1,17 @@
 #include "strata/postgres.h"
 
+#include <chrono>
 #include <cstdint>
 #include <mutex>
+#include <shared_mutex>
 #include <span>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
 #include "plugins/postgres/errors.h"
+#include "plugins/postgres/exit.h"
 #include "plugins/postgres/log.h"
 #include "plugins/postgres/session.h"
 #include "plugins/postgres/snapshots.h"
@@ -18,38 +22,46 @@ namespace {
 
 // Each method has its own session, because they are called concurrently. Those
 // for snapshots are rarely used, and are closed after each call.
-class PostgresReplication final : public Replication {
+class PostgresReplication final : public Replication, public Disconnectable {
  public:
   PostgresReplication(const std::string& connection,
                       const PostgresOptions& options)
       : database_(connection, options) {}
 
   Status Append(std::span<const std::string_view> entries) override {
+    const std::shared_lock call(calls_);
     return Named(log_.Append(entries));
   }
 
   StatusOr<std::vector<Entry>> Read(uint64_t after, uint64_t max_bytes,
                                     Duration wait) override {
+    const std::shared_lock call(calls_);
     return Named(log_.Read(after, max_bytes, wait));
   }
 
-  StatusOr<uint64_t> LastIndex() override { return Named(log_.LastIndex()); }
+  StatusOr<uint64_t> LastIndex() override {
+    const std::shared_lock call(calls_);
+    return Named(log_.LastIndex());
+  }
 
   StatusOr<bool> IsLeader() override { return Named(ClaimLeadership()); }
 
   Status StoreSnapshot(uint64_t index, const SnapshotWriter& write) override {
+    const std::shared_lock call(calls_);
     const Status status = Upload(index, write);
     uploader_.Close();
     return Named(status);
   }
 
   StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override {
+    const std::shared_lock call(calls_);
     StatusOr<uint64_t> index = Download(sink);
     downloader_.Close();
     return Named(std::move(index));
   }
 
   Status Trim(uint64_t index) override {
+    const std::shared_lock call(calls_);
     const Status status = TrimLog(sql(), &trimmer_, index);
     trimmer_.Close();
     return Named(status);
@@ -62,6 +74,20 @@ class PostgresReplication final : public Replication {
     if (std::exchange(leads_, false)) {
       elector_.RunAfterStop(sql().release_leadership, {instance_id_});
     }
+  }
+
+  // A stopped plug-in makes no new connection.
+  void Disconnect(Deadline deadline) override {
+    Stop();
+    std::unique_lock alone(calls_, std::try_to_lock);
+    while (!alone && !HasPassed(deadline)) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      static_cast<void>(alone.try_lock());
+    }
+    if (!alone) return;
+    log_.Close();  // the sessions for snapshots are closed between calls
+    const std::lock_guard lock(elector_mutex_);
+    elector_.Close();
   }
 
  private:
@@ -113,6 +139,7 @@ class PostgresReplication final : public Replication {
     return Named(result.status());
   }
 
+  std::shared_mutex calls_;  // shared by the calls that use the next sessions
   Database database_;
   Log log_{&database_};
   Session uploader_{&database_};
@@ -131,7 +158,10 @@ class PostgresReplication final : public Replication {
 
 std::shared_ptr<Replication> NewPostgresReplication(
     const std::string& connection, const PostgresOptions& options) {
-  return std::make_shared<postgres::PostgresReplication>(connection, options);
+  auto plugin =
+      std::make_shared<postgres::PostgresReplication>(connection, options);
+  postgres::DisconnectAtExit(plugin);
+  return plugin;
 }
 
 }  // namespace strata

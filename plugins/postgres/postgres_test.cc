@@ -4,11 +4,15 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/crypto.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <cstdlib>
 #include <future>
+#include <iostream>
 #include <memory>
 #include <numeric>
 #include <string>
@@ -178,6 +182,14 @@ TEST_F(PostgresTest, CallsTimeOutOnASilentNetwork) {
   EXPECT_TRUE(Eventually([&] { return log->LastIndex().ok(); }));
 }
 
+TEST_F(PostgresTest, ConnectTimeoutLimitsALogin) {
+  server_->Do("silence");
+  const Plugin log = NewPostgresReplication(
+      server_->relayed_conninfo() + " connect_timeout=1", options_);
+  EXPECT_THAT(log->LastIndex().status(),
+              IsError(Code::kUnavailable, "within 2000 ms"));
+}
+
 TEST_F(PostgresTest, SkipsASilentHost) {
   server_->Do("silence");
   const std::string& relayed = server_->relayed_conninfo();
@@ -227,6 +239,21 @@ TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
   EXPECT_EQ(lost.get().code(), Code::kUnavailable);
   EXPECT_THAT(ReadAll(other), ElementsAre("a", "c"));
   EXPECT_THAT(ReadAll(stalled, 1), ElementsAre("c"));
+}
+
+// OpenSSL runs its own exit handlers just before it frees its state.
+TEST_F(PostgresTest, ExitDisconnectsBeforeOpenSslEnds) {
+  const auto exit_while_connected = [&] {
+    static const Plugin* const log = new Plugin(Connect());
+    if (!Append(*log, {"a"}).ok()) _exit(2);
+    OPENSSL_atexit([] {
+      std::cerr << (*log)->LastIndex().status().message();
+      _exit(0);
+    });
+    std::exit(1);
+  };
+  EXPECT_EXIT(exit_while_connected(), ::testing::ExitedWithCode(0),
+              "the plug-in is stopped");
 }
 
 TEST_F(PostgresTest, WorksOverTls) {
@@ -359,6 +386,9 @@ TEST_F(PostgresTest, ExplainsLoginsAndPrivileges) {
   EXPECT_THAT(error(app), IsError(Code::kPermissionDenied, "CREATE on the"));
   ASSERT_TRUE(Connect()->LastIndex().ok());
   EXPECT_THAT(error(app), IsError(Code::kPermissionDenied, "SELECT, INSERT"));
+  Sql("CREATE DATABASE closed ALLOW_CONNECTIONS false");
+  EXPECT_THAT(error(app + " dbname=closed"),
+              IsError(Code::kUnavailable, "allows connections again"));
   Sql("GRANT SELECT, INSERT, UPDATE, DELETE "
       "ON @_meta, @_log, @_snapshot, @_leader TO app");
   const Plugin log = Connect(app);

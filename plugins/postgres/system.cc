@@ -68,16 +68,15 @@ Event::~Event() {
   if (descriptor_ >= 0) close(descriptor_);
 }
 
-void Event::Set() { eventfd_write(descriptor_, 1); }
-
-void Event::Clear() {
-  eventfd_t count = 0;
-  eventfd_read(descriptor_, &count);
+void Event::Set() {
+  is_set_ = true;
+  eventfd_write(descriptor_, 1);
 }
 
-bool Event::IsSet() const {
-  pollfd watched = {.fd = descriptor_, .events = POLLIN, .revents = 0};
-  return poll(&watched, 1, 0) > 0;
+void Event::Clear() {
+  is_set_ = false;
+  eventfd_t count = 0;
+  eventfd_read(descriptor_, &count);
 }
 
 bool IsNumericAddress(const std::string& host) {

@@ -1,6 +1,7 @@
 #ifndef STRATA_PLUGINS_POSTGRES_SYSTEM_H_
 #define STRATA_PLUGINS_POSTGRES_SYSTEM_H_
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <mutex>
@@ -36,11 +37,12 @@ class Event {
 
   void Set();
   void Clear();
-  bool IsSet() const;
+  bool IsSet() const { return is_set_; }
 
  private:
   const int descriptor_;
   const Status status_;
+  std::atomic<bool> is_set_ = false;
 };
 
 bool IsNumericAddress(const std::string& host);

@@ -20,12 +20,19 @@ constexpr auto kPatience = std::chrono::minutes(1);
 class SnapshotStream : public StreamHandler,
                        public std::enable_shared_from_this<SnapshotStream> {
  public:
-  SnapshotStream(server::Node* node, Loop* copier,
+  SnapshotStream(server::Node* node, Loop* copier, bool linearizable,
                  std::shared_ptr<StreamSink> sink)
-      : node_(node), copier_(copier), sink_(std::move(sink)) {}
+      : node_(node),
+        copier_(copier),
+        linearizable_(linearizable),
+        sink_(std::move(sink)) {}
 
   bool OnMessage(std::string_view) override {
-    copier_->Post([self = shared_from_this()] { self->Copy(); });
+    const auto start = [self = shared_from_this()](const Status& current) {
+      if (!current.ok()) return self->sink_->Finish(current);
+      self->copier_->Post([self] { self->Copy(); });
+    };
+    linearizable_ ? node_->ReadIndex(start) : start(Status::Ok());
     return false;  // there is one request
   }
   void OnWritable() override { Wake(); }
@@ -98,6 +105,7 @@ class SnapshotStream : public StreamHandler,
 
   server::Node* const node_;
   Loop* const copier_;
+  const bool linearizable_;
   const std::shared_ptr<StreamSink> sink_;
   // Bound to copier_.
   uint64_t expected_bytes_ = 0;
@@ -111,10 +119,11 @@ class SnapshotStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod SnapshotMethod(server::Node* node, Loop* copier) {
+StreamMethod SnapshotMethod(server::Node* node, Loop* copier,
+                            bool linearizable) {
   return {"/etcdserverpb.Maintenance/Snapshot",
-          [node, copier](std::shared_ptr<StreamSink> sink) {
-            return std::make_shared<SnapshotStream>(node, copier,
+          [node, copier, linearizable](std::shared_ptr<StreamSink> sink) {
+            return std::make_shared<SnapshotStream>(node, copier, linearizable,
                                                     std::move(sink));
           }};
 }

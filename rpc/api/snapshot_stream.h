@@ -12,7 +12,11 @@ namespace strata::rpc {
 // read on `copier`, which waits for the client, so snapshots run one at a time.
 // The call fails if the client reads nothing for a minute. `node` and `copier`
 // outlive the method.
-StreamMethod SnapshotMethod(server::Node* node, Loop* copier);
+//
+// etcd sends what the member has. If `linearizable`, the snapshot has every
+// acknowledged write, or the call fails.
+StreamMethod SnapshotMethod(server::Node* node, Loop* copier,
+                            bool linearizable = false);
 
 }  // namespace strata::rpc
 

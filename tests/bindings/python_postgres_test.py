@@ -118,7 +118,7 @@ class PostgresTest(stores.Case):
         self.assertEqual("b'child' 3\n", self.python("-c", FORK, self.url()))
         self.assertNotIn("SSL error", self.database.log()[start:])
 
-    def test_exit_closes_the_store_before_openssl_ends(self):
+    def test_exit_disconnects_the_store_before_openssl_ends(self):
         library = f"{stores.PACKAGE_PATH}/strata"
         subprocess.run(["cc", "-x", "c", "-", "-x", "none", f"-I{stores.ROOT}/include", f"{library}/libstrata-c.so.1",
                         "-lcrypto", f"-Wl,-rpath,{library}"], input=EXIT, text=True, cwd=self.folder, check=True)
@@ -126,7 +126,8 @@ class PostgresTest(stores.Case):
         relay.silence()
         done = subprocess.run(["./a.out", f"replication={self.url()}", f"replication={self.url(port=relay.port)}"],
                               cwd=self.folder, text=True, capture_output=True, timeout=stores.PATIENCE)
-        self.assertEqual((0, "the store is closed\n", ""), (done.returncode, done.stdout, done.stderr))
+        self.assertEqual((0, ""), (done.returncode, done.stderr))
+        self.assertIn("the plug-in is stopped", done.stdout)
         self.assertEqual(b"v", self.open("db", replication_name="exit").get(b"k").value)
 
     def test_an_archive_follows_the_instances(self):

@@ -231,6 +231,14 @@ class Stores(Case):
         self.url = url_of(relay)
         self.fails("--replication-timeout", "export", self.folder / "out.db", "--replication-timeout=200ms")
 
+    def test_a_misplaced_url_does_not_show_its_password(self):
+        for url in ("postgres://app:correct-horse@127.0.0.1:1/app", "port=1 password=correct-horse"):
+            for arguments in (("import", self.folder, url), ("import", url), (url,),
+                              ("export", self.folder / "out.db", f"--replication-timeout={url}")):
+                error = self.launch(*arguments).communicate()[1]
+                self.assertIn("Error: ", error)
+                self.assertNotIn("correct-horse", error)
+
     def test_an_interrupted_import_is_repeated(self):
         source, other = self.snapshot(), self.snapshot("other")
         for how, code in ((signal.SIGINT, 5), (signal.SIGKILL, -9)):
@@ -388,6 +396,20 @@ class Archive(Case):
         self.assertEqual(empty.process.wait(90), 1)
         self.assertIn("refusing to begin an empty store", empty.log())
         self.tool.archive("restore", f"--data-dir={self.folder}/restored", "--to-revision=4")
+
+        # The same after a start that found an unfinished import.
+        process, release = self.stall_upload("import", self.folder / "restored")
+        process.kill()
+        release()
+        empty.launch()
+        empty.wait("a refusal", lambda: "has begun to seed" in empty.log())
+        empty.stop()
+        self.new_schema()
+        empty.url = self.url
+        empty.launch()
+        self.assertEqual(empty.process.wait(90), 1)
+        self.assertEqual(empty.log().count("refusing to begin an empty store"), 2)
+
         self.assertGreater(self.succeeds("import", self.folder / "restored")["revision"], 1_000_000_000)
         d = self.archiving("d")
         write(d, "6")

@@ -275,6 +275,10 @@ class Outages(Case):
         relay.cut()
         self.check_unready(a, "PostgreSQL")
         self.check_reports(a, "PostgreSQL")
+        # A snapshot would lack the writes of other instances.
+        snapshot = a.http("/v3/maintenance/snapshot", {})[1]
+        self.assertIn("PostgreSQL", snapshot)
+        self.assertNotIn("blob", snapshot)
         self.assertEqual(a.stop(), 0)
         a.launch()
         a.wait("the directory is open", lambda: a.http("/version")[0] == 200)
@@ -407,6 +411,18 @@ class Seeding(Case):
         self.assertIn("the replication log is not empty", self.exits(self.new(data_dir=b.root / "back")))
         self.log_name += "2"
         self.assertEqual(self.start(data_dir=b.root / "back").get("key"), encoded("newer"))
+
+    def test_etcd_on_the_directory_again_does_not_replace_the_seed(self):
+        etcd = self.enterContext(server.Server(server.ETCD_3_5))
+        etcd.put("key", "seed")
+        etcd.stop()
+        shutil.copytree(etcd.data_dir / "member/wal", etcd.root / "wal")
+        a = self.start("a", data_dir=etcd.data_dir)
+        a.put("key", "later")
+        a.stop()
+        shutil.copytree(etcd.root / "wal", etcd.data_dir / "member/wal")
+        self.assertIn("it was changed without the log", self.exits(a))
+        self.assertEqual(self.start("b").get("key"), encoded("later"))
 
     def test_a_member_of_a_cluster_does_not(self):
         with cluster.Cluster([STRATAD] * 2) as raft:

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "cmd/daemon/flags/secrets.h"
 #include "cmd/line/numbers.h"
+#include "cmd/line/password.h"
 #include "cmd/text/strings.h"
 
 namespace strata::daemon {
@@ -23,8 +23,8 @@ FlagError Refused(std::string text) { return {1, std::move(text)}; }
 
 std::string InvalidValue(const std::string& value, const std::string& what,
                          const Status& status) {
-  return "invalid value " + Quoted(WithoutPassword(value)) + " for " + what +
-         ": " + status.message();
+  return "invalid value " + Quoted(line::WithoutPassword(value)) + " for " +
+         what + ": " + status.message();
 }
 
 // Parses a YAML integer: Go's notations, and forms such as 8e9.
@@ -60,7 +60,7 @@ Status SetFlag(line::Flag* flag, const std::string& what,
   flag->has_value = flag->has_value || !value.empty();
   if (flag->kind == line::Kind::kText && value.ends_with('\r')) {
     warnings->push_back("the value of " + what + " is " +
-                        Quoted(WithoutPassword(value)) +
+                        Quoted(line::WithoutPassword(value)) +
                         ": it comes from a file with Windows line endings");
   }
   return flag->set(flag->Normalized(value));
@@ -78,7 +78,7 @@ FlagError SetFromArguments(const std::vector<std::string>& arguments,
     const std::string& argument = arguments[i];
     const size_t dashes = argument.starts_with("--") ? 2 : 1;
     if (!argument.starts_with('-') || argument.size() == dashes) {
-      return Refused("'" + WithoutPassword(argument) +
+      return Refused("'" + line::WithoutPassword(argument) +
                      "' is not a valid flag. " + std::string(kSeeHelp));
     }
     const size_t equals = argument.find('=');
@@ -88,7 +88,7 @@ FlagError SetFromArguments(const std::vector<std::string>& arguments,
     if (flag == nullptr) {
       const std::string nearest = text::Nearest(name, flags->Names());
       return Usage(
-          "flag provided but not defined: -" + WithoutPassword(name) +
+          "flag provided but not defined: -" + line::WithoutPassword(name) +
           (nearest.empty() ? "" : "\nDid you mean --" + nearest + "?"));
     }
     std::string value = "true";

@@ -100,6 +100,7 @@ void Appender::Send() {
           }
         }
         Send();
+        context_->on_grown(thread_.busy() ? nullptr : &thread_);
       });
 }
 

@@ -41,6 +41,8 @@ class Appender {
   // Gives up the entries whose deadline has passed.
   void Expire();
 
+  // Whether an entry has been sent and is not applied yet.
+  bool has_sent() const { return !sent_.empty(); }
   uint64_t writer() const { return writer_; }    // any thread
   uint64_t pending() const { return pending_; }  // any thread
   void Join() { thread_.Join(); }

@@ -17,6 +17,10 @@ namespace {
 constexpr Duration kReadWait = std::chrono::milliseconds(500);
 // A Read that returns nothing sooner than this has not waited.
 constexpr Duration kShortestWait = std::chrono::milliseconds(5);
+// After a write of its own, the follower waits this long for another before it
+// reads on its thread. The appender's thread then reads the entry that it has
+// appended, which saves a thread switch.
+constexpr Duration kNextWriteWait = std::chrono::milliseconds(2);
 // An idle instance notices this soon that the log has been replaced.
 constexpr Duration kVerifyInterval = std::chrono::seconds(2);
 // Pauses after errors: of an unreachable log, of an invalid one, and of a
@@ -27,12 +31,14 @@ constexpr Duration kFetchPause = std::chrono::seconds(10);
 
 }  // namespace
 
-void LogFollower::Poll() {
+void LogFollower::Poll(CallThread* idle) {
   const Time now = context_->loop->Now();
-  if (thread_.busy() || installing_ || now < retry_at_) return;
+  if (reading_ || thread_.busy() || installing_ || now < retry_at_) return;
   if (!context_->CanApply()) return;
   const LogState& state = context_->state;
   const bool healthy = context_->trouble.ok();
+  if (!healthy) idle = nullptr;
+  const bool waits = healthy && idle == nullptr;
   const ReadPlan plan = {
       .index = state.index(),
       .writer = state.last_writer(),
@@ -40,17 +46,35 @@ void LogFollower::Poll() {
       .verify = !healthy || now - verified_at_ >= kVerifyInterval,
       .vouched_for = vouched_for_ == state.index(),
       .own_writer = appender_->writer(),
-      .wait = healthy ? kReadWait : Duration::zero()};
+      .wait = waits ? kReadWait : Duration::zero()};
   if (plan.verify) verified_at_ = now;
   // Trouble that is found during this read is cleared only by the next.
-  thread_.Run([log = &context_->log, plan] { return ReadEntries(log, plan); },
-              [this, healthy, now](ReadOutcome outcome) {
+  CallThread* const thread = idle == nullptr ? &thread_ : idle;
+  reading_ = true;
+  thread->Run([log = &context_->log, plan] { return ReadEntries(log, plan); },
+              [this, healthy, waits, now](ReadOutcome outcome) {
+                reading_ = false;
                 // Otherwise a plug-in that never waits is called in a loop.
-                if (healthy && outcome.entries.empty()) {
+                if (waits && outcome.entries.empty()) {
                   retry_at_ = now + kShortestWait;
                 }
                 OnRead(/*verified=*/!healthy, std::move(outcome));
               });
+}
+
+// While writes keep coming, the timer moves instead of polling.
+void LogFollower::PollAfter(Duration delay) {
+  if (timer_) return;
+  timer_ = context_->loop->After(delay, [this] {
+    timer_.reset();
+    const Duration left =
+        applied_own_at_ + kNextWriteWait - context_->loop->Now();
+    left > Duration::zero() ? PollAfter(left) : Poll();
+  });
+}
+
+void LogFollower::Stop() {
+  if (timer_) context_->loop->Cancel(*timer_);
 }
 
 void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
@@ -70,8 +94,15 @@ void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
   if (std::exchange(reported_, false)) {
     context_->logger->Info("the replication log is available again");
   }
-  Poll();
   barrier_->Answer();
+  if (!outcome.entries.empty() && !appender_->has_sent() &&
+      !barrier_->is_behind() &&
+      outcome.entries.back().header.writer == appender_->writer()) {
+    applied_own_at_ = context_->loop->Now();
+    PollAfter(kNextWriteWait);
+  } else {
+    Poll();
+  }
   appender_->Send();
 }
 

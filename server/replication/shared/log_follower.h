@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
 
 #include <future>
+#include <optional>
 
 #include "base/status.h"
 #include "server/replication/shared/appender.h"
@@ -25,14 +26,18 @@ class LogFollower {
         leases_(leases),
         thread_(context, "strata-follow") {}
 
-  // Starts the next read, if it is due.
-  void Poll();
+  // Starts the next read, if it is due. On `idle`, if given, it does not wait
+  // for entries.
+  void Poll(CallThread* idle = nullptr);
+  // Cancels the timer.
+  void Stop();
   // Waits for the read or the installation in progress. Not on the loop.
   // REQUIRES: the context has stopped.
   void Join();
 
  private:
   void OnRead(bool verified, ReadOutcome outcome);
+  void PollAfter(Duration delay);
   Status Apply(ReadEntry* read);
   void Fetch();
   void OnFetched(const StatusOr<LogState>& fetched);
@@ -44,6 +49,9 @@ class LogFollower {
   ReadBarrier* const barrier_;
   SharedLeases* const leases_;
 
+  bool reading_ = false;
+  Time applied_own_at_ = {};
+  std::optional<Loop::TimerId> timer_;  // of PollAfter
   Time retry_at_ = {};
   Time verified_at_ = {};
   LogIndex vouched_for_;   // see ReadPlan

@@ -51,6 +51,7 @@ void ReadBarrier::Confirm(LogIndex applied_before,
     confirmed_.push_back(std::move(read));
   }
   Answer();
+  if (is_behind()) context_->on_grown(nullptr);
 }
 
 void ReadBarrier::Answer() {

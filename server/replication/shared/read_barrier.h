@@ -25,6 +25,8 @@ class ReadBarrier {
   void Add(const Done& done);
   // Answers the reads whose index is applied.
   void Answer();
+  // Whether a read waits for entries to be applied.
+  bool is_behind() const { return !confirmed_.empty(); }
   // Fails the reads whose deadline is not after `time`.
   void Fail(const Status& why, Time time = Time::max());
   void Join() { thread_.Join(); }

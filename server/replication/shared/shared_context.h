@@ -13,6 +13,7 @@
 #include "base/etcd_errors.h"
 #include "base/limits.h"
 #include "base/loop.h"
+#include "base/loop/combining_loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
@@ -47,6 +48,8 @@ struct SharedDeps {
   // Is called when the instance has lost the log.
   std::function<void()> wake_watchers = nullptr;
 };
+
+class CallThread;
 
 // The state that the parts of a SharedReplicator have in common. Bound to the
 // node's loop, except where noted.
@@ -133,6 +136,9 @@ class SharedContext {
   bool stopped = false;
   // If set, is called for each entry that has taken effect.
   std::function<void(const Envelope&)> on_applied;
+  // Says that the log has entries to apply. `idle` may be null, or a thread
+  // that is awake and has nothing to do.
+  std::function<void(CallThread* idle)> on_grown;
 
  private:
   struct Reported {
@@ -165,9 +171,12 @@ class CallThread {
     thread_->Post([this, work = std::move(work), done = std::move(done)] {
       // Shared only because a std::function must be copyable.
       const auto result = std::make_shared<decltype(work())>(work());
-      context_->loop->Post([this, done, result] {
-        busy_ = false;
-        if (!context_->stopped) done(std::move(*result));
+      // Running the loop here saves a thread switch.
+      RunAfter(context_->loop, [&] {
+        context_->loop->Post([this, done, result] {
+          busy_ = false;
+          if (!context_->stopped) done(std::move(*result));
+        });
       });
     });
   }

@@ -82,12 +82,17 @@ StatusOr<DataDir> SharedDirOpener::Open(
   RETURN_IF_ERROR(Lock());
   RETURN_IF_ERROR(world_.env->MakeDirs(paths_.snap));
   RETURN_IF_ERROR(RemoveFetched(world_.env, paths_.snap));
-  RETURN_IF_ERROR(OpenDatabase());
+  // A copy that fails leaves no database, so the directory still counts as
+  // empty.
+  TableRows meta;
+  if (standalone || world_.env->Exists(paths_.database)) {
+    RETURN_IF_ERROR(OpenDatabase());
+    ASSIGN_OR_RETURN(meta, List(engine::Table::kMeta));
+  }
   if (standalone) {
     RETURN_IF_ERROR(Seed());
-  } else {
-    ASSIGN_OR_RETURN(const TableRows meta, List(engine::Table::kMeta));
-    if (meta.empty()) RETURN_IF_ERROR(Copy());
+  } else if (meta.empty()) {
+    RETURN_IF_ERROR(Copy());
   }
   RETURN_IF_ERROR(Describe());
   return std::move(dir_);
@@ -195,6 +200,7 @@ Status SharedDirOpener::Copy() {
                          "an instance used it. Empty it again");
   }
   RETURN_IF_ERROR(Level::OfClusterVersion(first.payload).status());
+  if (dir_.backend == nullptr) RETURN_IF_ERROR(OpenDatabase());
   engine::Batch batch;
   batch.Put(engine::Table::kCluster, "clusterVersion", first.payload);
   return WriteFirstState(first.header.writer, std::move(batch));
@@ -213,6 +219,11 @@ Status SharedDirOpener::Seed() {
   const uint64_t self = dir_.member.value();
   const StatusOr<LogState> state = LoadState();
   const bool rewritten = state.ok() && state->log_id() == self;
+  // The seed removed the WAL before any later entry, so etcd has run here
+  // since.
+  if (rewritten && state->index() > LogIndex(1)) {
+    return WrongLogError("it was changed without the log");
+  }
   const StatusOr<FirstEntry> first = BeginLog(
       {.kind = Envelope::Kind::kSeed, .writer = self, .sequence = 1}, "");
   const bool trimmed = first.status().code() == Code::kOutOfRange;

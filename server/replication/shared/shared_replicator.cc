@@ -56,6 +56,7 @@ SharedReplicator::SharedReplicator(SharedDeps deps, LogState state)
       follower_(&context_, &appender_, &barrier_, &leases_),
       trimmer_(&context_, &appender_),
       leader_thread_(&context_, "strata-leader") {
+  context_.on_grown = [this](CallThread* idle) { follower_.Poll(idle); };
   EntryObserver* const observer = context_.deps.world->observer;
   if (observer != nullptr) observer->OnSharedLog(&ids_);
   if (context_.deps.options->announce) roster_.emplace(&context_, &appender_);
@@ -199,6 +200,7 @@ void SharedReplicator::Stop() {
   context_.loop->Post([&] {
     context_.stopped = true;
     *ticking_ = false;
+    follower_.Stop();
     appender_.Fail(errors::Stopped(), /*all=*/true);
     barrier_.Fail(errors::Stopped());
     stopped.set_value();

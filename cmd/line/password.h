@@ -1,0 +1,20 @@
+#ifndef STRATA_CMD_LINE_PASSWORD_H_
+#define STRATA_CMD_LINE_PASSWORD_H_
+
+#include <string>
+
+// Keeps a password that has reached the wrong flag or argument out of errors.
+namespace strata::line {
+
+inline constexpr char kHiddenValue[] = "(hidden)";
+
+// `text`, or kHiddenValue if it looks like a connection string or URL with a
+// password.
+std::string WithoutPassword(const std::string& text);
+
+// The same for each word of `message`.
+std::string WithoutPasswords(const std::string& message);
+
+}  // namespace strata::line
+
+#endif  // STRATA_CMD_LINE_PASSWORD_H_

@@ -1,0 +1,26 @@
+#ifndef STRATA_PLUGINS_POSTGRES_EXIT_H_
+#define STRATA_PLUGINS_POSTGRES_EXIT_H_
+
+#include <memory>
+
+#include "plugins/postgres/system.h"
+
+// exit() frees OpenSSL's state while other threads still run, and one that is
+// then in libpq crashes. So the plug-ins disconnect before that.
+namespace strata::postgres {
+
+class Disconnectable {
+ public:
+  virtual ~Disconnectable() = default;
+
+  // Ends the calls in progress and closes the connections for good. Gives up at
+  // `deadline`.
+  virtual void Disconnect(Deadline deadline) = 0;
+};
+
+// Disconnects `plugin` when the program exits, or now if it is exiting.
+void DisconnectAtExit(const std::shared_ptr<Disconnectable>& plugin);
+
+}  // namespace strata::postgres
+
+#endif  // STRATA_PLUGINS_POSTGRES_EXIT_H_
