@@ -25,7 +25,8 @@ from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOP / "bench"), str(TOP / "tests/harness")]
-shared: Any = importlib.import_module("server_compare")
+shared: Any = importlib.import_module("server_process")
+tables: Any = importlib.import_module("tables")
 gateway: Any = importlib.import_module("gateway")
 
 USERS = 20
@@ -120,7 +121,7 @@ class Comparison:
         for what in dict.fromkeys(what for what, _ in self.samples):
             values = [statistics.median(self.samples[what, server]) for server in ("strata", "etcd")]
             rows.append([what, *(f"{value:,.1f}" for value in values)])
-        return str(shared.table(rows, ["", "strata", "etcd"]))
+        return str(tables.table(rows, ["", "strata", "etcd"]))
 
 
 def main() -> None:

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What one member does beside serving puts: a snapshot of a large store, leases
 that end together, renewals, and etcdctl's own check. Measures etcd and stratad in
-turn, prints a table of targets, and writes .cache/bench/DATE-member.{md,json,html}.
+turn, prints a table of targets, and writes .cache/bench/DATE-member.{md,json}.
 
   bazel build -c opt //cmd:stratad //bench:server_bench //bench:lease_bench
   bench/member.py                      # eight minutes
@@ -13,6 +13,7 @@ machine's load: compare within a run only.
 import argparse
 import datetime
 import json
+import os
 import pathlib
 import re
 import shutil
@@ -21,22 +22,55 @@ import sys
 import tempfile
 import time
 
-import million
-import plots
-import server_compare as base
+import server_process as base
+from tables import table
 
 TOP = base.TOP
 PARTS = ["snapshot", "expire", "keep-alive", "check"]
 VALUE_BYTES, STORE_BYTES = 1000, 10**9
 LEASES_ENDING, LEASES_RENEWED, LEASE_SECONDS = 10_000, 50_000, 15
 CHECKED_KEYS = 10_000  # to which puts go where the store's size is not the point
+KEY_BYTES, PUTS_PER_SECOND, TIMELINE_SECONDS = 32, 4000, 0.25
 QUOTA = "--quota-backend-bytes=8000000000"
 
 
-class Run(million.Run):
+def new_member(name, binary, flags, directory):
+    address = f"127.0.0.1:{base.free_port()}"
+    member = base.Process([binary, *base.member_flags(directory, address), *flags], address, directory)
+    member.name = name
+    return member
+
+
+class Run:
+    def __init__(self, args):
+        self.args = args
+        self.found = {}  # server -> result -> number
+        self.timelines = {}  # server -> slowest put of each interval, us
+
+    def bench(self, member, op, *flags, keys=None):
+        done = subprocess.run(self.bench_command(member, op, flags, keys), capture_output=True, text=True)
+        if done.returncode:
+            raise SystemExit(f"{member.name} {op}: {done.stderr}")
+        return json.loads(done.stdout)
+
+    def load(self, member, op, *flags, keys=None):
+        """As fast as it can, to the end."""
+        return self.bench(member, op, "--outstanding=512", "--connections=32", "--warm-up-ms=0",
+                          "--duration-ms=3600000", *flags, keys=keys)
+
+    def ctl(self, member, *command):
+        done = subprocess.run([self.args.etcdctl, f"--endpoints={member.address}", "--command-timeout=3600s", *command],
+                              capture_output=True, text=True, env={**os.environ, "ETCDCTL_API": "3"})
+        if done.returncode:
+            raise SystemExit(f"{member.name}: etcdctl {' '.join(command)}: {done.stderr}")
+        return done.stdout
+
+    def revision(self, member):
+        return json.loads(self.ctl(member, "get", "none", "-w", "json"))["header"]["revision"]
+
     def bench_command(self, member, op, flags, keys=None):
         return [self.args.bench, f"--op={op}", f"--target={member.address}", f"--keys={keys or self.args.keys}",
-                f"--key-bytes={million.KEY_BYTES}", f"--value-bytes={VALUE_BYTES}",
+                f"--key-bytes={KEY_BYTES}", f"--value-bytes={VALUE_BYTES}",
                 f"--server-pid={member.process.pid}", *flags]
 
     def lease_command(self, member, op, leases, *flags):
@@ -47,7 +81,7 @@ class Run(million.Run):
         """The latencies of steady puts while `work` is done, and its result."""
         flags = [f"--rate={self.args.rate}", "--outstanding=256", "--connections=8", "--warm-up-ms=200",
                  "--until-input-ends", "--seed=7", "--keep-going",
-                 f"--timeline-ms={int(million.TIMELINE_SECONDS * 1000)}"]
+                 f"--timeline-ms={int(TIMELINE_SECONDS * 1000)}"]
         with subprocess.Popen(self.bench_command(member, "put", flags), stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as puts:
             try:
@@ -92,18 +126,12 @@ class Run(million.Run):
         peer = f"http://127.0.0.1:{base.free_port()}"
         self.ctl(member, "snapshot", "restore", str(saved), f"--data-dir={directory}", "--name=default",
                  f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
-        restored = million.Member("restored", self.args.etcd, ["--logger=zap", "--log-level=error", QUOTA],
-                                  self.args.scratch)
-        restored.command = [part if not part.startswith("--data-dir=") else f"--data-dir={directory}"
-                            for part in restored.command]
-        restored.start()
-        try:
+        flags = ["--logger=zap", "--log-level=error", QUOTA]
+        with new_member("restored", self.args.etcd, flags, directory) as restored:
             self.wait(restored)
             revision = self.revision(restored)
             return int(revision == status["revision"]
                        and self.content(restored, revision) == self.content(member, revision))
-        finally:
-            restored.remove()
 
     def content(self, member, revision):
         """Hash and number of the keys at a revision."""
@@ -169,15 +197,12 @@ class Run(million.Run):
     # --- all of them ---
 
     def measure(self, part, name, binary, flags):
-        member = million.Member(name, binary, flags, self.args.scratch)
+        directory = tempfile.mkdtemp(prefix="strata-member-", dir=self.args.scratch)
         self.found.setdefault(name, {})
-        try:
-            member.start()
+        with new_member(name, binary, flags, directory) as member:
             self.wait(member)
             {"snapshot": self.snapshot, "expire": self.expire, "keep-alive": self.keep_alive,
              "check": self.check}[part](member)
-        finally:
-            member.remove()
         base.settle()
         print(f"{part} of {name} done", file=sys.stderr, flush=True)
 
@@ -210,14 +235,14 @@ class Run(million.Run):
         names = list(dict.fromkeys(name for found in self.found.values() for name in found))
         rows = [(name, *(f"{found[name]:,.3f}" if name in found else "" for found in self.found.values()))
                 for name in names]
-        return base.table(rows, ["result", *self.found])
+        return table(rows, ["result", *self.found])
 
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS)
     parser.add_argument("--scale", type=float, default=1)
-    parser.add_argument("--rate", type=int, default=million.PUTS_PER_SECOND, help="puts per second during the work")
+    parser.add_argument("--rate", type=int, default=PUTS_PER_SECOND, help="puts per second during the work")
     parser.add_argument("--seconds", type=float, default=10, help="of puts alone, and of renewals")
     parser.add_argument("--check-load", choices=["s", "m", "l", "xl"], default="s")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
@@ -262,7 +287,7 @@ def main():
         met = list(run.targets()) if "strata" in run.found else []
         targets += met
         verdicts = [(what, f"{ours:.2f}", f"{asked:.2f}", "PASS" if good else "MISS") for what, ours, asked, good in met]
-        text += ["", f"## {part}", "", base.table(verdicts, ["target", "measured", "required", ""]), "", run.figures()]
+        text += ["", f"## {part}", "", table(verdicts, ["target", "measured", "required", ""]), "", run.figures()]
     text = "\n".join(text) + "\n"
     print(text)
     args.out.mkdir(parents=True, exist_ok=True)
@@ -272,11 +297,8 @@ def main():
                         for name, value in found.get(server, {}).items()} for server, _, _ in members}
     result = {**about, "title": "Snapshots and leases under load", "figures": {server: found for server, found in figures.items() if found},
               "targets": [target[:3] for target in targets], "timelines": run.timelines,
-              "timeline_step_s": million.TIMELINE_SECONDS, "timeline_title": "Puts while a snapshot is taken",
-              "timeline_note": f"The slowest of {args.rate:,} puts a second in each stretch, by the second."}
+              "timeline_step_s": TIMELINE_SECONDS}
     stem.with_suffix(".json").write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
-    if run.timelines:
-        stem.with_suffix(".html").write_text(plots.make_page(result), encoding="utf-8")
 
 
 if __name__ == "__main__":

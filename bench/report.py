@@ -5,45 +5,28 @@
   make bench ARGS=--write              # also write them into the page, and the headline into README.md
   make bench ARGS='--only kubernetes'  # one section
   make bench ARGS='--etcd PATH'        # compare with another etcd than 3.5
-  make bench ARGS=--micro              # instead: the microbenchmarks and server_compare.py
+  make bench ARGS=--micro              # instead: the microbenchmarks, and stratabench's db_bench and sweep
 
 Run it on an idle machine, and compare results only within one run. stratabench's own
 reports are in stratabench.log in --out.
 """
 import argparse
 import datetime
-import importlib
 import os
 import pathlib
-import statistics
 import subprocess
 import sys
 from collections.abc import Callable
-from typing import Any
 
 import backup_table
 import embedded_table
 import postgres_compare
-from server_tables import ServerTables, servers
-from tables import table
-
-# These scripts have no type annotations.
-single: Any = importlib.import_module("server_compare")
-three: Any = importlib.import_module("cluster_compare")
+import server_process
+from server_tables import ServerTables, stratabench
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PAGE = TOP / "docs/benchmarks.md"
 README = TOP / "README.md"
-
-
-def failover(args: argparse.Namespace) -> str:
-    gaps = []
-    for binary in servers(args).values():
-        with three.three(binary, False) as cluster:
-            gaps.append([three.death(cluster) for _ in range(args.failovers)])
-    rows = [["Median, s", *(f"{statistics.median(times):.2f}" for times in gaps)],
-            ["Longest, s", *(f"{max(times):.2f}" for times in gaps)]]
-    return table(rows, [f"Time without writes (n = {args.failovers})", *servers(args)])
 
 
 def etcd_version(args: argparse.Namespace) -> str:
@@ -54,11 +37,10 @@ def etcd_version(args: argparse.Namespace) -> str:
 
 
 def setup(args: argparse.Namespace) -> str:
-    machine = single.machine()
-    disk = single.Comparison(args)
-    disk.disk()
+    machine = server_process.machine()
+    disk, = stratabench(args, "disk", "--rounds=1", f"--duration={3 * args.seconds}s").values()
     rows = [("Date", f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}"), ("Machine", machine),
-            ("Disk", f"512-byte write and fdatasync: {disk.median('disk', 'fdatasync', 1, 'p50_us'):,.0f} µs"),
+            ("Disk", f"2,300-byte overwrite and fdatasync: {disk['log sync p50']:,.0f} µs"),
             ("Load", f"{args.keys:,} keys; {args.rounds} × {args.seconds:g} s for each row"),
             ("etcd", etcd_version(args)), ("Note", args.note)]
     return "\n".join(f"- {name}: {value}" for name, value in rows if value)
@@ -67,11 +49,11 @@ def setup(args: argparse.Namespace) -> str:
 # By the name of their markers in the page.
 SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "setup": lambda tables: setup(tables.args),
-    "goals": ServerTables.goals,
+    "cost": ServerTables.cost,
     "kubernetes": ServerTables.kubernetes,
     "one member": ServerTables.one_member,
     "three members": ServerTables.three_members,
-    "failover": lambda tables: failover(tables.args),
+    "failover": ServerTables.failover,
     "large store": ServerTables.large_store,
     "backup": lambda tables: backup_table.measure(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
@@ -90,9 +72,16 @@ def write_section(path: pathlib.Path, name: str, text: str) -> None:
 
 def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    single.add_arguments(parser)
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=float, default=1)
+    parser.add_argument("--keys", type=int, default=10_000)
+    parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
+    parser.add_argument("--echo", default=str(TOP / "bazel-bin/bench/echo_server"))
+    parser.add_argument("--etcd", default=server_process.ETCD, help="'' to leave it out")
+    parser.add_argument("--scratch", help="a directory on the disk to be measured; default: TMPDIR")
+    parser.add_argument("--note", default="", help="what a reader of the results should know")
+    parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
     postgres_compare.add_arguments(parser)
-    parser.set_defaults(seconds=1, keys=10_000)
     parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
     parser.add_argument("--stratautl", default=str(TOP / "bazel-bin/cmd/stratautl"))
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")

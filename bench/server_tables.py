@@ -19,10 +19,10 @@ def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
         output = pathlib.Path(folder, "report.json")
         command = [args.stratabench, *words, f"--json={output}"]
         if not any(word.startswith("--endpoints") for word in words):
-            command.append(f"--dir={folder}")
+            command.append(folder if words[0] == "disk" else f"--dir={folder}")
         done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
-        # Status 2 is a result: no step of a search has passed.
-        if done.returncode and not (done.returncode == 2 and "--find-max" in words):
+        # Status 2 is a result: no step of a search has passed, or the disk is slow.
+        if done.returncode and not (done.returncode == 2 and ("--find-max" in words or words[0] == "disk")):
             raise SystemExit(f"{' '.join(command)} exited with status {done.returncode}\n{done.stdout}")
         report = json.loads(output.read_text(encoding="utf-8"))
     with open(args.out / "stratabench.log", "a", encoding="utf-8") as log:
@@ -61,15 +61,14 @@ class Load:
         return f"{self.request}{size}, {self.in_flight}" + (", TLS" if self.tls else "")
 
 
-# Title, load, metric, and the most of etcd's result that Strata's may be.
-GOALS = [("CPU time, µs: put", Load("put"), "CPU time", 0.2),
-         ("CPU time, µs: get", Load("get"), "CPU time", 0.2),
-         ("CPU time, µs: put, three members", Load("put", 3), "CPU time", 0.2),
-         ("CPU time, µs: get, three members", Load("get", 3), "CPU time", 0.3),
-         ("CPU time, µs: 10 KB put, three members", Load("put", 3, value_bytes=10_000), "CPU time", 0.2),
-         ("Bytes written: put", Load("put"), "written", 1.0),
-         ("Bytes written: put, three members", Load("put", 3), "written", 1.0)]
-NODES_GOAL = 5
+# Title, load and metric.
+COSTS = [("CPU time, µs: put", Load("put"), "CPU time"),
+         ("CPU time, µs: get", Load("get"), "CPU time"),
+         ("CPU time, µs: put, three members", Load("put", 3), "CPU time"),
+         ("CPU time, µs: get, three members", Load("get", 3), "CPU time"),
+         ("CPU time, µs: 10 KB put, three members", Load("put", 3, value_bytes=10_000), "CPU time"),
+         ("Bytes written: put", Load("put"), "written"),
+         ("Bytes written: put, three members", Load("put", 3), "written")]
 
 
 class ServerTables:
@@ -83,7 +82,7 @@ class ServerTables:
     def measure(self, load: Load) -> dict[str, dict[str, float]]:
         if load not in self.loads:
             args = self.args
-            floor = {"echo": args.echo} if any(load == goal[1] for goal in GOALS) else {}
+            floor = {"echo": args.echo} if any(load == cost[1] for cost in COSTS) else {}
             results = stratabench(
                 args, "run", load.request, *server_flags(servers(args) | floor), f"--members={load.members}",
                 f"--client={load.client}", f"--concurrency={load.in_flight}", f"--value-size={load.value_bytes}",
@@ -123,15 +122,15 @@ class ServerTables:
                                 Load("put", 3, value_bytes=10_000), Load("put", 3, tls=True),
                                 Load("put", 3, client="strata")])
 
-    def goals(self) -> str:
+    def cost(self) -> str:
         rows = []
-        for title, load, metric, limit in GOALS:
+        for title, load, metric in COSTS:
             found = {name: metrics[metric] for name, metrics in self.measure(load).items()}
             # The floor of the bytes written is one copy of the value on each member.
             floor = found["echo"] if metric == "CPU time" else load.value_bytes * load.members
             peer = [number(found["etcd"]), f"{found['Strata'] / found['etcd']:.2f}"] if found.get("etcd") else ["-"] * 2
-            rows.append([title, number(found["Strata"]), *peer, f"≤{limit:g}", number(floor)])
-        return table(rows, ["Per request, stock client", "Strata", "etcd", "Ratio", "Goal", "Floor"])
+            rows.append([title, number(found["Strata"]), *peer, number(floor)])
+        return table(rows, ["Per request, stock client", "Strata", "etcd", "Ratio", "Floor"])
 
     def kubernetes(self) -> str:
         def cells(found: dict[str, float] | None) -> list[str]:
@@ -145,8 +144,17 @@ class ServerTables:
             found = self.search(members)
             theirs = found.get("etcd", {}).get("nodes")
             rows.append([title, *cells(found["Strata"]), *cells(found.get("etcd")),
-                         f"{found['Strata']['nodes'] / theirs:.1f}" if theirs else "-", f"≥{NODES_GOAL}"])
-        return table(rows, ["Most nodes, Strata's client", "Strata", "Failed at", "etcd", "Failed at", "Ratio", "Goal"])
+                         f"{found['Strata']['nodes'] / theirs:.1f}" if theirs else "-"])
+        return table(rows, ["Most nodes, Strata's client", "Strata", "Failed at", "etcd", "Failed at", "Ratio"])
+
+    def failover(self) -> str:
+        args = self.args
+        report = stratabench_report(args, "run", "failover", *server_flags(servers(args)), "--members=3",
+                                    "--client=grpc", f"--rounds={args.failovers}")
+        gaps = {row["target"]: row["metrics"]["time without writes"] for row in report["summary"]}
+        rows = [[title, *(f"{gaps[name][statistic]:.2f}" for name in servers(args))]
+                for title, statistic in (("Median, s", "median"), ("Longest, s", "max"))]
+        return table(rows, [f"Time without writes (n = {args.failovers})", *servers(args)])
 
     def large_store(self) -> str:
         args = self.args

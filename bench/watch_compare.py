@@ -16,8 +16,7 @@ import subprocess
 import sys
 import tempfile
 
-import server_compare as common
-from cluster_compare import ETCD
+import server_process as common
 from tables import table
 
 BENCH = common.TOP / "bazel-bin/bench/watch_bench"
@@ -83,7 +82,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=1)
     parser.add_argument("--scale", type=float, default=1)
-    parser.add_argument("--etcd", default=ETCD)
+    parser.add_argument("--etcd", default=common.ETCD)
     parser.add_argument("--stratad", default=str(STRATAD))
     parser.add_argument("--cases", nargs="*")
     parser.add_argument("--json", help="a file for all results")

@@ -263,8 +263,12 @@ void Cluster::CountKeys(int64_t added, size_t key_bytes) {
   if (!spec_.servers) reserved_bytes_ += added * SpaceForKey(key_bytes);
 }
 
-StatusOr<std::unique_ptr<Caller>> Cluster::NewCaller(uint32_t in_flight) const {
+StatusOr<std::unique_ptr<Caller>> Cluster::NewCaller(
+    uint32_t in_flight, std::optional<size_t> skipped) const {
   CallerOptions options = spec_.caller;
+  if (skipped.has_value())
+    options.cluster.endpoints.erase(options.cluster.endpoints.begin() +
+                                    static_cast<ptrdiff_t>(*skipped));
   const size_t endpoints = options.cluster.endpoints.size();
   const size_t connections = spec_.connections != 0
                                  ? spec_.connections

@@ -51,8 +51,10 @@ class Cluster {
   bool is_echo() const { return spec_.servers && spec_.servers->is_echo(); }
   Duration timeout() const { return spec_.caller.cluster.call_timeout; }
 
-  // For a load with at most `in_flight` requests. Thread-safe.
-  StatusOr<std::unique_ptr<Caller>> NewCaller(uint32_t in_flight) const;
+  // For a load with at most `in_flight` requests, to all endpoints but the one
+  // at index `skipped`. Thread-safe.
+  StatusOr<std::unique_ptr<Caller>> NewCaller(
+      uint32_t in_flight, std::optional<size_t> skipped = {}) const;
   // A blocking request that is not part of the load.
   StatusOr<std::string> Call(std::string_view method, std::string request,
                              const client::CallSettings& terms = {});
@@ -62,6 +64,8 @@ class Cluster {
   // Reads one key at a local server, which has a second to respond.
   StatusOr<std::string> Probe(const std::string& endpoint,
                               bool serializable = false);
+  // The member's StatusResponse.
+  StatusOr<std::string> StatusOf(const std::string& endpoint);
   // Returns an ID to grant, which Close revokes. One thread at a time.
   int64_t NewLease();
 
@@ -91,7 +95,6 @@ class Cluster {
   Status AwaitEndpoint(const std::string& endpoint);
   void ReadQuota();
   std::optional<uint64_t> ReadSize();
-  StatusOr<std::string> StatusOf(const std::string& endpoint);
   void LimitForUnknownSize();
   Status QuotaError(const std::string& what) const;
   Status DeleteKeys();

@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "base/text.h"
+#include "bench/measure/format.h"
 #include "cmd/ctl/command.h"
 #include "cmd/line/process.h"
 
@@ -185,6 +186,8 @@ std::string DescribeCluster(const ClusterSpec& spec) {
     text += ", " + std::to_string(servers->members) +
             (servers->members == 1 ? " local member" : " local members") +
             (servers->tls ? " with TLS" : "");
+    if (servers->memory_limit_bytes != 0)
+      text += ", each limited to " + FormatBytes(servers->memory_limit_bytes);
   }
   if (spec.connections != 0) {
     text += "; connections: " + std::to_string(spec.connections);

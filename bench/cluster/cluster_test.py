@@ -232,6 +232,20 @@ class Measuring(Case):
             self.assertGreater(self.metrics(one)["peak memory"], 1)
             self.assertGreater(self.metrics(one)["database"] * 2**20, 6e6)
 
+    def test_a_large_store_is_counted_and_defragmented_under_a_limit(self) -> None:
+        (self.data / "cgroup.subtree_control").write_text("memory\n")  # a directory stands in for the cgroup
+        report = self.measure("run", "large", "--size=1MB", "--steps=defragment,count", "--memory-limit=1GiB",
+                              "--cgroup=data", *(f"--server={program}" for program in SERVERS.values()))
+        self.assertEqual([one["workload"] for one in report["measurements"]], ["fill", "count", "defragment"] * 2)
+        self.assertEqual([path.read_text() for path in self.data.glob("*/memory.max")], [str(2**30)] * 2)
+        self.assertEqual(len({path.read_text() for path in self.data.glob("*/cgroup.procs")}), 2)
+
+    def test_failover_includes_the_election(self) -> None:
+        report = self.measure("run", "failover", f"--server={server.ETCD_3_5}", "--members=3", "--rounds=1")
+        # etcd's followers wait for the election timeout of 1 s.
+        self.assertGreater(self.metrics(report["measurements"][0])["time without writes"], 0.5)
+        self.fails("--members 3 or more", "run", "failover", f"--server={STRATAD}")
+
     def test_the_fill_includes_its_commit(self):
         member = self.serve(flags=["--backend-batch-interval=1s"])
         report = self.measure("run", "large", "--size=2MB", f"--endpoints={member.endpoint}")
@@ -538,6 +552,7 @@ class Manual(Case):
         page = pathlib.Path(PAGE).read_text()
         (self.root / "example").write_text(re.search(r"```text\n(stratabench recording.*?)```", page, re.DOTALL)[1])
         smaller = {"kubernetes": ["--nodes=10", *SHORT, "--duration=200ms"], "large": ["--size=1kB"],
+                   "failover": ["--rounds=1"],
                    "put": ["--keys=10", *SHORT, "--duration=50ms"]}
         commands = re.findall(r"^stratabench (?!recording).*", page, re.MULTILINE)
         self.assertGreater(len(commands), 4)

@@ -6,7 +6,8 @@
 
 namespace strata::bench {
 
-// Clusters as targets of `run`, and the workloads `kubernetes` and `large`.
+// Clusters as targets of `run`, and the workloads `kubernetes`, `large` and
+// `failover`.
 RunExtension ClusterRunExtension();
 
 // Add the commands `record` and `replay`.

@@ -7,10 +7,12 @@
 #include <thread>
 #include <utility>
 
+#include "base/strings.h"
 #include "base/text.h"
 #include "bench/cluster/lister.h"
 #include "bench/cluster/messages.h"
 #include "bench/cluster/pacer.h"
+#include "client/store/codec.h"
 
 namespace strata::bench {
 namespace {
@@ -72,14 +74,32 @@ class LargeStore {
   StatusOr<Measurement> Compact() {
     const uint64_t updated = (options_.keys - 1) / kUpdatedOneIn + 1;
     RETURN_IF_ERROR(Put("updating", updated).status());
-    std::shared_future<Status> compacted = cluster_->StartCall(
-        kCompactMethod, EncodeCompact(revision_, /*physical=*/true));
-    ASSIGN_OR_RETURN(Measurement measurement, Await("compacting", [&] {
-                       return compacted.wait_for(Duration::zero()) ==
-                              std::future_status::ready;
+    return AwaitCall("compacting", kCompactMethod,
+                     EncodeCompact(revision_, /*physical=*/true));
+  }
+
+  StatusOr<Measurement> Count() {
+    constexpr uint32_t kCountOnly = 9, kCount = 4;
+    std::string request =
+        EncodeRange(cluster_->prefix(), PrefixEnd(cluster_->prefix()));
+    wire::AppendUint(&request, kCountOnly, 1);
+    StatusOr<std::string> response = std::string();
+    ASSIGN_OR_RETURN(Measurement measurement, Await("counting", [&] {
+                       response = cluster_->Call(kRangeMethod, request,
+                                                 {.is_read = true});
+                       return true;
                      }));
-    RETURN_IF_ERROR(compacted.get());
-    return measurement;
+    RETURN_IF_ERROR(response.status());
+    const auto count =
+        static_cast<uint64_t>(client::NumberIn(*response, kCount));
+    if (count == options_.keys) return measurement;
+    return DataLossError("a count returned " + std::to_string(count) + " for " +
+                         std::to_string(options_.keys) + " keys");
+  }
+
+  StatusOr<Measurement> Defragment() {
+    return AwaitCall("defragmenting", "/etcdserverpb.Maintenance/Defragment",
+                     "");
   }
 
   StatusOr<Measurement> Restart() {
@@ -138,6 +158,19 @@ class LargeStore {
     return std::move(result.measurement);
   }
 
+  StatusOr<Measurement> AwaitCall(const std::string& activity,
+                                  std::string_view method,
+                                  std::string request) {
+    const std::shared_future<Status> call =
+        cluster_->StartCall(method, std::move(request));
+    ASSIGN_OR_RETURN(Measurement measurement, Await(activity, [&] {
+                       return call.wait_for(Duration::zero()) ==
+                              std::future_status::ready;
+                     }));
+    RETURN_IF_ERROR(call.get());
+    return measurement;
+  }
+
   // Polls `done`, and samples the memory meanwhile.
   StatusOr<Measurement> Await(const std::string& activity,
                               const std::function<bool()>& done) {
@@ -174,11 +207,14 @@ struct LargeStep {
   std::string_view name;
   StatusOr<Measurement> (LargeStore::*run)();
   bool needs_local;
+  bool by_default = true;  // on local servers
 };
-constexpr std::array<LargeStep, 5> kLargeSteps = {{
+constexpr std::array<LargeStep, 7> kLargeSteps = {{
     {"fill", &LargeStore::Fill, false},
     {"list", &LargeStore::List, false},
+    {"count", &LargeStore::Count, false, false},
     {"compact", &LargeStore::Compact, false},
+    {"defragment", &LargeStore::Defragment, true, false},
     {"restart", &LargeStore::Restart, true},
     {"join", &LargeStore::Join, true},
 }};
@@ -191,7 +227,7 @@ Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local) {
     if (step == kLargeSteps.end()) {
       return InvalidArgumentError(
           "--steps: " + Quoted(name) +
-          " is not fill, list, compact, restart or join");
+          " is not fill, list, count, compact, defragment, restart or join");
     }
     if (step->needs_local && !local) {
       return InvalidArgumentError("--steps: " + name +
@@ -210,7 +246,8 @@ Status RunLargeStore(Cluster* cluster, const LargeStoreOptions& options,
   for (const LargeStep& step : kLargeSteps) {
     const bool wanted =
         options.steps.empty()
-            ? cluster->servers() != nullptr || step.name == "list"
+            ? (cluster->servers() != nullptr && step.by_default) ||
+                  step.name == "list"
             : std::ranges::count(options.steps, step.name) > 0;
     if (!wanted && step.name != "fill") continue;
     auto measurement = (store.*step.run)();

@@ -15,15 +15,15 @@ struct LargeStoreOptions {
   uint64_t keys = 0;
   uint64_t value_bytes = 0;
   uint32_t in_flight = 0;
-  // After the fill, in this order. Empty: all that local servers allow, or only
-  // "list" on other clusters.
+  // After the fill, in this order. Empty: all but "count" and "defragment" on
+  // local servers, or only "list" on other clusters.
   std::vector<std::string> steps = {};
 };
 
 // Fails on an unknown step, or on one that needs local servers.
 Status CheckLargeStoreSteps(const std::vector<std::string>& steps, bool local);
 
-// Fills a store, then lists it, compacts it, restarts a member and adds one.
+// Fills a store, and then runs the steps.
 // Appends a measurement for each finished step, with its time and the peak
 // memory.
 Status RunLargeStore(Cluster* cluster, const LargeStoreOptions& options,

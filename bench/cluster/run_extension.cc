@@ -9,6 +9,7 @@
 #include "bench/cluster/cluster_flags.h"
 #include "bench/cluster/cluster_target.h"
 #include "bench/cluster/commands.h"
+#include "bench/cluster/failover.h"
 #include "bench/cluster/kubernetes.h"
 #include "bench/cluster/large_store.h"
 #include "bench/cluster/node_search.h"
@@ -75,14 +76,14 @@ class ClusterRun {
     flags->AddSize("size", &large_bytes_,
                    "Bytes of values to write, unless --keys is given");
     flags->Add("steps", &steps_,
-               "After the fill: list, compact, restart, join (default: list "
-               "with --endpoints, all with --server)");
+               "After the fill: list, count, compact, defragment, restart, "
+               "join (default: list with --endpoints; list, compact, restart "
+               "and join with --server)");
   }
 
   StatusOr<std::vector<TargetSpec>> Targets(const Context& context,
                                             const RunOptions& options) {
-    ASSIGN_OR_RETURN(const auto specs,
-                     clusters_.Specs(options.directory, context.flags));
+    ASSIGN_OR_RETURN(const auto specs, Specs(context, options));
     const uint32_t in_flight = InFlight(options, kDefaultInFlight);
     std::vector<TargetSpec> targets;
     for (const ClusterSpec& spec : specs) {
@@ -163,12 +164,46 @@ class ClusterRun {
     return Publish(context, options.output, std::move(report));
   }
 
+  line::Outcome Failover(const Context& context, const RunOptions& options) {
+    ASSIGN_OR_RETURN(const auto specs, Specs(context, options));
+    RETURN_IF_ERROR(CheckRealClusters(specs));
+    for (const ClusterSpec& spec : specs) {
+      if (spec.servers && spec.servers->members >= 3) continue;
+      return InvalidArgumentError(
+          "failover kills a member, so it needs --server, --members 3 or more, "
+          "and no --endpoints");
+    }
+    Report report{.title = "failover", .settings = {{"load", kFailoverLoad}}};
+    const auto round = [&](const ClusterSpec& spec, Measurements* finished) {
+      ASSIGN_OR_RETURN(Measurement measurement,
+                       WithCluster(spec, context.monitor, RunFailover));
+      finished->push_back(std::move(measurement));
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(
+        RunOnClusters(context, specs, options.rounds, round, &report));
+    return Publish(context, options.output, std::move(report));
+  }
+
  private:
   using Measurements = std::vector<Measurement>;
 
   static uint32_t InFlight(const RunOptions& options, uint32_t otherwise) {
     return options.drive.concurrency != 0 ? options.drive.concurrency
                                           : otherwise;
+  }
+
+  StatusOr<std::vector<ClusterSpec>> Specs(const Context& context,
+                                           const RunOptions& options) {
+    ASSIGN_OR_RETURN(auto specs,
+                     clusters_.Specs(options.directory, context.flags));
+    for (ClusterSpec& spec : specs) {
+      if (!spec.servers || options.memory_limit_bytes == 0) continue;
+      context.flags->Use({"memory-limit", "cgroup"});
+      spec.servers->memory_limit_bytes = options.memory_limit_bytes;
+      spec.servers->cgroup = options.cgroup;
+    }
+    return specs;
   }
 
   // For `compare`, which derives the same text from older reports.
@@ -201,8 +236,7 @@ class ClusterRun {
           "--compact-every must be 0 or at least 100ms");
     }
     if (!flags_->Given("rounds")) options->rounds = 1;
-    ASSIGN_OR_RETURN(auto specs,
-                     clusters_.Specs(options->directory, context.flags));
+    ASSIGN_OR_RETURN(auto specs, Specs(context, *options));
     RETURN_IF_ERROR(CheckRealClusters(specs));
     for (const ClusterSpec& spec : specs) {
       RETURN_IF_ERROR(CheckLargeStoreSteps(steps_, spec.servers.has_value()));
@@ -322,16 +356,19 @@ RunExtension ClusterRunExtension() {
           [run](const Context& context, const RunOptions& options) {
             return run->Targets(context, options);
           },
-      .workloads = {{"kubernetes",
-                     "a control plane's load for --nodes, on a cluster",
-                     [run](Context& context, const RunOptions& options) {
-                       return run->Kubernetes(context, options);
-                     }},
-                    {"large",
-                     "fill a cluster to --size; list, compact, restart, join",
-                     [run](Context& context, const RunOptions& options) {
-                       return run->Large(context, options);
-                     }}}};
+      .workloads =
+          {{"kubernetes", "a control plane's load for --nodes, on a cluster",
+            [run](Context& context, const RunOptions& options) {
+              return run->Kubernetes(context, options);
+            }},
+           {"large", "fill a cluster to --size; list, compact, restart, join",
+            [run](Context& context, const RunOptions& options) {
+              return run->Large(context, options);
+            }},
+           {"failover", "the time without writes after kill -9 of the leader",
+            [run](Context& context, const RunOptions& options) {
+              return run->Failover(context, options);
+            }}}};
 }
 
 }  // namespace strata::bench

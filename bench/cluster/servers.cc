@@ -72,9 +72,9 @@ std::string LogTail(const std::string& path) {
   return tail;
 }
 
-// Starts a process whose output is appended to `log`.
-StatusOr<pid_t> Spawn(std::vector<std::string> command,
-                      const std::string& log) {
+// Starts a process whose output is appended to `log`. `cgroup` may be null.
+StatusOr<pid_t> Spawn(std::vector<std::string> command, const std::string& log,
+                      const MemoryCgroup* cgroup) {
   std::vector<char*> words, variables;
   words.reserve(command.size() + 1);
   for (std::string& word : command) words.push_back(word.data());
@@ -95,9 +95,11 @@ StatusOr<pid_t> Spawn(std::vector<std::string> command,
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     dup2(output, STDOUT_FILENO);
     dup2(output, STDERR_FILENO);
-    execvpe(words[0], words.data(), variables.data());
-    constexpr std::string_view kFailed = "not found, or not executable\n";
-    _exit(write(output, kFailed.data(), kFailed.size()) < 0 ? 126 : 127);
+    const bool joined = cgroup == nullptr || cgroup->Join();
+    if (joined) execvpe(words[0], words.data(), variables.data());
+    const std::string_view why = joined ? "not found, or not executable\n"
+                                        : "cannot join a cgroup in --cgroup\n";
+    _exit(write(output, why.data(), why.size()) < 0 ? 126 : 127);
   }
   const int error = errno;
   close(output);
@@ -171,6 +173,11 @@ StatusOr<std::string> LocalServers::Add() {
   members_.push_back({.name = "m" + std::to_string(members_.size() + 1)});
   ASSIGN_OR_RETURN(members_.back().client_url, FreeUrl());
   ASSIGN_OR_RETURN(members_.back().peer_url, FreeUrl());
+  if (options_.memory_limit_bytes != 0) {
+    ASSIGN_OR_RETURN(
+        members_.back().cgroup,
+        MemoryCgroup::Create(options_.cgroup, options_.memory_limit_bytes));
+  }
   return members_.back().peer_url;
 }
 
@@ -217,8 +224,8 @@ std::string LocalServers::LogOf(const Member& member) const {
 }
 
 Status LocalServers::Launch(Member* member, const std::string& state) {
-  ASSIGN_OR_RETURN(member->pid,
-                   Spawn(CommandOf(*member, state), LogOf(*member)));
+  ASSIGN_OR_RETURN(member->pid, Spawn(CommandOf(*member, state), LogOf(*member),
+                                      member->cgroup.get()));
   return Status::Ok();
 }
 

@@ -10,6 +10,7 @@
 
 #include "base/status.h"
 #include "bench/driver/target.h"
+#include "bench/measure/memory_limit.h"
 
 namespace strata::bench {
 
@@ -25,6 +26,9 @@ struct ServerOptions {
   bool tls = false;  // with self-signed certificates, also between members
   std::string parent_directory = {};
   bool keep = false;  // the directory is not removed
+  // If not 0, each member runs with this limit, in a new cgroup below `cgroup`.
+  uint64_t memory_limit_bytes = 0;
+  std::string cgroup = {};
 
   bool is_echo() const { return program.ends_with("echo_server"); }
 };
@@ -47,6 +51,8 @@ class LocalServers {
   // CPU time and writes are sums; memory is that of the largest process.
   Usage ReadUsage() const;
 
+  // Ends the member at this index of endpoints() with SIGKILL.
+  void Crash(size_t index) { Kill(&members_.at(index)); }
   // Ends the first member with SIGKILL and starts it again.
   Status Restart();
   // Prepares one more member, and returns its peer URL. Announce that to the
@@ -59,7 +65,8 @@ class LocalServers {
     std::string name = {};
     std::string client_url = {};
     std::string peer_url = {};
-    pid_t pid = 0;  // 0: it does not run
+    pid_t pid = 0;                              // 0: it does not run
+    std::unique_ptr<MemoryCgroup> cgroup = {};  // null without a limit
   };
 
   explicit LocalServers(ServerOptions options);

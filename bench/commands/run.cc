@@ -81,7 +81,7 @@ class RunCommand {
     }
     RETURN_IF_ERROR(flags_.Validate());
     suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
-    suite_.cgroup = flags_.cgroup();
+    suite_.cgroup = flags_.options.cgroup;
     suite_.json_values = !command_->flags.Given("compressibility");
     RETURN_IF_ERROR(SuiteRows::Validate(suite_.rows).WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {

@@ -21,6 +21,9 @@ struct RunOptions {
   OutputOptions output = {};
   // --dir. See ScratchDirectory.
   std::string directory = ".";
+  // --memory-limit, or 0, and the --cgroup that is valid for it.
+  uint64_t memory_limit_bytes = 0;
+  std::string cgroup = {};
   // --keys, --key-size, --value-size and --operations. 0: the workload's
   // choice.
   uint64_t keys = 0;

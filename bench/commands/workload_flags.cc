@@ -134,19 +134,22 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
 }
 
 void WorkloadFlags::AddLargeDataGroup(line::Flags* flags) {
-  flags->Group("Large data in embedded engines");
-  flags->Add("reuse", &reuse_,
-             "Load each data set once, and keep it in stratabench-data in "
-             "--dir for later rounds and runs");
+  flags->Group("Large data");
+  flags->Add(
+      "reuse", &reuse_,
+      "Load each engine's data set once, and keep it in stratabench-data in "
+      "--dir for later rounds and runs");
   flags->Add("cold-cache", &cold_cache_,
-             "Drop the store from the page cache before each round, which then "
+             "Drop an engine's store from the page cache before each round, "
+             "which then "
              "has no warm-up by default");
   flags->AddCustom(
       "memory-limit", "",
-      "The memory of an engine, including the page cache; needs --cgroup",
-      PositiveNumber(&memory_limit_bytes_, text::ParseByteSize),
+      "The memory of an engine, or of each member of a --server, including the "
+      "page cache; needs --cgroup",
+      PositiveNumber(&options.memory_limit_bytes, text::ParseByteSize),
       line::Kind::kSize);
-  flags->Add("cgroup", &cgroup_,
+  flags->Add("cgroup", &options.cgroup,
              "For --memory-limit and the row scan-low-memory: the directory of "
              "a cgroup, in which the run creates one with a memory limit");
 }
@@ -194,15 +197,15 @@ Status WorkloadFlags::Validate() {
     return InvalidArgumentError("--rounds must be from 1 to 1000");
   }
   if (cold_cache_ && !flags_->Given("warm-up")) options.drive.warm_up = {};
-  if (memory_limit_bytes_ != 0) {
-    if (memory_limit_bytes_ < 16 << 20)
+  if (options.memory_limit_bytes != 0) {
+    if (options.memory_limit_bytes < 16 << 20)
       return InvalidArgumentError("--memory-limit must be at least 16MiB");
-    if (cgroup_.empty()) {
+    if (options.cgroup.empty()) {
       return InvalidArgumentError(
           "--memory-limit needs --cgroup; as root, name /sys/fs/cgroup, or "
           "with cgroup v1 /sys/fs/cgroup/memory");
     }
-    RETURN_IF_ERROR(CheckMemoryCgroup(cgroup_).WithContext("--cgroup"));
+    RETURN_IF_ERROR(CheckMemoryCgroup(options.cgroup).WithContext("--cgroup"));
   }
   return CheckOutput(options.output);
 }
@@ -255,7 +258,7 @@ Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
                           FlagUse* use) const {
   use->Use({"keys", "key-size", "value-size", "compressibility", "seed"});
   if (!engines.empty()) use->Use({"dir", "set"});
-  if (memory_limit_bytes_ != 0) use->Use({"cgroup"});
+  if (options.memory_limit_bytes != 0) use->Use({"cgroup"});
   for (const WorkloadSpec& spec : workloads) {
     if (spec.has_batches()) use->Use({"batch"});
     if (IsSuite(spec)) continue;
@@ -282,8 +285,8 @@ StoreOptions WorkloadFlags::StoreOptionsIn(const std::string& scratch) const {
   return {.directory = JoinPath(scratch, "store"),
           .sync = sync_,
           .tuning = tuning_,
-          .tuned_cache_bytes = memory_limit_bytes_ != 0
-                                   ? memory_limit_bytes_ / 4
+          .tuned_cache_bytes = options.memory_limit_bytes != 0
+                                   ? options.memory_limit_bytes / 4
                                    : kTunedCacheBytes};
 }
 
@@ -308,7 +311,7 @@ StatusOr<std::vector<Measurement>> WorkloadFlags::RunEngineRound(
     const WorkloadSpec& spec, int round, Monitor* monitor) const {
   DriveOptions drive = options.drive;
   // Pages that are cached already would not count towards the limit.
-  drive.cold_cache = cold_cache_ || memory_limit_bytes_ != 0;
+  drive.cold_cache = cold_cache_ || options.memory_limit_bytes != 0;
   std::optional<DataSet> data;
   if (UsesDataSet(spec)) {
     drive.data_seed = drive.seed;
@@ -322,15 +325,15 @@ StatusOr<std::vector<Measurement>> WorkloadFlags::RunEngineRound(
   TargetSpec target = EmbeddedTarget(engine, store, monitor);
   target.name = name;
   const Trial trial = DrivenTrial(target, spec, drive, monitor);
-  if (memory_limit_bytes_ == 0) return trial.run(round);
+  if (options.memory_limit_bytes == 0) return trial.run(round);
   // Hashed inserts are scattered over a second layer of the ledger.
   const uint64_t layers =
       spec.insert_order == InsertOrder::kHashed && spec.capacity() > spec.keys
           ? 2
           : 1;
   return RunLimitedTrial(
-      trial, round, cgroup_,
-      memory_limit_bytes_ + layers * spec.keys * Ledger::kBytesPerKey,
+      trial, round, options.cgroup,
+      options.memory_limit_bytes + layers * spec.keys * Ledger::kBytesPerKey,
       *monitor);
 }
 
@@ -367,10 +370,10 @@ std::vector<Setting> WorkloadFlags::DescribeStorage() const {
                "but not a power loss (see --sync)"}};
   if (reuse_)
     settings.push_back({"data", "loaded once, and copied for writers"});
-  if (memory_limit_bytes_ != 0) {
+  if (options.memory_limit_bytes != 0) {
     settings.push_back(
         {"memory", "engines start with a cold cache; a limit of " +
-                       FormatBytes(memory_limit_bytes_) +
+                       FormatBytes(options.memory_limit_bytes) +
                        ", including the page cache"});
   } else if (cold_cache_) {
     settings.push_back({"memory", "engines start with a cold cache"});

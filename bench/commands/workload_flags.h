@@ -47,7 +47,6 @@ class WorkloadFlags {
 
   // The free space that an embedded engine needs to start these workloads.
   uint64_t SpaceNeeded(const std::vector<WorkloadSpec>& workloads) const;
-  const std::string& cgroup() const { return cgroup_; }
 
   // For Report::settings.
   Setting DescribeRounds() const;
@@ -59,7 +58,7 @@ class WorkloadFlags {
   void AddLargeDataGroup(line::Flags* flags);
   // Under a memory limit, the load would be slow and leave its pages charged.
   bool UsesDataSet(const WorkloadSpec& spec) const {
-    return spec.preload && (reuse_ || memory_limit_bytes_ != 0);
+    return spec.preload && (reuse_ || options.memory_limit_bytes != 0);
   }
   StatusOr<std::vector<Measurement>> RunEngineRound(
       const std::string& engine, const std::string& name, StoreOptions store,
@@ -71,8 +70,6 @@ class WorkloadFlags {
   bool sync_ = false;
   bool reuse_ = false;
   bool cold_cache_ = false;
-  uint64_t memory_limit_bytes_ = 0;  // 0: none
-  std::string cgroup_;
   std::vector<Setting> tuning_;
   std::vector<Setting> fields_;  // of a workload
 };

@@ -22,12 +22,6 @@
 namespace strata::bench {
 namespace {
 
-StatusOr<std::unique_ptr<Store>> AsStore(
-    StatusOr<std::unique_ptr<PeerStore>> peer) {
-  if (!peer.ok()) return peer.status();
-  return *std::move(peer);
-}
-
 BackendKind BackendOf(const std::string& engine) {
   if (engine == "strata-leveldb") return BackendKind::kLevelDb;
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
@@ -191,9 +185,9 @@ StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
   }
   std::error_code ignored;  // the engine reports it
   std::filesystem::create_directories(options.directory, ignored);
-  if (engine == "leveldb") return AsStore(OpenLevelDb(options));
-  if (engine == "rocksdb") return AsStore(OpenRocksDb(options));
-  if (engine == "lmdb") return AsStore(OpenLmdb(options));
+  if (engine == "leveldb") return OpenLevelDb(options);
+  if (engine == "rocksdb") return OpenRocksDb(options);
+  if (engine == "lmdb") return OpenLmdb(options);
   CHECK_EQ(engine, "sqlite");
   return OpenSqlite(options);
 }

@@ -1,9 +1,5 @@
-#include <fcntl.h>
 #include <lmdb.h>
-#include <unistd.h>
 
-#include <cerrno>
-#include <cstdio>
 #include <utility>
 
 #include "bench/engines/peer_options.h"
@@ -27,12 +23,11 @@ std::string_view FromVal(const MDB_val& value) {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
 }
 
-// Unless it is a snapshot, it holds its transaction only during a call, so that
-// it keeps no pages from being reused.
+// It holds its transaction only during a call, so that it keeps no pages from
+// being reused.
 class LmdbReader : public WalkingReader<LmdbReader> {
  public:
-  LmdbReader(MDB_txn* txn, MDB_dbi table, bool snapshot)
-      : txn_(txn), table_(table), snapshot_(snapshot) {
+  LmdbReader(MDB_txn* txn, MDB_dbi table) : txn_(txn), table_(table) {
     Release();
   }
   ~LmdbReader() override { mdb_txn_abort(txn_); }
@@ -43,10 +38,7 @@ class LmdbReader : public WalkingReader<LmdbReader> {
     MDB_val value = {};
     const int result = mdb_get(txn_, table_, &name, &value);
     std::optional<std::string_view> found;
-    if (result == 0) {
-      found = FromVal(value);
-      if (!snapshot_) found = copy_.assign(*found);
-    }
+    if (result == 0) found = copy_.assign(FromVal(value));
     Release();
     if (result != MDB_NOTFOUND) RETURN_IF_ERROR(FromLmdb(result));
     return found;
@@ -78,18 +70,15 @@ class LmdbReader : public WalkingReader<LmdbReader> {
   }
 
  private:
-  Status Acquire() { return FromLmdb(snapshot_ ? 0 : mdb_txn_renew(txn_)); }
-  void Release() {
-    if (!snapshot_) mdb_txn_reset(txn_);
-  }
+  Status Acquire() { return FromLmdb(mdb_txn_renew(txn_)); }
+  void Release() { mdb_txn_reset(txn_); }
 
   MDB_txn* const txn_;
   const MDB_dbi table_;
-  const bool snapshot_;
   std::string copy_;
 };
 
-class LmdbStore : public PeerStore {
+class LmdbStore : public Store {
  public:
   explicit LmdbStore(StoreOptions options)
       : options_(std::move(options)), peer_(PeerOptionsOf("lmdb", options_)) {}
@@ -106,17 +95,14 @@ class LmdbStore : public PeerStore {
         FromLmdb(mdb_env_set_maxreaders(env_, kMaxConcurrency + 2)));
     const unsigned flags = MDB_NOTLS | (options_.sync ? 0 : MDB_NOSYNC) |
                            (peer_.write_map ? MDB_WRITEMAP : 0) |
-                           (appends() || !peer_.read_ahead ? MDB_NORDAHEAD : 0);
+                           (peer_.read_ahead ? 0 : MDB_NORDAHEAD);
     RETURN_IF_ERROR(
         FromLmdb(mdb_env_open(env_, options_.directory.c_str(), flags, 0600)));
     MDB_txn* txn = nullptr;
     RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
     const int opened = mdb_dbi_open(txn, nullptr, 0, &table_);
-    LmdbReader reader(txn, table_, /*snapshot=*/true);
-    RETURN_IF_ERROR(FromLmdb(opened));
-    if (!appends()) return Status::Ok();
-    return reader.Scan("\xff", /*reverse=*/true, 1,
-                       [this](std::string_view key, auto) { last_ = key; });
+    mdb_txn_abort(txn);
+    return FromLmdb(opened);
   }
 
   Status Write(std::span<const Change> changes) override {
@@ -133,61 +119,29 @@ class LmdbStore : public PeerStore {
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
-    return Begin(/*snapshot=*/false);
-  }
-  StatusOr<std::unique_ptr<StoreReader>> NewSnapshot() override {
-    return Begin(/*snapshot=*/true);
-  }
-  Status Sync() override { return FromLmdb(mdb_env_sync(env_, 1)); }
-
-  // LMDB shrinks only by a compact copy, which then replaces the file.
-  Status Shrink() override {
-    const std::string file = options_.directory + "/data.mdb";
-    const std::string copy = file + ".copy";
-    const int fd = open(copy.c_str(), O_RDWR | O_CREAT | O_TRUNC, 0600);
-    if (fd < 0) return ErrnoError("open " + copy, errno);
-    int result = mdb_env_copyfd2(env_, fd, MDB_CP_COMPACT);
-    if (result == 0 && fsync(fd) != 0) result = errno;
-    close(fd);
-    RETURN_IF_ERROR(FromLmdb(result));
-    mdb_env_close(std::exchange(env_, nullptr));
-    if (rename(copy.c_str(), file.c_str()) != 0) {
-      return ErrnoError("rename " + copy, errno);
-    }
-    return Open();
+    MDB_txn* txn = nullptr;
+    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
+    return std::make_unique<LmdbReader>(txn, table_);
   }
 
  private:
-  bool appends() const { return options_.backend_cache_bytes.has_value(); }
-
   int Apply(MDB_txn* txn, const Change& change) {
     MDB_val key = ToVal(change.key);
     MDB_val value = ToVal(change.value);
     if (change.erase) return mdb_del(txn, table_, &key, nullptr);
-    // With MDB_APPEND, filled pages stay full.
-    const bool append = appends() && change.key > last_;
-    if (append) last_ = change.key;
-    return mdb_put(txn, table_, &key, &value, append ? MDB_APPEND : 0);
-  }
-
-  StatusOr<std::unique_ptr<StoreReader>> Begin(bool snapshot) {
-    MDB_txn* txn = nullptr;
-    RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
-    return std::make_unique<LmdbReader>(txn, table_, snapshot);
+    return mdb_put(txn, table_, &key, &value, 0);
   }
 
   const StoreOptions options_;
   const PeerOptions peer_;
   MDB_env* env_ = nullptr;
   MDB_dbi table_ = 0;
-  // Guarded by the write transaction.
-  std::string last_;  // the highest key
-  bool written_ = false;
+  bool written_ = false;  // guarded by the write transaction
 };
 
 }  // namespace
 
-StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options) {
+StatusOr<std::unique_ptr<Store>> OpenLmdb(const StoreOptions& options) {
   auto store = std::make_unique<LmdbStore>(options);
   RETURN_IF_ERROR(store->Open());
   return store;

@@ -38,11 +38,6 @@ struct LevelDbApi {
   using Slice = leveldb::Slice;
   using Value = std::string;
 
-  void TuneAsBackend(uint64_t cache_bytes, Options* options) {
-    cache.reset(leveldb::NewLRUCache(cache_bytes));
-    options->block_cache = cache.get();
-    options->write_buffer_size = 16 << 20;
-  }
   void Tune(const PeerOptions& peer, Options* options) {
     if (peer.cache_bytes != 0)
       cache.reset(leveldb::NewLRUCache(peer.cache_bytes));
@@ -61,16 +56,6 @@ struct LevelDbApi {
   static auto Get(Db* db, const ReadOptions& options, Slice key, Value* value) {
     return db->Get(options, key, value);
   }
-  static auto Sync(Db* db) {
-    WriteOptions options;
-    options.sync = true;
-    Batch nothing;
-    return db->Write(options, &nothing);
-  }
-  static auto Compact(Db* db) {
-    db->CompactRange(nullptr, nullptr);
-    return leveldb::Status::OK();
-  }
 
   std::unique_ptr<leveldb::Cache> cache;
   std::unique_ptr<const leveldb::FilterPolicy> filter;
@@ -87,11 +72,6 @@ struct RocksDbApi {
   using Slice = rocksdb::Slice;
   using Value = rocksdb::PinnableSlice;
 
-  static void TuneAsBackend(uint64_t cache_bytes, Options* options) {
-    rocksdb::BlockBasedTableOptions table;
-    table.block_cache = rocksdb::NewLRUCache(cache_bytes);
-    options->table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
-  }
   static void Tune(const PeerOptions& peer, Options* options) {
     rocksdb::BlockBasedTableOptions table;
     if (peer.cache_bytes != 0)
@@ -117,8 +97,6 @@ struct RocksDbApi {
     value->Reset();
     return db->Get(options, db->DefaultColumnFamily(), key, value);
   }
-  static auto Sync(Db* db) { return db->FlushWAL(/*sync=*/true); }
-  static auto Compact(Db* db) { return db->CompactRange({}, nullptr, nullptr); }
 };
 
 Status FromLsm(const auto& status) {
@@ -147,12 +125,7 @@ std::string_view ViewOfSlice(const auto& slice) {
 template <typename Api>
 class LsmReader : public WalkingReader<LsmReader<Api>> {
  public:
-  LsmReader(typename Api::Db* db, bool snapshot) : db_(db) {
-    if (snapshot) options_.snapshot = db->GetSnapshot();
-  }
-  ~LsmReader() override {
-    if (options_.snapshot != nullptr) db_->ReleaseSnapshot(options_.snapshot);
-  }
+  explicit LsmReader(typename Api::Db* db) : db_(db) {}
 
   StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
     const auto status =
@@ -164,9 +137,7 @@ class LsmReader : public WalkingReader<LsmReader<Api>> {
 
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {
-    typename Api::ReadOptions options = options_;
-    options.fill_cache = options.snapshot == nullptr;
-    const std::unique_ptr<typename Api::Cursor> at(db_->NewIterator(options));
+    const std::unique_ptr<typename Api::Cursor> at(db_->NewIterator(options_));
     at->Seek({from.data(), from.size()});
     if (reverse && !at->Valid()) {
       at->SeekToLast();
@@ -182,23 +153,20 @@ class LsmReader : public WalkingReader<LsmReader<Api>> {
 
  private:
   typename Api::Db* const db_;
-  typename Api::ReadOptions options_;
+  const typename Api::ReadOptions options_ = {};
   typename Api::Value value_;
 };
 
 template <typename Api>
-class LsmStore : public PeerStore {
+class LsmStore : public Store {
  public:
-  static StatusOr<std::unique_ptr<PeerStore>> Open(const StoreOptions& given) {
+  static StatusOr<std::unique_ptr<Store>> Open(const StoreOptions& given) {
     auto store = std::make_unique<LsmStore>();
     typename Api::Options options;
     options.create_if_missing = true;
     const PeerOptions peer = PeerOptionsOf(Api::kName, given);
     store->api_.Tune(peer, &options);
     SetIfGiven(peer.write_buffer_bytes, &options.write_buffer_size);
-    if (given.backend_cache_bytes.has_value()) {
-      store->api_.TuneAsBackend(*given.backend_cache_bytes, &options);
-    }
     RETURN_IF_ERROR(OpenLsm(options, given.directory, &store->db_));
     store->write_.sync = given.sync;
     store->flush_at_close_ = peer.tuned;
@@ -222,13 +190,8 @@ class LsmStore : public PeerStore {
   }
 
   StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
-    return std::make_unique<LsmReader<Api>>(db_.get(), /*snapshot=*/false);
+    return std::make_unique<LsmReader<Api>>(db_.get());
   }
-  StatusOr<std::unique_ptr<StoreReader>> NewSnapshot() override {
-    return std::make_unique<LsmReader<Api>>(db_.get(), /*snapshot=*/true);
-  }
-  Status Sync() override { return FromLsm(Api::Sync(db_.get())); }
-  Status Shrink() override { return FromLsm(Api::Compact(db_.get())); }
 
  private:
   Api api_;
@@ -269,11 +232,11 @@ bool RocksDbHasAssertions() {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<PeerStore>> OpenLevelDb(const StoreOptions& options) {
+StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options) {
   return LsmStore<LevelDbApi>::Open(options);
 }
 
-StatusOr<std::unique_ptr<PeerStore>> OpenRocksDb(const StoreOptions& options) {
+StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options) {
   return LsmStore<RocksDbApi>::Open(options);
 }
 

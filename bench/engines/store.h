@@ -25,9 +25,6 @@ struct StoreOptions {
   bool sync = false;
   // OpenStore applies those that are among the engine's OptionNames().
   std::vector<Setting> tuning = {};
-  // For db_bench. Sets the block cache of LevelDB and RocksDB, and tunes each
-  // engine for ascending keys as Strata's backends are.
-  std::optional<uint64_t> backend_cache_bytes = {};
   // Tunes each peer as its documentation advises, with a cache of this size,
   // unless `tuning` says otherwise.
   std::optional<uint64_t> tuned_cache_bytes = {};
@@ -111,21 +108,10 @@ class Store {
   virtual Status DiscardHistory(bool /*wait*/) { return Status::Ok(); }
 };
 
-// A store that db_bench compares with Strata's backends.
-class PeerStore : public Store {
- public:
-  // All its reads see the current state, and its scans bypass the cache.
-  virtual StatusOr<std::unique_ptr<StoreReader>> NewSnapshot() = 0;
-  // Makes all writes durable.
-  virtual Status Sync() = 0;
-  // Returns free space to the file system. REQUIRES: no concurrent use
-  virtual Status Shrink() = 0;
-};
-
 // Each creates the store if it is missing.
-StatusOr<std::unique_ptr<PeerStore>> OpenLevelDb(const StoreOptions& options);
-StatusOr<std::unique_ptr<PeerStore>> OpenRocksDb(const StoreOptions& options);
-StatusOr<std::unique_ptr<PeerStore>> OpenLmdb(const StoreOptions& options);
+StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options);
+StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options);
+StatusOr<std::unique_ptr<Store>> OpenLmdb(const StoreOptions& options);
 StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options);
 
 // The library's version and its options: "LMDB 0.9.24, MDB_NOSYNC".

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "bench/workloads/workload_file.h"
 #include "cmd/line/flags.h"
 #include "cmd/text/strings.h"
 #include "strata/db.h"
@@ -35,6 +36,15 @@ line::Flags TunableOptions(DbOptions* options) {
     AddEnumOption(&flags, "mmap-populate", &btree.mmap_populate,
                   {"off", "on", "auto"});
     flags.AddSize("page-size", &btree.page_size, "");
+    flags.AddSize("initial-mmap-size", &btree.initial_mmap_bytes, "");
+    flags.Add("mlock", &btree.mlock, "");
+    flags.AddCustom("fill-percent", "", "", [&btree](const std::string& text) {
+      ASSIGN_OR_RETURN(const uint64_t percent, ParseCount(text));
+      btree.fill_fraction = static_cast<double>(percent) / 100;
+      return percent >= 10 && percent <= 100
+                 ? Status::Ok()
+                 : InvalidArgumentError("must be from 10 to 100");
+    });
   }
   flags.Add("batch-interval", &options->batch_interval, "");
   flags.Add("batch-changes", &options->batch_changes, "");

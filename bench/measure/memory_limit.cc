@@ -1,8 +1,10 @@
 #include "bench/measure/memory_limit.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <cerrno>
+#include <charconv>
 #include <cstdlib>
 #include <fstream>
 
@@ -39,23 +41,39 @@ Status CheckMemoryCgroup(const std::string& parent) {
   return LimitFileBelow(parent).status();
 }
 
+StatusOr<std::unique_ptr<MemoryCgroup>> MemoryCgroup::Create(
+    const std::string& parent, uint64_t limit_bytes) {
+  ASSIGN_OR_RETURN(const std::string limit_file, LimitFileBelow(parent));
+  std::string path = parent + "/stratabench-XXXXXX";
+  if (mkdtemp(path.data()) == nullptr)
+    return ErrnoError("cannot create a cgroup in " + parent, errno);
+  std::unique_ptr<MemoryCgroup> group(new MemoryCgroup(path));
+  RETURN_IF_ERROR(WriteControl(path + limit_file, limit_bytes));
+  return group;
+}
+
+MemoryCgroup::~MemoryCgroup() { rmdir(path_.c_str()); }
+
+bool MemoryCgroup::Join() const {
+  char pid[16];
+  const ssize_t size = std::to_chars(pid, pid + sizeof pid, getpid()).ptr - pid;
+  const int fd = open(processes_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+  if (fd < 0) return false;
+  const bool joined = write(fd, pid, static_cast<size_t>(size)) == size;
+  close(fd);
+  return joined;
+}
+
 StatusOr<std::string> RunWithMemoryLimit(
     const std::string& parent, uint64_t limit_bytes,
     const std::function<StatusOr<std::string>()>& work,
     const Monitor& monitor) {
-  ASSIGN_OR_RETURN(const std::string limit_file, LimitFileBelow(parent));
-  std::string group = parent + "/stratabench-XXXXXX";
-  if (mkdtemp(group.data()) == nullptr) {
-    return ErrnoError("cannot create a cgroup in " + parent, errno);
-  }
+  ASSIGN_OR_RETURN(const auto group, MemoryCgroup::Create(parent, limit_bytes));
   const auto limited = [&]() -> StatusOr<std::string> {
-    RETURN_IF_ERROR(WriteControl(group + limit_file, limit_bytes));
-    RETURN_IF_ERROR(WriteControl(group + "/cgroup.procs", getpid()));
-    return work();
+    if (group->Join()) return work();
+    return ErrnoError("cannot join a cgroup in " + parent, errno);
   };
-  StatusOr<std::string> result = RunInChild(limited, monitor);
-  rmdir(group.c_str());
-  return result;
+  return RunInChild(limited, monitor);
 }
 
 }  // namespace strata::bench

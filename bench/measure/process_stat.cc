@@ -55,17 +55,6 @@ ProcessStat ReadProcessStat() {
           .rss_file_bytes = NumberIn(status, "RssFile") * kKilobyte};
 }
 
-uint64_t DirectoryBytes(const std::string& directory) {
-  uint64_t bytes = 0;
-  std::error_code gone;  // a file may be removed meanwhile
-  for (const auto& entry :
-       std::filesystem::recursive_directory_iterator(directory, gone)) {
-    const uint64_t size = entry.file_size(gone);
-    if (!gone) bytes += size;
-  }
-  return bytes;
-}
-
 uint64_t AllocatedBytes(const std::string& directory) {
   constexpr uint64_t kBlockBytes = 512;
   uint64_t bytes = 0;

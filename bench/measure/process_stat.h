@@ -15,10 +15,7 @@ struct ProcessStat {
 };
 ProcessStat ReadProcessStat();
 
-// Of all files below `directory`, as `ls` shows their sizes.
-uint64_t DirectoryBytes(const std::string& directory);
-
-// The same, but the space that the files occupy on the disk.
+// The space that the files below `directory` occupy on the disk.
 uint64_t AllocatedBytes(const std::string& directory);
 
 struct Mount {

@@ -114,12 +114,14 @@ class ProgramTest(unittest.TestCase):
             for engine, sign in (("leveldb", "2 GiB"), ("rocksdb", "2 GiB"), ("lmdb", "WRITEMAP"), ("sqlite", "2 GiB")):
                 self.assertEqual(sign in self.settings()[engine], tuned, engine)
 
-    def test_the_options_of_peers_reach_them(self) -> None:
+    def test_options_change_the_space_that_engines_use(self) -> None:
         line = "--keys 2000 --value-size 1100 --compressibility 90% --operations 10 --rounds 1"
         for engine, option, small, large in (("leveldb", "compression", "snappy", "none"),
                                              ("rocksdb", "compression", "zstd", "none"),
-                                             ("sqlite", "without-rowid", "never", "always")):
-            rows = self.summary(f"sweep get --engine {engine} --vary {engine}.{option}={small},{large} {line}")
+                                             ("sqlite", "without-rowid", "never", "always"),
+                                             ("strata", "fill-percent", "100", "10")):
+            name = option if engine == "strata" else f"{engine}.{option}"
+            rows = self.summary(f"sweep get --engine {engine} --vary {name}={small},{large} {line}")
             sizes = {target: metrics["disk"] for (_, target), metrics in rows.items()}
             self.assertGreater(sizes[large] - sizes[small], 1, engine)
 

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 # Kept as others wrote it, or made by a program.
-FOREIGN = re.compile(r"(^|/)testdata/|^LICENSE$|^third_party/uplot/(?!BUILD)")
+FOREIGN = re.compile(r"(^|/)testdata/|^LICENSE$")
 
 
 def root():
