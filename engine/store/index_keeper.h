@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_STORE_INDEX_KEEPER_H_
 #define STRATA_ENGINE_STORE_INDEX_KEEPER_H_
 
+#include <atomic>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -50,13 +51,17 @@ class IndexKeeper {
   // Whether a compaction at `at` may begin to erase. If not, the caller must
   // ask again later.
   bool MayCompact(Revision at) REQUIRES(kWork);
-  // See IndexFileOptions::write_on_close.
-  // REQUIRES: all changes are flushed, and no more work follows.
+  // Ends the merges in the background, and writes the last run on the caller's
+  // thread (see IndexFileOptions::write_on_close). The flusher continues
+  // meanwhile. REQUIRES: no more changes follow.
+  void WriteLastRun() EXCLUDES(kWork);
+  // Names the files. REQUIRES: WriteLastRun has returned, all changes are
+  // flushed, and no more work follows.
   void Close() REQUIRES(kWork);
 
  private:
   struct Job {
-    std::unique_ptr<LayerMerge> merge;
+    std::shared_ptr<LayerMerge> merge;  // shared with WriteLastRun
     SweepState swept;
     Time began;
   };
@@ -85,7 +90,10 @@ class IndexKeeper {
   Status MaybeBegin() REQUIRES(kWork);
   Status Begin(const Snapshot& index, size_t count, bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
-  void WriteLastRun() REQUIRES(kWork);
+  // Replaces the inputs of the newest job with its result.
+  Status Finish(const SortedRun::Pointer& run) REQUIRES(kWork);
+  // Null if there is nothing to write.
+  std::shared_ptr<LayerMerge> BeginLastRun() EXCLUDES(kWork);
   // Abandons all merges; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
   void NameFiles() REQUIRES(kWork);
@@ -104,6 +112,7 @@ class IndexKeeper {
   IndexManifest named_ GUARDED_BY(kWork);
   // Each has newer layers than the one before, which waits for it.
   std::vector<Job> jobs_ GUARDED_BY(kWork);
+  std::atomic<bool> closing_ = false;
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   Time next_freeze_ GUARDED_BY(kWork) = {};
   std::optional<Time> backoff_until_ GUARDED_BY(kWork);  // after an error
