@@ -31,9 +31,9 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
 
 constexpr char kNotes[] =
     "The flags are etcdutl's. Restore every member of the new cluster from\n"
-    "the same file, on its own machine. The old membership is discarded, so\n"
-    "old members cannot join by mistake. Then start stratad or etcd on the\n"
-    "directory, with the same --name. Example:\n\n"
+    "the same file, on its own machine. Give a new --initial-cluster-token,\n"
+    "so that old members cannot join by mistake. Then start stratad or etcd\n"
+    "on the directory, with the same --name. Example:\n\n"
     "  stratautl snapshot restore backup.db --name m1 --data-dir m1.etcd \\\n"
     "    --initial-cluster m1=http://h1:2380,m2=http://h2:2380 \\\n"
     "    --initial-advertise-peer-urls http://h1:2380\n\n"
