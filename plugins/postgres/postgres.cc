@@ -6,7 +6,6 @@
 #include <shared_mutex>
 #include <span>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -79,9 +78,10 @@ class PostgresReplication final : public Replication, public Disconnectable {
   // A stopped plug-in makes no new connection.
   void Disconnect(Deadline deadline) override {
     Stop();
+    const Event never;
     std::unique_lock alone(calls_, std::try_to_lock);
     while (!alone && !HasPassed(deadline)) {
-      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+      AwaitAny({}, never, DeadlineAfter(std::chrono::milliseconds(1)));
       static_cast<void>(alone.try_lock());
     }
     if (!alone) return;
