@@ -1,10 +1,4 @@
-#!/usr/bin/env python3
-"""Kubernetes' load on two instances and PostgreSQL, next to three Raft members, with the CPU time of each part.
-
-  make programs stratabench && python3 bench/postgres_kubernetes.py postgres:5000 raft:5000
-
-Each argument is one run with that many nodes, on new servers. PostgreSQL syncs its commits.
-"""
+"""Kubernetes' load on two instances and PostgreSQL, next to three Raft members, with the CPU time of each part."""
 import argparse
 import contextlib
 import importlib
@@ -28,6 +22,20 @@ TITLES = {"postgres": "Two instances on PostgreSQL", "raft": "Three Raft members
 HEADER = ["Servers", "Nodes", "Result", "Requests/s", "p99, ms", "stratad, cores", "PostgreSQL, cores"]
 
 
+def kind_and_nodes(text: str) -> tuple[str, int]:
+    kind, _, nodes = text.partition(":")
+    if kind not in TITLES or not nodes.isdigit():
+        raise argparse.ArgumentTypeError("a run is postgres:NODES or raft:NODES")
+    return kind, int(nodes)
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--postgres-runs", nargs="+", type=kind_and_nodes, metavar="postgres:NODES|raft:NODES",
+                        default=[("postgres", 2000), ("postgres", 4000), ("postgres", 10_000), ("raft", 10_000)],
+                        help="the rows of the section 'kubernetes on postgres'")
+    parser.add_argument("--postgres-seconds", type=float, default=10, help="the length of each of those runs")
+
+
 def tree_cpu_seconds(pid: int) -> float:
     """Of a process and its children, including those that have exited."""
     ticks = 0
@@ -39,8 +47,9 @@ def tree_cpu_seconds(pid: int) -> float:
     return ticks / os.sysconf("SC_CLK_TCK")
 
 
-def measure(args: argparse.Namespace, kind: str, nodes: int) -> list[str]:
-    flags = ["--quota-backend-bytes=64GiB", *args.flag]
+def measure_run(args: argparse.Namespace, kind: str, nodes: int) -> list[str]:
+    seconds = args.postgres_seconds
+    flags = ["--quota-backend-bytes=64GiB"]
     with contextlib.ExitStack() as stack:
         if kind == "raft":
             servers = stack.enter_context(cluster.Cluster([args.stratad] * 3, flags, level="3.5")).members
@@ -52,8 +61,8 @@ def measure(args: argparse.Namespace, kind: str, nodes: int) -> list[str]:
         os.sync()
         report = servers[0].root / "report.json"
         load = subprocess.Popen(
-            [args.stratabench, "run", "kubernetes", f"--nodes={nodes}", f"--duration={args.seconds}s", "--rounds=1",
-             f"--compact-every={args.seconds / 8}s", "--keep", f"--json={report}",
+            [args.stratabench, "run", "kubernetes", f"--nodes={nodes}", f"--duration={seconds}s", "--rounds=1",
+             f"--compact-every={seconds / 8}s", "--keep", f"--json={report}",
              "--endpoints=" + ",".join(each.endpoint for each in servers)], stdout=sys.stderr)
         samples = []
         while load.poll() is None:
@@ -63,29 +72,12 @@ def measure(args: argparse.Namespace, kind: str, nodes: int) -> list[str]:
         metrics = json.loads(report.read_text())["summary"][0]["metrics"]
     # The measured time is the end of the run; the nodes are created before it.
     last = samples[-1]
-    first = next(sample for sample in samples if sample[0] >= last[0] - args.seconds)
+    first = next(sample for sample in samples if sample[0] >= last[0] - seconds)
     ours, theirs = ((last[i] - first[i]) / (last[0] - first[0]) for i in (1, 2))
     return [TITLES[kind], f"{nodes:,}", "fails" if load.returncode else "passes",
             f"{metrics['throughput']['median']:,.0f}", f"{metrics['p99']['median'] / 1000:.0f}", f"{ours:.2f}",
             f"{theirs:.2f}" if databases else "-"]
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("runs", nargs="+", metavar="postgres:NODES|raft:NODES")
-    parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
-    parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
-    parser.add_argument("--flag", action="append", default=[], help="for each stratad, as --flag=--name=value")
-    parser.add_argument("--seconds", type=float, default=12)
-    parser.add_argument("--scratch", default=str(TOP / ".cache/bench"), help="a directory on the disk to be measured")
-    args = parser.parse_args()
-    runs = [run.partition(":")[::2] for run in args.runs]
-    if not all(kind in TITLES and nodes.isdigit() for kind, nodes in runs):
-        parser.error("a run is postgres:NODES or raft:NODES")
-    os.makedirs(args.scratch, exist_ok=True)
-    os.environ["TEST_TMPDIR"] = os.path.abspath(args.scratch)
-    print(table([measure(args, kind, int(nodes)) for kind, nodes in runs], HEADER))
-
-
-if __name__ == "__main__":
-    main()
+def measure(args: argparse.Namespace) -> str:
+    return table([measure_run(args, *run) for run in args.postgres_runs], HEADER)

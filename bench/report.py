@@ -2,7 +2,7 @@
 """Measures Strata, etcd and other embedded stores, and prints the tables of docs/benchmarks.md.
 
   make bench                           # print the tables
-  make bench ARGS=--write              # also write them into the page, and the headline into README.md
+  make bench ARGS=--write              # also write them into the page, and the headlines into README.md
   make bench ARGS='--only kubernetes'  # one section
   make bench ARGS='--etcd PATH'        # compare with another etcd than 3.5
   make bench ARGS=--micro              # instead: the microbenchmarks, and stratabench's db_bench and sweep
@@ -21,6 +21,7 @@ from collections.abc import Callable
 import backup_table
 import embedded_table
 import postgres_compare
+import postgres_kubernetes
 import server_process
 from server_tables import ServerTables, stratabench
 
@@ -58,7 +59,16 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "backup": lambda tables: backup_table.measure(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
+    "kubernetes on postgres": lambda tables: postgres_kubernetes.measure(tables.args),
 }
+
+
+def headline(tables: ServerTables, name: str, text: str) -> str:
+    """What the README says about a section, if anything."""
+    if name == "embedded":
+        return embedded_table.headline(text)
+    summarize = {"cost": tables.cost_headline, "kubernetes": tables.kubernetes_headline}.get(name)
+    return summarize(etcd_version(tables.args)) if summarize and tables.args.etcd else ""
 
 
 def write_section(path: pathlib.Path, name: str, text: str) -> None:
@@ -74,7 +84,7 @@ def parse() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=1)
-    parser.add_argument("--keys", type=int, default=10_000)
+    parser.add_argument("--keys", type=int, default=100_000)
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--echo", default=str(TOP / "bazel-bin/bench/echo_server"))
     parser.add_argument("--etcd", default=server_process.ETCD, help="'' to leave it out")
@@ -82,14 +92,15 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--note", default="", help="what a reader of the results should know")
     parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
     postgres_compare.add_arguments(parser)
+    postgres_kubernetes.add_arguments(parser)
     parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
     parser.add_argument("--stratautl", default=str(TOP / "bazel-bin/cmd/stratautl"))
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
     embedded_table.add_arguments(parser)
-    parser.add_argument("--nodes", type=int, default=9000,
-                        help="where the Kubernetes search starts; with three members, at a third of it")
+    parser.add_argument("--nodes", type=int, nargs=4, default=[20_000, 4000, 8000, 1600],
+                        help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
     parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
-    parser.add_argument("--step-seconds", type=float, default=12, help="the length of each of those runs")
+    parser.add_argument("--step-seconds", type=float, default=300, help="the length of each of those runs")
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
     parser.add_argument("--only", action="append", choices=SECTIONS, help="measure only this section; may be repeated")
@@ -117,12 +128,8 @@ def main() -> None:
         (args.out / "benchmarks.md").write_text(report, encoding="utf-8")
         if args.write:
             write_section(args.page, name, text)
-            if name == "embedded":
-                write_section(args.readme, name, embedded_table.headline(text))
-    if headline := tables.headline(etcd_version(args) if tables.loads else ""):
-        print(headline)
-        if args.write:
-            write_section(args.readme, "headline", headline)
+            if summary := headline(tables, name, text):
+                write_section(args.readme, name, summary)
     if args.write:
         print(f"Wrote the results into {args.page}, and any headlines into {args.readme}.", file=sys.stderr)
 

@@ -12,8 +12,8 @@ import unittest
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
             for flag, path in zip(["stratabench", "stratad", "stratautl", "echo"], sys.argv[1:])]
-SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes=30", "--search-steps=1",
-         "--step-seconds=0.2", "--failovers=1"]
+SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes", *["10"] * 4,
+         "--search-steps=1", "--step-seconds=0.2", "--failovers=1"]
 # The other sections with servers use the same code as the cost.
 SECTIONS = ["setup", "cost", "kubernetes", "failover", "large store", "backup", "embedded"]
 
@@ -34,7 +34,8 @@ class ReportTest(unittest.TestCase):
         old, new = sections(before), sections(page.read_text())
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
-        self.assertRegex(sections(readme.read_text())["headline"], r"stock gRPC client(.|\n)*etcd 3\.5")
+        self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
+        self.assertRegex(sections(readme.read_text())["kubernetes"], r"30 pods(.|\n)*etcd 3\.5")
         self.assertEqual(*(re.search(r"get`?, µs +\| +(\S+)", text["embedded"])[1]
                            for text in (new, sections(readme.read_text()))))
 

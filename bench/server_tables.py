@@ -2,6 +2,7 @@
 import argparse
 import dataclasses
 import json
+import os
 import pathlib
 import subprocess
 import tempfile
@@ -12,6 +13,11 @@ from tables import table
 # The median of each metric, by workload and target.
 Results = dict[tuple[str, str], dict[str, float]]
 CLIENTS = {"grpc": "stock", "strata": "Strata's"}
+CLIENTS_OF_HEADLINE = 64
+PODS_PER_NODE = 30
+# Enough for the events to expire and the file to reach its final size, in a run of five minutes.
+COMPACTIONS_PER_RUN = 30
+NODES_STEP = 1.25
 
 
 def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
@@ -55,6 +61,7 @@ class Load:
     client: str = "grpc"
     value_bytes: int = 256
     tls: bool = False
+    connections: int = 0  # stratabench's default
 
     def label(self) -> str:
         size = "" if self.value_bytes == 256 else f" of {self.value_bytes // 1000} KB"
@@ -64,11 +71,26 @@ class Load:
 # Title, load and metric.
 COSTS = [("CPU time, µs: put", Load("put"), "CPU time"),
          ("CPU time, µs: get", Load("get"), "CPU time"),
+         ("CPU time, µs: put, 64 connections", Load("put", connections=CLIENTS_OF_HEADLINE), "CPU time"),
+         ("CPU time, µs: get, 64 connections", Load("get", connections=CLIENTS_OF_HEADLINE), "CPU time"),
          ("CPU time, µs: put, three members", Load("put", 3), "CPU time"),
          ("CPU time, µs: get, three members", Load("get", 3), "CPU time"),
          ("CPU time, µs: 10 KB put, three members", Load("put", 3, value_bytes=10_000), "CPU time"),
          ("Bytes written: put", Load("put"), "written"),
          ("Bytes written: put, three members", Load("put", 3), "written")]
+
+
+@dataclasses.dataclass
+class Search:
+    """Numbers of nodes; 0 if there was no such run."""
+
+    passed: int = 0
+    failed: int = 0
+    generator_was_limit: bool = False
+
+    def cells(self) -> list[str]:
+        passed, failed = (f"{nodes:,}" if nodes else "-" for nodes in (self.passed, self.failed))
+        return [passed, failed + ("*" if self.generator_was_limit else "")]
 
 
 class ServerTables:
@@ -77,7 +99,7 @@ class ServerTables:
     def __init__(self, args: argparse.Namespace) -> None:
         self.args = args
         self.loads: dict[Load, dict[str, dict[str, float]]] = {}
-        self.searches: dict[int, dict[str, dict[str, float]]] = {}
+        self.searches: dict[int, dict[str, Search]] = {}
 
     def measure(self, load: Load) -> dict[str, dict[str, float]]:
         if load not in self.loads:
@@ -88,20 +110,31 @@ class ServerTables:
                 f"--client={load.client}", f"--concurrency={load.in_flight}", f"--value-size={load.value_bytes}",
                 f"--keys={args.keys if load.value_bytes == 256 else max(1, args.keys // 10)}",
                 f"--server-tls={str(load.tls).lower()}", f"--rounds={args.rounds}", f"--duration={args.seconds}s",
-                "--warm-up=200ms")
+                f"--connections={load.connections}", "--warm-up=200ms")
             self.loads[load] = {name: results[load.request, name] for name in servers(args) | floor}
         return self.loads[load]
 
-    def search(self, members: int) -> dict[str, dict[str, float]]:
-        if members not in self.searches:
-            args = self.args
-            results = stratabench(args, "run", "kubernetes", *server_flags(servers(args)), f"--members={members}",
-                                  "--find-max", f"--nodes={args.nodes // members}", f"--max-steps={args.search_steps}",
-                                  f"--duration={args.step_seconds}s", "--warm-up=1s",
-                                  # With fewer intervals, a file that is still settling can look as if it grew.
-                                  f"--compact-every={max(0.1, args.step_seconds / 8)}s")
-            self.searches[members] = {name: results["kubernetes", name] for name in servers(args)}
-        return self.searches[members]
+    def try_nodes(self, name: str, members: int, nodes: int) -> dict[str, float]:
+        """A search of one step, because that ends as soon as the run cannot pass any more."""
+        args = self.args
+        return stratabench(
+            args, "run", "kubernetes", f"--server={name}={servers(args)[name]}", f"--members={members}", "--find-max",
+            "--max-steps=1", f"--nodes={nodes}", f"--pods-per-node={PODS_PER_NODE}", f"--duration={args.step_seconds}s",
+            f"--compact-every={max(0.1, args.step_seconds / COMPACTIONS_PER_RUN)}s")["kubernetes", name]
+
+    def search(self, name: str, members: int, nodes: int) -> Search:
+        """Moves up or down from `nodes` until one run has passed and one has failed."""
+        found = Search()
+        for _ in range(self.args.search_steps):
+            result = self.try_nodes(name, members, nodes)
+            if result["nodes"]:
+                found.passed = nodes
+            else:
+                found.failed, found.generator_was_limit = nodes, bool(result["generator limit"])
+            if found.passed and found.failed:
+                break
+            nodes = max(1, int(float(f"{nodes * NODES_STEP if found.passed else nodes / NODES_STEP:.2g}")))
+        return found
 
     def load_table(self, loads: list[Load]) -> str:
         columns = {"throughput": "Requests/s", "p50": "p50, µs", "p99": "p99, µs", "CPU time": "CPU time, µs"}
@@ -133,19 +166,15 @@ class ServerTables:
         return table(rows, ["Per request, stock client", "Strata", "etcd", "Ratio", "Floor"])
 
     def kubernetes(self) -> str:
-        def cells(found: dict[str, float] | None) -> list[str]:
-            if found is None:
-                return ["-", "-"]
-            failed = f"{found['failed at']:,.0f}" if found["failed at"] else "-"
-            return [f"{found['nodes']:,.0f}", failed + ("*" if found["generator limit"] else "")]
-
         rows = []
-        for title, members in (("One member", 1), ("Three members", 3)):
-            found = self.search(members)
-            theirs = found.get("etcd", {}).get("nodes")
-            rows.append([title, *cells(found["Strata"]), *cells(found.get("etcd")),
-                         f"{found['Strata']['nodes'] / theirs:.1f}" if theirs else "-"])
-        return table(rows, ["Most nodes, Strata's client", "Strata", "Failed at", "etcd", "Failed at", "Ratio"])
+        for title, members, starts in (("One member", 1, self.args.nodes[:2]), ("Three members", 3, self.args.nodes[2:])):
+            found = self.searches[members] = {name: self.search(name, members, nodes)
+                                              for name, nodes in zip(servers(self.args), starts)}
+            ours, theirs = found["Strata"], found.get("etcd", Search())
+            rows.append([title, *ours.cells(), *theirs.cells(),
+                         f"{ours.passed / theirs.passed:.1f}" if ours.passed and theirs.passed else "-"])
+        return table(rows, [f"Most nodes for {self.args.step_seconds:g} s", "Strata", "Failed at", "etcd", "Failed at",
+                            "Ratio"])
 
     def failover(self) -> str:
         args = self.args
@@ -166,19 +195,21 @@ class ServerTables:
                 for title, step, metric in lines]
         return table(rows, [f"{args.large_keys:,} keys, Strata's client", *servers(args)])
 
-    def headline(self, etcd_version: str) -> str:
-        """README's summary; empty unless this run has measured all that it quotes."""
-        if not (self.args.etcd and {Load("put"), Load("get")} <= self.loads.keys() and 1 in self.searches):
-            return ""
+    def cost_headline(self, etcd_version: str) -> str:
+        """For the README. REQUIRES: etcd has run."""
+        def share(request: str, **how: int) -> str:
+            found = self.measure(Load(request, **how))
+            return f"{found['Strata']['CPU time'] / found['etcd']['CPU time']:.0%}"
 
-        def ratio(request: str, metric: str) -> float:
-            found = self.loads[Load(request)]
-            return found["Strata"][metric] / found["etcd"][metric]
+        return (f"With {CLIENTS_OF_HEADLINE} stock gRPC clients, each on its own connection, and {self.args.keys:,} "
+                f"keys, one member takes {share('put', connections=CLIENTS_OF_HEADLINE)} of the\nCPU time of etcd "
+                f"{etcd_version} for a put, and {share('get', connections=CLIENTS_OF_HEADLINE)} for a linearizable get.")
 
-        nodes = {name: found["nodes"] for name, found in self.searches[1].items()}
-        return (f"With the stock gRPC client and 64 requests in flight, one member has {ratio('put', 'throughput'):.1f}"
-                f" times the put throughput\nof etcd {etcd_version} and {ratio('get', 'throughput'):.1f} times its "
-                f"linearizable gets, for {ratio('put', 'CPU time'):.0%} and {ratio('get', 'CPU time'):.0%} of its CPU "
-                f"time per request.\nIt holds the simulated Kubernetes load of {nodes['Strata']:,.0f} nodes, and etcd "
-                f"that of {nodes['etcd']:,.0f}, with one pod per node, for {self.args.step_seconds:g} seconds,\n"
-                "sent by Strata's client on the same cores.")
+    def kubernetes_headline(self, etcd_version: str) -> str:
+        """For the README. REQUIRES: etcd has run, and so has the section."""
+        one, three = self.searches[1], self.searches[3]
+        return (f"With {PODS_PER_NODE} pods on each node, for {self.args.step_seconds:g} seconds with "
+                f"{COMPACTIONS_PER_RUN} compactions, one member holds the simulated Kubernetes load of\n"
+                f"{one['Strata'].passed:,} nodes, and three members that of {three['Strata'].passed:,}. "
+                f"etcd {etcd_version} holds {one['etcd'].passed:,} and {three['etcd'].passed:,}.\n"
+                f"The servers and the generator share {os.cpu_count()} cores and one disk.")
