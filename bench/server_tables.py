@@ -167,7 +167,8 @@ class ServerTables:
 
     def kubernetes(self) -> str:
         rows = []
-        for title, members, starts in (("One member", 1, self.args.nodes[:2]), ("Three members", 3, self.args.nodes[2:])):
+        first = self.args.nodes
+        for title, members, starts in (("One member", 1, first[:2]), ("Three members", 3, first[2:])):
             found = self.searches[members] = {name: self.search(name, members, nodes)
                                               for name, nodes in zip(servers(self.args), starts)}
             ours, theirs = found["Strata"], found.get("etcd", Search())
@@ -197,13 +198,13 @@ class ServerTables:
 
     def cost_headline(self, etcd_version: str) -> str:
         """For the README. REQUIRES: etcd has run."""
-        def share(request: str, **how: int) -> str:
-            found = self.measure(Load(request, **how))
+        def share(request: str) -> str:
+            found = self.measure(Load(request, connections=CLIENTS_OF_HEADLINE))
             return f"{found['Strata']['CPU time'] / found['etcd']['CPU time']:.0%}"
 
         return (f"With {CLIENTS_OF_HEADLINE} stock gRPC clients, each on its own connection, and {self.args.keys:,} "
-                f"keys, one member takes {share('put', connections=CLIENTS_OF_HEADLINE)} of the\nCPU time of etcd "
-                f"{etcd_version} for a put, and {share('get', connections=CLIENTS_OF_HEADLINE)} for a linearizable get.")
+                f"keys, one member takes {share('put')} of the\nCPU time of etcd "
+                f"{etcd_version} for a put, and {share('get')} for a linearizable get.")
 
     def kubernetes_headline(self, etcd_version: str) -> str:
         """For the README. REQUIRES: etcd has run, and so has the section."""

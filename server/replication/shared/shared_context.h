@@ -138,7 +138,7 @@ class SharedContext {
   std::function<void(const Envelope&)> on_applied;
   // Says that the log has entries to apply. `idle` may be null, or a thread
   // that is awake and has nothing to do.
-  std::function<void(CallThread* idle)> on_grown;
+  std::function<void(CallThread* idle)> on_grown = [](CallThread*) {};
 
  private:
   struct Reported {
