@@ -102,7 +102,7 @@ void IndexKeeper::Step() {
   // A timer that an earlier one has replaced would cut every pause short.
   if (!posted_for_ || Now() < *posted_for_) return;
   posted_for_.reset();
-  for (int pieces = 1; !closing_ && Advance(); ++pieces) {
+  for (int pieces = 1; !stopped_ && Advance(); ++pieces) {
     const Layers frozen = Look().frozen;
     const bool behind = frozen.size() >= kBehindLayers ||
                         std::ranges::count_if(frozen, IsDelta) > 1;
@@ -155,10 +155,7 @@ bool IndexKeeper::MaybeFreeze(uint64_t min_changes) {
 
 void IndexKeeper::Close() {
   if (options_.env == nullptr) return;
-  if (!Paused()) {
-    NameFiles();
-    FilesChanged();
-  }
+  if (!Paused()) WriteLastRun();
   Status damage;
   {
     const ReaderLock lock(&keyspace_->lock);
@@ -171,20 +168,6 @@ void IndexKeeper::Close() {
 }
 
 void IndexKeeper::WriteLastRun() {
-  closing_ = true;
-  const std::shared_ptr<LayerMerge> merge = BeginLastRun();
-  if (merge == nullptr) return;
-  StatusOr<SortedRun::Pointer> run = merge->Step();
-  while (run.ok() && *run == nullptr) run = merge->Step();
-  const WorkScope work(worker_);
-  if (jobs_.empty()) return;  // the index was rebuilt meanwhile
-  const Status status = run.ok() ? Finish(*run) : run.status();
-  if (!status.ok()) GiveUp(status);
-}
-
-std::shared_ptr<LayerMerge> IndexKeeper::BeginLastRun() {
-  const WorkScope work(worker_);
-  if (options_.env == nullptr || Paused()) return nullptr;
   jobs_.clear();
   backoff_until_.reset();
   const bool writes = options_.write_on_close;
@@ -199,8 +182,10 @@ std::shared_ptr<LayerMerge> IndexKeeper::BeginLastRun() {
                             writes ? Choose(index, /*settle=*/true) : 0),
                    /*paced=*/false);
   }
+  while (status.ok() && !jobs_.empty()) status = Continue();
   if (!status.ok()) GiveUp(status);
-  return jobs_.empty() ? nullptr : jobs_.back().merge;
+  NameFiles();
+  FilesChanged();
 }
 
 // --- merges ---
@@ -267,7 +252,7 @@ Status IndexKeeper::Begin(const Snapshot& index, size_t count, bool paced) {
                    directory_.NewOutput(UsesFiles(), keyspace_->revision()));
   output.paced = paced;
   jobs_.push_back(
-      {std::make_shared<LayerMerge>(
+      {std::make_unique<LayerMerge>(
            LayerSpan(index.frozen).last(count), index.swept.revision,
            UsesFiles() ? options_.value_bytes : 0, std::move(output)),
        index.swept, Now()});
@@ -275,12 +260,9 @@ Status IndexKeeper::Begin(const Snapshot& index, size_t count, bool paced) {
 }
 
 Status IndexKeeper::Continue() {
-  ASSIGN_OR_RETURN(const SortedRun::Pointer run, jobs_.back().merge->Step());
-  return run == nullptr ? Status::Ok() : Finish(run);
-}
-
-Status IndexKeeper::Finish(const SortedRun::Pointer& run) {
   const Job& job = jobs_.back();
+  ASSIGN_OR_RETURN(const SortedRun::Pointer run, job.merge->Step());
+  if (run == nullptr) return Status::Ok();
   {
     const WriterLock lock(&keyspace_->lock);
     // A reader that has met damage must still find it in the index.

@@ -51,17 +51,15 @@ class IndexKeeper {
   // Whether a compaction at `at` may begin to erase. If not, the caller must
   // ask again later.
   bool MayCompact(Revision at) REQUIRES(kWork);
-  // Ends the merges in the background, and writes the last run on the caller's
-  // thread (see IndexFileOptions::write_on_close). The flusher continues
-  // meanwhile. REQUIRES: no more changes follow.
-  void WriteLastRun() EXCLUDES(kWork);
-  // Names the files. REQUIRES: WriteLastRun has returned, all changes are
-  // flushed, and no more work follows.
+  // Ends the merges in the background, which Close would discard. Any thread.
+  void StopMerging() { stopped_ = true; }
+  // See IndexFileOptions::write_on_close.
+  // REQUIRES: all changes are flushed, and no more work follows.
   void Close() REQUIRES(kWork);
 
  private:
   struct Job {
-    std::shared_ptr<LayerMerge> merge;  // shared with WriteLastRun
+    std::unique_ptr<LayerMerge> merge;
     SweepState swept;
     Time began;
   };
@@ -90,10 +88,7 @@ class IndexKeeper {
   Status MaybeBegin() REQUIRES(kWork);
   Status Begin(const Snapshot& index, size_t count, bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
-  // Replaces the inputs of the newest job with its result.
-  Status Finish(const SortedRun::Pointer& run) REQUIRES(kWork);
-  // Null if there is nothing to write.
-  std::shared_ptr<LayerMerge> BeginLastRun() EXCLUDES(kWork);
+  void WriteLastRun() REQUIRES(kWork);
   // Abandons all merges; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
   void NameFiles() REQUIRES(kWork);
@@ -108,11 +103,11 @@ class IndexKeeper {
   const IndexFileOptions options_;
   Logger* const logger_;
 
+  std::atomic<bool> stopped_ = false;
   IndexDirectory directory_ GUARDED_BY(kWork);
   IndexManifest named_ GUARDED_BY(kWork);
   // Each has newer layers than the one before, which waits for it.
   std::vector<Job> jobs_ GUARDED_BY(kWork);
-  std::atomic<bool> closing_ = false;
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
   Time next_freeze_ GUARDED_BY(kWork) = {};
   std::optional<Time> backoff_until_ GUARDED_BY(kWork);  // after an error

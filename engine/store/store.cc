@@ -244,7 +244,7 @@ StatusOr<std::shared_ptr<const StoreImage>> StoreImpl::Image() const {
 
 Status StoreImpl::Close() {
   CHECK(!state_.in_entry()) << "Close in the middle of an entry";
-  index_keeper_.WriteLastRun();
+  index_keeper_.StopMerging();
   Status status;
   {
     const WorkScope work(&worker_);
