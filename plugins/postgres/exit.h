@@ -13,8 +13,8 @@ class Disconnectable {
  public:
   virtual ~Disconnectable() = default;
 
-  // Ends the calls in progress and closes the connections for good. Gives up at
-  // `deadline`.
+  // Ends the calls in progress and closes the connections permanently. Gives up
+  // at `deadline`.
   virtual void Disconnect(Deadline deadline) = 0;
 };
 

@@ -41,7 +41,7 @@ WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END)";
 // a row lock. It makes the commit wait for the synchronous standbys, and warn
 // if it did not, and confines the plans of NAME_write. The settings end with
 // the transaction. A session that has run kConfigureSession has them already,
-// and saves a tenth of an append's time.
+// and need not set them each time.
 constexpr std::string_view kDurably = R"(
 CASE current_setting('strata.configured', true) WHEN 'on' THEN true ELSE
 (SELECT set_config('synchronous_commit', {commit_level}, true)
