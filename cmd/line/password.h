@@ -12,7 +12,8 @@ inline constexpr char kHiddenValue[] = "(hidden)";
 // password.
 std::string WithoutPassword(const std::string& text);
 
-// The same for each word of `message`.
+// The same for each word of `message`. In libpq's `password = 'two words'`, all
+// of that is one word.
 std::string WithoutPasswords(const std::string& message);
 
 }  // namespace strata::line

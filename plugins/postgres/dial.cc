@@ -89,13 +89,14 @@ std::vector<Address> ListHosts(Keywords given) {
 
 // libpq applies connect_timeout only to connections that block. It makes 1
 // second 2.
-Duration ConnectTimeout(const Keywords& settings, Duration otherwise) {
+std::optional<Duration> ConnectTimeout(const Keywords& settings) {
   const auto given = settings.find("connect_timeout");
-  if (given == settings.end()) return otherwise;
+  if (given == settings.end()) return std::nullopt;
   const std::string& text = given->second;
   int seconds = 0;
   std::from_chars(text.data(), text.data() + text.size(), seconds);
-  return seconds > 0 ? std::chrono::seconds(std::max(2, seconds)) : otherwise;
+  if (seconds <= 0) return std::nullopt;
+  return std::chrono::seconds(std::max(2, seconds));
 }
 
 // libpq would block on the name, and never leave a silent address for the next.
@@ -155,7 +156,7 @@ Dialer::Search::Search(Dialer* dialer, const DialOrder& order, Duration timeout)
       known_(order.known),
       settings_(
           ToKeywords(PQconninfoParse(dialer->conninfo_.c_str(), nullptr))),
-      timeout_(ConnectTimeout(settings_, timeout)) {
+      timeout_(ConnectTimeout(settings_).value_or(timeout)) {
   const std::vector<Address> hosts = ListHosts(settings_);
   if (known_) candidates_.push_back({.address = *known_});
   for (size_t i = 0; i < hosts.size(); ++i) {
@@ -195,7 +196,11 @@ StatusOr<Dialer::Winner> Dialer::Search::Run(const Event& stop) {
         return Winner{std::move(at->handle), at->address};
       }
       if (!watched[i].is_ready && HasPassed(at->due)) {
-        Fail(at, SilenceError(at->address.ToString(), timeout_).message());
+        const std::string server = at->address.ToString();
+        Fail(at, (ConnectTimeout(settings_)
+                      ? SilenceError(server, timeout_, "connect_timeout")
+                      : SilenceError(server, timeout_))
+                     .message());
       }
     }
   }

@@ -151,12 +151,13 @@ Status UnconfirmedError(std::string_view warning) {
                           OneLine(warning) + "); check pg_stat_replication");
 }
 
-Status SilenceError(const std::string& server, Duration timeout) {
+Status SilenceError(const std::string& server, Duration timeout,
+                    std::string_view setting) {
   return UnavailableError(
       "the database (" + server + ") did not respond within " +
-      std::to_string(timeout / std::chrono::milliseconds(1)) +
-      " ms (PostgresOptions::timeout); check the server, its synchronous "
-      "standbys and the network");
+      std::to_string(timeout / std::chrono::milliseconds(1)) + " ms (" +
+      std::string(setting) +
+      "); check the server, its synchronous standbys and the network");
 }
 
 Status StoppedError() { return UnavailableError("the plug-in is stopped"); }

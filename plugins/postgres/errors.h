@@ -31,8 +31,10 @@ Status StatementError(std::string_view sqlstate, std::string_view message);
 // For a commit that ended with `warning` instead of the standbys' confirmation.
 Status UnconfirmedError(std::string_view warning);
 
-// For a `server` that has sent and received nothing for `timeout`.
-Status SilenceError(const std::string& server, Duration timeout);
+// For a `server` that has sent and received nothing for `timeout`, which
+// `setting` changes.
+Status SilenceError(const std::string& server, Duration timeout,
+                    std::string_view setting = "PostgresOptions::timeout");
 
 Status StoppedError();
 

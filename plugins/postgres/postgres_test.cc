@@ -187,7 +187,7 @@ TEST_F(PostgresTest, ConnectTimeoutLimitsALogin) {
   const Plugin log = NewPostgresReplication(
       server_->relayed_conninfo() + " connect_timeout=1", options_);
   EXPECT_THAT(log->LastIndex().status(),
-              IsError(Code::kUnavailable, "within 2000 ms"));
+              IsError(Code::kUnavailable, "within 2000 ms (connect_timeout)"));
 }
 
 TEST_F(PostgresTest, SkipsASilentHost) {

@@ -83,6 +83,9 @@ Status MemoryReplication::Reach() {
 Status MemoryReplication::Append(std::span<const std::string_view> entries) {
   const MutexLock lock(&log_->mutex_);
   ++appends_;
+  while (!stopped_ && fault() == MemoryLog::Fault::kHangAppends) {
+    log_->changed_.Wait(&log_->mutex_);
+  }
   STRATA_RETURN_IF_ERROR(Reach());
   if (fault() == MemoryLog::Fault::kReadOnly) {
     return UnavailableError("the memory log is read-only");

@@ -26,6 +26,7 @@ class MemoryLog : public std::enable_shared_from_this<MemoryLog> {
     kNone,
     kDown,          // every call fails
     kHang,          // every call blocks until the fault ends, or Stop
+    kHangAppends,   // only Append does
     kThrow,         // every call throws
     kReadOnly,      // Append fails and commits nothing
     kNoElection,    // IsLeader fails

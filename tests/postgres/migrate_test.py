@@ -232,7 +232,8 @@ class Stores(Case):
         self.fails("--replication-timeout", "export", self.folder / "out.db", "--replication-timeout=200ms")
 
     def test_a_misplaced_url_does_not_show_its_password(self):
-        for url in ("postgres://app:correct-horse@127.0.0.1:1/app", "port=1 password=correct-horse"):
+        for url in ("postgres://app:correct-horse@127.0.0.1:1/app", "port=1 password=correct-horse",
+                    "port=1 password = correct-horse", r"password='it\'s a correct-horse' port=1"):
             for arguments in (("import", self.folder, url), ("import", url), (url,),
                               ("export", self.folder / "out.db", f"--replication-timeout={url}")):
                 error = self.launch(*arguments).communicate()[1]

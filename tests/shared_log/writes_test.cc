@@ -227,7 +227,8 @@ TEST_F(SharedLogTest, CloseEndsAnAutomaticCompactionThatHangs) {
       [&] { return a->GetStats().value().oldest_revision == last - 1; }));
   const uint64_t appends = a.link->appends();
   CHECK_OK(a->Put("k", "3"));
-  log_->Set(Fault::kHang);
+  // A Read that hangs could hold the thread that appends.
+  log_->Set(Fault::kHangAppends);
   ASSERT_TRUE(Eventually([&] { return a.link->appends() >= appends + 2; }));
   EXPECT_EQ(a->Close(), Status::Ok());
 }

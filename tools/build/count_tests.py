@@ -1,6 +1,6 @@
 """Counts the tests of a Bazel run: count_tests.py BUILD_EVENTS.json [--set-up]
 
-Prints how the logs of failed tests end, what was skipped and why, then "N passed, N failed, N skipped". A test
+Prints a part of the logs of failed tests, what was skipped and why, then "N passed, N failed, N skipped". A test
 that was asked for and has no passing result (not built, timed out, never started) has failed. A test that skipped
 any case is skipped, unless the reason starts with "not applicable". With --set-up, a test has failed if its reason
 names `make setup`. The exit code is 0 if at least one test ran and none failed.
@@ -14,6 +14,8 @@ import urllib.parse
 LOGS_MAX, LINES_MAX, LINE_MAX = 5, 25, 300  # of failed tests
 # How googletest, unittest with verbosity=2 and plain scripts give the reason of a skip.
 SKIP = re.compile(r"""^\S+: Skipped\n(.*)|\.\.\. skipped ['"](.*)['"]$|^(?:\S+: )?SKIPPED: (.*)""", re.MULTILINE)
+# How googletest and unittest begin the report of a failure.
+FAILURE = re.compile(r"^\S+:\d+: Failure$|^(FAIL|ERROR): \w+ \(")
 UNITTEST_SKIPS = re.compile(r"^OK \(.*skipped=(\d+)", re.MULTILINE)
 
 
@@ -58,13 +60,15 @@ def logs(events, passing):
     return paths
 
 
-def end_of(path):
-    """The last lines of a log."""
+def excerpt(path):
+    """The lines of a log from its first failure, or else its last lines."""
     try:
         with open(path, encoding="utf-8", errors="replace") as log:
-            return [line.rstrip("\n")[:LINE_MAX] for line in log][-LINES_MAX:]
+            lines = [line.rstrip("\n")[:LINE_MAX] for line in log]
     except OSError as error:
         return [str(error)]
+    first = next((at for at, line in enumerate(lines) if FAILURE.search(line)), None)
+    return lines[-LINES_MAX:] if first is None else lines[first:first + LINES_MAX]
 
 
 def skips(paths):
@@ -86,7 +90,7 @@ def main():
     failed = sorted(label for label, ok in passed.items() if not ok)
     written = logs(events, passing=False)
     for label in [label for label in failed if label in written][:LOGS_MAX]:
-        print(f"the end of {label}:", *end_of(written[label][-1]), sep="\n  ")
+        print(f"from the log of {label}:", *excerpt(written[label][-1]), sep="\n  ")
     skipped = 0
     for label, paths in sorted(logs(events, passing=True).items()):
         reasons = skips(paths) if passed.get(label) else {}

@@ -44,17 +44,23 @@ class CountTests(unittest.TestCase):
                        asked("//:b"), ended("//:b", "TIMEOUT")),
             (1, "1 passed, 1 failed, 0 skipped"))
 
-    def test_a_failure_shows_how_its_log_ends(self):
+    def check_excerpt(self, lines, start):
         with tempfile.TemporaryDirectory() as scratch:
             log = pathlib.Path(scratch, "a b.log")
-            log.write_text("".join(f"line {at}\n" for at in range(100)))
+            log.write_text("".join(f"{line}\n" for line in lines))
             result = {"id": {"testResult": {"label": "//:a"}},
                       "testResult": {"status": "FAILED",
                                      "testActionOutput": [{"name": "test.log", "uri": log.as_uri()}]}}
             self.count(asked("//:a"), result, ended("//:a", "FAILED"))
-        self.assertEqual(self.said[0], "the end of //:a:")
-        self.assertEqual(self.said[1:26], [f"  line {at}" for at in range(75, 100)])
+        self.assertEqual(self.said[0], "from the log of //:a:")
+        self.assertEqual(self.said[1:26], [f"  {line}" for line in lines[start:start + 25]])
         self.assertEqual(self.said[26:], ["failed: //:a", "0 passed, 1 failed, 0 skipped"])
+
+    def test_a_failure_shows_its_report_or_how_its_log_ends(self):
+        lines = [f"line {at}" for at in range(100)]
+        self.check_excerpt(lines, 75)
+        for report in ("a/b_test.cc:7: Failure", "FAIL: test_a (__main__.T.test_a)", "ERROR: setUpClass (__main__.T)"):
+            self.check_excerpt(lines[:10] + [report] + lines, 10)
 
     def count_log(self, text, flags=()):
         with tempfile.NamedTemporaryFile("w") as log:
