@@ -111,6 +111,25 @@ TEST_F(GatewayTest, Transaction) {
       R"("value":"YmF6"}],"count":"1"}}]})");
 }
 
+TEST_F(GatewayTest, ADeepTransactionIsAnsweredOrNotApplied) {
+  const auto revision = [&] { return member_->node()->store()->revision(); };
+  for (const std::string innermost :
+       {"{}", R"({"success":[{"request_range":{"key":"Zm9v"}}]})"}) {
+    std::string txn = innermost;
+    for (int depth = 2; depth <= 35; ++depth) {
+      const Revision before = revision();
+      const std::string answer =
+          Post("/v3/kv/txn", R"({"success":[{"request_put":{"key":"Zm9v"}},)"
+                             R"({"request_txn":)" +
+                                 txn + "}]}");
+      const bool applied = revision() > before;
+      EXPECT_TRUE(applied || depth > 31) << answer;
+      EXPECT_EQ(answer.substr(0, 3), applied ? "200" : "400") << depth;
+      txn = R"({"success":[{"request_txn":)" + txn + "}]}";
+    }
+  }
+}
+
 // Errors have Go's text.
 TEST_F(GatewayTest, BadRequests) {
   const std::string unmarshal = "json: cannot unmarshal ";

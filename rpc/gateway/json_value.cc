@@ -11,8 +11,9 @@ namespace {
 
 using Kind = JsonValue::Kind;
 
-// Matches protobuf's limit on nested messages.
-constexpr int kMaxDepth = 100;
+// Enough for transactions nested 31 deep. Protobuf cannot print the response to
+// a deeper one, which would have been applied by then.
+constexpr int kMaxDepth = 94;
 constexpr std::string_view kBlanks = " \t\r\n";
 constexpr std::string_view kReplacement = "\xef\xbf\xbd";  // U+FFFD
 constexpr std::string_view kHexDigits = "0123456789abcdef";
