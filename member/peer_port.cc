@@ -152,7 +152,7 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     RETURN_IF_ERROR(Join(port->transport_->client(), pause,
                          options.join_existing, node, logger));
   }
-  if (node->join) port->joining_urls_ = node->initial_advertise_peer_urls;
+  port->initial_urls_ = node->initial_advertise_peer_urls;
   return port;
 }
 
@@ -184,7 +184,7 @@ Status PeerPort::CheckHashes(server::Node* node) {
 
 Status PeerPort::Serve(const std::vector<ListenUrl>& urls, server::Node* node,
                        Loop* worker, std::vector<rpc::HttpRoute> routes) {
-  std::vector<std::string> advertised = joining_urls_;
+  std::vector<std::string> advertised = initial_urls_;
   const snapshot::Membership membership = node->membership();
   if (const auto self = membership.members.find(node->member_id());
       self != membership.members.end()) {

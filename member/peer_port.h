@@ -73,8 +73,9 @@ class PeerPort {
 
   const std::unique_ptr<rpc::TlsContext> tls_;  // null: no https
   Logger* const logger_;
-  // Of a joining member, which is not yet in its own members table.
-  std::vector<std::string> joining_urls_;
+  // For a member that is not yet in its own members table: one that joins, or a
+  // founder that has not applied its first entries.
+  std::vector<std::string> initial_urls_;
   bool reuse_port_ = false;
   bool check_addresses_ = false;
   CombiningLoop log_{"log"};

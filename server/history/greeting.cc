@@ -28,7 +28,7 @@ bool ReuseATerm(const History& a, const History& b) {
 // member that replays that log, but it has not been removed.
 bool LeftBehind(const Greeting& leaver, const History& other) {
   const Lineage& lineage = leaver.history.lineage;
-  return leaver.receiver_removed && lineage.id != other.lineage.id &&
+  return leaver.removed != MemberId() && lineage.id != other.lineage.id &&
          (lineage.origin == Origin::kForced ||
           lineage.origin == Origin::kCloned);
 }
@@ -71,9 +71,9 @@ Relation RelateApplied(const History& behind, const History& ahead) {
 
 std::string EncodeGreeting(const Greeting& greeting) {
   std::string bytes;
-  AppendNumbers(&bytes, {greeting.process, greeting.receiver_process,
-                         greeting.urls, greeting.has_leader ? 1U : 0U,
-                         greeting.receiver_removed ? 1U : 0U});
+  AppendNumbers(&bytes,
+                {greeting.process, greeting.receiver_process, greeting.urls,
+                 greeting.has_leader ? 1U : 0U, greeting.removed.value()});
   return bytes + EncodeHistory(greeting.history);
 }
 
@@ -86,7 +86,7 @@ std::optional<Greeting> DecodeGreeting(std::string_view bytes) {
                   .receiver_process = numbers[1],
                   .urls = numbers[2],
                   .has_leader = numbers[3] != 0,
-                  .receiver_removed = numbers[4] != 0,
+                  .removed = MemberId(numbers[4]),
                   .history = *std::move(history)};
 }
 

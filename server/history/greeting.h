@@ -17,7 +17,8 @@ struct Greeting {
   uint64_t receiver_process = 0;
   uint64_t urls = 0;  // a hash of the sender's peer URLs in its own member list
   bool has_leader = false;
-  bool receiver_removed = false;
+  // The member that this greeting is for, if the sender knows it to be removed.
+  MemberId removed = {};
   History history = {};
 
   friend bool operator==(const Greeting&, const Greeting&) = default;

@@ -38,7 +38,7 @@ uint64_t HashOfUrls(const std::optional<snapshot::MemberRecord>& member) {
 bool HasLeftBehind(const Greeting& theirs, const Lineage& own) {
   const Lineage& lineage = theirs.history.lineage;
   if (own.id != 0) return Supersedes(lineage, own);
-  return lineage.origin == Origin::kForced && theirs.receiver_removed;
+  return lineage.origin == Origin::kForced && theirs.removed != MemberId();
 }
 
 void LogComparison(Logger* logger, MemberId peer, Revision revision,
@@ -68,7 +68,7 @@ Greeting PeerGate::Own(MemberId to) const {
           .urls = HashOfUrls(member_->cluster.Find(member_->self)),
           .has_leader = uses_raft_ ? has_leader_
                                    : member_->cluster.IsAlone(member_->self),
-          .receiver_removed = member_->cluster.IsRemoved(to),
+          .removed = member_->cluster.IsRemoved(to) ? to : MemberId(),
           .history = member_->history.history()};
 }
 
@@ -93,9 +93,12 @@ Status PeerGate::Dialed(MemberId member, std::string_view greeting) {
 }
 
 Status PeerGate::Called(MemberId member, std::string_view greeting) {
-  const std::optional<Greeting> theirs =
+  std::optional<Greeting> theirs =
       greeting.empty() ? Greeting() : DecodeGreeting(greeting);
   if (!theirs) return InvalidGreeting();
+  // Peers call a removed member for a while, and its replacement may listen at
+  // the same URLs by then.
+  if (theirs->removed != member_->self) theirs->removed = MemberId();
   const MutexLock lock(&mutex_);
   if (!greeting.empty()) RETURN_IF_ERROR(Judge(member, *theirs));
   if (MayCall(member, *theirs)) return Status::Ok();

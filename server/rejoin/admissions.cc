@@ -110,7 +110,9 @@ Status Admissions::CheckRequest(const Case& pending) const {
     return Status(Code::kPermissionDenied,
                   "authentication is enabled, so a member needs a verified "
                   "peer certificate to rejoin; set --peer-client-cert-auth and "
-                  "--peer-trusted-ca-file, or replace the member by hand");
+                  "--peer-trusted-ca-file, or replace the member by hand. Just "
+                  "after a recovery, it is enough to move the leadership back "
+                  "to the recovered member");
   }
   if (application.token != context_->options.initial_cluster_token) {
     return FailedPreconditionError(

@@ -2,6 +2,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -59,6 +60,12 @@ def wipe(*members: Member) -> None:
     for member in members:
         member.kill()
         shutil.rmtree(member.data_dir, ignore_errors=True)
+
+
+def lead(member: Member, other: Member, *flags: str) -> None:
+    """Moves the leadership to `member`, if `other` has it."""
+    status = json.loads(must(member, "endpoint", "status", "-w", "json", *flags))[0]["Status"]
+    ctl(other, "move-leader", f"{status['header']['member_id']:x}", *flags)
 
 
 def enable_auth(member: Member) -> None:
@@ -127,7 +134,14 @@ class RecoveryTest(unittest.TestCase):
 
         done = ctl(behind, "cluster", "recover", ROOT, f"--wait={PATIENCE_S}s", answer="y\n")
         self.assertEqual(done.returncode, 0, done.stdout + behind.log_tail() + best.log_tail())
+        lead(behind, best, ROOT)
         launch([emptied, old], REJOIN)
+        emptied.wait("applies", lambda: re.search("move the leadership back|admitted under", emptied.log()), PATIENCE_S)
+
+        def rejoined() -> bool:
+            lead(best, behind, ROOT)  # again after any election
+            return all("admitted under a new id" in member.log() for member in (emptied, old))
+        cluster.wait("the others rejoin", rejoined, PATIENCE_S, emptied.log_tail)
         self.check_one_cluster(members, "last", ROOT)
         for member in behind, old:
             self.assertTrue((member.data_dir / "member/set-aside/1/wal").exists())

@@ -176,6 +176,29 @@ TEST_F(IdentityTest, ForcingSupersedesOnlyMembersWithoutALeader) {
   EXPECT_TRUE(server::IsSuperseded(AwaitStop(hosts_[2])));
 }
 
+TEST_F(IdentityTest, ACallForARemovedMemberDoesNotConcernItsReplacement) {
+  Member* const leader = site_.Leader();
+  Member* const called = Follower();
+  const MemberId caller = (*leader)->member_id();
+  const MemberId self = (*called)->member_id();
+  server::Greeting greeting =
+      server::DecodeGreeting(
+          site_.network().HandshakeAt(leader->url())->Greet(self))
+          .value_or(server::Greeting());
+  // As a new member sees a recovered cluster, until it has replayed the log.
+  ++greeting.history.lineage.id;
+  greeting.history.lineage.origin = server::Origin::kCloned;
+  const auto call_for = [&](MemberId removed) {
+    greeting.removed = removed;
+    return site_.network()
+        .HandshakeAt(called->url())
+        ->Called(caller, server::EncodeGreeting(greeting))
+        .code();
+  };
+  EXPECT_EQ(call_for(MemberId(self.value() + 1)), Code::kOk);
+  EXPECT_EQ(call_for(self), Code::kFailedPrecondition);
+}
+
 // The parameter says whether the leader diverges, or a follower.
 class DivergenceTest : public ::testing::TestWithParam<bool> {};
 

@@ -224,6 +224,10 @@ void UrlNetwork::Serve(const std::string& url, server::Node* node) {
   ports_.at(url)->node_ = node;
 }
 
+server::Handshake* UrlNetwork::HandshakeAt(const std::string& url) const {
+  return ports_.at(url)->handshake_;
+}
+
 UrlTransport* UrlNetwork::Reach(const std::string& from,
                                 const std::string& to) const {
   const auto port = ports_.find(to);

@@ -33,6 +33,9 @@ class UrlNetwork {
   std::unique_ptr<server::LeaderClient> NewLeaderClient(const std::string& url);
   void Serve(const std::string& url, server::Node* node);
 
+  // REQUIRES: a node runs at `url`.
+  server::Handshake* HandshakeAt(const std::string& url) const;
+
   void Isolate(const std::string& url) { isolated_.insert(url); }
   void Heal() { isolated_.clear(); }
 
