@@ -10,13 +10,14 @@ namespace {
 constexpr std::string_view kKeyword = "password";
 constexpr std::string_view kBlanks = " \t\n";
 
-// The end of the value of a connection string that starts at `at`.
+// The end of the value of a connection string that starts at `at`. A message
+// may have doubled the backslashes, so this errs on the late side.
 size_t EndOfValue(std::string_view text, size_t at) {
   const bool quoted = text.substr(at).starts_with('\'');
   const std::string_view ends = quoted ? "'" : kBlanks;
-  at += quoted ? 1 : 0;
-  while (at < text.size() && ends.find(text[at]) == std::string_view::npos) {
-    at += text[at] == '\\' ? 2 : 1;
+  at = text.find_first_of(ends, quoted ? at + 1 : at);
+  while (at != std::string_view::npos && text[at - 1] == '\\') {
+    at = text.find_first_of(ends, at + 1);
   }
   return std::min(at, text.size());
 }
