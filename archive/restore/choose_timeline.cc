@@ -33,7 +33,10 @@ bool Succeeds(const TimelineInfo& child, const TimelineInfo& parent) {
   const Timeline& record = child.record;
   if (record.parent.timeline != parent.id()) return false;
   if (record.parent.position.index >= parent.End().index) return true;
-  if (!record.restored()) return false;
+  // Members that stop one after another hold elections that the first misses.
+  const Revision fork = record.parent.position.revision;
+  const bool has_all_keys = fork != Revision() && fork == parent.End().revision;
+  if (!record.restored() && !(record.forced && has_all_keys)) return false;
   if (record.parent.end == LogIndex()) {
     return parent.End().time <= record.created;
   }

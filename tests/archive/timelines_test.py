@@ -162,6 +162,25 @@ class TimelinesTest(unittest.TestCase):
         self.check("a", "abc")
         self.assertEqual(len(self.tool.state().keys), 3)
 
+    def force_a_member_that_missed(self, *keys):
+        with self.single() as member:
+            self.write(member, "a")
+            member.stop()
+            shutil.copytree(member.data_dir, self.root / "copy")
+            member.start()  # a new term
+            self.write(member, *keys)
+            member.stop()
+        with self.single("copy", "--force-new-cluster") as member:
+            self.write(member, "c")
+
+    def test_a_forced_member_that_missed_only_an_election_has_the_latest_state(self):
+        self.force_a_member_that_missed()
+        self.assertEqual(set(self.tool.state().keys), set(map(encoded, "ac")))
+
+    def test_a_forced_member_that_missed_a_write_does_not_hide_it(self):
+        self.force_a_member_that_missed("b")
+        self.assertRaisesRegex(server.ServerError, "2 histories", self.tool.state)
+
     def test_two_clusters_with_the_same_id_keep_apart(self):
         with self.single("one") as one, self.single("two", "--archive-bootstrap=ignore") as two:
             for first, second in ("ab", "cd"):
