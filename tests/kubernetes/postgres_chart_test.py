@@ -101,7 +101,9 @@ class PostgresChartTest(manual.ManualTest):
         connection = f"{self.database.conninfo()} dbname=strata"
         backup = containers.run(postgres.BIN / "pg_dump", "--clean", connection)
         self.succeed("kubectl exec strata-0 -- stratactl put greeting lost")
-        containers.run(postgres.BIN / "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-f", "-", connection, input=backup)
+        # The restore and the pod's queries lock the tables in opposite orders. The pod must be the one to give up.
+        containers.run(postgres.BIN / "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-c", "SET deadlock_timeout = '1min'",
+                       "-f", "-", connection, input=backup)
         self.follow("Replace the copies")
 
     def check_wrong_password(self) -> None:
