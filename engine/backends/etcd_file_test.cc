@@ -357,7 +357,7 @@ std::vector<uint64_t> Checksummed(const std::string& file, uint64_t* bare) {
   std::vector<uint64_t> checksummed;
   for (uint64_t first : btree::FirstPages(layout)) {
     uint64_t end = first;
-    while (layout.first_of[end] == first) ++end;
+    while (layout.used(end) && layout.first_of[end] == first) ++end;
     const uint64_t page = layout.meta.page_size;
     const btree::ChecksumState sum = btree::ReadChecksum(
         std::string_view(file).substr(first * page, (end - first) * page));

@@ -53,12 +53,11 @@ constexpr Kind kKindsInOrder[] = {
     {"Unknown", nullptr}};
 
 size_t KindOf(const InternalRaftRequest& request) {
-  size_t kind = 0;
-  while (kKindsInOrder[kind].has != nullptr &&
-         !(request.*kKindsInOrder[kind].has)()) {
-    ++kind;
+  for (size_t kind = 0;; ++kind) {
+    // gcc 12's bounds sanitizer miscompiles a call through the array itself.
+    const auto has = kKindsInOrder[kind].has;
+    if (has == nullptr || (request.*has)()) return kind;
   }
-  return kind;
 }
 
 }  // namespace
