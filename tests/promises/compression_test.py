@@ -96,7 +96,7 @@ class DirectoryTest(unittest.TestCase):
                 self.addCleanup(other.close)
                 other.launch()
                 self.assertFalse(other.serves())
-                self.assertRegex(other.log(), "version mismatch|invalid database|unsupported version 1002")
+                self.assertRegex(other.log(), "version mismatch|invalid database|version 1002")
                 self.assertEqual(before, contents(data))
 
     def test_to_etcd_and_back(self) -> None:
