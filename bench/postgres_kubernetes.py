@@ -31,7 +31,8 @@ def kind_and_nodes(text: str) -> tuple[str, int]:
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--postgres-runs", nargs="+", type=kind_and_nodes, metavar="postgres:NODES|raft:NODES",
-                        default=[("postgres", 2000), ("postgres", 4000), ("postgres", 10_000), ("raft", 10_000)],
+                        default=[*(("postgres", nodes) for nodes in (4000, 10_000, 15_000, 20_000)),
+                                 *(("raft", nodes) for nodes in (10_000, 20_000, 30_000))],
                         help="the rows of the section 'kubernetes on postgres'")
     parser.add_argument("--postgres-seconds", type=float, default=10, help="the length of each of those runs")
 
