@@ -101,6 +101,8 @@ def parse() -> argparse.Namespace:
                         help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
     parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
     parser.add_argument("--step-seconds", type=float, default=300, help="the length of each of those runs")
+    parser.add_argument("--resume", action="store_true",
+                        help="reuse those runs from --out, if they had the same programs and settings")
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
     parser.add_argument("--only", action="append", choices=SECTIONS, help="measure only this section; may be repeated")

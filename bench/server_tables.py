@@ -1,9 +1,11 @@
 """The tables of docs/benchmarks.md that compare servers. stratabench measures them."""
 import argparse
 import dataclasses
+import hashlib
 import json
 import os
 import pathlib
+import shutil
 import subprocess
 import tempfile
 from typing import Any
@@ -117,10 +119,18 @@ class ServerTables:
     def try_nodes(self, name: str, members: int, nodes: int) -> dict[str, float]:
         """A search of one step, because that ends as soon as the run cannot pass any more."""
         args = self.args
-        return stratabench(
-            args, "run", "kubernetes", f"--server={name}={servers(args)[name]}", f"--members={members}", "--find-max",
-            "--max-steps=1", f"--nodes={nodes}", f"--pods-per-node={PODS_PER_NODE}", f"--duration={args.step_seconds}s",
-            f"--compact-every={max(0.1, args.step_seconds / COMPACTIONS_PER_RUN)}s")["kubernetes", name]
+        program = servers(args)[name]
+        words = ["run", "kubernetes", f"--server={name}={program}", f"--members={members}", "--find-max",
+                 "--max-steps=1", f"--nodes={nodes}", f"--pods-per-node={PODS_PER_NODE}",
+                 f"--duration={args.step_seconds}s",
+                 f"--compact-every={max(0.1, args.step_seconds / COMPACTIONS_PER_RUN)}s"]
+        identity = hashlib.sha256(" ".join(words).encode())
+        for path in (program, args.stratabench):
+            identity.update(pathlib.Path(shutil.which(path) or path).read_bytes())
+        saved = args.out / f"kubernetes-{identity.hexdigest()[:16]}.json"
+        if not (args.resume and saved.exists()):
+            saved.write_text(json.dumps(stratabench(args, *words)["kubernetes", name]), encoding="utf-8")
+        return dict(json.loads(saved.read_text(encoding="utf-8")))
 
     def search(self, name: str, members: int, nodes: int) -> Search:
         """Moves up or down from `nodes` until one run has passed and one has failed."""
