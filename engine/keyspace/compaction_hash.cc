@@ -10,8 +10,19 @@ namespace {
 // Limits of one step, which is short if the changes are in memory.
 constexpr uint64_t kStepChanges = 4096;
 constexpr uint64_t kStepBytes = 1 << 20;
+// One erased change costs the next compaction a read of its whole range.
+constexpr uint64_t kRangeBytes = 128 << 10;
+// A smaller range is read again, so that it can merge with its neighbours.
+constexpr uint64_t kMinRangeBytes = kRangeBytes / 4;
 
 }  // namespace
+
+void HashedRanges::Forget(ChangeId erased) {
+  auto range = ranges_.upper_bound(erased);
+  if (range != ranges_.begin() && erased < (--range)->second.end) {
+    ranges_.erase(range);
+  }
+}
 
 CompactionHash::CompactionHash(Revision previous, Revision at)
     : previous_(previous), at_(at) {
@@ -20,29 +31,55 @@ CompactionHash::CompactionHash(Revision previous, Revision at)
 }
 
 StatusOr<bool> CompactionHash::AddNew(const View& view, Revision end) {
-  return Add(view, end, /*tombstones=*/true, &new_);
+  uint64_t changes_left = kStepChanges;
+  RETURN_IF_ERROR(Add(view, {end + 1, 0}, /*tombstones=*/true, kStepBytes,
+                      &changes_left, &new_));
+  return new_.next.main > end;
 }
 
-StatusOr<bool> CompactionHash::AddOld(const View& view) {
-  return Add(view, previous_, /*tombstones=*/false, &old_);
+StatusOr<bool> CompactionHash::AddOld(const View& view, HashedRanges* known) {
+  const ChangeId end{previous_ + 1, 0};
+  uint64_t changes_left = kStepChanges, bytes_read = 0;
+  while (old_.next < end && changes_left > 0 && bytes_read < kStepBytes) {
+    const auto found = known->ranges_.lower_bound(old_.next);
+    const bool any = found != known->ranges_.end();
+    HashedRanges::Range range;
+    if (any && found->first == old_.next) {
+      range = found->second;
+      --changes_left;
+    } else {
+      Part part{.next = old_.next};
+      RETURN_IF_ERROR(Add(view, any ? found->first : end, /*tombstones=*/false,
+                          kRangeBytes, &changes_left, &part));
+      range = {.end = part.next, .crc = part.crc, .bytes = part.bytes};
+      bytes_read += range.bytes;
+      if (range.bytes >= kMinRangeBytes) {
+        known->ranges_.emplace_hint(found, old_.next, range);
+      }
+    }
+    old_.crc = crc32c::Combine(old_.crc, range.crc, range.bytes);
+    old_.next = range.end;
+  }
+  return old_.next >= end;
 }
 
-StatusOr<bool> CompactionHash::Add(const View& view, Revision end,
-                                   bool tombstones, Part* part) {
-  if (part->next.main > end) return true;
+Status CompactionHash::Add(const View& view, ChangeId end, bool tombstones,
+                           uint64_t max_bytes, uint64_t* changes_left,
+                           Part* part) {
+  if (part->next >= end) return Status::Ok();
   const auto at = view.NewIterator(Table::kKey);
   at->Seek(RevisionKey(part->next, /*tombstone=*/false).view());
   const uint64_t bytes_before = part->bytes;
-  for (uint64_t changes = 0; at->Valid(); at->Next(), ++changes) {
+  for (; at->Valid(); at->Next(), --*changes_left) {
     ChangeId id;
     bool tombstone;
     if (!ParseRevisionKey(at->key(), &id, &tombstone)) {
       return DataLossError("the key table has a key that is not a revision");
     }
-    if (id.main > end) break;
+    if (id >= end) break;
     part->next = id;
-    if (changes == kStepChanges || part->bytes - bytes_before >= kStepBytes) {
-      return false;
+    if (*changes_left == 0 || part->bytes - bytes_before >= max_bytes) {
+      return Status::Ok();
     }
     if (tombstone && !tombstones) continue;
     part->crc = crc32c::Extend(part->crc, at->key());
@@ -50,8 +87,8 @@ StatusOr<bool> CompactionHash::Add(const View& view, Revision end,
     part->bytes += at->key().size() + at->value().size();
   }
   RETURN_IF_ERROR(at->status());
-  part->next = {end + 1, 0};
-  return true;
+  part->next = end;
+  return Status::Ok();
 }
 
 uint32_t CompactionHash::hash() const {

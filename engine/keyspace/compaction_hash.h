@@ -2,7 +2,7 @@
 #define STRATA_ENGINE_KEYSPACE_COMPACTION_HASH_H_
 
 #include <cstdint>
-#include <string>
+#include <map>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -10,6 +10,26 @@
 #include "engine/key_value.h"
 
 namespace strata::engine {
+
+// The checksums of ranges of the key table that earlier compactions have
+// hashed. They save a compaction from reading the parts of the table that have
+// not changed since. Holds at most one range for each 32 KiB of rows.
+class HashedRanges {
+ public:
+  struct Range {
+    ChangeId end;  // exclusive
+    uint32_t crc = 0;
+    uint64_t bytes = 0;
+  };
+
+  // Must be called for each change that is erased from the key table.
+  void Forget(ChangeId erased);
+
+ private:
+  friend class CompactionHash;
+
+  std::map<ChangeId, Range> ranges_;  // by their start; they do not overlap
+};
 
 // The hash that a compaction records, as in etcd. It covers all changes since
 // the previous compaction, and the older changes that survive this one. It is
@@ -24,7 +44,8 @@ class CompactionHash {
   // once all are hashed. `view` must contain them.
   StatusOr<bool> AddNew(const View& view, Revision end);
   // Like AddNew, for the changes up to `previous` in `view`, except tombstones.
-  StatusOr<bool> AddOld(const View& view);
+  // Skips the ranges that are in `known`, and adds those that it reads.
+  StatusOr<bool> AddOld(const View& view, HashedRanges* known);
 
   uint32_t hash() const;
   Revision previous() const { return previous_; }
@@ -36,8 +57,10 @@ class CompactionHash {
     uint32_t crc = 0;
     uint64_t bytes = 0;
   };
-  static StatusOr<bool> Add(const View& view, Revision end, bool tombstones,
-                            Part* part);
+  // Hashes changes before `end` until it has `max_bytes` more, or has passed
+  // `*changes_left` changes.
+  static Status Add(const View& view, ChangeId end, bool tombstones,
+                    uint64_t max_bytes, uint64_t* changes_left, Part* part);
 
   Revision previous_;
   Revision at_;

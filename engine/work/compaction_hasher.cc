@@ -26,7 +26,8 @@ bool CompactionHasher::BeforeErase(const Keyspace& keyspace, Revision end,
 }
 
 bool CompactionHasher::AfterAll(const Keyspace& keyspace, Logger* logger) {
-  return !hash_ || Added(hash_->AddOld(*keyspace.CurrentState()->view), logger);
+  return !hash_ ||
+         Added(hash_->AddOld(*keyspace.CurrentState()->view, known_), logger);
 }
 
 // Damage only drops the hash; the scrub and readers of the data report it.

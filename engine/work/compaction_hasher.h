@@ -21,8 +21,10 @@ namespace strata::engine {
 class CompactionHasher {
  public:
   CompactionHasher() = default;
-  explicit CompactionHasher(const std::optional<CompactionHash>& hash)
-      : hash_(hash) {}
+  // `known` must outlive this object.
+  CompactionHasher(const std::optional<CompactionHash>& hash,
+                   HashedRanges* known)
+      : hash_(hash), known_(known) {}
 
   bool BeforeAll(const Keyspace& keyspace, Logger* logger);
   // `end` is the last revision of the stage.
@@ -36,6 +38,7 @@ class CompactionHasher {
   bool Added(const StatusOr<bool>& added, Logger* logger);
 
   std::optional<CompactionHash> hash_;
+  HashedRanges* known_ = nullptr;
   // Whether the compaction leaves anything; set by FindLeft.
   std::optional<bool> leaves_any_;
   std::string resume_;  // where FindLeft goes on

@@ -69,7 +69,7 @@ void Compactor::Start(Revision at, uint64_t sequence, Callback done,
   if (!queue_.empty()) hash.reset();
   if (queue_.size() < 2) queue_.emplace_back();
   Compaction& job = queue_.back();
-  job.hasher = CompactionHasher(hash);
+  job.hasher = CompactionHasher(hash, &hashed_);
   job.at = at;
   job.sequence = sequence;
   if (done != nullptr) job.done.push_back(std::move(done));
@@ -220,6 +220,7 @@ Status Compactor::EraseBatch(Compaction* job) {
   Batch batch;
   for (const RemovedChange& change : next.first(end)) {
     batch.Erase(Table::kKey, RevisionKey(change.id(), change.tombstone).view());
+    hashed_.Forget(change.id());
   }
   if (end == job->removed.size() && job->stage == job->at) {
     batch.Put(Table::kMeta, meta::kFinishedCompact,

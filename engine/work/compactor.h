@@ -45,8 +45,8 @@ namespace strata::engine {
 // last batches erased stays erased, and the rest starts over: Open() says what
 // is left.
 //
-// Meanwhile the compaction's hash is made (CompactionHasher), which takes a
-// walk through all of the key table.
+// Meanwhile the compaction's hash is made (CompactionHasher), which reads the
+// new changes and the ranges of the key table that have lost a row.
 class Compactor {
  public:
   using Callback = std::function<void()>;
@@ -143,6 +143,7 @@ class Compactor {
 
   // The revision up to which the index and the key table are compacted.
   Revision swept_ GUARDED_BY(kWork);
+  HashedRanges hashed_;  // used only by work
 
   mutable Mutex mutex_;
   // The front compaction is running; at most one more waits. Only work pops the

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "base/random.h"
 #include "engine/testing/work_bed.h"
 
 namespace strata::engine {
@@ -83,6 +84,62 @@ TEST_F(CompactorTest, ErasesInSmallBatchesWhatCannotBeRead) {
   StoreStats stats;
   compactor_.Count(&stats);
   EXPECT_EQ(stats.removed_changes, 4u * kKeys);
+}
+
+// The hash of a compaction, from all of the table that it left.
+uint32_t HashWithoutKnownRanges(const View& before, const View& after,
+                                Revision previous, Revision at) {
+  CompactionHash hash(previous, at);
+  HashedRanges none;
+  while (!*hash.AddNew(before, at)) continue;
+  while (!*hash.AddOld(after, &none)) continue;
+  return hash.hash();
+}
+
+TEST_F(CompactorTest, KnownRangesDoNotChangeTheHash) {
+  constexpr uint64_t kLargeKeys = 2000;
+  const auto put = [this](uint64_t key) {
+    bed_.Put("large" + std::to_string(key),
+             std::to_string(bed_.entries) + std::string(4000, 'x'));
+  };
+  for (uint64_t key = 0; key < kLargeKeys; ++key) put(key);
+  Random random(1);
+  Revision previous(-1);
+  for (int round = 0; round < 12; ++round) {
+    for (int i = 0; i < 3; ++i) put(random.Below(kLargeKeys));
+    bed_.world.RunFor(seconds(1));
+    const auto before = *bed_.backend.NewView();
+    const Revision at = bed_.keyspace.revision();
+    Compact(at.value());
+    bed_.world.RunFor(seconds(5));
+    const auto after = *bed_.backend.NewView();
+    const ReaderLock lock(&bed_.keyspace.lock);
+    const CompactionHash& hash = bed_.keyspace.compaction_hashes.back();
+    ASSERT_EQ(hash.at(), at);
+    EXPECT_EQ(hash.hash(),
+              HashWithoutKnownRanges(*before, *after, previous, at))
+        << round;
+    previous = at;
+  }
+}
+
+TEST_F(CompactorTest, KnownRangesAreNotReadAgain) {
+  for (int i = 0; i < 2000; ++i) {
+    bed_.Put(std::to_string(i), std::string(4000, 'x'));
+  }
+  bed_.world.RunFor(seconds(1));
+  const auto view = *bed_.backend.NewView();
+  HashedRanges known;
+  // A step reads about 1 MiB.
+  const auto steps = [&] {
+    CompactionHash hash(bed_.keyspace.revision(), bed_.keyspace.revision());
+    int count = 1;
+    while (!*hash.AddOld(*view, &known)) ++count;
+    return count;
+  };
+  EXPECT_GE(steps(), 7);
+  known.Forget({Revision(1000), 0});
+  EXPECT_EQ(steps(), 1);
 }
 
 TEST_F(CompactorTest, WaitsForWhoHoldsTheChanges) {
