@@ -101,6 +101,7 @@ def parse() -> argparse.Namespace:
                         help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
     parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
     parser.add_argument("--step-seconds", type=float, default=300, help="the length of each of those runs")
+    parser.add_argument("--kubernetes-flags", default="", help="for both servers in those runs")
     parser.add_argument("--resume", action="store_true",
                         help="reuse those runs from --out, if they had the same programs and settings")
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")

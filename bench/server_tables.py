@@ -29,8 +29,9 @@ def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
         if not any(word.startswith("--endpoints") for word in words):
             command.append(folder if words[0] == "disk" else f"--dir={folder}")
         done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
-        # Status 2 is a result: no step of a search has passed, or the disk is slow.
-        if done.returncode and not (done.returncode == 2 and ("--find-max" in words or words[0] == "disk")):
+        # Status 2 is a result: no step of a search has passed, a rate was missed, or the disk is slow.
+        may_miss = any(word.startswith(("--find-max", "--rate", "disk")) for word in words)
+        if done.returncode and not (done.returncode == 2 and may_miss):
             raise SystemExit(f"{' '.join(command)} exited with status {done.returncode}\n{done.stdout}")
         report = json.loads(output.read_text(encoding="utf-8"))
     with open(args.out / "stratabench.log", "a", encoding="utf-8") as log:
@@ -120,9 +121,9 @@ class ServerTables:
         """A search of one step, because that ends as soon as the run cannot pass any more."""
         args = self.args
         program = servers(args)[name]
-        words = ["run", "kubernetes", f"--server={name}={program}", f"--members={members}", "--find-max",
-                 "--max-steps=1", f"--nodes={nodes}", f"--pods-per-node={PODS_PER_NODE}",
-                 f"--duration={args.step_seconds}s",
+        words = ["run", "kubernetes", f"--server={name}={program} {args.kubernetes_flags}".strip(),
+                 f"--members={members}", "--find-max", "--max-steps=1", f"--nodes={nodes}",
+                 f"--pods-per-node={PODS_PER_NODE}", f"--duration={args.step_seconds}s",
                  f"--compact-every={max(0.1, args.step_seconds / COMPACTIONS_PER_RUN)}s"]
         identity = hashlib.sha256(" ".join(words).encode())
         for path in (program, args.stratabench):

@@ -1,5 +1,5 @@
-// The main of a fuzz target without libFuzzer: runs random inputs, up to a
-// count or a time limit. It takes libFuzzer's flags for those, and files to
+// The main of a fuzz target without libFuzzer: runs random inputs, or
+// random changes of its samples, up to a count or a time limit. It takes libFuzzer's flags for those, and files to
 // replay.
 //
 //   wal_fuzz -runs=1000 -seed=7 -max_total_time=60 [input file...]
@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/env.h"
 #include "base/random.h"
@@ -46,6 +47,37 @@ std::string RandomInput(Random* random) {
   return input;
 }
 
+void Change(const std::vector<std::string>& samples, Random* random,
+            std::string* input) {
+  const size_t at = random->Below(input->size() + 1);
+  const size_t count = 1 + random->Below(random->OneIn(4) ? 64 : 4);
+  const std::string& other = samples[random->Below(samples.size())];
+  switch (random->Below(4)) {
+    case 0:
+      input->erase(at, count);
+      break;
+    case 1:
+      input->insert(at, other.substr(random->Below(other.size()), count));
+      break;
+    case 2:
+      input->replace(at, 1, 1, static_cast<char>(random->Below(256)));
+      break;
+    default:
+      if (at < input->size()) (*input)[at] += random->OneIn(2) ? 1 : -1;
+  }
+}
+
+// Each sample comes once as it is.
+std::string ChangedSample(const std::vector<std::string>& samples, uint64_t run,
+                          Random* random) {
+  std::string input = samples[run % samples.size()];
+  if (run < samples.size()) return input;
+  for (uint64_t n = random->Between(1, 4); n > 0; --n) {
+    Change(samples, random, &input);
+  }
+  return input;
+}
+
 int RunPlan(const Plan& plan) {
   const char* const directory = std::getenv("TEST_UNDECLARED_OUTPUTS_DIR");
   const std::string last =
@@ -54,6 +86,8 @@ int RunPlan(const Plan& plan) {
   CHECK_OK(file);
   const auto start = std::chrono::steady_clock::now();
   Random random(plan.seed);
+  std::vector<std::string> samples;
+  if (&Samples != nullptr) samples = Samples();
   uint64_t runs = 0;
   for (; runs < plan.runs; ++runs) {
     const auto spent = std::chrono::steady_clock::now() - start;
@@ -61,7 +95,7 @@ int RunPlan(const Plan& plan) {
         spent > std::chrono::seconds(plan.max_total_time)) {
       break;
     }
-    const std::string input = RandomInput(&random);
+    const std::string input = samples.empty() ? RandomInput(&random) : ChangedSample(samples, runs, &random);
     CHECK_OK((*file)->Resize(0));
     CHECK_OK((*file)->WriteAt(0, input));
     Run(input);

@@ -1,6 +1,6 @@
 """A fuzz target: a test of a few seconds, and a long run by its own name."""
 
-def fuzz_target(name, deps, runs, size = "small"):
+def fuzz_target(name, deps, runs, size = "small", samples = False):
     """Makes `name` (so many random inputs) and `name`_long (ten minutes, manual).
 
     With --config=fuzz both are libFuzzer's; else inputs are random ones.
@@ -10,6 +10,7 @@ def fuzz_target(name, deps, runs, size = "small"):
       deps: libraries
       runs: inputs of the short test
       size: of the short test
+      samples: whether the source defines Samples() (input.h)
     """
     common = {
         "srcs": [name + ".cc"],
@@ -18,7 +19,7 @@ def fuzz_target(name, deps, runs, size = "small"):
             "//conditions:default": [],
         }),
         "deps": deps + ["//tests/fuzz:input"] + select({
-            "//tests/fuzz:libfuzzer": [],
+            "//tests/fuzz:libfuzzer": ["//tests/fuzz:mutator"] if samples else [],
             "//conditions:default": ["//tests/fuzz:driver"],
         }),
     }

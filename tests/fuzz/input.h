@@ -5,18 +5,38 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 // Each fuzz target defines this; a failed CHECK or a sanitizer ends the run.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);
 
 namespace strata::fuzz {
 
+// Valid inputs, which the fuzzer changes to make others. A target defines this
+// if random bytes would not get past its first check.
+[[gnu::weak]] std::vector<std::string> Samples();
+
+inline std::string_view BytesOf(const uint8_t* data, size_t size) {
+  return {reinterpret_cast<const char*>(data), size};
+}
+
+// Splits `bytes` into short pieces, as a network might. The same bytes are
+// always split in the same way.
+inline std::vector<std::string_view> Pieces(std::string_view bytes) {
+  std::vector<std::string_view> pieces;
+  while (!bytes.empty()) {
+    pieces.push_back(bytes.substr(0, 1 + (bytes.size() * 7 + bytes[0]) % 23));
+    bytes.remove_prefix(pieces.back().size());
+  }
+  return pieces;
+}
+
 // Turns the bytes of a fuzzer into decisions. Once they are used up all numbers
 // are 0. A value.
 class Input {
  public:
   Input(const uint8_t* data, size_t size)
-      : rest_(reinterpret_cast<const char*>(data), size) {}
+      : rest_(BytesOf(data, size)) {}
 
   bool empty() const { return rest_.empty(); }
 
