@@ -1,6 +1,6 @@
 // Fuzzes the rules for certificates. An input is a leaf and its issuer, in DER.
-// Both are signed again, so that changed names, constraints and extensions reach
-// the rules behind the signature check. No chain may be accepted for an
+// Both are signed again, so that changed names, constraints and extensions
+// reach the rules behind the signature check. No chain may be accepted for an
 // authority that has not signed it.
 
 #include <openssl/x509v3.h>
@@ -66,10 +66,12 @@ std::string Sample(const char* subject, const Extensions& extensions) {
   X509* const made = owned.get();
   X509_set_version(made, X509_VERSION_3);
   ASN1_INTEGER_set(X509_get_serialNumber(made), 1);
-  for (const auto& [name, text] : {std::pair(X509_get_subject_name(made), subject),
-                                   {X509_get_issuer_name(made), "ca"}}) {
+  for (const auto& [name, text] :
+       {std::pair(X509_get_subject_name(made), subject),
+        {X509_get_issuer_name(made), "ca"}}) {
     X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
-                               reinterpret_cast<const unsigned char*>(text), -1, -1, 0);
+                               reinterpret_cast<const unsigned char*>(text), -1,
+                               -1, 0);
   }
   ASN1_TIME_set_string(X509_getm_notBefore(made), "200101000000Z");
   ASN1_TIME_set_string(X509_getm_notAfter(made), "99990101000000Z");
@@ -128,20 +130,24 @@ bool TestChain(std::string_view der) {
 
 std::vector<std::string> Samples() {
   const std::string leaf = Sample(
-      "member", {{"subjectAltName",
-                  "DNS:*.example.com,IP:10.0.0.1,IP:::1,email:\\\"a b\\\"@example.com,"
-                  "URI:spiffe://u@a.example.com:1/x"},
-                 {"extendedKeyUsage", "clientAuth,serverAuth"}});
-  const std::pair is_authority("basicConstraints", "critical,CA:TRUE,pathlen:1");
+      "member",
+      {{"subjectAltName",
+        "DNS:*.example.com,IP:10.0.0.1,IP:::1,email:\\\"a b\\\"@example.com,"
+        "URI:spiffe://u@a.example.com:1/x"},
+       {"extendedKeyUsage", "clientAuth,serverAuth"}});
+  const std::pair is_authority("basicConstraints",
+                               "critical,CA:TRUE,pathlen:1");
   return {
       leaf + Sample("ca", {is_authority, {"keyUsage", "keyCertSign"}}),
-      leaf + Sample("ca", {is_authority,
-                           {"extendedKeyUsage", "clientAuth"},
-                           {"nameConstraints",
-                            "critical,permitted;DNS:example.com,"
-                            "permitted;email:example.com,permitted;URI:.example.com,"
-                            "excluded;DNS:.b.example.com,excluded;email:b@example.com,"
-                            "excluded;IP:11.0.0.0/255.0.0.0"}}),
+      leaf +
+          Sample("ca",
+                 {is_authority,
+                  {"extendedKeyUsage", "clientAuth"},
+                  {"nameConstraints",
+                   "critical,permitted;DNS:example.com,"
+                   "permitted;email:example.com,permitted;URI:.example.com,"
+                   "excluded;DNS:.b.example.com,excluded;email:b@example.com,"
+                   "excluded;IP:11.0.0.0/255.0.0.0"}}),
       "text\r\n-----BEGIN CERTIFICATE-----\r\nA: b\r\n\r\n" +
           EncodeBase64(leaf) + "\r\n-----END CERTIFICATE-----"};
 }

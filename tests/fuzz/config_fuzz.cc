@@ -55,7 +55,8 @@ std::vector<std::string> Samples() {
   return {
       "name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n"
       "listen-client-urls: [http://127.0.0.1:2379]\n"
-      "advertise-client-urls: 'http://[::1]:2379'\nquota-backend-bytes: 0x1000\n"
+      "advertise-client-urls: 'http://[::1]:2379'\nquota-backend-bytes: "
+      "0x1000\n"
       "auto-compaction-mode: periodic\nauto-compaction-retention: 1.5h\n",
       "base: &tls {cert-file: c, key-file: k, client-cert-auth: yes}\n"
       "client-transport-security:\n  <<: *tls\n  allowed-cn:\n  - a\n"
@@ -66,7 +67,8 @@ std::vector<std::string> Samples() {
       "\xff\xfen\0a\0m\0e\0:\0 \0a\0\r\0\n\0"s,
       "current: a # in use\ncontexts:\n  a:\n    endpoints: [http://a:1, b]\n"
       "    cacert: ~/ca.crt\n  \"b c\": {user: root, cert: ../c}\n",
-      "[default]\naws_access_key_id = A\nexport AWS_SECRET_ACCESS_KEY='S' ; c\n"};
+      "[default]\naws_access_key_id = A\nexport AWS_SECRET_ACCESS_KEY='S' ; "
+      "c\n"};
 }
 
 }  // namespace strata::fuzz
@@ -75,6 +77,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string_view bytes = strata::fuzz::BytesOf(data, size);
   strata::fuzz::TestServerConfig(bytes);
   strata::fuzz::TestContexts(bytes);
-  strata::archive::s3::ParseCredentials(bytes, "default").status().IgnoreError();
+  strata::archive::s3::ParseCredentials(bytes, "default")
+      .status()
+      .IgnoreError();
   return 0;
 }

@@ -1,5 +1,5 @@
-// Fuzzes the responses of a DNS server, in discovery by SRV records. An input is
-// the number of answers and their records. A local server sends it to every
+// Fuzzes the responses of a DNS server, in discovery by SRV records. An input
+// is the number of answers and their records. A local server sends it to every
 // query.
 
 #include <netinet/in.h>
@@ -59,7 +59,8 @@ class DnsServer {
     sockaddr_storage client = {};
     auto* const to = reinterpret_cast<sockaddr*>(&client);
     socklen_t size = sizeof(client);
-    const ssize_t count = recvfrom(fd_, buffer.data(), buffer.size(), 0, to, &size);
+    const ssize_t count =
+        recvfrom(fd_, buffer.data(), buffer.size(), 0, to, &size);
     if (count < static_cast<ssize_t>(kHeadBytes)) return;
     const std::string query(buffer.data(), static_cast<size_t>(count));
     // The query's ID, "a response without error", and its question.
@@ -117,10 +118,10 @@ void TestDiscovery(std::string_view answers) {
 std::vector<std::string> Samples() {
   const std::string srv = Record(33, "\0\0\0\0\x09\x4c\6member\4test\0"s);
   const std::string address = Record(1, "\x7f\0\0\1"s);
-  return {"\2" + srv + address,
-          "\5" + Record(5, "\1c\xc0\x0c") + srv +
-              Record(33, "\0\1\0\2\0\3\1b\xc0\x0c"s) + address +
-              Record(28, std::string(15, '\0') + "\1")};
+  return {"\2" + srv + address, "\5" + Record(5, "\1c\xc0\x0c") + srv +
+                                    Record(33, "\0\1\0\2\0\3\1b\xc0\x0c"s) +
+                                    address +
+                                    Record(28, std::string(15, '\0') + "\1")};
 }
 
 }  // namespace strata::fuzz

@@ -1,6 +1,6 @@
 // The main of a fuzz target without libFuzzer: runs random inputs, or
-// random changes of its samples, up to a count or a time limit. It takes libFuzzer's flags for those, and files to
-// replay.
+// random changes of its samples, up to a count or a time limit. It takes
+// libFuzzer's flags for those, and files to replay.
 //
 //   wal_fuzz -runs=1000 -seed=7 -max_total_time=60 [input file...]
 
@@ -95,7 +95,9 @@ int RunPlan(const Plan& plan) {
         spent > std::chrono::seconds(plan.max_total_time)) {
       break;
     }
-    const std::string input = samples.empty() ? RandomInput(&random) : ChangedSample(samples, runs, &random);
+    const std::string input = samples.empty()
+                                  ? RandomInput(&random)
+                                  : ChangedSample(samples, runs, &random);
     CHECK_OK((*file)->Resize(0));
     CHECK_OK((*file)->WriteAt(0, input));
     Run(input);

@@ -56,11 +56,11 @@ std::unique_ptr<rpc::GrpcServer> EchoGrpcServer() {
   const auto stream = [](std::shared_ptr<rpc::StreamSink> sink) {
     return std::make_shared<EchoStream>(std::move(sink));
   };
-  return rpc::GrpcServer::Start(
-             {.max_request_bytes = kMaxBytes,
-              .max_concurrent_streams = 8,
-              .memory_bytes = 64 << 20},
-             {{.path = "/Echo/Unary", .call = unary}}, {{"/Echo/Stream", stream}})
+  return rpc::GrpcServer::Start({.max_request_bytes = kMaxBytes,
+                                 .max_concurrent_streams = 8,
+                                 .memory_bytes = 64 << 20},
+                                {{.path = "/Echo/Unary", .call = unary}},
+                                {{"/Echo/Stream", stream}})
       .value();
 }
 
@@ -91,8 +91,8 @@ class EchoPort {
  private:
   const std::string path_ = "/tmp/strata-fuzz-" + std::to_string(getpid());
   rpc::IoThread thread_{"front"};
-  const std::unique_ptr<rpc::HttpServer> http_ =
-      rpc::HttpServer::New(&thread_, EchoRoutes(), {.max_head_bytes = kMaxBytes});
+  const std::unique_ptr<rpc::HttpServer> http_ = rpc::HttpServer::New(
+      &thread_, EchoRoutes(), {.max_head_bytes = kMaxBytes});
   const std::unique_ptr<rpc::GrpcServer> grpc_ = EchoGrpcServer();
   const std::unique_ptr<rpc::Front> front_;
 };

@@ -2,9 +2,9 @@
 // sends, the server sends whole frames and closes the connection after it.
 //
 // An input is a list of HTTP/2 frames in a notation without lengths, so that it
-// stays valid when it grows or shrinks. Each frame is its type, flags and stream
-// in one byte each, its payload, and kEnd. The payload of HEADERS is lines of
-// name=value, unless the stream's high bit asks for raw bytes.
+// stays valid when it grows or shrinks. Each frame is its type, flags and
+// stream in one byte each, its payload, and kEnd. The payload of HEADERS is
+// lines of name=value, unless the stream's high bit asks for raw bytes.
 
 #include <algorithm>
 #include <string>
@@ -71,7 +71,8 @@ std::string Frame(char type, char flags, char stream, const std::string& text) {
   return std::string{type, flags, stream} + text + std::string(kEnd);
 }
 
-std::string Call(char stream, const std::string& path, const std::string& more) {
+std::string Call(char stream, const std::string& path,
+                 const std::string& more) {
   return Frame(kHeaders, kEndHeaders, stream,
                ":method=POST\n:scheme=http\n:authority=a\n:path=" + path +
                    "\ncontent-type=application/grpc\nte=trailers\n" + more);
@@ -83,8 +84,8 @@ std::string Message(bool gzip, const std::string& text) {
 }
 
 void TestPort(std::string_view input) {
-  const std::string start = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" +
-                            Frames(Frame(kSettings, 0, 0, ""));
+  const std::string start =
+      "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frames(Frame(kSettings, 0, 0, ""));
   const std::string frames = Frames(input);
   const std::string response = TalkToEchoPort({start, frames});
   size_t at = 0;
@@ -127,8 +128,9 @@ std::vector<std::string> Samples() {
           Frame(kData, kEndStream, 1, zipped),
       stream + Frame(kData, 0, 1, hello + hello) + Call(3, "/No/Such", "") +
           Frame(kData, kEndStream, 1, hello),
-      Frame(kSettings, 0, 0, small_window) + stream + Frame(kData, 0, 1, hello) +
-          Frame(kPing, 0, 0, "12345678") + Frame(kReset, 0, 1, BigEndian(8, 4)),
+      Frame(kSettings, 0, 0, small_window) + stream +
+          Frame(kData, 0, 1, hello) + Frame(kPing, 0, 0, "12345678") +
+          Frame(kReset, 0, 1, BigEndian(8, 4)),
       Frame(kHeaders, kEndHeaders, 1,
             ":method=POST\n:scheme=http\n:path=/echo?add=b\nhost=a\n"
             "content-length=2\n") +

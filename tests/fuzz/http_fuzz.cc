@@ -14,8 +14,10 @@ std::vector<std::string> Samples() {
   const std::string post = "POST /echo HTTP/1.1\r\nHost: a\r\n";
   return {
       post + "Content-Length: 5\r\n\r\nhello",
-      post + "Transfer-Encoding: chunked\r\n\r\n2;x=y\r\nhi\r\n0\r\nT: v\r\n\r\n",
-      post + "Expect: 100-continue\r\nContent-Length: 1\r\n\r\nx" + post + "\r\n",
+      post +
+          "Transfer-Encoding: chunked\r\n\r\n2;x=y\r\nhi\r\n0\r\nT: v\r\n\r\n",
+      post + "Expect: 100-continue\r\nContent-Length: 1\r\n\r\nx" + post +
+          "\r\n",
       "GET http://a/%65cho?add=a%20b+c&add HTTP/1.1\r\nHost: a:80\r\n\r\n",
       "HEAD //x/../echo?q HTTP/1.0\r\nConnection: keep-alive\r\n\r\n",
       "OPTIONS /echo HTTP/1.1\r\nHost: [::1]:1\r\nOrigin: http://a\r\n\r\n",

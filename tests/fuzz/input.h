@@ -35,8 +35,7 @@ inline std::vector<std::string_view> Pieces(std::string_view bytes) {
 // are 0. A value.
 class Input {
  public:
-  Input(const uint8_t* data, size_t size)
-      : rest_(BytesOf(data, size)) {}
+  Input(const uint8_t* data, size_t size) : rest_(BytesOf(data, size)) {}
 
   bool empty() const { return rest_.empty(); }
 

@@ -1,6 +1,6 @@
 // Fuzzes JSON Web Tokens. An input is a header and claims, on two lines. Signed
-// with the right key, it reaches the claims' parser. With any other signature it
-// must be refused.
+// with the right key, it reaches the claims' parser. With any other signature
+// it must be refused.
 
 #include <memory>
 #include <string>
@@ -29,10 +29,11 @@ void TestToken(std::string_view input) {
   CHECK_OK(WriteFileAtomically(&env, "keys/secret", kSecret));
   SimWorld world;
   const auto clock = world.NewLoop("clock");
-  const auto tokens = server::JwtTokens::New(
-                          {.method = "HS256", .private_key_file = "keys/secret"},
-                          &env, clock.get(), Logger::Null())
-                          .value();
+  const auto tokens =
+      server::JwtTokens::New(
+          {.method = "HS256", .private_key_file = "keys/secret"}, &env,
+          clock.get(), Logger::Null())
+          .value();
   const std::string_view head = input.substr(0, input.find('\n'));
   const std::string text =
       EncodeBase64Url(head) + "." + EncodeBase64Url(input.substr(head.size()));
@@ -53,14 +54,15 @@ void TestToken(std::string_view input) {
 }  // namespace
 
 std::vector<std::string> Samples() {
-  return {R"({"alg":"HS256","typ":"JWT"})"
-          "\n"
-          R"({"exp":9999999999,"revision":3,"username":"root"})",
-          R"({"alg":"HS256"})"
-          "\n"
-          R"({"exp":1.5e18,"nbf":-1,"revision":8e18,"username":"\u00e9","a":[]})",
-          "{\"alg\":\"none\"}\n{\"revision\":1,\"username\":\"root\"}",
-          "eyJhbGciOiJIUzI1NiJ9.e30.AAAA"};
+  return {
+      R"({"alg":"HS256","typ":"JWT"})"
+      "\n"
+      R"({"exp":9999999999,"revision":3,"username":"root"})",
+      R"({"alg":"HS256"})"
+      "\n"
+      R"({"exp":1.5e18,"nbf":-1,"revision":8e18,"username":"\u00e9","a":[]})",
+      "{\"alg\":\"none\"}\n{\"revision\":1,\"username\":\"root\"}",
+      "eyJhbGciOiJIUzI1NiJ9.e30.AAAA"};
 }
 
 }  // namespace strata::fuzz

@@ -22,7 +22,15 @@ namespace {
 namespace peer = rpc::peer;
 namespace rejoin = server::rejoin;
 
-enum Kind : char { kMessages, kAppends, kZstd, kGreeting, kJson, kHeaders, kKinds };
+enum Kind : char {
+  kMessages,
+  kAppends,
+  kZstd,
+  kGreeting,
+  kJson,
+  kHeaders,
+  kKinds
+};
 
 void TestContents(const raft::Message& message) {
   const auto again = raft::DecodeMessage(raft::EncodeMessage(message));
@@ -122,7 +130,8 @@ std::string SampleStream(Encoder encoder, const server::Lineage& lineage) {
                        .term = Term(3),
                        .log_term = Term(3),
                        .index = LogIndex(7)};
-  for (const auto type : {raft::EntryType::kNormal, raft::EntryType::kConfChange}) {
+  for (const auto type :
+       {raft::EntryType::kNormal, raft::EntryType::kConfChange}) {
     append.entries = {{Term(3), append.index + 1, type,
                        type == raft::EntryType::kNormal
                            ? server::EncodeMark({lineage, 5})
@@ -155,22 +164,23 @@ std::vector<std::string> Samples() {
   const auto sample = [](Kind kind, const std::string& bytes) {
     return static_cast<char>(kind) + bytes;
   };
-  return {sample(kMessages, SampleStream(peer::MessageEncoder(), {})),
-          sample(kAppends, SampleStream(peer::AppendEncoder(), {})),
-          sample(kZstd, zstd),
-          sample(kGreeting, greeting + greeting),
-          sample(kHeaders, headers),
-          sample(kJson, members),
-          sample(kJson, peer::EncodeVersionsJson({"3.6.0", "3.5.0"})),
-          sample(kJson, rejoin::Encode(rejoin::PeerState{
-                            .condition = rejoin::PeerState::Condition::kRunning,
-                            .members = records,
-                            .founders = {1},
-                            .level = Level()})),
-          sample(kJson, rejoin::Encode(rejoin::Application{.peer_urls = {"u"}})),
-          sample(kJson, rejoin::Encode(rejoin::Admission())),
-          sample(kJson, rejoin::Encode(rejoin::RecoverRequest{.id = "i"})),
-          sample(kJson, rejoin::Encode(rejoin::Survivor{.members = records}))};
+  return {
+      sample(kMessages, SampleStream(peer::MessageEncoder(), {})),
+      sample(kAppends, SampleStream(peer::AppendEncoder(), {})),
+      sample(kZstd, zstd),
+      sample(kGreeting, greeting + greeting),
+      sample(kHeaders, headers),
+      sample(kJson, members),
+      sample(kJson, peer::EncodeVersionsJson({"3.6.0", "3.5.0"})),
+      sample(kJson, rejoin::Encode(rejoin::PeerState{
+                        .condition = rejoin::PeerState::Condition::kRunning,
+                        .members = records,
+                        .founders = {1},
+                        .level = Level()})),
+      sample(kJson, rejoin::Encode(rejoin::Application{.peer_urls = {"u"}})),
+      sample(kJson, rejoin::Encode(rejoin::Admission())),
+      sample(kJson, rejoin::Encode(rejoin::RecoverRequest{.id = "i"})),
+      sample(kJson, rejoin::Encode(rejoin::Survivor{.members = records}))};
 }
 
 void TestPeerInput(Input input) {

@@ -36,10 +36,11 @@ void TestListing(std::string_view xml) {
 
 void TestRoles(const rpc::HttpResponse& response, const s3::Address& address) {
   FakeEnv env;
-  for (const auto kind : {s3::Role::Kind::kWebIdentity, s3::Role::Kind::kContainer}) {
-    const auto session =
-        s3::AssumeRole({.kind = kind, .address = address, .token = kSecret}, &env,
-                       [&](const rpc::FetchRequest&) { return response; });
+  for (const auto kind :
+       {s3::Role::Kind::kWebIdentity, s3::Role::Kind::kContainer}) {
+    const auto session = s3::AssumeRole(
+        {.kind = kind, .address = address, .token = kSecret}, &env,
+        [&](const rpc::FetchRequest&) { return response; });
     CheckHidesSecret(session.status());
     if (!session.ok()) continue;
     // These become headers.
@@ -53,8 +54,11 @@ void TestResponse(const std::string& input) {
   if (end == std::string::npos || end < 3) return;
   const std::string value = input.substr(3, end - 3);
   const rpc::HttpResponse response{
-      .status = static_cast<int>(std::strtol(input.substr(0, 3).c_str(), nullptr, 10)),
-      .headers = {{"date", value}, {"x-amz-bucket-region", value}, {"location", value}},
+      .status = static_cast<int>(
+          std::strtol(input.substr(0, 3).c_str(), nullptr, 10)),
+      .headers = {{"date", value},
+                  {"x-amz-bucket-region", value},
+                  {"location", value}},
       .body = input.substr(end + 1)};
   // Nothing connects to it.
   const s3::Address address{.url = "https://s3.test", .host = "s3.test"};
@@ -78,13 +82,17 @@ std::vector<std::string> Samples() {
            "&#x41;&#66;&lt;</Message><Region>r</Region></Error>";
   };
   return {
-      "200\n<?xml version=\"1.0\"?><ListBucketResult xmlns=\"x\"><IsTruncated>true"
-      "</IsTruncated><NextContinuationToken>n</NextContinuationToken><KeyCount>1"
-      "</KeyCount><EncodingType>url</EncodingType><Contents><Key>a%20&amp;</Key>"
+      "200\n<?xml version=\"1.0\"?><ListBucketResult "
+      "xmlns=\"x\"><IsTruncated>true"
+      "</IsTruncated><NextContinuationToken>n</"
+      "NextContinuationToken><KeyCount>1"
+      "</KeyCount><EncodingType>url</EncodingType><Contents><Key>a%20&amp;</"
+      "Key>"
       "<Size>12</Size></Contents></ListBucketResult>",
       "200\n<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>A"
       "</AccessKeyId><SecretAccessKey>S</SecretAccessKey><SessionToken>T"
-      "</SessionToken><Expiration>2030-01-31T12:00:00Z</Expiration></Credentials>"
+      "</SessionToken><Expiration>2030-01-31T12:00:00Z</Expiration></"
+      "Credentials>"
       "</AssumeRoleWithWebIdentityResult>",
       "200\n{\"AccessKeyId\":\"A\",\"SecretAccessKey\":\"S\",\"Token\":\"T\","
       "\"Expiration\":\"2030-01-31T12:00:00.5+01:00\"}",
