@@ -85,10 +85,10 @@ class Balancer::BalancedStream : public Stream {
  public:
   BalancedStream(Balancer* balancer, std::shared_ptr<StreamReader> reader)
       : balancer_(balancer),
-        alive_(balancer->alive_),
+        balancer_token_(balancer->lifetime_.token()),
         reader_(std::move(reader)) {}
   ~BalancedStream() override {
-    if (wire_ == nullptr && *alive_) balancer_->Remove(id);
+    if (wire_ == nullptr && balancer_token_.alive()) balancer_->Remove(id);
   }
 
   bool Writable() const override {
@@ -141,7 +141,7 @@ class Balancer::BalancedStream : public Stream {
   }
 
   bool Reopen(const Status& refusal) {
-    if (!*alive_) return false;
+    if (!balancer_token_.alive()) return false;
     // Also prepares the next stream, if this one cannot be repeated.
     const auto delay = balancer_->Redirect(opening_.get(), refusal);
     if (!delay.has_value() || !repeatable_) return false;
@@ -153,7 +153,7 @@ class Balancer::BalancedStream : public Stream {
   }
 
   Balancer* const balancer_;
-  const std::shared_ptr<bool> alive_;  // the balancer's
+  const Lifetime::Token balancer_token_;
   const std::shared_ptr<StreamReader> reader_;
   std::unique_ptr<Task> opening_;  // the balancer has it while wire_ is null
   std::unique_ptr<Stream> wire_;
@@ -195,7 +195,7 @@ Balancer::Balancer(const ClientOptions& options, Loop* loop,
 Balancer::~Balancer() { Balancer::Shutdown(); }
 
 void Balancer::Shutdown() {
-  *alive_ = false;
+  lifetime_.End();
   while (!tasks_.empty()) Remove(tasks_.begin()->first)->Fail(ClosedError());
 }
 
@@ -221,17 +221,16 @@ std::unique_ptr<Stream> Balancer::Open(std::string_view method,
 }
 
 void Balancer::Add(std::unique_ptr<Task> owned, Duration delay) {
-  if (!*alive_) return;
+  if (!lifetime_.alive()) return;
   Task* const task = owned.get();
   task->id = ++last_id_;
   tasks_.emplace(task->id, std::move(owned));
   if (!task->terms.endpoint.empty()) {
     auto named = members_.Named(task->terms.endpoint);
     if (!named.ok()) {
-      loop_->Post([this, alive = alive_, id = task->id, why = named.status()] {
-        if (!*alive) return;
+      loop_->Post(lifetime_.Guard([this, id = task->id, why = named.status()] {
         if (const auto wrong = Remove(id)) wrong->Fail(why);
-      });
+      }));
       return;
     }
     task->only = *named;
@@ -282,11 +281,10 @@ void Balancer::Place(Task* task) {
 
 void Balancer::PlaceAfter(Duration delay, Task* task) {
   if (delay == Duration::zero()) return Place(task);
-  loop_->After(delay, [this, alive = alive_, id = task->id] {
-    if (!*alive) return;
+  loop_->After(delay, lifetime_.Guard([this, id = task->id] {
     const auto found = tasks_.find(id);
     if (found != tasks_.end()) Place(found->second.get());
-  });
+  }));
 }
 
 void Balancer::PlaceWaiting() {
@@ -299,7 +297,7 @@ void Balancer::PlaceWaiting() {
 void Balancer::LoggedIn(const Status& status) {
   if (status.ok()) return PlaceWaiting();
   // A wrong password fails all waiting calls that need the user's token.
-  const auto alive = alive_;
+  const Lifetime::Token token = lifetime_.token();
   for (const uint64_t id : std::exchange(waiting_, {})) {
     const auto found = tasks_.find(id);
     if (found == tasks_.end()) continue;
@@ -308,7 +306,7 @@ void Balancer::LoggedIn(const Status& status) {
       continue;
     }
     Remove(id)->Fail(status);
-    if (!*alive) return;
+    if (!token.alive()) return;
   }
 }
 

@@ -8,6 +8,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "client/channel.h"
 #include "client/connection.h"
 #include "client/login.h"
@@ -79,8 +80,7 @@ class Balancer : public Channel {
   uint64_t last_id_ = 0;
   std::unordered_map<uint64_t, std::unique_ptr<Task>> tasks_;
   std::vector<uint64_t> waiting_;
-  // Lets deferred callbacks detect that this object was destroyed.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::client

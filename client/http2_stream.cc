@@ -17,7 +17,7 @@ Http2Stream::Http2Stream(rpc::IoThread* thread,
 }
 
 Http2Stream::~Http2Stream() {
-  *alive_ = false;
+  lifetime_.End();
   if (over_ == nullptr) connection_->Abandon(call_);
 }
 
@@ -42,14 +42,12 @@ void Http2Stream::EndWrites() {
 void Http2Stream::ReadMore() {
   paused_ = false;
   if (delivering_) return;
-  thread_->Post([this, alive = alive_] {
-    if (*alive) Deliver();
-  });
+  thread_->Post(lifetime_.Guard([this] { Deliver(); }));
 }
 
 void Http2Stream::Deliver() {
   if (delivering_) return;
-  const auto alive = alive_;
+  const Lifetime::Token token = lifetime_.token();
   const auto reader = reader_;
   delivering_ = true;
   while (!paused_ && !call_->messages().empty()) {
@@ -59,7 +57,7 @@ void Http2Stream::Deliver() {
     // ReadMore may be called before it returns.
     paused_ = true;
     const bool more = reader->OnMessage(message);
-    if (!*alive) return;
+    if (!token.alive()) return;
     paused_ = paused_ && !more;
   }
   delivering_ = false;
@@ -69,12 +67,12 @@ void Http2Stream::Deliver() {
 }
 
 void Http2Stream::Tell() {
-  const auto alive = alive_;
+  const Lifetime::Token token = lifetime_.token();
   if (starved_ && call_->out.bytes() <= limits::kStreamQueueBytes / 2) {
     starved_ = false;
     if (const auto reader = reader_) reader->OnWritable();
   }
-  if (*alive) Deliver();
+  if (token.alive()) Deliver();
 }
 
 void Http2Stream::End(std::unique_ptr<Http2Call> call) {

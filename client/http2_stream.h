@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "base/lifetime.h"
 #include "client/http2_call.h"
 #include "client/http2_connection.h"
 
@@ -40,7 +41,7 @@ class Http2Stream : public Stream {
   bool paused_ = false;
   bool delivering_ = false;
   mutable bool starved_ = false;  // Writable() has returned false
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::client

@@ -91,9 +91,7 @@ size_t Members::NextRow() {
     row_ = (row_ + 1) % connections_;
   }
   if (together_++ == 0) {
-    loop_->Post([this, alive = std::weak_ptr<bool>(alive_)] {
-      if (!alive.expired()) together_ = 0;
-    });
+    loop_->Post(lifetime_.Guard([this] { together_ = 0; }));
   }
   return row_;
 }
@@ -149,33 +147,28 @@ void Members::Want(const std::shared_ptr<Member>& member) {
 void Members::DialAfter(Duration rest, const std::shared_ptr<Member>& member) {
   member->rests_until = loop_->Now() + rest;
   member->rests =
-      loop_->After(rest, [this, alive = std::weak_ptr<bool>(alive_), member] {
-        if (!alive.expired()) Dial(member);
-      });
+      loop_->After(rest, lifetime_.Guard([this, member] { Dial(member); }));
 }
 
 void Members::Dial(const std::shared_ptr<Member>& member) {
   member->rests = 0;
   if (!IsWanted(member.get())) return;
-  // The connection may outlive this object, to finish its calls.
-  const std::weak_ptr<bool> alive = alive_;
   const std::weak_ptr<Member> weak = member;
+  const auto up = [this, weak] {
+    const auto one = weak.lock();
+    if (one == nullptr) return;
+    one->up = true;
+    one->rest = Duration::zero();
+    one->failure = Status::Ok();
+    up_();
+  };
+  const auto down = [this, weak](const Status& why) {
+    if (const auto one = weak.lock()) WentDown(one, why);
+  };
+  // The connection may outlive this object, to finish its calls.
   member->connection = connector_->Connect(
-      member->endpoint, {.up =
-                             [this, alive, weak] {
-                               const auto one = weak.lock();
-                               if (alive.expired() || one == nullptr) return;
-                               one->up = true;
-                               one->rest = Duration::zero();
-                               one->failure = Status::Ok();
-                               up_();
-                             },
-                         .down =
-                             [this, alive, weak](const Status& why) {
-                               const auto one = weak.lock();
-                               if (alive.expired() || one == nullptr) return;
-                               WentDown(one, why);
-                             }});
+      member->endpoint,
+      {.up = lifetime_.Guard(up), .down = lifetime_.Guard(down)});
 }
 
 void Members::WentDown(const std::shared_ptr<Member>& member,

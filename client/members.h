@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/loop.h"
 #include "base/random.h"
 #include "base/status.h"
@@ -84,8 +85,7 @@ class Members {
   size_t column_ = 0;    // the endpoint of the next call
   size_t row_ = 0;       // the connections of this turn of the loop
   size_t together_ = 0;  // calls in this turn
-  // Lets deferred callbacks detect that this object was destroyed.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::client

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/lifetime.h"
 #include "base/mutex.h"
 #include "rpc/address_check.h"
 #include "rpc/net/io_pool.h"
@@ -121,8 +122,8 @@ class Newcomer {
   Deadline deadline_;
   Deadline look_;
   Duration look_after_ = kFirstLook;
-  // Expires with this object, which may be before its address is checked.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  // This object may be destroyed before its address is checked.
+  Lifetime lifetime_;
   bool checks_address_ = false;
 };
 
@@ -368,11 +369,10 @@ void Newcomer::OnHandshake(const Status& status) {
     return OnAddressChecked(Status::Ok());
   }
   checks_address_ = true;
-  lobby_->address_check()->Check(
-      tls_->peer_identity(), arrival_.peer,
-      [this, alive = std::weak_ptr<bool>(alive_)](const Status& checked) {
-        if (!alive.expired()) OnAddressChecked(checked);
-      });
+  lobby_->address_check()->Check(tls_->peer_identity(), arrival_.peer,
+                                 lifetime_.Guard([this](const Status& checked) {
+                                   OnAddressChecked(checked);
+                                 }));
 }
 
 void Newcomer::OnAddressChecked(const Status& status) {

@@ -148,7 +148,7 @@ WatchUpdate Cancellation(const Status& why) {
 Watches::Watches(Channel* channel) : opener_(channel, [this] { Place(); }) {}
 
 Watches::~Watches() {
-  *alive_ = false;
+  lifetime_.End();
   links_.clear();
   for (const auto& [id, watch] : std::exchange(watches_, {})) {
     watch->sink(Cancellation(ClosedError()));
@@ -322,10 +322,10 @@ bool Watches::Deliver(Id id, WatchUpdate update) {
 }
 
 bool Watches::DeliverToAll(const std::set<Id>& ids, const WatchUpdate& update) {
-  const std::shared_ptr<bool> alive = alive_;
+  const Lifetime::Token token = lifetime_.token();
   bool more = true;
   for (const Id id : ids) {
-    if (*alive) more = Deliver(id, update) && more;
+    if (token.alive()) more = Deliver(id, update) && more;
   }
   return more;
 }

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "client/channel.h"
@@ -126,7 +127,7 @@ class Watches {
   std::list<Link> links_;    // oldest first
   Link* current_ = nullptr;  // takes new watches
   StreamOpener opener_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::client

@@ -15,27 +15,25 @@ EndpointSync::EndpointSync(client::Channel* channel, Duration interval,
 }
 
 EndpointSync::~EndpointSync() {
-  *alive_ = false;
+  lifetime_.End();
   channel_->loop()->Cancel(timer_);
 }
 
 void EndpointSync::AskLater() {
-  timer_ = channel_->loop()->After(interval_, [this, alive = alive_] {
-    if (*alive) Ask();
-  });
+  timer_ =
+      channel_->loop()->After(interval_, lifetime_.Guard([this] { Ask(); }));
 }
 
 void EndpointSync::Ask() {
   channel_->Call("/etcdserverpb.Cluster/MemberList", "", {.is_read = true},
-                 [this, alive = alive_](const StatusOr<std::string>& answer) {
-                   if (!*alive) return;
+                 lifetime_.Guard([this](const StatusOr<std::string>& answer) {
                    if (const Status taken = Take(answer); !taken.ok()) {
                      logger_->Warn(
                          "cannot sync the endpoints; keeping the current ones",
                          {{"error", taken}});
                    }
                    AskLater();
-                 });
+                 }));
 }
 
 Status EndpointSync::Take(const StatusOr<std::string>& answer) {

@@ -1,9 +1,9 @@
 #ifndef STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
 #define STRATA_CMD_PROXY_ENDPOINT_SYNC_H_
 
-#include <memory>
 #include <string>
 
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
@@ -28,7 +28,7 @@ class EndpointSync {
   const Duration interval_;
   Logger* const logger_;
   Loop::TimerId timer_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::proxy

@@ -94,7 +94,7 @@ Registration::Registration(client::Channel* channel, AdvertiseOptions options,
 }
 
 Registration::~Registration() {
-  *alive_ = false;
+  lifetime_.End();
   channel_->loop()->Cancel(timer_);
 }
 
@@ -103,9 +103,10 @@ void Registration::Begin() {
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(options_.ttl_seconds);
   channel_->Call("/etcdserverpb.Lease/LeaseGrant", request.SerializeAsString(),
-                 TermsFor(""), [this, alive = alive_](const auto& answer) {
-                   if (*alive) Granted(answer);
-                 });
+                 TermsFor(""),
+                 lifetime_.Guard([this](const StatusOr<std::string>& answer) {
+                   Granted(answer);
+                 }));
 }
 
 void Registration::Granted(const StatusOr<std::string>& answer) {
@@ -127,15 +128,15 @@ void Registration::Put() {
   request.set_key(options_.prefix + "/" + options_.address);
   request.set_value(value.dump());
   request.set_lease(lease_);
-  channel_->Call("/etcdserverpb.KV/Put", request.SerializeAsString(),
-                 TermsFor(""), [this, alive = alive_](const auto& answer) {
-                   if (!*alive) return;
-                   if (!answer.ok()) return Failed(answer.status());
-                   logger_->Info("registered session with lease",
-                                 {{"addr", options_.address},
-                                  {"lease-ttl", options_.ttl_seconds}});
-                   Keep();
-                 });
+  channel_->Call(
+      "/etcdserverpb.KV/Put", request.SerializeAsString(), TermsFor(""),
+      lifetime_.Guard([this](const StatusOr<std::string>& answer) {
+        if (!answer.ok()) return Failed(answer.status());
+        logger_->Info(
+            "registered session with lease",
+            {{"addr", options_.address}, {"lease-ttl", options_.ttl_seconds}});
+        Keep();
+      }));
 }
 
 void Registration::Keep() {

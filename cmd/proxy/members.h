@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "base/lifetime.h"
 #include "base/logger.h"
 #include "client/channel.h"
 #include "client/store/renewals.h"
@@ -53,7 +54,7 @@ class Registration {
   int64_t lease_ = 0;
   std::unique_ptr<client::LeaseKeeper> keeper_;
   Loop::TimerId timer_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::proxy

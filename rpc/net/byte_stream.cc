@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/host/descriptors.h"
+#include "base/lifetime.h"
 
 namespace strata::rpc {
 namespace {
@@ -73,12 +74,12 @@ class SocketStream : public PlainStream {
   void EndWrite() override { shutdown(fd(), SHUT_WR); }
 
   void Close() override {
-    *open_ = false;
+    lifetime_.End();
     if (descriptor_.is_open()) CloseDescriptor(descriptor_.release());
   }
 
   int Release() override {
-    *open_ = false;
+    lifetime_.End();
     return descriptor_.release();
   }
 
@@ -95,17 +96,17 @@ class SocketStream : public PlainStream {
 
   void Await(Descriptor::wait_type what, Ready ready) {
     if (!descriptor_.is_open()) return;
-    descriptor_.async_wait(what, [open = open_, ready = std::move(ready)](
-                                     const boost::system::error_code& error) {
-      if (!error && *open) ready();
-    });
+    descriptor_.async_wait(
+        what, [token = lifetime_.token(), ready = std::move(ready)](
+                  const boost::system::error_code& error) {
+          if (!error && token.alive()) ready();
+        });
   }
 
   Descriptor descriptor_;
   std::atomic<int> error_ = 0;  // also set by writers on other threads
   bool responded_ = false;
-  // Pending waits check this flag before they call back.
-  const std::shared_ptr<bool> open_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace

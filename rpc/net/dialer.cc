@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/host/descriptors.h"
+#include "base/lifetime.h"
 #include "base/loop/detached.h"
 #include "base/mutex.h"
 #include "rpc/net/address.h"
@@ -113,17 +114,16 @@ class SocketDialer : public Dialer {
         done_(std::move(done)),
         deadline_(thread, [this] { TimedOut(); }),
         fallback_(thread, [this] { TryNext(); }) {}
-  ~SocketDialer() override { *wanted_ = false; }
+  ~SocketDialer() override { lifetime_.End(); }
 
   void Begin() {
     deadline_.Set(options_.timeout);
-    const Resolved found = [this, wanted = wanted_](auto addresses) {
-      if (!*wanted) return;
+    const Resolved found = lifetime_.Guard([this](auto addresses) {
       if (!addresses.ok()) return Finish(addresses.status());
       untried_ = std::move(*addresses);
       step_ = "connect";
       TryNext();
-    };
+    });
     if (endpoint_.socket.empty()) {
       boost::asio::execution_context& context = *thread_->context();
       return boost::asio::use_service<Lookups>(context).Start(
@@ -211,7 +211,7 @@ class SocketDialer : public Dialer {
   }
 
   void Finish(StatusOr<std::unique_ptr<ByteStream>> result) {
-    *wanted_ = false;
+    lifetime_.End();
     deadline_.Clear();
     fallback_.Clear();
     connecting_.clear();
@@ -227,7 +227,7 @@ class SocketDialer : public Dialer {
   Deadline deadline_;
   Deadline fallback_;
   // The lookup may finish after this object has.
-  const std::shared_ptr<bool> wanted_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   std::string step_ = "lookup " + endpoint_.host;
   std::vector<SocketAddress> untried_;
   int last_family_ = AF_UNSPEC;

@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "base/host/descriptors.h"
+#include "base/lifetime.h"
 #include "rpc/net/address.h"
 #include "rpc/net/rare_log.h"
 
@@ -114,7 +115,7 @@ class SocketListener : public Listener {
 
   ~SocketListener() override {
     if (accepting_ != nullptr) {
-      *open_ = false;
+      lifetime_.End();
       accepting_->release();
     }
     // Frees the port even if a new child process has not closed its copy yet.
@@ -149,11 +150,11 @@ class SocketListener : public Listener {
 
  private:
   void Await() {
-    accepting_->async_wait(
-        boost::asio::posix::stream_descriptor::wait_read,
-        [this, open = open_](const boost::system::error_code& error) {
-          if (!error && *open) AcceptSome();
-        });
+    accepting_->async_wait(boost::asio::posix::stream_descriptor::wait_read,
+                           [this, token = lifetime_.token()](
+                               const boost::system::error_code& error) {
+                             if (!error && token.alive()) AcceptSome();
+                           });
   }
 
   void AcceptSome() {
@@ -204,7 +205,7 @@ class SocketListener : public Listener {
   Accepted accepted_;
   std::unique_ptr<Deadline> pause_;
   std::unique_ptr<boost::asio::posix::stream_descriptor> accepting_;
-  std::shared_ptr<bool> open_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
   bool paused_ = false;
   bool stopped_ = false;  // by SetPaused: no wait is pending
   RareLog refused_{kLogInterval};

@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/lifetime.h"
 #include "rpc/net/tls_session.h"
 
 namespace strata::rpc {
@@ -15,7 +16,6 @@ class SessionStream : public TlsStream {
       : thread_(thread),
         socket_(NewPlainStream(thread, fd)),
         session_(std::move(session)) {}
-  ~SessionStream() override { *alive_ = false; }
 
   void Handshake(Done done) override {
     const StatusOr<bool> finished = session_->Handshake();
@@ -38,9 +38,7 @@ class SessionStream : public TlsStream {
       case TlsSession::Need::kWritable:
         return socket_->AwaitWrite(std::move(ready));
       case TlsSession::Need::kNothing:
-        thread_->Post([alive = alive_, ready = std::move(ready)] {
-          if (*alive) ready();
-        });
+        thread_->Post(lifetime_.Guard(std::move(ready)));
     }
   }
 
@@ -56,7 +54,7 @@ class SessionStream : public TlsStream {
 
   void Close() override {
     session_->Detach();
-    *alive_ = false;
+    lifetime_.End();
     socket_->Close();
   }
 
@@ -65,7 +63,7 @@ class SessionStream : public TlsStream {
   }
 
   std::unique_ptr<Socket> Release(std::string first_bytes) override {
-    *alive_ = false;
+    lifetime_.End();
     return std::make_unique<Socket>(socket_->Release(), std::move(session_),
                                     std::move(first_bytes));
   }
@@ -74,8 +72,7 @@ class SessionStream : public TlsStream {
   IoThread* const thread_;
   const std::unique_ptr<PlainStream> socket_;
   std::unique_ptr<TlsSession> session_;
-  // Posted callbacks check this flag before they run.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace

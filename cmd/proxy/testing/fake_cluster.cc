@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/lifetime.h"
 #include "engine/requests.h"
 
 namespace strata::proxy {
@@ -27,7 +28,7 @@ class FakeCluster::Stream : public client::Stream {
     cluster_->streams_.insert(this);
   }
   ~Stream() override {
-    *alive_ = false;
+    lifetime_.End();
     cluster_->streams_.erase(this);
   }
 
@@ -58,11 +59,11 @@ class FakeCluster::Stream : public client::Stream {
   void Deliver() {
     Post([this] {
       bool more = false;
-      const std::shared_ptr<bool> alive = alive_;
+      const Lifetime::Token token = lifetime_.token();
       for (auto watcher = watchers_.begin(); watcher != watchers_.end();) {
         const auto next = std::next(watcher);
         more |= Tell(watcher->first, &watcher->second);
-        if (!*alive) return;
+        if (!token.alive()) return;
         watcher = next;
       }
       if (more) Deliver();
@@ -78,9 +79,7 @@ class FakeCluster::Stream : public client::Stream {
   };
 
   void Post(std::function<void()> function) {
-    cluster_->loop_->Post([alive = alive_, function = std::move(function)] {
-      if (*alive) function();
-    });
+    cluster_->loop_->Post(lifetime_.Guard(std::move(function)));
   }
 
   // The reader may destroy this stream.
@@ -138,7 +137,7 @@ class FakeCluster::Stream : public client::Stream {
   const std::shared_ptr<client::StreamReader> reader_;
   std::map<int64_t, Watcher> watchers_;
   int64_t next_id_ = 0;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 FakeCluster::~FakeCluster() { CHECK(streams_.empty()); }

@@ -46,9 +46,9 @@ void WatchAuthorizer::Send(const Key& key) {
   terms.needs_leader = true;
   channel_->Call(
       "/etcdserverpb.KV/Txn", Request(key.key, key.end), terms,
-      [this, key, alive = alive_](const StatusOr<std::string>& answer) {
-        if (*alive) Answered(key, answer);
-      });
+      lifetime_.Guard([this, key](const StatusOr<std::string>& answer) {
+        Answered(key, answer);
+      }));
 }
 
 void WatchAuthorizer::Answered(const Key& key,

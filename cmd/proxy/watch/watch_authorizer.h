@@ -3,10 +3,10 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <string>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/status.h"
 #include "client/channel.h"
 #include "cmd/proxy/watch/watcher.h"
@@ -24,7 +24,6 @@ class WatchAuthorizer {
       std::function<void(const StatusOr<etcdserverpb::ResponseHeader>&)>;
 
   explicit WatchAuthorizer(client::Channel* channel) : channel_(channel) {}
-  ~WatchAuthorizer() { *alive_ = false; }
 
   // Calls `done` later, unless this object is destroyed first. Identical checks
   // that arrive while one is in flight share the next request.
@@ -46,7 +45,7 @@ class WatchAuthorizer {
 
   client::Channel* const channel_;
   std::map<Key, Question> questions_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;
 };
 
 }  // namespace strata::proxy
