@@ -7,16 +7,27 @@
 #include <cstring>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/etcd_errors.h"
 
 namespace strata::client {
 namespace {
 
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return -1;
+// Decodes the %XX escapes of a grpc-message header.
+std::string PercentDecoded(std::string_view text) {
+  std::string bytes;
+  bytes.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    std::string escaped;
+    if (text[i] == '%' && i + 2 < text.size() &&
+        FromHex(text.substr(i + 1, 2), &escaped)) {
+      bytes += escaped;
+      i += 2;
+    } else {
+      bytes += text[i];
+    }
+  }
+  return bytes;
 }
 
 int NumberOf(std::string_view text) {
@@ -48,23 +59,6 @@ Code CodeOfHttp(int status) {
 }
 
 }  // namespace
-
-std::string PercentDecoded(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    const int high =
-        text[i] == '%' && i + 2 < text.size() ? HexDigit(text[i + 1]) : -1;
-    const int low = high >= 0 ? HexDigit(text[i + 2]) : -1;
-    if (low < 0) {
-      bytes += text[i];
-      continue;
-    }
-    bytes += static_cast<char>(high << 4 | low);
-    i += 2;
-  }
-  return bytes;
-}
 
 void Outgoing::Add(Message message) {
   const size_t size = message.body().size();

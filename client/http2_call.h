@@ -99,9 +99,6 @@ class Http2Call {
   bool unserved_ = false;
 };
 
-// Decodes the %XX escapes of a grpc-message header.
-std::string PercentDecoded(std::string_view text);
-
 }  // namespace strata::client
 
 #endif  // STRATA_CLIENT_HTTP2_CALL_H_

@@ -6,6 +6,7 @@
 #include "rpc/api/all_methods.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/http/access.h"
+#include "rpc/http/text.h"
 
 namespace strata::member {
 namespace {
@@ -17,9 +18,8 @@ rpc::HttpRoute TextRoute(std::string path, int status,
       [status, text = std::move(text)](const rpc::HttpRequest&,
                                        const std::string&,
                                        const rpc::HttpReply& reply) {
-        reply({.status = status,
-               .headers = {{"Content-Type", "text/plain; charset=utf-8"}},
-               .body = text()});
+        reply(
+            {.status = status, .headers = {rpc::PlainText()}, .body = text()});
       });
 }
 

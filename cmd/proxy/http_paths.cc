@@ -15,9 +15,7 @@ namespace {
 constexpr Duration kHealthTimeout = std::chrono::seconds(1);
 
 rpc::HttpResponse Metrics(std::string text) {
-  return {.status = 200,
-          .headers = {{"Content-Type", "text/plain; version=0.0.4"}},
-          .body = std::move(text)};
+  return rpc::ContentResponse("text/plain; version=0.0.4", std::move(text));
 }
 
 }  // namespace

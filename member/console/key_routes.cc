@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -19,6 +18,7 @@
 #include "member/console/key_search.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/gateway/codes.h"
+#include "rpc/http/text.h"
 #include "server/load/read_pool.h"
 
 namespace strata::console {
@@ -49,11 +49,9 @@ class Question {
   }
   StatusOr<Revision> AtRevision() const {
     const std::string text = Text("revision");
-    int64_t value = 0;
-    const char* const end = text.data() + text.size();
-    const auto [parsed, error] = std::from_chars(text.data(), end, value);
     if (text.empty()) return Revision(0);
-    if (error == std::errc() && parsed == end) return Revision(value);
+    const auto value = rpc::ParseInteger<int64_t>(text);
+    if (value.has_value()) return Revision(*value);
     return InvalidArgumentError("revision is not a number");
   }
 

@@ -1,7 +1,6 @@
 #include "member/console/report_routes.h"
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <map>
@@ -46,11 +45,8 @@ StatusOr<uint64_t> QueryNumber(const rpc::HttpRequest& request,
                                uint64_t missing) {
   const std::vector<std::string> values = rpc::QueryValues(request.query, name);
   if (values.empty()) return missing;
-  uint64_t number = 0;
-  const char* const end = values[0].data() + values[0].size();
-  const auto [parsed, error] =
-      std::from_chars(values[0].data(), end, number, base);
-  if (error == std::errc() && parsed == end) return number;
+  const auto number = rpc::ParseInteger<uint64_t>(values[0], base);
+  if (number.has_value()) return *number;
   return InvalidArgumentError(name + " is not a " +
                               (base == 16 ? "hexadecimal ID" : "number"));
 }

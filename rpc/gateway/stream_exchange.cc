@@ -9,6 +9,7 @@
 #include "base/mutex.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/gateway/json_value.h"
+#include "rpc/http/text.h"
 
 namespace strata::rpc {
 namespace {
@@ -241,8 +242,7 @@ void LineSink::FinishStream(const Status& status) {
                          .body = StreamError(status, level)});
   }
   if (!begun) {
-    return sink_->Reply(
-        {.status = 200, .headers = {{"Content-Type", "application/json"}}});
+    return sink_->Reply(JsonResponse(""));
   }
   if (in_line_) sink_->Write("\n");
   if (!status.ok()) sink_->Write(StreamError(status, level));
@@ -375,22 +375,6 @@ void StreamExchange::WantBody() {
   sink_->ReadMore();
 }
 
-// Rejects an invalid call, once its whole request has arrived.
-class Refusal : public HttpHandler {
- public:
-  Refusal(HttpResponse response, std::shared_ptr<HttpSink> sink)
-      : response_(std::move(response)), sink_(std::move(sink)) {}
-
-  bool OnBody(std::string_view) override { return true; }
-  void OnBodyEnd() override { sink_->Reply(std::move(response_)); }
-  void OnWritable() override {}
-  void OnDone() override {}
-
- private:
-  HttpResponse response_;
-  const std::shared_ptr<HttpSink> sink_;
-};
-
 }  // namespace
 
 std::shared_ptr<HttpHandler> NewStreamExchange(
@@ -398,8 +382,8 @@ std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<HttpSink> sink) {
   StatusOr<CallSettings> terms = ReadCallTerms(request);
   if (!terms.ok()) {
-    return std::make_shared<Refusal>(GatewayError(terms.status(), place->level),
-                                     std::move(sink));
+    return ReplyAfterBody(std::move(sink),
+                          GatewayError(terms.status(), place->level));
   }
   auto exchange = std::make_shared<StreamExchange>(
       std::move(place), std::move(*terms), std::move(sink));

@@ -3,7 +3,6 @@
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "base/text.h"
 #include "rpc/api/unary.h"
 #include "rpc/grpc/shared.h"
+#include "rpc/http/text.h"
 
 namespace strata::rpc {
 namespace {
@@ -181,12 +181,10 @@ HttpRequest HeadReader::TakeRequest() {
 std::optional<Duration> ParseAnyTimeout(std::string_view text) {
   const auto unit = text.empty() ? std::nullopt : UnitOf(text.back());
   if (!unit) return std::nullopt;
-  int64_t value = 0;
-  const char* const end = &text.back();
-  const auto [parsed, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc() || parsed != end) return std::nullopt;
+  const auto value = ParseInteger<int64_t>(text.substr(0, text.size() - 1));
+  if (!value) return std::nullopt;
   const int64_t limit = Duration::max() / *unit;
-  return *unit * std::clamp(value, -limit, limit);
+  return *unit * std::clamp(*value, -limit, limit);
 }
 
 std::optional<Duration> ParseTimeout(std::string_view text) {

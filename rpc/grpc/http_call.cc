@@ -1,24 +1,16 @@
 #include "rpc/grpc/http_call.h"
 
 #include <algorithm>
-#include <cctype>
 #include <optional>
 #include <utility>
 
+#include "base/strings.h"
 #include "rpc/grpc/connection.h"
 #include "rpc/grpc/worker.h"
 #include "rpc/http/text.h"
 
 namespace strata::rpc {
 namespace {
-
-std::string InSmallLetters(std::string_view name) {
-  std::string small(name);
-  std::ranges::transform(small, small.begin(), [](unsigned char letter) {
-    return static_cast<char>(std::tolower(letter));
-  });
-  return small;
-}
 
 // A handler is assumed to keep the body if its route's limit is at most this.
 // Streaming routes, which keep nothing, have higher limits.
@@ -145,8 +137,8 @@ std::vector<HttpRequest::Header> HttpCall::Lines(
     const std::vector<HttpRequest::Header>& headers) const {
   std::vector<HttpRequest::Header> lines;
   for (const auto& [name, value] : headers) {
-    std::string small = InSmallLetters(name);
-    if (!IsOfConnection(small)) lines.emplace_back(std::move(small), value);
+    std::string lower = Lower(name);
+    if (!IsOfConnection(lower)) lines.emplace_back(std::move(lower), value);
   }
   lines.emplace_back("date", HttpDate(site_->thread->WallNow()));
   return lines;

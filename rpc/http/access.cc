@@ -90,22 +90,6 @@ class HeaderSink : public HttpSink {
   const std::shared_ptr<HttpSink> sink_;
 };
 
-// Returns a fixed response, and ignores the request body.
-class FixedHandler : public HttpHandler {
- public:
-  FixedHandler(HttpResponse response, std::shared_ptr<HttpSink> sink)
-      : response_(std::move(response)), sink_(std::move(sink)) {}
-
-  bool OnBody(std::string_view) override { return true; }
-  void OnBodyEnd() override { sink_->Reply(std::move(response_)); }
-  void OnWritable() override {}
-  void OnDone() override {}
-
- private:
-  HttpResponse response_;
-  const std::shared_ptr<HttpSink> sink_;
-};
-
 }  // namespace
 
 std::vector<HttpRoute> WithAccess(HttpAccess access,
@@ -125,8 +109,7 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
             HttpRequest request,
             std::shared_ptr<HttpSink> sink) -> std::shared_ptr<HttpHandler> {
       if (!AllowsHost(*shared, request)) {
-        return std::make_shared<FixedHandler>(RefuseHost(request),
-                                              std::move(sink));
+        return ReplyAfterBody(std::move(sink), RefuseHost(request));
       }
       auto with_headers =
           std::make_shared<HeaderSink>(IsAtOrBelow(request.path, no_cors_path)
@@ -134,16 +117,14 @@ std::vector<HttpRoute> WithAccess(HttpAccess access,
                                            : CorsHeaders(*shared, request),
                                        std::move(sink));
       if (request.method == "OPTIONS") {
-        return std::make_shared<FixedHandler>(HttpResponse{},
-                                              std::move(with_headers));
+        return ReplyAfterBody(std::move(with_headers), HttpResponse{});
       }
       // Exact routes need no path cleaning.
       if (is_tree) {
         const std::string clean = CleanPath(request.path);
         if (clean != request.path) {
-          return std::make_shared<FixedHandler>(
-              MovedTo(request.method, clean, request.query),
-              std::move(with_headers));
+          return ReplyAfterBody(std::move(with_headers),
+                                MovedTo(request.method, clean, request.query));
         }
       }
       return served(std::move(request), std::move(with_headers));

@@ -255,7 +255,7 @@ void HttpConnection::OnBodyEnd() {
 
 // --- responding ---
 
-void HttpConnection::Refuse(int status, std::string text) {
+void HttpConnection::Refuse(int status, std::string_view text) {
   const HttpRequest& request = parser_->head();
   const ResponseForm form = {.http_1_0 = parser_->http_1_0(),
                              .head_only = request.method == "HEAD",
@@ -264,11 +264,7 @@ void HttpConnection::Refuse(int status, std::string text) {
     if (!exchange_->EndUnanswered()) return Close();
     EndExchange();
   }
-  HttpResponse response = {
-      .status = status,
-      .headers = {{"Content-Type", "text/plain; charset=utf-8"},
-                  {"X-Content-Type-Options", "nosniff"}},
-      .body = std::move(text) + "\n"};
+  const HttpResponse response = TextError(status, text);
   out_.push_back(FormatResponse(response, form, shared_->thread->WallNow()));
   state_ = State::kAnswering;
   read_deadline_.Clear();

@@ -98,7 +98,7 @@ class HttpConnection : public std::enable_shared_from_this<HttpConnection> {
   void OnBodyEnd();
 
   // Responds with an error instead of a handler, and closes.
-  void Refuse(int status, std::string text);
+  void Refuse(int status, std::string_view text);
   void OnExchange();
   void EndExchange();
   void Flush();

@@ -14,6 +14,34 @@ bool EqualsInAnyCase(std::string_view a, std::string_view b) {
                     [&](char x, char y) { return lower(x) == lower(y); });
 }
 
+const std::string* FindHeader(const std::vector<HttpRequest::Header>& headers,
+                              std::string_view name) {
+  for (const HttpRequest::Header& header : headers) {
+    if (EqualsInAnyCase(header.first, name)) return &header.second;
+  }
+  return nullptr;
+}
+
+class DiscardingHandler : public HttpHandler {
+ public:
+  bool OnBody(std::string_view) override { return true; }
+  void OnBodyEnd() override {}
+  void OnWritable() override {}
+  void OnDone() override {}
+};
+
+class FixedHandler : public DiscardingHandler {
+ public:
+  FixedHandler(std::shared_ptr<HttpSink> sink, HttpResponse response)
+      : response_(std::move(response)), sink_(std::move(sink)) {}
+
+  void OnBodyEnd() override { sink_->Reply(std::move(response_)); }
+
+ private:
+  HttpResponse response_;
+  const std::shared_ptr<HttpSink> sink_;
+};
+
 class WholeBodyHandler : public HttpHandler {
  public:
   using Serve = std::function<void(HttpRequest, std::string, HttpReply)>;
@@ -45,10 +73,22 @@ class WholeBodyHandler : public HttpHandler {
 }  // namespace
 
 const std::string* HttpRequest::Find(std::string_view name) const {
-  for (const Header& header : headers) {
-    if (EqualsInAnyCase(header.first, name)) return &header.second;
-  }
-  return nullptr;
+  return FindHeader(headers, name);
+}
+
+const std::string* HttpResponse::Find(std::string_view name) const {
+  return FindHeader(headers, name);
+}
+
+std::shared_ptr<HttpHandler> ReplyNow(const std::shared_ptr<HttpSink>& sink,
+                                      HttpResponse response) {
+  sink->Reply(std::move(response));
+  return std::make_shared<DiscardingHandler>();
+}
+
+std::shared_ptr<HttpHandler> ReplyAfterBody(std::shared_ptr<HttpSink> sink,
+                                            HttpResponse response) {
+  return std::make_shared<FixedHandler>(std::move(sink), std::move(response));
 }
 
 HttpRoute WholeBodyRoute(std::string path, uint64_t max_body_bytes,

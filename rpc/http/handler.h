@@ -38,6 +38,9 @@ struct HttpRequest {
 };
 
 struct HttpResponse {
+  // Like HttpRequest::Find.
+  const std::string* Find(std::string_view name) const;
+
   int status = 200;
   std::vector<HttpRequest::Header> headers = {};
   std::string body = {};
@@ -89,6 +92,13 @@ class HttpHandler {
   // The response is complete, or the connection was closed.
   virtual void OnDone() = 0;
 };
+
+// Handlers that discard the request's body. ReplyNow sends `response`
+// immediately, ReplyAfterBody once the whole request has arrived.
+std::shared_ptr<HttpHandler> ReplyNow(const std::shared_ptr<HttpSink>& sink,
+                                      HttpResponse response);
+std::shared_ptr<HttpHandler> ReplyAfterBody(std::shared_ptr<HttpSink> sink,
+                                            HttpResponse response);
 
 struct HttpRoute {
   std::string path;  // "/health"; a trailing '/' matches all paths below

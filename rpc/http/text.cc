@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 #include <cstdint>
 #include <ctime>
 #include <utility>
@@ -10,16 +9,18 @@
 namespace strata::rpc {
 namespace {
 
+// Returns the byte of the escape, such as "%41", that `text` begins with.
+std::optional<uint8_t> EscapedByte(std::string_view text) {
+  if (text.size() < 3 || text[0] != '%') return std::nullopt;
+  return ParseInteger<uint8_t>(text.substr(1, 2), /*base=*/16);
+}
+
 // Decodes "%41+b" to "A b". Leaves invalid escapes unchanged.
 std::string Decode(std::string_view text) {
   std::string decoded;
   for (size_t i = 0; i < text.size(); ++i) {
-    unsigned byte = 0;
-    const std::string_view digits = text.substr(i + 1, 2);
-    if (text[i] == '%' && digits.size() == 2 &&
-        std::from_chars(digits.data(), digits.data() + 2, byte, 16).ptr ==
-            digits.data() + 2) {
-      decoded.push_back(static_cast<char>(byte));
+    if (const auto byte = EscapedByte(text.substr(i))) {
+      decoded.push_back(static_cast<char>(*byte));
       i += 2;
     } else {
       decoded.push_back(text[i] == '+' ? ' ' : text[i]);
@@ -35,13 +36,9 @@ bool Unescape(std::string_view text, std::string* out) {
       out->push_back(text[i]);
       continue;
     }
-    if (i + 2 >= text.size()) return false;
-    unsigned value = 0;
-    const char* const end = text.data() + i + 3;
-    const auto [parsed, error] =
-        std::from_chars(text.data() + i + 1, end, value, /*base=*/16);
-    if (error != std::errc() || parsed != end) return false;
-    out->push_back(static_cast<char>(value));
+    const auto byte = EscapedByte(text.substr(i));
+    if (!byte.has_value()) return false;
+    out->push_back(static_cast<char>(*byte));
     i += 2;
   }
   return true;
@@ -118,6 +115,16 @@ HttpRequest::Header PlainText() {
 
 HttpRequest::Header NoSniff() { return {"X-Content-Type-Options", "nosniff"}; }
 
+HttpResponse ContentResponse(std::string type, std::string body) {
+  return {.status = 200,
+          .headers = {{"Content-Type", std::move(type)}},
+          .body = std::move(body)};
+}
+
+HttpResponse JsonResponse(std::string body) {
+  return ContentResponse("application/json", std::move(body));
+}
+
 HttpResponse TextError(int status, std::string_view text) {
   return {.status = status,
           .headers = {PlainText(), NoSniff()},
@@ -126,11 +133,15 @@ HttpResponse TextError(int status, std::string_view text) {
 
 HttpResponse PageNotFound() { return TextError(404, "404 page not found"); }
 
+HttpResponse MethodNotAllowed(std::string_view allowed) {
+  HttpResponse refusal = TextError(405, "Method Not Allowed");
+  refusal.headers.emplace_back("Allow", std::string(allowed));
+  return refusal;
+}
+
 std::optional<HttpResponse> RefuseAllButGet(const HttpRequest& request) {
   if (request.method == "GET") return std::nullopt;
-  HttpResponse refusal = TextError(405, "Method Not Allowed");
-  refusal.headers.emplace_back("Allow", "GET");
-  return refusal;
+  return MethodNotAllowed("GET");
 }
 
 HttpRoute GetRoute(

@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_HTTP_TEXT_H_
 #define STRATA_RPC_HTTP_TEXT_H_
 
+#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -22,6 +23,16 @@ bool SplitTarget(std::string_view target, HttpRequest* request);
 std::vector<std::string> QueryValues(std::string_view query,
                                      std::string_view name);
 
+// Parses all of `text`; nullopt if it is invalid or out of range.
+template <typename Integer>
+std::optional<Integer> ParseInteger(std::string_view text, int base = 10) {
+  Integer number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [parsed, error] = std::from_chars(text.data(), end, number, base);
+  if (error != std::errc() || parsed != end) return std::nullopt;
+  return number;
+}
+
 // Formats nanoseconds since 1970 as "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string HttpDate(int64_t wall_now);
 
@@ -32,10 +43,16 @@ bool HasNoBody(int status);
 HttpRequest::Header PlainText();
 HttpRequest::Header NoSniff();
 
+// A 200 response with this Content-Type.
+HttpResponse ContentResponse(std::string type, std::string body);
+HttpResponse JsonResponse(std::string body);
+
 // A plain-text error response, with a trailing newline.
 HttpResponse TextError(int status, std::string_view text);
 // "404 page not found"
 HttpResponse PageNotFound();
+// A 405 response that names the `allowed` method.
+HttpResponse MethodNotAllowed(std::string_view allowed);
 // A 301 redirect to a decoded path on this server; `query` is not decoded.
 HttpResponse MovedTo(std::string_view method, std::string_view path,
                      std::string_view query);

@@ -48,12 +48,7 @@ StatusOr<server::ExistingCluster> FetchMembers(HttpClient* client,
                    Get(client, url, "/members", timeout));
   ASSIGN_OR_RETURN(snapshot::Membership membership,
                    DecodeMembersJson(response.body));
-  const HttpRequest head = {.method = "",
-                            .path = "",
-                            .query = "",
-                            .headers = response.headers,
-                            .peer = ""};
-  const std::string* const id = head.Find("X-Etcd-Cluster-ID");
+  const std::string* const id = response.Find("X-Etcd-Cluster-ID");
   const auto cluster = id == nullptr ? std::nullopt : ParseHexId(*id);
   if (!cluster.has_value() || membership.members.empty()) {
     return UnavailableError(

@@ -1,6 +1,5 @@
 #include "rpc/members/member_routes.h"
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -8,6 +7,7 @@
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
 #include "rpc/api/admission.h"
+#include "rpc/http/text.h"
 #include "rpc/members/members_json.h"
 #include "server/errors.h"
 
@@ -16,43 +16,22 @@ namespace {
 
 constexpr uint64_t kMaxBodyBytes = 64 << 10;
 
-HttpResponse Text(int status, std::string_view text) {
-  return {.status = status,
-          .headers = {{"Content-Type", "text/plain; charset=utf-8"},
-                      {"X-Content-Type-Options", "nosniff"}},
-          .body = std::string(text) + "\n"};
-}
-
 HttpResponse WithCluster(const server::Node& node, HttpResponse response) {
   response.headers.emplace_back("X-Etcd-Cluster-ID",
                                 HexId(node.cluster_id().value()));
   return response;
 }
 
-HttpResponse Json(std::string body) {
-  return {.status = 200,
-          .headers = {{"Content-Type", "application/json"}},
-          .body = std::move(body)};
-}
-
 HttpResponse Protobuf(std::string body) {
-  return {.status = 200,
-          .headers = {{"Content-Type", "application/protobuf"}},
-          .body = std::move(body)};
-}
-
-HttpResponse MethodNotAllowed(const std::string& allowed) {
-  HttpResponse refusal = Text(405, "Method Not Allowed");
-  refusal.headers.emplace_back("Allow", allowed);
-  return refusal;
+  return ContentResponse("application/protobuf", std::move(body));
 }
 
 HttpResponse PromoteRefusal(const Status& status) {
   const std::string reason = errors::PromotionReason(status);
-  if (status.reason() == Reason::kMemberNotFound) return Text(404, reason);
+  if (status.reason() == Reason::kMemberNotFound) return TextError(404, reason);
   const bool is_refused = status.reason() == Reason::kNotLearner ||
                           status.reason() == Reason::kLearnerNotReady;
-  return Text(is_refused ? 412 : 500, reason);
+  return TextError(is_refused ? 412 : 500, reason);
 }
 
 // The sender believes that this member leads. A follower must not forward the
@@ -63,12 +42,13 @@ bool Leads(const server::Node& node) {
 
 HttpResponse AuthRefusal(const Status& status) {
   if (status.reason() == Reason::kUserEmpty) {
-    return Text(401, status.message() +
+    return TextError(401,
+                     status.message() +
                          ": the promotion was forwarded without a token; send "
                          "it to the leader's client port");
   }
-  return Text(status.reason() == Reason::kInvalidAuthToken ? 401 : 403,
-              status.message());
+  return TextError(status.reason() == Reason::kInvalidAuthToken ? 401 : 403,
+                   status.message());
 }
 
 void RunPromotion(server::Node* node, const server::Promotion& promotion,
@@ -76,7 +56,7 @@ void RunPromotion(server::Node* node, const server::Promotion& promotion,
   if (!Leads(*node)) return reply(PromoteRefusal(errors::NotLeader()));
   node->Promote(promotion,
                 [reply](const StatusOr<snapshot::Membership>& members) {
-                  reply(members.ok() ? Json(EncodeMembersJson(*members))
+                  reply(members.ok() ? JsonResponse(EncodeMembersJson(*members))
                                      : PromoteRefusal(members.status()));
                 });
 }
@@ -104,17 +84,15 @@ void Promote(server::Node* node, std::string_view prefix,
   };
   const std::string_view text =
       std::string_view(request.path).substr(prefix.size());
-  uint64_t id = 0;
-  const char* const end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, id);
-  if (error != std::errc() || parsed != end) {
-    return reply(
-        Text(404, "member " + std::string(text) + " not found in cluster"));
+  const auto id = ParseInteger<uint64_t>(text);
+  if (!id.has_value()) {
+    return reply(TextError(
+        404, "member " + std::string(text) + " not found in cluster"));
   }
   if (prefix == kCheckPromotionPath) {
-    return RunPromotion(node, {.id = MemberId(id), .check_only = true}, reply);
+    return RunPromotion(node, {.id = MemberId(*id), .check_only = true}, reply);
   }
-  server::Promotion promotion = {.id = MemberId(id)};
+  server::Promotion promotion = {.id = MemberId(*id)};
   if (const std::string* const token = request.Find("Authorization")) {
     promotion.token = WithoutBearer(*token);
   }
@@ -131,12 +109,14 @@ HttpRoute PromoteRoute(server::Node* node, std::string_view prefix) {
 }
 
 HttpResponse LeaseRefusal(const Status& status) {
-  if (status.code() == Code::kNotFound) return Text(404, "lease not found");
-  if (status.reason() == Reason::kTimedOut) {
-    return Text(408,
-                "waiting for node to catch up its applied index has timed out");
+  if (status.code() == Code::kNotFound) {
+    return TextError(404, "lease not found");
   }
-  return Text(400, status.message());
+  if (status.reason() == Reason::kTimedOut) {
+    return TextError(
+        408, "waiting for node to catch up its applied index has timed out");
+  }
+  return TextError(400, status.message());
 }
 
 void RenewLease(server::Node* node, const HttpRequest& request,
@@ -144,7 +124,7 @@ void RenewLease(server::Node* node, const HttpRequest& request,
   etcdserverpb::LeaseKeepAliveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
   if (!message.ParseFromArray(body.data(), static_cast<int>(body.size()))) {
-    return reply(Text(400, "error unmarshalling request"));
+    return reply(TextError(400, "error unmarshalling request"));
   }
   if (!Leads(*node)) return reply(LeaseRefusal(errors::NotLeader()));
   const int64_t id = message.id();
@@ -189,7 +169,7 @@ void LeaseTimeToLive(server::Node* node, const HttpRequest& request,
   etcdserverpb::LeaseTimeToLiveRequest message;
   if (request.method != "POST") return reply(MethodNotAllowed("POST"));
   if (!ParseTimeToLive(body, &message)) {
-    return reply(Text(400, "error unmarshalling request"));
+    return reply(TextError(400, "error unmarshalling request"));
   }
   if (!Leads(*node)) return reply(LeaseRefusal(errors::NotLeader()));
   const int64_t id = message.id();
@@ -226,30 +206,33 @@ void HashKv(server::Node* node, Loop* worker, const HttpRequest& request,
   const std::string* const cluster = request.Find("X-Etcd-Cluster-ID");
   if (cluster != nullptr && !cluster->empty() &&
       *cluster != HexId(node->cluster_id().value())) {
-    return reply(Text(412, "cluster ID mismatch"));
+    return reply(TextError(412, "cluster ID mismatch"));
   }
   const auto json = nlohmann::json::parse(body, nullptr, false);
   const auto wanted = json.is_object() ? json.find("revision") : json.end();
   if (!json.is_object() ||
       (wanted != json.end() && !wanted->is_number_integer())) {
-    return reply(Text(400, "error unmarshalling request"));
+    return reply(TextError(400, "error unmarshalling request"));
   }
   const Revision revision(wanted != json.end() ? wanted->get<int64_t>() : 0);
   worker->Post([node, revision, reply] {
     const StatusOr<engine::HashKvResult> result =
         node->store()->HashKv(revision);
     if (result.ok()) {
-      return reply(WithCluster(*node, Json(EncodeHash(*node, *result))));
+      return reply(
+          WithCluster(*node, JsonResponse(EncodeHash(*node, *result))));
     }
     // Between members the text is the store's, without its prefix.
     constexpr std::string_view kPrefix = "etcdserver: ";
     std::string_view text = result.status().message();
     if (text.starts_with(kPrefix)) text.remove_prefix(kPrefix.size());
-    reply(Text(400, text));
+    reply(TextError(400, text));
   });
 }
 
-HttpRoute GetRoute(std::string path, std::function<HttpResponse()> get) {
+// Unlike GetRoute, this accepts no request body.
+HttpRoute BodilessGetRoute(std::string path,
+                           std::function<HttpResponse()> get) {
   return WholeBodyRoute(
       std::move(path), 0,
       [get = std::move(get)](const HttpRequest& request, const std::string&,
@@ -262,18 +245,17 @@ HttpRoute GetRoute(std::string path, std::function<HttpResponse()> get) {
 void DowngradeEnabled(server::Node* node, const HttpRequest& request,
                       const HttpReply& reply) {
   if (node->level() < Level::V3_5()) {
-    return reply(Text(404, "404 page not found"));
+    return reply(PageNotFound());
   }
   if (request.method != "GET") return reply(MethodNotAllowed("GET"));
   node->ReadIndex([node, reply](const Status& read) {
     if (!read.ok()) {
       return reply(WithCluster(
-          *node, Text(500, "failed linearized read: " + read.message())));
+          *node, TextError(500, "failed linearized read: " + read.message())));
     }
-    reply(WithCluster(*node,
-                      {.status = 200,
-                       .headers = {{"Content-Type", "text/plain"}},
-                       .body = node->downgrade().enabled ? "true" : "false"}));
+    reply(WithCluster(
+        *node, ContentResponse("text/plain",
+                               node->downgrade().enabled ? "true" : "false")));
   });
 }
 
@@ -292,19 +274,21 @@ std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
                          const HttpReply& reply) {
             HashKv(node, worker, request, body, reply);
           }),
-      GetRoute("/version",
-               [node] {
-                 HttpResponse versions = Json(
-                     EncodeVersionsJson({node->level().ServerVersion(),
-                                         node->membership().cluster_version}));
-                 versions.headers.push_back(KnowsNewVoters());
-                 return versions;
-               }),
-      GetRoute("/members",
-               [node] {
-                 return WithCluster(
-                     *node, Json(EncodeMembersJson(node->membership())));
-               }),
+      BodilessGetRoute("/version",
+                       [node] {
+                         HttpResponse versions =
+                             JsonResponse(EncodeVersionsJson(
+                                 {node->level().ServerVersion(),
+                                  node->membership().cluster_version}));
+                         versions.headers.push_back(KnowsNewVoters());
+                         return versions;
+                       }),
+      BodilessGetRoute(
+          "/members",
+          [node] {
+            return WithCluster(
+                *node, JsonResponse(EncodeMembersJson(node->membership())));
+          }),
       PromoteRoute(node, kPromotePath),
       PromoteRoute(node, kCheckPromotionPath),
       WholeBodyRoute("/leases", kMaxBodyBytes,

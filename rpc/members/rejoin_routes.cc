@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "rpc/http/text.h"
 #include "rpc/peer/identity.h"
 
 namespace strata::rpc::peer {
@@ -19,12 +20,6 @@ constexpr uint64_t kMaxApplicationBytes = 64 << 10;
 constexpr Duration kDescribeTimeout = std::chrono::seconds(2);
 // The leader first polls all members, and then commits two changes.
 constexpr Duration kApplyTimeout = std::chrono::seconds(20);
-
-HttpResponse RejoinResponse(std::string body) {
-  return {.status = 200,
-          .headers = {{"Content-Type", "application/json"}},
-          .body = std::move(body)};
-}
 
 HttpRoute MakeRejoinRoute(
     std::function<void(const HttpReply&)> describe,
@@ -43,15 +38,6 @@ HttpRoute MakeRejoinRoute(
         reply({.status = 400, .body = application.status().message() + "\n"});
       });
 }
-
-// Refuses raft's requests without reading their bodies.
-class Unserved final : public HttpHandler {
- public:
-  bool OnBody(std::string_view) override { return true; }
-  void OnBodyEnd() override {}
-  void OnWritable() override {}
-  void OnDone() override {}
-};
 
 Status UnexpectedResponse(const HttpResponse& response) {
   return UnavailableError("HTTP status " + std::to_string(response.status) +
@@ -111,14 +97,14 @@ HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers) {
   return MakeRejoinRoute(
       [rejoin](const HttpReply& reply) {
         rejoin->Describe([reply](const PeerState& state) {
-          reply(RejoinResponse(Encode(state)));
+          reply(JsonResponse(Encode(state)));
         });
       },
       [rejoin, tls_verifies_peers](const Application& application, bool tls,
                                    const HttpReply& reply) {
         rejoin->Apply(application, tls && tls_verifies_peers,
                       [reply](const StatusOr<Admission>& admission) {
-                        reply(RejoinResponse(Encode(admission)));
+                        reply(JsonResponse(Encode(admission)));
                       });
       });
 }
@@ -126,10 +112,10 @@ HttpRoute RejoinRoute(server::rejoin::Rejoin* rejoin, bool tls_verifies_peers) {
 HttpRoute RejoinDisabledRoute(server::Node* node) {
   return MakeRejoinRoute(
       [node](const HttpReply& reply) {
-        reply(RejoinResponse(Encode(server::rejoin::DescribeNode(*node))));
+        reply(JsonResponse(Encode(server::rejoin::DescribeNode(*node))));
       },
       [](const Application&, bool, const HttpReply& reply) {
-        reply(RejoinResponse(Encode(
+        reply(JsonResponse(Encode(
             StatusOr<Admission>(server::rejoin::RejoinDisabledError()))));
       });
 }
@@ -141,8 +127,7 @@ std::vector<HttpRoute> WaitingRoutes(server::rejoin::Rejoin* rejoin) {
     if (sender || request.Find("X-Server-From") != nullptr) {
       rejoin->Dialed(sender ? sender->urls : server::rejoin::Urls());
     }
-    sink->Reply({.status = 503, .body = "waiting to rejoin\n"});
-    return std::make_shared<Unserved>();
+    return ReplyNow(sink, {.status = 503, .body = "waiting to rejoin\n"});
   };
   return {RejoinRoute(rejoin, /*tls_verifies_peers=*/false),
           {.path = "/raft", .max_body_bytes = UINT64_MAX, .open = dialed},

@@ -24,12 +24,6 @@ constexpr uint64_t kMaxBodyBytes = 64 << 10;
 // As etcd's: two election timeouts and five seconds.
 constexpr Duration kReadTimeout = std::chrono::seconds(7);
 
-HttpResponse JsonResponse(std::string body, std::string type) {
-  return {.status = 200,
-          .headers = {{"Content-Type", std::move(type)}},
-          .body = std::move(body)};
-}
-
 bool TakesGzip(const HttpRequest& request) {
   const std::string* const accepted = request.Find("Accept-Encoding");
   return accepted != nullptr && accepted->find("gzip") != std::string::npos;
@@ -95,8 +89,8 @@ std::vector<HttpRoute> PlainHttp::MetricsRoutes() {
         "/metrics", kMaxBodyBytes,
         [this](const HttpRequest& request, const std::string&,
                const HttpReply& reply) {
-          HttpResponse page = JsonResponse(
-              options_.metrics(), "text/plain; version=0.0.4; charset=utf-8");
+          HttpResponse page = ContentResponse(
+              "text/plain; version=0.0.4; charset=utf-8", options_.metrics());
           if (TakesGzip(request)) {
             page.headers.emplace_back("Content-Encoding", "gzip");
             page.body = GzipCompress(page.body);
@@ -144,11 +138,11 @@ std::vector<HttpRoute> PlainHttp::Routes() {
   std::vector<HttpRoute> routes = MetricsRoutes();
   routes.push_back(
       GetRoute("/version", [this](const HttpRequest&, const HttpReply& reply) {
-        reply(JsonResponse(VersionText(), "application/json"));
+        reply(JsonResponse(VersionText()));
       }));
   routes.push_back(GetRoute(
       "/debug/vars", [this](const HttpRequest&, const HttpReply& reply) {
-        reply(JsonResponse(DebugVars(), "application/json; charset=utf-8"));
+        reply(ContentResponse("application/json; charset=utf-8", DebugVars()));
       }));
   return routes;
 }

@@ -9,8 +9,8 @@ namespace {
 
 constexpr char kGreetingHeader[] = "X-Strata-Greeting";
 
-StatusOr<std::string> GreetingIn(const HttpRequest& head) {
-  const std::string* const value = head.Find(kGreetingHeader);
+// `value` is null if the header is missing.
+StatusOr<std::string> DecodeGreeting(const std::string* value) {
   if (value == nullptr) return std::string();
   return DecodeBase64(*value);
 }
@@ -30,16 +30,16 @@ Greeter::Headers Greeter::Greet(MemberId to, Headers headers) const {
 }
 
 Status Greeter::Dialed(MemberId member, const HttpResponse& response) const {
-  HttpRequest head;  // finds a header even if a proxy has changed its case
-  head.headers = response.headers;
-  ASSIGN_OR_RETURN(const std::string greeting, GreetingIn(head));
+  ASSIGN_OR_RETURN(const std::string greeting,
+                   DecodeGreeting(response.Find(kGreetingHeader)));
   const SharedMutex::Shared lock(&mutex_);
   return handshake_ == nullptr ? Status::Ok()
                                : handshake_->Dialed(member, greeting);
 }
 
 Status Greeter::Called(MemberId member, const HttpRequest& request) const {
-  ASSIGN_OR_RETURN(const std::string greeting, GreetingIn(request));
+  ASSIGN_OR_RETURN(const std::string greeting,
+                   DecodeGreeting(request.Find(kGreetingHeader)));
   const SharedMutex::Shared lock(&mutex_);
   return handshake_ == nullptr ? Status::Ok()
                                : handshake_->Called(member, greeting);

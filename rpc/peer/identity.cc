@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "rpc/http/text.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -69,13 +70,10 @@ std::optional<HttpResponse> CheckRequest(const PeerIdentity& self,
 
 HttpResponse TextResponse(const PeerIdentity& self, int status,
                           std::string_view text) {
-  return {
-      .status = status,
-      .headers = {{"Content-Type", "text/plain; charset=utf-8"},
-                  {"X-Content-Type-Options", "nosniff"},
-                  {"X-Server-Version", self.version},
-                  {std::string(kClusterHeader), HexId(self.cluster.value())}},
-      .body = std::string(text) + "\n"};
+  HttpResponse response = TextError(status, text);
+  response.headers.emplace_back("X-Server-Version", self.version);
+  response.headers.emplace_back(kClusterHeader, HexId(self.cluster.value()));
+  return response;
 }
 
 HttpResponse DoneResponse(const PeerIdentity& self) {
@@ -99,11 +97,7 @@ std::string UtcTime(int64_t nanoseconds) {
 }
 
 std::optional<uint64_t> ParseHexId(std::string_view text) {
-  uint64_t id = 0;
-  const char* const end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, id, 16);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return id;
+  return ParseInteger<uint64_t>(text, /*base=*/16);
 }
 
 std::optional<Sender> SenderOf(const HttpRequest& request) {

@@ -1,9 +1,9 @@
 #include "rpc/peer/raft_routes.h"
 
-#include <charconv>
 #include <utility>
 
 #include "base/bytes.h"
+#include "rpc/http/text.h"
 #include "rpc/peer/codec.h"
 #include "rpc/peer/snapshot_receiver.h"
 
@@ -16,29 +16,6 @@ constexpr std::string_view kAppends = "msgapp";
 constexpr std::string_view kProgress = "/raft/snapshot/progress/";
 constexpr uint64_t kMaxSnapshotBytes = uint64_t{1} << 40;
 constexpr Duration kWarnInterval = std::chrono::seconds(10);
-
-// Returns 0 for an invalid number.
-uint64_t ParseDecimal(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] =
-      std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size() ? number : 0;
-}
-
-// Discards the rest of a request that already has its response.
-class Answered : public HttpHandler {
- public:
-  bool OnBody(std::string_view) override { return true; }
-  void OnBodyEnd() override {}
-  void OnWritable() override {}
-  void OnDone() override {}
-};
-
-std::shared_ptr<HttpHandler> Answer(const std::shared_ptr<HttpSink>& sink,
-                                    HttpResponse response) {
-  sink->Reply(std::move(response));
-  return std::make_shared<Answered>();
-}
 
 HttpResponse NotReady() {
   return {.status = 503, .headers = {}, .body = "not ready\n"};
@@ -139,9 +116,9 @@ HttpResponse RaftRoutes::Refusal(const PeerIdentity& self,
 RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
                                            const Sink& sink) {
   const auto self = host_->Self();
-  if (!self.has_value()) return Answer(sink, NotReady());
+  if (!self.has_value()) return ReplyNow(sink, NotReady());
   if (auto refusal = Check(*self, request, "GET")) {
-    return Answer(sink, std::move(*refusal));
+    return ReplyNow(sink, std::move(*refusal));
   }
   const std::string_view rest =
       std::string_view(request.path).substr(kStreams.size());
@@ -149,27 +126,28 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
   const std::string_view kind = rest.substr(0, slash);
   if (slash == std::string_view::npos ||
       (kind != kMessages && kind != kAppends)) {
-    return Answer(sink, TextResponse(*self, 404, "invalid path"));
+    return ReplyNow(sink, TextResponse(*self, 404, "invalid path"));
   }
   const auto from = ParseHexId(rest.substr(slash + 1));
   if (!from.has_value()) {
-    return Answer(sink, TextResponse(*self, 404, "invalid from"));
+    return ReplyNow(sink, TextResponse(*self, 404, "invalid from"));
   }
   if (IsRemoved(MemberId(*from))) {
     Warn("rejected stream from remote peer because it was removed", *self,
          request);
-    return Answer(sink, Refusal(*self, request, 410, "removed member"));
+    return ReplyNow(sink, Refusal(*self, request, 410, "removed member"));
   }
   const auto peer = host_->FindPeer(MemberId(*from));
   if (peer == nullptr || peer->stranger()) {
     Meet(request);
     Warn("failed to find remote peer in cluster", *self, request);
-    return Answer(sink, Refusal(*self, request, 404, "error sender not found"));
+    return ReplyNow(sink,
+                    Refusal(*self, request, 404, "error sender not found"));
   }
   const std::string* const to = request.Find("X-Raft-To");
   if (to == nullptr || *to != HexId(self->member.value())) {
     Warn("ignored streaming request; ID mismatch", *self, request);
-    return Answer(sink, TextResponse(*self, 412, "to field mismatch"));
+    return ReplyNow(sink, TextResponse(*self, 412, "to field mismatch"));
   }
   RecordRelease(request, peer.get());
   return peer->Attach(kind == kAppends, sink);
@@ -178,13 +156,13 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
 RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
                                              const Sink& sink) {
   const auto self = host_->Self();
-  if (!self.has_value()) return Answer(sink, NotReady());
+  if (!self.has_value()) return ReplyNow(sink, NotReady());
   if (auto refusal = Check(*self, request, "POST")) {
-    return Answer(sink, std::move(*refusal));
+    return ReplyNow(sink, std::move(*refusal));
   }
   const auto sender = SenderOf(request);
   if (sender.has_value() && IsRemoved(sender->member)) {
-    return Answer(sink, RemovedSender(*self));
+    return ReplyNow(sink, RemovedSender(*self));
   }
   Meet(request);
   const std::string* const encoding = request.Find("Content-Encoding");
@@ -198,7 +176,9 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
           .logger = logger_,
           .compressed = encoding != nullptr && *encoding == "zstd",
           .name = name == nullptr ? "" : *name,
-          .offset = offset == nullptr ? 0 : ParseDecimal(*offset),
+          .offset = offset == nullptr
+                        ? 0
+                        : ParseInteger<uint64_t>(*offset).value_or(0),
           .broken = broken_,
           .counters =
               [host = host_](MemberId from) {
@@ -259,7 +239,7 @@ HttpResponse RaftRoutes::Probe(const HttpRequest& request) const {
   // The caller uses "Now" only to compute the clock difference.
   return {
       .status = 200,
-      .headers = {{"Content-Type", "text/plain; charset=utf-8"}},
+      .headers = {PlainText()},
       .body = R"({"OK":true,"Now":")" + UtcTime(disk_->WallNow()) + "\"}\n"};
 }
 
