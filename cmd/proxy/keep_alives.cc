@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "proto/rpc.pb.h"
+#include "rpc/api/unary.h"
 
 namespace strata::proxy {
 
@@ -25,10 +26,9 @@ class KeepAlives::Call : public rpc::StreamHandler,
 
   bool OnMessage(std::string_view bytes) override {
     etcdserverpb::LeaseKeepAliveRequest request;
-    if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      sink_->Finish(
-          InternalError("grpc: error unmarshalling request: not a "
-                        "etcdserverpb.LeaseKeepAliveRequest"));
+    if (const Status parsed = rpc::ParseRequest(bytes, &request);
+        !parsed.ok()) {
+      sink_->Finish(parsed);
       return false;
     }
     Post([this, lease = request.id()] { Renew(lease); });

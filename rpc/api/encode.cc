@@ -1,22 +1,16 @@
 #include "rpc/api/encode.h"
 
-#include <cstring>
 #include <string_view>
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/wire.h"
 #include "proto/rpc.pb.h"
 
 namespace strata::rpc {
 namespace {
 
 // Every field of these messages is below 16, so that a tag is one byte.
-constexpr uint8_t VarintTag(int field) {
-  return static_cast<uint8_t>(field << 3);
-}
-constexpr uint8_t BytesTag(int field) {
-  return static_cast<uint8_t>(field << 3 | 2);
-}
 
 // The size of a varint field, which is omitted if it is zero.
 size_t IntSize(uint64_t value) {
@@ -29,32 +23,19 @@ class Writer {
  public:
   explicit Writer(char* out) : out_(out) {}
 
-  void Int(int field, uint64_t value) {
-    if (value == 0) return;
-    *out_++ = static_cast<char>(VarintTag(field));
-    Varint(value);
+  void Int(uint32_t field, uint64_t value) {
+    if (value != 0) out_ = wire::StoreUint(out_, field, value);
   }
   // The start of a message of `size` bytes, which the caller writes next.
-  void Message(int field, size_t size) {
-    *out_++ = static_cast<char>(BytesTag(field));
-    Varint(size);
+  void Message(uint32_t field, size_t size) {
+    out_ = wire::StoreLength(out_, field, size);
   }
-  void Bytes(int field, std::string_view value) {
-    Message(field, value.size());
-    std::memcpy(out_, value.data(), value.size());
-    out_ += value.size();
+  void Bytes(uint32_t field, std::string_view value) {
+    out_ = wire::StoreBytes(out_, field, value);
   }
   const char* end() const { return out_; }
 
  private:
-  void Varint(uint64_t value) {
-    while (value >= 0x80) {
-      *out_++ = static_cast<char>(value | 0x80);
-      value >>= 7;
-    }
-    *out_++ = static_cast<char>(value);
-  }
-
   char* out_;
 };
 
@@ -233,11 +214,17 @@ std::string EncodeTxnResponse(ResponseHeader header, const TxnResult& result) {
   return Encode(header, result);
 }
 
-std::string EncodeHeaderResponse(const ResponseHeader& header) {
-  std::string message(BytesSize(SizeOf(header)), '\0');
-  Writer out(message.data());
+void AppendHeader(const ResponseHeader& header, std::string* message) {
+  const size_t begin = message->size();
+  message->resize(begin + BytesSize(SizeOf(header)));
+  Writer out(message->data() + begin);
   Write(header, &out);
-  CHECK(out.end() == message.data() + message.size());
+  CHECK(out.end() == message->data() + message->size());
+}
+
+std::string EncodeHeaderResponse(const ResponseHeader& header) {
+  std::string message;
+  AppendHeader(header, &message);
   return message;
 }
 

@@ -33,6 +33,8 @@ std::string EncodeDeleteRangeResponse(ResponseHeader header,
 // of nested transactions are empty.
 std::string EncodeTxnResponse(ResponseHeader header, const TxnResult& result);
 
+// Appends `header` as field 1, its number in every response.
+void AppendHeader(const ResponseHeader& header, std::string* message);
 // Encodes a response that has only a header, such as CompactionResponse.
 std::string EncodeHeaderResponse(const ResponseHeader& header);
 

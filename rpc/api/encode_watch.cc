@@ -38,29 +38,6 @@ size_t EventSize(const engine::WatchEvent& event, bool prev_kv) {
   return size;
 }
 
-// The size of a varint field with a one-byte tag; a zero is omitted.
-size_t UintFieldSize(uint64_t value) {
-  return value == 0 ? 0 : 1 + VarintSize(value);
-}
-
-void AppendHeader(const ResponseHeader& header, std::string* out) {
-  using Fields = etcdserverpb::ResponseHeader;
-  const auto revision = static_cast<uint64_t>(header.revision.value());
-  wire::AppendTag(out, Proto::kHeaderFieldNumber, wire::Type::kBytes);
-  AppendVarint64(out, UintFieldSize(header.cluster_id.value()) +
-                          UintFieldSize(header.member_id.value()) +
-                          UintFieldSize(revision) +
-                          UintFieldSize(header.term.value()));
-  const auto add = [out](int field, uint64_t value) {
-    if (value == 0) return;
-    wire::AppendUint(out, static_cast<uint32_t>(field), value);
-  };
-  add(Fields::kClusterIdFieldNumber, header.cluster_id.value());
-  add(Fields::kMemberIdFieldNumber, header.member_id.value());
-  add(Fields::kRevisionFieldNumber, revision);
-  add(Fields::kRaftTermFieldNumber, header.term.value());
-}
-
 void AppendField(int field, int64_t value, std::string* out) {
   if (value != 0) wire::AppendInt(out, static_cast<uint32_t>(field), value);
 }

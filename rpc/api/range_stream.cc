@@ -13,6 +13,7 @@
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
+#include "rpc/api/unary.h"
 #include "server/load/budget.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
@@ -69,12 +70,7 @@ class RangeStream : public StreamHandler,
 
  private:
   Status Take(std::string_view bytes) {
-    if (!request_.ParseFromArray(bytes.data(),
-                                 static_cast<int>(bytes.size()))) {
-      return InternalError(
-          "grpc: error unmarshalling request: not a "
-          "etcdserverpb.RangeRequest");
-    }
+    RETURN_IF_ERROR(ParseRequest(bytes, &request_));
     RETURN_IF_ERROR(server::CheckRange(request_));
     listing_ = !InKeyOrder(request_);
     if (!listing_ ||

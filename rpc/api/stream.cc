@@ -18,6 +18,13 @@ class RefusedCall : public StreamHandler {
 
 }  // namespace
 
+std::string StreamMessage::Flatten() const {
+  std::string bytes;
+  bytes.reserve(size_);
+  for (const Piece& piece : pieces_) bytes += piece.bytes();
+  return bytes;
+}
+
 std::string* StreamBatch::Begin() {
   begin_ = bytes_.size();
   bytes_.append(kHeadBytes, '\0');

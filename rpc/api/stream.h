@@ -39,6 +39,10 @@ namespace strata::rpc {
 class StreamMessage {
  public:
   struct Piece {
+    std::string_view bytes() const {
+      return pin != nullptr ? shared : std::string_view(own);
+    }
+
     std::string own;
     std::string_view shared;          // if `pin` is set
     std::shared_ptr<const void> pin;  // keeps `shared` valid
@@ -66,6 +70,8 @@ class StreamMessage {
     pieces_.push_back({{}, bytes, std::move(pin)});
   }
 
+  // Returns a copy of all pieces.
+  std::string Flatten() const;
   size_t size() const { return size_; }
   std::vector<Piece>& pieces() { return pieces_; }
   const std::vector<Piece>& pieces() const { return pieces_; }

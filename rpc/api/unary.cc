@@ -4,6 +4,20 @@
 
 namespace strata::rpc {
 
+Status ParseRequest(std::string_view bytes,
+                    google::protobuf::Message* request) {
+  if (request->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
+    return Status::Ok();
+  }
+  return InternalError("grpc: error unmarshalling request: not a " +
+                       std::string(request->GetDescriptor()->full_name()));
+}
+
+std::string GrpcErrorText(const Status& status) {
+  return "rpc error: code = " + std::string(CodeName(status.code())) +
+         " desc = " + status.message();
+}
+
 Status UnknownMethodError(std::string_view path) {
   const std::string_view name = path.substr(path.starts_with('/') ? 1 : 0);
   const size_t slash = name.rfind('/');

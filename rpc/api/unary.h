@@ -33,9 +33,14 @@ struct UnaryMethod {
   bool through_log = false;
 };
 
+// Fails with Internal, as on a Go server, if `bytes` do not parse.
+Status ParseRequest(std::string_view bytes, google::protobuf::Message* request);
+
+// Formats `status` as Go prints a gRPC error; clients match on this text.
+std::string GrpcErrorText(const Status& status);
+
 // Makes the method `path`, served by `serve(credentials, Request* request,
-// reply)`. The request lives on the arena. A request that does not parse fails
-// with Internal, as on a Go server.
+// reply)`. The request lives on the arena. ParseRequest decodes it.
 template <typename Request, typename Serve>
 UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
   auto call = [serve = std::move(serve)](const server::Credentials& credentials,
@@ -43,11 +48,8 @@ UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
                                          google::protobuf::Arena* arena,
                                          Reply reply) {
     auto* request = google::protobuf::Arena::CreateMessage<Request>(arena);
-    if (!request->ParseFromArray(bytes.data(),
-                                 static_cast<int>(bytes.size()))) {
-      return reply(
-          InternalError("grpc: error unmarshalling request: not a " +
-                        std::string(Request::descriptor()->full_name())));
+    if (Status parsed = ParseRequest(bytes, request); !parsed.ok()) {
+      return reply(std::move(parsed));
     }
     serve(credentials, request, std::move(reply));
   };

@@ -13,6 +13,7 @@
 #include "rpc/api/encode_watch.h"
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
+#include "rpc/api/unary.h"
 
 namespace strata::rpc {
 namespace {
@@ -37,12 +38,6 @@ WatchRequest FromProto(const WatchCreateRequest& create) {
         request.no_delete || filter == WatchCreateRequest::NODELETE;
   }
   return request;
-}
-
-// Formats `status` as Go prints a gRPC error; clients match on this text.
-std::string GoText(const Status& status) {
-  return "rpc error: code = " + std::string(CodeName(status.code())) +
-         " desc = " + status.message();
 }
 
 }  // namespace
@@ -76,10 +71,8 @@ class WatchService::Handler : public StreamHandler,
 
   bool OnMessage(std::string_view bytes) override {
     etcdserverpb::WatchRequest request;
-    if (!request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-      sink_->Finish(
-          InternalError("grpc: error unmarshalling request: not a "
-                        "etcdserverpb.WatchRequest"));
+    if (const Status parsed = ParseRequest(bytes, &request); !parsed.ok()) {
+      sink_->Finish(parsed);
       return false;
     }
     if (const Status usable = CheckLocalCopy(*node()); !usable.ok()) {
@@ -166,7 +159,7 @@ class WatchService::Handler : public StreamHandler,
       const Status allowed =
           access.ok() ? access->CheckRead(engine::WatchedRange(request.range))
                       : access.status();
-      if (!allowed.ok()) return stream_->Refuse(GoText(allowed));
+      if (!allowed.ok()) return stream_->Refuse(GrpcErrorText(allowed));
       user_ = access->caller().user;
     }
     stream_->Watch(request);
@@ -188,7 +181,7 @@ class WatchService::Handler : public StreamHandler,
     const server::Access access = store.AccessOf(caller);
     return stream_->CancelFor([&access](const KeyRange& range) {
       const Status allowed = access.CheckRead(range);
-      return allowed.ok() ? std::string() : GoText(allowed);
+      return allowed.ok() ? std::string() : GrpcErrorText(allowed);
     });
   }
 

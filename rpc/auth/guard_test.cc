@@ -114,13 +114,7 @@ class FirstEventSink : public StreamSink {
     return {.certificate_name = user_};
   }
   bool Writable() const override { return true; }
-  void Write(StreamMessage message) override {
-    std::string bytes;
-    for (const auto& piece : message.pieces()) {
-      bytes.append(piece.own).append(piece.shared);
-    }
-    Set(bytes);
-  }
+  void Write(StreamMessage message) override { Set(message.Flatten()); }
   void ReadMore() override {}
   void Finish(const Status& status) override { Set(status.ToString()); }
 

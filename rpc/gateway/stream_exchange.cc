@@ -19,15 +19,6 @@ std::vector<HttpRequest::Header> JsonHeaders() {
           {"Grpc-Metadata-Content-Type", "application/grpc"}};
 }
 
-std::string Join(const StreamMessage& message) {
-  std::string bytes;
-  bytes.reserve(message.size());
-  for (const StreamMessage::Piece& piece : message.pieces()) {
-    bytes += piece.pin != nullptr ? piece.shared : piece.own;
-  }
-  return bytes;
-}
-
 // The pending events of an exchange, which any thread may add.
 struct Happened {
   std::string body = {};
@@ -176,8 +167,8 @@ void LineSink::WritePart(const StreamMessage::Part& part, std::string bytes) {
 }
 
 void LineSink::Write(StreamMessage message) {
-  if (message.part()) return WritePart(*message.part(), Join(message));
-  StatusOr<std::string> text = place_->codec.Encode(Join(message));
+  if (message.part()) return WritePart(*message.part(), message.Flatten());
+  StatusOr<std::string> text = place_->codec.Encode(message.Flatten());
   if (!text.ok()) return Finish(text.status());
   if (!place_->codec.server_streams()) {
     const MutexLock lock(&mutex_);

@@ -8,13 +8,6 @@
 #include "base/check.h"
 
 namespace strata::rpc {
-namespace {
-
-std::string_view BytesOf(const StreamMessage::Piece& piece) {
-  return piece.pin != nullptr ? piece.shared : std::string_view(piece.own);
-}
-
-}  // namespace
 
 std::string OutQueue::HeadOf(const Entry& entry) const {
   if (!NeedsHead(entry.message) || entry.has_heads) return {};
@@ -50,7 +43,7 @@ void OutQueue::Push(Entry entry) {
 std::string_view OutQueue::Front() const {
   const std::string_view whole =
       piece_ == 0 ? std::string_view(head_)
-                  : BytesOf(entries_.front().message.pieces()[piece_ - 1]);
+                  : entries_.front().message.pieces()[piece_ - 1].bytes();
   return whole.substr(offset_);
 }
 

@@ -8,18 +8,6 @@
 #include "rpc/http/gzip.h"
 
 namespace strata::rpc {
-namespace {
-
-std::string Joined(const StreamMessage& message) {
-  std::string bytes;
-  bytes.reserve(message.size());
-  for (const StreamMessage::Piece& piece : message.pieces()) {
-    bytes += piece.pin != nullptr ? piece.shared : piece.own;
-  }
-  return bytes;
-}
-
-}  // namespace
 
 GrpcStreamCall::GrpcStreamCall(GrpcWorker* worker,
                                std::shared_ptr<GrpcConnection> connection,
@@ -94,7 +82,7 @@ bool GrpcStreamCall::Writable() const { return connection()->HasRoom(this); }
 void GrpcStreamCall::Write(StreamMessage message) {
   // The head of a message in parts states its size, so it is not compressed.
   if (head().gzip && !message.part())
-    message = StreamMessage(GzipCompress(Joined(message)));
+    message = StreamMessage(GzipCompress(message.Flatten()));
   connection()->Send(this, std::move(message));
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "cmd/proxy/cluster/terms.h"
+#include "rpc/api/unary.h"
 
 namespace strata::proxy {
 namespace {
@@ -41,12 +42,6 @@ WatchResponse Refusal(const ResponseHeader& header, std::string reason) {
   return refusal;
 }
 
-// Formats a gRPC error as Go does, because clients match that text.
-std::string GoText(const Status& status) {
-  return "rpc error: code = " + std::string(CodeName(status.code())) +
-         " desc = " + status.message();
-}
-
 }  // namespace
 
 WatchCall::WatchCall(WatchProxy* proxy, std::shared_ptr<rpc::StreamSink> sink)
@@ -70,10 +65,8 @@ void WatchCall::OnDone() { Post(&WatchCall::Close); }
 
 void WatchCall::Handle(const std::string& bytes) {
   etcdserverpb::WatchRequest request;
-  if (!request.ParseFromString(bytes)) {
-    return sink_->Finish(
-        InternalError("grpc: error unmarshalling request: not a "
-                      "etcdserverpb.WatchRequest"));
+  if (const Status parsed = rpc::ParseRequest(bytes, &request); !parsed.ok()) {
+    return sink_->Finish(parsed);
   }
   if (request.has_create_request()) {
     Create(request.create_request());
@@ -132,7 +125,8 @@ void WatchCall::Entered(int64_t id, const StatusOr<ResponseHeader>& header) {
   Watcher* const watcher = watchers_.at(id).get();
   if (!header.ok()) {
     if (IsTransient(header.status())) return OnLost(header.status());
-    return OnRefused(watcher, Refusal(header_, GoText(header.status())));
+    return OnRefused(watcher,
+                     Refusal(header_, rpc::GrpcErrorText(header.status())));
   }
   header_ = *header;
   FindCreation(id)->header = *header;

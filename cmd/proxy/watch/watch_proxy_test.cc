@@ -26,14 +26,6 @@ using etcdserverpb::WatchResponse;
 constexpr uint64_t kMaxRequestBytes = 1 << 20;
 constexpr int64_t kMuch = 1'000'000'000;
 
-std::string BytesOf(const rpc::StreamMessage& message) {
-  std::string bytes;
-  for (const rpc::StreamMessage::Piece& piece : message.pieces()) {
-    bytes += piece.pin == nullptr ? piece.own : piece.shared;
-  }
-  return bytes;
-}
-
 // Records the messages to a client, and accepts `room` more.
 class Client : public rpc::StreamSink {
  public:
@@ -44,7 +36,7 @@ class Client : public rpc::StreamSink {
   void Write(rpc::StreamMessage message) override {
     --room;
     WatchResponse response;
-    ASSERT_TRUE(response.ParseFromString(BytesOf(message)));
+    ASSERT_TRUE(response.ParseFromString(message.Flatten()));
     told.push_back(std::move(response));
   }
   void ReadMore() override {}
