@@ -24,7 +24,7 @@ Status ClosedError() { return Status(Code::kCanceled, "the client is closed"); }
 class Balancer::Task {
  public:
   Task(std::string_view m, const CallSettings& t, Time now)
-      : method(m), terms(t), begun(now) {}
+      : method(m), settings(t), begun(now) {}
   virtual ~Task() = default;
 
   // Sends it to the member.
@@ -32,7 +32,7 @@ class Balancer::Task {
   virtual void Fail(const Status& why) = 0;
 
   const std::string method;
-  CallSettings terms;
+  CallSettings settings;
   const Time begun;
   uint64_t id = 0;
   Loop::TimerId timer = 0;
@@ -200,21 +200,21 @@ void Balancer::Shutdown() {
 }
 
 void Balancer::Call(std::string_view method, std::string request,
-                    const CallSettings& terms, Done done) {
-  auto call = std::make_unique<SingleCall>(method, terms, loop_->Now(),
+                    const CallSettings& settings, Done done) {
+  auto call = std::make_unique<SingleCall>(method, settings, loop_->Now(),
                                            std::move(request), std::move(done));
-  Duration& timeout = call->terms.timeout;
+  Duration& timeout = call->settings.timeout;
   if (timeout == Duration::zero()) timeout = call_timeout_;
   if (timeout == kNoTimeout) timeout = Duration::zero();
   Add(std::move(call));
 }
 
 std::unique_ptr<Stream> Balancer::Open(std::string_view method,
-                                       const CallSettings& terms,
+                                       const CallSettings& settings,
                                        std::shared_ptr<StreamReader> reader) {
   auto stream = std::make_unique<BalancedStream>(this, std::move(reader));
   auto opening =
-      std::make_unique<Opening>(method, terms, loop_->Now(), stream.get());
+      std::make_unique<Opening>(method, settings, loop_->Now(), stream.get());
   stream->id = last_id_ + 1;
   Add(std::move(opening));
   return stream;
@@ -225,8 +225,8 @@ void Balancer::Add(std::unique_ptr<Task> owned, Duration delay) {
   Task* const task = owned.get();
   task->id = ++last_id_;
   tasks_.emplace(task->id, std::move(owned));
-  if (!task->terms.endpoint.empty()) {
-    auto named = members_.Named(task->terms.endpoint);
+  if (!task->settings.endpoint.empty()) {
+    auto named = members_.Named(task->settings.endpoint);
     if (!named.ok()) {
       loop_->Post(lifetime_.Guard([this, id = task->id, why = named.status()] {
         if (const auto wrong = Remove(id)) wrong->Fail(why);
@@ -235,8 +235,8 @@ void Balancer::Add(std::unique_ptr<Task> owned, Duration delay) {
     }
     task->only = *named;
   }
-  if (task->terms.timeout > Duration::zero()) {
-    task->timer = loop_->After(task->terms.timeout,
+  if (task->settings.timeout > Duration::zero()) {
+    task->timer = loop_->After(task->settings.timeout,
                                [this, id = task->id] { Expire(id); });
   }
   PlaceAfter(delay, task);
@@ -252,8 +252,8 @@ std::unique_ptr<Balancer::Task> Balancer::Remove(uint64_t id) {
 }
 
 void Balancer::Place(Task* task) {
-  const CallSettings& terms = task->terms;
-  if (terms.as == CallSettings::As::kUser && !login_.ready()) {
+  const CallSettings& settings = task->settings;
+  if (settings.as == CallSettings::As::kUser && !login_.ready()) {
     waiting_.push_back(task->id);
     return login_.Begin();
   }
@@ -264,17 +264,17 @@ void Balancer::Place(Task* task) {
   }
   task->last = task->member;
   CallHeaders head{.method = task->method,
-                   .needs_leader = terms.needs_leader,
-                   .timeout = terms.timeout,
-                   .headers = &terms.headers};
+                   .needs_leader = settings.needs_leader,
+                   .timeout = settings.timeout,
+                   .headers = &settings.headers};
   // Usually send the timeout unchanged: HPACK encodes a repeated header in one
   // byte.
   const Duration waited = loop_->Now() - task->begun;
-  if (waited > kRepeatAfter / 2 && waited < terms.timeout) {
+  if (waited > kRepeatAfter / 2 && waited < settings.timeout) {
     head.timeout -= waited;
   }
-  if (terms.as == CallSettings::As::kUser) head.token = login_.token();
-  if (terms.as == CallSettings::As::kToken) head.token = terms.token;
+  if (settings.as == CallSettings::As::kUser) head.token = login_.token();
+  if (settings.as == CallSettings::As::kToken) head.token = settings.token;
   task->token_number = login_.number();
   task->Begin(this, head);
 }
@@ -301,7 +301,7 @@ void Balancer::LoggedIn(const Status& status) {
   for (const uint64_t id : std::exchange(waiting_, {})) {
     const auto found = tasks_.find(id);
     if (found == tasks_.end()) continue;
-    if (found->second->terms.as != CallSettings::As::kUser) {
+    if (found->second->settings.as != CallSettings::As::kUser) {
       waiting_.push_back(id);
       continue;
     }
@@ -313,7 +313,7 @@ void Balancer::LoggedIn(const Status& status) {
 Status Balancer::ExpiredError(const Task& task) const {
   const auto seconds =
       std::chrono::duration<double>(
-          std::chrono::round<std::chrono::milliseconds>(task.terms.timeout))
+          std::chrono::round<std::chrono::milliseconds>(task.settings.timeout))
           .count();
   std::string time = std::to_string(seconds);
   time.erase(time.find_last_not_of('0') + 1);
@@ -339,7 +339,7 @@ std::optional<Duration> Balancer::Redirect(Task* task, const Status& refusal) {
     const bool has_choice = task->only == nullptr && endpoints().size() > 1;
     if (has_choice && in_time) return kRepeatAfter;
   } else if (IsTokenRefusal(refusal) &&
-             task->terms.as == CallSettings::As::kUser &&
+             task->settings.as == CallSettings::As::kUser &&
              login_.Drop(task->token_number)) {
     if (++task->logins <= kLoginsMin) return Duration::zero();
     if (in_time) return kRepeatAfter;
@@ -360,8 +360,8 @@ std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
   if (had_no_leader) members_.Avoid(call->member.get());
   // With needs_leader, a leaderless member rejects the call before executing
   // it.
-  const bool unserved = had_no_leader && call->terms.needs_leader;
-  if (!call->terms.is_read && !unserved) return std::nullopt;
+  const bool unserved = had_no_leader && call->settings.needs_leader;
+  if (!call->settings.is_read && !unserved) return std::nullopt;
   if (!end.answered) return kRepeatAfter;
   if (loop_->Now() - call->begun > kRepeatFor) return std::nullopt;
   return kRepeatAfter;

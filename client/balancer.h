@@ -31,9 +31,9 @@ class Balancer : public Channel {
   void Shutdown() override;
 
   void Call(std::string_view method, std::string request,
-            const CallSettings& terms, Done done) override;
+            const CallSettings& settings, Done done) override;
   std::unique_ptr<Stream> Open(std::string_view method,
-                               const CallSettings& terms,
+                               const CallSettings& settings,
                                std::shared_ptr<StreamReader> reader) override;
   std::vector<std::string> endpoints() const override {
     return members_.names();

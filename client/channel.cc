@@ -128,30 +128,30 @@ class ThreadedChannel : public Channel {
   }
 
   void Call(std::string_view method, std::string request,
-            const CallSettings& terms, Done done) override {
+            const CallSettings& settings, Done done) override {
     Runtime* const runtime = runtime_.get();
     if (runtime->thread.InThread() && runtime->balancer != nullptr) {
-      return runtime->balancer->Call(method, std::move(request), terms,
+      return runtime->balancer->Call(method, std::move(request), settings,
                                      std::move(done));
     }
     runtime->thread.Post([runtime, method = std::string(method),
-                          request = std::move(request), terms,
+                          request = std::move(request), settings,
                           done = std::move(done)]() mutable {
       if (runtime->balancer == nullptr) return done(ClosedError());
-      runtime->balancer->Call(method, std::move(request), terms,
+      runtime->balancer->Call(method, std::move(request), settings,
                               std::move(done));
     });
   }
 
   std::unique_ptr<Stream> Open(std::string_view method,
-                               const CallSettings& terms,
+                               const CallSettings& settings,
                                std::shared_ptr<StreamReader> reader) override {
     Runtime* const runtime = runtime_.get();
     auto state = std::make_shared<ThreadSafeStream::State>(std::move(reader));
     auto stream = std::make_unique<ThreadSafeStream>(runtime, state);
-    auto begin = [runtime, state, method = std::string(method), terms] {
+    auto begin = [runtime, state, method = std::string(method), settings] {
       if (runtime->balancer == nullptr) return state->OnEnd(ClosedError());
-      state->stream = runtime->balancer->Open(method, terms, state);
+      state->stream = runtime->balancer->Open(method, settings, state);
     };
     if (runtime->thread.InThread()) {
       begin();
@@ -208,10 +208,10 @@ StatusOr<std::unique_ptr<Channel>> Channel::New(const ClientOptions& options) {
 
 StatusOr<std::string> Channel::CallAndWait(std::string_view method,
                                            std::string request,
-                                           const CallSettings& terms) {
+                                           const CallSettings& settings) {
   if (loop()->InLoop()) return CallbackWaitsError();
   Waiter<std::string> waiter;
-  Call(method, std::move(request), terms, waiter.taker());
+  Call(method, std::move(request), settings, waiter.taker());
   return waiter.Wait();
 }
 

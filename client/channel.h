@@ -104,18 +104,18 @@ class Channel {
   // `method` is "/etcdserverpb.KV/Range". `done` is called once, on the
   // channel's thread, and must not block; it may make calls.
   virtual void Call(std::string_view method, std::string request,
-                    const CallSettings& terms, Done done) = 0;
+                    const CallSettings& settings, Done done) = 0;
   // Like Call, but blocks. Returns FailedPrecondition in a callback.
   StatusOr<std::string> CallAndWait(std::string_view method,
                                     std::string request,
-                                    const CallSettings& terms = {});
+                                    const CallSettings& settings = {});
 
   // Opens a stream at one member. While none is connected, it waits for one,
-  // for at most terms.timeout, which does not apply once the stream is open. A
-  // stream with a single request is retried, like a call, if a member rejects
+  // for at most settings.timeout, which does not apply once the stream is open.
+  // A stream with a single request is retried, like a call, if a member rejects
   // the token or is a learner.
   virtual std::unique_ptr<Stream> Open(
-      std::string_view method, const CallSettings& terms,
+      std::string_view method, const CallSettings& settings,
       std::shared_ptr<StreamReader> reader) = 0;
 
   // The current endpoints. Changing them does not affect calls in flight.

@@ -376,7 +376,7 @@ void Http2Connection::RunEvents() {
       const auto found = calls_.find(id);
       if (found == calls_.end()) continue;
       found->second->heard = false;
-      if (Http2Stream* const stream = found->second->stream) stream->Tell();
+      if (Http2Stream* const stream = found->second->stream) stream->Notify();
     }
     telling_.swap(ended_);
     for (std::unique_ptr<Http2Call>& call : telling_) EndCall(&call);

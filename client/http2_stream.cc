@@ -66,7 +66,7 @@ void Http2Stream::Deliver() {
   reader->OnEnd(over_->status());
 }
 
-void Http2Stream::Tell() {
+void Http2Stream::Notify() {
   const Lifetime::Token token = lifetime_.token();
   if (starved_ && call_->out.bytes() <= limits::kStreamQueueBytes / 2) {
     starved_ = false;

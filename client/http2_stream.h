@@ -26,7 +26,7 @@ class Http2Stream : public Stream {
 
   // The connection calls these outside of nghttp2's callbacks. The reader may
   // destroy this object in either.
-  void Tell();
+  void Notify();
   // The call has ended; its received messages can still be read.
   void End(std::unique_ptr<Http2Call> call);
 

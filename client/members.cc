@@ -9,10 +9,10 @@
 namespace strata::client {
 namespace {
 
-constexpr Duration kRestMin = std::chrono::milliseconds(50);
-constexpr Duration kRestMax = std::chrono::seconds(5);
+constexpr Duration kBackoffMin = std::chrono::milliseconds(50);
+constexpr Duration kBackoffMax = std::chrono::seconds(5);
 // The backoff while a call is waiting for a connection.
-constexpr Duration kRestWanted = std::chrono::milliseconds(250);
+constexpr Duration kBackoffWanted = std::chrono::milliseconds(250);
 constexpr Duration kAvoided = std::chrono::seconds(1);
 // Connections to endpoints that only calls have named.
 constexpr size_t kNamedMax = 64;
@@ -138,27 +138,28 @@ std::string Members::WhyNone(const std::shared_ptr<Member>& only) const {
 
 void Members::Want(const std::shared_ptr<Member>& member) {
   if (member->connection != nullptr) return;
-  if (member->rests == 0) return Dial(member);
-  if (member->rests_until <= loop_->Now() + kRestWanted) return;
-  loop_->Cancel(member->rests);
-  DialAfter(kRestWanted, member);
+  if (member->redial_timer == 0) return Dial(member);
+  if (member->redial_at <= loop_->Now() + kBackoffWanted) return;
+  loop_->Cancel(member->redial_timer);
+  DialAfter(kBackoffWanted, member);
 }
 
-void Members::DialAfter(Duration rest, const std::shared_ptr<Member>& member) {
-  member->rests_until = loop_->Now() + rest;
-  member->rests =
-      loop_->After(rest, lifetime_.Guard([this, member] { Dial(member); }));
+void Members::DialAfter(Duration backoff,
+                        const std::shared_ptr<Member>& member) {
+  member->redial_at = loop_->Now() + backoff;
+  member->redial_timer =
+      loop_->After(backoff, lifetime_.Guard([this, member] { Dial(member); }));
 }
 
 void Members::Dial(const std::shared_ptr<Member>& member) {
-  member->rests = 0;
+  member->redial_timer = 0;
   if (!IsWanted(member.get())) return;
   const std::weak_ptr<Member> weak = member;
   const auto up = [this, weak] {
     const auto one = weak.lock();
     if (one == nullptr) return;
     one->up = true;
-    one->rest = Duration::zero();
+    one->backoff = Duration::zero();
     one->failure = Status::Ok();
     up_();
   };
@@ -186,13 +187,14 @@ void Members::WentDown(const std::shared_ptr<Member>& member,
     }
   }
   // Redial promptly if the member was up until now: it may only have restarted.
-  member->rest = std::clamp(member->rest * 2, kRestMin, kRestMax);
-  const Duration rest =
-      was_up ? kRestMin
-             : member->rest / 2 +
-                   Duration(static_cast<int64_t>(random_.Below(
-                       static_cast<uint64_t>(member->rest.count() / 2 + 1))));
-  DialAfter(rest, member);
+  member->backoff = std::clamp(member->backoff * 2, kBackoffMin, kBackoffMax);
+  const Duration backoff =
+      was_up
+          ? kBackoffMin
+          : member->backoff / 2 +
+                Duration(static_cast<int64_t>(random_.Below(
+                    static_cast<uint64_t>(member->backoff.count() / 2 + 1))));
+  DialAfter(backoff, member);
 }
 
 bool Members::IsWanted(const Member* member) const {

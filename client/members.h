@@ -23,9 +23,9 @@ struct Member {
   const rpc::Endpoint endpoint;
   std::shared_ptr<Connection> connection = nullptr;  // null: backing off
   bool up = false;                                   // it accepts calls
-  Duration rest{};                                   // after the last failure
-  Loop::TimerId rests = 0;
-  Time rests_until{};
+  Duration backoff{};                                // after the last failure
+  Loop::TimerId redial_timer = 0;
+  Time redial_at{};
   Status failure = Status::Ok();  // the last one
   Time avoided_until{};           // it had no leader, or is a learner
 };
@@ -63,7 +63,7 @@ class Members {
 
  private:
   void Dial(const std::shared_ptr<Member>& member);
-  void DialAfter(Duration rest, const std::shared_ptr<Member>& member);
+  void DialAfter(Duration backoff, const std::shared_ptr<Member>& member);
   // Records that a call is waiting for `member`.
   void Want(const std::shared_ptr<Member>& member);
   // Returns the row of connections that a call tries first.

@@ -15,7 +15,7 @@ namespace strata::client {
 // Blocks a thread until a callback receives its result:
 //
 //   Waiter<std::string> waiter;
-//   channel->Call(method, request, terms, waiter.taker());
+//   channel->Call(method, request, settings, waiter.taker());
 //   return waiter.Wait();
 template <typename T>
 class Waiter {

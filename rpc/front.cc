@@ -58,7 +58,7 @@ struct Arrival {
   Time deadline = {};
 };
 
-class Newcomer;
+class PendingConnection;
 
 // The connections on one thread that have no server yet. Bound to the thread.
 class Lobby {
@@ -73,22 +73,22 @@ class Lobby {
   IoThread* thread() const { return thread_; }
 
   AddressCheck* address_check() const { return address_check_.get(); }
-  Newcomer* Add(const Arrival& arrival);
-  // Destroys `newcomer`.
-  void Remove(Newcomer* newcomer);
+  PendingConnection* Add(const Arrival& arrival);
+  // Destroys `pending`.
+  void Remove(PendingConnection* pending);
   void Close();
 
  private:
   FrontImpl* const front_;
   IoThread* const thread_;
-  std::map<Newcomer*, std::unique_ptr<Newcomer>> newcomers_;
+  std::map<PendingConnection*, std::unique_ptr<PendingConnection>> pending_;
   std::unique_ptr<AddressCheck> address_check_;
 };
 
 // A connection that has no server yet. Bound to its lobby's thread.
-class Newcomer {
+class PendingConnection {
  public:
-  Newcomer(Lobby* lobby, const Arrival& arrival);
+  PendingConnection(Lobby* lobby, const Arrival& arrival);
 
   // One of these two is called first. Look peeks at plaintext input without
   // consuming it.
@@ -97,7 +97,7 @@ class Newcomer {
 
  private:
   bool TakesTls() const { return address_->tls != nullptr; }
-  void Judge(std::string_view first_bytes);
+  void Route(std::string_view first_bytes);
   void QueueForTls();
   void OnHandshake(const Status& status);
   void OnAddressChecked(const Status& status);
@@ -290,21 +290,21 @@ class FrontImpl : public Front {
   size_t turn_ = 0;
 };
 
-Newcomer* Lobby::Add(const Arrival& arrival) {
-  auto newcomer = std::make_unique<Newcomer>(this, arrival);
-  Newcomer* const added = newcomer.get();
-  newcomers_[added] = std::move(newcomer);
+PendingConnection* Lobby::Add(const Arrival& arrival) {
+  auto pending = std::make_unique<PendingConnection>(this, arrival);
+  PendingConnection* const added = pending.get();
+  pending_[added] = std::move(pending);
   return added;
 }
 
-void Lobby::Remove(Newcomer* newcomer) { newcomers_.erase(newcomer); }
+void Lobby::Remove(PendingConnection* pending) { pending_.erase(pending); }
 
 void Lobby::Close() {
-  newcomers_.clear();
+  pending_.clear();
   address_check_ = nullptr;
 }
 
-Newcomer::Newcomer(Lobby* lobby, const Arrival& arrival)
+PendingConnection::PendingConnection(Lobby* lobby, const Arrival& arrival)
     : lobby_(lobby),
       front_(lobby->front()),
       address_(front_->address(arrival.address)),
@@ -315,7 +315,7 @@ Newcomer::Newcomer(Lobby* lobby, const Arrival& arrival)
   deadline_.Set(arrival.deadline - lobby->thread()->Now());
 }
 
-void Newcomer::Look() {
+void PendingConnection::Look() {
   std::array<char, kHttp2FirstBytes> bytes;
   const ByteStream::Result got = plain_->Peek(bytes.data(), bytes.size());
   if (got.outcome == ByteStream::Outcome::kWait) {
@@ -329,10 +329,10 @@ void Newcomer::Look() {
         "the client must use http://"));
   }
   if (!TakesTls() && address_->grpc == nullptr) return GiveToHttp();
-  Judge({bytes.data(), got.bytes});
+  Route({bytes.data(), got.bytes});
 }
 
-void Newcomer::Judge(std::string_view first_bytes) {
+void PendingConnection::Route(std::string_view first_bytes) {
   switch (ProtocolOf(first_bytes)) {
     case Protocol::kHttp2:
       return address_->grpc == nullptr ? GiveToHttp() : GiveToGrpc();
@@ -347,13 +347,13 @@ void Newcomer::Judge(std::string_view first_bytes) {
   }
 }
 
-void Newcomer::QueueForTls() {
+void PendingConnection::QueueForTls() {
   plain_->Release();  // arrival_ has the descriptor
   front_->QueueHandshake(arrival_);
   Leave();
 }
 
-void Newcomer::StartTls() {
+void PendingConnection::StartTls() {
   auto config = address_->tls->Current();
   if (!config.ok()) return Reject(config.status());
   tls_ = TlsStream::Server(
@@ -363,7 +363,7 @@ void Newcomer::StartTls() {
   tls_->Handshake([this](const Status& status) { OnHandshake(status); });
 }
 
-void Newcomer::OnHandshake(const Status& status) {
+void PendingConnection::OnHandshake(const Status& status) {
   if (!status.ok()) return Reject(status);
   if (!front_->options().check_client_address) {
     return OnAddressChecked(Status::Ok());
@@ -375,14 +375,14 @@ void Newcomer::OnHandshake(const Status& status) {
                                  }));
 }
 
-void Newcomer::OnAddressChecked(const Status& status) {
+void PendingConnection::OnAddressChecked(const Status& status) {
   checks_address_ = false;
   if (!status.ok()) return Reject(status);
   if (address_->grpc == nullptr) return GiveToHttp();
   ReadTls();
 }
 
-void Newcomer::ReadTls() {
+void PendingConnection::ReadTls() {
   std::array<char, kHttp2FirstBytes> bytes;
   const ByteStream::Result got =
       tls_->Read(bytes.data(), bytes.size() - read_.size());
@@ -391,22 +391,22 @@ void Newcomer::ReadTls() {
   }
   if (got.outcome != ByteStream::Outcome::kDone) return Leave();
   read_.append(bytes.data(), got.bytes);
-  Judge(read_);
+  Route(read_);
 }
 
-ConnectionInfo Newcomer::Info() const {
+ConnectionInfo PendingConnection::Info() const {
   if (tls_ == nullptr) return {.peer = arrival_.peer};
   return {.peer = arrival_.peer,
           .tls = true,
           .certificate_name = tls_->peer_identity().common_name};
 }
 
-std::unique_ptr<Socket> Newcomer::Release() {
+std::unique_ptr<Socket> PendingConnection::Release() {
   if (tls_ != nullptr) return tls_->Release(std::move(read_));
   return std::make_unique<Socket>(plain_->Release());
 }
 
-void Newcomer::GiveToGrpc() {
+void PendingConnection::GiveToGrpc() {
   ConnectionInfo info = Info();
   address_->grpc->Adopt(
       Release(), std::move(info),
@@ -414,24 +414,24 @@ void Newcomer::GiveToGrpc() {
   Leave();
 }
 
-void Newcomer::GiveToHttp() {
+void PendingConnection::GiveToHttp() {
   ConnectionInfo info = Info();
   address_->http->Adopt(Release(), std::move(info));
   Leave();
 }
 
-void Newcomer::TimedOut() {
+void PendingConnection::TimedOut() {
   if (!checks_address_) return Leave();
   Reject(UnavailableError(
       "tls: timed out looking up the names in the client's certificate"));
 }
 
-void Newcomer::Reject(const Status& why) {
+void PendingConnection::Reject(const Status& why) {
   front_->rejections()->Add(lobby_->thread()->Now(), arrival_.peer, why);
   Leave();
 }
 
-void Newcomer::Leave() { lobby_->Remove(this); }
+void PendingConnection::Leave() { lobby_->Remove(this); }
 
 }  // namespace
 

@@ -64,7 +64,7 @@ struct Core {
     });
   }
 
-  CallSettings Terms(const CallOptions& call, bool is_read) const {
+  CallSettings SettingsFor(const CallOptions& call, bool is_read) const {
     return {.timeout = call.timeout > Duration::zero() ? call.timeout
                                                        : options.call_timeout,
             .is_read = is_read,
@@ -246,7 +246,7 @@ class RemoteDb : public Base {
     Channel* const channel = core_->channel.get();
     if (channel->loop()->InLoop()) return client::CallbackWaitsError();
     client::Waiter<int64_t> waiter;
-    const Duration timeout = core_->Terms(options_, true).timeout;
+    const Duration timeout = core_->SettingsFor(options_, true).timeout;
     channel->loop()->Post(
         [core = core_.get(), id, timeout, taker = waiter.taker()] {
           core->Renew(id, timeout, taker);
@@ -306,7 +306,7 @@ class RemoteDb : public Base {
     if (core_->channel->loop()->InLoop()) return client::CallbackWaitsError();
     auto reader = BeginWatch(request, /*on_ready=*/nullptr);
     // The first update confirms that the watch was created.
-    const Duration timeout = core_->Terms(options_, true).timeout;
+    const Duration timeout = core_->SettingsFor(options_, true).timeout;
     ASSIGN_OR_RETURN(
         const auto begun,
         reader->Next(timeout > Duration::zero() ? timeout : Duration::max()));
@@ -327,7 +327,8 @@ class RemoteDb : public Base {
     return snapshot::WriteDbSnapshotFile(
         core_->options.env, path, [this](const snapshot::ByteSink& sink) {
           return client::DownloadSnapshot(
-              core_->channel.get(), core_->Terms(options_, /*is_read=*/true),
+              core_->channel.get(),
+              core_->SettingsFor(options_, /*is_read=*/true),
               /*limit=*/Duration::zero(),
               [&](const client::DownloadPiece& piece) {
                 return sink(piece.bytes);
@@ -369,7 +370,7 @@ class RemoteDb : public Base {
   StatusOr<std::string> Wait(std::string_view method, std::string request,
                              bool is_read) const {
     StatusOr<std::string> answer = core_->channel->CallAndWait(
-        method, std::move(request), core_->Terms(options_, is_read));
+        method, std::move(request), core_->SettingsFor(options_, is_read));
     if (answer.ok()) return answer;
     return NameLimit(answer.status());
   }
@@ -394,10 +395,10 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
     std::function<bool(const ShrinkProgress&)> progress) {
   ShrinkProgress reached;
   for (const std::string& endpoint : core_->channel->endpoints()) {
-    CallSettings terms = core_->Terms(options_, /*is_read=*/false);
-    terms.needs_leader = false;
-    terms.endpoint = endpoint;
-    CallSettings without_end = terms;  // proportional to the file size
+    CallSettings settings = core_->SettingsFor(options_, /*is_read=*/false);
+    settings.needs_leader = false;
+    settings.endpoint = endpoint;
+    CallSettings without_end = settings;  // proportional to the file size
     without_end.timeout = client::kNoTimeout;
     RETURN_IF_ERROR(core_->channel
                         ->CallAndWait("/etcdserverpb.Maintenance/Defragment",
@@ -405,7 +406,7 @@ StatusOr<ShrinkProgress> RemoteDb<Base>::Shrink(
                         .status());
     ASSIGN_OR_RETURN(const std::string status,
                      core_->channel->CallAndWait(
-                         "/etcdserverpb.Maintenance/Status", "", terms));
+                         "/etcdserverpb.Maintenance/Status", "", settings));
     reached.file_bytes = std::max(reached.file_bytes,
                                   static_cast<uint64_t>(NumberIn(status, 3)));
     reached.live_bytes = std::max(reached.live_bytes,
@@ -428,21 +429,23 @@ class ClientImpl : public RemoteDb<Client> {
   using RemoteDb<Client>::Put;
   void Put(const PutRequest& request, Done<PutResult> done,
            const CallOptions& options) override {
-    Begin(kPut, client::Encode(request), core_->Terms(options, false),
+    Begin(kPut, client::Encode(request), core_->SettingsFor(options, false),
           client::DecodePut, std::move(done));
   }
   using RemoteDb<Client>::Range;
   void Range(const RangeRequest& request, Done<RangeResult> done,
              const CallOptions& options) const override {
     Begin(kRange, client::Encode(request, options.serializable),
-          core_->Terms(options, true), client::DecodeRange, std::move(done));
+          core_->SettingsFor(options, true), client::DecodeRange,
+          std::move(done));
   }
   using RemoteDb<Client>::DeleteRange;
   void DeleteRange(const DeleteRangeRequest& request,
                    Done<DeleteRangeResult> done,
                    const CallOptions& options) override {
-    Begin(kDeleteRange, client::Encode(request), core_->Terms(options, false),
-          client::DecodeDeleteRange, std::move(done));
+    Begin(kDeleteRange, client::Encode(request),
+          core_->SettingsFor(options, false), client::DecodeDeleteRange,
+          std::move(done));
   }
   using RemoteDb<Client>::Txn;
   void Txn(const TxnRequest& request, Done<TxnResult> done,
@@ -452,8 +455,8 @@ class ClientImpl : public RemoteDb<Client> {
           [shape, done = OrIgnore(std::move(done))] { done(shape); });
     }
     Begin(kTxn, client::Encode(request, options.serializable),
-          core_->Terms(options, client::IsRead(request)), client::DecodeTxn,
-          std::move(done));
+          core_->SettingsFor(options, client::IsRead(request)),
+          client::DecodeTxn, std::move(done));
   }
   using RemoteDb<Client>::KeepLeaseAlive;
   void KeepLeaseAlive(LeaseId id, Done<int64_t> done) override {
@@ -480,7 +483,7 @@ class ClientImpl : public RemoteDb<Client> {
   StatusOr<std::string> Call(std::string_view method, std::string request,
                              const CallOptions& options) override {
     return core_->channel->CallAndWait(method, std::move(request),
-                                       core_->Terms(options, false));
+                                       core_->SettingsFor(options, false));
   }
   Status Close() override {
     core_->Close();
@@ -490,9 +493,9 @@ class ClientImpl : public RemoteDb<Client> {
  private:
   template <typename Result>
   void Begin(std::string_view method, std::string&& request,
-             const CallSettings& terms, StatusOr<Result> (*decode)(std::string),
-             Done<Result> done) const {
-    core_->channel->Call(method, std::move(request), terms,
+             const CallSettings& settings,
+             StatusOr<Result> (*decode)(std::string), Done<Result> done) const {
+    core_->channel->Call(method, std::move(request), settings,
                          [decode, done = OrIgnore(std::move(done))](
                              StatusOr<std::string> answer) {
                            if (!answer.ok()) {

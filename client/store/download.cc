@@ -94,13 +94,13 @@ class Checked {
 }  // namespace
 
 Status ReadStream(Channel* channel, std::string_view method,
-                  std::string request, const CallSettings& terms,
+                  std::string request, const CallSettings& settings,
                   Duration limit,
                   const std::function<Status(std::string_view)>& take) {
   Loop* const loop = channel->loop();
   if (loop->InLoop()) return CallbackWaitsError();
   const auto queue = std::make_shared<Queue>();
-  const auto stream = channel->Open(method, terms, queue);
+  const auto stream = channel->Open(method, settings, queue);
   stream->Write(std::move(request));
   stream->EndWrites();
   if (limit > Duration::zero()) {
@@ -125,11 +125,11 @@ Status ReadStream(Channel* channel, std::string_view method,
 }
 
 Status DownloadSnapshot(
-    Channel* channel, const CallSettings& terms, Duration limit,
+    Channel* channel, const CallSettings& settings, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take) {
   Checked checked(take);
   RETURN_IF_ERROR(ReadStream(
-      channel, "/etcdserverpb.Maintenance/Snapshot", "", terms, limit,
+      channel, "/etcdserverpb.Maintenance/Snapshot", "", settings, limit,
       [&checked](std::string_view message) {
         return checked.Add(
             {.bytes = BytesIn(message, 3),

@@ -16,7 +16,7 @@ namespace strata::client {
 // or of `take`, or DeadlineExceeded if the stream lasts longer than `limit` (0:
 // no limit). Not in a callback.
 Status ReadStream(Channel* channel, std::string_view method,
-                  std::string request, const CallSettings& terms,
+                  std::string request, const CallSettings& settings,
                   Duration limit,
                   const std::function<Status(std::string_view)>& take);
 
@@ -32,7 +32,7 @@ struct DownloadPiece {
 // SHA-256, which `take` does not receive. An error from `take` aborts the
 // download. `limit` is as in ReadStream. Not in a callback.
 Status DownloadSnapshot(
-    Channel* channel, const CallSettings& terms, Duration limit,
+    Channel* channel, const CallSettings& settings, Duration limit,
     const std::function<Status(const DownloadPiece&)>& take);
 
 }  // namespace strata::client

@@ -30,9 +30,9 @@ StreamOpener::StreamOpener(Channel* channel, std::function<void()> reopen)
 StreamOpener::~StreamOpener() { channel_->loop()->Cancel(timer_); }
 
 void StreamOpener::SetToken(std::string token) {
-  terms_.as =
+  settings_.as =
       token.empty() ? CallSettings::As::kNobody : CallSettings::As::kToken;
-  terms_.token = std::move(token);
+  settings_.token = std::move(token);
 }
 
 std::unique_ptr<Stream> StreamOpener::Open(
@@ -42,9 +42,9 @@ std::unique_ptr<Stream> StreamOpener::Open(
   auto reader = std::make_shared<CallbackReader>();
   reader->on_message = std::move(on_message);
   reader->on_end = std::move(on_end);
-  terms_.timeout = wait;
-  sent_token_ = terms_.token;
-  return channel_->Open(method, terms_, std::move(reader));
+  settings_.timeout = wait;
+  sent_token_ = settings_.token;
+  return channel_->Open(method, settings_, std::move(reader));
 }
 
 void StreamOpener::Succeeded() {
@@ -54,8 +54,8 @@ void StreamOpener::Succeeded() {
 
 bool StreamOpener::IsRetryable(const Status& error) {
   if (IsTokenRefusal(error)) {
-    if (terms_.as != CallSettings::As::kUser)
-      return terms_.token != sent_token_;
+    if (settings_.as != CallSettings::As::kUser)
+      return settings_.token != sent_token_;
     return channel_->DropToken() && ++token_refusals_ % kTokenRefusalsMax != 0;
   }
   switch (error.code()) {

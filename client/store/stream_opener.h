@@ -44,7 +44,7 @@ class StreamOpener {
   Channel* const channel_;
   const std::function<void()> reopen_;
   // A member that is cut off from the others would keep a stream silent.
-  CallSettings terms_ = {.needs_leader = true};
+  CallSettings settings_ = {.needs_leader = true};
   std::string sent_token_;  // by the latest stream, if SetToken was called
   int token_refusals_ = 0;  // since the last success
   Duration backoff_{};

@@ -50,10 +50,10 @@ struct Peer {
 
 class StreamsTest : public testing::Test, public Channel {
  protected:
-  std::unique_ptr<Stream> Open(std::string_view, const CallSettings& terms,
+  std::unique_ptr<Stream> Open(std::string_view, const CallSettings& settings,
                                std::shared_ptr<StreamReader> reader) override {
     Peer* const peer = peers_.emplace_back(std::make_unique<Peer>()).get();
-    peer->token = terms.token;
+    peer->token = settings.token;
     peer->reader = std::move(reader);
     return std::make_unique<PeerStream>(peer);
   }

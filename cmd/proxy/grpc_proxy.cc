@@ -7,10 +7,10 @@
 #include "client/channel.h"
 #include "client/waiter.h"
 #include "cmd/proxy/cluster/cache_layer.h"
+#include "cmd/proxy/cluster/call_settings.h"
 #include "cmd/proxy/cluster/callers.h"
 #include "cmd/proxy/cluster/order_layer.h"
 #include "cmd/proxy/cluster/prefix_layer.h"
-#include "cmd/proxy/cluster/terms.h"
 #include "cmd/proxy/endpoint_sync.h"
 #include "cmd/proxy/http_paths.h"
 #include "cmd/proxy/keep_alives.h"
@@ -195,12 +195,12 @@ class GrpcProxyImpl : public GrpcProxy {
     if (lease == 0) return;
     etcdserverpb::LeaseRevokeRequest request;
     request.set_id(lease);
-    client::CallSettings terms = proxy::TermsFor("");
-    terms.timeout = kRevokeTimeout;
+    client::CallSettings settings = proxy::SettingsFor("");
+    settings.timeout = kRevokeTimeout;
     // If this fails, the lease expires.
     cluster_
         ->CallAndWait("/etcdserverpb.Lease/LeaseRevoke",
-                      request.SerializeAsString(), terms)
+                      request.SerializeAsString(), settings)
         .status()
         .IgnoreError();
   }

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 #include "proto/rpc.pb.h"
 #include "rpc/http/text.h"
 #include "rpc/net/endpoint.h"
@@ -41,11 +41,11 @@ std::vector<rpc::HttpRoute> HttpPaths::Routes() {
 void HttpPaths::ServeHealth(const rpc::HttpReply& reply) const {
   etcdserverpb::RangeRequest request;
   request.set_key("a");
-  client::CallSettings terms = TermsFor("");
-  terms.timeout = kHealthTimeout;
-  terms.is_read = true;
+  client::CallSettings settings = SettingsFor("");
+  settings.timeout = kHealthTimeout;
+  settings.is_read = true;
   channel_->Call(
-      "/etcdserverpb.KV/Range", request.SerializeAsString(), terms,
+      "/etcdserverpb.KV/Range", request.SerializeAsString(), settings,
       [reply](const StatusOr<std::string>& answer) {
         // An authentication error still shows that the cluster is serving.
         const bool well = answer.ok() || !IsTransient(answer.status());

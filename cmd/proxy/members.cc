@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 #include "proto/rpc.pb.h"
 #include "rpc/locks/long_call.h"
 
@@ -75,10 +75,10 @@ rpc::StreamMethod MemberListMethod(client::Channel* channel,
           reply(ListOf(NotFoundError("no prefix"), options));
           return nullptr;
         }
-        client::CallSettings terms = TermsFor(credentials.token);
-        terms.is_read = true;
+        client::CallSettings settings = SettingsFor(credentials.token);
+        settings.is_read = true;
         channel->Call("/etcdserverpb.KV/Range",
-                      RegisteredRequest(options.prefix), terms,
+                      RegisteredRequest(options.prefix), settings,
                       [options, reply = std::move(reply)](
                           const StatusOr<std::string>& registered) {
                         reply(ListOf(registered, options));
@@ -103,7 +103,7 @@ void Registration::Begin() {
   etcdserverpb::LeaseGrantRequest request;
   request.set_ttl(options_.ttl_seconds);
   channel_->Call("/etcdserverpb.Lease/LeaseGrant", request.SerializeAsString(),
-                 TermsFor(""),
+                 SettingsFor(""),
                  lifetime_.Guard([this](const StatusOr<std::string>& answer) {
                    Granted(answer);
                  }));
@@ -129,7 +129,7 @@ void Registration::Put() {
   request.set_value(value.dump());
   request.set_lease(lease_);
   channel_->Call(
-      "/etcdserverpb.KV/Put", request.SerializeAsString(), TermsFor(""),
+      "/etcdserverpb.KV/Put", request.SerializeAsString(), SettingsFor(""),
       lifetime_.Guard([this](const StatusOr<std::string>& answer) {
         if (!answer.ok()) return Failed(answer.status());
         logger_->Info(

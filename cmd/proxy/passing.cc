@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 #include "rpc/api/all_methods.h"
 
 namespace strata::proxy {
@@ -49,10 +49,10 @@ class SingleCall : public rpc::StreamHandler {
 
   bool OnMessage(std::string_view bytes) override {
     called_ = true;
-    client::CallSettings terms = TermsOf(*sink_);
-    terms.is_read = IsAmong(kReads, method_);
+    client::CallSettings settings = SettingsOf(*sink_);
+    settings.is_read = IsAmong(kReads, method_);
     channel_->Call(
-        method_, std::string(bytes), terms,
+        method_, std::string(bytes), settings,
         [sink = sink_, witness = witness_, method = method_,
          request = std::string(bytes)](StatusOr<std::string> answer) {
           if (answer.ok()) {
@@ -121,7 +121,7 @@ rpc::StreamMethod Pass(client::Channel* channel,
     return {path,
             [channel, path](const std::shared_ptr<rpc::StreamSink>& sink) {
               return std::make_shared<StreamedCall>(channel->Open(
-                  path, TermsOf(*sink), std::make_shared<Answers>(sink)));
+                  path, SettingsOf(*sink), std::make_shared<Answers>(sink)));
             }};
   }
   return {path,

@@ -60,7 +60,7 @@ class TcpGatewayImpl : public TcpGateway {
   };
   // Probes an endpoint that is in backoff.
   struct Revival {
-    std::unique_ptr<rpc::Deadline> rest;
+    std::unique_ptr<rpc::Deadline> retry_timer;
     std::unique_ptr<rpc::Dialer> dialer;
   };
   using Dialled = StatusOr<std::unique_ptr<rpc::ByteStream>>;
@@ -116,9 +116,9 @@ class TcpGatewayImpl : public TcpGateway {
         {{"address", options_.endpoints[endpoint].address.name},
          {"error", why}});
     Revival& revival = revivals_[endpoint];
-    revival.rest = std::make_unique<rpc::Deadline>(
+    revival.retry_timer = std::make_unique<rpc::Deadline>(
         &thread_, [this, endpoint] { TryToRevive(endpoint); });
-    revival.rest->Set(options_.retry_delay);
+    revival.retry_timer->Set(options_.retry_delay);
   }
 
   void TryToRevive(size_t endpoint) {
@@ -126,14 +126,14 @@ class TcpGatewayImpl : public TcpGateway {
         Dial(endpoint, [this, endpoint](Dialled member) {
           if (member.ok()) return Revive(endpoint);
           if (picker_.IsAlive(endpoint)) return;
-          revivals_[endpoint].rest->Set(options_.retry_delay);
+          revivals_[endpoint].retry_timer->Set(options_.retry_delay);
         });
   }
 
   void Revive(size_t endpoint) {
     if (picker_.IsAlive(endpoint)) return;
     picker_.SetAlive(endpoint, true);
-    revivals_[endpoint].rest->Clear();
+    revivals_[endpoint].retry_timer->Clear();
     options_.logger->Info(
         "activated", {{"address", options_.endpoints[endpoint].address.name}});
   }

@@ -6,7 +6,7 @@
 #include "base/bytes.h"
 #include "proto/rpc.pb.h"
 #include "rpc/auth/await_token.h"
-#include "rpc/gateway/call_terms.h"
+#include "rpc/gateway/call_settings.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/http/text.h"
 
@@ -63,10 +63,10 @@ rpc::HttpRoute RoleRoute(
 void AwaitCredentials(
     server::Node* node, const rpc::HttpRequest& request,
     std::function<void(const StatusOr<server::KeptCredentials>&)> done) {
-  const StatusOr<rpc::CallSettings> terms = rpc::ReadCallTerms(request);
-  if (!terms.ok()) return done(terms.status());
-  rpc::AwaitToken(node, terms->credentials(),
-                  [kept = server::KeptCredentials(terms->credentials()),
+  const StatusOr<rpc::CallSettings> settings = rpc::ReadCallSettings(request);
+  if (!settings.ok()) return done(settings.status());
+  rpc::AwaitToken(node, settings->credentials(),
+                  [kept = server::KeptCredentials(settings->credentials()),
                    done = std::move(done)](const Status& status) {
                     if (!status.ok()) return done(status);
                     done(kept);

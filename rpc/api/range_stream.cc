@@ -89,7 +89,7 @@ class RangeStream : public StreamHandler,
     Wake();
   }
 
-  // Schedules a turn if none is scheduled, and the sink has room or a
+  // Schedules a turn if none is scheduled, and the sink is writable or a
   // compaction waits for this stream.
   void Wake() {
     {

@@ -42,8 +42,8 @@ WatchRequest FromProto(const WatchCreateRequest& create) {
 
 }  // namespace
 
-// Handles one stream. Takes responses from the hub when the sink has room, on
-// the hub's feeder or the transport's thread, whichever comes first. A large
+// Handles one stream. Takes responses from the hub when the sink is writable,
+// on the hub's feeder or the transport's thread, whichever comes first. A large
 // response is encoded only in steps on the feeder, a part at a time, so that it
 // occupies neither a thread that serves requests nor much memory.
 class WatchService::Handler : public StreamHandler,

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "rpc/gateway/async_semaphore.h"
-#include "rpc/gateway/call_terms.h"
+#include "rpc/gateway/call_settings.h"
 #include "rpc/gateway/codec.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/gateway/json_value.h"
@@ -78,11 +78,11 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
 // One call. Gets one reply: the method's, or a timeout.
 class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
  public:
-  Call(std::shared_ptr<const UnaryPlace> place, CallSettings terms,
+  Call(std::shared_ptr<const UnaryPlace> place, CallSettings settings,
        std::string request, std::shared_ptr<server::CallBudget> budget,
        HttpReply reply)
       : place_(std::move(place)),
-        terms_(std::move(terms)),
+        settings_(std::move(settings)),
         request_(std::move(request)),
         budget_(std::move(budget)),
         reply_(std::move(reply)) {}
@@ -91,9 +91,9 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
     if (const IoPool* const threads = place_->options().http_threads) {
       home_ = threads->Current();
     }
-    if (terms_.timeout) {
+    if (settings_.timeout) {
       timer_ = place_->options().loop->After(
-          *terms_.timeout,
+          *settings_.timeout,
           [self = shared_from_this()] { self->Answer(DeadlineExceeded()); });
     }
     AsyncSemaphore* const semaphore = place_->world_->semaphore.get();
@@ -117,12 +117,12 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   void Run() {
     const Admission& admit = place_->options().admit;
     if (admit != nullptr) {
-      CallMetadata metadata = terms_.Metadata(/*is_stream=*/false);
+      CallMetadata metadata = settings_.Metadata(/*is_stream=*/false);
       metadata.through_log = place_->method_.through_log;
       const Status refused = admit(metadata);
       if (!refused.ok()) return Done(refused);
     }
-    server::Credentials credentials = terms_.credentials();
+    server::Credentials credentials = settings_.credentials();
     credentials.budget = budget_.get();
     place_->method_.call(
         credentials, request_, &arena_,
@@ -154,7 +154,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   }
 
   const std::shared_ptr<const UnaryPlace> place_;
-  const CallSettings terms_;
+  const CallSettings settings_;
   const std::string request_;
   // Shared with the exchange, which lasts until the response is sent.
   const std::shared_ptr<server::CallBudget> budget_;
@@ -169,15 +169,16 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
 std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
     const HttpRequest& head, const std::string& body,
     std::shared_ptr<server::CallBudget> budget, const HttpReply& reply) const {
-  StatusOr<CallSettings> terms = ReadCallTerms(head);
-  StatusOr<std::string> request = terms.ok() ? Read(body) : terms.status();
-  if (request.ok() && terms->expired()) request = DeadlineExceeded();
+  StatusOr<CallSettings> settings = ReadCallSettings(head);
+  StatusOr<std::string> request =
+      settings.ok() ? Read(body) : settings.status();
+  if (request.ok() && settings->expired()) request = DeadlineExceeded();
   if (!request.ok()) {
     reply(Answer(request.status()));
     return nullptr;
   }
   auto call =
-      std::make_shared<Call>(shared_from_this(), std::move(*terms),
+      std::make_shared<Call>(shared_from_this(), std::move(*settings),
                              std::move(*request), std::move(budget), reply);
   call->Start();
   return call;

@@ -41,7 +41,7 @@ struct GatewayOptions {
 // response of a stream is one line, {"result":...}; its requests follow each
 // other in the body, which may stay open. Objects that the methods refer to
 // outlive the routes. Headers carry the timeout and other options
-// (call_terms.h).
+// (call_settings.h).
 std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
                                      const std::vector<UnaryMethod>& methods,
                                      const std::vector<StreamMethod>& streams);

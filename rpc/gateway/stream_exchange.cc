@@ -39,19 +39,19 @@ class StreamExchange;
 // The response side. A handler writes from one thread at a time.
 class LineSink : public StreamSink {
  public:
-  LineSink(std::shared_ptr<const StreamPlace> place, CallSettings terms,
+  LineSink(std::shared_ptr<const StreamPlace> place, CallSettings settings,
            std::shared_ptr<HttpSink> sink,
            std::weak_ptr<StreamExchange> exchange)
       : place_(std::move(place)),
-        terms_(std::move(terms)),
+        settings_(std::move(settings)),
         sink_(std::move(sink)),
         exchange_(std::move(exchange)) {}
 
   server::Credentials credentials() const override {
-    return terms_.credentials();
+    return settings_.credentials();
   }
   CallMetadata metadata() const override {
-    return terms_.Metadata(/*is_stream=*/true);
+    return settings_.Metadata(/*is_stream=*/true);
   }
   bool Writable() const override {
     return !place_->codec.server_streams() || sink_->Writable();
@@ -67,7 +67,7 @@ class LineSink : public StreamSink {
   void FinishStream(const Status& status);
 
   const std::shared_ptr<const StreamPlace> place_;
-  const CallSettings terms_;
+  const CallSettings settings_;
   const std::shared_ptr<HttpSink> sink_;
   const std::weak_ptr<StreamExchange> exchange_;
   std::atomic<bool> finished_ = false;
@@ -85,17 +85,18 @@ class LineSink : public StreamSink {
 class StreamExchange : public HttpHandler,
                        public std::enable_shared_from_this<StreamExchange> {
  public:
-  StreamExchange(std::shared_ptr<const StreamPlace> place, CallSettings terms,
-                 std::shared_ptr<HttpSink> sink)
+  StreamExchange(std::shared_ptr<const StreamPlace> place,
+                 CallSettings settings, std::shared_ptr<HttpSink> sink)
       : place_(std::move(place)),
-        terms_(std::move(terms)),
+        settings_(std::move(settings)),
         sink_(std::move(sink)),
         values_(place_->max_value_bytes) {}
 
   void Start() {
-    out_ = std::make_shared<LineSink>(place_, terms_, sink_, weak_from_this());
-    if (terms_.timeout) {
-      timer_ = place_->loop->After(*terms_.timeout, [out = out_] {
+    out_ =
+        std::make_shared<LineSink>(place_, settings_, sink_, weak_from_this());
+    if (settings_.timeout) {
+      timer_ = place_->loop->After(*settings_.timeout, [out = out_] {
         out->Finish(
             Status(Code::kDeadlineExceeded, "context deadline exceeded"));
       });
@@ -133,7 +134,7 @@ class StreamExchange : public HttpHandler,
   void WantBody();
 
   const std::shared_ptr<const StreamPlace> place_;
-  const CallSettings terms_;
+  const CallSettings settings_;
   const std::shared_ptr<HttpSink> sink_;
   std::shared_ptr<LineSink> out_;
   Loop::TimerId timer_ = 0;
@@ -288,10 +289,11 @@ void StreamExchange::Process(const Happened& news) {
 void StreamExchange::Open() {
   entered_ = true;
   if (place_->admit != nullptr) {
-    const Status refused = place_->admit(terms_.Metadata(/*is_stream=*/true));
+    const Status refused =
+        place_->admit(settings_.Metadata(/*is_stream=*/true));
     if (!refused.ok()) return out_->Finish(refused);
   }
-  if (terms_.asks_for_leader && place_->leader_streams != nullptr) {
+  if (settings_.asks_for_leader && place_->leader_streams != nullptr) {
     place_->leader_streams->Add(out_);
   }
   handler_ = place_->method.open(out_);
@@ -371,13 +373,13 @@ void StreamExchange::WantBody() {
 std::shared_ptr<HttpHandler> NewStreamExchange(
     std::shared_ptr<const StreamPlace> place, const HttpRequest& request,
     std::shared_ptr<HttpSink> sink) {
-  StatusOr<CallSettings> terms = ReadCallTerms(request);
-  if (!terms.ok()) {
+  StatusOr<CallSettings> settings = ReadCallSettings(request);
+  if (!settings.ok()) {
     return ReplyAfterBody(std::move(sink),
-                          GatewayError(terms.status(), place->level));
+                          GatewayError(settings.status(), place->level));
   }
   auto exchange = std::make_shared<StreamExchange>(
-      std::move(place), std::move(*terms), std::move(sink));
+      std::move(place), std::move(*settings), std::move(sink));
   exchange->Start();
   return exchange;
 }

@@ -7,7 +7,7 @@
 #include "base/loop.h"
 #include "rpc/api/stream.h"
 #include "rpc/gateway/async_semaphore.h"
-#include "rpc/gateway/call_terms.h"
+#include "rpc/gateway/call_settings.h"
 #include "rpc/gateway/codec.h"
 #include "rpc/gateway/json_parts.h"
 #include "rpc/gateway/leader_streams.h"

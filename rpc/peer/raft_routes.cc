@@ -190,8 +190,8 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
 
 // Reports how much of an interrupted snapshot has been received. The sender may
 // notice the broken connection before this member does.
-void RaftRoutes::TellProgress(const HttpRequest& request,
-                              const HttpReply& reply) {
+void RaftRoutes::ServeProgress(const HttpRequest& request,
+                               const HttpReply& reply) {
   const auto self = host_->Self();
   if (!self.has_value()) return reply(NotReady());
   if (auto refusal = Check(*self, request, "GET")) {
@@ -252,7 +252,7 @@ std::vector<HttpRoute> RaftRoutes::Routes() {
       WholeBodyRoute(
           std::string(kProgress), 0,
           [this](const HttpRequest& request, const std::string&,
-                 const HttpReply& reply) { TellProgress(request, reply); }),
+                 const HttpReply& reply) { ServeProgress(request, reply); }),
       {"/raft/snapshot", kMaxSnapshotBytes,
        [this](const HttpRequest& request, const Sink& sink) {
          return OpenSnapshot(request, sink);

@@ -52,7 +52,7 @@ class RaftRoutes {
 
   Handler OpenStream(const HttpRequest& request, const Sink& sink);
   Handler OpenSnapshot(const HttpRequest& request, const Sink& sink);
-  void TellProgress(const HttpRequest& request, const HttpReply& reply);
+  void ServeProgress(const HttpRequest& request, const HttpReply& reply);
   HttpResponse TakeMessage(const HttpRequest& request, std::string_view body);
   HttpResponse Probe(const HttpRequest& request) const;
   bool IsRemoved(MemberId member) const;

@@ -90,20 +90,20 @@ class ClearingReader : public client::StreamReader {
 }  // namespace
 
 void CacheLayer::Call(std::string_view method, std::string request,
-                      const client::CallSettings& terms, Done done) {
+                      const client::CallSettings& settings, Done done) {
   if (method == kRange) {
     etcdserverpb::RangeRequest range;
     // A call that requires a leader must reach the cluster.
     if (range.ParseFromString(request) && range.serializable() &&
-        !terms.needs_leader) {
-      return Read(range, std::move(request), terms, done);
+        !settings.needs_leader) {
+      return Read(range, std::move(request), settings, done);
     }
   }
   if (ChangesNothing(method)) {
-    return below()->Call(method, std::move(request), terms, std::move(done));
+    return below()->Call(method, std::move(request), settings, std::move(done));
   }
   auto forget = InvalidationFor(method, request);
-  below()->Call(method, std::move(request), terms,
+  below()->Call(method, std::move(request), settings,
                 [cache = cache_, forget = std::move(forget),
                  done = std::move(done)](StatusOr<std::string> answer) {
                   forget(cache);
@@ -112,17 +112,17 @@ void CacheLayer::Call(std::string_view method, std::string request,
 }
 
 void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
-                      std::string bytes, const client::CallSettings& terms,
+                      std::string bytes, const client::CallSettings& settings,
                       const Done& done) {
   // The length prefix separates the token from the request.
   std::string question =
-      std::to_string(terms.token.size()) + " " + terms.token + bytes;
+      std::to_string(settings.token.size()) + " " + settings.token + bytes;
   if (const auto kept = cache_->Find(question, loop()->Now())) {
     return done(*kept);
   }
   const auto read = cache_->Begin(
       std::move(question), {.key = request.key(), .end = request.range_end()});
-  below()->Call(kRange, std::move(bytes), terms,
+  below()->Call(kRange, std::move(bytes), settings,
                 [this, read, done](StatusOr<std::string> answer) {
                   if (answer.ok()) cache_->Keep(read, *answer, loop()->Now());
                   done(std::move(answer));
@@ -130,13 +130,13 @@ void CacheLayer::Read(const etcdserverpb::RangeRequest& request,
 }
 
 std::unique_ptr<client::Stream> CacheLayer::Open(
-    std::string_view method, const client::CallSettings& terms,
+    std::string_view method, const client::CallSettings& settings,
     std::shared_ptr<client::StreamReader> reader) {
   if (method.starts_with("/v3lockpb.") ||
       method.starts_with("/v3electionpb.")) {
     reader = std::make_shared<ClearingReader>(cache_, std::move(reader));
   }
-  return below()->Open(method, terms, std::move(reader));
+  return below()->Open(method, settings, std::move(reader));
 }
 
 }  // namespace strata::proxy

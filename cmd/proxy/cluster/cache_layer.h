@@ -18,15 +18,15 @@ class CacheLayer : public ChannelLayer {
       : ChannelLayer(below), cache_(cache) {}
 
   void Call(std::string_view method, std::string request,
-            const client::CallSettings& terms, Done done) override;
+            const client::CallSettings& settings, Done done) override;
   // For locks and elections, which also write keys.
   std::unique_ptr<client::Stream> Open(
-      std::string_view method, const client::CallSettings& terms,
+      std::string_view method, const client::CallSettings& settings,
       std::shared_ptr<client::StreamReader> reader) override;
 
  private:
   void Read(const etcdserverpb::RangeRequest& request, std::string bytes,
-            const client::CallSettings& terms, const Done& done);
+            const client::CallSettings& settings, const Done& done);
 
   AnswerCache* const cache_;
 };

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/testing/sim_loop.h"
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 
 namespace strata::proxy {
 namespace {
@@ -38,7 +38,7 @@ class CacheLayerTest : public testing::Test {
   std::string Call(const std::string& method, const std::string& request,
                    const std::string& token) {
     std::string result;
-    layer_.Call(method, request, TermsFor(token),
+    layer_.Call(method, request, SettingsFor(token),
                 [&](const auto& answer) { result = *answer; });
     return result;
   }

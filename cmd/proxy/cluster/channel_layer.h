@@ -17,13 +17,13 @@ class ChannelLayer : public client::Channel {
   explicit ChannelLayer(client::Channel* below) : below_(below) {}
 
   void Call(std::string_view method, std::string request,
-            const client::CallSettings& terms, Done done) override {
-    below_->Call(method, std::move(request), terms, std::move(done));
+            const client::CallSettings& settings, Done done) override {
+    below_->Call(method, std::move(request), settings, std::move(done));
   }
   std::unique_ptr<client::Stream> Open(
-      std::string_view method, const client::CallSettings& terms,
+      std::string_view method, const client::CallSettings& settings,
       std::shared_ptr<client::StreamReader> reader) override {
-    return below_->Open(method, terms, std::move(reader));
+    return below_->Open(method, settings, std::move(reader));
   }
   std::vector<std::string> endpoints() const override {
     return below_->endpoints();

@@ -30,23 +30,23 @@ bool OrderLayer::See(const std::string& answer) {
 }
 
 void OrderLayer::Call(std::string_view method, std::string request,
-                      const client::CallSettings& terms, Done done) {
+                      const client::CallSettings& settings, Done done) {
   if (!method.starts_with("/etcdserverpb.KV/")) {
-    return below()->Call(method, std::move(request), terms, std::move(done));
+    return below()->Call(method, std::move(request), settings, std::move(done));
   }
   etcdserverpb::RangeRequest range;
   const bool serializable = method == "/etcdserverpb.KV/Range" &&
                             range.ParseFromString(request) &&
                             range.serializable();
-  below()->Call(method, std::move(request), terms,
-                [this, range = std::move(range), serializable, terms,
+  below()->Call(method, std::move(request), settings,
+                [this, range = std::move(range), serializable, settings,
                  done = std::move(done)](StatusOr<std::string> answer) mutable {
                   if (!answer.ok() || See(*answer) || !serializable) {
                     return done(std::move(answer));
                   }
                   range.set_serializable(false);
                   below()->Call("/etcdserverpb.KV/Range",
-                                range.SerializeAsString(), terms,
+                                range.SerializeAsString(), settings,
                                 std::move(done));
                 });
 }

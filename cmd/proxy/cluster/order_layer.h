@@ -17,7 +17,7 @@ class OrderLayer : public ChannelLayer {
   explicit OrderLayer(client::Channel* below) : ChannelLayer(below) {}
 
   void Call(std::string_view method, std::string request,
-            const client::CallSettings& terms, Done done) override;
+            const client::CallSettings& settings, Done done) override;
 
  private:
   // Records the response's revision. Returns false if it is stale.

@@ -50,9 +50,9 @@ class PrefixStream : public client::Stream {
 }  // namespace
 
 void PrefixLayer::Call(std::string_view method, std::string request,
-                       const client::CallSettings& terms, Done done) {
+                       const client::CallSettings& settings, Done done) {
   prefix_.TranslateRequest(method, &request);
-  below()->Call(method, std::move(request), terms,
+  below()->Call(method, std::move(request), settings,
                 [this, path = std::string(method),
                  done = std::move(done)](StatusOr<std::string> answer) {
                   if (answer.ok()) prefix_.TranslateAnswer(path, &*answer);
@@ -61,13 +61,13 @@ void PrefixLayer::Call(std::string_view method, std::string request,
 }
 
 std::unique_ptr<client::Stream> PrefixLayer::Open(
-    std::string_view method, const client::CallSettings& terms,
+    std::string_view method, const client::CallSettings& settings,
     std::shared_ptr<client::StreamReader> reader) {
   const std::string path(method);
   return std::make_unique<PrefixStream>(
       &prefix_, path,
       below()->Open(
-          method, terms,
+          method, settings,
           std::make_shared<PrefixReader>(&prefix_, path, std::move(reader))));
 }
 

@@ -17,9 +17,9 @@ class PrefixLayer : public ChannelLayer {
       : ChannelLayer(below), prefix_(std::move(prefix)) {}
 
   void Call(std::string_view method, std::string request,
-            const client::CallSettings& terms, Done done) override;
+            const client::CallSettings& settings, Done done) override;
   std::unique_ptr<client::Stream> Open(
-      std::string_view method, const client::CallSettings& terms,
+      std::string_view method, const client::CallSettings& settings,
       std::shared_ptr<client::StreamReader> reader) override;
 
  private:

@@ -46,7 +46,7 @@ class FakeCluster::Stream : public client::Stream {
       if (request.has_progress_request()) {
         WatchResponse response;
         response.set_watch_id(-1);
-        Say(response);
+        Send(response);
       }
     });
   }
@@ -62,7 +62,7 @@ class FakeCluster::Stream : public client::Stream {
       const Lifetime::Token token = lifetime_.token();
       for (auto watcher = watchers_.begin(); watcher != watchers_.end();) {
         const auto next = std::next(watcher);
-        more |= Tell(watcher->first, &watcher->second);
+        more |= SendEvents(watcher->first, &watcher->second);
         if (!token.alive()) return;
         watcher = next;
       }
@@ -83,7 +83,7 @@ class FakeCluster::Stream : public client::Stream {
   }
 
   // The reader may destroy this stream.
-  void Say(WatchResponse response) {
+  void Send(WatchResponse response) {
     *response.mutable_header() = cluster_->Header();
     std::shared_ptr(reader_)->OnMessage(response.SerializeAsString());
   }
@@ -95,7 +95,7 @@ class FakeCluster::Stream : public client::Stream {
       response.set_canceled(true);
       response.set_watch_id(-1);
       response.set_cancel_reason(cluster_->refused_.at(token_));
-      return Say(response);
+      return Send(response);
     }
     response.set_watch_id(next_id_);
     const int64_t start = request.start_revision();
@@ -103,18 +103,18 @@ class FakeCluster::Stream : public client::Stream {
         .request = request,
         .next = start == 0 ? cluster_->revision_ + 1 : start};
     Deliver();
-    Say(response);
+    Send(response);
   }
 
   // Returns whether more events remain.
-  bool Tell(int64_t id, Watcher* watcher) {
+  bool SendEvents(int64_t id, Watcher* watcher) {
     WatchResponse response;
     response.set_watch_id(id);
     if (watcher->next < cluster_->compacted_) {
       response.set_canceled(true);
       response.set_compact_revision(cluster_->compacted_);
       watchers_.erase(id);
-      Say(response);
+      Send(response);
       return false;
     }
     const KeyRange range{.key = watcher->request.key(),
@@ -128,7 +128,7 @@ class FakeCluster::Stream : public client::Stream {
     watcher->next =
         std::max(watcher->next, std::min(end, cluster_->revision_ + 1));
     const bool more = watcher->next <= cluster_->revision_;
-    if (!response.events().empty()) Say(response);
+    if (!response.events().empty()) Send(response);
     return more;
   }
 
@@ -177,10 +177,10 @@ size_t FakeCluster::watchers() const {
 }
 
 void FakeCluster::Call(std::string_view method, std::string,
-                       const client::CallSettings& terms, Done done) {
+                       const client::CallSettings& settings, Done done) {
   ++calls_;
   CHECK(method == "/etcdserverpb.KV/Txn");
-  loop_->Post([this, token = terms.token, done = std::move(done)] {
+  loop_->Post([this, token = settings.token, done = std::move(done)] {
     if (refused_.contains(token)) {
       return done(Status(Code::kUnauthenticated, refused_.at(token)));
     }
@@ -191,10 +191,10 @@ void FakeCluster::Call(std::string_view method, std::string,
 }
 
 std::unique_ptr<client::Stream> FakeCluster::Open(
-    std::string_view method, const client::CallSettings& terms,
+    std::string_view method, const client::CallSettings& settings,
     std::shared_ptr<client::StreamReader> reader) {
   CHECK(method == "/etcdserverpb.Watch/Watch");
-  return std::make_unique<Stream>(this, terms.token, std::move(reader));
+  return std::make_unique<Stream>(this, settings.token, std::move(reader));
 }
 
 }  // namespace strata::proxy

@@ -39,9 +39,9 @@ class FakeCluster : public client::Channel {
 
   // Channel
   void Call(std::string_view method, std::string request,
-            const client::CallSettings& terms, Done done) override;
+            const client::CallSettings& settings, Done done) override;
   std::unique_ptr<client::Stream> Open(
-      std::string_view method, const client::CallSettings& terms,
+      std::string_view method, const client::CallSettings& settings,
       std::shared_ptr<client::StreamReader> reader) override;
   std::vector<std::string> endpoints() const override { return {"fake:1"}; }
   Status SetEndpoints(const std::vector<std::string>&) override {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 
 namespace strata::proxy {
 namespace {
@@ -41,11 +41,11 @@ void WatchAuthorizer::Send(const Key& key) {
   Question& question = questions_.at(key);
   question.asked = true;
   question.asking = std::exchange(question.waiting, {});
-  client::CallSettings terms = TermsFor(key.token);
-  terms.is_read = true;
-  terms.needs_leader = true;
+  client::CallSettings settings = SettingsFor(key.token);
+  settings.is_read = true;
+  settings.needs_leader = true;
   channel_->Call(
-      "/etcdserverpb.KV/Txn", Request(key.key, key.end), terms,
+      "/etcdserverpb.KV/Txn", Request(key.key, key.end), settings,
       lifetime_.Guard([this, key](const StatusOr<std::string>& answer) {
         Answered(key, answer);
       }));

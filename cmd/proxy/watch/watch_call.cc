@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/limits.h"
-#include "cmd/proxy/cluster/terms.h"
+#include "cmd/proxy/cluster/call_settings.h"
 #include "rpc/api/unary.h"
 
 namespace strata::proxy {
@@ -76,10 +76,10 @@ void WatchCall::Handle(const std::string& bytes) {
     RequestProgress();
   }
   paused_ = true;
-  ReadMoreIfRoom();
+  ReadMoreIfBelowLimit();
 }
 
-void WatchCall::ReadMoreIfRoom() {
+void WatchCall::ReadMoreIfBelowLimit() {
   if (!paused_ ||
       creations_.size() + answers_.size() >= limits::kProxyPendingRequests) {
     return;
@@ -251,19 +251,19 @@ void WatchCall::Write() {
     if (!answers_.empty()) {
       sink_->Write(rpc::StreamMessage(std::move(answers_.front())));
       answers_.pop_front();
-      ReadMoreIfRoom();
+      ReadMoreIfBelowLimit();
     } else if (!ready_.empty()) {
       Watcher* const watcher = ready_.front();
       ready_.pop_front();
       watcher->queued = false;
-      Tell(watcher);
+      WriteEvents(watcher);
     } else {
-      return TellProgress();
+      return WriteProgress();
     }
   }
 }
 
-void WatchCall::Tell(Watcher* watcher) {
+void WatchCall::WriteEvents(Watcher* watcher) {
   Group* const group = watcher->group;
   if (group->HasLost(*watcher)) return upstream_->JoinAgain(watcher);
   const std::shared_ptr<const Batch> batch = group->Read(*watcher);
@@ -272,7 +272,7 @@ void WatchCall::Tell(Watcher* watcher) {
     return upstream_->JoinAgain(watcher);
   }
   if (batch->kind() == Batch::Kind::kEnded) {
-    return TellEnd(watcher, batch->response());
+    return WriteEnd(watcher, batch->response());
   }
   for (rpc::StreamMessage& message : batch->MessagesFor(
            watcher->spec, watcher->next, proxy_->deps_.max_message_bytes)) {
@@ -283,7 +283,7 @@ void WatchCall::Tell(Watcher* watcher) {
   if (group->Read(*watcher) != nullptr) OnReady(watcher);
 }
 
-void WatchCall::TellEnd(Watcher* watcher, WatchResponse end) {
+void WatchCall::WriteEnd(Watcher* watcher, WatchResponse end) {
   // A compaction cancels only the watchers that need a compacted revision.
   if (end.compact_revision() > 0 && watcher->next >= end.compact_revision()) {
     return upstream_->JoinAgain(watcher);
@@ -293,7 +293,7 @@ void WatchCall::TellEnd(Watcher* watcher, WatchResponse end) {
   Remove(watcher);
 }
 
-void WatchCall::TellProgress() {
+void WatchCall::WriteProgress() {
   if (!progress_.has_value()) return;
   WatchResponse response;
   *response.mutable_header() = *std::exchange(progress_, std::nullopt);

@@ -62,16 +62,16 @@ class WatchCall : public rpc::StreamHandler,
   Creation* FindCreation(int64_t id);
   void AnswerCreations();
   void Say(const etcdserverpb::WatchResponse& response);
-  void ReadMoreIfRoom();
+  void ReadMoreIfBelowLimit();
   void Remove(Watcher* watcher);
 
   // Schedules a call of Write.
   void WriteSoon();
   // Sends pending responses while the stream is writable.
   void Write();
-  void Tell(Watcher* watcher);
-  void TellEnd(Watcher* watcher, etcdserverpb::WatchResponse end);
-  void TellProgress();
+  void WriteEvents(Watcher* watcher);
+  void WriteEnd(Watcher* watcher, etcdserverpb::WatchResponse end);
+  void WriteProgress();
   void Post(void (WatchCall::*function)());
 
   WatchProxy* const proxy_;

@@ -1,5 +1,5 @@
-#ifndef STRATA_RPC_GATEWAY_CALL_TERMS_H_
-#define STRATA_RPC_GATEWAY_CALL_TERMS_H_
+#ifndef STRATA_RPC_GATEWAY_CALL_SETTINGS_H_
+#define STRATA_RPC_GATEWAY_CALL_SETTINGS_H_
 
 #include <optional>
 #include <string>
@@ -37,8 +37,8 @@ struct CallSettings {
 };
 
 // InvalidArgument, with the message of etcd's gateway, for a malformed timeout.
-StatusOr<CallSettings> ReadCallTerms(const HttpRequest& request);
+StatusOr<CallSettings> ReadCallSettings(const HttpRequest& request);
 
 }  // namespace strata::rpc
 
-#endif  // STRATA_RPC_GATEWAY_CALL_TERMS_H_
+#endif  // STRATA_RPC_GATEWAY_CALL_SETTINGS_H_

@@ -1,4 +1,4 @@
-#include "rpc/gateway/call_terms.h"
+#include "rpc/gateway/call_settings.h"
 
 #include <chrono>
 
@@ -15,27 +15,27 @@ bool CallSettings::expired() const {
   return timeout && *timeout < kShortestCall;
 }
 
-StatusOr<CallSettings> ReadCallTerms(const HttpRequest& request) {
-  CallSettings terms = {.peer = request.peer};
+StatusOr<CallSettings> ReadCallSettings(const HttpRequest& request) {
+  CallSettings settings = {.peer = request.peer};
   if (const std::string* const text = request.Find("Grpc-Timeout");
       text != nullptr && !text->empty()) {
-    terms.timeout = ParseAnyTimeout(*text);
-    if (!terms.timeout) {
+    settings.timeout = ParseAnyTimeout(*text);
+    if (!settings.timeout) {
       return InvalidArgumentError("invalid grpc-timeout: " + *text);
     }
-    if (*terms.timeout == Duration::zero()) terms.timeout.reset();
+    if (*settings.timeout == Duration::zero()) settings.timeout.reset();
   }
   const std::string* const leader = request.Find("Grpc-Metadata-Hasleader");
-  terms.asks_for_leader = leader != nullptr && *leader == "true";
+  settings.asks_for_leader = leader != nullptr && *leader == "true";
   if (const std::string* const version =
           request.Find("Grpc-Metadata-Client-Api-Version")) {
-    terms.client_version = *version;
+    settings.client_version = *version;
   }
   for (const char* const name : {"Authorization", "Grpc-Metadata-Token"}) {
     const std::string* const token = request.Find(name);
-    if (token != nullptr) terms.token = WithoutBearer(*token);
+    if (token != nullptr) settings.token = WithoutBearer(*token);
   }
-  return terms;
+  return settings;
 }
 
 }  // namespace strata::rpc

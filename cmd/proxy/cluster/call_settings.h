@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_PROXY_CLUSTER_TERMS_H_
-#define STRATA_CMD_PROXY_CLUSTER_TERMS_H_
+#ifndef STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_
+#define STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_
 
 #include <string_view>
 
@@ -10,19 +10,19 @@
 namespace strata::proxy {
 
 // Options for a call with `token`; anonymous if that is empty.
-inline client::CallSettings TermsFor(std::string_view token) {
+inline client::CallSettings SettingsFor(std::string_view token) {
   using As = client::CallSettings::As;
   return {.as = token.empty() ? As::kNobody : As::kToken,
           .token = std::string(token)};
 }
 
 // Options that forward a client's call with its token and deadline.
-inline client::CallSettings TermsOf(const rpc::StreamSink& call) {
-  client::CallSettings terms = TermsFor(call.credentials().token);
+inline client::CallSettings SettingsOf(const rpc::StreamSink& call) {
+  client::CallSettings settings = SettingsFor(call.credentials().token);
   const rpc::CallMetadata metadata = call.metadata();
-  terms.needs_leader = metadata.asks_for_leader;
-  terms.timeout = metadata.timeout.value_or(Duration::zero());
-  return terms;
+  settings.needs_leader = metadata.asks_for_leader;
+  settings.timeout = metadata.timeout.value_or(Duration::zero());
+  return settings;
 }
 
 // Whether the cluster's state, not the request, caused the error, so that a
@@ -42,4 +42,4 @@ inline bool IsTransient(const Status& status) {
 
 }  // namespace strata::proxy
 
-#endif  // STRATA_CMD_PROXY_CLUSTER_TERMS_H_
+#endif  // STRATA_CMD_PROXY_CLUSTER_CALL_SETTINGS_H_
