@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "base/status.h"
+#include "db/lock_queue.h"
 #include "recipes/queue_place.h"
-#include "strata/keys.h"
 
 namespace strata {
 namespace {
@@ -16,20 +16,12 @@ Leader ToLeader(const KeyValue& kv) {
           .revision = kv.mod_revision};
 }
 
-Keys CandidatesOf(std::string_view name) {
-  return KeysWithPrefix(std::string(name) + "/");
-}
-
 // Returns the leader, and sets *revision to the revision of that read.
 StatusOr<std::optional<Leader>> FirstOf(const Db* db, std::string_view name,
                                         Revision* revision) {
   if (db == nullptr) return InvalidArgumentError("the Db is null");
-  const Keys candidates = CandidatesOf(name);
-  ASSIGN_OR_RETURN(const RangeResult first,
-                   db->Range({.range = candidates.range(),
-                              .limit = 1,
-                              .sort_order = SortOrder::kAscend,
-                              .sort_target = SortTarget::kCreate}));
+  const LockQueue queue(name);
+  ASSIGN_OR_RETURN(const RangeResult first, db->Range(queue.Oldest()));
   ASSIGN_OR_RETURN(const std::vector<Record> records, Decode(first));
   *revision = first.revision;
   if (records.empty()) return std::optional<Leader>();
@@ -78,10 +70,9 @@ StatusOr<std::unique_ptr<LeaderReader>> LeaderReader::Open(
 Status LeaderReader::Look() {
   Revision revision;
   ASSIGN_OR_RETURN(leader_, FirstOf(db_, name_, &revision));
-  const Keys candidates = CandidatesOf(name_);
-  ASSIGN_OR_RETURN(
-      std::unique_ptr<WatchReader> reader,
-      db_->Watch({.range = candidates.range(), .start = revision + 1}));
+  const LockQueue queue(name_);
+  ASSIGN_OR_RETURN(std::unique_ptr<WatchReader> reader,
+                   db_->Watch({.range = queue.range(), .start = revision + 1}));
   changes_ = {};
   next_ = 0;
   look_ = false;

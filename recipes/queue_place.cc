@@ -3,8 +3,6 @@
 #include <functional>
 #include <utility>
 
-#include "base/bytes.h"
-
 namespace strata {
 namespace {
 
@@ -12,23 +10,6 @@ namespace {
 bool IsAway(const Status& status) {
   return status.code() == Code::kUnavailable ||
          status.code() == Code::kDeadlineExceeded;
-}
-
-// Read the oldest key in the queue, or the newest one before `created`.
-Action GetFirst(const std::string& prefix) {
-  return Get({.range = KeysWithPrefix(prefix).range(),
-              .limit = 1,
-              .sort_order = SortOrder::kAscend,
-              .sort_target = SortTarget::kCreate,
-              .keys_only = true});
-}
-Action GetLastBefore(const std::string& prefix, Revision created) {
-  return Get({.range = KeysWithPrefix(prefix).range(),
-              .limit = 1,
-              .sort_order = SortOrder::kDescend,
-              .sort_target = SortTarget::kCreate,
-              .keys_only = true,
-              .max_create_revision = created - 1});
 }
 
 Status KeyIsGone() {
@@ -50,7 +31,7 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
  public:
   explicit Removal(const QueuePlace& place)
       : core_(place.core_),
-        prefix_(place.prefix_),
+        prefix_(place.queue_.prefix()),
         key_(place.key_),
         created_(place.created_) {}
 
@@ -102,8 +83,8 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
 
 QueuePlace::QueuePlace(const Session& session, std::string_view name)
     : core_(session.core()),
-      prefix_(std::string(name) + "/"),
-      key_(prefix_ + HexId(static_cast<uint64_t>(session.lease().value()))) {}
+      queue_(name),
+      key_(queue_.KeyOf(session.lease())) {}
 
 QueuePlace::~QueuePlace() {
   if (held_) TakeBack();
@@ -140,7 +121,7 @@ StatusOr<TxnAnswer> QueuePlace::Commit(const Txn& txn) {
 }
 
 StatusOr<bool> QueuePlace::Enter(std::string_view value) {
-  const Action first = GetFirst(prefix_);
+  const Action first = Get(KeysOnly(queue_.Oldest()));
   ASSIGN_OR_RETURN(const TxnAnswer answer,
                    Commit(Txn()
                               .If(CreateRevision(key_) == Revision())
@@ -162,7 +143,8 @@ Status QueuePlace::AwaitTurn() {
   while (true) {
     ASSIGN_OR_RETURN(
         const TxnAnswer answer,
-        Commit(Txn().Then(Get(key_), GetLastBefore(prefix_, created_))));
+        Commit(Txn().Then(Get(key_),
+                          Get(KeysOnly(queue_.Predecessor(created_))))));
     const std::optional<Record> own = answer.record(0);
     if (!own || (*own)->create_revision != created_) return KeyIsGone();
     const std::optional<Record> before = answer.record(1);
@@ -178,7 +160,7 @@ Status QueuePlace::AwaitTurn() {
 Status QueuePlace::Take(std::string_view value, Duration timeout) {
   if (held_) return FailedPreconditionError("already held");
   waiter_.deadline = core_->Deadline(timeout);
-  RETURN_IF_ERROR(core_->Reserve(waiter_, prefix_));
+  RETURN_IF_ERROR(core_->Reserve(waiter_, queue_.prefix()));
   const StatusOr<bool> first = Enter(value);
   Status taken = first.status();
   if (first.ok() && !*first) taken = AwaitTurn();
@@ -194,17 +176,17 @@ StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
   // Wait for a pending removal, so that our own key does not count as a holder.
   if (removal_ != nullptr) RETURN_IF_ERROR(removal_->Await(waiter_));
   waiter_.deadline = Time();
-  const Status reserved = core_->Reserve(waiter_, prefix_);
+  const Status reserved = core_->Reserve(waiter_, queue_.prefix());
   if (reserved.code() == Code::kDeadlineExceeded) return false;
   RETURN_IF_ERROR(reserved);
   waiter_.deadline = core_->Deadline(timeout);
   // Put the key only if the queue is empty: a transient key would disturb
   // waiters.
-  const auto answer =
-      Commit(Txn()
-                 .If(CreateRevision(KeysWithPrefix(prefix_)) == Revision())
-                 .Then(Put(key_, value, core_->lease()))
-                 .Else(GetFirst(prefix_), Get(key_)));
+  const auto answer = Commit(
+      Txn()
+          .If(CreateRevision(KeysWithPrefix(queue_.prefix())) == Revision())
+          .Then(Put(key_, value, core_->lease()))
+          .Else(Get(KeysOnly(queue_.Oldest())), Get(key_)));
   if (answer.ok()) {
     const std::optional<Record> first = answer->record(0);
     const std::optional<Record> own = answer->record(1);
@@ -213,7 +195,7 @@ StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
     if (own) created_ = (*own)->create_revision;
     if (held_) return true;
     if (!own) {
-      core_->Free(prefix_);
+      core_->Free(queue_.prefix());
       return false;
     }
   }

@@ -6,16 +6,14 @@
 #include <string>
 #include <string_view>
 
+#include "db/lock_queue.h"
 #include "recipes/session.h"
 #include "recipes/session_core.h"
 #include "recipes/txn.h"
 
 namespace strata {
 
-// A session's position in the queue for a name. It follows etcd's recipe for
-// locks and elections, as etcdctl and the servers do. Each contender puts its
-// own key, "name/" plus its lease ID in hexadecimal. The oldest key holds the
-// name, and every other contender watches the key created just before its own.
+// A session's position in the LockQueue for a name.
 //
 // Used by one thread, except for Stop. All requests are idempotent, and are
 // retried while the store is unavailable.
@@ -59,7 +57,7 @@ class QueuePlace {
   void TakeBack();
 
   const std::shared_ptr<SessionCore> core_;
-  const std::string prefix_;
+  const LockQueue queue_;
   const std::string key_;
   SessionCore::Waiter waiter_;
   std::shared_ptr<Call> call_;        // in flight, or null

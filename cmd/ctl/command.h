@@ -100,6 +100,18 @@ std::string ShellWord(std::string_view word);
 // Adds advice to the error of a call that had no user.
 line::Outcome SuggestUser(line::Outcome outcome);
 
+// Decodes the response to a call of `method`.
+template <typename Response>
+StatusOr<Response> ParseResponse(std::string_view method,
+                                 const std::string& bytes) {
+  Response response;
+  if (!response.ParseFromString(bytes)) {
+    return DataLossError("cannot decode the response as " +
+                         std::string(method));
+  }
+  return response;
+}
+
 // Makes a unary call with protobuf messages.
 //
 //   ASSIGN_OR_RETURN(const auto answer,
@@ -112,12 +124,7 @@ StatusOr<Response> Call(Context& context, std::string_view method,
   ASSIGN_OR_RETURN(
       const std::string bytes,
       context.CallBytes(method, request.SerializeAsString(), terms));
-  Response response;
-  if (!response.ParseFromString(bytes)) {
-    return DataLossError("cannot decode the response as " +
-                         std::string(method));
-  }
-  return response;
+  return ParseResponse<Response>(method, bytes);
 }
 
 }  // namespace strata::ctl

@@ -4,8 +4,6 @@
 #include <utility>
 #include <variant>
 
-#include "base/bytes.h"
-#include "base/strings.h"
 #include "engine/key_value.h"
 #include "rpc/api/propose.h"
 #include "server/errors.h"
@@ -45,6 +43,7 @@ std::shared_ptr<Claim> Claim::Start(const ClaimDeps& world, Request request,
 Claim::Claim(const ClaimDeps& world, Request request, Done done)
     : world_(world),
       request_(std::move(request)),
+      queue_(request_.name),
       done_(std::move(done)),
       lease_(request_.lease),
       reader_(world.node, world.hub, world.loop) {}
@@ -75,7 +74,7 @@ void Claim::GrantLease() {
 }
 
 void Claim::Enter() {
-  key_ = request_.name + "/" + HexId(static_cast<uint64_t>(lease_.value()));
+  key_ = queue_.KeyOf(lease_);
   auto request = std::make_shared<InternalRaftRequest>();
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   AddCreateCompare(key_, Revision(0), txn);
@@ -135,26 +134,17 @@ void Claim::Look() {
 }
 
 Status Claim::CheckMayRead() const {
-  const std::string prefix = request_.name + "/";
-  const std::string end = PathPrefixEnd(prefix);
   ASSIGN_OR_RETURN(const server::Access access,
                    world_.node->auth()->AccessOf(request_.credentials.view()));
-  return access.CheckRead({.key = prefix, .end = end});
+  return access.CheckRead(queue_.range());
 }
 
 // Waits for the key created just before, if there is one.
 void Claim::LookNow() {
   if (done_ == nullptr) return;
   if (const Status allowed = CheckMayRead(); !allowed.ok()) return End(allowed);
-  const std::string prefix = request_.name + "/";
-  const std::string end = PathPrefixEnd(prefix);
   const auto before =
-      world_.node->store()->Range({.range = {prefix, end},
-                                   .limit = 1,
-                                   .sort_order = SortOrder::kDescend,
-                                   .sort_target = SortTarget::kCreate,
-                                   .keys_only = true,
-                                   .max_create_revision = created_ - 1});
+      world_.node->store()->Range(KeysOnly(queue_.Predecessor(created_)));
   if (!before.ok()) return End(before.status());
   if (before->kvs.empty()) return CheckOwnKey();
   const auto kv = engine::DecodeKeyValue(before->kvs.front());

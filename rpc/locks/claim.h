@@ -8,6 +8,7 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "db/lock_queue.h"
 #include "rpc/api/header.h"
 #include "rpc/api/unary.h"
 #include "rpc/locks/event_reader.h"
@@ -27,11 +28,8 @@ struct ClaimDeps {
   Loop* loop = nullptr;  // runs the claim's steps
 };
 
-// Waits to hold a name, by etcd's recipe for locks and elections, which clients
-// also follow. Each claimant puts its own key: "name/" and its lease in
-// hexadecimal. The oldest key holds the name; every other claimant waits for
-// the deletion of the key created just before its own. After the wait the claim
-// checks its own key again, and fails if the lease has expired.
+// Waits in the LockQueue for a name, without blocking a thread. After the wait
+// the claim checks its own key again, and fails if the lease has expired.
 class Claim : public std::enable_shared_from_this<Claim> {
  public:
   static constexpr int64_t kGrantedSeconds = 60;
@@ -88,6 +86,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
 
   const ClaimDeps world_;
   const Request request_;
+  const LockQueue queue_;
   Done done_;  // null once the claim has ended
   LeaseId lease_;
   std::string key_;

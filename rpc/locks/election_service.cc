@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "base/strings.h"
+#include "db/lock_queue.h"
 #include "engine/key_value.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
@@ -16,18 +16,6 @@ namespace {
 using v3electionpb::CampaignRequest;
 using v3electionpb::LeaderRequest;
 using v3electionpb::LeaderResponse;
-
-// Returns a request for the candidate whose key was created first.
-RangeRequest FirstOf(const std::string& prefix, const std::string& end) {
-  return {.range = {prefix, end},
-          .limit = 1,
-          .sort_order = SortOrder::kAscend,
-          .sort_target = SortTarget::kCreate};
-}
-
-std::string PrefixOf(const LeaderRequest& request) {
-  return request.name() + "/";
-}
 
 // Encodes a LeaderResponse for `kv`, an encoded KeyValue.
 std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
@@ -43,14 +31,12 @@ std::string EncodeLeader(const ResponseHeader& header, std::string_view kv) {
 // Returns the first candidate, if the caller may read all candidates' keys.
 StatusOr<RangeResult> FindLeader(server::Node* node,
                                  const server::Credentials& credentials,
-                                 const std::string& prefix) {
-  const std::string end = PathPrefixEnd(prefix);
+                                 const LockQueue& queue) {
   ASSIGN_OR_RETURN(const server::Access access,
                    node->auth()->AccessOf(credentials));
-  RETURN_IF_ERROR(access.CheckRead({.key = prefix, .end = end}));
+  RETURN_IF_ERROR(access.CheckRead(queue.range()));
   RETURN_IF_ERROR(CheckLocalCopy(*node));
-  ASSIGN_OR_RETURN(RangeResult first,
-                   node->store()->Range(FirstOf(prefix, end)));
+  ASSIGN_OR_RETURN(RangeResult first, node->store()->Range(queue.Oldest()));
   RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
   return first;
 }
@@ -88,8 +74,8 @@ class Observer : public StreamHandler,
       sink_->Finish(InternalError("grpc: error unmarshalling request"));
       return false;
     }
-    Post([this, prefix = PrefixOf(request)] {
-      prefix_ = prefix;
+    Post([this, name = request.name()] {
+      name_ = name;
       Look();
     });
     return false;
@@ -117,12 +103,10 @@ class Observer : public StreamHandler,
   void Look() {
     if (over_) return;
     behind_ = false;
-    const std::string end = PathPrefixEnd(prefix_);
-    const auto first = FindLeader(world_.node, sink_->credentials(), prefix_);
+    const LockQueue queue(name_);
+    const auto first = FindLeader(world_.node, sink_->credentials(), queue);
     if (!first.ok()) return sink_->Finish(first.status());
-    if (first->kvs.empty()) {
-      return Await({prefix_, end}, first->revision + 1);
-    }
+    if (first->kvs.empty()) return Await(queue.range(), first->revision + 1);
     const auto kv = engine::DecodeKeyValue(first->kvs.front());
     if (!kv.ok()) return sink_->Finish(kv.status());
     if (!SendLeader(first->revision, first->kvs.front())) return;
@@ -159,7 +143,7 @@ class Observer : public StreamHandler,
 
   const ClaimDeps world_;
   const std::shared_ptr<StreamSink> sink_;
-  std::string prefix_;
+  std::string name_;
   EventReader reader_;
   bool behind_ = false;
   bool over_ = false;
@@ -210,11 +194,11 @@ std::vector<StreamMethod> ElectionService::Streams() {
 void ElectionService::Leader(const server::Credentials& credentials,
                              LeaderRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
-  const std::string prefix = PrefixOf(*request);
-  world_.node->ReadIndex([node = world_.node, credentials, prefix,
+  world_.node->ReadIndex([node = world_.node, credentials,
+                          name = request->name(),
                           reply = std::move(reply)](const Status& status) {
     if (!status.ok()) return reply(status);
-    const auto first = FindLeader(node, credentials, prefix);
+    const auto first = FindLeader(node, credentials, LockQueue(name));
     if (!first.ok()) return reply(first.status());
     if (first->kvs.empty())
       return reply(Status(Code::kUnknown, "election: no leader"));

@@ -22,7 +22,7 @@ MAY_INCLUDE = {
     # Commands in the log are messages of the API: messages, not services.
     "server": _NODE,
     "db/embed": _NODE + ["db/", "archive/"],
-    "rpc": _NODE,
+    "rpc": _NODE + ["db/lock_queue.h"],
     "archive": _NODE + ["rpc/x509/", "rpc/net/", "rpc/http/"],
     "client": _NODE + ["db/", "rpc/"],
     "bindings": ["base/"],

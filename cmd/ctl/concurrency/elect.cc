@@ -15,9 +15,8 @@ using What = SessionEvent::What;
 constexpr int64_t kTtlSeconds = 60;
 
 line::Outcome Campaign(Context& context) {
-  Session session(&context);
-  RETURN_IF_ERROR(
-      session.Enter(context.arguments[0], context.arguments[1], kTtlSeconds));
+  Session session(&context, context.arguments[0]);
+  RETURN_IF_ERROR(session.Enter(context.arguments[1], kTtlSeconds));
   ASSIGN_OR_RETURN(const auto elected, session.WaitForTurn());
   RETURN_IF_ERROR(context.output->Get(elected));
   context.out->flush();
@@ -46,10 +45,9 @@ StatusOr<bool> Follow(Context& context, Session* session, bool leaves) {
 }
 
 line::Outcome Observe(Context& context) {
-  const std::string prefix = context.arguments[0] + "/";
-  Session session(&context);
+  Session session(&context, context.arguments[0]);
   while (true) {
-    const auto read = session.Read(OldestOf(prefix));
+    const auto read = session.Read(session.queue().Oldest());
     if (read.status().code() == Code::kCanceled) return {};  // interrupted
     RETURN_IF_ERROR(read.status());
     const RangeResponse& leader = *read;
@@ -61,7 +59,7 @@ line::Outcome Observe(Context& context) {
       context.out->flush();
       request.set_key(leader.kvs(0).key());
     } else {
-      SetPrefix(prefix, &request);
+      SetPrefix(session.queue().prefix(), &request);
     }
     RETURN_IF_ERROR(session.Watch(request));
     ASSIGN_OR_RETURN(const bool more, Follow(context, &session, leads));

@@ -18,8 +18,8 @@ line::Outcome Lock(Context& context, int64_t ttl_seconds) {
   }
   const std::vector<std::string> program(context.arguments.begin() + 1,
                                          context.arguments.end());
-  Session session(&context);
-  RETURN_IF_ERROR(session.Enter(context.arguments[0], "", ttl_seconds));
+  Session session(&context, context.arguments[0]);
+  RETURN_IF_ERROR(session.Enter("", ttl_seconds));
   ASSIGN_OR_RETURN(const auto held, session.WaitForTurn());
   if (!program.empty()) {
     const std::string revision = std::to_string(held.header().revision());

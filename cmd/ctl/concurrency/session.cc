@@ -4,17 +4,16 @@
 #include <limits>
 #include <utility>
 
-#include "base/bytes.h"
 #include "client/refusals.h"
-#include "cmd/ctl/keys/requests.h"
+#include "client/store/codec.h"
 
 namespace strata::ctl {
 namespace {
 
-using etcdserverpb::RangeRequest;
 using etcdserverpb::RangeResponse;
 using What = SessionEvent::What;
 
+constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
 constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
 // The error of a wait that `happening` ends; OK if it ends none.
@@ -25,29 +24,11 @@ Status WaitError(const SessionEvent& happening) {
              : NotFoundError("session expired");
 }
 
-RangeRequest ByAge(const std::string& prefix, RangeRequest::SortOrder order) {
-  RangeRequest request;
-  SetPrefix(prefix, &request);
-  request.set_sort_target(RangeRequest::CREATE);
-  request.set_sort_order(order);
-  request.set_limit(1);
-  return request;
-}
-
 }  // namespace
 
-RangeRequest OldestOf(const std::string& prefix) {
-  return ByAge(prefix, RangeRequest::ASCEND);
-}
-
-RangeRequest YoungestOf(const std::string& prefix, int64_t max_revision) {
-  RangeRequest request = ByAge(prefix, RangeRequest::DESCEND);
-  request.set_max_create_revision(max_revision);
-  return request;
-}
-
-Session::Session(Context* context)
+Session::Session(Context* context, const std::string& name)
     : context_(context),
+      queue_(name),
       events_(std::numeric_limits<size_t>::max()),
       interrupts_(std::make_unique<Interrupts>([this] {
         events_.Push({.what = What::kInterrupt, .watched = {}});
@@ -74,8 +55,7 @@ StatusOr<int64_t> Session::Grant(int64_t ttl_seconds) {
   return answer.id();
 }
 
-Status Session::Enter(const std::string& name, const std::string& value,
-                      int64_t ttl_seconds) {
+Status Session::Enter(const std::string& value, int64_t ttl_seconds) {
   ASSIGN_OR_RETURN(lease_, Grant(ttl_seconds));
   ASSIGN_OR_RETURN(client::Channel* const channel, context_->channel());
   keeper_ = std::make_unique<LoopBound<client::LeaseKeeper>>(
@@ -83,8 +63,7 @@ Status Session::Enter(const std::string& name, const std::string& value,
         if (!answer.ok())
           events_.Push({.what = What::kLeaseLost, .watched = {}});
       });
-  prefix_ = name + "/";
-  key_ = prefix_ + HexId(static_cast<uint64_t>(lease_));
+  key_ = queue_.KeyOf(LeaseId(lease_));
   etcdserverpb::PutRequest request;
   request.set_key(key_);
   request.set_value(value);
@@ -92,16 +71,18 @@ Status Session::Enter(const std::string& name, const std::string& value,
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::PutResponse>(
                        *context_, "/etcdserverpb.KV/Put", request));
-  revision_ = answer.header().revision();
+  created_ = Revision(answer.header().revision());
   return Status::Ok();
 }
 
 StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
   const bool started = lease_ != 0 || watch_ != 0;
   while (true) {
-    auto answer = Call<RangeResponse>(*context_, "/etcdserverpb.KV/Range",
-                                      request, {.is_read = true});
-    if (!started || !client::IsOutage(answer.status())) return answer;
+    const StatusOr<std::string> bytes = context_->CallBytes(
+        kRangeMethod, client::Encode(request, /*serializable=*/false),
+        {.is_read = true});
+    if (bytes.ok()) return ParseResponse<RangeResponse>(kRangeMethod, *bytes);
+    if (!started || !client::IsOutage(bytes.status())) return bytes.status();
     while (const auto happening = events_.PopWithin(kRetryPause)) {
       RETURN_IF_ERROR(WaitError(*happening));
     }
@@ -110,14 +91,12 @@ StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
 
 StatusOr<RangeResponse> Session::WaitForTurn() {
   while (true) {
-    ASSIGN_OR_RETURN(const auto before,
-                     Read(YoungestOf(prefix_, revision_ - 1)));
+    ASSIGN_OR_RETURN(const auto before, Read(queue_.Predecessor(created_)));
     if (before.kvs().empty()) break;
     RETURN_IF_ERROR(
         WaitUntilDeleted(before.kvs(0).key(), before.header().revision()));
   }
-  RangeRequest request;
-  request.set_key(key_);
+  const RangeRequest request = {.range = {key_, {}}};
   ASSIGN_OR_RETURN(auto own, Read(request));
   if (own.kvs().empty()) return NotFoundError("session expired");
   return own;

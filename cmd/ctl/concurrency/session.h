@@ -12,11 +12,9 @@
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/loop_bound.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "db/lock_queue.h"
 #include "proto/rpc.pb.h"
 
-// Locks and elections by the recipe of etcd's clients. Each participant has a
-// key below the name, "name/694d81...", which is deleted with its lease. The
-// oldest key holds the lock, or leads.
 namespace strata::ctl {
 
 // An event that occurs while a session waits.
@@ -30,19 +28,22 @@ struct SessionEvent {
   size_t watch = 0;  // which one of the session's
 };
 
-// One participant. Used by the main thread.
+// One participant in a LockQueue. Used by the main thread.
+//
+// The library's recipes do not serve here: the commands print whole responses,
+// headers included, and their writes fail after --command-timeout instead of
+// being retried.
 class Session {
  public:
   // Without Enter, it is an observer and has no lease.
-  explicit Session(Context* context);
+  Session(Context* context, const std::string& name);
   // Revokes the lease, which leaves the queue immediately.
   ~Session();
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
 
   // Joins the queue, with a lease that is kept alive from now on.
-  Status Enter(const std::string& name, const std::string& value,
-               int64_t ttl_seconds);
+  Status Enter(const std::string& value, int64_t ttl_seconds);
   // Waits until this session is first in the queue. Canceled if interrupted,
   // NotFound if the lease is lost. The response contains its key.
   StatusOr<etcdserverpb::RangeResponse> WaitForTurn();
@@ -50,14 +51,14 @@ class Session {
   // Once the cluster has responded to this session, retries through an outage
   // until it is interrupted or the lease is lost, with WaitForTurn's errors.
   // REQUIRES: no watch is running
-  StatusOr<etcdserverpb::RangeResponse> Read(
-      const etcdserverpb::RangeRequest& request);
+  StatusOr<etcdserverpb::RangeResponse> Read(const RangeRequest& request);
 
   // Watches the keys of `request`, replacing the previous watch.
   Status Watch(const etcdserverpb::WatchCreateRequest& request);
   void EndWatch();
   SessionEvent Next();
 
+  const LockQueue& queue() const { return queue_; }
   const std::string& key() const { return key_; }
 
  private:
@@ -65,22 +66,16 @@ class Session {
   Status WaitUntilDeleted(const std::string& key, int64_t revision);
 
   Context* const context_;
+  const LockQueue queue_;
   Inbox<SessionEvent> events_;
   std::unique_ptr<Interrupts> interrupts_;
-  std::string prefix_;
   std::string key_;
   int64_t lease_ = 0;
-  int64_t revision_ = 0;  // of the key's creation
+  Revision created_{};  // of the key
   std::unique_ptr<LoopBound<client::LeaseKeeper>> keeper_;
   std::unique_ptr<WatchFeed> watches_;
   size_t watch_ = 0;  // the latest; events of earlier ones are ignored
 };
-
-// The oldest key below `prefix`, or the youngest that is not after
-// `max_revision`.
-etcdserverpb::RangeRequest OldestOf(const std::string& prefix);
-etcdserverpb::RangeRequest YoungestOf(const std::string& prefix,
-                                      int64_t max_revision);
 
 }  // namespace strata::ctl
 
