@@ -1,7 +1,6 @@
 #include "cmd/line/flags.h"
 
 #include <algorithm>
-#include <cctype>
 #include <type_traits>
 
 #include "base/strings.h"
@@ -178,11 +177,9 @@ Flag* WithByteUnits(Flag* number) {
 }
 
 std::string VariableName(const std::string& prefix, const std::string& flag) {
-  std::string name = prefix;
-  for (const unsigned char c : flag) {
-    name += c == '-' ? '_' : static_cast<char>(std::toupper(c));
-  }
-  return name;
+  std::string name = text::Upper(flag);
+  std::ranges::replace(name, '-', '_');
+  return prefix + name;
 }
 
 }  // namespace strata::line

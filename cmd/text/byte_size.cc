@@ -1,19 +1,17 @@
 #include "cmd/text/byte_size.h"
 
 #include <algorithm>
-#include <cctype>
 #include <limits>
 #include <optional>
 #include <string>
+
+#include "base/strings.h"
 
 namespace strata::text {
 namespace {
 
 std::optional<uint64_t> BytesPerUnit(std::string_view text) {
-  std::string unit;
-  for (const char c : text) {
-    unit += static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  }
+  std::string unit = Lower(text);
   if (unit.ends_with('b')) unit.pop_back();
   if (unit.empty()) return 1;
   uint64_t decimal = 1, binary = 1;

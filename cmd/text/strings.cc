@@ -34,6 +34,13 @@ std::vector<std::string> ParseList(std::string_view text) {
   return parts;
 }
 
+std::string Upper(std::string text) {
+  for (char& c : text) {
+    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
+  }
+  return text;
+}
+
 std::string Nearest(std::string_view name,
                     const std::vector<std::string>& names) {
   std::string nearest;

@@ -23,6 +23,8 @@ std::string Joined(const Strings& strings, std::string_view between) {
   return text;
 }
 
+std::string Upper(std::string text);  // ASCII only
+
 // The one of `names` with the fewest edits from `name`; empty if none is near.
 std::string Nearest(std::string_view name,
                     const std::vector<std::string>& names);

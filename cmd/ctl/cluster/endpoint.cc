@@ -25,14 +25,12 @@ line::Outcome Health(Context& context, bool cluster) {
 // Scripts that call this program as etcdctl get only etcd's errors.
 StatusOr<etcdserverpb::StatusResponse> StatusWithArchiveError(
     Context& context, const std::string& endpoint) {
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   context.CallBytes("/etcdserverpb.Maintenance/Status", "",
-                                     {.is_read = true, .endpoint = endpoint}));
-  etcdserverpb::StatusResponse status;
-  if (!status.ParseFromString(bytes)) {
-    return DataLossError(
-        "cannot decode the response as /etcdserverpb.Maintenance/Status");
-  }
+  constexpr std::string_view kMethod = "/etcdserverpb.Maintenance/Status";
+  ASSIGN_OR_RETURN(
+      const std::string bytes,
+      context.CallBytes(kMethod, "", {.is_read = true, .endpoint = endpoint}));
+  ASSIGN_OR_RETURN(auto status,
+                   ParseResponse<etcdserverpb::StatusResponse>(kMethod, bytes));
   if (context.program == "etcdctl") return status;
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) {

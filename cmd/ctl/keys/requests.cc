@@ -1,12 +1,12 @@
 #include "cmd/ctl/keys/requests.h"
 
 #include <algorithm>
-#include <cctype>
 #include <iterator>
 #include <string_view>
 #include <utility>
 
 #include "cmd/line/numbers.h"
+#include "cmd/text/strings.h"
 
 namespace strata::ctl {
 namespace {
@@ -35,12 +35,10 @@ line::Outcome BadFeature(std::string message) {
 // Case-insensitive. Returns null for an unknown word.
 template <typename Value, size_t kCount>
 const Value* FindWord(const std::pair<std::string_view, Value> (&words)[kCount],
-                      std::string word) {
-  for (char& c : word) {
-    c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  }
+                      const std::string& word) {
+  const std::string upper = text::Upper(word);
   for (const auto& [name, value] : words) {
-    if (name == word) return &value;
+    if (name == upper) return &value;
   }
   return nullptr;
 }

@@ -31,11 +31,11 @@ std::vector<std::string> Environment(
   std::vector<std::string> environment;
   for (char** entry = environ; *entry != nullptr; ++entry) {
     const std::string text = *entry;
-    bool anew = false;
+    bool overridden = false;
     for (const auto& [name, value] : variables) {
-      anew = anew || text.starts_with(name + "=");
+      overridden = overridden || text.starts_with(name + "=");
     }
-    if (!anew) environment.push_back(text);
+    if (!overridden) environment.push_back(text);
   }
   for (const auto& [name, value] : variables) {
     environment.push_back(name + "=" + value);
@@ -43,15 +43,9 @@ std::vector<std::string> Environment(
   return environment;
 }
 
-std::string SignalName(int signal) {
-  std::string name = strsignal(signal);
-  for (char& c : name) c = static_cast<char>(std::tolower(c));
-  return name;
-}
-
 line::Outcome Ended(int state) {
   if (WIFSIGNALED(state)) {
-    const std::string message = "signal: " + SignalName(WTERMSIG(state));
+    const std::string message = "signal: " + Lower(strsignal(WTERMSIG(state)));
     return {Status(Code::kAborted, message), static_cast<line::Exit>(255)};
   }
   const int code = WEXITSTATUS(state);

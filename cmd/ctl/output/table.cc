@@ -1,7 +1,6 @@
 #include "cmd/ctl/output/table.h"
 
 #include <algorithm>
-#include <cctype>
 #include <cstdint>
 #include <limits>
 #include <string_view>
@@ -160,9 +159,8 @@ std::string DrawTable(const Row& headers, const std::vector<Row>& rows,
                       TableStyle style) {
   Row capitals = headers;
   for (std::string& header : capitals) {
-    for (char& c : header) {
-      c = c == '_' ? ' ' : static_cast<char>(std::toupper(c));
-    }
+    header = text::Upper(header);
+    std::ranges::replace(header, '_', ' ');
   }
   return Drawing(capitals, rows, style).Take();
 }

@@ -4,14 +4,13 @@
 #include "cmd/daemon/flags/bootstrap_flags.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/daemon/flags/values.h"
+#include "cmd/line/numbers.h"
 
 namespace strata::daemon {
 namespace {
 
 Status TakeMilliseconds(uint64_t count, Duration* duration) {
-  if (count > UINT32_MAX)
-    return InvalidArgumentError("value out of range")
-        .WithReason(Reason::kNumberOutOfRange);
+  if (count > UINT32_MAX) return line::RangeError();
   *duration = std::chrono::milliseconds(count);
   return Status::Ok();
 }

@@ -59,9 +59,7 @@ StatusOr<server::AutoCompaction> ParseCompaction(
       retention.find_first_not_of("0123456789") == std::string::npos;
   if (plain && by_revision) {
     const auto count = line::ParseInt(retention, 10);
-    if (!count.ok())
-      return InvalidArgumentError("value out of range")
-          .WithReason(Reason::kNumberOutOfRange);
+    if (!count.ok()) return line::RangeError();
     keep.revisions = *count;
     return keep;
   }

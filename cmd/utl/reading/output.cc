@@ -17,13 +17,6 @@ std::string WithSpaces(std::string name) {
   return name;
 }
 
-std::string Capitals(std::string text) {
-  for (char& c : text) {
-    c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-  }
-  return text;
-}
-
 std::string Spaces(size_t count) { return std::string(count, ' '); }
 
 std::string PadRight(const std::string& text, size_t width) {
@@ -54,7 +47,7 @@ Rows::Rows(const Context& context, std::vector<Column> columns)
   if (context_.format != Format::kSimple) return;
   std::vector<std::string> names;
   for (const Column& column : columns_) {
-    names.push_back(Capitals(WithSpaces(column.name)));
+    names.push_back(text::Upper(WithSpaces(column.name)));
   }
   AddSimple(names);
 }
