@@ -7,7 +7,7 @@ namespace strata {
 namespace {
 
 // Whether the store was unreachable, so that a retry may succeed.
-bool IsAway(const Status& status) {
+bool IsOutage(const Status& status) {
   return status.code() == Code::kUnavailable ||
          status.code() == Code::kDeadlineExceeded;
 }
@@ -56,7 +56,7 @@ class QueuePlace::Removal : public std::enable_shared_from_this<Removal> {
 
  private:
   void Answered(const StatusOr<TxnResult>& result) {
-    const bool again = IsAway(result.status()) ||
+    const bool again = IsOutage(result.status()) ||
                        result.status().code() == Code::kResourceExhausted;
     if (again && !core_->lost()) {
       return core_->TryLater([self = shared_from_this()] { self->Step(); });
@@ -113,7 +113,7 @@ StatusOr<TxnAnswer> QueuePlace::CommitOnce(const Txn& txn) {
 
 StatusOr<TxnAnswer> QueuePlace::Commit(const Txn& txn) {
   StatusOr<TxnAnswer> answer = CommitOnce(txn);
-  while (IsAway(answer.status())) {
+  while (IsOutage(answer.status())) {
     RETURN_IF_ERROR(core_->Pause(waiter_));
     answer = CommitOnce(txn);
   }
@@ -152,7 +152,7 @@ Status QueuePlace::AwaitTurn() {
     Status changed =
         core_->AwaitChange(&waiter_, (*before)->key, answer.revision + 1);
     if (changed.ok()) continue;
-    if (!IsAway(changed)) return changed;
+    if (!IsOutage(changed)) return changed;
     RETURN_IF_ERROR(core_->Pause(waiter_));
   }
 }

@@ -208,15 +208,15 @@ void SessionCore::CheckAtEnd() {
 void SessionCore::Check() {
   {
     MutexLock lock(&mutex_);
-    if (told_ || closed_) return;
+    if (loss_reported_ || closed_) return;
     if (!LostNow()) return CheckAtEnd();
-    told_ = true;
-    telling_ = true;
+    loss_reported_ = true;
+    in_on_lost_ = true;
     EndWaits();
   }
   if (on_lost_ != nullptr) on_lost_();
   MutexLock lock(&mutex_);
-  telling_ = false;
+  in_on_lost_ = false;
   changed_.NotifyAll();
 }
 
@@ -237,13 +237,13 @@ void SessionCore::Close() {
   }
   const auto busy = [this] {
     mutex_.AssertHeld();
-    return calls_ > 0 || (telling_ && !loop_->InLoop());
+    return calls_ > 0 || (in_on_lost_ && !loop_->InLoop());
   };
   while (busy()) changed_.Wait(&mutex_);
 }
 
 bool SessionCore::LostNow() const {
-  return closed_ || gone_ || told_ || loop_->Now() >= end_;
+  return closed_ || gone_ || loss_reported_ || loop_->Now() >= end_;
 }
 
 bool SessionCore::lost() const {

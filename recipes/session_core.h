@@ -110,9 +110,9 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   Time end_ GUARDED_BY(mutex_){};  // of the lease, at the earliest
   Loop::TimerId renewal_ GUARDED_BY(mutex_) = 0;
   Loop::TimerId check_ GUARDED_BY(mutex_) = 0;
-  bool gone_ GUARDED_BY(mutex_) = false;     // as reported by the store
-  bool told_ GUARDED_BY(mutex_) = false;     // waiters, on_lost notified
-  bool telling_ GUARDED_BY(mutex_) = false;  // on_lost runs
+  bool gone_ GUARDED_BY(mutex_) = false;           // as reported by the store
+  bool loss_reported_ GUARDED_BY(mutex_) = false;  // to waiters, on_lost
+  bool in_on_lost_ GUARDED_BY(mutex_) = false;
   bool closed_ GUARDED_BY(mutex_) = false;
   int calls_ GUARDED_BY(mutex_) = 0;  // between Enter and Leave
   std::set<WatchReader*> readers_ GUARDED_BY(mutex_);

@@ -96,7 +96,7 @@ line::Outcome SuggestUser(line::Outcome outcome) {
 
 StatusOr<std::string> Context::CallBytes(std::string_view method,
                                          std::string request,
-                                         client::CallSettings terms) {
+                                         client::CallSettings settings) {
   if (request.size() > max_request_bytes) {
     return ResourceExhaustedError(
                "rpc error: code = ResourceExhausted desc = trying to send "
@@ -106,8 +106,9 @@ StatusOr<std::string> Context::CallBytes(std::string_view method,
         .WithReason(Reason::kRequestTooLarge);
   }
   ASSIGN_OR_RETURN(client::Channel* const to, channel());
-  if (terms.timeout == Duration::zero()) terms.timeout = client.call_timeout;
-  auto answer = to->CallAndWait(method, std::move(request), terms);
+  if (settings.timeout == Duration::zero())
+    settings.timeout = client.call_timeout;
+  auto answer = to->CallAndWait(method, std::move(request), settings);
   if (answer.ok()) return answer;
   return AsEtcdctl(answer.status());
 }

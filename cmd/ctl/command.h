@@ -78,7 +78,7 @@ class Context : public World {
 
   // Like Call, below, with encoded messages.
   StatusOr<std::string> CallBytes(std::string_view method, std::string request,
-                                  client::CallSettings terms);
+                                  client::CallSettings settings);
 
   // Prompts for input without echo: "Password: ". Canceled if the user aborts.
   StatusOr<std::string> AskSecretly(const std::string& prompt);
@@ -120,10 +120,10 @@ StatusOr<Response> ParseResponse(std::string_view method,
 template <typename Response, typename Request>
 StatusOr<Response> Call(Context& context, std::string_view method,
                         const Request& request,
-                        const client::CallSettings& terms = {}) {
+                        const client::CallSettings& settings = {}) {
   ASSIGN_OR_RETURN(
       const std::string bytes,
-      context.CallBytes(method, request.SerializeAsString(), terms));
+      context.CallBytes(method, request.SerializeAsString(), settings));
   return ParseResponse<Response>(method, bytes);
 }
 

@@ -26,11 +26,11 @@ void AddCreateCompare(const std::string& key, Revision created,
   compare->set_create_revision(created.value());
 }
 
-std::shared_ptr<Claim> Claim::Start(const ClaimDeps& world, Request request,
+std::shared_ptr<Claim> Claim::Start(const ClaimDeps& deps, Request request,
                                     Done done) {
   auto claim =
-      std::make_shared<Claim>(world, std::move(request), std::move(done));
-  world.loop->Post([claim] {
+      std::make_shared<Claim>(deps, std::move(request), std::move(done));
+  deps.loop->Post([claim] {
     // Check first, so that a refused claim leaves no key behind on its lease.
     const Status allowed = claim->CheckMayRead();
     if (!allowed.ok()) return claim->End(allowed);
@@ -40,23 +40,23 @@ std::shared_ptr<Claim> Claim::Start(const ClaimDeps& world, Request request,
   return claim;
 }
 
-Claim::Claim(const ClaimDeps& world, Request request, Done done)
-    : world_(world),
+Claim::Claim(const ClaimDeps& deps, Request request, Done done)
+    : deps_(deps),
       request_(std::move(request)),
       queue_(request_.name),
       done_(std::move(done)),
       lease_(request_.lease),
-      reader_(world.node, world.hub, world.loop) {}
+      reader_(deps.node, deps.hub, deps.loop) {}
 
 void Claim::Propose(std::shared_ptr<InternalRaftRequest> request,
                     std::function<void(server::ApplyResult)> next) {
   InternalRaftRequest* const borrowed = request.get();
-  ProposeAs(request_.credentials.view(), world_.node, borrowed,
+  ProposeAs(request_.credentials.view(), deps_.node, borrowed,
             [self = shared_from_this(), request = std::move(request),
              next = std::move(next)](StatusOr<server::ApplyResult> result) {
               auto answer = std::make_shared<StatusOr<server::ApplyResult>>(
                   std::move(result));
-              self->world_.loop->Post([self, answer, next] {
+              self->deps_.loop->Post([self, answer, next] {
                 if (!answer->ok()) return self->End(answer->status());
                 next(std::move(**answer));
               });
@@ -65,7 +65,7 @@ void Claim::Propose(std::shared_ptr<InternalRaftRequest> request,
 
 void Claim::GrantLease() {
   auto request = std::make_shared<InternalRaftRequest>();
-  request->mutable_lease_grant()->set_id(world_.node->NewLeaseId().value());
+  request->mutable_lease_grant()->set_id(deps_.node->NewLeaseId().value());
   request->mutable_lease_grant()->set_ttl(kGrantedSeconds);
   Propose(std::move(request), [this](const server::ApplyResult& result) {
     lease_ = std::get<server::LeaseGrantResult>(result).id;
@@ -93,7 +93,7 @@ void Claim::AddPut(etcdserverpb::TxnRequest* txn) const {
 }
 
 void Claim::Entered(const TxnResult& result) {
-  entered_ = CurrentHeader(world_.node);
+  entered_ = CurrentHeader(deps_.node);
   entered_.revision = result.revision;
   created_ = result.revision;
   made_key_ = result.succeeded;
@@ -125,8 +125,8 @@ void Claim::Proclaim() {
 }
 
 void Claim::Look() {
-  world_.node->ReadIndex([self = shared_from_this()](const Status& status) {
-    self->world_.loop->Post([self, status] {
+  deps_.node->ReadIndex([self = shared_from_this()](const Status& status) {
+    self->deps_.loop->Post([self, status] {
       if (!status.ok()) return self->End(status);
       self->LookNow();
     });
@@ -135,7 +135,7 @@ void Claim::Look() {
 
 Status Claim::CheckMayRead() const {
   ASSIGN_OR_RETURN(const server::Access access,
-                   world_.node->auth()->AccessOf(request_.credentials.view()));
+                   deps_.node->auth()->AccessOf(request_.credentials.view()));
   return access.CheckRead(queue_.range());
 }
 
@@ -144,7 +144,7 @@ void Claim::LookNow() {
   if (done_ == nullptr) return;
   if (const Status allowed = CheckMayRead(); !allowed.ok()) return End(allowed);
   const auto before =
-      world_.node->store()->Range(KeysOnly(queue_.Predecessor(created_)));
+      deps_.node->store()->Range(KeysOnly(queue_.Predecessor(created_)));
   if (!before.ok()) return End(before.status());
   if (before->kvs.empty()) return CheckOwnKey();
   const auto kv = engine::DecodeKeyValue(before->kvs.front());
@@ -159,7 +159,7 @@ void Claim::LookNow() {
 }
 
 void Claim::CheckOwnKey() {
-  const auto own = world_.node->store()->Range({.range = {key_, {}}});
+  const auto own = deps_.node->store()->Range({.range = {key_, {}}});
   if (!own.ok()) return End(own.status());
   if (own->kvs.empty()) return End(request_.lost);
   const auto kv = engine::DecodeKeyValue(own->kvs.front());
@@ -168,7 +168,7 @@ void Claim::CheckOwnKey() {
   Held held{
       .key = key_, .created = created_, .lease = lease_, .header = entered_};
   if (waited_ && !request_.value.has_value()) {
-    held.header = CurrentHeader(world_.node);
+    held.header = CurrentHeader(deps_.node);
     held.header.revision = own->revision;
   }
   End(std::move(held));
@@ -187,7 +187,7 @@ void Claim::End(StatusOr<Held> outcome) {
 }
 
 void Claim::Abandon() {
-  world_.loop->Post([self = shared_from_this()] {
+  deps_.loop->Post([self = shared_from_this()] {
     if (self->done_ == nullptr) return;
     self->done_ = nullptr;
     self->reader_.Stop();
@@ -201,19 +201,19 @@ void Claim::TakeBack() {
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   AddCreateCompare(key_, created_, txn);
   txn->add_success()->mutable_request_delete_range()->set_key(key_);
-  world_.node->auth()->NameRoot(request.get());
+  deps_.node->auth()->NameRoot(request.get());
   InternalRaftRequest* const borrowed = request.get();
-  world_.node->Propose(
+  deps_.node->Propose(
       borrowed, [self = shared_from_this(),
                  request](const StatusOr<server::ApplyResult>& result) {
         // The claim was reported as failed, so its key must be deleted.
         if (result.status().reason() == Reason::kTooManyRequests) {
-          self->world_.loop->After(kRetryPause, [self] { self->TakeBack(); });
+          self->deps_.loop->After(kRetryPause, [self] { self->TakeBack(); });
           return;
         }
         // Retry if users or roles changed while the proposal was in flight.
         if (result.status().reason() != Reason::kAuthOldRevision) return;
-        self->world_.loop->Post([self] { self->TakeBack(); });
+        self->deps_.loop->Post([self] { self->TakeBack(); });
       });
 }
 

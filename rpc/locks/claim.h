@@ -57,9 +57,9 @@ class Claim : public std::enable_shared_from_this<Claim> {
   // Any thread; `done` is called once, on the loop. Errors have the code
   // Unknown and etcd's text, because etcd runs its locks through an internal
   // client.
-  static std::shared_ptr<Claim> Start(const ClaimDeps& world, Request request,
+  static std::shared_ptr<Claim> Start(const ClaimDeps& deps, Request request,
                                       Done done);
-  Claim(const ClaimDeps& world, Request request, Done done);
+  Claim(const ClaimDeps& deps, Request request, Done done);
 
   // Gives up the claim and deletes its key, unless `done` has been called. Any
   // thread.
@@ -84,7 +84,7 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,
                std::function<void(server::ApplyResult)> next);
 
-  const ClaimDeps world_;
+  const ClaimDeps deps_;
   const Request request_;
   const LockQueue queue_;
   Done done_;  // null once the claim has ended

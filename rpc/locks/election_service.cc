@@ -63,10 +63,10 @@ Status CheckLeader(const Request& request) {
 class Observer : public StreamHandler,
                  public std::enable_shared_from_this<Observer> {
  public:
-  Observer(const ClaimDeps& world, std::shared_ptr<StreamSink> sink)
-      : world_(world),
+  Observer(const ClaimDeps& deps, std::shared_ptr<StreamSink> sink)
+      : deps_(deps),
         sink_(std::move(sink)),
-        reader_(world.node, world.hub, world.loop) {}
+        reader_(deps.node, deps.hub, deps.loop) {}
 
   bool OnMessage(std::string_view bytes) override {
     LeaderRequest request;
@@ -96,7 +96,7 @@ class Observer : public StreamHandler,
 
  private:
   void Post(std::function<void()> step) {
-    world_.loop->Post(
+    deps_.loop->Post(
         [self = shared_from_this(), step = std::move(step)] { step(); });
   }
 
@@ -104,7 +104,7 @@ class Observer : public StreamHandler,
     if (over_) return;
     behind_ = false;
     const LockQueue queue(name_);
-    const auto first = FindLeader(world_.node, sink_->credentials(), queue);
+    const auto first = FindLeader(deps_.node, sink_->credentials(), queue);
     if (!first.ok()) return sink_->Finish(first.status());
     if (first->kvs.empty()) return Await(queue.range(), first->revision + 1);
     const auto kv = engine::DecodeKeyValue(first->kvs.front());
@@ -120,7 +120,7 @@ class Observer : public StreamHandler,
                   [this, anyone](const engine::WatchEvent* event, Revision) {
                     // With auth on, Look() rechecks the caller's permission.
                     if (event == nullptr || event->is_delete() || anyone ||
-                        world_.node->auth()->store().enabled()) {
+                        deps_.node->auth()->store().enabled()) {
                       reader_.Stop();
                       return Look();
                     }
@@ -135,13 +135,13 @@ class Observer : public StreamHandler,
       behind_ = true;
       return false;
     }
-    ResponseHeader header = CurrentHeader(world_.node);
+    ResponseHeader header = CurrentHeader(deps_.node);
     header.revision = revision;
     sink_->Write(StreamMessage(EncodeLeader(header, kv)));
     return true;
   }
 
-  const ClaimDeps world_;
+  const ClaimDeps deps_;
   const std::shared_ptr<StreamSink> sink_;
   std::string name_;
   EventReader reader_;
@@ -163,7 +163,7 @@ std::vector<StreamMethod> ElectionService::Streams() {
                          const CampaignRequest& request,
                          Reply reply) -> std::function<void()> {
     auto claim = Claim::Start(
-        world_,
+        deps_,
         {.name = request.name(),
          .lease = LeaseId(request.lease()),
          .value = request.value(),
@@ -187,16 +187,15 @@ std::vector<StreamMethod> ElectionService::Streams() {
                                         std::move(campaign)),
           {"/v3electionpb.Election/Observe",
            [this](std::shared_ptr<StreamSink> sink) {
-             return std::make_shared<Observer>(world_, std::move(sink));
+             return std::make_shared<Observer>(deps_, std::move(sink));
            }}};
 }
 
 void ElectionService::Leader(const server::Credentials& credentials,
                              LeaderRequest* request, Reply reply) {
   reply = AsOwnClient(std::move(reply));
-  world_.node->ReadIndex([node = world_.node, credentials,
-                          name = request->name(),
-                          reply = std::move(reply)](const Status& status) {
+  deps_.node->ReadIndex([node = deps_.node, credentials, name = request->name(),
+                         reply = std::move(reply)](const Status& status) {
     if (!status.ok()) return reply(status);
     const auto first = FindLeader(node, credentials, LockQueue(name));
     if (!first.ok()) return reply(first.status());
@@ -216,13 +215,13 @@ void ElectionService::Proclaim(const server::Credentials& credentials,
   if (request->leader().lease() != 0) {
     return Put(credentials, request, std::move(reply));
   }
-  const Status known = world_.node->auth()->CheckUser(credentials);
+  const Status known = deps_.node->auth()->CheckUser(credentials);
   if (!known.ok()) return reply(known);
   // A request without a lease gets one that is never renewed.
   auto* const grant = NewRaftRequest(request);
-  grant->mutable_lease_grant()->set_id(world_.node->NewLeaseId().value());
+  grant->mutable_lease_grant()->set_id(deps_.node->NewLeaseId().value());
   grant->mutable_lease_grant()->set_ttl(Claim::kGrantedSeconds);
-  ProposeAs(credentials, world_.node, grant,
+  ProposeAs(credentials, deps_.node, grant,
             [this, credentials, request, reply = std::move(reply)](
                 const StatusOr<server::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
@@ -240,8 +239,8 @@ void ElectionService::Put(const server::Credentials& credentials,
   put->set_key(request->leader().key());
   put->set_value(request->value());
   put->set_lease(request->leader().lease());
-  ProposeAs(credentials, world_.node, proposal,
-            [node = world_.node, reply = std::move(reply)](
+  ProposeAs(credentials, deps_.node, proposal,
+            [node = deps_.node, reply = std::move(reply)](
                 const StatusOr<server::ApplyResult>& result) {
               if (!result.ok()) return reply(result.status());
               const auto& txn = std::get<TxnResult>(*result);
@@ -266,7 +265,7 @@ void ElectionService::Resign(const server::Credentials& credentials,
       ->mutable_request_delete_range()
       ->set_key(request->leader().key());
   Propose<TxnResult>(
-      world_.node, credentials, proposal,
+      deps_.node, credentials, proposal,
       [](ResponseHeader header, const TxnResult& result) {
         header.revision = result.revision;
         return EncodeHeaderResponse(header);

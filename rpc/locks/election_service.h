@@ -14,7 +14,7 @@ namespace strata::rpc {
 // its lease lasts.
 class ElectionService {
  public:
-  explicit ElectionService(const ClaimDeps& world) : world_(world) {}
+  explicit ElectionService(const ClaimDeps& deps) : deps_(deps) {}
 
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
@@ -31,7 +31,7 @@ class ElectionService {
   void Put(const server::Credentials& credentials,
            v3electionpb::ProclaimRequest* request, Reply reply);
 
-  const ClaimDeps world_;
+  const ClaimDeps deps_;
 };
 
 }  // namespace strata::rpc

@@ -19,7 +19,7 @@ std::vector<StreamMethod> LockService::Streams() {
       [this](const server::Credentials& credentials, const LockRequest& request,
              Reply reply) -> std::function<void()> {
         auto claim = Claim::Start(
-            world_,
+            deps_,
             {.name = request.name(),
              .lease = LeaseId(request.lease()),
              .value = std::nullopt,
@@ -43,7 +43,7 @@ void LockService::Unlock(const server::Credentials& credentials,
   auto* const proposal = NewRaftRequest(request);
   proposal->mutable_delete_range()->set_key(request->key());
   Propose<DeleteRangeResult>(
-      world_.node, credentials, proposal,
+      deps_.node, credentials, proposal,
       [](ResponseHeader header, const DeleteRangeResult& result) {
         header.revision = result.revision;
         return EncodeHeaderResponse(header);

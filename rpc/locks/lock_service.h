@@ -15,7 +15,7 @@ namespace strata::rpc {
 // loses its place in the queue. Thread-safe.
 class LockService {
  public:
-  explicit LockService(const ClaimDeps& world) : world_(world) {}
+  explicit LockService(const ClaimDeps& deps) : deps_(deps) {}
 
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
@@ -24,7 +24,7 @@ class LockService {
               v3lockpb::UnlockRequest* request, Reply reply);
 
  private:
-  const ClaimDeps world_;
+  const ClaimDeps deps_;
 };
 
 }  // namespace strata::rpc

@@ -97,10 +97,10 @@ bool IsPlaintext(const std::string& endpoint) {
 template <typename Request>
 Status CallAuth(Context& context, const std::string& method,
                 const Request& request,
-                const client::CallSettings& terms = {}) {
+                const client::CallSettings& settings = {}) {
   return context
       .CallBytes("/etcdserverpb.Auth/" + method, request.SerializeAsString(),
-                 terms)
+                 settings)
       .status();
 }
 

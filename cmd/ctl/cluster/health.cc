@@ -51,16 +51,16 @@ class Checkup {
     etcdserverpb::RangeRequest request;
     request.set_key("health");
     const auto start = steady_clock::now();
-    channel_->Call("/etcdserverpb.KV/Range", request.SerializeAsString(),
-                   Terms(), [this, start](const StatusOr<std::string>& answer) {
-                     finding_.health.took =
-                         DurationText(steady_clock::now() - start);
-                     OnRead(answer.status());
-                   });
+    channel_->Call(
+        "/etcdserverpb.KV/Range", request.SerializeAsString(),
+        NextCallSettings(), [this, start](const StatusOr<std::string>& answer) {
+          finding_.health.took = DurationText(steady_clock::now() - start);
+          OnRead(answer.status());
+        });
   }
 
  private:
-  client::CallSettings Terms() const {
+  client::CallSettings NextCallSettings() const {
     // 0 would be no timeout at all.
     const Duration left =
         std::max<Duration>(deadline_ - steady_clock::now(), Duration(1));
@@ -75,7 +75,8 @@ class Checkup {
     }
     if (!ask_alarms_) return Finish("");
     channel_->Call("/etcdserverpb.Maintenance/Alarm",
-                   etcdserverpb::AlarmRequest().SerializeAsString(), Terms(),
+                   etcdserverpb::AlarmRequest().SerializeAsString(),
+                   NextCallSettings(),
                    [this](const StatusOr<std::string>& answer) {
                      Finish(AlarmsText(answer));
                    });

@@ -40,22 +40,22 @@ Probe ProbeOf(const std::string& endpoint,
   return probe;
 }
 
-void StartProbe(client::Channel* channel, const client::CallSettings& terms,
+void StartProbe(client::Channel* channel, const client::CallSettings& settings,
                 const ProbeInbox& inbox) {
   const auto finish = [=](const StatusOr<std::string>& response) {
-    inbox->Push(ProbeOf(terms.endpoint, response));
+    inbox->Push(ProbeOf(settings.endpoint, response));
   };
   etcdserverpb::RangeRequest read;
   read.set_key("health");
-  channel->Call("/etcdserverpb.KV/Range", read.SerializeAsString(), terms,
+  channel->Call("/etcdserverpb.KV/Range", read.SerializeAsString(), settings,
                 [=](const StatusOr<std::string>& response) {
                   // Permissions are checked after the wait for the leader.
                   if (!response.ok() &&
                       response.status().code() != Code::kPermissionDenied) {
                     return finish(response);
                   }
-                  channel->Call("/etcdserverpb.Maintenance/Status", "", terms,
-                                finish);
+                  channel->Call("/etcdserverpb.Maintenance/Status", "",
+                                settings, finish);
                 });
 }
 

@@ -43,12 +43,12 @@ StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
   RETURN_IF_ERROR(context.channel().status());  // asks for the password
   request.user = context.client.user;
   request.password = context.client.password;
-  client::CallSettings terms{.is_read = request.id.empty(),
-                             .endpoint = endpoint};
-  if (!request.user.empty()) terms.as = client::CallSettings::As::kNobody;
+  client::CallSettings settings{.is_read = request.id.empty(),
+                                .endpoint = endpoint};
+  if (!request.user.empty()) settings.as = client::CallSettings::As::kNobody;
   ASSIGN_OR_RETURN(const std::string text,
                    context.CallBytes(server::rejoin::kRecoverMethod,
-                                     Encode(request), terms));
+                                     Encode(request), settings));
   ASSIGN_OR_RETURN(auto state, server::rejoin::DecodeSurvivor(text));
   return Survivor{std::move(state), endpoint};
 }

@@ -28,15 +28,15 @@ line::Outcome Campaign(Context& context) {
 // `leaves`, until a candidate appears. Returns false if interrupted.
 StatusOr<bool> Follow(Context& context, Session* session, bool leaves) {
   while (true) {
-    const SessionEvent happening = session->Next();
-    if (happening.what == What::kInterrupt) return false;
-    if (happening.watched.canceled()) return true;
-    for (const mvccpb::Event& event : happening.watched.events()) {
+    const SessionEvent next = session->Next();
+    if (next.what == What::kInterrupt) return false;
+    if (next.watched.canceled()) return true;
+    for (const mvccpb::Event& event : next.watched.events()) {
       const bool put = event.type() == mvccpb::Event::PUT;
       if (put != leaves) return true;
       if (!put) continue;
       RangeResponse said;
-      *said.mutable_header() = happening.watched.header();
+      *said.mutable_header() = next.watched.header();
       *said.add_kvs() = event.kv();
       RETURN_IF_ERROR(context.output->Get(said));
       context.out->flush();

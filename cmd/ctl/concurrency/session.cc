@@ -16,10 +16,10 @@ using What = SessionEvent::What;
 constexpr char kRangeMethod[] = "/etcdserverpb.KV/Range";
 constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
-// The error of a wait that `happening` ends; OK if it ends none.
-Status WaitError(const SessionEvent& happening) {
-  if (happening.what == What::kWatch) return Status::Ok();
-  return happening.what == What::kInterrupt
+// The error of a wait that `event` ends; OK if it ends none.
+Status WaitError(const SessionEvent& event) {
+  if (event.what == What::kWatch) return Status::Ok();
+  return event.what == What::kInterrupt
              ? Status(Code::kCanceled, "context canceled")
              : NotFoundError("session expired");
 }
@@ -83,8 +83,8 @@ StatusOr<RangeResponse> Session::Read(const RangeRequest& request) {
         {.is_read = true});
     if (bytes.ok()) return ParseResponse<RangeResponse>(kRangeMethod, *bytes);
     if (!started || !client::IsOutage(bytes.status())) return bytes.status();
-    while (const auto happening = events_.PopWithin(kRetryPause)) {
-      RETURN_IF_ERROR(WaitError(*happening));
+    while (const auto next = events_.PopWithin(kRetryPause)) {
+      RETURN_IF_ERROR(WaitError(*next));
     }
   }
 }
@@ -108,10 +108,10 @@ Status Session::WaitUntilDeleted(const std::string& key, int64_t revision) {
   request.set_start_revision(revision);
   RETURN_IF_ERROR(Watch(request));
   while (true) {
-    const SessionEvent happening = Next();
-    RETURN_IF_ERROR(WaitError(happening));
-    bool deleted = happening.watched.canceled();  // so the queue is read again
-    for (const mvccpb::Event& event : happening.watched.events()) {
+    const SessionEvent next = Next();
+    RETURN_IF_ERROR(WaitError(next));
+    bool deleted = next.watched.canceled();  // so the queue is read again
+    for (const mvccpb::Event& event : next.watched.events()) {
       deleted = deleted || event.type() == mvccpb::Event::DELETE;
     }
     if (deleted) break;
@@ -137,9 +137,9 @@ void Session::EndWatch() {
 
 SessionEvent Session::Next() {
   while (true) {
-    SessionEvent happening = events_.Pop();
-    if (happening.what != What::kWatch || happening.watch == watch_) {
-      return happening;
+    SessionEvent next = events_.Pop();
+    if (next.what != What::kWatch || next.watch == watch_) {
+      return next;
     }
   }
 }

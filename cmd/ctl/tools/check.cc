@@ -121,11 +121,11 @@ StatusOr<LoadResult> Run(Context& context, const CheckOptions& options,
   shown.err_is_terminal = context.err_is_terminal;
   std::optional<utl::Progress> progress(std::in_place, shown, "checking", unit,
                                         total);
-  uint64_t told = 0;
+  uint64_t reported = 0;
   LoadResult result = MakeLoad(channel, load, stop, [&](uint64_t answered) {
     const bool counts_time = load.total == 0;
-    progress->Add(counts_time ? 1 : answered - told);
-    told = answered;
+    progress->Add(counts_time ? 1 : answered - reported);
+    reported = answered;
   });
   progress.reset();
   if (stop) {
@@ -142,7 +142,7 @@ std::string SecondsText(double seconds) {
   return text;
 }
 
-bool TellErrors(Context& context, const LoadResult& result) {
+bool ReportErrors(Context& context, const LoadResult& result) {
   if (result.errors.empty()) return false;
   *context.out << "FAIL: too many errors\n";
   for (const auto& [error, count] : result.errors) {
@@ -153,7 +153,7 @@ bool TellErrors(Context& context, const LoadResult& result) {
 
 line::Outcome Judge(Context& context, const LoadResult& result,
                     const Workload& workload) {
-  bool failed = TellErrors(context, result);
+  bool failed = ReportErrors(context, result);
   const auto say = [&](bool good, const std::string& pass,
                        const std::string& fail) {
     *context.out << (good ? "PASS: " + pass : fail) << "\n";
@@ -220,7 +220,7 @@ line::Outcome CheckDatascale(Context& context, const CheckOptions& options) {
   const auto after = HttpGet(context.client, endpoint, "/metrics");
   RETURN_IF_ERROR(CleanUp(context, options));
   if (!after.ok()) return after.status();
-  if (TellErrors(context, result)) return line::Outcome::Silently(1);
+  if (ReportErrors(context, result)) return line::Outcome::Silently(1);
   const double used =
       SumOfMetric(*after, kMemory) - SumOfMetric(before, kMemory);
   char megabytes[32];
