@@ -132,9 +132,7 @@ Status SharedReplicator::CheckReconfigurable() const {
 }
 
 void SharedReplicator::Tick() {
-  context_.loop->After(kTickInterval, [this, ticking = ticking_] {
-    if (*ticking) Tick();
-  });
+  context_.loop->After(kTickInterval, lifetime_.Guard([this] { Tick(); }));
   appender_.Expire();
   barrier_.Fail(context_.TimeoutError(), context_.loop->Now());
   follower_.Poll();
@@ -199,7 +197,7 @@ void SharedReplicator::Stop() {
   std::promise<void> stopped;
   context_.loop->Post([&] {
     context_.stopped = true;
-    *ticking_ = false;
+    lifetime_.End();
     follower_.Stop();
     appender_.Fail(errors::Stopped(), /*all=*/true);
     barrier_.Fail(errors::Stopped());

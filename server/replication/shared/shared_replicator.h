@@ -8,6 +8,7 @@
 #include <optional>
 #include <vector>
 
+#include "base/lifetime.h"
 #include "base/status.h"
 #include "server/replication/replicator.h"
 #include "server/replication/shared/appender.h"
@@ -86,8 +87,7 @@ class SharedReplicator final : public Replicator {
   CallThread leader_thread_;
   Time next_leader_poll_ = {};
   bool draining_ = false;
-  // Shared with the timer, which may fire after this object is destroyed.
-  const std::shared_ptr<bool> ticking_ = std::make_shared<bool>(true);
+  Lifetime lifetime_;  // ended by Stop; guards the timer
 };
 
 }  // namespace strata::server

@@ -74,9 +74,7 @@ ReplicatorStatus StandbyReplicator::GetStatus() const {
 }
 
 void StandbyReplicator::Schedule(Step step, Duration delay) {
-  loop_->After(delay, [this, step, running = running_] {
-    if (*running) (this->*step)();
-  });
+  loop_->After(delay, lifetime_.Guard([this, step] { (this->*step)(); }));
 }
 
 template <typename Work, typename Done>
@@ -84,9 +82,7 @@ void StandbyReplicator::CallSource(Work work, Done done) {
   deps_.world->log->Post([this, work, done] {
     // Shared only because a std::function must be copyable.
     const auto result = std::make_shared<decltype(work())>(work());
-    loop_->Post([done, result, running = running_] {
-      if (*running) done(std::move(*result));
-    });
+    loop_->Post(lifetime_.Guard([done, result] { done(std::move(*result)); }));
   });
 }
 
@@ -250,7 +246,7 @@ void StandbyReplicator::Stop() {
     const MutexLock lock(&mutex_);
     closed_ = true;
   }
-  RunAndWait(loop_, [this] { *running_ = false; });
+  RunAndWait(loop_, [this] { lifetime_.End(); });
   source_->Cancel();
   RunAndWait(deps_.world->log, [] {});
   if (installed_.valid()) installed_.wait();

@@ -8,6 +8,7 @@
 #include <future>
 #include <memory>
 
+#include "base/lifetime.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
@@ -96,8 +97,8 @@ class StandbyReplicator final : public Replicator {
   Mutex mutex_;
   bool closed_ GUARDED_BY(mutex_) = false;
 
-  // Bound to the node's loop. Timers share the flag, as they may outlive this.
-  const std::shared_ptr<bool> running_ = std::make_shared<bool>(true);
+  // Bound to the node's loop.
+  Lifetime lifetime_;  // ended by Stop; guards timers and posted results
   Time read_began_ = {};
   EntrySource::Batch batch_;
   size_t batch_applied_ = 0;
