@@ -19,6 +19,7 @@
 #include "server/replication/shared/shared_replicator.h"
 #include "server/replication/standby/standby_dir.h"
 #include "server/replication/standby/standby_replicator.h"
+#include "server/run_and_wait.h"
 
 namespace strata::server {
 namespace {
@@ -306,22 +307,13 @@ Status Replicators::GrowNow() {
   return Status::Ok();
 }
 
-void Replicators::RunOnLoop(const std::function<void()>& function) const {
-  std::promise<void> done;
-  member_->world.loop->Post([&] {
-    function();
-    done.set_value();
-  });
-  done.get_future().wait();
-}
-
 void Replicators::Stop() {
   if (member_->world.transport != nullptr) {
-    RunOnLoop([this] { stays_alone_ = true; });
+    RunAndWait(member_->world.loop, [this] { stays_alone_ = true; });
   }
   if (raft_ != nullptr) {
     HandOver();
-    RunOnLoop([this] {
+    RunAndWait(member_->world.loop, [this] {
       member_->timers.Stop();
       parts_.publisher->Release();
     });
@@ -329,7 +321,7 @@ void Replicators::Stop() {
   }
   parts_.proposals->replicator()->Stop();
   if (shared_ != nullptr || standby_ != nullptr) {
-    RunOnLoop([this] { member_->timers.Stop(); });
+    RunAndWait(member_->world.loop, [this] { member_->timers.Stop(); });
   }
 }
 
@@ -342,7 +334,9 @@ void Replicators::PrepareCheckpoint() {
   };
   // Avoids starting the loop's thread.
   auto* const loop = dynamic_cast<CombiningLoop*>(member_->world.loop);
-  if (loop == nullptr || !loop->RunIfIdle(prepare)) RunOnLoop(prepare);
+  if (loop == nullptr || !loop->RunIfIdle(prepare)) {
+    RunAndWait(member_->world.loop, prepare);
+  }
 }
 
 // Nothing runs on the loop any more, so this thread may use the log.
@@ -361,7 +355,7 @@ void Replicators::Checkpoint() {
 
 void Replicators::HandOver() {
   MemberId to;
-  RunOnLoop([&] { to = raft_->BestSuccessor(); });
+  RunAndWait(member_->world.loop, [&] { to = raft_->BestSuccessor(); });
   if (to == MemberId()) return;
   const auto moved = std::make_shared<std::promise<Status>>();
   raft_->MoveLeader(

@@ -89,7 +89,6 @@ class Replicators {
   void Use(Replicator* replicator);
   Status GrowNow();  // on the loop
   void HandOver();
-  void RunOnLoop(const std::function<void()>& function) const;
 
   MemberContext* const member_;
   const Parts parts_;

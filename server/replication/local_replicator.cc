@@ -1,7 +1,6 @@
 #include "server/replication/local_replicator.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "base/check.h"
@@ -10,6 +9,7 @@
 #include "base/wire.h"
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/run_and_wait.h"
 #include "server/state/command.h"
 #include "wal/format.h"
 
@@ -325,12 +325,9 @@ void LocalReplicator::Stop() {
   if (durability_.mode != DurabilityMode::kInterval) return;
   lock.Unlock();
   // Nothing sets the timer again, so cancelling it on the loop is final.
-  std::promise<void> stopped;
-  loop_->Post([this, &stopped] {
+  RunAndWait(loop_, [this] {
     if (sync_timer_) loop_->Cancel(*sync_timer_);
-    stopped.set_value();
   });
-  stopped.get_future().wait();
 }
 
 }  // namespace strata::server

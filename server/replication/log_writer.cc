@@ -1,10 +1,10 @@
 #include "server/replication/log_writer.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "base/shortage.h"
+#include "server/run_and_wait.h"
 
 namespace strata::server {
 namespace {
@@ -202,16 +202,15 @@ void LogWriter::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
 }
 
 Status LogWriter::Stop() {
-  std::promise<Status> stopped;
-  options_.log->Post([&] {
+  Status status;
+  RunAndWait(options_.log, [&] {
     Run();
     if (failed_.ok()) failed_ = wal_->Sync();
-    Status status = failed_;
+    status = failed_;
     // Nothing is written from here on.
     if (failed_.ok()) failed_ = UnavailableError("the log is closed");
-    stopped.set_value(std::move(status));
   });
-  return stopped.get_future().get();
+  return status;
 }
 
 }  // namespace strata::server

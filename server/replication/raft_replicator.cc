@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "base/histogram.h"
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/run_and_wait.h"
 #include "server/space/disk_space.h"
 
 namespace strata::server {
@@ -96,8 +96,7 @@ void RaftReplicator::MoveLeader(MemberId to,
 void RaftReplicator::Stop() {
   StopListening();
   inbox_.Stop();
-  std::promise<void> refused;
-  world_.loop->Post([this, &refused] {
+  RunAndWait(world_.loop, [this] {
     Drain();
     shell_.Stop();
     TakeRequests();
@@ -105,14 +104,10 @@ void RaftReplicator::Stop() {
     shell_.proposals()->GiveUpAll(errors::Stopped());
     shell_.reads()->GiveUpAll(errors::Stopped());
     transfer_.GiveUp(errors::Stopped());
-    refused.set_value();
   });
-  refused.get_future().wait();
   shell_.StopLog();
   // What the log has posted to the loop runs before this does.
-  std::promise<void> idle;
-  world_.loop->Post([&idle] { idle.set_value(); });
-  idle.get_future().wait();
+  RunAndWait(world_.loop, [] {});
 }
 
 // --- on the loop ---

@@ -1,12 +1,12 @@
 #include "server/state/corruption_checker.h"
 
 #include <algorithm>
-#include <future>
 #include <map>
 #include <set>
 #include <utility>
 
 #include "base/bytes.h"
+#include "server/run_and_wait.h"
 
 namespace strata::server {
 
@@ -250,15 +250,8 @@ void CorruptionChecker::State::Raise(MemberId member, const std::string& why) {
 }
 
 void CorruptionChecker::State::Stop() {
-  std::promise<void> stopped;
-  world_.loop->Post([&] {
-    stopped_ = true;
-    stopped.set_value();
-  });
-  stopped.get_future().wait();
-  std::promise<void> idle;
-  world_.worker->Post([&] { idle.set_value(); });
-  idle.get_future().wait();
+  RunAndWait(world_.loop, [this] { stopped_ = true; });
+  RunAndWait(world_.worker, [] {});
 }
 
 CorruptionChecker::CorruptionChecker(const CorruptionCheckOptions& options,

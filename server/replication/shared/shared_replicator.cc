@@ -11,6 +11,7 @@
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
 #include "server/replication/shared/shared_dir.h"
+#include "server/run_and_wait.h"
 
 namespace strata::server {
 namespace {
@@ -194,16 +195,13 @@ void SharedReplicator::Stop() {
     drained.get_future().wait();
   }
   context_.Close();
-  std::promise<void> stopped;
-  context_.loop->Post([&] {
+  RunAndWait(context_.loop, [this] {
     context_.stopped = true;
     lifetime_.End();
     follower_.Stop();
     appender_.Fail(errors::Stopped(), /*all=*/true);
     barrier_.Fail(errors::Stopped());
-    stopped.set_value();
   });
-  stopped.get_future().wait();
   context_.log.Stop();
   appender_.Join();
   barrier_.Join();
@@ -211,9 +209,7 @@ void SharedReplicator::Stop() {
   trimmer_.Join();
   leader_thread_.Join();
   // What the threads have posted to the loop runs before this does.
-  std::promise<void> idle;
-  context_.loop->Post([&idle] { idle.set_value(); });
-  idle.get_future().wait();
+  RunAndWait(context_.loop, [] {});
 }
 
 }  // namespace strata::server

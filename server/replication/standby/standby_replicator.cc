@@ -8,6 +8,7 @@
 
 #include "server/directory/data_dir.h"
 #include "server/errors.h"
+#include "server/run_and_wait.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::server {
@@ -22,15 +23,6 @@ constexpr Duration kRefetchPause = std::chrono::seconds(10);
 constexpr size_t kSliceEntries = 1024;
 constexpr size_t kSliceBytes = 1 << 20;
 constexpr size_t kMaxQueries = 4096;
-
-void RunAndWait(Loop* loop, const std::function<void()>& function) {
-  std::promise<void> done;
-  loop->Post([&] {
-    function();
-    done.set_value();
-  });
-  done.get_future().wait();
-}
 
 }  // namespace
 
