@@ -11,7 +11,6 @@
 #include "archive/format/base.h"
 #include "base/memory.h"
 #include "engine/backends/btree_backend.h"
-#include "engine/meta.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/stored_cluster.h"
@@ -33,20 +32,6 @@ StatusOr<Level> LevelOf(const ApplySettings& settings,
     return Level::V3_5();
   }
   return Level::OfClusterVersion(cluster_version);
-}
-
-StatusOr<raft::ConfState> ConfStateOf(const engine::View& view,
-                                      const snapshot::Membership& membership) {
-  ASSIGN_OR_RETURN(const auto json,
-                   view.Get(engine::Table::kMeta, engine::meta::kConfState));
-  StatusOr<raft::ConfState> stored =
-      snapshot::DecodeConfStateJson(json.value_or(""));
-  if (stored.ok()) return stored;
-  raft::ConfState state;
-  for (const auto& [id, member] : membership.members) {
-    (member.is_learner ? state.learners : state.voters).push_back(id);
-  }
-  return state;
 }
 
 // Whether a branch reads a revision before `compacted`, which makes it fail.
@@ -145,11 +130,8 @@ Status Replayer::OpenStore(const std::string& directory) {
   raft::ConfState conf_state;
   {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
-    ASSIGN_OR_RETURN(membership,
-                     server::StoredMembership([&view](engine::Table table) {
-                       return server::ListTable(*view, table);
-                     }));
-    ASSIGN_OR_RETURN(conf_state, ConfStateOf(*view, membership));
+    ASSIGN_OR_RETURN(membership, server::StoredMembership(*view));
+    ASSIGN_OR_RETURN(conf_state, server::StoredConfState(*view, membership));
   }
   ASSIGN_OR_RETURN(level_,
                    LevelOf(manifest_.settings, membership.cluster_version));

@@ -163,8 +163,7 @@ StatusOr<std::string> CheckEntries(const NodeOptions& options,
 StatusOr<std::string> VersionInDatabase(const DataDir& dir) {
   if (dir.backend == nullptr) return std::string();
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
-  return StoredClusterVersion(
-      [&](engine::Table table) { return ListTable(*view, table); });
+  return StoredClusterVersion(*view);
 }
 
 // The level of a restored directory, whose log has no cluster version yet: that

@@ -18,25 +18,10 @@
 namespace strata::server {
 namespace {
 
-// etcd's keys in the backend.
-constexpr std::string_view kConsistentIndexKey = "consistent_index";
-
 WalOptions MakeWalOptions(const NodeOptions& options, const NodeDeps& world) {
   return {.segment_bytes = options.wal_segment_bytes,
           .background = world.background,
           .fsync = options.fsync};
-}
-
-Status ReadApplied(const engine::View& view, LogIndex* applied) {
-  ASSIGN_OR_RETURN(auto value,
-                   view.Get(engine::Table::kMeta, kConsistentIndexKey));
-  if (!value) return Status::Ok();
-  if (value->size() != sizeof(uint64_t)) {
-    return DataLossError("meta: consistent_index has " +
-                         std::to_string(value->size()) + " bytes");
-  }
-  *applied = LogIndex(LoadBig64(value->data()));
-  return Status::Ok();
 }
 
 Status OpenDatabase(const NodeOptions& options, const NodeDeps& world,
@@ -48,7 +33,8 @@ Status OpenDatabase(const NodeOptions& options, const NodeDeps& world,
                    view->Get(engine::Table::kMeta, engine::meta::kConfState));
   const auto state = snapshot::DecodeConfStateJson(counted.value_or(""));
   dir->stored_conf_state = state.ok() ? std::optional(*state) : std::nullopt;
-  return ReadApplied(*view, &dir->applied);
+  ASSIGN_OR_RETURN(dir->applied, StoredAppliedIndex(*view));
+  return Status::Ok();
 }
 
 // A snapshot is in the log but its database not in place: the process ended
@@ -305,10 +291,7 @@ StatusOr<snapshot::RaftSnapshot> SnapshotOfTables(const WalSnapshot& record,
   if (!counted) counted = dir.stored_conf_state;
   if (!counted) return DataLossError("the database has no raft configuration");
   ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
-  ASSIGN_OR_RETURN(snapshot::Membership membership,
-                   StoredMembership([&](engine::Table table) {
-                     return ListTable(*view, table);
-                   }));
+  ASSIGN_OR_RETURN(snapshot::Membership membership, StoredMembership(*view));
   RETURN_IF_ERROR(CheckMembersMatch(membership, *counted));
   // A restored log has only the entries that add the members, all of term 1.
   // The version in the database is then the backup's, which CheckLog handles.

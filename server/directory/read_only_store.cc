@@ -7,11 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "base/bytes.h"
 #include "base/limits.h"
 #include "base/mutex.h"
 #include "engine/backends/backend_dir.h"
-#include "engine/meta.h"
 #include "engine/store/index_files.h"
 #include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
@@ -94,17 +92,6 @@ Status CheckLayout(const ReadOnlyOptions& options) {
       "stratautl, or create a symbolic link at this path");
 }
 
-StatusOr<LogIndex> AppliedIndexOf(const engine::View& view) {
-  ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta,
-                                              engine::meta::kConsistentIndex));
-  if (!value) return LogIndex();
-  if (value->size() == sizeof(uint64_t)) {
-    return LogIndex(LoadBig64(value->data()));
-  }
-  return DataLossError("meta: consistent_index has " +
-                       std::to_string(value->size()) + " bytes");
-}
-
 // The members at the database's last entry.
 struct Members {
   snapshot::Membership membership = {};
@@ -116,10 +103,7 @@ struct Members {
 StatusOr<Members> MembersAt(Env* env, const DataPaths& paths,
                             const engine::View& view, LogIndex applied) {
   Members members;
-  ASSIGN_OR_RETURN(members.membership,
-                   StoredMembership([&view](engine::Table table) {
-                     return ListTable(view, table);
-                   }));
+  ASSIGN_OR_RETURN(members.membership, StoredMembership(view));
   std::vector<snapshot::DamagedSnapFile> damaged;
   const auto file = snapshot::LoadNewestSnapFile(
       env, paths.snap,
@@ -131,18 +115,8 @@ StatusOr<Members> MembersAt(Env* env, const DataPaths& paths,
     members.conf_state = (*file)->conf_state;
     return members;
   }
-  ASSIGN_OR_RETURN(const auto json,
-                   view.Get(engine::Table::kMeta, engine::meta::kConfState));
-  if (auto state = snapshot::DecodeConfStateJson(json.value_or(""));
-      state.ok()) {
-    members.conf_state = *std::move(state);
-    return members;
-  }
-  // etcd 3.4 stores no configuration.
-  for (const auto& [id, member] : members.membership.members) {
-    raft::ConfState& state = members.conf_state;
-    (member.is_learner ? state.learners : state.voters).push_back(id);
-  }
+  ASSIGN_OR_RETURN(members.conf_state,
+                   StoredConfState(view, members.membership));
   return members;
 }
 
@@ -236,7 +210,7 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
                                          /*helper=*/nullptr);
   if (files.index != nullptr && needs_index)
     RETURN_IF_ERROR(files.index->status());
-  ASSIGN_OR_RETURN(const LogIndex applied, AppliedIndexOf(*view));
+  ASSIGN_OR_RETURN(const LogIndex applied, StoredAppliedIndex(*view));
   ASSIGN_OR_RETURN(files.members,
                    MembersAt(options.env, paths, *view, applied));
   if (HasOnlyDatabase(options.env, paths)) return files;

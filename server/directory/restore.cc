@@ -24,9 +24,6 @@ namespace {
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
 
-// The key of the voters in etcd 3.5 and later. The new log supersedes it.
-constexpr std::string_view kConfState = "confState";
-
 // The new cluster, and this member's place in it.
 struct NewMember {
   snapshot::MemberRecord self = {};
@@ -188,7 +185,8 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
             engine::meta::EncodeNumber(log.hard_state.commit.value()));
   batch.Put(engine::Table::kMeta, engine::meta::kTerm,
             engine::meta::EncodeNumber(log.hard_state.term.value()));
-  batch.Erase(engine::Table::kMeta, kConfState);
+  // The new log supersedes the stored voters.
+  batch.Erase(engine::Table::kMeta, engine::meta::kConfState);
   RETURN_IF_ERROR(backend->Write(batch));
   RETURN_IF_ERROR(backend->Sync());
   return newest;

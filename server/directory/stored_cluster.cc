@@ -5,11 +5,11 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "engine/meta.h"
+#include "server/state/cluster.h"
 
 namespace strata::server {
 namespace {
-
-constexpr std::string_view kClusterVersionKey = "clusterVersion";
 
 StatusOr<MemberId> ParseId(const std::string& hex) {
   const std::string padded =
@@ -34,6 +34,20 @@ StatusOr<TableRows> ListTable(const engine::View& view, engine::Table table) {
   return rows;
 }
 
+StatusOr<uint64_t> MetaNumber(const engine::View& view, std::string_view key) {
+  ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta, key));
+  if (!value.has_value()) return uint64_t{0};
+  if (value->size() == sizeof(uint64_t)) return LoadBig64(value->data());
+  return DataLossError("meta: " + std::string(key) + " has " +
+                       std::to_string(value->size()) + " bytes");
+}
+
+StatusOr<LogIndex> StoredAppliedIndex(const engine::View& view) {
+  ASSIGN_OR_RETURN(const uint64_t index,
+                   MetaNumber(view, engine::meta::kConsistentIndex));
+  return LogIndex(index);
+}
+
 StatusOr<snapshot::Membership> StoredMembership(const TableLister& list) {
   snapshot::Membership membership;
   ASSIGN_OR_RETURN(const TableRows members, list(engine::Table::kMembers));
@@ -53,12 +67,36 @@ StatusOr<snapshot::Membership> StoredMembership(const TableLister& list) {
   return membership;
 }
 
+StatusOr<snapshot::Membership> StoredMembership(const engine::View& view) {
+  return StoredMembership(
+      [&view](engine::Table table) { return ListTable(view, table); });
+}
+
+StatusOr<raft::ConfState> StoredConfState(
+    const engine::View& view, const snapshot::Membership& membership) {
+  ASSIGN_OR_RETURN(const auto json,
+                   view.Get(engine::Table::kMeta, engine::meta::kConfState));
+  StatusOr<raft::ConfState> stored =
+      snapshot::DecodeConfStateJson(json.value_or(""));
+  if (stored.ok()) return stored;
+  raft::ConfState state;
+  for (const auto& [id, member] : membership.members) {
+    (member.is_learner ? state.learners : state.voters).push_back(id);
+  }
+  return state;
+}
+
 StatusOr<std::string> StoredClusterVersion(const TableLister& list) {
   ASSIGN_OR_RETURN(const TableRows cluster, list(engine::Table::kCluster));
   for (const auto& [key, value] : cluster) {
     if (key == kClusterVersionKey) return value;
   }
   return std::string();
+}
+
+StatusOr<std::string> StoredClusterVersion(const engine::View& view) {
+  return StoredClusterVersion(
+      [&view](engine::Table table) { return ListTable(view, table); });
 }
 
 Status CheckMembersMatch(const snapshot::Membership& membership,

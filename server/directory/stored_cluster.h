@@ -1,8 +1,10 @@
 #ifndef STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
 #define STRATA_SERVER_DIRECTORY_STORED_CLUSTER_H_
 
+#include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,11 +22,24 @@ using TableLister = std::function<StatusOr<TableRows>(engine::Table)>;
 
 StatusOr<TableRows> ListTable(const engine::View& view, engine::Table table);
 
+// A number in the meta table; 0 if the record is missing.
+StatusOr<uint64_t> MetaNumber(const engine::View& view, std::string_view key);
+
+// The index of the last applied entry; 0 if there is none.
+StatusOr<LogIndex> StoredAppliedIndex(const engine::View& view);
+
 // The members, the removed members and the cluster version.
 StatusOr<snapshot::Membership> StoredMembership(const TableLister& list);
+StatusOr<snapshot::Membership> StoredMembership(const engine::View& view);
+
+// Raft's configuration. It is derived from `membership` if the database has no
+// valid one: etcd 3.4 stores none.
+StatusOr<raft::ConfState> StoredConfState(
+    const engine::View& view, const snapshot::Membership& membership);
 
 // The cluster version; empty if the database has none.
 StatusOr<std::string> StoredClusterVersion(const TableLister& list);
+StatusOr<std::string> StoredClusterVersion(const engine::View& view);
 
 // DataLoss unless `membership` has exactly the members of `conf_state`, and
 // marks no voter as a learner. etcd 3.4 and 3.5 can leave such tables behind.

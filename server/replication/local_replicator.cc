@@ -26,12 +26,6 @@ constexpr uint32_t kEntryData = 4;
 
 static_assert(kMaxProposalBytes + 1024 < wal::kMaxBodyBytes);
 
-// What a proposal counts toward the limit of the queue. A very large one counts
-// less than its size, so that it fits and leaves space for others.
-uint64_t QueuedBytes(const Proposal& proposal) {
-  return std::min(proposal.bytes, limits::kMaxPendingProposalBytes / 4);
-}
-
 }  // namespace
 
 LocalReplicator::LocalReplicator(MemberId self, LogPosition position,
@@ -55,7 +49,7 @@ Status LocalReplicator::Admit(const Proposal& proposal) const {
   if (stopped_) return errors::Stopped();
   if (proposal.bytes > kMaxProposalBytes) return errors::RequestTooLarge();
   if (queue_.size() >= limits::kMaxPendingProposals ||
-      queued_bytes_ + QueuedBytes(proposal) >
+      queued_bytes_ + PendingBytes(proposal) >
           limits::kMaxPendingProposalBytes) {
     return errors::TooManyRequests();
   }
@@ -72,7 +66,7 @@ void LocalReplicator::Propose(std::unique_ptr<Proposal> proposal) {
     lock.Unlock();
     return proposal->reply(std::move(admitted));
   }
-  queued_bytes_ += QueuedBytes(*proposal);
+  queued_bytes_ += PendingBytes(*proposal);
   pending_.store(pending_.load(std::memory_order_relaxed) + 1,
                  std::memory_order_relaxed);
   queue_.push_back(std::move(proposal));

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_REPLICATION_REPLICATOR_H_
 #define STRATA_SERVER_REPLICATION_REPLICATOR_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/loop.h"
 #include "base/status.h"
 #include "base/types.h"
@@ -56,6 +58,12 @@ struct Proposal {
   // the error that kept it from being so. Must not block.
   std::function<void(StatusOr<ApplyResult>)> reply;
 };
+
+// What a proposal counts toward limits::kMaxPendingProposalBytes. A very large
+// one counts less than its size, so that it fits and leaves space for others.
+inline uint64_t PendingBytes(const Proposal& proposal) {
+  return std::min(proposal.bytes, limits::kMaxPendingProposalBytes / 4);
+}
 
 // A durable, committed entry, delivered in log order. `proposal` is its origin,
 // if known without reading the entry, which then need not be decoded.

@@ -14,7 +14,6 @@
 namespace strata::server {
 namespace {
 
-constexpr std::string_view kClusterVersionKey = "clusterVersion";
 constexpr std::string_view kDowngradeKey = "downgrade";
 
 // Removes a number from the front of `text`.

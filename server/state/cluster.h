@@ -26,6 +26,8 @@ inline constexpr size_t kMaxLearners = 1;
 
 // The value of each record of the removed members.
 inline constexpr std::string_view kRemovedMark = "removed";
+// The key of the cluster version in the cluster table.
+inline constexpr std::string_view kClusterVersionKey = "clusterVersion";
 
 // The storage version to record in the meta table; there is none before 3.6.
 std::optional<std::string> StorageVersion(const std::string& cluster_version);

@@ -71,9 +71,7 @@ StatusOr<Seeded> Seeder::Run() {
 
 Status Seeder::Describe() {
   ASSIGN_OR_RETURN(const auto view, database_->NewView());
-  ASSIGN_OR_RETURN(version_, StoredClusterVersion([&view](Table table) {
-                     return ListTable(*view, table);
-                   }));
+  ASSIGN_OR_RETURN(version_, StoredClusterVersion(*view));
   // A store that never ran has none, and gets that of a new one.
   if (version_.empty() || version_ == kLeastVersion) {
     version_ = Level::V3_5().ClusterVersion();
@@ -187,7 +185,7 @@ Status Seeder::Rewrite(uint64_t writer) {
     LogState::Begin(writer).Save(meta, &batch);
   }
   batch.Erase(Table::kMeta, engine::meta::kIndexFile);
-  batch.Put(Table::kCluster, "clusterVersion", version_);
+  batch.Put(Table::kCluster, kClusterVersionKey, version_);
   for (const auto& [key, value] : options_.meta) {
     batch.Put(Table::kMeta, key, value);
   }

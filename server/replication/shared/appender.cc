@@ -16,14 +16,6 @@
 #include "server/errors.h"
 
 namespace strata::server {
-namespace {
-
-// A very large proposal counts less, so that it fits beside others.
-uint64_t PendingBytes(const Proposal& proposal) {
-  return std::min(proposal.bytes, limits::kMaxPendingProposalBytes / 4);
-}
-
-}  // namespace
 
 void Appender::Add(const Envelope& header, std::unique_ptr<Proposal> proposal) {
   const uint64_t count = ++pending_;

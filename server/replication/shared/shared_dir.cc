@@ -20,6 +20,7 @@
 #include "server/replication/shared/guarded_log.h"
 #include "server/replication/shared/log_state.h"
 #include "server/replication/shared/shared_context.h"
+#include "server/state/cluster.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::server {
@@ -202,7 +203,7 @@ Status SharedDirOpener::Copy() {
   RETURN_IF_ERROR(Level::OfClusterVersion(first.payload).status());
   if (dir_.backend == nullptr) RETURN_IF_ERROR(OpenDatabase());
   engine::Batch batch;
-  batch.Put(engine::Table::kCluster, "clusterVersion", first.payload);
+  batch.Put(engine::Table::kCluster, kClusterVersionKey, first.payload);
   return WriteFirstState(first.header.writer, std::move(batch));
 }
 

@@ -6,7 +6,6 @@
 #include <string>
 #include <string_view>
 
-#include "base/bytes.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -19,15 +18,6 @@
 
 namespace strata::server {
 namespace {
-
-// 0 if the record is missing.
-StatusOr<uint64_t> MetaNumber(const engine::View& view, std::string_view key) {
-  ASSIGN_OR_RETURN(const auto value, view.Get(engine::Table::kMeta, key));
-  if (!value.has_value()) return uint64_t{0};
-  if (value->size() == sizeof(uint64_t)) return LoadBig64(value->data());
-  return DataLossError("meta: " + std::string(key) + " has " +
-                       std::to_string(value->size()) + " bytes");
-}
 
 // A compaction may have removed all changes of the newest revisions.
 StatusOr<Revision> StoreRevision(const engine::View& view) {
@@ -49,15 +39,10 @@ StatusOr<Revision> StoreRevision(const engine::View& view) {
 StatusOr<DatabaseSummary> Summarize(const engine::View& view) {
   DatabaseSummary summary;
   ASSIGN_OR_RETURN(summary.revision, StoreRevision(view));
-  ASSIGN_OR_RETURN(const uint64_t applied,
-                   MetaNumber(view, engine::meta::kConsistentIndex));
-  summary.applied = LogIndex(applied);
+  ASSIGN_OR_RETURN(summary.applied, StoredAppliedIndex(view));
   ASSIGN_OR_RETURN(const uint64_t term, MetaNumber(view, engine::meta::kTerm));
   if (term > 0) summary.term = Term(term);
-  ASSIGN_OR_RETURN(summary.cluster_version,
-                   StoredClusterVersion([&view](engine::Table table) {
-                     return ListTable(view, table);
-                   }));
+  ASSIGN_OR_RETURN(summary.cluster_version, StoredClusterVersion(view));
   return summary;
 }
 
