@@ -57,16 +57,12 @@ StatusOr<std::vector<std::string>> ListSnapFiles(Env* env,
 }
 
 std::string Encode(const RaftSnapshot& snapshot) {
-  std::string metadata;
-  wire::AppendBytes(&metadata, kConfState,
-                    raft::EncodeConfState(snapshot.conf_state));
-  wire::AppendUint(&metadata, kIndex, snapshot.index.value());
-  wire::AppendUint(&metadata, kTerm, snapshot.term.value());
-  std::string message;
-  if (!snapshot.data.empty()) {
-    wire::AppendBytes(&message, kData, snapshot.data);
-  }
-  wire::AppendBytes(&message, kMetadata, metadata);
+  raft::Snapshot wrapped;
+  wrapped.data = snapshot.data;
+  wrapped.metadata.conf_state = snapshot.conf_state;
+  wrapped.metadata.index = snapshot.index;
+  wrapped.metadata.term = snapshot.term;
+  const std::string message = raft::EncodeSnapshot(wrapped);
   std::string file;
   wire::AppendUint(&file, kCrc, crc32c::Value(message));
   wire::AppendBytes(&file, kWrapped, message);
