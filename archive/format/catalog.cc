@@ -113,11 +113,6 @@ const TimelineInfo* Catalog::Find(TimelineId id) const {
   return found == timelines.end() ? nullptr : &*found;
 }
 
-uint64_t Catalog::NextNumber() const {
-  const uint64_t last = timelines.empty() ? 0 : timelines.back().record.number;
-  return std::max<uint64_t>(last, timelines.size()) + 1;
-}
-
 Revision Catalog::HighestArchivedRevision() const {
   Revision highest;
   for (const TimelineInfo& timeline : timelines) {

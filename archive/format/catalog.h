@@ -45,8 +45,6 @@ struct Catalog {
   std::vector<TimelineId> promotions = {};     // those with a promoted standby
 
   const TimelineInfo* Find(TimelineId id) const;
-  // For Timeline::number.
-  uint64_t NextNumber() const;
   // Of all timelines, and of all timelines and reservations.
   Revision HighestArchivedRevision() const;
   Revision HighestRevision() const;

@@ -367,7 +367,6 @@ TEST_F(FormatTest, TimelinesAreOrderedByNumberNotByClock) {
   const Catalog catalog = *ReadCatalog(archive_);
   ASSERT_EQ(catalog.timelines.size(), 2u);
   EXPECT_EQ(catalog.timelines.back().id(), TimelineId(1));
-  EXPECT_EQ(catalog.NextNumber(), 3u);
 }
 
 }  // namespace
