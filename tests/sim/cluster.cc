@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/env.h"
 #include "engine/key_value.h"
 #include "server/directory/identity.h"
 
@@ -71,6 +72,14 @@ Member* Cluster::Leader() {
     }
   }
   return leader;
+}
+
+Member* Cluster::Follower() {
+  const Member* const leader = Leader();
+  for (auto& member : members_) {
+    if (member->up() && member.get() != leader) return member.get();
+  }
+  return nullptr;
 }
 
 Member* Cluster::WaitForLeader() {
@@ -145,6 +154,15 @@ StatusOr<Revision> Cluster::Put(Member* member, std::string_view key,
   return std::get<PutResult>(result).revision;
 }
 
+Status Cluster::RemoveMember(MemberId id) {
+  return Wait([&](const std::function<void(Status)>& done) {
+    Leader()->node()->RemoveMember(
+        id, [done](const StatusOr<snapshot::Membership>& members) {
+          done(members.status());
+        });
+  });
+}
+
 Status Cluster::Wait(
     const std::function<void(std::function<void(Status)>)>& start) {
   auto answer = std::make_shared<std::optional<Status>>();
@@ -170,6 +188,15 @@ std::optional<std::string> ReadHere(Member* member, std::string_view key) {
   const auto kv = engine::DecodeKeyValue(result->kvs.front());
   CHECK_OK(kv);
   return std::string(kv->value);
+}
+
+void FlipValue(Member* member, const std::string& value) {
+  const std::string path = "data/member/snap/db";
+  const std::string file = ReadFile(member->env(), path, UINT64_MAX).value();
+  for (size_t at = 0;
+       (at = file.find(value.substr(1), at)) != std::string::npos;) {
+    member->env()->FlipBit(path, at++ - 1, 0);
+  }
 }
 
 }  // namespace strata::sim

@@ -40,6 +40,8 @@ class Cluster {
   }
   // The member that considers itself the leader of the highest term, or null.
   Member* Leader();
+  // The first member that is up and does not lead, or null.
+  Member* Follower();
   // Waits for a leader.
   Member* WaitForLeader();
   // Partitions member `a` from all others.
@@ -62,6 +64,8 @@ class Cluster {
   // Linearizable.
   StatusOr<std::optional<std::string>> Get(Member* member,
                                            std::string_view key);
+  // Through the leader.
+  Status RemoveMember(MemberId id);
   Status Wait(const std::function<void(std::function<void(Status)>)>& start);
 
  private:
@@ -76,6 +80,10 @@ class Cluster {
 
 // Reads `key` from the member's local store; nullopt if it is missing.
 std::optional<std::string> ReadHere(Member* member, std::string_view key);
+
+// Flips a bit in each copy of `value` in the member's database file. A second
+// call reverts that.
+void FlipValue(Member* member, const std::string& value);
 
 }  // namespace strata::sim
 

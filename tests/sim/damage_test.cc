@@ -41,15 +41,8 @@ class DamageTest : public testing::Test {
     cluster_.RunFor(seconds(1));
   }
 
-  // Flips a bit of the value's first byte; a second call reverts that.
-  static void Damage(Member* member) {
-    const std::string path = "data/member/snap/db";
-    const std::string file = ReadFile(member->env(), path, UINT64_MAX).value();
-    for (size_t at = 0;
-         (at = file.find(kValue + 1, at)) != std::string::npos;) {
-      member->env()->FlipBit(path, at++ - 1, 0);
-    }
-  }
+  // A second call reverts it.
+  static void Damage(Member* member) { FlipValue(member, kValue); }
 
   static Status ReadKey(Member* member) {
     return (*member)->store()->Range({.range = {"key", {}}}).status();

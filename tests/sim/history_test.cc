@@ -88,12 +88,7 @@ class HistoryTest : public testing::Test {
 
   Member& At(size_t i) { return cluster_->member(i); }
   Member* Leader() { return cluster_->Leader(); }
-  Member* Follower() {
-    for (size_t i = 0; i < cluster_->size(); ++i) {
-      if (At(i).up() && &At(i) != Leader()) return &At(i);
-    }
-    return nullptr;
-  }
+  Member* Follower() { return cluster_->Follower(); }
   void RunFor(Duration duration) { cluster_->RunFor(duration); }
 
   Revision Put(Member* at, const std::string& key, const std::string& value) {
@@ -514,11 +509,7 @@ TEST_F(HistoryTest, ARemovedMemberIsNotRevived) {
   Begin(4, node);
   Member* const gone = Follower();
   gone->Kill();
-  CHECK_OK(cluster_->Wait([&](const std::function<void(Status)>& done) {
-    Leader()->node()->RemoveMember(
-        gone->id(),
-        [done](const StatusOr<snapshot::Membership>& m) { done(m.status()); });
-  }));
+  CHECK_OK(cluster_->RemoveMember(gone->id()));
   for (int i = 0; i < 60; ++i) Put(Leader(), "a", std::to_string(i));
   RunFor(seconds(1));
   for (size_t i = 0; i < 4; ++i) {

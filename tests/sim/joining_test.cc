@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "rpc/api/health_service.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/members_fixture.h"
 
 // Tests joining members: new voters without a vote, levels, and different
 // quotas.
@@ -14,48 +15,14 @@ namespace {
 
 using std::chrono::seconds;
 
-class JoiningTest : public testing::Test {
+class JoiningTest : public MembersTest {
  protected:
-  explicit JoiningTest(ClusterOptions options = {}) : cluster_(options) {
-    CHECK_OK(cluster_.StartAll());
-    CHECK(cluster_.WaitForLeader() != nullptr);
-    cluster_.RunFor(seconds(2));  // all have published their names
-  }
-
-  StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
-    std::optional<StatusOr<snapshot::MemberRecord>> answer;
-    cluster_.Leader()->node()->AddMember(
-        Cluster::UrlsOf(number), is_learner,
-        [&answer](StatusOr<snapshot::MemberRecord> added) {
-          answer = std::move(added);
-        });
-    cluster_.RunUntil([&] { return answer.has_value(); }, seconds(30));
-    return answer.value_or(UnavailableError("no answer"));
-  }
+  explicit JoiningTest(ClusterOptions options = {}) : MembersTest(options) {}
 
   // As the leader knows it.
   snapshot::MemberRecord Known(MemberId id) {
     return cluster_.Leader()->node()->membership().members.at(id);
   }
-
-  Status Remove(MemberId id) {
-    return cluster_.Wait([&](const std::function<void(Status)>& done) {
-      cluster_.Leader()->node()->RemoveMember(
-          id, [done](const StatusOr<snapshot::Membership>& m) {
-            done(m.status());
-          });
-    });
-  }
-
-  Member* Follower() {
-    for (size_t i = 0; i < cluster_.size(); ++i) {
-      Member& member = cluster_.member(i);
-      if (member.up() && &member != cluster_.Leader()) return &member;
-    }
-    return nullptr;
-  }
-
-  Cluster cluster_;
 };
 
 class AloneTest : public JoiningTest {

@@ -8,6 +8,7 @@
 #include "server/errors.h"
 #include "server/replication/leadership/log_holds.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/members_fixture.h"
 
 // Tests membership changes, leaders, snapshots and leases without faults,
 // including etcd's error messages.
@@ -16,67 +17,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-class MembersTest : public testing::Test {
- protected:
-  explicit MembersTest(ClusterOptions options = {}) : cluster_(options) {
-    CHECK_OK(cluster_.StartAll());
-    CHECK(cluster_.WaitForLeader() != nullptr);
-    cluster_.RunFor(seconds(2));  // all have published their names
-  }
-
-  StatusOr<snapshot::MemberRecord> Add(bool is_learner, size_t number) {
-    std::optional<StatusOr<snapshot::MemberRecord>> answer;
-    cluster_.Leader()->node()->AddMember(
-        Cluster::UrlsOf(number), is_learner,
-        [&answer](StatusOr<snapshot::MemberRecord> added) {
-          answer = std::move(added);
-        });
-    cluster_.RunUntil([&] { return answer.has_value(); }, seconds(30));
-    return answer.value_or(UnavailableError("no answer"));
-  }
-
-  // There may be no leader for a while.
-  bool AnotherLeads(const Member* first) {
-    const Member* const leader = cluster_.Leader();
-    return leader != nullptr && leader != first;
-  }
-
-  Status Remove(MemberId id) {
-    return cluster_.Wait([&](const std::function<void(Status)>& done) {
-      cluster_.Leader()->node()->RemoveMember(
-          id, [done](const StatusOr<snapshot::Membership>& m) {
-            done(m.status());
-          });
-    });
-  }
-
-  Status Promote(Member* by, MemberId id) {
-    return cluster_.Wait([&](const std::function<void(Status)>& done) {
-      by->node()->PromoteMember(
-          id, [done](const StatusOr<snapshot::Membership>& m) {
-            done(m.status());
-          });
-    });
-  }
-
-  Member* Follower() {
-    for (size_t i = 0; i < cluster_.size(); ++i) {
-      Member& member = cluster_.member(i);
-      if (member.up() && &member != cluster_.Leader()) return &member;
-    }
-    return nullptr;
-  }
-
-  void Fill(int puts) {
-    for (int i = 0; i < puts; ++i) {
-      CHECK_OK(cluster_.Put(cluster_.Leader(), "k" + std::to_string(i % 100),
-                            std::to_string(i)));
-    }
-  }
-
-  Cluster cluster_;
-};
 
 TEST_F(MembersTest, ALearnerJoinsAndIsPromoted) {
   Fill(20);

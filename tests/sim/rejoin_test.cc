@@ -17,25 +17,8 @@ namespace {
 
 using server::rejoin::Application;
 
-Status RemoveAsOperator(Cluster* cluster, MemberId id) {
-  return cluster->Wait([&](const auto& done) {
-    cluster->Leader()->node()->RemoveMember(
-        id, [done](const auto& members) { done(members.status()); });
-  });
-}
-
-// Flips a bit in each copy of `value`. A second call reverts that.
-void FlipValue(Member& member, const std::string& value) {
-  const std::string path = "data/member/snap/db";
-  const std::string file = ReadFile(member.env(), path, UINT64_MAX).value();
-  for (size_t at = 0;
-       (at = file.find(value.substr(1), at)) != std::string::npos;) {
-    member.env()->FlipBit(path, at++ - 1, 0);
-  }
-}
-
 void DamageWhileRunning(Member& member, const std::string& value) {
-  FlipValue(member, value);
+  FlipValue(&member, value);
   CHECK(!member->store()->Range({.range = {"key", {}}}).ok());
 }
 
@@ -420,7 +403,7 @@ TEST_F(RejoinTest, ClustersOfOneAndTwoKeepTheirDamagedFiles) {
 TEST_F(RejoinTest, ARemovedMemberDoesNotAddItselfFromItsOldDirectory) {
   Found(3);
   Member& member = Follower();
-  ASSERT_TRUE(RemoveAsOperator(cluster_.get(), member.id()).ok());
+  ASSERT_TRUE(cluster_->RemoveMember(member.id()).ok());
   for (const bool damaged : {false, true}) {
     Pass(5);
     if (damaged) Ruin(member);
@@ -454,7 +437,7 @@ TEST_F(RejoinTest, ADamagedMemberVotesAgainIfTheQuorumIsLostAfterItStopped) {
   DamageWhileRunning(damaged, kValue);
   ASSERT_TRUE(Await([&] { return !damaged.up(); }));
   third.Kill();
-  FlipValue(damaged, kValue);  // as damage that a start does not read
+  FlipValue(&damaged, kValue);  // as damage that a start does not read
   Pass(20);
   ASSERT_TRUE(damaged.up());
   EXPECT_EQ(damaged.id(), old);

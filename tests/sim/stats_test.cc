@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "tests/sim/cluster.h"
+#include "tests/sim/members_fixture.h"
 
 // Tests the members' statistics (server/stats/node_stats.h).
 namespace strata::sim {
@@ -14,27 +15,9 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-class StatsTest : public testing::Test {
+class StatsTest : public MembersTest {
  protected:
-  StatsTest() {
-    CHECK_OK(cluster_.StartAll());
-    leader_ = cluster_.WaitForLeader();
-    CHECK(leader_ != nullptr);
-    cluster_.RunFor(seconds(2));  // all have published their names
-  }
-
-  size_t Follower() { return &cluster_.member(0) == leader_ ? 1 : 0; }
-  Status Promote(Member* by, MemberId id) {
-    return cluster_.Wait([&](const std::function<void(Status)>& done) {
-      by->node()->PromoteMember(
-          id, [done](const StatusOr<snapshot::Membership>& m) {
-            done(m.status());
-          });
-    });
-  }
-
-  Cluster cluster_{ClusterOptions{}};
-  Member* leader_ = nullptr;
+  Member* const leader_ = cluster_.Leader();
 };
 
 TEST_F(StatsTest, HeartbeatsThatAreLate) {
@@ -50,19 +33,16 @@ TEST_F(StatsTest, HeartbeatsThatAreLate) {
     ASSERT_EQ(cluster_.Leader(), leader_);
     EXPECT_EQ((*leader_)->stats().late_heartbeats, late) << "one to each other";
   }
-  EXPECT_EQ(cluster_.member(Follower())->stats().late_heartbeats, 0u);
+  EXPECT_EQ((*Follower())->stats().late_heartbeats, 0u);
 }
 
 // It does not matter which member forwarded the request.
 TEST_F(StatsTest, Promotions) {
   using Counts = std::map<std::string, uint64_t>;
-  Member* const other = &cluster_.member(Follower());
-  std::optional<StatusOr<snapshot::MemberRecord>> added;
-  leader_->node()->AddMember(Cluster::UrlsOf(3), /*is_learner=*/true,
-                             [&](auto answer) { added = std::move(answer); });
-  cluster_.RunUntil([&] { return added.has_value(); }, seconds(30));
-  CHECK_OK(*added);
-  const MemberId id = (*added)->id;
+  Member* const other = Follower();
+  const auto added = Add(/*is_learner=*/true, 3);
+  CHECK_OK(added);
+  const MemberId id = added->id;
   EXPECT_FALSE(Promote(other, id).ok()) << "it has not started";
   EXPECT_FALSE(Promote(leader_, leader_->id()).ok()) << "it votes";
   const Counts refused = {
@@ -82,7 +62,7 @@ TEST_F(StatsTest, Promotions) {
 }
 
 TEST_F(StatsTest, WhatNobodyDecides) {
-  const size_t at = Follower();
+  const size_t at = &cluster_.member(0) == leader_ ? 1 : 0;
   Member* const alone = &cluster_.member(at);
   CHECK_OK(cluster_.Put(alone, "a", "b"));
   CHECK_OK(cluster_.Get(alone, "a"));
