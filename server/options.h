@@ -57,7 +57,7 @@ struct CorruptionCheckOptions {
 // How snapshots are sent.
 struct SnapshotSendOptions {
   // Rate limit for the database; 0: none. At the default a gigabyte takes half
-  // a minute, and other users of the processors and disk are hardly delayed.
+  // a minute, and other users of the CPU and disk are hardly delayed.
   uint64_t bytes_per_second = 32 << 20;
   bool compress = true;  // if the receiver supports compression
 };
@@ -100,8 +100,9 @@ struct NodeOptions {
   std::string initial_cluster_token = "etcd-cluster";
   // Set: a new member does not make the cluster above but joins this one.
   std::optional<ExistingCluster> join = std::nullopt;
-  // The member of a cluster that lost its quorum goes on alone: what is not
-  // known to be committed is cut off its log, and the others are removed.
+  // The member of a cluster that lost its quorum continues as a single node:
+  // entries not known to be committed are cut off its log, and the others are
+  // removed.
   bool force_new_cluster = false;
   // With force_new_cluster: the directory is a copy, and the members of the
   // original cluster must not take it for their successor.
@@ -226,11 +227,11 @@ struct NodeDeps {
   // Passed on to StoreOptions, for code that blocks callers while the memtable
   // is full.
   std::function<void(const Status&)> after_flush = nullptr;
-  // The node can not go on (a failed sync): stop the process, exit code 1.
+  // The node cannot continue (a failed sync): stop the process, exit code 1.
   std::function<void(const Status&)> on_fatal;
   // A shared log that orders the changes, in place of raft and the local log.
   Replication* replication = nullptr;
-  // Is told of every entry that is applied.
+  // Is notified of every entry that is applied.
   EntryObserver* observer = nullptr;
   // If set, the node is read-only, and applies the entries of this source.
   EntrySource* source = nullptr;

@@ -14,8 +14,8 @@
 namespace strata::server {
 namespace {
 
-// A new cluster has no version until all members have answered. The leader asks
-// every kFirstPeriod, and after kFirstLooks tries proposes kLeastVersion.
+// A new cluster has no version until all members have responded. The leader
+// polls every kFirstPeriod, and after kFirstLooks tries proposes kLeastVersion.
 constexpr Duration kFirstPeriod = std::chrono::milliseconds(500);
 constexpr int kFirstLooks = 20;
 

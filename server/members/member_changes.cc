@@ -118,7 +118,7 @@ void MemberChanges::ProposeMember(snapshot::MemberRecord record,
 }
 
 // A voter counts for the quorum as soon as it is added. Most are started only
-// after that, so a voter that does not answer is logged and not refused.
+// after that, so a voter that does not respond is logged and not refused.
 void MemberChanges::LookAtNewVoter(const snapshot::MemberRecord& record,
                                    std::function<void()> done) {
   LeaderClient* const client = member_->world.leader_client;

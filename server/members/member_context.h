@@ -44,7 +44,8 @@ struct MemberContext {
   MemberContext(const MemberContext&) = delete;
   MemberContext& operator=(const MemberContext&) = delete;
 
-  // The member cannot go on: logs why, and has the process stopped. Any thread.
+  // The member cannot continue: logs why, and has the process stopped. Any
+  // thread.
   void Fail(const Status& status) const {
     world.logger->Error("cannot continue", {{"error", status}});
     world.on_fatal(status);

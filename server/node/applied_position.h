@@ -34,7 +34,7 @@ class AppliedPosition {
   void MendTablesOrFail() {
     if (!tables_mended_) MendNowOrFail();
   }
-  void TellSnapshotter() {
+  void NotifySnapshotter() {
     if (snapshotter_ != nullptr) snapshotter_->Applied(index_, term_);
   }
 

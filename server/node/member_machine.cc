@@ -142,10 +142,10 @@ void MemberMachine::EndBatch() {
   }
   if (IsHalted()) return;
   applied_.MendTablesOrFail();
-  if (applier_.damage().ok()) applied_.TellSnapshotter();
+  if (applier_.damage().ok()) applied_.NotifySnapshotter();
 }
 
-// Decodes all entries first, to tell the store their keys.
+// Decodes all entries first, to give the store their keys.
 void MemberMachine::ApplyGroup(std::span<const CommittedEntry> entries) {
   std::vector<Decoded> logged(static_cast<size_t>(
       std::ranges::count(entries, nullptr, &CommittedEntry::proposal)));
@@ -361,7 +361,7 @@ void MemberMachine::ApplyConfChange(const raft::Entry& entry,
   }
   applied_.Advance(entry.index, entry.term);
   applied_.MendTablesOrFail();
-  applied_.TellSnapshotter();
+  applied_.NotifySnapshotter();
   if (admitted.ok()) peers_->Apply(change);
   proposals_->replicator()->Reply(change.id,
                                   admitted.ok()

@@ -97,7 +97,7 @@ class MemberMachine final : public ReplicatedMachine {
   // The users and roles were read from the store. No watcher exists yet, so
   // none has to be checked again.
   void AuthRestored() { auth_changes_ = auth_->changes(); }
-  // Tells the observer, if there is one, where the next entries continue.
+  // Reports to the observer, if there is one, where the next entries continue.
   void ResetObserver();
   AppliedPosition* applied() { return &applied_; }
   LeaderDuties* duties() { return &duties_; }

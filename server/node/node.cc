@@ -143,9 +143,9 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(replicators_.Start(&dir));
   member_->space->Start(store_.store.get(), [this] {
     // With others, the log may not yet have the commit index that a snapshot
-    // needs. The replicator then tells the snapshotter later.
+    // needs. The replicator then notifies the snapshotter later.
     if (!proposals_.capabilities().shares_log) {
-      machine_.applied()->TellSnapshotter();
+      machine_.applied()->NotifySnapshotter();
     }
     workers_.TakeSnapshot();
   });

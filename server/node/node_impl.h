@@ -31,24 +31,23 @@
 
 namespace strata::server {
 
-// The Node: owns the parts of a member, opens and stops them, and passes each
-// call on to the part that answers it. The parts do the work and have the
-// state:
+// The Node: owns the parts of a member, opens and stops them, and forwards each
+// call to the part that serves it. The parts do the work and have the state:
 //
-//   proposals           a request on its way into the log
+//   proposals           requests in flight to the log
 //   replicators         chooses, starts and stops the replicator
-//   member_machine      what the log says is applied; for that it has an
+//   member_machine      applies the log, with the help of an
 //                       applied_position, leader_duties, a snapshot_maker and a
 //                       snapshot_installer
-//   lease_requests      what only the leader knows, through leader_questions
-//   auth                users, roles, and who has logged in (server/auth/)
-//   own_requests        what the member asks without a client
-//   workers             what goes on beside the requests
+//   lease_requests      lease queries to the leader, through leader_questions
+//   auth                users, roles, and logins (server/auth/)
+//   own_requests        the member's internal requests
+//   workers             background work
 //   member_store        how the store is opened
-//   server/members/     who is in the cluster, and at which version
+//   server/members/     membership and the cluster version
 //
-// All parts share a MemberContext. What they ask of the log goes through the
-// interface Consensus, for which a test can give them a fake.
+// All parts share a MemberContext. They use the log through the interface
+// Consensus, which a test can replace with a fake.
 class NodeImpl final : public Node {
  public:
   NodeImpl(std::unique_ptr<MemberContext> member, std::unique_ptr<Auth> auth,

@@ -25,7 +25,7 @@ namespace strata::server {
 namespace {
 
 // Extra time that every lease gets when its clock restarts, because its client
-// could not renew it meanwhile. Equals etcd's default election timeout.
+// could not renew it during the outage. Equals etcd's default election timeout.
 constexpr Duration kLeaseExtension = std::chrono::seconds(1);
 // To read this much of the log takes about as long as a checkpoint does.
 constexpr uint64_t kCheckpointBytes = 256 << 10;
@@ -149,7 +149,7 @@ Status Replicators::StartAlone(DataDir* dir) {
   parts_.machine->ResetObserver();
   parts_.workers->Start(dir->snapshot_index, applied);
   if (member_->cluster.snapshots_wanted() > 0) {
-    member_->world.loop->Post([applied] { applied->TellSnapshotter(); });
+    member_->world.loop->Post([applied] { applied->NotifySnapshotter(); });
   }
   parts_.lessor->Promote(parts_.store->leases().List(), kLeaseExtension);
   return Status::Ok();
@@ -276,12 +276,12 @@ void Replicators::Grow(std::function<void(const Status&)> done) {
       [this, done = std::move(done)] { done(GrowNow()); });
 }
 
-// The log of a member that is alone is a raft log, and raft goes on where it
-// ends. Nobody else has a vote yet, so this member leads as soon as its own
+// The log of a single-node cluster is a raft log, and raft continues where it
+// ends. No other member has a vote yet, so this member leads as soon as its own
 // vote is on the disk.
 Status Replicators::GrowNow() {
   if (raft_ != nullptr) return Status::Ok();
-  if (stays_alone_) return errors::Stopped();
+  if (growth_refused_) return errors::Stopped();
   RETURN_IF_ERROR(CheckBackend(member_->options));
   RETURN_IF_ERROR(
       local_->HandOver([this](std::unique_ptr<Wal> wal, LogPosition at) {
@@ -309,7 +309,7 @@ Status Replicators::GrowNow() {
 
 void Replicators::Stop() {
   if (member_->world.transport != nullptr) {
-    RunAndWait(member_->world.loop, [this] { stays_alone_ = true; });
+    RunAndWait(member_->world.loop, [this] { growth_refused_ = true; });
   }
   if (raft_ != nullptr) {
     HandOver();
@@ -349,7 +349,7 @@ void Replicators::Checkpoint() {
   }
   // Damage may have kept the last entries from being applied.
   if (parts_.store->flushed() != local_->GetStatus().last_index) return;
-  parts_.machine->applied()->TellSnapshotter();
+  parts_.machine->applied()->NotifySnapshotter();
   parts_.workers->TakeLastSnapshot(checkpoint_prepared_ ? nullptr : wal_);
 }
 

@@ -93,8 +93,8 @@ class Replicators {
   MemberContext* const member_;
   const Parts parts_;
 
-  bool stays_alone_ = false;  // bound to the member's loop
-  Wal* wal_ = nullptr;        // the log that local_ began with
+  bool growth_refused_ = false;  // bound to the member's loop
+  Wal* wal_ = nullptr;           // the log that local_ began with
   bool checkpoint_prepared_ = false;
   bool checkpoint_overdue_ = false;  // the open had to read a long log
   // After a switch to raft both are set, and local_ forwards to raft_.

@@ -87,7 +87,7 @@ Status ApplyQueue::ApplyConfChange(const raft::Entry& entry) {
   return Status::Ok();
 }
 
-// The loop goes on meanwhile: this member votes and answers heartbeats.
+// The loop keeps running: this member votes and responds to heartbeats.
 void ApplyQueue::Install(const raft::Snapshot& snapshot) {
   installing_ = true;
   world_.counters->installing = true;

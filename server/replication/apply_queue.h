@@ -18,16 +18,16 @@
 namespace strata::server {
 
 // Queues committed entries and other members' snapshots, in log order, until
-// the state machine takes them. Applies them, tells raft, and matches entries
-// with the proposals that they come from.
+// the state machine takes them. Applies them, notifies raft, and matches
+// entries with the proposals that they come from.
 //
-// Entries wait while the machine has no room, and while a snapshot before them
-// is being installed. A snapshot waits until it is recorded in the log.
+// Entries wait while the machine has no capacity, and while a snapshot before
+// them is being installed. A snapshot waits until it is recorded in the log.
 //
 // Used by RaftShell, on the node's loop only.
 class ApplyQueue {
  public:
-  // What the queue drives and looks at; all of it outlives the queue.
+  // The queue's dependencies, which all outlive the queue.
   struct World {
     raft::Raft* raft = nullptr;
     ReplicatedMachine* machine = nullptr;
@@ -37,7 +37,7 @@ class ApplyQueue {
   struct Events {
     // A snapshot has been installed: the entries after it may be applied.
     std::function<void()> installed;
-    // The member can go no further. The queue is not used any more.
+    // The member has failed permanently. The queue is not used any more.
     std::function<void(const Status&)> failed;
   };
 
@@ -47,7 +47,7 @@ class ApplyQueue {
   LogIndex applied() const { return applied_; }
   // The state is being replaced by that of a snapshot.
   bool installing() const { return installing_; }
-  // Whether newly committed entries can be applied at once.
+  // Whether newly committed entries can be applied immediately.
   bool IsOpen() const { return queue_.empty() && world_.machine->HasRoom(); }
 
   void Add(std::vector<raft::Entry> entries);
@@ -83,7 +83,7 @@ class ApplyQueue {
   raft::OutputSequence persisted_;
   LogIndex applied_;
   // Entries that the machine gets together, and the proposals that some of them
-  // come from. Empty between calls; their memory is used again.
+  // come from. Empty between calls; their memory is reused.
   std::vector<CommittedEntry> batch_;
   std::vector<std::unique_ptr<Proposal>> batch_proposals_;
 };

@@ -15,16 +15,16 @@
 namespace strata::server {
 
 // Where etcd keeps the database that came with a snapshot until the `.snap`
-// file of the same index is there too: member/snap/%016x.snap.db.
+// file of the same index exists too: member/snap/%016x.snap.db.
 std::string IncomingDatabasePath(const std::string& snap_directory,
                                  LogIndex index);
 
 // Receives the database of the snapshot at `index` into `snap_directory`.
-// `finished` is called by Finish() once the file has its name, durably. A file
-// that is not finished has a name that nobody reads, and is removed. The
-// current and the previous leader may both be sending, so `number` must be
-// unique per call. Finish() records the time taken, measured by `clock`.
-// `disk_full`, which may be null, is called if the database does not fit.
+// `finished` is called by Finish() once the file has its name, durably. An
+// unfinished file has a temporary name, and is removed. The current and the
+// previous leader may both be sending, so `number` must be unique per call.
+// Finish() records the time taken, measured by `clock`. `disk_full`, which may
+// be null, is called if the database does not fit.
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,

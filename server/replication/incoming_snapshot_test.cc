@@ -72,7 +72,7 @@ TEST_F(IncomingSnapshotTest, CountsWhatIsWhole) {
   EXPECT_EQ(counters_.received_sync.Read().counts[0], 1u);
 }
 
-// A leader that has been deposed goes on sending, and the next one begins.
+// A deposed leader keeps sending, and the next one begins.
 TEST_F(IncomingSnapshotTest, TwoOfOneEntryDoNotMix) {
   auto first = Begin(1);
   ASSERT_TRUE(first->Write("first ").ok());
@@ -87,7 +87,7 @@ TEST_F(IncomingSnapshotTest, TwoOfOneEntryDoNotMix) {
   EXPECT_EQ(Content(), "second too");
 }
 
-// Its connection broke without anybody noticing, and it was begun anew.
+// Its connection broke unnoticed, and the transfer was restarted.
 TEST_F(IncomingSnapshotTest, TheEndOfOneLeavesTheOther) {
   auto first = Begin(1);
   auto second = Begin(2);

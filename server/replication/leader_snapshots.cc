@@ -22,9 +22,9 @@ void LeaderSnapshots::Postpone(MemberId to) {
   offers_.Failed(to, world_.loop->Now());
 }
 
-// Only so many bytes of what follows a snapshot fit in memory. Half of them may
-// come during the transfer, and the rest while the member installs it. If the
-// last snapshot came too late all the same, this one is due at once.
+// The entries that follow a snapshot must fit in a memory limit. Half of them
+// may arrive during the transfer, and the rest while the member installs it. If
+// the last snapshot still arrived too late, this one is due immediately.
 std::function<double()> LeaderSnapshots::Due(MemberId to) const {
   if (holds_.WasSent(to)) return [] { return 1.0; };
   return [logged = logged_bytes_, before = logged_bytes_->load(),

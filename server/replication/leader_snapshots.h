@@ -18,10 +18,10 @@
 namespace strata::server {
 
 // The snapshots that a leader sends to members for whom its log does not go
-// back far enough. Has each one made and sent, tells raft how it went, and says
-// how much of the log must stay for the receivers. Raft offers the next
-// snapshot as soon as it hears that one has failed, so it hears of that only
-// after a pause.
+// back far enough. Has each one created and sent, reports the outcome to raft,
+// and determines how much of the log the receivers need. Raft offers the next
+// snapshot as soon as one has failed, so a failure is reported only after a
+// pause.
 //
 // A snapshot's outcome matters only in the term in which it was begun.
 //
@@ -42,11 +42,12 @@ class LeaderSnapshots {
   void Send(raft::Message message);
   // No snapshot can be made for `to` at present; raft will offer another one.
   void Postpone(MemberId to);
-  // Tells raft of the failures whose pause is over. Does nothing at a follower.
+  // Reports to raft the failures whose pause is over. A no-op on a follower.
   void ReportFailures();
   // Renews the holds of members that are catching up: see LogHolds::Matched.
   void FollowProgress(LogIndex needed);
-  // The log has grown by so much, which hastens the snapshots on their way.
+  // The log has grown by this many bytes, which speeds up the snapshots in
+  // flight.
   void Logged(uint64_t bytes) {
     logged_bytes_->fetch_add(bytes, std::memory_order_relaxed);
   }

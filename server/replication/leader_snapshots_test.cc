@@ -37,7 +37,7 @@ class LeaderSnapshotsTest : public testing::Test {
                      .term = term,
                      .snapshot = raft::Snapshot{.metadata = {.index = index}}});
   }
-  // How it went, as the transport tells it.
+  // The outcome, as the transport reports it.
   void End(bool ok) {
     transport_.snapshots.back().done(ok);
     Drain();

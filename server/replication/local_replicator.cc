@@ -249,8 +249,8 @@ void LocalReplicator::ReadIndex(std::function<void(const Status&)> done) {
   if (Replicator* const next = successor()) {
     return next->ReadIndex(std::move(done));
   }
-  // An answer is given only after the change is applied, so the store already
-  // shows all that anyone was told of.
+  // A reply is sent only after the change is applied, so the store already has
+  // every acknowledged change.
   done(Status::Ok());
 }
 

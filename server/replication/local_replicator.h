@@ -32,9 +32,9 @@ struct LogPosition {
 //
 // The cluster of one may become one of several while it runs: HandOver.
 //
-// All proposals that wait are logged with one write and one fdatasync, applied
-// and answered, on `loop`; while that goes on the next batch gathers. The sync
-// is left out if no proposal of the batch needs it (Proposal::sync).
+// All waiting proposals are logged with one write and one fdatasync, applied
+// and replied to, on `loop`, while the next batch accumulates. The sync is left
+// out if no proposal of the batch needs it (Proposal::sync).
 class LocalReplicator : public Replicator {
  public:
   // `loop`, `logger`, `state_machine` and `counters` outlive the replicator.
@@ -65,10 +65,9 @@ class LocalReplicator : public Replicator {
   using Successor =
       std::function<Replicator*(std::unique_ptr<Wal> wal, LogPosition at)>;
   // Gives the log to the replicator that `make` creates, which must outlive
-  // this one. The successor gets the queued proposals, and the later calls of
-  // those who still hold this replicator.
-  // Bound to the loop. Returns an error and changes nothing if the log has
-  // failed or this replicator is stopped.
+  // this one. The successor gets the queued proposals, and all later calls to
+  // this replicator. Bound to the loop. Returns an error and changes nothing if
+  // the log has failed or this replicator is stopped.
   Status HandOver(const Successor& make);
 
  private:
@@ -83,7 +82,7 @@ class LocalReplicator : public Replicator {
   Status RecordSnapshot(const WalSnapshot& snapshot, LogIndex release);
   Status Admit(const Proposal& proposal) const REQUIRES(mutex_);
   void Drain();
-  // Logs, syncs, applies and answers; or answers with what went wrong.
+  // Logs, syncs, applies and replies; or replies with the error.
   void Commit(Batch batch);
   Status WriteLog(Batch batch);
   bool NeedsSync(std::optional<bool> sync) const {

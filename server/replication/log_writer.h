@@ -41,9 +41,9 @@ struct LogBatch {
 };
 
 // Makes raft's outputs durable, on a loop of its own, so that no tick and no
-// heartbeat ever waits for the disk. While one write and sync is under way the
-// next outputs gather: they share the next sync. A commit index alone does not
-// wake the loop: it goes with the next write.
+// heartbeat ever waits for the disk. While one write and sync is in progress,
+// the next outputs accumulate and share the next sync. A commit index alone
+// does not wake the loop: it goes with the next write.
 //
 // A full disk is not fatal: the write is retried until it fits, and Waiting()
 // shows the delay. Any other failure is fatal.
@@ -76,9 +76,8 @@ class LogWriter {
 
   // Called on the node's loop.
   void Write(LogBatch batch);
-  // Records that a `.snap` file covers the log, once all that was given before
-  // is durable, and lets go of old segments. `done` is called on the node's
-  // loop.
+  // Records that a `.snap` file covers the log, once all earlier batches are
+  // durable, and releases old segments. `done` is called on the node's loop.
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                      uint64_t keep, std::function<void(Status)> done);
   // How long the oldest batch that is not yet durable has waited.

@@ -85,7 +85,7 @@ class LogWriterTest : public ::testing::Test {
   Status failed_;
 };
 
-// All that gathered meanwhile is written in its order, each with its own term.
+// The batches that accumulated are written in order, each with its own term.
 TEST_F(LogWriterTest, AFullDiskIsTriedAgainUntilThereIsRoom) {
   Write(1000, Term(1));
   world_.RunFor(std::chrono::milliseconds(1));

@@ -165,7 +165,7 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> RaftReceiver::ReceiveSnapshot(
       world_.space != nullptr ? world_.space->shared_from_this() : nullptr;
   return ReceiveDatabase(
       world_.env, world_.loop, world_.counters, options_->snap_directory, index,
-      ++snapshots_come_,
+      ++snapshots_received_,
       [this, message = std::move(message)] { Receive(message); },
       [space] {
         if (space == nullptr) return;

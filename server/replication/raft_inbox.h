@@ -149,7 +149,7 @@ class RaftReceiver final : public Receiver {
   ReplicatedMachine* const machine_;
   RaftInbox* const inbox_;
   // Each snapshot's file has a name of its own.
-  std::atomic<uint64_t> snapshots_come_{0};
+  std::atomic<uint64_t> snapshots_received_{0};
 };
 
 }  // namespace strata::server

@@ -64,7 +64,7 @@ void RaftLog::Bound(LogIndex applied, LogIndex held) {
   if (spilled()) spill_->ReleaseTo(held);
   while (bytes_ > max_bytes_ && !entries_.empty() &&
          entries_.front().index <= applied) {
-    // Once a held entry is lost, the later ones are of no use.
+    // Once a held entry is lost, the later ones are unusable.
     if (spilled() || (spill_ != nullptr && before_ == held)) {
       spill_->Add(entries_.front(), before_term_);
     }

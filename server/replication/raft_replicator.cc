@@ -56,7 +56,7 @@ void RaftReplicator::Start() {
   listening_ = true;
   world_.transport->Start(&receiver_);
   if (members().voters.incoming.size() == 1 && raft().Promotable()) {
-    shell_.raft()->Campaign();  // there is nobody to wait for
+    shell_.raft()->Campaign();  // no other voter to wait for
   }
   shell_.HandleOutputs();
   if (options_.election_tick_advance) {
@@ -112,7 +112,7 @@ void RaftReplicator::Stop() {
 
 // --- on the loop ---
 
-// Handles work that arrives meanwhile at once: the disk and the peers often
+// Also handles work that arrives while it runs: the disk and the peers often
 // respond back to back, and the second response would otherwise wake a thread.
 void RaftReplicator::Drain() {
   for (int round = 0; round < kMaxRounds; ++round) {
@@ -349,7 +349,7 @@ Time RaftReplicator::Deadline() const {
   return world_.loop->Now() + kPatience + 2 * options_.election_timeout;
 }
 
-// As in etcd, the error tells whether a leader was lost while the request
+// As in etcd, the error shows whether a leader was lost while the request
 // waited.
 Status RaftReplicator::TimeoutError() const {
   if (world_.space != nullptr && !world_.space->gate()->Check().ok()) {

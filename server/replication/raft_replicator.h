@@ -25,17 +25,16 @@ namespace strata::server {
 
 // One member of several: an entry is decided when a quorum has it on disk.
 //
-// This class tells raft what happens: what clients and other members want
-// (raft_inbox.h), and that time passes. RaftShell carries out raft's outputs.
-// Both work on the node's loop.
+// This class gives raft its inputs: the requests of clients and other members
+// (raft_inbox.h), and ticks. RaftShell carries out raft's outputs. Both work on
+// the node's loop.
 //
 // A proposal waits until it is applied here, wherever it was logged: entries
-// and proposals are matched by the request's id. One whose fate is not known in
-// time is answered "request timed out": it may still be applied.
+// and proposals are matched by the request's id. One whose outcome is not known
+// in time fails with "request timed out", but may still be applied.
 //
-// A leader whose disk does not answer for half an election timeout hands over.
-// While the state machine has no room nothing is applied, and so nothing
-// acknowledged.
+// A leader whose disk stalls for half an election timeout transfers leadership.
+// While the state machine has no capacity, nothing is applied or acknowledged.
 //
 // Must be stopped, or its loops have ended, before it is destroyed.
 class RaftReplicator final : public Replicator {
@@ -60,7 +59,7 @@ class RaftReplicator final : public Replicator {
   void ReadIndex(std::function<void(const Status&)> done) override;
   void SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                      std::function<void(const Status&)> done) override;
-  // All that is acknowledged is on a quorum's disks, and here.
+  // Every acknowledged change is on a quorum's disks, and on the local one.
   Status SyncLog() override { return Status::Ok(); }
   ReplicatorStatus GetStatus() const override { return shell_.status(); }
   void Stop() override;

@@ -198,7 +198,7 @@ TEST_F(BatchingTest, ReadsWaitTwoTicksAtMostForALostRound) {
   EXPECT_EQ(Rounds(), 2U);
 }
 
-// What gathers does not wait for one that answers no more.
+// A batch does not wait for a member that has stopped responding.
 TEST_F(RaftReplicatorTest, GatheringEndsAfterTwoTicks) {
   const uint64_t first = ProposeFirst();
   const uint64_t second = Propose();
@@ -343,7 +343,7 @@ TEST_F(RaftReplicatorTest, WhatGatheredOutlivesTheReign) {
   ids.push_back(of_another);
   EXPECT_EQ(forwarded, ids);
   ids.pop_back();
-  // Nobody hears of them: each is told so, once.
+  // No other member receives them, and each fails exactly once.
   transport_.sent.clear();
   world_.RunFor(10s);
   for (const uint64_t id : ids) {
@@ -352,7 +352,7 @@ TEST_F(RaftReplicatorTest, WhatGatheredOutlivesTheReign) {
   }
 }
 
-// A leader that hands over takes none, and nobody would send it again.
+// A leader that transfers leadership accepts none, and none would be resent.
 TEST_F(RaftReplicatorTest, WhatFollowersSendOnOutlivesAHandOver) {
   const auto forwarded = [this] {
     return std::ranges::count_if(transport_.sent, [](const Message& message) {
@@ -409,7 +409,7 @@ TEST_F(RaftReplicatorTest, ReadsThatWaitAreBounded) {
   EXPECT_EQ(
       std::exchange(answers, {}),
       (Answers{{"etcdserver: request timed out", limits::kMaxPendingReads}}));
-  // There is room again, and only the living are answered.
+  // There is capacity again, and only unexpired reads complete.
   read(10);
   Settle();
   machine_.has_room = true;
@@ -436,7 +436,7 @@ TEST_F(RaftReplicatorTest, OtherWorkGoesOnWhileAMemberCatchesUp) {
       << "the rest waits for no answer";
 }
 
-// It does not pile up what it cannot apply, and goes on when it can.
+// It does not pile up what it cannot apply, and resumes when it can.
 TEST_F(RaftReplicatorTest, AFollowerWhoseStateIsStuckTakesNoMoreOfTheLog) {
   const Term term = replicator_->GetStatus().term + 1;
   const auto append = [&] {

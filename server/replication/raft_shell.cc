@@ -191,7 +191,7 @@ void RaftShell::HandleOutputs() {
     HandleOutput(&output_);
     if (failed_) break;
     if (output_.more_appends) {
-      inbox_->Run([] {});  // brings us here again, with what has come meanwhile
+      inbox_->Run([] {});  // calls this again, with the new inputs
       break;
     }
   }

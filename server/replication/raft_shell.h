@@ -30,10 +30,10 @@
 
 namespace strata::server {
 
-// Does what one raft::Raft says, by the rules of docs/raft.md ("How the shell
-// drives it"): sends its messages, writes its log, applies what it has decided
-// and answers the waiting requests. RaftReplicator tells raft what happens;
-// after each such call HandleOutputs() must follow before the loop goes on.
+// Carries out the outputs of one raft::Raft, by the rules of docs/raft.md ("How
+// the shell drives it"): sends its messages, writes its log, applies committed
+// entries and replies to the waiting requests. RaftReplicator gives raft its
+// inputs; HandleOutputs() must follow each of them before the loop continues.
 //
 // Bound to the node's loop; only status() may be called on any thread. The log
 // is written on a loop of its own (log_writer.h), so that neither ticks nor
@@ -45,8 +45,8 @@ class RaftShell {
   // re-entered from them.
   struct Events {
     std::function<void(const raft::SoftState& now)> leader_changed;
-    // The member can go no further, and the machine knows it. All proposals
-    // that waited here have been given up.
+    // The member has failed permanently, and the machine has been notified. All
+    // proposals that waited here have been given up.
     std::function<void()> failed;
   };
 
@@ -82,8 +82,8 @@ class RaftShell {
   void StepForwarded(std::vector<raft::Message> proposals);
   // To be called when messages have been handled: a quorum may have the log.
   void NoteQuorum();
-  // Takes raft's outputs and does what they say, until there is no more, or
-  // a member that is behind has had its piece: the rest then follows by itself.
+  // Carries out raft's outputs until none is left, or until a lagging member
+  // has had its share. The rest then follows without another call.
   void HandleOutputs();
   // Runs deferred work that is now due. To be called at every tick.
   void OnTick();
@@ -135,7 +135,7 @@ class RaftShell {
   LogSpill spill_;
   RaftLog log_;
   raft::Raft raft_;
-  raft::Output output_;  // its memory is used again
+  raft::Output output_;  // its memory is reused
   WaitingProposals proposals_;
   WaitingReads reads_;
   HeartbeatKeeper keeper_;

@@ -50,7 +50,7 @@ TEST_F(RaftReplicatorTest, ASnapshotThatWasTakenEndsThePauses) {
   EXPECT_GE(OffersBySecond(1)[0], 2u);
 }
 
-// A large one takes long, and the log goes on.
+// A large one takes long, and the log keeps growing.
 TEST_F(RaftReplicatorTest, WhatFollowsASnapshotIsKeptForIt) {
   for (const bool in_time : {true, false}) {
     FallBehind();
@@ -140,7 +140,7 @@ TEST_F(RaftReplicatorTest, AMemberThatFollowsAgainHasNoPauses) {
   EXPECT_GE(OffersBySecond(1)[0], 2u);
 }
 
-// Of another reign: whoever leads now has its own.
+// It belongs to an earlier term; the current leader sends its own.
 TEST_F(RaftReplicatorTest, AnOldOffersEndIsNoNews) {
   FallBehind();
   const OutgoingSnapshot offer = NextOffer();

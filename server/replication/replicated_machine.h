@@ -32,7 +32,7 @@ class ReplicatedMachine : public StateMachine {
   virtual bool IsHalted() const { return false; }
   // Whether this member, or another, is known to have a damaged database.
   virtual bool IsDamaged(MemberId /*member*/) const { return false; }
-  // An entry to propose now, which tells the others of this member's damage.
+  // An entry to propose now, which notifies the others of this member's damage.
   virtual std::optional<std::string> TakeDamageNotice() { return std::nullopt; }
   // Describes the state applied so far.
   virtual raft::SnapshotMetadata Applied() const = 0;

@@ -30,7 +30,7 @@ namespace strata::server {
 // The largest request that fits into an entry.
 inline constexpr uint64_t kMaxProposalBytes = uint64_t{512} << 20;
 
-// A change on its way through the log. Made by the proposer, owned by the
+// A change in flight through the log. Created by the proposer, owned by the
 // replicator until `reply` has been called, exactly once.
 struct Proposal {
   // What is logged and applied. Borrowed: stays valid until `reply` has
@@ -39,7 +39,7 @@ struct Proposal {
   // The encoded size of `request`. The request caches the sizes of its parts,
   // so it must not change after ByteSizeLong().
   uint64_t bytes = 0;
-  // Instead of a request: a change of the cluster's members.
+  // Instead of a request: a membership change.
   std::optional<raft::ConfChange> conf_change = std::nullopt;
   // If nonzero, the proposal is refused unless this member leads in this term.
   // If 0, any leader may log it.
@@ -80,8 +80,8 @@ class StateMachine {
   virtual ~StateMachine() = default;
   // Applies in order and replies to proposals; called with whole batches.
   virtual void Apply(std::span<const CommittedEntry> entries) = 0;
-  // The replicator can go no further (a failed sync): nothing proposed from now
-  // on will be decided, and the process should stop.
+  // The replicator has failed permanently (a failed sync): nothing proposed
+  // from now on will be decided, and the process should stop.
   virtual void Fail(const Status& status) = 0;
 };
 
@@ -90,7 +90,7 @@ struct ReplicatorStatus {
   MemberId leader;
   LogIndex last_index;  // in the log
   LogIndex committed;
-  uint64_t pending = 0;  // proposals taken on and not answered
+  uint64_t pending = 0;  // accepted proposals without a reply
   Term last_term = {};   // of the last entry; set only while there is no leader
   Status trouble = {};   // why there is no leader, if that is known
 };
@@ -136,7 +136,8 @@ class Replicator {
   virtual void Propose(std::unique_ptr<Proposal> proposal) = 0;
 
   // Calls `done` once reads of the store see every change that was acknowledged
-  // to anybody before this call. Any thread; may call back before it returns.
+  // to any client before this call. Any thread; may call back before it
+  // returns.
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
   // Records that a raft snapshot file covers the log up to `snapshot.index`,

@@ -13,12 +13,12 @@
 
 namespace strata::server {
 
-// The fourth seam: what carries messages to the other members. It may lose,
-// delay, reorder and repeat them; raft expects no more of it. But a proposal
-// (kPropose) is not repeated: it would be made twice. Over HTTP in
-// rpc/peer/, a fake network in the simulator.
+// Carries messages to the other members. It may lose, delay, reorder and repeat
+// them; raft expects no more of it. But a proposal (kPropose) is not repeated:
+// it would be applied twice. Over HTTP in rpc/peer/, a fake network in the
+// simulator.
 
-// A snapshot on its way out: a message of kind kSnapshot and the database that
+// An outgoing snapshot: a message of kind kSnapshot and the database that
 // belongs to it.
 struct OutgoingSnapshot {
   using Sink = std::function<Status(std::string_view bytes)>;

@@ -17,30 +17,30 @@
 
 namespace strata::server {
 
-// The proposals that a raft member has accepted and not yet answered. Each is
+// The proposals that a raft member has accepted and not yet replied to. Each is
 // known by the id of its request. The log's entry carries that id too, so the
 // proposal is found whichever member logged the entry.
 //
-// A proposal is answered exactly once: by Reply, when its entry is applied; by
-// GiveUp or Expire, when nobody knows whether it ever will be; or by the caller
-// of TakeOwn. A reply may propose again: such a proposal comes through the
-// inbox, so it is never added before the reply has returned.
+// A proposal gets exactly one reply: by Reply, when its entry is applied; by
+// GiveUp or Expire, when its outcome is unknown; or by the caller of TakeOwn. A
+// reply may propose again: such a proposal comes through the inbox, so it is
+// never added before the reply has returned.
 //
 // Used by RaftReplicator, on the node's loop only.
 class WaitingProposals {
  public:
-  // `in_flight` counts the proposals that the member has taken on, those that
-  // have not reached this object included; each answer lowers it. All three
-  // outlive this object.
+  // `in_flight` counts the proposals that the member has accepted, including
+  // those that have not reached this object; each reply decrements it. All
+  // three outlive this object.
   WaitingProposals(const Loop* loop, std::atomic<uint64_t>* in_flight,
                    NodeCounters* counters)
       : loop_(loop), in_flight_(in_flight), counters_(counters) {}
 
-  // Keeps the proposal until it is answered, and returns its id. Expire answers
-  // it once `deadline` has passed. REQUIRES: deadlines never go back, and no
-  // other proposal that waits has the same id.
+  // Keeps the proposal until its reply, and returns its id. Expire fails it
+  // once `deadline` has passed. REQUIRES: deadlines never go back, and no other
+  // proposal that waits has the same id.
   uint64_t Add(std::unique_ptr<Proposal> proposal, Time deadline);
-  // Answers a proposal that was not added.
+  // Replies to a proposal that was not added.
   void Refuse(std::unique_ptr<Proposal> proposal, const Status& why);
   // Null if the proposal has been answered.
   const Proposal* Find(uint64_t id) const;
@@ -49,7 +49,7 @@ class WaitingProposals {
   void Park(uint64_t id) { parked_.push_back(id); }
   bool has_parked() const { return !parked_.empty(); }
   // The parked ids, in the order in which they were parked. Some of them may
-  // have been answered meanwhile.
+  // already have had their reply.
   std::deque<uint64_t> TakeParked() { return std::exchange(parked_, {}); }
   // The ids that are not parked, in ascending order.
   std::vector<uint64_t> Submitted() const;
@@ -59,7 +59,7 @@ class WaitingProposals {
   void Logged(uint64_t id, LogIndex index, Term term);
   // The proposal that `entry` comes from, if this member logged it: the entry
   // then need not be decoded. The caller replies to the proposal and calls
-  // Answered. Null for other entries and for changes of members. If another
+  // Answered. Null for other entries and for membership changes. If another
   // leader's entry has taken the proposal's place, the proposal is given up.
   // REQUIRES: the entries come in log order.
   std::unique_ptr<Proposal> TakeOwn(const raft::Entry& entry);
@@ -68,9 +68,9 @@ class WaitingProposals {
 
   // The following do nothing for an id that does not wait here.
 
-  // Answers with the state machine's result for the applied entry.
+  // Replies with the state machine's result for the applied entry.
   void Reply(uint64_t id, StatusOr<ApplyResult> result, Time now);
-  // Answers a proposal whose fate is not known, or which will not be logged.
+  // Fails a proposal whose outcome is unknown, or which will not be logged.
   void GiveUp(uint64_t id, const Status& why);
   void GiveUpAll(const Status& why);
   // Gives up every proposal whose deadline has passed.

@@ -30,17 +30,17 @@ class WaitingReads {
   // Whether limits::kMaxPendingReads wait. Raft has a bound too, but counts
   // only the reads that it has not answered.
   bool full() const;
-  // Answers a read for which there is no room.
+  // Fails a read because too many are waiting.
   void Refuse(const Done& done);
   // REQUIRES: raft has been asked for `id`, which came from the last NextId,
   // and deadlines never go back.
   void Add(raft::ReadId id, Done done, Time deadline);
 
-  // Raft's answer: the read is safe once `index` is applied.
+  // Raft's response: the read is safe once `index` is applied.
   void SafeFrom(LogIndex index, raft::ReadId id) { safe_.emplace(index, id); }
-  // Raft's other answer: no leader has confirmed the read in time.
+  // Raft's other response: no leader has confirmed the read in time.
   void Lost(raft::ReadId id);
-  // Answers the reads that are safe now that `applied` is applied.
+  // Completes the reads that are safe now that `applied` is applied.
   void AnswerUpTo(LogIndex applied);
   // Ends the wait of every read whose deadline has passed.
   void Expire(Time now);

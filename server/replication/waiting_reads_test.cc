@@ -86,7 +86,7 @@ TEST_F(WaitingReadsTest, TheyAreBounded) {
   EXPECT_EQ(counters_.reads_refused, 1U);
 }
 
-// Whoever is answered may read again: the read is not there any more.
+// A callback may read again, because its read has been removed by then.
 TEST_F(WaitingReadsTest, AnAnswerMayBringTheNextRead) {
   const raft::ReadId a = reads_.NextId();
   reads_.Add(

@@ -11,7 +11,7 @@
 namespace strata::server {
 
 // Tracks a leadership transfer that a client requested, until it completes or
-// times out. At most one is under way. This class only waits: the caller asks
+// times out. At most one is in progress. This class only waits: the caller asks
 // raft for the transfer.
 //
 // Used by RaftReplicator, on the node's loop only.
@@ -22,7 +22,8 @@ class LeaderTransfer {
   bool pending() const { return pending_.has_value(); }
   // `done` is called once, by Check or GiveUp. REQUIRES: !pending()
   void Begin(MemberId to, Time deadline, Done done);
-  // Answers if `leader` is the requested member, or if the deadline has passed.
+  // Calls `done` if `leader` is the requested member, or if the deadline has
+  // passed.
   void Check(MemberId leader, Time now);
   void GiveUp(const Status& why);
 

@@ -23,7 +23,7 @@ class LogHolds {
   // A slow disk's speed, at which a member reads a snapshot to install it.
   static constexpr uint64_t kInstalledBytesPerSecond = 20 << 20;
 
-  // A snapshot up to `index`, of so many bytes, is on its way.
+  // A snapshot up to `index`, of this many bytes, is in flight.
   void Sending(MemberId to, LogIndex index, uint64_t bytes = 0);
   void Sent(MemberId to, Time now);
   // The member has the log up to `match`. If that is progress, and short of

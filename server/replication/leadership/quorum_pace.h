@@ -10,8 +10,8 @@
 namespace strata::server {
 
 // Tracks how long a quorum lags behind the leader's own disk. If the quorum was
-// quick last time, it is worth waiting for: the proposals that come meanwhile
-// share one append and one sync.
+// quick last time, it is worth waiting for: the proposals that arrive during
+// the wait share one append and one sync.
 //
 // Bound to the node's loop, whose clock it reads only when it must.
 class QuorumPace {

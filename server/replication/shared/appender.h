@@ -18,7 +18,7 @@
 namespace strata::server {
 
 // Appends this instance's entries, and keeps their proposals until they are
-// applied. One call of Append is in flight; entries that arrive meanwhile form
+// applied. One call of Append is in flight; entries that arrive during it form
 // the next. No entry is ever sent twice. Bound to the loop, except where noted.
 class Appender {
  public:

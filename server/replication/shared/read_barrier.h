@@ -23,7 +23,7 @@ class ReadBarrier {
 
   // Replicator::ReadIndex. Any thread.
   void Add(const Done& done);
-  // Answers the reads whose index is applied.
+  // Completes the reads whose index is applied.
   void Answer();
   // Whether a read waits for entries to be applied.
   bool is_behind() const { return !confirmed_.empty(); }

@@ -179,7 +179,7 @@ void SharedLeases::ExpireDueAt(Time time) {
     proposal->bytes = request->ByteSizeLong();
     proposal->proposed = context_->loop->Now();
     // The reply holds the request, which must live until then. No probe is sent
-    // meanwhile, so the expiry must notice a stalled log itself.
+    // during the wait, so the expiry must notice a stalled log itself.
     proposal->reply = [this, request, sent = proposal->proposed](
                           const StatusOr<ApplyResult>&) {
       --in_flight_;
