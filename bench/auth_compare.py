@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """What authentication costs: stratad and Debian's etcd in turn, with auth off and on.
 
-  bazel build -c opt //cmd:stratad //bench:server_bench
+  bazel build -c opt //cmd:stratad //bench:stratabench
   bench/auth_compare.py            # --rounds 3 --seconds 2
 
-Prints the server's processor time of a put and a get by a user with ten roles, how many
-logins a second there are (all of one user, and each of another), and the slowest gets
-beside them. Of the rounds the median is taken.
+Prints the server's CPU time for a put and a get by a user with ten roles, the logins
+per second (of one user, and of eight), and the p99 of gets during those logins. Each
+result is the median of the rounds.
 """
 import argparse
 import concurrent.futures
@@ -16,7 +16,6 @@ import json
 import pathlib
 import shutil
 import statistics
-import subprocess
 import sys
 import tempfile
 import threading
@@ -27,6 +26,8 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOP / "bench"), str(TOP / "tests/harness")]
 shared: Any = importlib.import_module("server_process")
 tables: Any = importlib.import_module("tables")
+put_load: Any = importlib.import_module("put_load")
+server_tables: Any = importlib.import_module("server_tables")
 gateway: Any = importlib.import_module("gateway")
 
 USERS = 20
@@ -34,8 +35,8 @@ ROLES = 10
 PASSWORD = "secret"
 
 
-def set_up(address: str) -> str:
-    """Root, and users of ten roles each; the token of the first one."""
+def set_up(address: str) -> None:
+    """Adds root and users with ten roles each, and enables authentication."""
     client = gateway.Gateway(int(address.rsplit(":", 1)[1]))
     client.must("/v3/auth/role/add", {"name": "root"})
     names = ["root"] + [f"user{number}" for number in range(USERS)]
@@ -52,19 +53,18 @@ def set_up(address: str) -> str:
         for name in names[1:]:
             client.must("/v3/auth/user/grant", {"user": name, "role": f"role{number}"})
     client.must("/v3/auth/enable", {})
-    return str(client.must("/v3/auth/authenticate", {"name": names[1], "password": PASSWORD})["token"])
 
 
-def log_in(port: int, users: int, seconds: float) -> int:
-    """How many logins eight clients get through."""
+def log_in(port: int, users: int, stop: threading.Event) -> float:
+    """Returns the logins per second of eight clients."""
     count = 0
     lock = threading.Lock()
-    end = time.monotonic() + seconds
+    began = time.monotonic()
 
     def client(number: int) -> None:
         nonlocal count
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
-        while time.monotonic() < end:
+        while not stop.is_set():
             name = f"user{number % users}"
             connection.request("POST", "/v3/auth/authenticate", json.dumps({"name": name, "password": PASSWORD}))
             answer = connection.getresponse()
@@ -76,7 +76,7 @@ def log_in(port: int, users: int, seconds: float) -> int:
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
         list(pool.map(client, range(8)))
-    return count
+    return count / (time.monotonic() - began)
 
 
 class Comparison:
@@ -87,34 +87,36 @@ class Comparison:
     def add(self, server: str, what: str, value: float) -> None:
         self.samples.setdefault((what, server), []).append(value)
 
-    def load(self, address: str, pid: int, operation: str, *flags: str) -> Any:
-        command = [self.options.bench, f"--op={operation}", f"--target={address}", "--outstanding=64",
-                   "--connections=8", "--keys=10000", f"--duration-ms={int(self.options.seconds * 1000)}",
-                   f"--server-pid={pid}", *flags]
-        return json.loads(subprocess.run(command, check=True, capture_output=True, text=True).stdout)
+    def load(self, address: str, operation: str, *flags: str) -> Any:
+        results = server_tables.stratabench(
+            self.options, "run", operation, f"--endpoints={address}", "--keys=10000", "--rounds=1",
+            f"--duration={self.options.seconds}s", "--warm-up=500ms", *flags)
+        return results[operation, "cluster"]
 
     def member(self, name: str, binary: str, *flags: str) -> None:
-        directory = tempfile.mkdtemp(prefix="strata-auth-bench-")
+        directory = tempfile.mkdtemp(prefix="strata-auth-bench-", dir=self.options.scratch)
         address = f"127.0.0.1:{shared.free_port()}"
         command = [binary, *shared.member_flags(directory, address), *flags]
-        with shared.Process(command, address, directory) as server:
-            pid = server.process.pid
-            self.load(address, pid, "put")
+        with shared.Process(command, address, directory):
             for operation in ("put", "get"):
-                self.add(name, f"{operation}, auth off: CPU us", self.load(address, pid, operation)["server_cpu_us"])
-            token = set_up(address)
+                self.add(name, f"{operation}, auth off: CPU us", self.load(address, operation)["CPU time"])
+            set_up(address)
+            user = f"--user=user0:{PASSWORD}"
             for operation in ("put", "get"):
-                result = self.load(address, pid, operation, f"--token={token}")
-                self.add(name, f"{operation}, auth on: CPU us", result["server_cpu_us"])
-            quiet = ["--rate=500", f"--token={token}"]
-            self.add(name, "get at 500/s: p99 us", self.load(address, pid, "get", *quiet)["p99_us"])
+                self.add(name, f"{operation}, auth on: CPU us", self.load(address, operation, user)["CPU time"])
+            quiet = ["--rate=500", user]
+            self.add(name, "get at 500/s: p99 us", self.load(address, "get", *quiet)["p99"])
             port = int(address.rsplit(":", 1)[1])
             for users, who in ((1, "one user"), (8, "eight users")):
+                stop = threading.Event()
                 with concurrent.futures.ThreadPoolExecutor(1) as pool:
-                    logins = pool.submit(log_in, port, users, self.options.seconds + 1)
-                    result = self.load(address, pid, "get", *quiet)
-                    self.add(name, f"logins/s, {who}", logins.result() / (self.options.seconds + 1))
-                self.add(name, f"get at 500/s during logins, {who}: p99 us", result["p99_us"])
+                    logins = pool.submit(log_in, port, users, stop)
+                    try:
+                        result = self.load(address, "get", *quiet)
+                    finally:
+                        stop.set()
+                self.add(name, f"logins/s, {who}", logins.result())
+                self.add(name, f"get at 500/s during logins, {who}: p99 us", result["p99"])
 
     def table(self) -> str:
         rows = []
@@ -129,9 +131,8 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--seconds", type=float, default=2)
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
-    parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
     parser.add_argument("--etcd", default=shutil.which("etcd"))
-    options = parser.parse_args()
+    options = put_load.parse_with_stratabench_flags(parser)
     comparison = Comparison(options)
     for number in range(options.rounds):
         print(f"round {number + 1} of {options.rounds}", file=sys.stderr)

@@ -1,11 +1,11 @@
-// Leases of one server; prints what they took, as JSON. member.py runs it
-// against stratad and etcd.
+// Measures the leases of one server, and prints the results as JSON. member.py
+// runs it against stratad and etcd.
 //
-//   --op=expire      grants --leases at once, hangs a key on each, and tells
-//   how
-//                    late each key went. A first line says when they are due.
-//   --op=keep-alive  grants --leases and renews them as fast as --streams of
-//                    renewals, each with some outstanding, go.
+//   --op=expire      grants --leases together, attaches a key to each, and
+//                    reports how late the keys were deleted. A first line says
+//                    when the leases are due.
+//   --op=keep-alive  grants --leases, and renews them as fast as possible on
+//                    --streams streams, each with several renewals in flight.
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <atomic>
@@ -14,15 +14,17 @@
 #include <iostream>
 #include <memory>
 #include <nlohmann/json.hpp>
-#include <numeric>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "bench/cluster/caller.h"
+#include "bench/cluster/messages.h"
 #include "bench/cluster/servers.h"
-#include "bench/load.h"
+#include "bench/measure/clock.h"
 #include "bench/measure/histogram.h"
 #include "bench/print_json.h"
 #include "client/channel.h"
@@ -32,7 +34,6 @@
 namespace strata::bench {
 namespace {
 
-using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
 
 constexpr int kOutstanding = 256;   // calls that grant or attach
@@ -49,57 +50,40 @@ struct Options {
   int server_pid = 0;
 };
 
-double Seconds(Clock::duration time) {
-  return std::chrono::duration<double>(time).count();
-}
-
-// Makes calls 0 to `count` - 1, some at a time, and tells of each answer.
-Status CallAll(const Options& options, int count, const std::string& method,
+// Sends requests 0 to `count` - 1, with up to kOutstanding in flight, and calls
+// `done` for each response.
+Status CallAll(const Options& options, int count, std::string_view method,
                const std::function<std::string(int)>& request,
                const std::function<void(int)>& done) {
-  const auto caller =
-      NewCaller({.target = options.target, .outstanding = kOutstanding});
+  ASSIGN_OR_RETURN(const auto caller,
+                   Caller::New({.cluster = {.endpoints = {options.target},
+                                            .connections = 1}}));
   Status failed;
   int sent = 0, answered = 0;
-  std::vector<int> idle(kOutstanding);
-  std::iota(idle.begin(), idle.end(), 0);
-  std::vector<int> number_of(kOutstanding);
-  caller->Run({.begin =
-                   [&] {
-                     while (sent < count && !idle.empty()) {
-                       const int slot = idle.back();
-                       idle.pop_back();
-                       number_of[static_cast<size_t>(slot)] = sent;
-                       caller->Start(slot, method, request(sent++));
-                     }
-                     return Clock::now() + std::chrono::milliseconds(50);
-                   },
-               .ended =
-                   [&](int slot, const Status& status) {
+  const auto send = [&] {
+    for (; sent < count && sent - answered < kOutstanding; ++sent) {
+      caller->Call(method, request(sent),
+                   [&, number = sent](const Status& status, std::string_view) {
                      if (!status.ok()) failed = status;
                      ++answered;
-                     idle.push_back(slot);
-                     done(number_of[static_cast<size_t>(slot)]);
-                   },
-               .over = [&] { return answered == count; }});
+                     done(number);
+                   });
+    }
+    return Clock::now() + std::chrono::milliseconds(50);
+  };
+  caller->Run({.begin = send, .over = [&] { return answered == count; }});
   return failed;
 }
 
 Status GrantAll(const Options& options, const std::function<void(int)>& done) {
   return CallAll(
-      options, options.leases, "/etcdserverpb.Lease/LeaseGrant",
-      [&](int number) {
-        std::string request;
-        wire::AppendInt(&request, 1, options.ttl_s);
-        wire::AppendInt(&request, 2, number + 1);
-        return request;
-      },
-      done);
+      options, options.leases, kGrantMethod,
+      [&](int number) { return EncodeGrant(number + 1, options.ttl_s); }, done);
 }
 
 Status AttachAll(const Options& options) {
   return CallAll(
-      options, options.leases, "/etcdserverpb.KV/Put",
+      options, options.leases, kPutMethod,
       [](int number) {
         const std::string key = kPrefix + std::to_string(number);
         return client::Encode(
@@ -108,7 +92,7 @@ Status AttachAll(const Options& options) {
       [](int) {});
 }
 
-// When each key was deleted, as a watcher is told.
+// The time at which a watcher received the deletion of each key.
 class Deletions {
  public:
   Deletions(Client* client, int keys) : at_(static_cast<size_t>(keys)) {
@@ -174,7 +158,7 @@ StatusOr<Json> Expire(Client* client, const Options& options) {
   int early = 0;
   for (size_t i = 0; i < due.size(); ++i) {
     const auto after = deletions.at()[i] - due[i];
-    // A lease is granted some time before its client is told.
+    // A lease is granted some time before its client gets the response.
     early += after < -std::chrono::milliseconds(500) ? 1 : 0;
     latest = std::max(latest, after);
     late.Add(static_cast<uint64_t>(std::max<int64_t>(0, after.count())));
@@ -187,7 +171,7 @@ StatusOr<Json> Expire(Client* client, const Options& options) {
   return json;
 }
 
-// Renews leases in turn on a stream of its own, some ahead of the answers.
+// Renews leases in turn on one stream, with kRenewalsAhead in flight.
 class Renewing : public client::StreamReader {
  public:
   Renewing(int first, const Options& options)
@@ -197,7 +181,7 @@ class Renewing : public client::StreamReader {
     stream_ = stream;
     for (int i = 0; i < kRenewalsAhead; ++i) Renew();
   }
-  // 0: the stream has ended, or a lease.
+  // 0 if the stream has ended, or a lease has expired.
   uint64_t renewed() const { return failed_ ? 0 : renewed_.load(); }
 
   bool OnMessage(std::string_view bytes) override {
@@ -237,7 +221,7 @@ StatusOr<Json> KeepAlive(const Options& options) {
   }
   ASSIGN_OR_RETURN(const auto cpu_before, CpuTime(options.server_pid));
   const auto begin = Clock::now();
-  // On the channel's thread, as all that follows.
+  // The renewals run on the channel's thread.
   channel->loop()->Post([&] {
     for (size_t i = 0; i < streams.size(); ++i) {
       renewing[i]->Begin(streams[i].get());

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """What one member does beside serving puts: a snapshot of a large store, leases
-that end together, renewals, and etcdctl's own check. Measures etcd and stratad in
+that end together, and renewals. Measures etcd and stratad in
 turn, prints a table of targets, and writes .cache/bench/DATE-member.{md,json}.
 
-  bazel build -c opt //cmd:stratad //bench:server_bench //bench:lease_bench
+  bazel build -c opt //cmd:stratad //bench:stratabench //bench:lease_bench
   bench/member.py                      # eight minutes
   bench/member.py --parts expire keep-alive --scale 0.1
 
@@ -15,22 +15,21 @@ import datetime
 import json
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
 import tempfile
 import time
 
+import put_load
 import server_process as base
 from tables import table
 
 TOP = base.TOP
-PARTS = ["snapshot", "expire", "keep-alive", "check"]
+PARTS = ["snapshot", "expire", "keep-alive"]
 VALUE_BYTES, STORE_BYTES = 1000, 10**9
 LEASES_ENDING, LEASES_RENEWED, LEASE_SECONDS = 10_000, 50_000, 15
-CHECKED_KEYS = 10_000  # to which puts go where the store's size is not the point
-KEY_BYTES, PUTS_PER_SECOND, TIMELINE_SECONDS = 32, 4000, 0.25
+PUTS_PER_SECOND = 4000
 QUOTA = "--quota-backend-bytes=8000000000"
 
 
@@ -45,18 +44,6 @@ class Run:
     def __init__(self, args):
         self.args = args
         self.found = {}  # server -> result -> number
-        self.timelines = {}  # server -> slowest put of each interval, us
-
-    def bench(self, member, op, *flags, keys=None):
-        done = subprocess.run(self.bench_command(member, op, flags, keys), capture_output=True, text=True)
-        if done.returncode:
-            raise SystemExit(f"{member.name} {op}: {done.stderr}")
-        return json.loads(done.stdout)
-
-    def load(self, member, op, *flags, keys=None):
-        """As fast as it can, to the end."""
-        return self.bench(member, op, "--outstanding=512", "--connections=32", "--warm-up-ms=0",
-                          "--duration-ms=3600000", *flags, keys=keys)
 
     def ctl(self, member, *command):
         done = subprocess.run([self.args.etcdctl, f"--endpoints={member.address}", "--command-timeout=3600s", *command],
@@ -68,39 +55,23 @@ class Run:
     def revision(self, member):
         return json.loads(self.ctl(member, "get", "none", "-w", "json"))["header"]["revision"]
 
-    def bench_command(self, member, op, flags, keys=None):
-        return [self.args.bench, f"--op={op}", f"--target={member.address}", f"--keys={keys or self.args.keys}",
-                f"--key-bytes={KEY_BYTES}", f"--value-bytes={VALUE_BYTES}",
-                f"--server-pid={member.process.pid}", *flags]
-
     def lease_command(self, member, op, leases, *flags):
         return [self.args.lease_bench, f"--op={op}", f"--target={member.address}",
                 f"--leases={max(100, int(leases * self.args.scale))}", f"--server-pid={member.process.pid}", *flags]
 
     def puts_until(self, member, work):
         """The latencies of steady puts while `work` is done, and its result."""
-        flags = [f"--rate={self.args.rate}", "--outstanding=256", "--connections=8", "--warm-up-ms=200",
-                 "--until-input-ends", "--seed=7", "--keep-going",
-                 f"--timeline-ms={int(TIMELINE_SECONDS * 1000)}"]
-        with subprocess.Popen(self.bench_command(member, "put", flags), stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as puts:
-            try:
-                result = work()
-            finally:
-                out, errors = puts.communicate("")
-        if puts.returncode:
-            raise SystemExit(f"{member.name}: puts: {errors}")
-        return json.loads(out), result
+        return put_load.puts_during(self.args, member.address, work, f"--rate={self.args.rate}", "--concurrency=256",
+                                    f"--value-size={VALUE_BYTES}")
 
     def add_puts(self, member, name, puts):
         found = self.found[member.name]
-        found[f"put p50 {name}, ms"], found[f"put p99 {name}, ms"] = puts["p50_us"] / 1000, puts["p99_us"] / 1000
-        found[f"puts failed {name}"] = puts["failed"]
+        found[f"put p50 {name}, ms"], found[f"put p99 {name}, ms"] = puts.quantile_ms(0.5), puts.quantile_ms(0.99)
 
     # --- snapshot ---
 
     def snapshot(self, member):
-        self.load(member, "fill")
+        put_load.fill(self.args, member.address, self.args.keys, VALUE_BYTES)
         base.settle()
         quiet, _ = self.puts_until(member, lambda: time.sleep(self.args.seconds))
         self.add_puts(member, "alone", quiet)
@@ -109,13 +80,11 @@ class Run:
             saved = pathlib.Path(scratch) / "saved.db"
             beside, seconds = self.puts_until(member, lambda: self.save(member, saved))
             self.add_puts(member, "during a snapshot", beside)
-            self.timelines[member.name] = beside["slowest_us"]
             found = self.found[member.name]
             found["snapshot, s"], found["snapshot, MB"] = seconds, saved.stat().st_size / 1e6
             found["snapshot is restored and equal"] = self.is_equal(member, saved, pathlib.Path(scratch) / "restored")
 
     def save(self, member, path):
-        time.sleep(0.5)  # puts go on
         before = time.monotonic()
         self.ctl(member, "snapshot", "save", str(path))
         return time.monotonic() - before
@@ -128,7 +97,6 @@ class Run:
                  f"--initial-advertise-peer-urls={peer}", f"--initial-cluster=default={peer}")
         flags = ["--logger=zap", "--log-level=error", QUOTA]
         with new_member("restored", self.args.etcd, flags, directory) as restored:
-            self.wait(restored)
             revision = self.revision(restored)
             return int(revision == status["revision"]
                        and self.content(restored, revision) == self.content(member, revision))
@@ -139,27 +107,19 @@ class Run:
         counted = json.loads(self.ctl(member, "get", "", "--prefix", "--limit=1", f"--rev={revision}", "-w", "json"))
         return hashed[0]["HashKV"]["hash"], counted["count"]
 
-    def wait(self, member):
-        self.bench(member, "get", "--calls=1", "--wait-for-ready", "--warm-up-ms=0")
-
     # --- leases ---
 
     def expire(self, member):
-        keys, self.args.keys = self.args.keys, CHECKED_KEYS
-        try:
-            self.load(member, "fill")
-            quiet, _ = self.puts_until(member, lambda: time.sleep(self.args.seconds))
-            self.add_puts(member, "alone", quiet)
-            command = self.lease_command(member, "expire", LEASES_ENDING, f"--ttl={LEASE_SECONDS}")
-            with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as leases:
-                granted = leases.stdout.readline()
-                if granted:
-                    time.sleep(max(0, json.loads(granted)["first_due_in_s"] - 0.5))
-                beside, (out, errors) = self.puts_until(member, leases.communicate)
-            if leases.returncode:
-                raise SystemExit(f"{member.name}: {errors}")
-        finally:
-            self.args.keys = keys
+        quiet, _ = self.puts_until(member, lambda: time.sleep(self.args.seconds))
+        self.add_puts(member, "alone", quiet)
+        command = self.lease_command(member, "expire", LEASES_ENDING, f"--ttl={LEASE_SECONDS}")
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as leases:
+            granted = leases.stdout.readline()
+            if granted:
+                time.sleep(max(0, json.loads(granted)["first_due_in_s"] - 1))
+            beside, (out, errors) = self.puts_until(member, leases.communicate)
+        if leases.returncode:
+            raise SystemExit(f"{member.name}: {errors}")
         self.add_puts(member, "while leases end", beside)
         ended, found = json.loads(out), self.found[member.name]
         found["leases are due within, s"] = ended["due_within_s"]
@@ -177,32 +137,14 @@ class Run:
         found["renewals of leases, 1/s"] = renewed["per_second"]
         found["renewal, server CPU us"] = renewed["server_cpu_us"]
 
-    # --- etcdctl check perf ---
-
-    def check(self, member):
-        done = subprocess.run([self.args.etcdctl, f"--endpoints={member.address}", "check", "perf",
-                               f"--load={self.args.check_load}"], capture_output=True, text=True, timeout=180)
-        lines = re.findall(r"(PASS|FAIL): ([^\n\r]+)", done.stdout)
-        if not lines:
-            raise SystemExit(f"{member.name}: etcdctl check perf: {done.stdout} {done.stderr}")
-        found = self.found[member.name]
-        for _, line in lines:
-            for pattern, name in ((r"Throughput .*?([\d.]+) writes/s", "check perf, writes/s"),
-                                  (r"Slowest request .*?([\d.]+)s", "check perf, slowest, s"),
-                                  (r"Stddev .*?([\d.]+)s", "check perf, deviation, s")):
-                for value in re.findall(pattern, line):
-                    found[name] = float(value)
-        found["check perf is passed"] = int(all(verdict == "PASS" for verdict, _ in lines))
-
     # --- all of them ---
 
     def measure(self, part, name, binary, flags):
         directory = tempfile.mkdtemp(prefix="strata-member-", dir=self.args.scratch)
         self.found.setdefault(name, {})
         with new_member(name, binary, flags, directory) as member:
-            self.wait(member)
-            {"snapshot": self.snapshot, "expire": self.expire, "keep-alive": self.keep_alive,
-             "check": self.check}[part](member)
+            self.revision(member)  # waits until it serves
+            {"snapshot": self.snapshot, "expire": self.expire, "keep-alive": self.keep_alive}[part](member)
         base.settle()
         print(f"{part} of {name} done", file=sys.stderr, flush=True)
 
@@ -218,10 +160,9 @@ class Run:
             alone = ours.get("put p99 alone, ms", 0)
             return at_most(f"{figure}, <= {share} of alone", figure, share * alone)
 
-        for what, figure in (("the snapshot is restored by etcdctl and equal in etcd", "snapshot is restored and equal"),
-                             ("etcdctl check perf is passed", "check perf is passed")):
-            if figure in ours:
-                yield what, ours[figure], 1, ours[figure] == 1
+        equal = ours.get("snapshot is restored and equal")
+        if equal is not None:
+            yield "the snapshot is restored by etcdctl and equal in etcd", equal, 1, equal == 1
         yield from of_alone("put p99 during a snapshot, ms", 2)
         yield from of_alone("put p99 while leases end, ms", 3)
         yield from at_most("the last key goes after its lease's time, s", "leases' keys go after their time, last, s", 2)
@@ -244,20 +185,16 @@ def parse():
     parser.add_argument("--scale", type=float, default=1)
     parser.add_argument("--rate", type=int, default=PUTS_PER_SECOND, help="puts per second during the work")
     parser.add_argument("--seconds", type=float, default=10, help="of puts alone, and of renewals")
-    parser.add_argument("--check-load", choices=["s", "m", "l", "xl"], default="s")
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
-    parser.add_argument("--bench", default=str(TOP / "bazel-bin/bench/server_bench"))
     parser.add_argument("--lease-bench", default=str(TOP / "bazel-bin/bench/lease_bench"))
     parser.add_argument("--etcd", default=shutil.which("etcd"))
     parser.add_argument("--etcdctl", default=shutil.which("etcdctl"))
     parser.add_argument("--only", choices=["strata", "etcd"], help="one of the two")
-    parser.add_argument("--scratch", default=None, help="directory on the disk to be measured; default: TMPDIR")
     parser.add_argument("--snapshot-scratch", default="/dev/shm",
                         help="directory for the client's snapshot, with room for it and what is restored of it "
                              "(4 GB at scale 1); on the server's disk its sync would hold up the puts")
     parser.add_argument("--note", default="", help="what a reader of the results should know")
-    parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
-    args = parser.parse_args()
+    args = put_load.parse_with_stratabench_flags(parser)
     args.keys = max(1000, int(args.scale * STORE_BYTES / VALUE_BYTES))
     return args
 
@@ -290,14 +227,12 @@ def main():
         text += ["", f"## {part}", "", table(verdicts, ["target", "measured", "required", ""]), "", run.figures()]
     text = "\n".join(text) + "\n"
     print(text)
-    args.out.mkdir(parents=True, exist_ok=True)
     stem = args.out / (about["date"][:10] + "-member")
     stem.with_suffix(".md").write_text(text, encoding="utf-8")
     figures = {server: {f"{part}: {name}": value for part, found in separate.items()
                         for name, value in found.get(server, {}).items()} for server, _, _ in members}
     result = {**about, "title": "Snapshots and leases under load", "figures": {server: found for server, found in figures.items() if found},
-              "targets": [target[:3] for target in targets], "timelines": run.timelines,
-              "timeline_step_s": TIMELINE_SECONDS}
+              "targets": [target[:3] for target in targets]}
     stem.with_suffix(".json").write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
 
 

@@ -1,10 +1,12 @@
-// Watchers and puts against one server; prints what came and what it took, as
-// JSON. watch_compare.py runs it against stratad and etcd.
+// Runs watchers and puts against one server, and prints the events and their
+// cost as JSON. watch_compare.py runs it against stratad and etcd.
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 #include <string>
 
 #include "bench/cluster/servers.h"
+#include "bench/measure/clock.h"
+#include "bench/measure/process_stat.h"
 #include "bench/print_json.h"
 #include "bench/watch_load.h"
 
@@ -21,9 +23,11 @@ struct Options {
   int duration_ms = 5000;
   size_t value_bytes = 256;
   int server_pid = 0;
-  // Of --op=catch-up: puts before, and how many of them each stream is told of.
+  // For --op=catch-up: the number of puts before the watchers start.
   int64_t history = 500000;
 };
+
+uint64_t AnonymousKib(int pid) { return ProcNumber(pid, "status", "RssAnon:"); }
 
 void AddPuts(const PacedPuts& puts, const std::string& prefix, Json* json) {
   (*json)[prefix + "puts_per_second"] =
@@ -32,13 +36,13 @@ void AddPuts(const PacedPuts& puts, const std::string& prefix, Json* json) {
   (*json)[prefix + "put_p99_us"] = puts.latency.Quantile(0.99) / 1000.0;
 }
 
-// Watchers that have seen all, and puts that each of them (or one) is told of.
+// Synced watchers, and puts whose events go to all of them, or to one.
 StatusOr<Json> Deliver(const Options& options) {
   WatchLoad watchers(options.watch);
   RETURN_IF_ERROR(watchers.Start());
-  ASSIGN_OR_RETURN(const uint64_t idle_kib, AnonymousKib(options.server_pid));
+  const uint64_t idle_kib = AnonymousKib(options.server_pid);
   ASSIGN_OR_RETURN(const auto cpu_before, CpuTime(options.server_pid));
-  const auto begin = std::chrono::steady_clock::now();
+  const auto begin = Clock::now();
   ASSIGN_OR_RETURN(const PacedPuts puts,
                    PutPaced(options.watch, options.rate,
                             std::chrono::milliseconds(options.duration_ms),
@@ -51,13 +55,10 @@ StatusOr<Json> Deliver(const Options& options) {
         "events are missing: " + std::to_string(watchers.events()) + " of " +
         std::to_string(puts.puts * each));
   }
-  const double seconds =
-      std::chrono::duration<double>(std::chrono::steady_clock::now() - begin)
-          .count();
+  const double seconds = Seconds(Clock::now() - begin);
   ASSIGN_OR_RETURN(const auto cpu_after, CpuTime(options.server_pid));
-  ASSIGN_OR_RETURN(const uint64_t kib, AnonymousKib(options.server_pid));
-  const double cpu =
-      std::chrono::duration<double>(cpu_after - cpu_before).count();
+  const uint64_t kib = AnonymousKib(options.server_pid);
+  const double cpu = Seconds(cpu_after - cpu_before);
   const auto events = static_cast<double>(watchers.events());
   Json json;
   json["events"] = watchers.events();
@@ -70,8 +71,8 @@ StatusOr<Json> Deliver(const Options& options) {
   return json;
 }
 
-// Events for each second of the server's processor time, while watchers read
-// `events` of the past and nothing is put.
+// Events per second of the server's CPU time, while watchers read `events` from
+// the history and no puts run.
 StatusOr<double> ReadPast(const WatchLoadOptions& past, uint64_t events,
                           int server_pid) {
   ASSIGN_OR_RETURN(const auto before, CpuTime(server_pid));
@@ -80,17 +81,16 @@ StatusOr<double> ReadPast(const WatchLoadOptions& past, uint64_t events,
   if (!watchers.WaitForEvents(events, kPatience))
     return UnavailableError("events of the past are missing");
   ASSIGN_OR_RETURN(const auto after, CpuTime(server_pid));
-  return static_cast<double>(watchers.events()) /
-         std::chrono::duration<double>(after - before).count();
+  return static_cast<double>(watchers.events()) / Seconds(after - before);
 }
 
-// A history, puts alone, then the same beside streams that read the history,
-// and then such streams alone.
+// Writes a history. Then measures only puts, puts while streams read the
+// history, and only those streams.
 StatusOr<Json> CatchUp(const Options& options) {
   WatchLoadOptions keys = options.watch;
   keys.distinct_keys = true;
   keys.watchers = 1000;
-  const int fill_rate = 1 << 30;  // as fast as what is outstanding goes
+  const int fill_rate = 1 << 30;  // limited only by the puts in flight
   int64_t filled = 0;
   while (filled < options.history) {
     ASSIGN_OR_RETURN(const PacedPuts puts,
@@ -105,23 +105,20 @@ StatusOr<Json> CatchUp(const Options& options) {
   WatchLoadOptions past = keys;
   past.watchers = options.watch.streams * 5;
   past.start_revision = 2;
-  const auto begin = std::chrono::steady_clock::now();
+  const auto begin = Clock::now();
   WatchLoad watchers(past);
   RETURN_IF_ERROR(watchers.Start());
   ASSIGN_OR_RETURN(const PacedPuts beside,
                    PutPaced(keys, options.rate, duration, options.value_bytes));
-  // Puts go round the 1,000 keys: each watcher of one is told of its share.
+  // Puts cycle through the 1,000 keys, and each watcher gets one key's share.
   const auto total = static_cast<uint64_t>(filled) + alone.puts + beside.puts;
   const uint64_t all = static_cast<uint64_t>(past.watchers) * (total / 1000);
   const bool came = watchers.WaitForEvents(all, kPatience);
-  const double seconds =
-      std::chrono::duration<double>(std::chrono::steady_clock::now() - begin)
-          .count();
+  const double seconds = Seconds(Clock::now() - begin);
   ASSIGN_OR_RETURN(const auto cpu_after, CpuTime(options.server_pid));
-  ASSIGN_OR_RETURN(const uint64_t kib, AnonymousKib(options.server_pid));
+  const uint64_t kib = AnonymousKib(options.server_pid);
   const auto events = static_cast<double>(watchers.events());
-  const double cpu =
-      std::chrono::duration<double>(cpu_after - cpu_before).count();
+  const double cpu = Seconds(cpu_after - cpu_before);
   Json json;
   json["history"] = filled;
   json["caught_up"] = came;

@@ -2,7 +2,7 @@
 """Watches stratad and etcd in turn, each on a fresh directory, several
 rounds; prints the figures (the median of the rounds) beside the targets.
 
-  bazel build -c opt //cmd:stratad //bench:watch_bench //bench:server_bench //bench:echo_server
+  bazel build -c opt //cmd:stratad //bench:watch_bench //bench:stratabench //bench:echo_server
   bench/watch_compare.py              # --rounds 3 --scale 1 for figures of record
 
 --scale 0.1 makes a tenth of the watchers, the history and the time. The floor is the
@@ -11,18 +11,22 @@ least, before its event, while puts are too few to share either.
 """
 import argparse
 import json
+import os
 import statistics
 import subprocess
 import sys
 import tempfile
+import time
 
+import put_load
 import server_process as common
+from server_tables import stratabench
 from tables import table
 
 BENCH = common.TOP / "bazel-bin/bench/watch_bench"
-LOAD = common.TOP / "bazel-bin/bench/server_bench"
 ECHO = common.TOP / "bazel-bin/bench/echo_server"
 RATE = 4000  # puts a second, of the cases that are not at full load
+SYNCS = 2000
 STRATAD = common.TOP / "bazel-bin/cmd/stratad"
 
 
@@ -51,17 +55,19 @@ def run(name, binary, flags, extra, directory):
         return json.loads(done.stdout)
 
 
-def floor():
-    """Processor time of a write with fdatasync, and of an echo, in us."""
-    def load(*flags):
-        return json.loads(subprocess.run([str(LOAD), "--duration-ms=2000", *flags], check=True,
-                                         stdout=subprocess.PIPE).stdout)
-    address, directory = f"127.0.0.1:{common.free_port()}", tempfile.mkdtemp(prefix="strata-watch-bench-")
-    with common.Process([str(ECHO), address], address, directory) as server:
-        sync = load("--op=fdatasync", f"--path={directory}/file")
-        echo = load("--op=echo", f"--rate={RATE}", "--outstanding=256", f"--target={address}",
-                    f"--server-pid={server.process.pid}")
-    return sync["cpu_us"], echo["server_cpu_us"]
+def floor(args):
+    """CPU time of a write with fdatasync, and of an echo, in us."""
+    with tempfile.TemporaryFile(buffering=0, dir=args.scratch) as file:
+        file.write(bytes(512 * SYNCS))
+        os.fsync(file.fileno())
+        before = time.process_time()
+        for number in range(SYNCS):
+            os.pwrite(file.fileno(), b"r" * 512, 512 * number)
+            os.fdatasync(file.fileno())
+        sync = (time.process_time() - before) * 1e6 / SYNCS
+    echo = stratabench(args, "run", "put", f"--server=echo={ECHO}", f"--rate={RATE}", "--concurrency=256",
+                       "--connections=1", "--keys=10000", "--rounds=1", "--duration=2s")
+    return sync, echo["put", "echo"]["CPU time"]
 
 
 def verdicts(found):
@@ -86,7 +92,7 @@ def main():
     parser.add_argument("--stratad", default=str(STRATAD))
     parser.add_argument("--cases", nargs="*")
     parser.add_argument("--json", help="a file for all results")
-    args = parser.parse_args()
+    args = put_load.parse_with_stratabench_flags(parser)
     found, samples = {}, {}
     for case, flags in cases(args.scale).items():
         if args.cases and case not in args.cases:
@@ -95,7 +101,7 @@ def main():
         for _ in range(args.rounds):
             for name, binary, extra in (("strata", args.stratad, ["--log-level=error"]),
                                         ("etcd", args.etcd, ["--logger=zap", "--log-level=error"])):
-                directory = tempfile.mkdtemp(prefix="strata-watch-bench-")
+                directory = tempfile.mkdtemp(prefix="strata-watch-bench-", dir=args.scratch)
                 sides[name].append(run(name, binary, flags, extra, directory))
                 print(case, name, json.dumps(sides[name][-1]), flush=True)
         samples[case] = sides
@@ -104,7 +110,7 @@ def main():
     rows = [(what, f"{ours:,.0f}", f"{allowed:,.0f}", "PASS" if good else "MISS")
             for what, ours, allowed, good in verdicts(found)]
     print(table(rows, ["target", "measured", "allowed", ""]))
-    sync, echo = map(statistics.median, zip(*(floor() for _ in range(args.rounds))))
+    sync, echo = map(statistics.median, zip(*(floor(args) for _ in range(args.rounds))))
     print(f"floor at {RATE:,} puts a second: a sync {sync:.0f} us, an echo {echo:.0f} us; "
           f"{1e6 / (sync + echo):,.0f} of both per CPU second")
     if args.json:

@@ -1,18 +1,18 @@
 #include "bench/watch_load.h"
 
 #include <algorithm>
-#include <fstream>
 #include <future>
+#include <string_view>
 #include <thread>
 #include <utility>
 
 #include "base/wire.h"
-#include "bench/load.h"
+#include "bench/cluster/caller.h"
+#include "bench/cluster/messages.h"
+#include "bench/measure/clock.h"
 
 namespace strata::bench {
 namespace {
-
-using Clock = std::chrono::steady_clock;
 
 constexpr int kMaxOutstanding = 256;
 constexpr auto kStartPatience = std::chrono::seconds(60);
@@ -33,7 +33,7 @@ std::string WatchedKey(const WatchLoadOptions& options, int i) {
   return "watched/" + std::string(8 - number.size(), '0') + number;
 }
 
-// Counts what comes on a stream.
+// Counts the responses of one stream.
 class WatchLoad::Reader : public client::StreamReader {
  public:
   explicit Reader(Counts* counts) : counts_(counts) {}
@@ -43,7 +43,7 @@ class WatchLoad::Reader : public client::StreamReader {
     wire::Field field;
     uint64_t count = 0;
     while (reader.Next(&field)) {
-      if (field.number == 11) ++count;
+      if (field.number == kEventsField) ++count;
       if (field.number == 3) ++counts_->created;
     }
     counts_->events += count;
@@ -100,61 +100,54 @@ bool WatchLoad::WaitForEvents(uint64_t count,
 
 namespace {
 
-// Puts whose time has come, at most so many at once.
+// Sends each put when it is due, with at most kMaxOutstanding in flight.
 class PacedPutter {
  public:
-  PacedPutter(const WatchLoadOptions& options, int rate,
+  PacedPutter(Caller* caller, const WatchLoadOptions& options, int rate,
               std::chrono::milliseconds duration, size_t value_bytes)
       : options_(options),
         value_(value_bytes, 'v'),
         paced_(rate > 0),
         step_(rate > 0 ? 1'000'000'000 / rate : 0),
         end_(begin_ + duration),
-        caller_(NewCaller(
-            {.target = options.target, .outstanding = kMaxOutstanding})),
-        due_of_(kMaxOutstanding) {
-    for (int i = 0; i < (paced_ ? kMaxOutstanding : 1); ++i) idle_.push_back(i);
-  }
+        caller_(caller) {}
 
   StatusOr<PacedPuts> Run() {
-    caller_->Run(
-        {.begin = [this] { return Begin(); },
-         .ended = [this](int slot, const Status& s) { Ended(slot, s); },
-         .over = [this] { return running_ == 0 && !More(); }});
-    result_.seconds =
-        std::chrono::duration<double>(Clock::now() - begin_).count();
+    caller_->Run({.begin = [this] { return Begin(); },
+                  .over = [this] { return running_ == 0 && !More(); }});
+    result_.seconds = Seconds(Clock::now() - begin_);
     if (!failed_.ok()) return failed_;
     return std::move(result_);
   }
 
  private:
   bool More() const { return Clock::now() < end_ && failed_.ok(); }
+  bool Full() const { return running_ >= (paced_ ? kMaxOutstanding : 1); }
 
   Clock::time_point Begin() {
     const Clock::time_point now = Clock::now();
-    while (More() && now >= next_ && !idle_.empty()) {
-      const int slot = idle_.back();
-      idle_.pop_back();
-      // Of when it should have been sent: what waits here waits for the server.
-      due_of_[static_cast<size_t>(slot)] = paced_ ? next_ : now;
+    while (More() && now >= next_ && !Full()) {
+      // Latency counts from when the put was due, so it includes any wait here.
+      const Clock::time_point due = paced_ ? next_ : now;
       std::string request;
       wire::AppendBytes(&request, 1,
                         WatchedKey(options_, sent_++ % options_.watchers));
       wire::AppendBytes(&request, 2, value_);
       ++running_;
-      caller_->Start(slot, "/etcdserverpb.KV/Put", request);
+      caller_->Call(kPutMethod, std::move(request),
+                    [this, due](const Status& status, std::string_view) {
+                      Ended(due, status);
+                    });
       next_ += step_;
     }
     const auto later = now + std::chrono::milliseconds(50);
-    return idle_.empty() || next_ <= now ? later : std::min(next_, later);
+    return Full() || next_ <= now ? later : std::min(next_, later);
   }
 
-  void Ended(int slot, const Status& status) {
+  void Ended(Clock::time_point due, const Status& status) {
     --running_;
-    idle_.push_back(slot);
     if (!status.ok()) failed_ = status;
-    result_.latency.Add(static_cast<uint64_t>(
-        (Clock::now() - due_of_[static_cast<size_t>(slot)]).count()));
+    result_.latency.Add(static_cast<uint64_t>((Clock::now() - due).count()));
     ++result_.puts;
   }
 
@@ -164,9 +157,7 @@ class PacedPutter {
   const std::chrono::nanoseconds step_;
   const Clock::time_point begin_ = Clock::now();
   const Clock::time_point end_;
-  const std::unique_ptr<Caller> caller_;
-  std::vector<Clock::time_point> due_of_;
-  std::vector<int> idle_;
+  Caller* const caller_;
   Clock::time_point next_ = begin_;
   int sent_ = 0;
   int running_ = 0;
@@ -179,17 +170,10 @@ class PacedPutter {
 StatusOr<PacedPuts> PutPaced(const WatchLoadOptions& options, int rate,
                              std::chrono::milliseconds duration,
                              size_t value_bytes) {
-  return PacedPutter(options, rate, duration, value_bytes).Run();
-}
-
-StatusOr<uint64_t> AnonymousKib(int pid) {
-  std::ifstream status("/proc/" + std::to_string(pid) + "/status");
-  std::string word;
-  while (status >> word) {
-    uint64_t kib = 0;
-    if (word == "RssAnon:" && status >> kib) return kib;
-  }
-  return NotFoundError("no memory of process " + std::to_string(pid));
+  ASSIGN_OR_RETURN(const auto caller,
+                   Caller::New({.cluster = {.endpoints = {options.target},
+                                            .connections = 1}}));
+  return PacedPutter(caller.get(), options, rate, duration, value_bytes).Run();
 }
 
 }  // namespace strata::bench

@@ -24,20 +24,20 @@ struct WatchLoadOptions {
   int64_t start_revision = 0;
 };
 
-// Streams with watchers, that count what comes. One thread reads them all; the
-// events are counted, not decoded.
+// Watch streams that count their events without decoding them. One thread
+// reads all streams.
 class WatchLoad {
  public:
   explicit WatchLoad(const WatchLoadOptions& options) : options_(options) {}
 
-  // Creates all watchers and returns when the server has said so.
+  // Creates all watchers, and returns when the server has confirmed them.
   Status Start();
   uint64_t events() const { return counts_.events; }
-  // False if they have not come in time.
+  // Returns false on a timeout.
   bool WaitForEvents(uint64_t count, std::chrono::seconds patience) const;
 
  private:
-  // What all streams have counted; they outlive none of it.
+  // The totals of all streams. It outlives them.
   struct Counts {
     std::atomic<uint64_t> events = 0;
     std::atomic<uint64_t> created = 0;
@@ -48,7 +48,7 @@ class WatchLoad {
   const WatchLoadOptions options_;
   Counts counts_;
   std::unique_ptr<client::Channel> channel_;
-  std::vector<std::unique_ptr<client::Stream>> streams_;  // the first to end
+  std::vector<std::unique_ptr<client::Stream>> streams_;  // destroyed first
 };
 
 // The key of the `i`th watcher.
@@ -60,15 +60,11 @@ struct PacedPuts {
   double seconds = 0;
 };
 
-// Puts `rate` times a second, whatever the answers take (but with at most some
-// hundred outstanding), to the keys of the watchers in turn; 0: as fast as one
-// outstanding put goes.
+// Sends `rate` puts per second to the watchers' keys in turn, whatever their
+// latency, with at most 256 in flight. If `rate` is 0, sends one at a time.
 StatusOr<PacedPuts> PutPaced(const WatchLoadOptions& options, int rate,
                              std::chrono::milliseconds duration,
                              size_t value_bytes);
-
-// Anonymous memory of a process, in KiB.
-StatusOr<uint64_t> AnonymousKib(int pid);
 
 }  // namespace strata::bench
 

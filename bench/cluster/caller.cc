@@ -92,13 +92,6 @@ StatusOr<std::unique_ptr<Caller>> Caller::New(const CallerOptions& options) {
   return std::make_unique<StrataCaller>(std::move(channel));
 }
 
-void Caller::Start(int slot, const std::string& method,
-                   const std::string& request) {
-  Call(method, request, [this, slot](const Status& status, std::string_view) {
-    if (load_ != nullptr) load_->ended(slot, status);
-  });
-}
-
 Status StreamEndError(const Status& status) {
   return status.ok() ? UnavailableError("the server closed the stream")
                      : status;

@@ -19,8 +19,6 @@ enum class LoadClient { kStrata, kGrpc };
 struct CallerOptions {
   LoadClient client = LoadClient::kStrata;
   ClientOptions cluster = {};
-  // gRPC's client waits for a server that is not up yet. Strata's always does.
-  bool wait_for_ready = false;
 };
 
 // Sends a load's requests to the endpoints in turn. All callbacks run on one
@@ -36,8 +34,6 @@ class Caller {
     // Sends the requests that are due, and returns the latest time at which to
     // be called again. It is also called after each response.
     std::function<Clock::time_point()> begin = {};
-    // The request that Start sent for `slot` has ended.
-    std::function<void(int slot, const Status& status)> ended = {};
     // Whether Run should return. It is called after `begin`.
     std::function<bool()> over = {};
   };
@@ -59,8 +55,6 @@ class Caller {
   // error if the stream ends, as it does at a member without a leader.
   virtual void Subscribe(std::string_view method, std::string request,
                          Done each) = 0;
-  // Call, with Load::ended as the callback.
-  void Start(int slot, const std::string& method, const std::string& request);
 
  protected:
   const Load* load_ = nullptr;  // null outside Run

@@ -186,7 +186,6 @@ class GrpcCaller : public Caller {
     rpc->done = std::move(done);
     rpc->login = logins_;
     rpc->request = request;
-    rpc->context.set_wait_for_ready(options_.wait_for_ready);
     if (!token_.empty()) rpc->context.AddMetadata("token", token_);
     return rpc;
   }

@@ -18,6 +18,7 @@
 
 #include "base/random.h"
 #include "base/strings.h"
+#include "bench/measure/process_stat.h"
 
 namespace strata::bench {
 namespace {
@@ -39,17 +40,6 @@ bool TryPort(int (*use)(int, const sockaddr*, socklen_t), uint16_t port) {
       use(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
   close(fd);
   return succeeded;
-}
-
-// The number after `label` in /proc/PID/`file`.
-uint64_t ProcNumber(pid_t pid, const char* file, const std::string& label) {
-  std::ifstream in("/proc/" + std::to_string(pid) + "/" + file);
-  for (std::string line; std::getline(in, line);) {
-    if (line.starts_with(label)) {
-      return std::strtoull(line.c_str() + label.size(), nullptr, 10);
-    }
-  }
-  return 0;
 }
 
 void AddCounters(pid_t pid, Usage* usage) {

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -13,18 +14,6 @@
 
 namespace strata::bench {
 namespace {
-
-// The number behind `name:` in a file of /proc.
-uint64_t NumberIn(const std::string& file, const std::string& name) {
-  std::ifstream in(file);
-  std::string line;
-  while (std::getline(in, line)) {
-    if (line.starts_with(name + ":")) {
-      return std::strtoull(line.c_str() + name.size() + 1, nullptr, 10);
-    }
-  }
-  return 0;
-}
 
 std::string TextIn(const std::string& file, const std::string& name) {
   std::ifstream in(file);
@@ -40,9 +29,19 @@ std::string TextIn(const std::string& file, const std::string& name) {
 
 }  // namespace
 
+uint64_t ProcNumber(int pid, const char* file, const std::string& label) {
+  std::ifstream in("/proc/" + std::to_string(pid) + "/" + file);
+  for (std::string line; std::getline(in, line);) {
+    if (line.starts_with(label)) {
+      return std::strtoull(line.c_str() + label.size(), nullptr, 10);
+    }
+  }
+  return 0;
+}
+
 ProcessStat ReadProcessStat() {
   constexpr uint64_t kKilobyte = 1024;
-  const std::string status = "/proc/self/status";
+  const int pid = getpid();
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   const auto seconds = [](const timeval& time) {
@@ -50,9 +49,9 @@ ProcessStat ReadProcessStat() {
            static_cast<double>(time.tv_usec) / 1e6;
   };
   return {.cpu_seconds = seconds(usage.ru_utime) + seconds(usage.ru_stime),
-          .written_bytes = NumberIn("/proc/self/io", "write_bytes"),
-          .rss_anon_bytes = NumberIn(status, "RssAnon") * kKilobyte,
-          .rss_file_bytes = NumberIn(status, "RssFile") * kKilobyte};
+          .written_bytes = ProcNumber(pid, "io", "write_bytes:"),
+          .rss_anon_bytes = ProcNumber(pid, "status", "RssAnon:") * kKilobyte,
+          .rss_file_bytes = ProcNumber(pid, "status", "RssFile:") * kKilobyte};
 }
 
 uint64_t AllocatedBytes(const std::string& directory) {

@@ -6,7 +6,10 @@
 
 namespace strata::bench {
 
-// What Linux says of this process, in /proc/self.
+// The number after `label` in /proc/PID/`file`; 0 if there is none.
+uint64_t ProcNumber(int pid, const char* file, const std::string& label);
+
+// The resource usage of this process.
 struct ProcessStat {
   double cpu_seconds = 0;       // of all threads, in and out of the kernel
   uint64_t written_bytes = 0;   // made dirty or written past the page cache

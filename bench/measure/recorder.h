@@ -51,8 +51,6 @@ class Recorder {
   // began. At a fixed rate, `latency` counts from when the operation was due.
   // Negative times count as 0.
   void Add(Duration at, Duration latency);
-  // Counts a failed operation. It has no latency.
-  void AddError() { ++errors_; }
   // REQUIRES: both measurements began at the same time
   void Merge(const Recorder& other);
 
