@@ -1,5 +1,5 @@
-// What a get pays for users: who calls, what that one may do, and whether that
-// still holds when the answer is there.
+// The cost of authentication for a get: identifying the caller, checking its
+// permissions, and checking that they still hold when the response is ready.
 #include <benchmark/benchmark.h>
 
 #include <memory>
@@ -16,7 +16,7 @@ namespace {
 
 constexpr int kRanges = 10;  // one of each role
 
-// A store with a user of many roles, who has logged in.
+// A store with a logged-in user that has many roles.
 class Member {
  public:
   Member() {

@@ -14,19 +14,19 @@
 #include "base/check.h"
 #include "base/env.h"
 
-// The floor that durable writes are measured against: what a bare pwrite and
-// fdatasync of as many bytes costs on this disk at that moment. The two are
-// done by turns, so that both see the same disk.
+// The floor for durable writes: the cost of a bare pwrite and fdatasync of the
+// same size. The two kinds of write alternate, so that both see the disk in the
+// same state.
 namespace strata {
 
-// $STRATA_BENCH_DIR, by default /tmp, and a folder of ours in it.
+// A directory for the benchmark in $STRATA_BENCH_DIR, by default /tmp.
 inline std::string BenchScratch() {
   const char* const directory = std::getenv("STRATA_BENCH_DIR");
   return std::string(directory == nullptr ? "/tmp" : directory) +
          "/strata-bench";
 }
 
-// How long each of many calls took.
+// The durations of many calls.
 class Times {
  public:
   template <typename Function>
@@ -47,8 +47,8 @@ class Times {
   std::vector<std::chrono::steady_clock::duration> times_;
 };
 
-// A file of zeros, laid out as the log lays out its segments, written from
-// front to end and again.
+// A file of zeros, laid out like a segment of the log, and repeatedly
+// overwritten from start to end.
 class BareFile {
  public:
   BareFile() : path_(JoinPath(BenchScratch(), "bare")) {
@@ -78,7 +78,7 @@ class BareFile {
   uint64_t offset_ = 0;
 };
 
-// Sets the counters p10_us, p50_us, the same of the bare ones, and the ratios.
+// Sets the counters p10_us and p50_us, their bare equivalents, and the ratios.
 inline void CompareWithBare(Times& bare, Times& ours, benchmark::State* state) {
   for (const auto& [name, fraction] : {std::pair{"p10", 0.1}, {"p50", 0.5}}) {
     const double bare_us = bare.Microseconds(fraction);

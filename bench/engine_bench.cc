@@ -140,9 +140,9 @@ void BM_Get(benchmark::State& state) {
 }
 BENCHMARK(BM_Get)->Apply(Names);
 
-// Gets right after an open, each of another page until all were met: the first
-// use of a page costs its checksum. Without a synced freelist the open itself
-// is the first use.
+// Gets right after an open, each from a different page until all were read. The
+// first use of a page verifies its checksum. Without a synced freelist the open
+// itself is the first use.
 void BM_OpenAndGet(benchmark::State& state) {
   Subject subject(state.range(0), /*fsync=*/false);
   subject.Append(kKeys, 10000);

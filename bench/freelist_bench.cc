@@ -1,7 +1,7 @@
-// What a commit costs beside many free pages: one transaction of 20 small
-// changes spread over a tree, some of them large enough for overflow pages, in
-// memory alone. `alloc_ns` is the cost of one page taken and one given back,
-// `bytes` what the commit would write.
+// The cost of a commit when there are many free pages: one transaction of 20
+// small changes spread over a tree, some of them large enough for overflow
+// pages, entirely in memory. `alloc_ns` is the cost of allocating one page and
+// freeing one, and `bytes` is the size that the commit would write.
 //
 //   bazel run //bench:freelist_bench
 
@@ -23,8 +23,8 @@ constexpr uint32_t kPageSize = 4096;
 constexpr int kKeys = 20000;
 constexpr int kChanges = 20;
 
-// A page store in memory with a tree of some keys, and `free` free pages behind
-// it in runs of one to four, a page apart.
+// An in-memory page store with a small tree, followed by `free` free pages in
+// runs of one to four, a page apart.
 class Store {
  public:
   Store(FreelistType type, bool sync, uint64_t free)
@@ -35,7 +35,7 @@ class Store {
       return Status::Ok();
     }));
     CHECK(DecodeMeta(image.data(), 0, &meta_).empty());
-    // Not cleared: what is not written takes no memory.
+    // Not cleared, so that unwritten pages take no memory.
     pages_.reset(new char[(3 * free + 100000) * kPageSize]);
     std::copy(image.begin(), image.end(), pages_.get());
     Put(kKeys, 200);
@@ -49,7 +49,7 @@ class Store {
     CHECK(freelist_.Load(runs));
   }
 
-  // Commits; the bytes written.
+  // Commits, and returns the bytes written.
   uint64_t Put(int changes, size_t value_bytes) {
     std::vector<std::string> keys;
     for (int i = 0; i < changes; ++i) {
@@ -67,7 +67,7 @@ class Store {
     return Commit(list);
   }
 
-  // One page taken and one given back.
+  // Allocates one page and frees one.
   void TakeAndGive() {
     const TxId tx(++meta_.tx);
     const auto page = freelist_.Allocate(tx, 1);

@@ -8,8 +8,8 @@
 
 namespace strata::bench {
 
-// What a program that measures one thing ends with: its result as a line of
-// JSON for the script that runs it, or the error. Returns the exit code.
+// Prints a benchmark's result as a line of JSON for the script that runs it, or
+// prints the error. Returns the exit code.
 inline int PrintJson(const StatusOr<nlohmann::ordered_json>& result) {
   if (!result.ok()) {
     std::cerr << result.status().ToString() << "\n";

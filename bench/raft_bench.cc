@@ -7,13 +7,13 @@
 #include "base/check.h"
 #include "raft/testing/trio_testing.h"
 
-// The core of raft alone: three members in one thread, messages handed over,
-// disks in memory. bazel run //bench:raft_bench
+// Only the Raft core: three members in one thread, with messages passed
+// directly and disks in memory. bazel run //bench:raft_bench
 namespace strata::raft {
 namespace {
 
-// Entries of so many bytes, proposed in batches, until there were so many in
-// all: what one costs must not depend on how many there were.
+// Proposes entries of a given size in batches, up to a given total. The cost of
+// one entry must not depend on that total.
 void CommittedEntries(benchmark::State& state) {
   const uint64_t entries = state.range(0);
   const std::string data(state.range(1), 'x');

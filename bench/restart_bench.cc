@@ -3,9 +3,9 @@
 //
 //   bazel run -c opt //bench:restart_bench -- --keys=10000000
 //
-// Keys of 32 bytes, values of 256. Each start is a process of its own: with the
-// database in memory ("warm"), and after the kernel has given its pages back
-// ("cold"). STRATA_BENCH_DIR is where the files go.
+// Keys have 32 bytes, values 256. Each start is a new process, with the
+// database in the page cache ("warm") or evicted from it ("cold"). The files
+// are in STRATA_BENCH_DIR.
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -47,7 +47,7 @@ std::string Key(uint64_t i) {
 
 // Runs `work` in a process that ends as by kill -9.
 void InProcess(const std::function<void()>& work) {
-  std::fflush(stdout);  // what waits there would be printed by both
+  std::fflush(stdout);  // or both would print the buffered output
   const pid_t child = fork();
   if (child == 0) {
     work();
@@ -67,8 +67,7 @@ Db* Open(const std::string& directory) {
   return db->release();
 }
 
-// Random keys, as many as it takes for the index to be written to a file, which
-// is awaited.
+// Puts random keys until an index file has been written.
 void PutUntilIndexed(Db* db, const std::string& directory,
                      const Options& options, Random* random) {
   const auto files = [&] {
@@ -98,7 +97,7 @@ void Fill(const std::string& directory, const Options& options) {
   PutUntilIndexed(db, directory, options, &random);
 }
 
-// Almost as many changes as the next file of the index would wait for.
+// Makes slightly fewer changes than would trigger the next index file.
 void Change(const std::string& directory, const Options& options) {
   Db* const db = Open(directory);
   const std::string value(256, 'v');
@@ -118,7 +117,7 @@ uint64_t PrivateMegabytes() {
   return 0;
 }
 
-// The pages of all files below go, as after a start of the machine.
+// Evicts all files below `path` from the page cache, as a reboot does.
 void DropPages(const std::string& path) {
   const auto names = Env::Posix()->List(path);
   if (names.ok()) {

@@ -1,8 +1,8 @@
 // The store by itself: put, get, range, count, open and compaction, over the
 // mem and btree backends. `bazel run //bench:store_bench`
 //
-// Keys have 32 bytes, values 256. The backend does not sync, so that the
-// figures are CPU; durable puts are the log's matter (wal_bench).
+// Keys have 32 bytes, values 256. The backend does not sync, so the results are
+// CPU time. wal_bench measures durable writes.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
@@ -143,7 +143,7 @@ void BM_GetHot(benchmark::State& state) {
 }
 BENCHMARK(BM_GetHot)->ArgName("btree")->Arg(kMem)->Arg(kBtree);
 
-// The same through what lets another member's snapshot take the store's place.
+// The same through the wrapper that lets a snapshot replace the store.
 void BM_GetReplaceable(benchmark::State& state) {
   Bed bed(kMem);
   for (uint64_t i = 0; i < 1000; ++i) bed.Put(Key(i), "value");
@@ -231,7 +231,7 @@ void BM_Range100000(benchmark::State& state) {
 }
 BENCHMARK(BM_Range100000)->Unit(benchmark::kMillisecond);
 
-// What the index alone takes, as the allocator counts it.
+// The memory of only the index, as the allocator counts it.
 void BM_IndexMemory(benchmark::State& state) {
   for (auto _ : state) {
     const size_t empty = mallinfo2().uordblks + mallinfo2().hblkhd;
@@ -247,7 +247,7 @@ void BM_IndexMemory(benchmark::State& state) {
 }
 BENCHMARK(BM_IndexMemory)->Unit(benchmark::kMillisecond)->Iterations(1);
 
-// Of a restart, the part that finds the free pages.
+// The part of a restart that finds the free pages.
 void BM_OpenBackend(benchmark::State& state) {
   Bed* filled = Filled(kBtree, kMillion);
   CHECK_OK(filled->store->Close());

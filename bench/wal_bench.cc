@@ -1,11 +1,11 @@
-// Durable appends to the log, each beside a bare pwrite and fdatasync of as
-// many bytes on a file of zeros: the floor of this disk at that moment.
+// Durable appends to the log, each compared with a bare pwrite and fdatasync of
+// the same size on a file of zeros, which is the disk's floor at that moment.
 //
 //   bazel run -c opt //bench:wal_bench -- --benchmark_repetitions=5
 //
-// p50_us and bare_p50_us are per sync, ratio_p50 is their quotient; p10 is
-// what a machine with other work shows least of that work in.
-// STRATA_BENCH_DIR is where the files go; by default /tmp.
+// p50_us and bare_p50_us are per sync, and ratio_p50 is their quotient. p10 is
+// the least affected by other work on the machine. The files are in
+// STRATA_BENCH_DIR, by default /tmp.
 #include <benchmark/benchmark.h>
 
 #include <chrono>
@@ -43,7 +43,7 @@ void DurableAppend(benchmark::State& state) {
   const auto background = NewThreadedLoop("wal-background");
   std::unique_ptr<Wal> wal = NewWal(directory, background.get());
   BareFile bare;
-  // Two segments are being filled with zeros meanwhile.
+  // Two segments are being filled with zeros in the background.
   std::this_thread::sleep_for(std::chrono::seconds(5));
   std::vector<raft::Entry> entries(static_cast<size_t>(state.range(0)));
   for (raft::Entry& entry : entries) {
@@ -68,7 +68,7 @@ void DurableAppend(benchmark::State& state) {
   CHECK_OK(Env::Posix()->RemoveAll(directory));
 }
 
-// The processor's share alone: a disk that takes everything at once.
+// Only the CPU time: the disk completes every write immediately.
 void WalAppendWithoutSync(benchmark::State& state) {
   Env* const env = Env::Posix();
   const std::string directory = JoinPath(BenchScratch(), "wal");

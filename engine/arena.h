@@ -11,9 +11,9 @@
 
 namespace strata::engine {
 
-// Bytes that stay where they are until the arena goes, all at once. Costs an
-// allocation for each block and nothing for what is in it. Used by one thread;
-// what it gave may be read by any.
+// Allocates bytes that never move, and frees them all together when it is
+// destroyed. Costs one allocation per block, and none per item. Used by one
+// thread; any thread may read the bytes that it returned.
 class Arena {
  public:
   char* Allocate(size_t bytes) {
@@ -31,7 +31,7 @@ class Arena {
     return {data, bytes.size()};
   }
 
-  // All bytes go, but for a block that is kept for the next ones.
+  // Frees all bytes, but keeps one block for reuse.
   void Clear() {
     full_.clear();
     free_ = open_.get();
@@ -42,7 +42,7 @@ class Arena {
   static constexpr size_t kFirstBlockBytes = 4 << 10;
   static constexpr size_t kBlockBytes = 256 << 10;
 
-  // What is larger than a block gets one of its own, and the open one stays.
+  // A request larger than a block gets its own, and the open block stays.
   char* AllocateBlock(size_t bytes) {
     const size_t size = std::max(bytes, next_bytes_);
     auto block = std::make_unique_for_overwrite<char[]>(size);

@@ -33,7 +33,7 @@ inline constexpr int kTableCount = 10;
 
 std::string_view TableName(Table table);
 
-// What one change may hold, as in bbolt. A key has at least one byte.
+// The size limits of one change, as in bbolt. A key has at least one byte.
 inline constexpr uint64_t kMaxBackendKeyBytes = 32768;
 inline constexpr uint64_t kMaxBackendValueBytes = (uint64_t{1} << 31) - 2;
 
@@ -70,11 +70,11 @@ class Batch {
 Status CheckBatch(const Batch& batch);
 
 // One immutable state of the backend: that after some Write(). It costs no
-// copy, but the space it refers to is not reused while it lives, so give it
-// back soon. Thread-safe. Must be destroyed before its Backend.
+// copy, but the space it refers to is not reused while it lives, so release it
+// soon. Thread-safe. Must be destroyed before its Backend.
 //
-// What Get() returns stays valid while the View lives. Damage met on the way is
-// DataLoss, naming file and offset.
+// The result of Get() stays valid while the View lives. A read that meets
+// damage returns DataLoss, naming file and offset.
 class View {
  public:
   // Walks one table in key order. Used by one thread; not valid after its View.
@@ -105,23 +105,24 @@ class View {
       Table table, std::string_view key) const {
     return Get(table, key);
   }
-  // Like GetUnverified() for each key, but faster, as the searches wait for
-  // memory side by side. May leave any of `values` as it is; the caller then
-  // asks for that key by itself. REQUIRES: values.size() == keys.size()
+  // Like GetUnverified() for each key, but faster, because the searches' cache
+  // misses overlap. May leave any of `values` unchanged; the caller then looks
+  // up that key separately.
+  // REQUIRES: values.size() == keys.size()
   virtual void GetManyUnverified(Table /*table*/,
                                  std::span<const std::string_view> /*keys*/,
                                  std::span<std::string_view> /*values*/) const {
   }
-  // A hint that Get() will be called for these keys next. Their searches then
-  // wait for memory side by side. More than kWarmKeys gain nothing.
+  // A hint that Get() will be called for these keys next, so that their cache
+  // misses can overlap. More than kWarmKeys gain nothing.
   static constexpr size_t kWarmKeys = 16;
   virtual void Warm(Table /*table*/,
                     std::span<const std::string_view> /*keys*/) const {}
   virtual std::unique_ptr<Iterator> NewIterator(Table table) const = 0;
 
-  // A view of the same state for one piece of work, if Get() has to copy values
-  // into the view: they go with the fork and not only with a view that may live
-  // for long. Null if it copies nothing, and this view serves as well.
+  // A view of the same state for one task. If Get() has to copy values into the
+  // view, the copies are freed with the fork, and not with a view that may be
+  // long-lived. Null if Get() copies nothing, so that no fork is needed.
   virtual std::shared_ptr<const View> Fork() const { return nullptr; }
 };
 
@@ -130,17 +131,17 @@ struct BackendSizes {
   // the file itself may be longer, having grown in steps.
   uint64_t file_bytes = 0;
   uint64_t in_use_bytes = 0;  // of them not free
-  // Of these, what only older states use: free soon, unless a view stays.
+  // The part of those that only older states use. Free once their views end.
   uint64_t pending_bytes = 0;
   // By how much the current rows would be larger without compression.
   uint64_t saved_bytes = 0;
 };
 
-// How far a scrub has come.
+// The progress of a scrub.
 struct ScrubProgress {
   uint64_t checked_bytes = 0;  // by this step
   uint64_t position = 0;       // in the file
-  bool finished = false;       // with all of it; the next step begins again
+  bool finished = false;       // a pass ended; the next step starts another
 };
 
 // Where the store keeps its tables. Interchangeable: one suite
@@ -178,8 +179,8 @@ class Backend {
   using Sink = std::function<Status(std::string_view piece)>;
   virtual Status WriteSnapshot(const View& view, const Sink& sink) = 0;
 
-  // Checks some more of what is in use against its checksums, about `max_bytes`
-  // from where the last step stopped, and reports faults as Check() does; later
+  // Verifies the checksums of about `max_bytes` more of the data in use, from
+  // where the last step stopped, and reports faults as Check() does; later
   // reads of a place with a fault fail. From the writing thread. A backend
   // without checksums has nothing to do.
   virtual StatusOr<ScrubProgress> ScrubStep(
@@ -188,12 +189,12 @@ class Backend {
 
   virtual BackendSizes Sizes() const = 0;
 
-  // One bounded step of making the file shorter, or of its parts fewer: pages
-  // are moved and merged, about `max_bytes` of them, in one commit, and the
-  // file is cut where nobody sees it: no view, no state that a crash may bring
-  // back. The first step begins a shrinking, which ends when one says `done` or
-  // with EndShrink(). Writes may come between. From the thread of Write(), and
-  // fails as that does.
+  // One bounded step of shrinking the file, or of reducing the number of files.
+  // One commit moves and merges about `max_bytes` of pages, and the file is
+  // truncated where no view, and no state that a crash may restore, uses it.
+  // The first step begins a shrink, which ends when a step returns `done` or
+  // with EndShrink(). Writes may come between steps. From the thread of
+  // Write(), and fails as that does.
   virtual StatusOr<ShrinkProgress> ShrinkStep(uint64_t max_bytes);
   virtual void EndShrink() {}
 

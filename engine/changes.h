@@ -19,7 +19,7 @@ struct Change {
   std::string_view kv = {};
 };
 
-// What a key became at a revision.
+// The state of a key after one revision.
 struct KeyChange {
   Revision revision{};
   Revision create_revision{};
@@ -34,14 +34,14 @@ struct ChangeRequest {
   Revision end{};
   uint64_t max_changes = 1000;
   uint64_t max_bytes = 1 << 20;
-  // The reader is the one that HoldChanges speaks for: not refused for a
-  // compaction that has to wait for it.
+  // The reader is the one that calls HoldChanges. A compaction that has to wait
+  // for it does not refuse it.
   bool held = false;
 };
 
 struct ChangeList {
   std::vector<Change> changes;
-  Revision next{};                  // where to go on
+  Revision next{};                  // where to continue
   std::shared_ptr<const void> pin;  // keeps what `changes` point to
 };
 

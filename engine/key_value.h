@@ -61,7 +61,7 @@ size_t KeyValueSize(const KeyValue& kv);
 void EncodeKeyValue(const KeyValue& kv, char* out);
 std::string EncodeKeyValue(const KeyValue& kv);
 
-// What it returns points into `bytes`. DataLoss if it is no KeyValue.
+// The result points into `bytes`. DataLoss if they are not a valid KeyValue.
 StatusOr<KeyValue> DecodeKeyValue(std::string_view bytes);
 
 // The key alone, the first field of what we and etcd write: without it the key

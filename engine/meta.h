@@ -14,7 +14,7 @@ namespace strata::engine::meta {
 inline constexpr std::string_view kConsistentIndex = "consistent_index";
 // Its term, the same way; not at every level.
 inline constexpr std::string_view kTerm = "term";
-// The last compaction that was asked for, and the last that is through: the key
+// The last compaction that was requested, and the last that finished: the key
 // of {revision, sub 0} in the key table.
 inline constexpr std::string_view kScheduledCompact = "scheduledCompactRev";
 inline constexpr std::string_view kFinishedCompact = "finishedCompactRev";
@@ -22,8 +22,9 @@ inline constexpr std::string_view kFinishedCompact = "finishedCompactRev";
 // The node writes it.
 inline constexpr std::string_view kStorageVersion = "storageVersion";
 
-// Whom raft counts, as JSON (EncodeConfStateJson). Etcd writes it from 3.5 on,
-// we at every level: what goes to another member says by it who votes.
+// Raft's configuration, as JSON (EncodeConfStateJson). etcd writes it from 3.5
+// on, and Strata at every level, because a member that receives the database
+// reads the voters from it.
 inline constexpr std::string_view kConfState = "confState";
 
 // Strata only: the files of the key index (engine/store/index_files.h).

@@ -10,7 +10,7 @@ struct HashKvResult {
   uint32_t hash = 0;
   Revision current{};  // of the store
   Revision compact_revision{};
-  Revision hash_revision{};  // what was hashed up to
+  Revision hash_revision{};  // the last revision hashed
 };
 
 }  // namespace strata::engine

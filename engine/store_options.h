@@ -77,9 +77,8 @@ struct StoreOptions {
   // Called on the flusher whenever a part of the memtable has been written, or
   // could not be.
   std::function<void(const Status&)> after_flush = nullptr;
-  // Called once, on the flusher, when the backend refuses a write for good,
-  // because of a disk error: the process must stop rather than go
-  // on without it. Null: CHECK.
+  // Called once, on the flusher, when a disk error makes the backend refuse
+  // writes permanently. The process must then stop. If null, a CHECK fails.
   std::function<void(const Status&)> on_fatal = nullptr;
   // Called on any thread, each time that damage is found in the backend. With
   // `halted`, a write needed the damaged data: nothing is written any more, and

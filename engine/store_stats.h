@@ -7,8 +7,8 @@
 
 namespace strata::engine {
 
-// What a store has done since it was opened. A value. Durations in seconds,
-// unless they say milliseconds.
+// A store's statistics since it was opened. A value. Durations are in seconds,
+// unless their names say milliseconds.
 struct StoreStats {
   uint64_t ranges = 0;
   uint64_t puts = 0;

@@ -24,7 +24,7 @@ class StandardDescriptorGuard {
   StandardDescriptorGuard& operator=(const StandardDescriptorGuard&) = delete;
 };
 
-// What a forked child has in place of a descriptor.
+// The replacement that a forked child gets for a descriptor.
 enum class InChild { kPlaceholder, kUsable };
 
 // Returns the descriptor that `create` returns, which is above 2, or -1 with

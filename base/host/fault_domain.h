@@ -90,9 +90,9 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
     bool refused_ = false;
   };
 
-  // Enrolls a loop in the current domain, if there is one. `halt` tells it that
-  // the domain is broken. `start` retries a thread that could not be started,
-  // and returns whether it runs. Neither may block.
+  // Enrolls a loop in the current domain, if there is one. `halt` notifies the
+  // loop that the domain is broken. `start` retries a thread that could not be
+  // started, and returns whether it runs. Neither may block.
   class Enrollment {
    public:
     explicit Enrollment(std::function<void()> halt,

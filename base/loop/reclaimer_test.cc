@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kBytes = 10 * Reclaimer::kPieceBytes;
 
-// Uses the real disk, because only the kernel knows who else has a file open.
+// Uses the real disk, because only the kernel knows about a file's other users.
 class ReclaimerTest : public ::testing::Test {
  protected:
   ReclaimerTest() { CHECK_OK(file_->Resize(kBytes)); }

@@ -62,7 +62,7 @@ class Caller {
 
 StatusOr<std::unique_ptr<Caller>> NewGrpcCaller(const CallerOptions& options);
 
-// What Subscribe reports when a stream has ended with `status`.
+// The error that Subscribe reports when a stream has ended with `status`.
 Status StreamEndError(const Status& status);
 
 }  // namespace strata::bench

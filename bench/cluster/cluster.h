@@ -40,8 +40,9 @@ class Cluster {
   // Starts the servers, if any, and waits until every endpoint serves.
   static StatusOr<std::unique_ptr<Cluster>> Open(const ClusterSpec& spec,
                                                  Monitor* monitor);
-  // Deletes the keys and revokes the leases, or ends the servers. What the user
-  // must clean up goes to stderr, because an interrupt hides the result.
+  // Deletes the keys and revokes the leases, or stops the servers. Any cleanup
+  // left to the user is printed to stderr, because an interrupt hides the
+  // result.
   // REQUIRES: no write is in flight
   Status Close();
 

@@ -101,7 +101,7 @@ Status CheckConnects(client::Channel* channel, const std::string& endpoint) {
                          .endpoint = endpoint,
                          .as = client::CallSettings::As::kNobody})
           .status();
-  // The channel's message goes on with ": ENDPOINT: CAUSE".
+  // The channel's message continues with ": ENDPOINT: CAUSE".
   const std::string& message = status.message();
   const size_t cause = message.find(": ");
   if (status.reason() != Reason::kNoMemberAvailable ||

@@ -171,7 +171,7 @@ class LargeStore {
     return measurement;
   }
 
-  // Polls `done`, and samples the memory meanwhile.
+  // Polls `done`, and samples the memory while it waits.
   StatusOr<Measurement> Await(const std::string& activity,
                               const std::function<bool()>& done) {
     const Clock::time_point start = Clock::now();

@@ -37,14 +37,14 @@ struct ReplayedValue {
   uint64_t stamp = 0;
 };
 
-// What the passes over a recording share.
+// The state that the passes over a recording share.
 struct ReplayState {
   Cluster* cluster = nullptr;
   std::string prefix = {};
   // The lines that are a key's first write, and an update or a delete.
   std::vector<RecordingReader::Position> prelude = {};
   std::map<uint64_t, int64_t> leases = {};  // by the recorded number
-  // By KeyId: what the cluster has once the writes sent so far are applied.
+  // By KeyId: the cluster's state once the writes sent so far are applied.
   std::unordered_map<uint64_t, ReplayedValue> values = {};
   uint64_t writes = 0;
 };

@@ -11,7 +11,7 @@
 
 namespace strata::bench {
 
-// What a command of stratabench runs with.
+// The environment of a stratabench command.
 struct Context {
   std::ostream* out = nullptr;
   std::ostream* err = nullptr;

@@ -5,7 +5,7 @@
 
 namespace strata::bench {
 
-// Adds the command `disk`, which tells whether a disk suits a member.
+// Adds the command `disk`, which reports whether a disk suits a member.
 void AddDisk(Command* root);
 
 }  // namespace strata::bench

@@ -20,7 +20,7 @@ namespace strata::bench {
 // not move after AddTo.
 class WorkloadFlags {
  public:
-  // What `options` holds now are the defaults.
+  // The current values of `options` are the defaults.
   void AddTo(line::Flags* flags);
   // Checks the values and the output files, and sets the defaults that depend
   // on other flags.

@@ -39,7 +39,7 @@ class DiscardingTarget : public Target {
 };
 
 // The load of a synchronous target is deterministic. So if the target has the
-// data already, repeating the load without it tells the ledger every version.
+// data already, repeating the load without it gives the ledger every version.
 Status Preload(Round round, const WorkloadSpec& spec, uint64_t data_seed) {
   DiscardingTarget nowhere;
   const bool loaded = round.target->loaded();

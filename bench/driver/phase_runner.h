@@ -16,7 +16,7 @@
 
 namespace strata::bench {
 
-// What all phases of one round use. The pointers are borrowed.
+// The objects that all phases of one round use. The pointers are borrowed.
 struct Round {
   Target* target = nullptr;
   const Dataset* dataset = nullptr;

@@ -64,7 +64,7 @@ class TargetSession {
   }
 };
 
-// A target's use of resources. What it cannot know is not reported.
+// A target's use of resources. Unknown values are not set.
 struct Usage {
   // Counters; only their differences are used.
   std::optional<double> cpu_seconds = {};

@@ -19,7 +19,8 @@
 
 namespace strata::bench {
 
-// What the workers of one phase share: of the load, the run or the final check.
+// The state that the workers of one phase share. A phase is the load, the run
+// or the final check.
 struct Phase {
   // Constant while workers run.
   const Dataset* dataset = nullptr;
@@ -38,7 +39,7 @@ struct Phase {
   std::atomic<uint64_t> inserts_done = 0;
 };
 
-// What workers have measured. A value type.
+// The measurements of one or more workers. A value type.
 struct Tally {
   std::array<Recorder, kOperationNames.size()> by_operation = {};
   Recorder service;   // at a fixed rate: from the actual start of each call

@@ -26,7 +26,7 @@
 namespace strata::bench {
 namespace {
 
-// The versions of values, by who writes them.
+// The versions of values, by their writer.
 constexpr uint32_t kLoadedVersion = 0;
 constexpr uint32_t kSteadyVersion = 2;  // after two passes
 constexpr uint32_t kFirstPacedVersion = 3;

@@ -24,7 +24,8 @@ Status SyncFiles(const std::string& directory, bool evict);
 
 inline constexpr Duration kLongestSettling = std::chrono::minutes(2);
 // Waits until this process has stopped writing in the background to the store
-// in `directory`. Returns how long it wrote, or kLongestSettling if it goes on.
+// in `directory`. Returns how long it wrote, or kLongestSettling if it does not
+// stop.
 StatusOr<Duration> AwaitQuiet(const std::string& directory,
                               const Monitor& monitor);
 

@@ -11,7 +11,7 @@
 namespace strata::bench {
 
 // Connects a running measurement with its user: it shows a progress line, and
-// tells whether the user has interrupted the program.
+// reports whether the user has interrupted the program.
 class Monitor {
  public:
   // `terminal` gets the progress line; null: there is none. A signal handler

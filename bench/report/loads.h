@@ -7,8 +7,8 @@
 
 namespace strata::bench {
 
-// What differs between the loads that two reports put on `workload`, such as
-// `A has "100 keys", and B has "200 keys"`. Empty if they are the same.
+// Describes how the loads of two reports on `workload` differ, such as `A has
+// "100 keys", and B has "200 keys"`. Empty if they are the same.
 //
 // The load is what the targets are asked to do: the operations, data, pace,
 // time, durability and memory. The targets, their options, the seed and the

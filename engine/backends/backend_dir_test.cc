@@ -130,7 +130,7 @@ TEST_P(BackendDirTest, AnOpenBackendIsNotConverted) {
             Code::kUnavailable);
 }
 
-// Two that differ are nobody's to choose from.
+// If the two differ, neither can be chosen.
 TEST_P(BackendDirTest, TwoThatDifferStay) {
   Fill(&env_, GetParam(), 10);
   ASSERT_TRUE(Convert(&env_, Other(GetParam()), /*keep=*/true).ok());

@@ -31,7 +31,7 @@ namespace {
 constexpr char kEtcd[] = "/usr/bin/etcd";
 constexpr char kEtcdctl[] = "/usr/bin/etcdctl";
 
-// A port nobody listens on now.
+// A port that is currently free.
 int FreePort() {
   int fd = socket(AF_INET, SOCK_STREAM, 0);
   sockaddr_in address = {};
@@ -176,7 +176,7 @@ std::string FieldOf(std::string_view message, uint32_t number) {
   return "";
 }
 
-// What `etcdctl snapshot status` computes: the sum over all buckets in order.
+// The hash of `etcdctl snapshot status`: the sum over all buckets in order.
 std::string StatusLine(Backend* backend) {
   uint32_t sum = 0;
   int keys = 0;
@@ -216,7 +216,7 @@ TEST_F(EtcdFileTest, ReadsWhatEtcdWrote) {
     CHECK_OK(WriteFileAtomically(Env::Posix(), directory_ + ".sh",
                                  "export ETCDCTL_API=3\n" + script));
     Output("sh -e " + directory_ + ".sh");
-    usleep(300000);  // the compaction goes on behind the reply
+    usleep(300000);  // the compaction outlasts the reply
   }
   auto backend = Open(db_);
   int live = 0;
@@ -412,7 +412,7 @@ TEST_F(EtcdFileTest, ChecksumsComeAndGo) {
   const std::vector<uint64_t> checksummed = Checksummed(file, &bare);
   EXPECT_GT(checksummed.size(), 10u);
   EXPECT_GT(bare, 0u);
-  // What etcd left alone is still checked.
+  // The pages that etcd did not change are still checked.
   const uint64_t offset = checksummed[checksummed.size() / 2] * 4096;
   file[offset + 3000] = static_cast<char>(file[offset + 3000] ^ 1);
   const std::string damaged = directory_ + "/damaged";

@@ -493,7 +493,7 @@ Status LeveldbBackend::Check(
   std::vector<std::string> logs = env.Manifests();
   for (std::string& name : env.Logs()) logs.push_back(std::move(name));
   const auto tell = [&](const Status& status) {
-    // LevelDB may have removed an obsolete file meanwhile.
+    // LevelDB may have removed an obsolete file concurrently.
     if (status.ok() || status.code() == Code::kNotFound) return;
     report(status.ToString());
   };
@@ -522,7 +522,7 @@ StatusOr<ScrubProgress> LeveldbBackend::ScrubStep(
     env.GetFileSize(path, &bytes);
     Status checked = CheckTable(path);
     if (IsShortage(checked)) return checked;
-    // LevelDB may have removed the table as obsolete meanwhile.
+    // LevelDB may have removed the obsolete table concurrently.
     if (!checked.ok() && checked.code() != Code::kNotFound) {
       report(checked.ToString());
     }

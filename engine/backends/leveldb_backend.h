@@ -13,10 +13,10 @@
 
 namespace strata::engine {
 
-// A LevelDB in a directory of its own, for comparison and for work that mostly
-// writes. No other program can use it as a member's data: etcd neither reads it
-// nor knows that it is there. Snapshots and ConvertBackend()
-// (engine/backends/backend_dir.h) are the ways out.
+// A LevelDB in a directory of its own, for comparison and for write-heavy
+// workloads. No other program can use it as a member's data: etcd neither reads
+// nor detects it. Snapshots and ConvertBackend()
+// (engine/backends/backend_dir.h) export the data.
 //
 // The first byte of a row's key is its table's number + 1. The backend's own
 // rows begin with byte 0: "format", and "live", the bytes of all keys and

@@ -52,7 +52,7 @@ INSTANTIATE_TEST_SUITE_P(
               false)),
     [](const auto& info) { return info.param.name; });
 
-// What a fork copied goes with it; what it shows is the view's state.
+// A fork's copies are freed with it, and it shows the view's state.
 TEST(LeveldbViewTest, AForkIsTheSameState) {
   LeveldbHome home({}, false);
   auto backend = home.Open();

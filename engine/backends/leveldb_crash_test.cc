@@ -1,7 +1,7 @@
-// Power goes off at every operation of a run of writes, with what was not
-// synced surviving in many combinations; afterwards the directory must open, be
-// sound, and hold a prefix of the batches with all that were synced. And disks
-// that fail, fill up or rot.
+// Cuts the power at every operation of a run of writes, with many combinations
+// of unsynced data surviving. Afterwards the directory must open, pass its
+// check, and hold a prefix of the batches that includes all synced ones. Also
+// tests disks that fail, fill up or corrupt data.
 
 #include <gtest/gtest.h>
 
@@ -112,7 +112,7 @@ struct Progress {
   size_t tried = 0;
 };
 
-// What is wrong with the backend on `env`; empty if nothing.
+// The fault of the backend on `env`; empty if there is none.
 std::string Fault(Env* env, const Story& story, Progress progress) {
   auto backend = Open(env);
   if (!backend.ok()) return backend.ToString();
@@ -302,7 +302,7 @@ TEST_F(LeveldbDiskTest, AFullDiskIsWaitedOutByTheLog) {
   EXPECT_TRUE(Has("a") && Has("small") && Has("big"));
 }
 
-// Nor is a new log that finds no room the end.
+// A new log that finds no space is recoverable too.
 TEST_F(LeveldbDiskTest, AFullDiskIsWaitedOutByTheNextLog) {
   Batch large;
   large.Put(Table::kKey, "a", std::string(100000, 'v'));

@@ -547,12 +547,12 @@ leveldb::Status LeveldbEnv::NewLogger(const std::string&, leveldb::Logger**) {
   return leveldb::Status::NotSupported("a logger is passed in");
 }
 
-// For LevelDB's own statistics, which nobody reads.
+// For LevelDB's own statistics, which Strata does not read.
 uint64_t LeveldbEnv::NowMicros() { return 0; }
 
 // LevelDB calls this to delay a writer by a millisecond when table files pile
-// up. Our writer is the flusher, which nobody waits for; LevelDB still blocks
-// it when there are too many files.
+// up. The writer here is the flusher, which no request waits for; LevelDB still
+// blocks it when there are too many files.
 void LeveldbEnv::SleepForMicroseconds(int) {}
 
 }  // namespace strata::engine

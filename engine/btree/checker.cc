@@ -45,7 +45,7 @@ void Checker::WalkPage(PageId id, const Bounds& bounds, int depth) {
     Fault(id, reason);
     return;
   }
-  // Before its overflow is believed.
+  // Verify the page before trusting its overflow count.
   StatusOr<Page> page = source_.Read(id);
   if (!page.ok()) {
     Fault(page.status());
@@ -250,7 +250,7 @@ bool Checker::Reach(PageId first, uint64_t count) {
   return true;
 }
 
-// Always false, for its callers to return.
+// Always returns false, for its callers to return.
 bool Checker::Fault(PageId page, std::string_view what) {
   return Fault(source_.Damaged(page, what));
 }

@@ -14,17 +14,17 @@
 
 namespace strata::engine::btree {
 
-// How much of a file a walk looks at.
+// How much of a file a walk checks.
 enum class CheckDepth {
-  // Branches, and that no page is the child of two: what an open can afford
-  // that knows the free pages. Leaves are not read.
+  // The branches, and that no page has two parents. Leaves are not read, so
+  // this is cheap enough for an open that knows the free pages.
   kBranches,
-  // Each header and element: bounds, number, kind; keys in order, on a page and
-  // between a branch and its children; the bytes of the elements one behind the
-  // other; no page reached twice.
+  // Each header and element: bounds, number and kind; the order of keys on a
+  // page and between a branch and its children; that the elements' bytes are
+  // consecutive; and that no page is reached twice.
   kAll,
   // Also that a branch has two children and each child's first key, as both
-  // bbolt and we write it; a file without that can still be read.
+  // bbolt and Strata write it. A file that fails this can still be read.
   kStrict,
 };
 
@@ -32,7 +32,7 @@ enum class CheckDepth {
 // one thread.
 class Checker {
  public:
-  // Gets each fault, as the DataLoss it is; false ends the walk.
+  // Receives each fault as a DataLoss. Returning false ends the walk.
   using Report = std::function<bool(const Status& fault)>;
 
   // A branch or leaf as the walk meets it: parents before children, keys in
@@ -50,7 +50,7 @@ class Checker {
   Checker(const PageSource& source, const Meta& meta, CheckDepth depth,
           Report report);
 
-  // Whom Walk() of kAll or kStrict is to show each page to.
+  // Sets the visitor that Walk() of kAll or kStrict calls for each page.
   void SetVisitor(Visitor visitor) { visitor_ = std::move(visitor); }
 
   void Walk();
@@ -59,14 +59,14 @@ class Checker {
   // in both. After Walk() of kAll or kStrict.
   void CompareFreelist(const std::vector<PageRun>& free);
 
-  // That no page in `free` was reached. After Walk().
+  // Checks that no page in `free` was reached. Call after Walk().
   void ExpectUnreached(const std::vector<PageRun>& free);
 
-  // What Walk() of kAll or kStrict did not reach.
+  // The pages that Walk() of kAll or kStrict did not reach.
   std::vector<PageRun> Unreached() const { return RunsWithout(reached_); }
 
-  // The pages that Walk() of any depth reached, by number, without those that
-  // follow a page and belong to it.
+  // The pages that Walk() of any depth reached, by number, without their
+  // overflow pages.
   const std::vector<bool>& heads() const { return heads_; }
 
  private:
@@ -78,7 +78,7 @@ class Checker {
 
   void WalkTree(PageId root, int depth);
   void WalkPage(PageId id, const Bounds& bounds, int depth);
-  // A tree of which only the branches are read.
+  // Walks only the branches of a tree.
   void WalkBranchesOf(PageId root);
   void WalkBranchLevel(PageId id, const Bounds& bounds, int levels_below);
   // How many levels are below `root`, along one edge; -1 after a fault.
@@ -87,7 +87,7 @@ class Checker {
   void WalkLeaf(PageId id, const Page& page, const Bounds& bounds, int depth);
   void WalkBucket(PageId id, std::string_view value, int depth);
   void Show(PageId id, const Page& page, bool is_inline, int depth) const;
-  // All but the children. The page's own checks come before any descent.
+  // Checks the page but not its children, before any descent.
   bool CheckItems(PageId id, const Page& page, const Bounds& bounds,
                   std::vector<Item>* items);
   // False, after a fault, if one of the pages was reached before.

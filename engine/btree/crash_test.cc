@@ -1,6 +1,6 @@
-// Power goes off at every operation of a run of commits, with what was not
-// synced surviving in many combinations; afterwards the file must open, be
-// sound, and hold a prefix of the batches with all that were acknowledged.
+// Cuts the power at every operation of a run of commits, with many combinations
+// of unsynced data surviving. Afterwards the file must open, pass its check,
+// and hold a prefix of the batches that includes all acknowledged ones.
 
 #include <gtest/gtest.h>
 
@@ -27,7 +27,7 @@ constexpr Table kTables[] = {Table::kKey, Table::kMeta, Table::kLease};
 using Model = std::map<std::pair<Table, std::string>, std::string>;
 
 // Batches that append, overwrite, erase and grow the file, and the state after
-// each of them. From batch `drain` on, each erases half of what is there.
+// each of them. From batch `drain` on, each erases half of the remaining rows.
 class Story {
  public:
   Story(uint64_t seed, int batches, int drain = 1000)
@@ -92,7 +92,7 @@ struct Kind {
   BtreeOptions options = {};
   SearchOptions search = {};
 
-  // The free pages are not known at once.
+  // The open does not find the free pages.
   bool searches() const { return search.walked_bytes == 0; }
 };
 
@@ -146,8 +146,8 @@ std::string FaultOfLength(Env* env) {
   return "";
 }
 
-// What is wrong with the database on `env`, if `acknowledged` batches of
-// `story` had been written for sure; empty if nothing.
+// The fault of the database on `env`, given that `acknowledged` batches of
+// `story` were acknowledged; empty if there is none.
 std::string Fault(Env* env, const Story& story, size_t acknowledged,
                   const Kind& kind) {
   std::string fault = FaultOfLength(env);
@@ -200,13 +200,13 @@ std::string FaultAfterPowerLoss(const FakeEnv& env, const Story& story,
   return "";
 }
 
-// How a story is told: with steps of a shrinking after each batch, and to its
-// end after the last.
+// How a scenario runs: with shrink steps after each batch, and a complete
+// shrink after the last.
 struct Telling {
   Kind kind = {};
   std::string_view mistake = {};  // "": none
   bool shrink = false;
-  bool foreign = false;  // what is before was written by bbolt
+  bool foreign = false;  // bbolt wrote the earlier batches
 };
 
 // False if the power is off.
@@ -367,7 +367,7 @@ TEST(CrashOfCreationTest, EveryPoint) {
   }
 }
 
-// Once OpenDatabase() returned, the new file's name is there to stay.
+// Once OpenDatabase() has returned, the new file's name is durable.
 TEST(CrashOfCreationTest, TheNameIsDurable) {
   FakeEnv env;
   CHECK_OK(env.MakeDirs("d"));

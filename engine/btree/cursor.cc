@@ -106,8 +106,8 @@ void Cursor::Next() {
   Settle();
 }
 
-// The processor does not read ahead from one page into another. So for each
-// item that a scan passes, it is asked for the same bytes of the next leaf.
+// The CPU does not prefetch across pages. So for each item that a scan passes,
+// this prefetches the bytes at the same offset in the next leaf.
 void Cursor::PrefetchAhead() const {
   const size_t begin = path_.back().page.PositionOf(item_);
   const size_t end = std::min<size_t>(
@@ -175,7 +175,7 @@ void Cursor::Settle() {
   }
 }
 
-// Up to the first branch with a further child, and down its left edge.
+// Climbs to the first branch with another child, and descends its left edge.
 bool Cursor::NextLeaf() {
   do {
     path_.pop_back();

@@ -10,8 +10,8 @@
 
 namespace strata::engine::btree {
 
-// A bucket as an element of its parent's leaf says it: a tree, or one leaf page
-// inline, or missing. Borrowed, as Page is.
+// A bucket as its parent's leaf element describes it: a tree, one inline leaf
+// page, or missing. Borrowed, as Page is.
 struct Bucket {
   bool exists = false;
   uint64_t root = 0;  // 0: inline
@@ -39,9 +39,9 @@ StatusOr<std::optional<Item>> Find(const PageSource& source,
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                             std::string_view name);
 
-// Walks the values of one bucket in key order, or its nested buckets; what is
-// of the other kind is passed over.
-// Reads pages of a pinned state in place. Used by one thread.
+// Walks either the values of one bucket or its nested buckets, in key order,
+// and skips the other kind. Reads pages of a pinned state in place. Used by one
+// thread.
 class Cursor : public View::Iterator {
  public:
   Cursor(const PageSource* source, const Bucket* bucket, uint32_t flags = 0)
@@ -62,10 +62,11 @@ class Cursor : public View::Iterator {
     int at;
   };
 
-  // Down from `page` to a leaf, along `key` or, if it is null, the left edge.
+  // Descends from `page` to a leaf, along `key` or, if it is null, the left
+  // edge.
   void Descend(PageId id, Page page, const std::string_view* key);
   void Start(const std::string_view* key);
-  // From the position on, which may be a leaf's end, to the next value.
+  // Advances from the position, which may be a leaf's end, to the next value.
   void Settle();
   bool NextLeaf();
   // Finds the leaf after the current one, if their parent is the same.

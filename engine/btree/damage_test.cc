@@ -184,15 +184,15 @@ TEST_P(DamageTest, Metas) {
   }
 }
 
-// What only a scan of the leaves can find at once is found by the read that
-// meets it.
+// Damage that an open could find only by scanning the leaves is found by the
+// read that meets it.
 TEST_P(DamageTest, PageHeaders) {
   for (PageId id : Tree()) {
     for (uint64_t i = 0; i < kHeaderBytes; ++i) {
       const Outcome outcome = Flip(id.value() * kPageSize + i, (i + 3) % 8);
       if (outcome == Outcome::kRefused) continue;
       // A longer or shorter page whose elements still fit, or fewer elements:
-      // seen only by who compares it with its neighbours.
+      // only a comparison with its neighbours detects it.
       EXPECT_TRUE(lazy()) << "page " << id << " byte " << i;
       EXPECT_TRUE(outcome == Outcome::kFoundLater || i == 10 || i >= 12)
           << "page " << id << " byte " << i;

@@ -20,14 +20,15 @@
 namespace strata::engine::btree {
 namespace {
 
-// Pieces of a snapshot.
+// The size of a snapshot's chunks.
 constexpr uint64_t kSnapshotPiece = 1 << 20;
-// A file is cut while it shrinks once so much is to be won, as a cut is synced.
+// A shrink truncates the file only when that frees this much, because each
+// truncation is synced.
 constexpr uint64_t kWorthCutting = 4 << 20;
-// And by no more at a time: a disk may sync nothing while it frees blocks.
+// The most to truncate at a time: a disk may stall syncs while it frees blocks.
 constexpr uint64_t kLongestCut = 8 << 20;
-// A state so many commits back is old for a shrinking: what it pins would else
-// be free by now.
+// A shrink treats a state this many commits back as old: without it, the pages
+// that it pins would be free by now.
 constexpr uint64_t kOldCommits = 3;
 
 uint64_t CountPages(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
@@ -81,8 +82,8 @@ class Database : public FileBackend {
   bool CanSearchLater(const FoundMeta& found) const;
   StatusOr<std::vector<PageRun>> LoadFreelist(const PageSource& source,
                                               const Meta& meta);
-  // Goes on with the search for free pages, if there is one; how many pages it
-  // read.
+  // Continues the search for free pages, if there is one. Returns the number of
+  // pages read.
   uint64_t SearchFreePages(uint64_t pages);
   bool searching() const { return search_ != nullptr && !search_->done(); }
   void SearchBeside(const Batch& batch);
@@ -93,19 +94,19 @@ class Database : public FileBackend {
   Status CheckWritable() const;
   Status WriteWith(const Batch& batch,
                    const std::vector<BucketChanges>& buckets);
-  // Makes one transaction with `changes`, and records a failure for good.
+  // Commits one transaction with `changes`. A failure is recorded permanently.
   Status Commit(const Changes& changes, bool shrink);
   Status TryCommit(const Changes& changes, bool shrink, bool* decided);
   Shrinker::File ShrinkFile() const;
   ShrinkProgress ProgressOfShrinking() const;
-  // Cuts off what neither a meta nor a view can see.
+  // Truncates the pages that neither a meta nor a view uses.
   Status CutFile(uint64_t least_bytes);
   Mark MarkAfter(const Transaction& tx) const;
   Status Publish(const Meta& meta, const Mark& mark, ChecksumRule rule);
   void MakeNotes(uint64_t pages);
   PageSource Source(const Meta& meta, ChecksumRule rule) const;
-  // For the writing thread, which alone changes the list: so it needs no mutex
-  // to read it. The state goes only with the next.
+  // For the writing thread, which is the only one that changes the list, and so
+  // reads it without the mutex. The state is valid until the next is published.
   const State& Current() const NO_THREAD_SAFETY_ANALYSIS {
     return *states_.back();
   }
@@ -115,20 +116,22 @@ class Database : public FileBackend {
   const BtreeOptions options_;
   const SearchOptions search_options_;
   Logger* const logger_;
-  // While the free pages of the opened state are not known, and so for good if
-  // it is damaged: then freelist_ has only those that were taken since.
+  // Set while the free pages of the opened state are unknown, which is
+  // permanent if it is damaged. freelist_ then has only pages allocated since
+  // the open.
   std::unique_ptr<FreeSearch> search_;
   Freelist freelist_;
-  // Of the last batch by table, whose bytes are gone: the memory is kept.
+  // The last batch's changes by table. Their bytes are no longer valid; the
+  // vectors are kept for their capacity.
   std::array<std::vector<Change>, kTableCount> changes_;
   PageBuffers buffers_;
   Scrubber scrubber_;
   std::shared_ptr<PageNotes> notes_;
-  Status failed_;                       // what ended writing for good
+  Status failed_;                       // the error that ended all writing
   bool disk_failed_ = false;            // in the last write to the file
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
-  bool cut_goes_on_ = false;            // the last one has left some
+  bool cut_goes_on_ = false;            // the last cut was partial
 
   mutable Mutex mutex_;
   // The current state at the back, before it those that views pin.
@@ -168,8 +171,9 @@ void Database::AddFreePages(const std::vector<PageRun>& free, TxId opened) {
   for (const PageRun& run : free) freelist_.Free(opened, run);
 }
 
-// Whether first use finds what a walk would. A stored list is taken faster than
-// a search, and one that is to be stored must be known.
+// Whether the open can skip the walk, because first use detects the same
+// damage. A stored list loads faster than a search, and a list that is to be
+// stored must be known.
 bool Database::CanSearchLater(const FoundMeta& found) const {
   return found.mark && found.mark->used_pages > 0 &&
          found.mark->used_pages <= found.meta.high_water &&
@@ -196,7 +200,7 @@ uint64_t Database::SearchFreePages(uint64_t pages) {
   return read;
 }
 
-// Before a commit of `batch`.
+// Call before a commit of `batch`.
 void Database::SearchBeside(const Batch& batch) {
   if (!searching()) return;
   const State& current = Current();
@@ -217,7 +221,7 @@ void Database::SearchBeside(const Batch& batch) {
                            : std::max(paced, search_options_.pages_per_commit));
 }
 
-// Twice the room that is needed, so that more is seldom asked for.
+// Twice the capacity that is needed, so that it rarely has to grow.
 void Database::MakeNotes(uint64_t pages) {
   if (notes_->pages() < pages) {
     notes_ = std::make_shared<PageNotes>(2 * pages, *notes_);
@@ -228,8 +232,8 @@ PageSource Database::Source(const Meta& meta, ChecksumRule rule) const {
   return file_->Source(meta).WithChecksums(rule, notes_.get());
 }
 
-// A stored list that has a checksum is ours, and is taken. The branches are
-// checked against one that has none. Without a list all trees are walked.
+// A stored list with a checksum was written by Strata, and is trusted. One
+// without is checked against the branches. Without a list all trees are walked.
 StatusOr<std::vector<PageRun>> Database::LoadFreelist(const PageSource& source,
                                                       const Meta& meta) {
   const bool stored = meta.freelist != kNoFreelist;
@@ -337,14 +341,14 @@ Status Database::ReleasePages() {
 Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
   RETURN_IF_ERROR(ReleasePages());
   const State& current = Current();
-  // What rotted since it was found sound must not be copied under a new
-  // checksum.
+  // A page that was corrupted after it was verified must not be copied under a
+  // new checksum.
   Transaction tx(current.verifying_source(), current.meta(), &freelist_,
                  &buffers_,
                  {.fill = shrink ? 1.0 : options_.fill_fraction,
                   .freelist_sync = options_.freelist_sync,
                   .shrink = shrink});
-  // What a commit writes has checksums.
+  // Every page that a commit writes has a checksum.
   const bool all_checksums =
       current.source().checksum_rule() == ChecksumRule::kEverywhere ||
       scrubber_.AllHaveChecksums(*notes_);
@@ -375,8 +379,8 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
   return status;
 }
 
-// Growth that was not needed, as there were free pages, counts until they are
-// used or cut off.
+// Growth that free pages would have avoided counts until those pages are used
+// or truncated.
 Mark Database::MarkAfter(const Transaction& tx) const {
   const State& current = Current();
   Mark mark = {.used_pages = tx.UsedPages(current.mark().used_pages),
@@ -389,7 +393,7 @@ Mark Database::MarkAfter(const Transaction& tx) const {
   return mark;
 }
 
-// Makes `meta`, which is in the file, what new views see.
+// Makes `meta`, which is in the file, the state of new views.
 Status Database::Publish(const Meta& meta, const Mark& mark,
                          ChecksumRule rule) {
   ASSIGN_OR_RETURN(auto state, State::Make(Source(meta, rule), meta, mark,
@@ -536,7 +540,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   }
   checker.Walk();
   if (faultless) scrubber_.AllChecked();
-  // What lies below damage would be told page by page.
+  // Otherwise each page below a damaged one would be reported separately.
   const auto compare = [&](const std::vector<PageRun>& free) {
     if (faultless && search_ == nullptr) {
       checker.CompareFreelist(free);
@@ -569,7 +573,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   return Status::Ok();
 }
 
-// Only what is known to be in use can be scrubbed.
+// Only pages that are known to be in use can be scrubbed.
 StatusOr<ScrubProgress> Database::ScrubStep(
     uint64_t max_bytes, const std::function<void(const std::string&)>& report) {
   const uint32_t page_size = Current().meta().page_size;
@@ -594,7 +598,7 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
   const Meta& meta = state.meta();
   Meta older = meta;
   --older.tx;
-  // A copy is for others: it must not take damage along.
+  // Verify every page, so that damage does not spread to the copy.
   const PageSource source = state.verifying_source();
   Status fault;
   Checker checker(source, meta, CheckDepth::kBranches, [&](const Status& s) {
@@ -610,8 +614,8 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     RETURN_IF_ERROR(sink(EncodeMeta(newest ? meta : older, slot, mark)));
   }
   const uint64_t step = kSnapshotPiece / meta.page_size;
-  // Commits may reuse the free pages meanwhile, and a sink reads a piece twice:
-  // for its checksum, and to write it. So the sink gets a copy.
+  // Commits may reuse the free pages concurrently, and a sink reads a piece
+  // twice: for its checksum, and to write it. So the sink gets a copy.
   std::string piece;
   for (uint64_t id = 2; id < meta.high_water; id += step) {
     const uint64_t end = std::min(id + step, meta.high_water);

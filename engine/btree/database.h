@@ -14,17 +14,18 @@
 
 namespace strata::engine::btree {
 
-// When the free pages of a file are found that stores no list of them. These
-// values are for everyone; tests have others.
+// When to find the free pages of a file that stores no freelist. Only tests
+// change these values.
 struct SearchOptions {
-  // A file up to this size is walked by its open, in some 15 ms: damage is
-  // refused, and the free pages are known at once. So is one without the mark.
+  // The open walks a file up to this size, in about 15 ms: it refuses damage,
+  // and finds all free pages. It also walks any file without the mark.
   uint64_t walked_bytes = 16 << 20;
-  // Else they are searched for while the file is in use. Each commit reads so
-  // many pages for it, or more if it is large. Scrubs and shrinking help too.
+  // Otherwise the search runs while the file is in use. Each commit reads this
+  // many pages for it, or more if it is large. Scrubs and shrinks advance it
+  // too.
   uint64_t pages_per_commit = 256;
-  // By this share of it the file may grow although it has free pages, in all
-  // its opens together. Then the search comes before the commit.
+  // The fraction by which the file may grow, over all its opens, although it
+  // has free pages. Beyond that, the search finishes before the commit.
   double growth_max = 1.0 / 16;
 };
 

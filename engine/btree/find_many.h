@@ -16,8 +16,8 @@ inline constexpr uint64_t kMaxOverflowAheadBytes = 8 << 20;
 // Applies the calling thread's ReadAheadPolicy to `keys` searches in `source`.
 ReadAhead ChooseReadAhead(const PageSource& source, size_t keys);
 
-// Searches for several keys side by side, so that their cache misses overlap,
-// and sets `values[i]` to the value of `keys[i]`. It leaves a value as it is if
+// Searches for several keys together, so that their cache misses overlap, and
+// sets `values[i]` to the value of `keys[i]`. It leaves a value unchanged if
 // the key is missing, the bucket is inline, or the search meets damage or a
 // page with overflow; Find then has the result.
 //

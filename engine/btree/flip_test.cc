@@ -120,7 +120,7 @@ class FlipTest : public testing::TestWithParam<Kind> {
     return "d/db offset " + std::to_string(page * GetParam().page_size) + ": ";
   }
 
-  // Whether all that should find a damaged byte at `offset` does.
+  // Whether every check that should find a damaged byte at `offset` does.
   bool Found(uint64_t offset) {
     auto backend = Open(/*read_only=*/true);
     if (!backend.ok()) return IsAt(backend.status(), offset);

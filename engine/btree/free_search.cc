@@ -70,7 +70,7 @@ uint64_t FreeSearch::Read(const PageSource& source, const Todo& todo) {
   return pages;
 }
 
-// The checksum is what makes its length true.
+// The leaf's length can be trusted only after its checksum is verified.
 uint64_t FreeSearch::ReadLeaf(const PageSource& source, PageId id) {
   const StatusOr<Page> page = source.Read(id);
   if (!page.ok() || !page->is_leaf()) {
@@ -153,8 +153,9 @@ void FreeSearch::Finish(const PageSource& source) {
   done_ = true;
 }
 
-// It may be no damage: bbolt leaves branches that begin with a higher key than
-// the one that leads to them, and its users may have buckets in the tables.
+// An anomaly need not be damage: bbolt leaves branches that begin with a higher
+// key than their parent has for them, and its users may nest buckets in the
+// tables.
 void FreeSearch::WalkAll(const PageSource& source) {
   Checker checker(source, found_.meta, CheckDepth::kAll,
                   [this](const Status& fault) {

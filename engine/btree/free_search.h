@@ -14,55 +14,56 @@
 
 namespace strata::engine::btree {
 
-// Finds the free pages of a state that has the mark, some at a time, while
-// commits go on. The branches name all pages in use but for those that follow a
-// leaf and belong to it. So of the leaves only those are read that have no page
-// in use behind them:
+// Incrementally finds the free pages of a state that has the mark, while
+// commits continue. The branches name all pages in use except the overflow
+// pages of leaves. So a leaf is read only if the page after it is not known to
+// be in use:
 //
 //   page       2 3 4 5 6 7 8 9
-//   named by   b L L . . L b L     b: a branch, L: a leaf, '.': nobody
+//   named by   b L L . . L b L     b: a branch, L: a leaf, '.': no page
 //                  ^               is read: 5 may belong to it, or 5 and 6
 //
-// In a file of small values that is one page in a hundred and the neighbours of
-// free ones; where values take many pages it is nearly all.
+// With small values the search reads one page in a hundred, and the neighbours
+// of free pages. If values take many pages, it reads nearly all.
 //
-// It must meet no damage and come to as many pages in use as the mark counts,
-// and each branch must begin with the key that leads to it. If anything is odd,
-// the whole state is walked at once, which says what is wrong.
+// The search must meet no damage and find as many pages in use as the mark
+// counts, and each branch must begin with its parent's key for it. On any
+// anomaly it walks the whole state in one step, which identifies the fault.
 //
 // Used by one thread. The state's pages must stay as they are until it is done.
 class FreeSearch {
  public:
-  // REQUIRES: the mark is there and has counted the pages
+  // REQUIRES: the state has a mark that counts the pages
   explicit FreeSearch(const FoundMeta& found);
 
   const Meta& meta() const { return found_.meta; }
 
-  // Reads about so many pages more, until it is done; how many it read.
+  // Reads about this many more pages, or until it is done. Returns the number
+  // read.
   // REQUIRES: `source` is that of the state, and checks each use
   uint64_t Step(const PageSource& source, uint64_t pages);
   bool done() const { return done_; }
 
-  // What is wrong, as the DataLoss that it is; the first hundred. Then no page
-  // may be taken as free.
+  // The first hundred faults, each a DataLoss. If there is any, no page may be
+  // treated as free.
   const std::vector<Status>& faults() const { return faults_; }
-  // Reports those that were not yet.
+  // Reports the faults that have not been reported yet.
   void TellFaults(const std::function<void(const std::string&)>& report);
 
   // Once done: the pages below the high water mark that it did not reach.
   std::vector<PageRun> Unreached() const { return RunsWithout(reached_); }
 
  private:
-  // A page to read. Of a bucket's tree it is a branch, so many levels above the
-  // leaves; of the bucket of buckets it may be a leaf.
+  // A page to read. In a bucket's tree it is a branch, this many levels above
+  // the leaves; in the bucket of buckets it may be a leaf.
   struct Todo {
     PageId id;
     int levels;
-    std::string key = {};  // that leads to it; "" to a root
+    std::string key = {};  // its parent's key; "" for a root
   };
   static constexpr int kNames = -1;
 
-  // These read one page; how many belong to it.
+  // These read one page, and return its length in pages.
   uint64_t Read(const PageSource& source, const Todo& todo);
   uint64_t ReadLeaf(const PageSource& source, PageId id);
 

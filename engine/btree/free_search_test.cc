@@ -1,5 +1,5 @@
 // A file that is opened without a walk: how little the open reads, how its free
-// pages are found, and what happens meanwhile.
+// pages are found, and what happens during the search.
 
 #include "engine/btree/free_search.h"
 
@@ -23,7 +23,7 @@ namespace {
 
 constexpr char kPath[] = "d/db";
 constexpr uint32_t kPageSize = 1024;
-// Nobody but the test goes on with the search.
+// Only the test advances the search.
 constexpr SearchOptions kByHand = {
     .walked_bytes = 0, .pages_per_commit = 0, .growth_max = 1000};
 
@@ -128,7 +128,7 @@ TEST_F(FreeSearchTest, AnOpenReadsThreePages) {
   EXPECT_EQ((*view)->Get(Table::kKey, Key(5)).status().code(), Code::kDataLoss);
 }
 
-// What is said of the file's use does not wait for the search.
+// The reported sizes do not wait for the search.
 TEST_F(FreeSearchTest, SizesAreKnownAtOnce) {
   MakeFile();
   Open(SearchOptions());
@@ -225,7 +225,7 @@ TEST_F(FreeSearchTest, CommitsSearchInProportionToTheirSize) {
   ExpectSound();
 }
 
-// A batch that is large beside the file does not make it longer.
+// A batch that is large compared with the file does not grow it.
 TEST_F(FreeSearchTest, ALargeCommitWaitsForIt) {
   MakeFile();
   Open({.walked_bytes = 0, .pages_per_commit = 0});
@@ -235,7 +235,7 @@ TEST_F(FreeSearchTest, ALargeCommitWaitsForIt) {
   ExpectSound();
 }
 
-// Somebody who opens it again and again, and never gets to the end.
+// A program that reopens the file repeatedly, and never finishes the search.
 uint64_t GrowthByOpens(FakeEnv* env) {
   BtreeOptions options;
   options.page_size = kPageSize;
@@ -401,8 +401,8 @@ TEST_F(DamagedTest, AnOldPage) {
   ExpectNothingIsWrittenOver();
 }
 
-// The disk lost the last write of a branch, and what was there before leads to
-// as many pages, which nobody else uses.
+// The disk lost the last write of a branch, and the old contents lead to the
+// same number of pages, which are otherwise unused.
 TEST_F(DamagedTest, AnOldBranch) {
   backend_.reset();
   CHECK_OK(env_.Remove(kPath));

@@ -12,9 +12,9 @@ namespace strata::engine::btree {
 // empty freelist, an empty leaf as the bucket of buckets.
 std::string EmptyImage(uint32_t page_size);
 
-// A whole file with the ten tables, holding what `view` (of any backend) shows;
-// with a null view the tables are empty. Every page has a checksum. Given to
-// `sink` in file order.
+// Writes a whole file with the ten tables and the contents of `view`, which may
+// be of any backend; with a null view the tables are empty. Every page has a
+// checksum. `sink` receives the bytes in file order.
 Status WriteImage(const View* view, uint32_t page_size,
                   const Backend::Sink& sink);
 

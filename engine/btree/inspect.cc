@@ -19,7 +19,7 @@ std::string JoinNames(const std::vector<std::string_view>& names) {
   return joined;
 }
 
-// Fills a PageMap from what the walk shows.
+// Fills a PageMap from the pages that the walk visits.
 class Mapper {
  public:
   explicit Mapper(const Tree& tree) : tree_(tree) {
@@ -185,7 +185,7 @@ Status Inspection::Load() {
   return Status::Ok();
 }
 
-// A file of less than two pages has no room for a tree, whatever its metas say.
+// A file of less than two pages cannot hold a tree, whatever its metas say.
 void Inspection::RefuseHalfMetas() {
   const int newest = metas_.Newest();
   if (newest < 0 || file_bytes_ >= 2 * metas_.metas[newest].page_size) return;
@@ -274,7 +274,7 @@ PageMap MapPages(const Tree& tree, const Checker::Report& report,
     count(free.status());
   } else {
     mapper.MarkRuns(*free);
-    // What a damaged branch hides would be told page by page.
+    // Otherwise each page below a damaged branch would be reported separately.
     if (mapper.map().faults == 0) {
       checker.CompareFreelist(*free);
     } else {

@@ -11,38 +11,39 @@
 #include "engine/btree/page/meta.h"
 #include "engine/btree/page/page.h"
 
-// For tools that look at a file: what is damaged is told, not refused.
+// For tools that inspect a file: damage is reported, not refused.
 namespace strata::engine::btree {
 
-// What one meta names, as far as it is in the file.
+// The pages of one meta's state, as far as they are in the file.
 struct Tree {
   // The meta's, but with a high water mark that is inside the file.
   Meta meta;
   PageSource source;  // checks the checksums
-  PageSource raw;     // does not: what can be read of a damaged page
+  PageSource raw;     // does not, to read damaged pages
   std::shared_ptr<PageNotes> notes;
 };
 
-// A file opened to be looked at; nothing is ever written. Used by one thread.
+// A file opened for inspection; nothing is ever written. Used by one thread.
 class Inspection {
  public:
-  // Takes the file's lock: Unavailable, naming who holds it, if it is in use.
+  // Takes the file's lock. If it is in use, returns Unavailable and names the
+  // holder.
   static StatusOr<std::unique_ptr<Inspection>> Open(Env* env,
                                                     const std::string& path);
 
   const std::string& path() const { return file_->path(); }
   uint64_t file_bytes() const { return file_bytes_; }
   const char* data() const { return mapping_ ? mapping_->data() : nullptr; }
-  // As a sound meta has it; a guess if there is none.
+  // From a valid meta; a guess if there is none.
   uint32_t page_size() const { return page_size_; }
-  // The whole pages that are there.
+  // The number of complete pages in the file.
   uint64_t pages() const { return file_bytes_ / page_size_; }
 
   const MetaPair& metas() const { return metas_; }
-  // What is wrong with the metas and the file's length, as the DataLoss that an
-  // open would give.
+  // The faults in the metas and the file's length, each as the DataLoss that an
+  // open would return.
   const std::vector<Status>& faults() const { return faults_; }
-  // REQUIRES: the meta is sound
+  // REQUIRES: the meta is valid
   Tree TreeOf(int slot) const;
 
  private:
@@ -67,7 +68,7 @@ enum class PageRole : uint8_t {
   kFreelist,
   kOverflow,  // continues another page
   kFree,
-  kDamaged,  // has a place in a tree, but is no page of one
+  kDamaged,  // referenced by a tree, but not a tree page
 };
 // "leaf"
 const char* PageRoleName(PageRole role);
@@ -82,7 +83,7 @@ struct PageUse {
   uint64_t used_bytes = 0;  // of header, elements, keys and values
 };
 
-// What each page below the high water mark is for.
+// The role of each page below the high water mark.
 struct PageMap {
   std::vector<PageUse> pages;
   // Names with '/' between nested ones; the first is "", the bucket of buckets.
@@ -91,13 +92,12 @@ struct PageMap {
 };
 
 // Walks all of `tree`, checks it as kStrict does, with its freelist and all
-// checksums, and tells each fault to `report`. `visit`, which may be null, sees
-// each page, even one with a wrong checksum, if it still has the form of a
-// page.
+// checksums, and passes each fault to `report`. `visit`, which may be null,
+// sees each page, even one with a wrong checksum, if it is still well-formed.
 PageMap MapPages(const Tree& tree, const Checker::Report& report,
                  const Checker::Visitor& visit);
 
-// The bytes of `page` that mean something.
+// The number of bytes of `page` that are in use.
 uint64_t UsedBytes(const Page& page);
 
 }  // namespace strata::engine::btree

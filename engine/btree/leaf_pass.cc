@@ -8,9 +8,9 @@
 namespace strata::engine::btree {
 namespace {
 
-// Leaves looked at in one step: with pages of 4 KiB, 16 MiB are read in.
+// Leaves examined in one step: with pages of 4 KiB, it reads 16 MiB.
 constexpr uint64_t kLookAtPages = 4096;
-// A branch with its ids alone is looked at as fast as this many leaves' bytes.
+// Examining this many page ids in a branch costs as much as reading one leaf.
 constexpr uint64_t kIdsPerPage = 64;
 // Leaves are packed if at most this share of the pages is left.
 constexpr double kWorthPacking = 0.92;
@@ -59,7 +59,7 @@ StatusOr<Touches> LeafPass::Next(const PageSource& source, PageId root,
   return std::move(step.touches);
 }
 
-// On to the name that follows this one.
+// Continues with the next bucket name.
 void LeafPass::FinishBucket() {
   bucket_ += '\0';
   key_.clear();
@@ -135,7 +135,7 @@ StatusOr<bool> LeafPass::NextParent(const PageSource& source,
   return true;
 }
 
-// As many leaves of one parent as the step may have, all or none of them.
+// Chooses all or none of the leaves of one parent that fit into the step.
 Status LeafPass::ChooseToPack(Path* path, Step* step) {
   Level& parent = path->back();
   std::vector<Item> leaves;

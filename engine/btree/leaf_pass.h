@@ -12,17 +12,15 @@
 
 namespace strata::engine::btree {
 
-// Leaves to be written anew: by bucket, for each a key that belongs to it,
-// ascending.
+// Leaves to rewrite, by bucket: one key from each leaf, in ascending order.
 struct Touches {
   std::map<std::string, std::vector<std::string>> keys;
   uint64_t pages = 0;  // that the leaves have now
 };
 
-// One walk over the leaves of all buckets in the order of their keys, some of
-// them at a time, that chooses what is to be written anew. The tree may change
-// between: the walk remembers no page, only the key it has reached. Used by one
-// thread.
+// An incremental walk over the leaves of all buckets in key order, which
+// chooses the leaves to rewrite. The tree may change between steps: the walk
+// remembers no page, only the key it has reached. Used by one thread.
 class LeafPass {
  public:
   // Chooses neighbours that would fit into fewer pages.
@@ -30,11 +28,11 @@ class LeafPass {
   // Chooses pages from `target` on, and one leaf below each such branch.
   static LeafPass MoveFrom(PageId target) { return LeafPass(target); }
 
-  // The next leaves, until they have `pages` pages or enough was looked at.
-  // `root` is that of the bucket of buckets. Nested buckets stay where they
-  // are: etcd has none.
+  // Chooses the next leaves, until they have `pages` pages or the step has
+  // examined enough. `root` is that of the bucket of buckets. Nested buckets
+  // are not moved: etcd has none.
   StatusOr<Touches> Next(const PageSource& source, PageId root, uint64_t pages);
-  // Whether all leaves have been looked at.
+  // Whether all leaves have been examined.
   bool done() const { return done_; }
 
  private:
@@ -45,13 +43,13 @@ class LeafPass {
   };
   // The branches from a root to a leaf's parent.
   using Path = std::vector<Level>;
-  // Of one call of Next().
+  // The state of one call of Next().
   struct Step {
     const PageSource* source;
     uint64_t pages;
     uint64_t looked_at = 0;
     Touches touches = {};
-    std::set<PageId> branches = {};  // that will be written anew
+    std::set<PageId> branches = {};  // that will be rewritten
 
     bool full() const;
   };
@@ -60,12 +58,12 @@ class LeafPass {
 
   Status WalkBucket(PageId root, Step* step);
   void FinishBucket();
-  // Down from `id`, along `key`; empty if that is a leaf.
+  // Descends from `id` along `key`; empty if that page is a leaf.
   StatusOr<Path> Descend(const PageSource& source, PageId id,
                          std::string_view key) const;
-  // To the next parent of leaves; false if there is none.
+  // Moves to the next parent of leaves; false if there is none.
   StatusOr<bool> NextParent(const PageSource& source, Path* path) const;
-  // Looks at leaves of the last branch from its `at` on, and moves it there.
+  // Examines the leaves of the last branch from its `at` on, and advances `at`.
   Status ChooseToPack(Path* path, Step* step);
   Status ChooseToMove(Path* path, Step* step);
   bool IsHigh(PageId id) const { return target_ && id >= *target_; }

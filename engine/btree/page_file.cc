@@ -14,15 +14,15 @@
 namespace strata::engine::btree {
 namespace {
 
-// The file grows by an eighth and a bit, but by no more than this: what was cut
-// off would else be half back with the next page.
+// The file grows by a little over an eighth, but by no more than this.
+// Otherwise one more page would undo half of a truncation.
 constexpr uint64_t kGrowthStep = 16 << 20;
 constexpr uint64_t kSmallestFile = 32 << 10;
-// Neighbours in the file that are apart in memory are copied for one write, up
-// to this many bytes: for more a write of its own costs less.
+// Pages that are adjacent in the file but not in memory are copied into one
+// write, up to this many bytes. Above that, a separate write costs less.
 constexpr size_t kCopiedBytes = 64 << 10;
-// Once so much is written without a sync, the disk begins with it beside the
-// work that follows, instead of getting all of it at once much later.
+// Writeback starts once this many bytes are unsynced, so that it overlaps the
+// work that follows and the disk does not get them all in one burst later.
 constexpr uint64_t kWritebackBytes = 4 << 20;
 // Under `ulimit -v`, most of the address space is left to the program.
 constexpr uint64_t kAddressSpaceShare = 64;
@@ -33,7 +33,8 @@ uint64_t GrownSize(uint64_t bytes) {
   return (bytes + step - 1) / step * step;
 }
 
-// After a failed sync nothing is known; so even a full disk is final then.
+// After a failed sync the file's state is unknown, so even a full disk is a
+// permanent error.
 Status Final(Status status) {
   if (status.code() != Code::kResourceExhausted) return status;
   return Status(Code::kDataLoss, status.message(), status.reason());
@@ -101,7 +102,7 @@ StatusOr<FoundMeta> PageFile::Load() {
                          std::to_string(meta.high_water) + " pages of " +
                          std::to_string(meta.page_size) + " bytes");
   }
-  // What the older meta names is not looked at; it will be overwritten soon.
+  // The older meta's pages are not checked; it will be overwritten soon.
   pages_ = {meta.high_water, pages};
   page_size_ = meta.page_size;
   RETURN_IF_ERROR(Map(file_bytes_));
@@ -153,8 +154,8 @@ Status PageFile::Grow(uint64_t bytes) {
 }
 
 Status PageFile::Map(uint64_t bytes) {
-  // Read-ahead stays on: a cold start walks the whole file. Twice as much as
-  // is needed, so that mapping anew stays rare.
+  // Read-ahead stays on: a cold start walks the whole file. Maps twice as much
+  // as is needed, so that remapping is rare.
   const uint64_t least = GrownSize(bytes);
   uint64_t size =
       std::max(least, std::min(options_.initial_mmap_bytes,
@@ -204,7 +205,7 @@ Status PageFile::WritePages(uint64_t offset, std::string_view pages) {
   return file_->WriteAt(offset, pages);
 }
 
-// Over the older of the two metas.
+// Overwrites the older of the two metas.
 Status PageFile::WriteMeta(const Meta& meta, const std::optional<Mark>& mark) {
   const int slot = 1 - slot_;
   return file_->WriteAt(uint64_t{meta.page_size} * slot,

@@ -15,8 +15,8 @@
 
 namespace strata::engine::btree {
 
-// The file: its lock, its length, its mapping, and the order in which a commit
-// reaches it. Used by one thread; mappings given out live on by themselves.
+// The file: its lock, its length, its mapping, and the order of a commit's
+// writes. Used by one thread; the mappings that it returns may outlive it.
 class PageFile {
  public:
   // Opens and locks `path`; NotFound if it is missing.
@@ -24,8 +24,8 @@ class PageFile {
                                                   const std::string& path,
                                                   const BtreeOptions& options);
 
-  // Makes a file with empty tables, atomically: after a crash it is there as a
-  // whole or not at all.
+  // Atomically creates a file with empty tables: after a crash it is either
+  // complete or missing.
   static Status Create(Env* env, const std::string& path,
                        const BtreeOptions& options);
 
@@ -38,16 +38,17 @@ class PageFile {
   const std::shared_ptr<const Mapping>& mapping() const { return mapping_; }
   PageSource Source(const Meta& meta) const;
 
-  // Makes room for all pages below meta.high_water, then writes pages and meta,
-  // in an order such that a crash leaves the state before or the one after:
-  // grow, sync; pages, sync; meta, sync. `*decided` tells whether a failure
-  // left the outcome open: then the file must not be written again.
+  // Grows the file for all pages below meta.high_water, then writes pages and
+  // meta, in an order such that a crash leaves the state before or the one
+  // after: grow, sync; pages, sync; meta, sync. `*decided` reports whether the
+  // outcome of a failure is known. If it is not, the file must not be written
+  // again.
   Status Commit(const Meta& meta, const std::optional<Mark>& mark,
                 const std::vector<DirtyRun>& dirty, bool* decided);
 
-  // Cuts the file off behind `pages` pages, or behind all that one of the two
-  // metas names, if these are more, and syncs. The caller knows that no view
-  // has more. A failure leaves it as it was.
+  // Truncates the file to `pages` pages, or to the pages of either meta if
+  // those are more, and syncs. The caller ensures that no view has more. A
+  // failure leaves the file unchanged.
   Status Cut(uint64_t pages);
 
   // The transactions whose states read-only opens use (pinned_backend.h).
@@ -75,14 +76,14 @@ class PageFile {
   std::unique_ptr<File> file_;
   const BtreeOptions options_;
   uint64_t file_bytes_ = 0;
-  uint64_t cached_bytes_ = 0;     // written, and not yet asked of the disk
+  uint64_t cached_bytes_ = 0;     // written, but writeback not started
   bool meta_is_durable_ = false;  // the newest; not known after an open
   int slot_ = 0;                  // of the newest meta
   // High water marks of the newest meta and the older one.
   std::array<uint64_t, 2> pages_ = {};
   uint32_t page_size_ = 0;
   std::shared_ptr<const Mapping> mapping_;
-  std::string together_;  // what one write takes; its memory is kept
+  std::string together_;  // the buffer of one write; reused
 };
 
 }  // namespace strata::engine::btree

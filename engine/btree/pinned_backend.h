@@ -25,8 +25,8 @@ class PinnedBackend final : public Backend {
  public:
   // Reads only the metas and the root, unless the file has pages without
   // checksums: then it reads every page once. Aborted if the writer committed
-  // meanwhile, and perhaps DataLoss if it was writing a meta; try again then.
-  // FailedPrecondition if the writer's lock does not allow readers.
+  // concurrently, and perhaps DataLoss if it was writing a meta; try again
+  // then. FailedPrecondition if the writer's lock does not allow readers.
   static StatusOr<std::unique_ptr<PinnedBackend>> Open(Env* env,
                                                        const std::string& path);
   ~PinnedBackend() override;

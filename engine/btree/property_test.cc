@@ -1,6 +1,6 @@
-// What holds of the tree and of the lists of free pages, whatever is done to
-// them: rapidcheck makes up what is done and shrinks it when it finds a fault.
-// RC_PARAMS="max_success=10000 seed=7" runs it longer, or that run again.
+// Invariants of the tree and of the freelists under any operations: rapidcheck
+// generates the operations, and shrinks them when it finds a fault.
+// RC_PARAMS="max_success=10000 seed=7" runs it longer, or repeats a run.
 
 #include <gtest/gtest.h>
 #include <rapidcheck/gtest.h>
@@ -144,7 +144,7 @@ RC_GTEST_PROP(TreeProperty, SoItIsWhileFreePagesAreSearchedFor,
 
 using Ids = std::set<uint64_t>;
 
-// The first of the lowest `count` neighbours; 0 if there are not so many.
+// The first of the lowest `count` neighbours; 0 if there is no such run.
 uint64_t Lowest(const Ids& ids, uint64_t count) {
   uint64_t length = 0;
   uint64_t last = 0;

@@ -12,18 +12,19 @@
 
 namespace strata::engine::btree {
 
-// Checks the pages that the current state uses, from the file's front to its
-// end and again, some at a time while commits go on; and knows whether all of
-// them have checksums. Used by the writing thread.
+// Incrementally checks the pages that the current state uses, in repeated
+// passes over the file, while commits continue. Also tracks whether all of them
+// have checksums. Used by the writing thread.
 class Scrubber {
  public:
   using Report = std::function<void(const std::string& fault)>;
 
-  // Once: the state that an open found, of which `free` is not used.
+  // Call once, with the opened state. `free` are its unused pages.
   void Start(PageId high_water, const std::vector<PageRun>& free);
-  // Pages that were taken as used and are not. REQUIRES: no pass has begun
+  // Corrects pages that were assumed to be in use.
+  // REQUIRES: no pass has begun
   void SetUnused(const std::vector<PageRun>& runs);
-  // All pages in use were just checked, and what was found noted.
+  // All pages in use were just checked, and the results are in the notes.
   void AllChecked() { all_checked_ = true; }
   // A commit wrote pages, with checksums, and freed others.
   void Commit(const Transaction& tx, PageNotes* notes);
@@ -44,13 +45,13 @@ class Scrubber {
   void SetUsed(PageRun run, bool used);
   // The first page in use from `id` on; `end` if there is none before it.
   uint64_t NextUsed(uint64_t id, uint64_t end) const;
-  // Of the page at position_, which is moved on; how many pages it looked at.
+  // Checks the page at position_, and advances it. Returns the pages examined.
   uint64_t CheckOne(const PageSource& source, const Report& report);
 
   std::vector<uint64_t> used_;  // a bit for each page
-  // Of the pass. It is never inside of several pages that belong together.
+  // The position of the pass. It is never inside a page's overflow.
   uint64_t position_ = kFirst;
-  // Met a fault, and no page with its own number since.
+  // A fault was found, and no page since has had its own number in its header.
   bool lost_ = false;
   bool pass_faultless_ = true;
   bool all_checked_ = false;

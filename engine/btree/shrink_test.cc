@@ -1,5 +1,5 @@
-// Online shrinking: how short the file gets, what stays as it was, and who may
-// look on.
+// Online shrinking: how short the file gets, that the data is unchanged, and
+// concurrent readers.
 
 #include <gtest/gtest.h>
 
@@ -121,7 +121,7 @@ INSTANTIATE_TEST_SUITE_P(
                     BtreeOptions{.freelist_type = FreelistType::kArray,
                                  .freelist_sync = true}));
 
-// What a compaction leaves: of each page some items.
+// As after a compaction, each page keeps some of its items.
 TEST_P(ShrinkTest, ManySmallKeysOfWhichHalfIsGone) {
   for (int i = 0; i < 20000; ++i) Put(i, 200);
   Commit();

@@ -6,18 +6,18 @@
 namespace strata::engine::btree {
 namespace {
 
-// After that many commits nothing that was freed before them waits for a meta.
+// After this many commits, no meta uses a page that was freed before them.
 constexpr int kSettleCommits = 3;
-// Each round leaves less to the next; what is left after these is left.
+// Each round leaves less to move. The shrink ends after this many in any case.
 constexpr int kMaxRounds = 8;
 // A round that a view has held up proves nothing. But under constant writes,
 // readers that keep moving to newer states hold up every round.
 constexpr int kMaxRestarts = 4;
 constexpr uint64_t kSmallestStep = 8;
 
-// With so many pages the file is short enough.
+// The file is short enough with this many pages.
 uint64_t Goal(uint64_t live) { return live + live / 16 + 8; }
-// A round moves what lies behind so many.
+// A round moves the pages from this one on.
 uint64_t Target(uint64_t live) { return 2 + live + live / 32 + 2; }
 
 }  // namespace
@@ -25,8 +25,8 @@ uint64_t Target(uint64_t live) { return 2 + live + live / 32 + 2; }
 StatusOr<Shrinker::Step> Shrinker::Next(const PageSource& source, PageId root,
                                         const File& file, uint64_t budget) {
   if (phase_ == Phase::kSettle) return Settle(file);
-  // What a step frees is free three commits later, so steps are to be small
-  // beside the file.
+  // The pages that a step frees are reusable three commits later, so steps must
+  // be small compared with the file.
   budget = std::max(kSmallestStep, std::min(budget, file.live / 16));
   Step step;
   ASSIGN_OR_RETURN(step.touches, pass_.Next(source, root, budget));

@@ -7,18 +7,18 @@
 
 namespace strata::engine::btree {
 
-// Decides what each step of a shrinking does. All pages are in units of pages.
+// Decides what each step of a shrink does. All sizes are in pages.
 //
-//   pack     once over all leaves: neighbours that fit into fewer pages are
-//            joined; while it goes on, new pages are the lowest free ones
-//   move     once over all leaves: what lies behind the pages that are needed
-//            is written to free pages before
+//   pack     one pass over all leaves: neighbours that fit into fewer pages are
+//            joined; during the pass, new pages are the lowest free ones
+//   move     one pass over all leaves: pages beyond the needed length are
+//            rewritten to free pages before it
 //   settle   three commits that move nothing, so that both metas and every
-//            later view name the new pages alone; the file is cut
+//            later view use only the new pages; then the file is truncated
 //
-// and again from "move" on until the file is short enough or a round made it no
-// shorter. Views of older states stop it after "settle", until they are gone.
-// Used by one thread.
+// It repeats from "move" until the file is short enough or a round made it no
+// shorter. Views of older states block it after "settle", until they are
+// released. Used by one thread.
 class Shrinker {
  public:
   // The file as it is now.
@@ -37,7 +37,7 @@ class Shrinker {
     bool done = false;
   };
 
-  // `budget`: pages to write anew in this step, about.
+  // `budget` is the approximate number of pages to rewrite in this step.
   StatusOr<Step> Next(const PageSource& source, PageId root, const File& file,
                       uint64_t budget);
 

@@ -27,7 +27,7 @@ class State {
   // As it is in the file if every page has a checksum.
   const Mark& mark() const { return mark_; }
   TxId id() const { return TxId(meta_.tx); }
-  // Verifies a page at its first use only; the other one at each use.
+  // Verifies a page at its first use only; the other source, at each use.
   const PageSource& source() const { return source_; }
   const PageSource& verifying_source() const { return verifying_source_; }
   const Mapping& mapping() const { return *mapping_; }
@@ -36,7 +36,7 @@ class State {
   }
 
   void Pin() { pins_.fetch_add(1, std::memory_order_relaxed); }
-  // What was read before is read before the pages are written again.
+  // Orders the view's reads before any rewrite of the pages.
   void Unpin() { pins_.fetch_sub(1, std::memory_order_release); }
   bool pinned() const { return pins_.load(std::memory_order_acquire) > 0; }
 
@@ -55,8 +55,8 @@ class State {
   const PageSource verifying_source_;
   const Meta meta_;
   const Mark mark_;
-  // What source_ points to. Shared with other states, until the file is mapped
-  // anew or has grown.
+  // The memory that source_ points to. Shared with other states, until the file
+  // is remapped or has grown.
   const std::shared_ptr<const Mapping> mapping_;
   const std::shared_ptr<const PageNotes> notes_;
   std::array<Bucket, kTableCount> tables_;

@@ -1,5 +1,5 @@
-// Readers, a snapshot and the writer at once; run under the thread sanitizer
-// too.
+// Concurrent readers, a snapshot and the writer; also run under the thread
+// sanitizer.
 
 #include <gtest/gtest.h>
 
@@ -75,7 +75,7 @@ void RunThreads(Backend* backend, int rounds) {
   });
   for (int round = 0; round < rounds; ++round) {
     EXPECT_TRUE(backend->Write(Round(round)).ok());
-    // What it notes of the pages, readers look up.
+    // Readers look up the page notes that it writes.
     EXPECT_TRUE(
         backend
             ->ScrubStep(
@@ -105,7 +105,7 @@ TEST(ThreadsTest, Btree) {
   if (Env::Posix()->Exists(path)) CHECK_OK(Env::Posix()->Remove(path));
   BtreeOptions options;
   options.fsync = false;
-  options.initial_mmap_bytes = 0;  // so that the file is mapped anew meanwhile
+  options.initial_mmap_bytes = 0;  // so that the file is remapped
   auto backend = OpenBtreeBackend(Env::Posix(), path, options, Logger::Null());
   ASSERT_TRUE(backend.ok()) << backend.ToString();
   RunThreads(backend->get(), 200);
@@ -115,7 +115,7 @@ TEST(ThreadsTest, Btree) {
           .ok());
 }
 
-// The file is searched for its free pages meanwhile.
+// The search for free pages runs concurrently.
 TEST(ThreadsTest, BtreeThatWasJustOpened) {
   const std::string path = testing::TempDir() + "/searched_threads.db";
   if (Env::Posix()->Exists(path)) CHECK_OK(Env::Posix()->Remove(path));

@@ -167,7 +167,7 @@ StatusOr<Page> Transaction::ReadPage(PageId id) {
 void Transaction::FreePage(PageId id) {
   uint64_t pages = 0;
   if (auto dirty = FindDirty(id); dirty != dirty_.end()) {
-    // What was read from it stays in the buffers.
+    // Bytes that were read from it stay valid in the buffers.
     pages = dirty->bytes.size() / meta_.page_size;
     dirty_.erase(dirty);
   } else {
@@ -205,7 +205,7 @@ Status Transaction::WriteFreelist() {
     CutTail();
     return Status::Ok();
   }
-  // Taking the pages makes the list shorter, never longer.
+  // Allocating the pages makes the list shorter, never longer.
   const uint64_t pages = Freelist::PagesFor(
       freelist_->free_count() + freelist_->pending_count(), meta_.page_size);
   const PageId id = AllocatePages(pages);

@@ -16,7 +16,7 @@
 
 namespace strata::engine::btree {
 
-// Pages to write, one behind the other, with their checksum.
+// Consecutive pages to write, with their checksum.
 struct DirtyRun {
   PageId first;
   std::string_view bytes;  // of the transaction's buffers
@@ -25,9 +25,9 @@ struct DirtyRun {
 // Sorts by key and keeps the last change of each key.
 void SortChanges(std::vector<Change>* changes);
 
-// From one meta to the next: changes buckets and collects the pages to be
-// written, in memory alone. The pages it reads are of the state that `meta`
-// names. Used by one thread, once.
+// Builds the next state: changes buckets and collects the pages to be written,
+// entirely in memory. The pages it reads are of the state that `meta` names.
+// Used by one thread, once.
 //
 //   Transaction tx(source, meta, &freelist, &buffers, options);
 //   tx.Apply("key", changes); ...; tx.Finish();
@@ -39,12 +39,12 @@ class Transaction : private NodeSink {
   struct Options {
     double fill = 0.9;
     bool freelist_sync = false;
-    // A commit that makes the file shorter: always one, even if nothing
-    // changed; it lets go of the free pages at the end.
+    // A commit that shrinks the file. It is made even if nothing changed, and
+    // drops the free pages at the file's end.
     bool shrink = false;
   };
 
-  // `buffers` outlives the transaction, and serves no other meanwhile.
+  // `buffers` outlives the transaction, which has exclusive use of it.
   Transaction(const PageSource& source, const Meta& meta, Freelist* freelist,
               PageBuffers* buffers, const Options& options);
   ~Transaction() override;
@@ -57,8 +57,8 @@ class Transaction : private NodeSink {
   Status Apply(std::string_view bucket, const std::vector<Change>& changes);
   // Makes an empty bucket where there is none.
   Status CreateBucket(std::string_view bucket);
-  // Writes the leaves that `keys`, sorted, belong to anew, packed. As Apply()
-  // otherwise.
+  // Rewrites and packs the leaves that contain the sorted `keys`. Otherwise
+  // like Apply().
   Status Touch(std::string_view bucket, const std::vector<std::string>& keys);
 
   void SetVersion(uint32_t version) { meta_.version = version; }
@@ -71,9 +71,10 @@ class Transaction : private NodeSink {
   const Meta& meta() const { return meta_; }
   // Sorted.
   const std::vector<DirtyRun>& dirty() const { return dirty_; }
-  // What is no longer used; also what was used in between alone.
+  // The pages that are no longer used, including those that only this
+  // transaction used.
   const std::vector<PageRun>& freed() const { return freed_; }
-  // Pages in use of a state that had so many before.
+  // The number of pages in use after the commit, given the number before it.
   uint64_t UsedPages(uint64_t before) const {
     return before + allocated_pages_ - freed_pages_;
   }
@@ -104,7 +105,7 @@ class Transaction : private NodeSink {
   std::vector<PageRun> freed_;
   uint64_t allocated_pages_ = 0;
   uint64_t freed_pages_ = 0;
-  // What becomes of the bucket of buckets.
+  // The changes to the bucket of buckets.
   std::vector<std::unique_ptr<std::pair<std::string, std::string>>> buckets_;
 };
 

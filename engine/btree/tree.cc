@@ -11,10 +11,10 @@ namespace strata::engine::btree {
 namespace {
 
 // A node that lost items joins its neighbour below this share of a page. With
-// half a page many a pair would be joined that packing (leaf_pass.h) then
-// passes over.
+// half a page, many pairs would be joined that packing (leaf_pass.h) then
+// skips.
 constexpr double kSmall = 0.45;
-// What a split in the middle of a tree fills: both halves get room.
+// The fill of a split in the middle of a tree: both halves get free space.
 constexpr double kMiddleFill = 0.5;
 
 Item ChildItem(std::string_view first_key, PageId child) {
@@ -24,18 +24,17 @@ Item ChildItem(std::string_view first_key, PageId child) {
   return item;
 }
 
-// Whether neighbouring leaves, which are written anew in any case, fill their
-// pages with each other's items. Where something was put, room is left for
-// more.
+// Whether neighbouring leaves, which are rewritten in any case, fill their
+// pages with each other's items. A leaf with an insert keeps space for more.
 bool FillTogether(const Node& left, const Node& right) {
   const bool shrunk =
       left.shrunk && right.shrunk && !left.grown && !right.grown;
   return left.leaf && right.leaf && (shrunk || (left.touched && right.touched));
 }
 
-// A page that is taken apart is read whole, for its checksum.
+// A page that is decoded is read whole, for its checksum.
 void Prefetch(const PageSource& source, PageId id) {
-  constexpr uint32_t kMostBytes = 4096;  // the processor reads on by itself
+  constexpr uint32_t kMostBytes = 4096;  // the CPU prefetches the rest
   if (id >= source.high_water()) return;
   PrefetchLines(source.at(id), std::min(source.page_size(), kMostBytes));
 }
@@ -263,7 +262,7 @@ Status TreeMerge::JoinBefore(Children* children) {
   return Status::Ok();
 }
 
-// Never one child alone.
+// A branch must not have only one child.
 bool TreeMerge::TooSmall(const Node& node) const {
   if (!node.leaf && node.count() < 2) return true;
   return node.shrunk && NodeBytes(node) < source_->page_size() * kSmall;
@@ -285,9 +284,9 @@ StatusOr<Node> TreeMerge::JoinNodes(Node left, Node right) {
   return left;
 }
 
-// One of the two has an only child, which must not stay alone: the children
-// where they meet become one, and so on down. What comes of them is appended to
-// `left`, or is its only child.
+// One of the two has an only child, which needs a sibling: the children at
+// their boundary are merged, and so on downwards. The result is appended to
+// `left`, or becomes its only child.
 Status TreeMerge::JoinInside(Node* left, Node* right) {
   ASSIGN_OR_RETURN(Node inner, TakeEdge(left, /*last=*/true));
   while (right->count() > 0 && (inner.count() < 2 || right->only_child)) {

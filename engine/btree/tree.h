@@ -11,30 +11,30 @@
 
 namespace strata::engine::btree {
 
-// What becomes of one key. The bytes are borrowed.
+// A change to one key. The bytes are borrowed.
 struct Change {
   std::string_view key;
   std::string_view value;
   bool erase = false;
   uint32_t flags = 0;  // of the element: kBucketFlag or 0
-  // Nothing changes, but the leaf that the key belongs to is written anew, as
-  // one with its neighbours for which that is said too.
+  // The key is unchanged, but its leaf is rewritten, merged with the neighbours
+  // that are also marked this way.
   bool touch = false;
 };
 
-// Where a merge puts the nodes it made, and tells which pages it left.
+// Receives the nodes that a merge builds, and the pages that it frees.
 class NodeSink {
  public:
   virtual ~NodeSink() = default;
   virtual StatusOr<PageId> WritePiece(const Piece& piece) = 0;
   // A page as it is now: WritePiece() may have made it.
   virtual StatusOr<Page> ReadPage(PageId id) = 0;
-  // The page is no longer part of the tree; what was read from it stays valid.
+  // The page is no longer part of the tree. Bytes read from it stay valid.
   virtual void FreePage(PageId id) = 0;
 };
 
 // Merges a batch of changes into one copy-on-write tree, in one walk from the
-// root: each page that a change belongs to is taken apart once, merged with its
+// root: each page that a change belongs to is decoded once, merged with its
 // changes, joined with a sibling if it became too small, split if it became too
 // large, and written to new pages. Nothing is written in place. Used by one
 // thread.
@@ -59,7 +59,7 @@ class TreeMerge {
   StatusOr<std::optional<Node>> MergeInline(PageId id, const Page& leaf,
                                             std::span<const Change> changes);
 
-  // Writes what a merge returned; the id of the root page.
+  // Writes the result of a merge, and returns the id of the root page.
   StatusOr<PageId> WriteRoot(Node root);
 
  private:
@@ -69,7 +69,7 @@ class TreeMerge {
     PageId page;
     std::span<const Change> changes;
   };
-  // What becomes of a branch's children, from the left on.
+  // The new children of a branch, built from left to right.
   struct Children {
     std::vector<Item> done;  // as pages
     // The newest one, while it may still be joined with the next.
@@ -97,7 +97,7 @@ class TreeMerge {
   // The branch with these children, the changed ones written.
   StatusOr<Node> Close(Children children);
   Status CloseOpen(Children* children);
-  // The newest page is taken apart and joined with the open node behind it.
+  // Decodes the newest page, and joins it with the open node after it.
   Status JoinBefore(Children* children);
 
   bool TooSmall(const Node& node) const;

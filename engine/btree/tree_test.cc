@@ -32,7 +32,7 @@ class Memory {
     freelist_.Free(TxId(1), {PageId(2), 1});
   }
 
-  // Puts every row whose value is there, erases the others.
+  // Puts every row that has a value, and erases the others.
   Status Change(std::string_view bucket,
                 const std::map<std::string, std::optional<std::string>>& rows) {
     return ChangeOn(source(), bucket, rows);
@@ -177,8 +177,8 @@ TEST(TreeTest, ErasedPagesJoin) {
   EXPECT_LE(root->count(), 5);
 }
 
-// They are written anew in any case. Alone, none of them is small enough to be
-// joined.
+// They are rewritten in any case. None of them is small enough to be joined by
+// itself.
 TEST(TreeTest, NeighboursThatLoseRowsFillTheirPages) {
   Memory memory;
   ASSERT_TRUE(memory.Change("b", Range(0, 3000, "0123456789")).ok());
@@ -319,8 +319,8 @@ TEST(TreeTest, NestedBucketsAreLeftAlone) {
   EXPECT_NE(memory.bucket("b").root, 0u);
 }
 
-// What continues a leaf page is values alone. Whole leaves go without a look at
-// it, and without a page written for each of them.
+// A leaf's overflow holds only values. Whole leaves are dropped without reading
+// it, and without writing a page for each of them.
 TEST(TreeTest, LeavesGoWithoutTheirValuesBeingRead) {
   constexpr uint64_t kUnit = 4096;  // of protection
   Memory memory;

@@ -1,4 +1,4 @@
-// What a view pins: all that it can see, and nothing else.
+// A view pins all pages that it can see, and no others.
 
 #include <gtest/gtest.h>
 

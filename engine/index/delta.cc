@@ -11,7 +11,7 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kDeltaFanout = 64;
-// What a search reads of an inner node.
+// The part of an inner node that a search reads.
 constexpr size_t kHeadsBytes = 64 + kDeltaFanout * sizeof(uint64_t);
 // The filter is built at this many keys. It has the right size for 160,000
 // keys, and passes more missing keys beyond that.

@@ -40,10 +40,9 @@ inline int CompareKeys(std::string_view a, std::string_view b) {
   return int{a.size() > size} - int{b.size() > size};
 }
 
-// How many of `size` sorted heads are below `head`. It looks at one head of
-// each cache line, and then at those of one line. No load depends on another,
-// so the processor waits for memory once, and not at each step as in a binary
-// search.
+// How many of `size` sorted heads are below `head`. It reads one head of each
+// cache line, and then those of one line. No load depends on another, so the
+// CPU waits for memory once, and not at each step as in a binary search.
 inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
                               uint64_t head) {
   constexpr size_t kLine = 8;
@@ -64,10 +63,10 @@ inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
   return i;
 }
 
-// A small sorted array of things that have a key(), searched with few cache
-// misses: beside each pointer lie the 8 bytes of its key that follow what all
-// keys of the array have in common, as a number that sorts as they do. Only
-// ties look at the keys themselves.
+// A small sorted array of objects that have a key(), searched with few cache
+// misses. Next to each pointer it stores the 8 bytes of the key that follow the
+// array's common prefix, as a number with the same order. Only ties read the
+// keys themselves.
 //
 //   keys  /pods/a1  /pods/a2  /pods/b      common: 6 bytes  "/pods/"
 //   heads       a1        a2        b

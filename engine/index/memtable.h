@@ -27,8 +27,8 @@ namespace strata::engine {
 // the key table (each change at its revision, none twice), and changes to the
 // records of the small tables.
 //
-// One thread adds; any thread reads at the same time. What it returns stays
-// where it is while the Memtable lives.
+// One thread adds; any thread may read concurrently. The returned bytes do not
+// move while the Memtable lives.
 class Memtable {
  public:
   // `first` is the revision of its first change.
@@ -162,7 +162,7 @@ void Memtable::VisitRevision(size_t i, size_t revisions, size_t values,
   }
 }
 
-// What readers see of the store at one moment: the memtables and the backend
+// The readers' view of the store at one moment: the memtables and the backend
 // below them. There is no gap between them: a frozen memtable is dropped in the
 // same step that installs a view with its changes. Immutable, except that the
 // active memtable grows.

@@ -15,7 +15,7 @@ using run_format::kChecksumBytes;
 using run_format::Node;
 constexpr size_t kLeafSlots = run_format::Leaf::kSlots;
 
-// What is prefetched for one record, and ahead of a cursor.
+// The amounts to prefetch for one record, and ahead of a cursor.
 constexpr size_t kRecordWarmBytes = 192;
 constexpr size_t kCursorWarmBytes = 1024;
 

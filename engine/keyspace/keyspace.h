@@ -18,8 +18,8 @@
 
 namespace strata::engine {
 
-// What readers see of the store: which keys there are and were, and where their
-// values lie. The functions beside it (range.h, read_changes.h, hash.h) read
+// The readers' view of the store: the current and past keys, and where their
+// values are stored. The functions of range.h, read_changes.h and hash.h read
 // it; the apply thread and the background work change it.
 //
 // Three kinds of thread meet at the lock:
@@ -58,7 +58,8 @@ struct Keyspace {
 
   mutable RwLock lock;
   // Set from the discovery of damage in the index until background work has
-  // been told of the new index. Such work must leave the index alone meanwhile.
+  // been notified of the new index. That work must not touch the index while it
+  // is set.
   bool rebuilding GUARDED_BY(lock) = false;
   KeyIndex index GUARDED_BY(lock);
   std::shared_ptr<const ReadState> state GUARDED_BY(lock);

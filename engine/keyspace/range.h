@@ -19,10 +19,10 @@
 
 namespace strata::engine {
 
-// Answers a range as etcd does. Any thread; never waits for the disk's writes.
-// `current` is what counts as the newest revision: readers pass nullopt; the
-// apply thread sets it, because its own changes are not published yet.
-// `compacted`: see ReadPoint.
+// Serves a range as etcd does. Any thread; never waits for the disk's writes.
+// `current` overrides the newest revision: readers pass nullopt; the apply
+// thread sets it, because its own changes are not published yet. `compacted`:
+// see ReadPoint.
 //
 // OutOfRange if the request names a compacted or future revision, DataLoss if
 // the backend is damaged. A damaged index is rebuilt first: see ReadPoint.

@@ -9,8 +9,8 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/selection.h"
 
-// What is not in the backend yet is in the memtables, which are in
-// the order of revisions anyway.
+// Changes that are not in the backend yet are in the memtables, which are
+// already in revision order.
 namespace strata::engine {
 namespace {
 

@@ -9,7 +9,7 @@
 namespace strata::engine {
 namespace {
 
-// A change to the index is published almost at once, unless it is part of a
+// A change to the index is published almost immediately, unless it is part of a
 // long transaction. A range makes this many attempts to see it published before
 // falling back to counting keys one by one.
 constexpr int kPinAttempts = 100;
@@ -33,7 +33,7 @@ bool Within(Revision revision, Revision min, Revision max) {
          (max == Revision(0) || revision <= max);
 }
 
-// Whether the first keys in the order of the walk are the answer, so that the
+// Whether the first keys in the order of the walk are the result, so that the
 // walk may end early. With no order and another target than the key, etcd takes
 // the first keys (unless it filters) and sorts only those.
 bool WalkOrderDecides(const RangeRequest& request) {

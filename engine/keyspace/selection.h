@@ -27,7 +27,7 @@ std::shared_ptr<const ReadState> ForOneRange(
 
 // The state of the store that a read sees.
 struct ReadPoint {
-  // What counts as the newest revision. Empty: the published one.
+  // Overrides the newest revision. Empty: the published one.
   std::optional<Revision> current = {};
   // If nonzero, only the first `changes` changes of `current` are seen.
   uint32_t changes = 0;

@@ -22,9 +22,9 @@
 
 namespace strata::engine {
 
-// What log entries have made of the store so far, in memory, and the operations
-// that change it: keyspace, leases and memtable, which it owns. Readers and
-// background work borrow them; each has a lock of its own.
+// The store's in-memory state after the log entries applied so far, and the
+// operations that change it. It owns the keyspace, the leases and the memtable.
+// Readers and background work borrow them; each has a lock of its own.
 //
 // The operations are for the apply thread alone. Their changes belong to a log
 // entry, which the first operation begins and EndEntry ends. After a crash the
@@ -80,7 +80,7 @@ class AppliedState {
   Revision ReadRevision() const {
     return changes_ > 0 ? keyspace_.revision() + 1 : keyspace_.revision();
   }
-  // Refuses a lease that is not there; 0 is none.
+  // Refuses a lease that does not exist; 0 means no lease.
   Status CheckLease(LeaseId lease) const;
   // REQUIRES: the lease passes CheckLease
   StatusOr<PutResult> AddPut(const PutRequest& request);

@@ -11,8 +11,8 @@
 #include "engine/testing/store_testing.h"
 
 // A compaction that loses power at each operation of the disk in turn, in each
-// of its steps, with another one asked for while it works. Whatever was left,
-// the next start reads the same and ends it.
+// of its steps, with another one requested while it runs. Whatever survives,
+// the next start reads the same data and finishes the compaction.
 namespace strata::engine {
 namespace {
 
@@ -52,7 +52,7 @@ class Bed : public testing::DiskBed {
   }
 };
 
-// What can be read: the answer at each revision, by revision.
+// The result of a read at each revision.
 std::map<int64_t, std::string> Reads(const Store& store) {
   std::map<int64_t, std::string> reads;
   const int64_t from = std::max<int64_t>(1, store.compact_revision().value());
@@ -65,7 +65,7 @@ std::map<int64_t, std::string> Reads(const Store& store) {
   return reads;
 }
 
-// The keys of the key table, and the meta records that tell of compactions.
+// The keys of the key table, and the meta records of compactions.
 std::string Tables(FakeEnv* env) {
   auto backend = Bed::OpenDatabase(env);
   CHECK_OK(backend);
@@ -87,8 +87,8 @@ std::string Tables(FakeEnv* env) {
   return text;
 }
 
-// From a disk that has all changes to one where both compactions are through;
-// `work` is called before each is asked for and at the end.
+// Goes from a disk that has all changes to one where both compactions have
+// finished; `work` is called before each is requested and at the end.
 void CompactTwice(Bed* bed) {
   bed->Compact(kFirstAt);
   bed->Work(std::chrono::milliseconds(103));  // into the middle of it
@@ -97,8 +97,8 @@ void CompactTwice(Bed* bed) {
 }
 
 // Power is back: the watermark may be the old, the first or the second, and
-// reads are right for it. The compaction goes on; then, if the second was lost,
-// the log asks for it again.
+// reads are right for it. The compaction resumes; then, if the second was lost,
+// the log requests it again.
 void ExpectGoesOn(FakeEnv* after, const std::map<int64_t, std::string>& reads,
                   const std::string& tables) {
   {

@@ -36,7 +36,8 @@ class IndexCatchUp {
   }
 
   // Adds the rest, including the changes of an unfinished transaction. False if
-  // some have left the memtables. REQUIRES: no change is made meanwhile
+  // some have left the memtables.
+  // REQUIRES: no change is made concurrently
   StatusOr<bool> AddRest(const ReadState& state, KeyIndex* to) const {
     if (next_ < state.first_in_memtables()) return false;
     Status status;

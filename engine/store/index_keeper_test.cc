@@ -179,7 +179,7 @@ TEST_F(IndexFilesTest, ADamagedOrMissingFileIsMadeAnew) {
   ExpectSameAsWithout();
 }
 
-// Somebody else, as etcd, goes on with the database and compacts it.
+// Another program, such as etcd, writes to the database and compacts it.
 TEST_F(IndexFilesTest, AFileBehindAnothersCompactionIsOfNoUse) {
   {
     Bed bed(&env_, false);
@@ -221,7 +221,7 @@ TEST_F(IndexFilesTest, ACompactionRunsWhileAFileIsWritten) {
   }
 }
 
-// A compaction is never held up for ever by a disk that has no room for files.
+// A disk without space for index files never blocks a compaction forever.
 TEST_F(IndexFilesTest, ACompactionGoesOnWithoutAFile) {
   Bed bed(&env_, true);
   env_.Inject({.operation = DiskOperation::kCreate,

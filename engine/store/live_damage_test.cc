@@ -86,7 +86,7 @@ void Flip(FakeEnv* env, const std::string& path, const std::string& text) {
   }
 }
 
-// What the store has told its owner.
+// The errors that the store has reported to its owner.
 struct Reports {
   StoreOptions AddTo(StoreOptions options) {
     options.on_damage = [this](const Status& status, bool now_halted) {

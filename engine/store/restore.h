@@ -16,10 +16,10 @@
 
 namespace strata::engine {
 
-// What else the backend says when a store is opened.
+// The other state that is read from the backend when a store is opened.
 struct Restored {
   LogIndex applied;  // the last log entry that it has
-  // The last compaction that finished, and the last that was asked for; -1:
+  // The last compaction that finished, and the last that was requested; -1 if
   // there was none.
   Revision finished_compaction;
   Revision scheduled_compaction;

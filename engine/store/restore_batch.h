@@ -17,8 +17,8 @@
 
 namespace strata::engine {
 
-// A stretch of the key table on its way into the index at open: read in
-// revision order, handed on in key order. Building the index in key order is
+// A part of the key table that an open is loading into the index: read in
+// revision order, and inserted in key order. Building the index in key order is
 // much faster than in revision order, where every insert misses the CPU caches.
 //
 // A value, for one thread at a time; it borrows its bytes from the view, or has

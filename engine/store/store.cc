@@ -185,7 +185,7 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> StoreImpl::List(
 
 // --- changes ---
 
-// What waits for the disk here lets reads go on, as a write would not.
+// Waiting for the disk here does not block reads; waiting in a write would.
 void StoreImpl::Prefetch(std::span<const std::string_view> keys) {
   if (keys.size() < 2) return;
   const Keyspace& space = keyspace();

@@ -23,8 +23,8 @@ class LeaseTable;    // engine/store/lease_table.h
 struct LeaseRecord;  // engine/store/lease_table.h
 class PinnedReader;  // engine/store/pinned_reader.h
 
-// What the backend holds: the state after one log entry, whole. Thread-safe.
-// Must be destroyed before its Store.
+// The contents of the backend: the complete state after one log entry.
+// Thread-safe. Must be destroyed before its Store.
 class StoreImage {
  public:
   virtual ~StoreImage() = default;
@@ -39,12 +39,12 @@ class StoreImage {
 //
 // Reads (const methods) may be called from any thread at any time and never
 // wait for a write to the disk. Writes come from one thread, the apply thread,
-// in log order; each is visible to reads when the call returns. What is written
-// becomes durable in the background: after a crash the backend has the state
-// after some log entry (applied()), whole, and the log brings back the rest.
+// in log order; each is visible to reads when the call returns. Writes become
+// durable in the background: after a crash the backend has the complete state
+// after some log entry (applied()), and replaying the log restores the rest.
 class Store {
  public:
-  // Reads the index from the backend and goes on with a compaction that a crash
+  // Reads the index from the backend, and resumes a compaction that a crash
   // interrupted. `logger` must outlive the store.
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options,
@@ -81,7 +81,7 @@ class Store {
   // Bytes of changes not yet in the backend.
   virtual uint64_t memtable_bytes() const = 0;
   virtual BackendSizes Sizes() const = 0;
-  // What the scrub found; each fault is logged too, with file and offset.
+  // The scrub's findings; each fault is logged too, with file and offset.
   virtual ScrubStats scrub_stats() const = 0;
   virtual StoreStats stats() const = 0;
   // Hashes all tables, except the records of how far the log was applied. Not
@@ -91,7 +91,7 @@ class Store {
   virtual StatusOr<std::optional<std::string>> Get(
       Table table, std::string_view key) const = 0;
   // Changes in revision order. OutOfRange if `from` is before the compacted
-  // revision, as etcd has it: the changes of that revision itself may be there.
+  // revision, as in etcd: the changes of that revision itself may still exist.
   virtual StatusOr<ChangeList> ReadChanges(
       const ChangeRequest& request) const = 0;
   // The encoded KeyValue that `key` had before `revision`; nullopt if it did
@@ -100,7 +100,7 @@ class Store {
   virtual StatusOr<std::optional<std::string>> ReadBefore(std::string_view key,
                                                           Revision revision,
                                                           bool held) const = 0;
-  // What became of `key` at or before `at`: the last `max` changes, the newest
+  // The history of `key` at or before `at`: the last `max` changes, the newest
   // first, without those that a compaction has made unreadable. None if both
   // the index and the backend are damaged.
   virtual std::vector<KeyChange> KeyChanges(std::string_view key, Revision at,
@@ -109,18 +109,19 @@ class Store {
   virtual StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const = 0;
 
-  // Which leases there are, and the keys of each.
+  // The leases, and the keys of each.
   virtual const LeaseTable& leases() const = 0;
   // Sets the next revision that the reader of new changes (the watch hub)
-  // needs; 0: there is no such reader. A compaction refuses other readers at
-  // once, but keeps the changes until this reader has passed them. Any thread.
+  // needs; 0: there is no such reader. A compaction refuses other readers
+  // immediately, but keeps the changes until this reader has passed them. Any
+  // thread.
   virtual void HoldChanges(Revision from) = 0;
 
   // --- writes: the apply thread ---
 
   // Announces the keys of the next writes, so that their parts of the index
-  // come from memory, or from the disk, side by side. More than kPrefetchKeys
-  // push each other out of the CPU caches.
+  // load concurrently from memory or from the disk. More than kPrefetchKeys
+  // evict each other from the CPU caches.
   static constexpr size_t kPrefetchKeys = 128;
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) {}
 
@@ -130,26 +131,26 @@ class Store {
   // After DataLoss from any write the store is halted: readers see nothing of
   // that write, EndEntry is ignored, and no other write may follow.
   //
-  // All or nothing: what a chosen branch cannot do (a compacted or future
-  // revision, a missing lease, ...) is found before anything is changed. All
-  // changes get one revision, and subs in the order of the operations.
+  // Atomic: any error in a chosen branch (a compacted or future revision, a
+  // missing lease, ...) is found before anything is changed. All changes get
+  // one revision, and subs in the order of the operations.
   virtual StatusOr<TxnResult> Txn(const TxnRequest& request) = 0;
-  // Makes all before `revision` unreadable at once; the space is freed in
-  // bounded steps on the flusher. `done`, which may be null, is called there
-  // when it is physically finished.
+  // Immediately makes all revisions before `revision` unreadable; the space is
+  // freed in bounded steps on the flusher. `done`, which may be null, is called
+  // there when the compaction is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
   // Fails, in etcd's order, for a missing id, too long a TTL, or an id in use.
   virtual Status GrantLease(const LeaseRecord& lease) = 0;
   // Deletes the lease and, in key order and under one revision, its keys.
   // Returns the revision after it.
   virtual StatusOr<Revision> RevokeLease(LeaseId id) = 0;
-  // Records what is left of a lease's time, for the next leader.
+  // Records a lease's remaining TTL, for the next leader.
   virtual Status CheckpointLease(LeaseId id, int64_t remaining_seconds) = 0;
   virtual void PutRecord(Table table, std::string_view key,
                          std::string_view value) = 0;
   virtual void EraseRecord(Table table, std::string_view key) = 0;
-  // Ends the entry: what was written since the last call belongs to it and goes
-  // into the backend together with `index`.
+  // Ends the entry: the writes since the last call belong to it, and go into
+  // the backend together with `index`.
   virtual void EndEntry(LogIndex index, Term term) = 0;
   // A running checksum of the changes to keys, leases, users and roles, which
   // continues from the value that was set, and is stored with each flush. It is
@@ -157,22 +158,22 @@ class Store {
   virtual uint64_t checksum() const { return 0; }
   virtual void SetChecksum(uint64_t /*checksum*/) {}
 
-  // Has the memtable written to the backend and synced; `done` is called on the
+  // Writes the memtable to the backend and syncs it; `done` is called on the
   // flusher. Any thread.
   virtual void Flush(std::function<void(Status)> done) = 0;
-  // A consistent image of all that is applied now, memtable included, as a
-  // bbolt-format file. Blocks the caller, nobody else. Any thread.
+  // A consistent image of all applied changes, memtable included, as a
+  // bbolt-format file. Blocks only the caller. Any thread.
   virtual Status WriteSnapshot(const Backend::Sink& sink) = 0;
 
   // An image of the flushed state. Pins space, so release it soon. Any thread.
   virtual StatusOr<std::shared_ptr<const StoreImage>> Image() const = 0;
 
-  // Makes the backend's file shorter, in bounded steps on the flusher with
-  // pauses between them, while reads and writes go on. `progress`, which may be
+  // Shrinks the backend's file, in bounded steps on the flusher with pauses
+  // between them, while reads and writes continue. `progress`, which may be
   // null, is called after each step; once it returns false the request is
-  // called off (Canceled). `done` is called with what was reached, or with
-  // Aborted if for 30 s no step could be made because of a reader, which it
-  // names. Both run on the flusher. Requests share their steps. Any thread.
+  // canceled (Canceled). `done` is called with the result, or with Aborted if a
+  // reader, which it names, has blocked all steps for 30 s. Both run on the
+  // flusher. Requests share their steps. Any thread.
   using ShrinkWatch = std::function<bool(const ShrinkProgress&)>;
   using ShrinkDone = std::function<void(const StatusOr<ShrinkProgress>&)>;
   virtual void Shrink(ShrinkWatch progress, ShrinkDone done) = 0;
@@ -184,7 +185,7 @@ class Store {
   // it.
   virtual Status Close() = 0;
   // Stops the background work and writes nothing more: the store has been
-  // replaced. Waiting callers get an error. Reads go on. Apply thread only.
+  // replaced. Waiting callers get an error. Reads continue. Apply thread only.
   virtual void Abandon() = 0;
 };
 

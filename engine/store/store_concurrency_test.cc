@@ -51,7 +51,7 @@ class Writer {
     CHECK_OK(store_->Put({.key = key, .value = value}));
   }
 
-  // Deletes a hundred keys at once and puts them again at once.
+  // Atomically deletes a hundred keys, and atomically puts them again.
   void Replace() {
     const int first = static_cast<int>(random_.Below(kKeys - 100));
     const std::string from = Key(first), to = Key(first + 100);
@@ -147,7 +147,7 @@ void CountAll(const Store& store) {
 // as the watermark is.
 void HashTwice(const Store& store) {
   const auto first = store.HashKv(Revision(0));
-  if (!first.ok()) return;  // compacted meanwhile
+  if (!first.ok()) return;  // compacted concurrently
   const auto second = store.HashKv(first->hash_revision);
   if (!second.ok() || second->compact_revision != first->compact_revision) {
     return;

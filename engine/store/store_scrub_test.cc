@@ -155,7 +155,7 @@ TEST_F(StoreScrubTest, DamageIsLoggedCountedAndNotRead) {
   EXPECT_TRUE(fatal_.ok());
 }
 
-// What a compaction would have to rewrite cannot be read: the process stops.
+// The process stops if a compaction cannot read data that it must rewrite.
 TEST_F(StoreScrubTest, AWriteThatMeetsDamageIsFatal) {
   Open(1 << 20);
   Fill();

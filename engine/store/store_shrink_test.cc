@@ -1,4 +1,4 @@
-// The store makes its file shorter: on request, unasked, beside readers.
+// The store shrinks its file: on request, automatically, and with readers.
 
 #include <gtest/gtest.h>
 
@@ -159,7 +159,7 @@ TEST_F(StoreShrinkTest, AReaderInTheWayIsNamed) {
                 "state " + std::to_string(readers[0].id) + " "),
             std::string::npos)
       << result_->status();
-  // The store goes on, and so does the shrinking once the reader is gone.
+  // The store keeps working, and the shrink resumes once the reader is gone.
   Put(1);
   EXPECT_EQ(reader.kvs.size(), size_t{kKeys});
   reader = {};
@@ -182,7 +182,7 @@ TEST_F(StoreShrinkTest, CalledOff) {
   EXPECT_TRUE(result_->ok());
 }
 
-// Two requests share the steps; who calls off leaves the other alone.
+// Two requests share the steps; canceling one does not affect the other.
 TEST_F(StoreShrinkTest, TwoRequests) {
   Open(kOnlyOnRequest);
   FillAndCompact();

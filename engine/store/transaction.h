@@ -12,12 +12,12 @@
 
 namespace strata::engine {
 
-// A transaction in three steps, as etcd takes them: which branch each (nested)
-// transaction takes is decided by the state before it; then all that could fail
+// Runs a transaction in three steps, as etcd does: the state before it decides
+// the branch of each (nested) transaction; then every operation that could fail
 // is checked; then the operations run, seeing each other's changes.
 //
-// Used by the apply thread, once. Its changes are part of the open entry: after
-// a crash all of them are there, or none.
+// Used by the apply thread, once. Its changes are part of the open entry: all
+// of them survive a crash, or none.
 class Transaction {
  public:
   // Both arguments must outlive this object.

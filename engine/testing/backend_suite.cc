@@ -387,7 +387,7 @@ TEST_P(BackendSuite, SnapshotIsADatabase) {
   EXPECT_EQ(pieces, 2);
 }
 
-// --- Random batches beside a model, with views held at many states. ---
+// --- Random batches against a model, with views held at many states. ---
 
 namespace {
 

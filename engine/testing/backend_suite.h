@@ -18,7 +18,7 @@ class BackendHome {
   virtual ~BackendHome() = default;
   // Opens the backend. May be called again once the previous one is destroyed.
   virtual StatusOr<std::unique_ptr<Backend>> Open() = 0;
-  // Whether what was written is there after opening again.
+  // Whether written data survives a reopen.
   virtual bool durable() const = 0;
 };
 
@@ -32,7 +32,7 @@ inline void PrintTo(const BackendSetup& kind, std::ostream* out) {
   *out << kind.name;
 }
 
-// What every backend must do, whatever it is made of. To run it:
+// The tests that every backend must pass. To run them:
 //   INSTANTIATE_TEST_SUITE_P(Mem, BackendSuite, testing::Values(kind));
 class BackendSuite : public testing::TestWithParam<BackendSetup> {
  protected:

@@ -77,7 +77,7 @@ class Bed : public testing::DiskBed {
   }
 };
 
-// All that can be read: each revision, the keys of each lease, the hash.
+// All readable state: each revision, the keys of each lease, the hash.
 inline std::string Reads(const engine::Store& store) {
   std::string text;
   const int64_t from = std::max<int64_t>(1, store.compact_revision().value());

@@ -45,8 +45,8 @@ class StoreModel {
   // reads the open transaction at its revision.
   std::string Range(const RangeRequest& request, bool in_txn) const;
 
-  // What HashKV at `at` should be when the last compaction was at `compacted`;
-  // or, if `left_behind`, what the compaction at `at` itself leaves.
+  // The expected HashKV at `at` when the last compaction was at `compacted`;
+  // or, if `left_behind`, the hash that the compaction at `at` itself records.
   uint32_t Hash(int64_t at, int64_t compacted, bool left_behind) const;
 
  private:

@@ -87,8 +87,9 @@ class WatchWorld {
   engine::Store* store() { return store_.get(); }
   StoreScript* script() { return script_.get(); }
 
-  // All there is to say until nothing is left. Who finds that it has fallen
-  // behind is fed only then, so it is asked twice.
+  // Takes all responses until none is left. A watcher is fed from the store
+  // only after it finds that it has fallen behind, so the stream is polled
+  // twice.
   std::vector<engine::WatchResponse> TakeAll(const std::string& name) {
     std::vector<engine::WatchResponse> taken;
     for (int quiet = 0; quiet < 2; ++quiet) {

@@ -34,7 +34,7 @@ WatchEvent::WatchEvent(const Change& change, bool live)
   encoded_.reserve(encoded_.size() + bytes.size() + 6);
   wire::AppendBytes(&encoded_, kKv, bytes);
   kv_at_ = static_cast<uint32_t>(encoded_.size() - bytes.size());
-  // The key is the first field of what we and etcd write.
+  // Strata and etcd both write the key as the first field.
   std::string_view key;
   CHECK(DecodeKey(this->kv(), &key)) << "a KeyValue without a key";
   key_at_ = static_cast<uint32_t>(key.data() - encoded_.data());

@@ -43,8 +43,9 @@ class WatchEvent {
   // Reads the previous value, unless that has been done. DataLoss if it is
   // damaged; the event must then not be sent with prev_kv. Any thread.
   Status ReadPrev(const Store& store) const;
-  // An encoded KeyValue; empty if there was none: the key was created, or what
-  // was before has been compacted, as etcd has it. REQUIRES: ReadPrev
+  // An encoded KeyValue; empty if the key was created or, as in etcd, if its
+  // previous value has been compacted.
+  // REQUIRES: ReadPrev
   std::string_view prev_kv() const { return prev_; }
 
   // Approximate size in memory.

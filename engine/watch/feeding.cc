@@ -22,11 +22,11 @@ constexpr size_t kToldAtOnce = 16;
 constexpr uint64_t kUsualStep = ChangeRequest().max_changes;
 constexpr uint64_t kMaxStepFactor = 8;
 constexpr uint64_t kEventsEach = 8;
-// A step through the past is larger than the processor's cache, so each change
-// is fetched this many changes before it is matched.
+// A step through the history is larger than the CPU cache, so each change is
+// prefetched this many changes before it is matched.
 constexpr size_t kAhead = 4;
 
-// The processor reads on by itself in a larger value.
+// The CPU prefetches the rest of a larger value by itself.
 void Prefetch(const Change& change) {
   PrefetchLines(change.kv.data(), std::min<size_t>(change.kv.size(), 512));
 }
@@ -73,7 +73,7 @@ void WatchHubImpl::RunBehind() {
   if (FeedBehind()) PostBehind();
 }
 
-// --- what is new ---
+// --- new changes ---
 
 // True if there may be more.
 bool WatchHubImpl::FeedNew() {
@@ -116,7 +116,7 @@ bool WatchHubImpl::FeedNew() {
 }
 
 // The store's content was replaced by one in which the next revision is
-// compacted: all watchers are behind, and will be told so.
+// compacted: all watchers are behind, and will get that error.
 void WatchHubImpl::LeaveBehind() {
   const Revision lost = fed_ + 1;
   fed_ = store_->revision();
@@ -139,8 +139,8 @@ void WatchHubImpl::DeliverNew(const Change& change, Fed* fed) {
       fed);
 }
 
-// A watcher with too many pending events goes on from the store, but not in the
-// middle of a revision.
+// A watcher with too many pending events continues from the store, but not in
+// the middle of a revision.
 bool WatchHubImpl::KeepsUp(Watcher* watcher, Revision revision) {
   if (watcher->pending.size() < limits::kWatchPendingEvents ||
       watcher->pending_header == revision) {
@@ -206,7 +206,7 @@ void WatchHubImpl::TouchProgress(Fed* fed) {
 }
 
 // Reads previous values while the store still holds them, then lets compaction
-// go on.
+// continue.
 void WatchHubImpl::Finish(Fed* fed) {
   for (const auto& event : fed->prev_wanted) {
     event->ReadPrev(*store_)
@@ -229,7 +229,7 @@ void WatchHubImpl::Finish(Fed* fed) {
 }
 
 void WatchHubImpl::Tell(const Told& told) {
-  std::vector<std::pair<const void*, size_t>> order;  // outlet, place in `told`
+  std::vector<std::pair<const void*, size_t>> order;  // outlet, stream index
   order.reserve(told.size());
   for (const auto& stream : told) {
     order.emplace_back(stream->outlet.id, order.size());
@@ -454,7 +454,7 @@ void WatchHubImpl::RefuseTooLarge(const std::vector<Watcher*>& watchers,
   }
 }
 
-// --- progress from time to time ---
+// --- periodic progress ---
 
 void WatchHubImpl::SetProgressTimer(Stream* stream) {
   const auto tenth =

@@ -24,8 +24,8 @@ namespace strata::engine {
 // watchers and take responses, under mutex_, which is never held while waiting
 // for the store or a client.
 //
-// Files: hub.cc (streams and watchers), take.cc (what Next() says), feeding.cc
-// (feeding).
+// Files: hub.cc (streams and watchers), take.cc (the responses of Next()),
+// feeding.cc (feeding).
 class WatchHubImpl final : public WatchHub {
  public:
   // `max_large_bytes` bounds the memory for large revisions: LargeEventsCache.
@@ -114,7 +114,7 @@ class WatchHubImpl final : public WatchHub {
                Revision header, Fed* fed) REQUIRES(mutex_);
   void RefuseTooLarge(const std::vector<Watcher*>& watchers, Revision revision,
                       Fed* fed) REQUIRES(mutex_);
-  // Whether a synced watcher has room for events of `revision`. If not, it is
+  // Whether a synced watcher has space for events of `revision`. If not, it is
   // behind from now on.
   bool KeepsUp(Watcher* watcher, Revision revision) REQUIRES(mutex_);
   // Adds the window's `number`, of `revision`, to the watcher's pending events.

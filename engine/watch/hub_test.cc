@@ -216,8 +216,8 @@ TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
   }
   EXPECT_EQ(events, kRare);
   EXPECT_LE(std::ssize(taken), kRare / 4);
-  // The long step ends early for one who wants all, and before the place where
-  // another one begins.
+  // The long step ends early for a watcher of all keys, and before the revision
+  // where another watcher begins.
   WatchRequest request = All();
   request.start = Revision(2);
   world.stream("all")->Watch(request);
@@ -229,7 +229,7 @@ TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
   ExpectRevisions(world.TakeAll("later"), 3000, 1 + 1000 * kRare);
 }
 
-// Who cannot be told what comes next is told that, and nobody else.
+// Only the watcher whose next event cannot be delivered gets the error.
 TEST(WatchHubTest, DamageEndsTheWatch) {
   World world;
   for (int i = 0; i < 4; ++i) world.Put("k", "v");
@@ -292,7 +292,8 @@ TEST(WatchHubTest, ALongStepMeetsDamageNoSoonerThanAUsualOne) {
   EXPECT_EQ(taken.end()[-2].events.back()->revision(), Revision(8002));
 }
 
-// Many slow clients of different keys: what waits for all of them is bounded.
+// Many slow clients of different keys: their total of pending events is
+// bounded.
 TEST(WatchHubTest, TheWindowIsBounded) {
   World world;
   const int streams = 100;
@@ -445,7 +446,8 @@ TEST(WatchHubTest, NobodyIsCalledUnlessItHasSaidThatThereIsNothing) {
   EXPECT_EQ(world.ready("s"), 2);
 }
 
-// What streams share is written to once for all that they are told together.
+// A shared outlet is written to once for all streams that are notified
+// together.
 TEST(WatchHubTest, TheStreamsOfAnOutletAreToldAndFlushedTogether) {
   World world;
   std::string calls;
@@ -543,7 +545,7 @@ TEST(WatchHubTest, DroppedEventsStayWithTheOtherWatchers) {
   }
 }
 
-// A client that reads slowly is not given all at once.
+// A client that reads slowly does not get all events in one response.
 TEST(WatchHubTest, NextAllIsBounded) {
   World world;
   const auto stream = world.hub()->NewStream([] {});
@@ -606,7 +608,7 @@ TEST(WatchHubTest, ManyThreads) {
     (*store)->EndEntry(LogIndex(static_cast<uint64_t>(i) + 1), Term(1));
     hub->Published();
   }
-  // Those who began late have still to see something.
+  // The watchers that began late still have events to receive.
   while (finished < 4) {
     CHECK_OK((*store)->Put({.key = "k", .value = "v"}));
     (*store)->EndEntry((*store)->applied() + 1, Term(1));

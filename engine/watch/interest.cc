@@ -81,7 +81,8 @@ InterestIndex::Node* InterestIndex::Find(Node* node, const Interest& interest) {
   return nullptr;
 }
 
-// Splits into the nodes before and after `at`. REQUIRES: `at` is not there
+// Splits into the nodes before and after `at`.
+// REQUIRES: `at` is not in the tree
 void InterestIndex::Split(std::unique_ptr<Node> node, const Interest& at,
                           std::unique_ptr<Node>* before,
                           std::unique_ptr<Node>* after) {

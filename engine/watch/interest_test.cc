@@ -47,7 +47,8 @@ std::set<const Watcher*> Expected(
   return expected;
 }
 
-// Keys, ranges, open ends, many alike, added and removed, beside a plain list.
+// Adds and removes keys, ranges, open ends and duplicates, and compares with a
+// plain list.
 TEST(InterestTest, FindsWhatAListFinds) {
   Random random(7);
   InterestIndex index(1);

@@ -10,10 +10,10 @@
 namespace strata::engine {
 namespace {
 
-// An emptied watcher keeps its memory for so many events: most get one at a
+// An emptied watcher keeps capacity for this many events: most get one at a
 // time.
 constexpr size_t kKeptPending = 2;
-// Room that SharedResponse::also_for begins with.
+// The initial capacity of SharedResponse::also_for.
 constexpr size_t kFirstSharers = 16;
 
 }  // namespace

@@ -27,21 +27,22 @@
 // store, some changes at a time, together with the other watchers at those
 // revisions.
 //
-// What a watcher is promised, as long as it is not cancelled:
-//   ordered      its events come in the order of their revisions
-//   unique       none comes twice
-//   reliable     none in between is left out
-//   atomic       all events of a revision come in one response
-//   resumable    whoever begins at the revision after the last one seen, on any
-//                stream and after any restart, goes on without a gap
-//   bookmarkable a progress response of revision r says that all up to r came
-// tests/watch/checker.h names what breaks them.
+// The guarantees to a watcher, as long as it is not cancelled:
+//   ordered      its events arrive in revision order
+//   unique       no event arrives twice
+//   reliable     no event in between is omitted
+//   atomic       all events of a revision arrive in one response
+//   resumable    a watcher that starts at the revision after the last one seen,
+//                on any stream and after any restart, continues without a gap
+//   bookmarkable a progress response of revision r means that all events up to
+//                r have been delivered
+// tests/watch/checker.h detects violations of them.
 namespace strata::engine {
 
 // "\0", which replaces an empty key; as a range end it means no upper bound.
 inline constexpr std::string_view kSmallestKey("\0", 1);
 
-// What is watched: a range without a key begins at the smallest.
+// The watched range. A range without a key begins at the smallest key.
 inline KeyRange WatchedRange(const KeyRange& range) {
   return {.key = range.key.empty() ? kSmallestKey : range.key,
           .end = range.end};
@@ -68,8 +69,8 @@ struct WatchResponse {
   Revision compact_revision{};
   // A response with no events and none of the flags above reports progress.
   EventList events = {};
-  bool prev_kv = false;   // as was asked for
-  bool fragment = false;  // as was asked for
+  bool prev_kv = false;   // as requested
+  bool fragment = false;  // as requested
   // Only from NextAll: replaces `events` for a revision with very many of them,
   // which are not listed again for each watcher.
   std::vector<EventRun> runs = {};
@@ -88,8 +89,8 @@ void DropEvents(const std::vector<WatchId>& watchers,
 // The watchers of one client. Any thread; calls on one stream, one at a time.
 //
 // Nothing is queued for a client but its responses to Watch and Cancel (its
-// owner bounds them, by controls()) and numbers of events that all streams
-// share; a stream that does not keep up goes on from the store.
+// owner bounds them, by controls()) and the numbers of events that all streams
+// share. A stream that does not keep up continues from the store.
 class WatchStream {
  public:
   // Its watchers are gone when this returns.
@@ -107,7 +108,7 @@ class WatchStream {
   // returns them. `why` may not use the hub.
   virtual std::vector<WatchId> CancelFor(
       const std::function<std::string(const KeyRange&)>& why) = 0;
-  // Asks for one progress response with kNoWatchId, once all watchers of the
+  // Requests one progress response with kNoWatchId, once all watchers of the
   // stream have every event published before this call. Ignored, as in etcd, if
   // the stream has no watcher or one that starts in the future.
   virtual void RequestProgress() = 0;
@@ -134,12 +135,12 @@ struct WatchCounters {
 
 struct WatchHubOptions {
   // Time between progress responses to a watcher that wants them, plus up to a
-  // tenth, so that they do not all come at once.
+  // tenth, so that they are spread out.
   Duration progress_interval = std::chrono::minutes(10);
   uint64_t random_seed = 1;
 };
 
-// What several streams write to, such as a connection.
+// A destination that several streams write to, such as a connection.
 struct WatchOutlet {
   const void* id = nullptr;  // only compared
   std::function<void()> flush = nullptr;
@@ -160,9 +161,9 @@ class WatchHub {
   std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready) {
     return NewStream(std::move(on_ready), WatchOutlet());
   }
-  // Of the streams that the same changes affect, those of one outlet have their
-  // `on_ready` called, and then their `flush`, before those of the next. So an
-  // outlet is written to once, while its bytes are in the processor's cache.
+  // Among the streams that the same changes affect, those of one outlet have
+  // their `on_ready` called, and then their `flush`, before those of the next.
+  // So an outlet is written to once, while its bytes are in the CPU cache.
   virtual std::unique_ptr<WatchStream> NewStream(std::function<void()> on_ready,
                                                  WatchOutlet outlet) = 0;
 

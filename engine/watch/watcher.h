@@ -90,7 +90,7 @@ class BehindList {
   std::vector<Watcher*> watchers_;
 };
 
-// The stream as the hub sees it. What clients hold is a handle to it.
+// The hub's state of a stream. Clients hold a handle to it.
 class Stream : public std::enable_shared_from_this<Stream> {
  public:
   Stream(std::function<void()> on_ready, WatchOutlet outlet)
@@ -108,9 +108,9 @@ class Stream : public std::enable_shared_from_this<Stream> {
   // Next() has said that there is nothing, so on_ready has to be called.
   bool idle = true;
   bool closed = false;
-  // The revision that is to be told once all watchers have it.
+  // The revision to report once all watchers have it.
   std::optional<Revision> progress_wanted;
-  std::deque<WatchId> progress_due;  // watchers that are to be told
+  std::deque<WatchId> progress_due;  // watchers to notify
   std::optional<Loop::TimerId> progress_timer;
 };
 

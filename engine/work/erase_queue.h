@@ -12,8 +12,8 @@
 
 namespace strata::engine {
 
-// Changes that the index has forgotten, on their way out of the key table. They
-// come in the order of their keys and leave in that of their revisions.
+// Changes that the index has dropped, and that are still to be erased from the
+// key table. They enter in key order and leave in revision order.
 //
 // A large store has millions, and flushes wait while the compactor works. So
 // they are kept in buckets of revisions, and no call sorts or moves more than

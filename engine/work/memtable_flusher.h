@@ -45,7 +45,7 @@ class MemtableFlusher {
   MemtableFlusher(Worker* worker, Backend* backend, Keyspace* keyspace,
                   StoreOptions options, Callback after_run, Logger* logger);
 
-  // Once, before any other call: goes on from what the backend has.
+  // Call once, before any other method. Resumes from the backend's state.
   void Open(std::shared_ptr<const View> view, LogIndex applied);
 
   // --- the apply thread ---
@@ -54,8 +54,8 @@ class MemtableFlusher {
   Memtable* BeginEntry();
   // Also called, without BeginEntry(), for an entry that changes nothing.
   void EndEntry(LogIndex index, Term term, uint64_t checksum = 0);
-  // Gives up the open entry, if any, because of `damage`. Nothing is written to
-  // the backend any more, and the store's owner is told.
+  // Abandons the open entry, if any, because of `damage`. Nothing is written to
+  // the backend any more, and the store's owner is notified.
   void Halt(const Status& damage);
 
   // --- any thread ---
@@ -69,7 +69,7 @@ class MemtableFlusher {
   }
   // See Store::Flush.
   void Flush(std::function<void(Status)> done);
-  // A view with all that is applied. Blocks for the open entry and the disk.
+  // A view with all applied changes. Blocks for the open entry and the disk.
   StatusOr<std::shared_ptr<const View>> FlushedView() EXCLUDES(kWork);
   // The error that ended all writing, or OK.
   Status broken() const;
@@ -91,10 +91,10 @@ class MemtableFlusher {
   Status ShowBackend() REQUIRES(kWork) { return SwapView(false); }
   // Call after a failed write. Returns true if the backend is out of space, so
   // the caller may retry after NextRetry(). Otherwise all writing ends, and the
-  // store's owner is told.
+  // store's owner is notified.
   bool Survives(const Status& status) REQUIRES(kWork);
   Duration NextRetry() REQUIRES(kWork);
-  // Call when the backend has room again.
+  // Call when the backend has space again.
   void ResetRetry() REQUIRES(kWork) { retry_delay_ = Duration::zero(); }
 
  private:
@@ -141,7 +141,7 @@ class MemtableFlusher {
   std::deque<std::shared_ptr<Memtable>> frozen_ GUARDED_BY(mutex_);
   uint64_t flushed_sequence_ GUARDED_BY(mutex_) = 0;
   std::vector<Waiter> waiters_ GUARDED_BY(mutex_);
-  Status broken_ GUARDED_BY(mutex_);  // for good
+  Status broken_ GUARDED_BY(mutex_);  // permanent
 
   Histogram commit_;
   Histogram commit_write_;

@@ -12,7 +12,7 @@
 
 namespace strata::engine {
 
-// Held by whoever does background work of a store, for clang to check:
+// Held by the thread that does a store's background work, for clang to check:
 //
 //   void CompactStep() REQUIRES(kWork);
 //   Revision swept_ GUARDED_BY(kWork);
@@ -54,8 +54,8 @@ class Worker {
   void Stop() EXCLUDES(kWork);
   // Like Stop(), but called from work, which is then the last to run.
   void StopAfter() REQUIRES(kWork);
-  // Waits until no other thread runs callbacks, so that what they use may be
-  // destroyed. Returns at once if called from a callback.
+  // Waits until no other thread runs callbacks, so that the objects they use
+  // may be destroyed. Returns immediately if called from a callback.
   void AwaitCallbacks() EXCLUDES(kWork);
 
  private:

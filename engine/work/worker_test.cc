@@ -16,7 +16,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-// A worker whose steps tell what happens.
+// A worker whose steps record their calls.
 struct Story {
   void A() REQUIRES(kWork) {
     text += "a";

@@ -59,8 +59,8 @@ class Freelist {
   TxId TakenBy(PageId first) const;
   // The number of pending pages whose newest visible state is `state`.
   uint64_t WaitingFor(TxId state) const;
-  // All ids, free and pending, sorted: after a crash all are free. False if one
-  // is there twice.
+  // All ids, free and pending, sorted: after a crash all are free. False if an
+  // id occurs twice.
   [[nodiscard]] bool All(std::vector<PageRun>* runs) const;
 
   // Encode() builds the page, without its checksum, that stores a list from

@@ -43,7 +43,7 @@ TEST(ChecksumTest, CoversEveryBit) {
   }
 }
 
-// bbolt fills pages to the end; what lies there is no checksum.
+// bbolt fills pages to the end, so their last bytes are not a checksum.
 TEST(ChecksumTest, AValueThatLooksLikeAChecksum) {
   const size_t overhead = kHeaderBytes + kElementBytes + 1;
   std::string value(kPageSize - overhead - kChecksumBytes, 'v');
@@ -75,7 +75,7 @@ TEST(MarkTest, CoversTheMetaAndTheRestOfItsPage) {
     EXPECT_EQ(CheckMark(page), ChecksumState::kWrong) << i;
     page[i] = static_cast<char>(page[i] ^ 1 << i % 8);
   }
-  // What bbolt writes there must be zeros.
+  // bbolt must write zeros there.
   page = EncodeMeta(meta, 0, {});
   page.back() = 1;
   EXPECT_EQ(CheckMark(page), ChecksumState::kWrong);
@@ -203,7 +203,7 @@ TEST_P(ChecksumTest, OurFilesHaveTheMark) {
   }
 }
 
-// What would fill its pages to the last byte takes one more.
+// A node that would fill its pages to the last byte takes one more.
 TEST_P(ChecksumTest, ValuesThatLeaveNoRoom) {
   const size_t overhead = kHeaderBytes + kElementBytes + Key(0).size();
   for (uint64_t pages = 1; pages <= 3; ++pages) {
@@ -271,7 +271,7 @@ TEST_P(ChecksumTest, AScrubBetweenCommitsKnowsWhoIsWithout) {
   EXPECT_TRUE(Faults().empty());
 }
 
-// In a file that bbolt has written to, checksums that are there are checked.
+// In a file that bbolt has written to, the remaining checksums are checked.
 TEST_P(ChecksumTest, PartlyForeign) {
   ASSERT_TRUE(Put(0, 200).ok());
   uint64_t bare = 0;

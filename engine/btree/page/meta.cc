@@ -119,8 +119,8 @@ Status ReadMeta(const File& file, uint64_t file_bytes, int slot,
   return Status::Ok();
 }
 
-// Looks for meta 1 where each page size would put it, for when meta 0 is bad
-// and cannot tell.
+// Looks for meta 1 at the offset of each possible page size, for when meta 0 is
+// damaged.
 Status FindMeta1(const File& file, uint64_t file_bytes, MetaPair* pair) {
   for (uint64_t size = kMinPageSize; size <= kMaxPageSize; size *= 2) {
     if (size + kMetaBytes > file_bytes) break;

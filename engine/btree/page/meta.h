@@ -17,8 +17,8 @@ inline constexpr uint32_t kCompressedVersion = 1002;
 // In place of the freelist's page: there is none, scan the tree.
 inline constexpr uint64_t kNoFreelist = ~uint64_t{0};
 
-// What a meta page holds behind its header. Pages 0 and 1 are metas; the one
-// with the higher transaction is the state of the file.
+// The contents of a meta page after its header. Pages 0 and 1 are metas; the
+// one with the higher transaction is the state of the file.
 struct Meta {
   uint32_t magic = kMagic;
   uint32_t version = kVersion;
@@ -53,23 +53,23 @@ std::string EncodeMeta(const Meta& meta, int slot,
                        const std::optional<Mark>& mark);
 
 // Reads the meta that starts at the front of `bytes` (at least 80 of them).
-// Returns "" if the meta is sound, else what is wrong with it.
+// Returns "" if the meta is valid, and otherwise its fault.
 std::string DecodeMeta(const char* bytes, int slot, Meta* meta);
 
-// Both metas of a file, sound or not.
+// Both metas of a file, valid or not.
 struct MetaPair {
   Meta metas[2];
-  std::string faults[2];  // what is wrong with each; empty if it is sound
-  // Each meta's mark speaks for its own state alone: bbolt may have written the
+  std::string faults[2];  // each one's fault; empty if it is valid
+  // A meta's mark applies only to its own state: bbolt may have written the
   // other, and with it pages without checksums.
   std::optional<Mark> marks[2];
   uint64_t offsets[2] = {0, 0};  // where they are, or should be
 
-  // The newer of the sound ones; -1 if there is none.
+  // The newer of the valid ones; -1 if there is none.
   int Newest() const;
 };
 
-// Not OK only if the file cannot be read. If meta 0 cannot tell the page size,
+// Not OK only if the file cannot be read. If meta 0 has no valid page size,
 // meta 1 is looked for at every possible page size.
 StatusOr<MetaPair> ReadBothMetas(const File& file, uint64_t file_bytes);
 
@@ -80,9 +80,9 @@ struct FoundMeta {
 };
 
 // The newest meta of a file of `file_bytes`. Both metas, and the rest of their
-// pages, must be sound: a meta is one sector, so a crash leaves the old or the
-// new, and a bad one is damage that may hide the last commit. With `accept_one`
-// the sound one is taken.
+// pages, must be valid: a meta is one sector, so a crash leaves the old or the
+// new, and a bad one is damage that may hide the last commit. With
+// `accept_one`, one valid meta is enough.
 StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
                               bool accept_one);
 

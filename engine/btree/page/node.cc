@@ -80,7 +80,7 @@ std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill) {
   const size_t least = node.leaf ? 1 : 2;
   const auto threshold = std::min(static_cast<size_t>(page_size * fill), room);
   std::vector<Piece> pieces;
-  size_t rest = whole.bytes;  // what is not yet in a finished piece
+  size_t rest = whole.bytes;  // bytes not yet in a finished piece
   size_t begin = 0;
   size_t bytes = kHeaderBytes;
   for (size_t i = 0; i < items.size(); ++i) {

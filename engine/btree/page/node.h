@@ -10,17 +10,17 @@
 
 namespace strata::engine::btree {
 
-// A branch or leaf taken apart for change, of any size: Split() finds the
-// pieces of it that become pages. Its keys and values are borrowed from the
+// A branch or leaf decoded for modification, of any size: Split() divides it
+// into the pieces that become pages. Its keys and values are borrowed from the
 // page it came from and from the batch. Used by one thread.
 struct Node {
   bool leaf = true;
-  // Whether something was taken out or put in, and whether it is the last node
-  // of its level.
+  // Whether items were removed or inserted, and whether it is the last node of
+  // its level.
   bool shrunk = false;
   bool grown = false;
   bool rightmost = false;
-  bool touched = false;  // a leaf that is written anew in any case
+  bool touched = false;  // a leaf that is rewritten in any case
   std::vector<Item> items;
   // A branch left with one child that is itself still a node: its parent must
   // merge it with a sibling, or, at the root, put the child in its place.

@@ -84,8 +84,8 @@ struct Item {
   PageId child;            // of a branch
 };
 
-// a < b. Keys of revisions differ in their first eight bytes, so mostly that is
-// one comparison of numbers.
+// a < b. Revision keys differ in their first eight bytes, so this is usually
+// one integer comparison.
 inline bool KeyLess(std::string_view a, std::string_view b) {
   if (a.size() >= 8 && b.size() >= 8) [[likely]] {
     const uint64_t x = LoadBig64(a.data());
@@ -201,10 +201,10 @@ class Page {
   bool leaf_ = true;
 };
 
-// What a state says of its pages' checksums (checksum.h).
+// Which pages of a state must have a checksum (checksum.h).
 enum class ChecksumRule {
-  kUnchecked,  // they are not looked at: pages being made in memory
-  kIfThere,    // a page without one is taken as it is
+  kUnchecked,  // none is checked: for pages being built in memory
+  kIfThere,    // a page without one is accepted
   kEverywhere  // a page without one is damaged: the state's meta has the mark
 };
 
@@ -221,9 +221,9 @@ class PageSource {
         high_water_(high_water),
         path_(path) {}
 
-  // Returns a copy that verifies a page's checksum unless `notes` say that the
-  // page is sound, and records the result there.
-  // REQUIRES: `notes` have room for all pages
+  // Returns a copy that verifies a page's checksum unless `notes` have it as
+  // verified, and records the result there.
+  // REQUIRES: `notes` have capacity for all pages
   PageSource WithChecksums(ChecksumRule rule, PageNotes* notes) const;
   // Returns a copy that verifies the checksum at each use.
   PageSource CheckedAgain() const;
@@ -240,8 +240,8 @@ class PageSource {
     return page;
   }
 
-  // OK if the page, of whatever kind, is inside and sound as far as its
-  // checksum can tell.
+  // OK if the page, of whatever kind, is in bounds and passes the checksum
+  // test.
   Status Verify(PageId id) const {
     const char* reason = CheckExtent(id);
     return reason != nullptr ? Damaged(id, reason) : ChecksumStateOf(id);

@@ -11,11 +11,11 @@
 
 namespace strata::engine::btree {
 
-// Memory for the pages that a transaction makes, and for the items of its
-// nodes. Pages lie one behind the other, so that neighbours in the file can be
-// written as they are. The memory is kept from one commit to the next: taking
-// it from the system each time costs more than filling it. Used by one thread,
-// by one transaction at a time.
+// Memory for the pages that a transaction builds, and for the items of its
+// nodes. Pages are contiguous, so that neighbours in the file can be written
+// without a copy. The memory is kept from one commit to the next: allocating it
+// from the system each time costs more than filling it. Used by one thread, by
+// one transaction at a time.
 class PageBuffers {
  public:
   // Valid until Reset(). The contents are unspecified.

@@ -10,10 +10,10 @@
 
 namespace strata::engine::btree {
 
-// Two bits for each page, in memory: it was found sound since the file was
-// opened (or written by this process), and it has no checksum. The bits are
-// valid only while a state uses the page. A page with overflow is noted under
-// its first id.
+// Two bits for each page, in memory: whether it was verified since the file was
+// opened (or written by this process), and whether it has no checksum. The bits
+// are valid only while a state uses the page. A page with overflow is noted
+// under its first id.
 //
 // Pages that bbolt wrote have no checksum in the file. While there may be such
 // pages, the notes also keep the checksum that each had at its first use.
@@ -25,7 +25,7 @@ class PageNotes {
   // Only pages below `bare_end` may lack a checksum.
   explicit PageNotes(uint64_t pages, uint64_t bare_end = 0)
       : sound_(Words(pages)), bare_(Words(pages)), first_read_(bare_end) {}
-  // Copies the notes of `before`, with room for `pages`.
+  // Copies the notes of `before`, with capacity for `pages`.
   PageNotes(uint64_t pages, const PageNotes& before)
       : PageNotes(pages, before.first_read_.size()) {
     Copy(before.sound_, &sound_);

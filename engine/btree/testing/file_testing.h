@@ -25,7 +25,7 @@ struct Layout {
 // REQUIRES: a sound file
 Layout LayoutOf(const std::string& file);
 
-// The first pages of all that the newest state uses, in the file's order.
+// The pages that the newest state uses, without overflow pages, in file order.
 std::vector<uint64_t> FirstPages(const Layout& layout);
 
 // Takes the page's checksum out, as if bbolt had written it.
