@@ -123,7 +123,7 @@ class Conversion {
       for (row->SeekToFirst(); row->Valid(); row->Next()) {
         batch.Put(table, row->key(), row->value());
         bytes += row->key().size() + row->value().size();
-        Tell("copy", ++done);
+        ReportProgress("copy", ++done);
         if (bytes < kCopyBatchBytes) continue;
         RETURN_IF_ERROR(copy->Write(batch));
         batch.Clear();
@@ -148,7 +148,7 @@ class Conversion {
       for (a->SeekToFirst(), b->SeekToFirst(); a->Valid() && b->Valid();
            a->Next(), b->Next()) {
         if (a->key() != b->key() || a->value() != b->value()) break;
-        Tell("compare", ++result_.rows);
+        ReportProgress("compare", ++result_.rows);
       }
       RETURN_IF_ERROR(a->status());
       RETURN_IF_ERROR(b->status());
@@ -173,7 +173,7 @@ class Conversion {
     return env_->SyncDir(snap_);
   }
 
-  void Tell(std::string_view phase, uint64_t rows) const {
+  void ReportProgress(std::string_view phase, uint64_t rows) const {
     if (options_.progress != nullptr && rows % kProgressRows == 0) {
       options_.progress(phase, rows);
     }

@@ -131,7 +131,7 @@ class Database : public FileBackend {
   bool disk_failed_ = false;            // in the last write to the file
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
-  bool cut_goes_on_ = false;            // the last cut was partial
+  bool cut_pending_ = false;            // the last cut was partial
 
   mutable Mutex mutex_;
   // The current state at the back, before it those that views pin.
@@ -417,7 +417,7 @@ StatusOr<ShrinkProgress> Database::ShrinkStep(uint64_t max_bytes) {
     if (searching()) return ProgressOfShrinking();
     if (search_ != nullptr) return search_->faults().front();
   }
-  if (cut_goes_on_) {
+  if (cut_pending_) {
     RETURN_IF_ERROR(CutFile(/*least_bytes=*/1));
     return ProgressOfShrinking();
   }
@@ -501,9 +501,9 @@ Status Database::CutFile(uint64_t least_bytes) {
     }
     bytes = pages * states_.back()->meta().page_size;
   }
-  cut_goes_on_ = bytes + kLongestCut < file_->file_bytes();
+  cut_pending_ = bytes + kLongestCut < file_->file_bytes();
   if (bytes + least_bytes > file_->file_bytes()) return Status::Ok();
-  if (cut_goes_on_) {
+  if (cut_pending_) {
     pages = (file_->file_bytes() - kLongestCut) / Current().meta().page_size;
   }
   Status status = file_->Cut(pages);
@@ -562,7 +562,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   }
   if (!faultless) return Status::Ok();
   // In the opened state.
-  if (search_ != nullptr) search_->TellFaults(report);
+  if (search_ != nullptr) search_->ReportFaults(report);
   uint64_t used = current.meta().high_water;
   for (const PageRun& run : checker.Unreached()) used -= run.count;
   if (used != current.mark().used_pages) {
@@ -579,7 +579,7 @@ StatusOr<ScrubProgress> Database::ScrubStep(
   const uint32_t page_size = Current().meta().page_size;
   const uint64_t searched =
       SearchFreePages(max_bytes / page_size + 1) * page_size;
-  if (search_ != nullptr) search_->TellFaults(report);
+  if (search_ != nullptr) search_->ReportFaults(report);
   if (searching() || searched >= max_bytes) {
     return ScrubProgress{.checked_bytes = searched};
   }

@@ -173,7 +173,7 @@ void FreeSearch::WalkAll(const PageSource& source) {
   }
 }
 
-void FreeSearch::TellFaults(
+void FreeSearch::ReportFaults(
     const std::function<void(const std::string&)>& report) {
   for (; told_ < faults_.size(); ++told_) report(faults_[told_].message());
 }

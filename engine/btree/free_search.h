@@ -48,7 +48,7 @@ class FreeSearch {
   // treated as free.
   const std::vector<Status>& faults() const { return faults_; }
   // Reports the faults that have not been reported yet.
-  void TellFaults(const std::function<void(const std::string&)>& report);
+  void ReportFaults(const std::function<void(const std::string&)>& report);
 
   // Once done: the pages below the high water mark that it did not reach.
   std::vector<PageRun> Unreached() const { return RunsWithout(reached_); }

@@ -20,7 +20,7 @@ void Scrubber::Commit(const Transaction& tx, PageNotes* notes) {
     const PageRun run = {dirty.first, dirty.bytes.size() / tx.meta().page_size};
     SetUsed(run, true);
     for (uint64_t i = 0; i < run.count; ++i) {
-      notes->SetSound(run.first + i, /*bare=*/false);
+      notes->SetVerified(run.first + i, /*has_no_checksum=*/false);
     }
     const uint64_t first = run.first.value();
     if (first < position_ && position_ < first + run.count) {
@@ -30,7 +30,7 @@ void Scrubber::Commit(const Transaction& tx, PageNotes* notes) {
 }
 
 bool Scrubber::AllHaveChecksums(const PageNotes& notes) const {
-  return all_checked_ && !notes.AnyBare(used_);
+  return all_checked_ && !notes.AnyWithoutChecksum(used_);
 }
 
 ScrubProgress Scrubber::Step(const PageSource& source, uint64_t max_bytes,

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Revision kNoEnd(INT64_MAX);
 // To notify more streams than this, first let the feeder's other tasks run.
-constexpr size_t kToldAtOnce = 16;
+constexpr size_t kMaxNotifiedInline = 16;
 // A response costs as much as several events. So a step through the past takes
 // more than the usual changes, up to kMaxStepFactor times as many, until its
 // watchers average kEventsEach events.
@@ -216,32 +216,32 @@ void WatchHubImpl::Finish(Fed* fed) {
     const MutexLock lock(&mutex_);
     if (watchers_ > 0) store_->HoldChanges(fed_ + 1);
   }
-  Told told;
-  told.reserve(fed->ready.size());
+  StreamList streams;
+  streams.reserve(fed->ready.size());
   for (const auto& weak : fed->ready) {
-    if (auto stream = weak.lock()) told.push_back(std::move(stream));
+    if (auto stream = weak.lock()) streams.push_back(std::move(stream));
   }
-  if (told.size() <= kToldAtOnce) return Tell(told);
-  feeder_->Post([anchor = anchor_, told = std::move(told)] {
+  if (streams.size() <= kMaxNotifiedInline) return NotifyStreams(streams);
+  feeder_->Post([anchor = anchor_, streams = std::move(streams)] {
     const MutexLock lock(&anchor->mutex);
-    if (anchor->hub != nullptr) Tell(told);
+    if (anchor->hub != nullptr) NotifyStreams(streams);
   });
 }
 
-void WatchHubImpl::Tell(const Told& told) {
+void WatchHubImpl::NotifyStreams(const StreamList& streams) {
   std::vector<std::pair<const void*, size_t>> order;  // outlet, stream index
-  order.reserve(told.size());
-  for (const auto& stream : told) {
+  order.reserve(streams.size());
+  for (const auto& stream : streams) {
     order.emplace_back(stream->outlet.id, order.size());
   }
   std::sort(order.begin(), order.end());
   for (size_t at = 0, flushed = 0; at < order.size(); ++at) {
-    told[order[at].second]->on_ready();
+    streams[order[at].second]->on_ready();
     if (at + 1 < order.size() && order[at + 1].first == order[at].first) {
       continue;
     }
     for (; flushed <= at; ++flushed) {
-      const WatchOutlet& outlet = told[order[flushed].second]->outlet;
+      const WatchOutlet& outlet = streams[order[flushed].second]->outlet;
       if (outlet.flush != nullptr) outlet.flush();
     }
   }

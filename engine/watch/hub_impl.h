@@ -127,8 +127,8 @@ class WatchHubImpl final : public WatchHub {
   void PostBehind();
   void RunBehind();
   // Notifies the streams that responses are ready.
-  using Told = std::vector<std::shared_ptr<Stream>>;
-  static void Tell(const Told& told);
+  using StreamList = std::vector<std::shared_ptr<Stream>>;
+  static void NotifyStreams(const StreamList& streams);
   static void OnProgressTimer(const std::shared_ptr<Anchor>& anchor,
                               const std::weak_ptr<Stream>& weak);
   void MarkProgress(Stream* stream);

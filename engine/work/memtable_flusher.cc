@@ -68,7 +68,7 @@ void MemtableFlusher::Halt(const Status& damage) {
 
 void MemtableFlusher::FailWaiters() {
   const MutexLock lock(&mutex_);
-  TellWaiters(UINT64_MAX, broken_);
+  NotifyWaiters(UINT64_MAX, broken_);
 }
 
 // --- freezing ---
@@ -189,13 +189,13 @@ void MemtableFlusher::FinishFlush(const Memtable& memtable) {
   if (memtable.index() > LogIndex(0)) {
     flushed_.store(memtable.index().value(), std::memory_order_release);
   }
-  TellWaiters(flushed_sequence_, Status::Ok());
+  NotifyWaiters(flushed_sequence_, Status::Ok());
   if (!frozen_.empty()) PostFlush();
   MaybeFreeze();
 }
 
 // Gives `status` to the callers waiting for memtables up to `sequence`.
-void MemtableFlusher::TellWaiters(uint64_t sequence, const Status& status) {
+void MemtableFlusher::NotifyWaiters(uint64_t sequence, const Status& status) {
   std::erase_if(waiters_, [&](Waiter& waiter) REQUIRES(kWork) {
     if (waiter.sequence > sequence) return false;
     worker_->CallAfter(
@@ -215,7 +215,7 @@ bool MemtableFlusher::Survives(const Status& status) {
   broken_ = status;
   logger_->Error("the backend failed permanently and accepts no more writes",
                  {{"error", status}});
-  TellWaiters(UINT64_MAX, status);
+  NotifyWaiters(UINT64_MAX, status);
   if (options_.on_damage != nullptr && backend_->IsDamage(status)) {
     worker_->CallAfter([on_damage = options_.on_damage, status] {
       on_damage(status, /*halted=*/true);
@@ -293,7 +293,7 @@ StatusOr<std::shared_ptr<const View>> MemtableFlusher::FlushedView() {
 void MemtableFlusher::Close(const Status& status) {
   const MutexLock lock(&mutex_);
   closed_ = true;
-  TellWaiters(UINT64_MAX, status);
+  NotifyWaiters(UINT64_MAX, status);
 }
 
 void MemtableFlusher::Count(StoreStats* stats) const {

@@ -114,7 +114,7 @@ class MemtableFlusher {
   Status TryWriteFrozen() REQUIRES(kWork);
   void FinishFlush(const Memtable& memtable) REQUIRES(kWork);
   Status SwapView(bool drop_frozen) REQUIRES(kWork);
-  void TellWaiters(uint64_t sequence, const Status& status)
+  void NotifyWaiters(uint64_t sequence, const Status& status)
       REQUIRES(kWork, mutex_);
 
   Worker* const worker_;

@@ -40,7 +40,7 @@ Status PageSource::VerifyChecksum(PageId id) const {
             ? "checksum is missing, although every page was written with one"
             : "checksum mismatch");
   }
-  notes_->SetSound(id, /*bare=*/checksum == ChecksumState::kNone);
+  notes_->SetVerified(id, /*has_no_checksum=*/checksum == ChecksumState::kNone);
   return Status::Ok();
 }
 

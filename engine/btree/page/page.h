@@ -249,7 +249,7 @@ class PageSource {
   // Like Verify(), for a page whose extent was checked.
   // REQUIRES: CheckExtent(id) found nothing
   Status ChecksumStateOf(PageId id) const {
-    if (known_ == nullptr || !known_->sound(id)) [[unlikely]] {
+    if (known_ == nullptr || !known_->verified(id)) [[unlikely]] {
       return VerifyChecksum(id);
     }
     return Status::Ok();

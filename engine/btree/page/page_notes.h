@@ -22,38 +22,40 @@ namespace strata::engine::btree {
 // note is made again at the page's next use.
 class PageNotes {
  public:
-  // Only pages below `bare_end` may lack a checksum.
-  explicit PageNotes(uint64_t pages, uint64_t bare_end = 0)
-      : sound_(Words(pages)), bare_(Words(pages)), first_read_(bare_end) {}
+  // Only pages below `no_checksum_end` may lack a checksum.
+  explicit PageNotes(uint64_t pages, uint64_t no_checksum_end = 0)
+      : verified_(Words(pages)),
+        has_no_checksum_(Words(pages)),
+        first_read_(no_checksum_end) {}
   // Copies the notes of `before`, with capacity for `pages`.
   PageNotes(uint64_t pages, const PageNotes& before)
       : PageNotes(pages, before.first_read_.size()) {
-    Copy(before.sound_, &sound_);
-    Copy(before.bare_, &bare_);
+    Copy(before.verified_, &verified_);
+    Copy(before.has_no_checksum_, &has_no_checksum_);
     Copy(before.first_read_, &first_read_);
   }
 
   // The capacity in pages; at least what the constructor was given.
-  uint64_t pages() const { return sound_.size() * kBits; }
+  uint64_t pages() const { return verified_.size() * kBits; }
 
-  bool sound(PageId id) const { return Has(sound_, id); }
-  bool bare(PageId id) const { return Has(bare_, id); }
+  bool verified(PageId id) const { return Has(verified_, id); }
 
   // Whether one of the pages whose bits are set in `among` has no checksum.
-  bool AnyBare(const std::vector<uint64_t>& among) const {
-    for (size_t i = 0; i < among.size() && i < bare_.size(); ++i) {
-      if ((among[i] & bare_[i].load(std::memory_order_relaxed)) != 0) {
+  bool AnyWithoutChecksum(const std::vector<uint64_t>& among) const {
+    for (size_t i = 0; i < among.size() && i < has_no_checksum_.size(); ++i) {
+      if ((among[i] & has_no_checksum_[i].load(std::memory_order_relaxed)) !=
+          0) {
         return true;
       }
     }
     return false;
   }
 
-  // A thread that sees sound(id) also sees bare(id), on any CPU.
+  // A thread that sees verified(id) also sees the other bit, on any CPU.
   // REQUIRES: id < pages()
-  void SetSound(PageId id, bool bare) {
-    Set(&bare_, id, bare);
-    Set(&sound_, id, true);
+  void SetVerified(PageId id, bool has_no_checksum) {
+    Set(&has_no_checksum_, id, has_no_checksum);
+    Set(&verified_, id, true);
   }
   // Whether `crc` is that of the first call for this page. A page that is
   // written again has a checksum in the file from then on.
@@ -63,7 +65,7 @@ class PageNotes {
     return first_read_[id.value()].compare_exchange_strong(first, crc) ||
            first == crc;
   }
-  void SetDamaged(PageId id) { Set(&sound_, id, false); }
+  void SetDamaged(PageId id) { Set(&verified_, id, false); }
 
  private:
   using Bits = std::vector<std::atomic<uint64_t>>;
@@ -96,8 +98,8 @@ class PageNotes {
     }
   }
 
-  Bits sound_;
-  Bits bare_;
+  Bits verified_;
+  Bits has_no_checksum_;
   std::vector<std::atomic<uint32_t>> first_read_;  // 0: not read yet
 };
 
