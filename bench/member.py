@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """What one member does beside serving puts: a snapshot of a large store, leases
-that end together, and renewals. Measures etcd and stratad in
-turn, prints a table of targets, and writes .cache/bench/DATE-member.{md,json}.
+that end together, and renewals. Measures etcd and stratad in turn, prints a table
+of targets, and writes .cache/bench/DATE-member.{md,json}.
 
   bazel build -c opt //cmd:stratad //bench:stratabench //bench:lease_bench
-  bench/member.py                      # eight minutes
+  bench/member.py
   bench/member.py --parts expire keep-alive --scale 0.1
 
 --scale 0.1 makes a tenth of the store and of the leases. Figures move with the

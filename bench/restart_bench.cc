@@ -15,7 +15,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
-#include <fstream>
 #include <functional>
 #include <string>
 #include <thread>
@@ -25,6 +24,7 @@
 #include "base/env.h"
 #include "base/random.h"
 #include "bench/bare_sync.h"
+#include "bench/measure/process_stat.h"
 #include "strata.h"
 
 namespace strata {
@@ -108,15 +108,6 @@ void Change(const std::string& directory, const Options& options) {
   }
 }
 
-uint64_t PrivateMegabytes() {
-  std::ifstream status("/proc/self/status");
-  for (std::string word; status >> word;) {
-    uint64_t kib = 0;
-    if (word == "RssAnon:" && status >> kib) return kib >> 10;
-  }
-  return 0;
-}
-
 // Evicts all files below `path` from the page cache, as a reboot does.
 void DropPages(const std::string& path) {
   const auto names = Env::Posix()->List(path);
@@ -141,7 +132,7 @@ void Start(const char* name, const std::string& directory,
   CHECK_OK(read);
   CHECK(read->has_value());
   std::printf("%s: %.0f ms to the first read, %lu MB of private memory\n", name,
-              took.count(), PrivateMegabytes());
+              took.count(), bench::ReadProcessStat().rss_anon_bytes >> 20);
 }
 
 void Run(const Options& options) {

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <sys/utsname.h>
-#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -30,7 +29,9 @@ std::string TextIn(const std::string& file, const std::string& name) {
 }  // namespace
 
 uint64_t ProcNumber(int pid, const char* file, const std::string& label) {
-  std::ifstream in("/proc/" + std::to_string(pid) + "/" + file);
+  const std::string process =
+      pid == kThisProcess ? "self" : std::to_string(pid);
+  std::ifstream in("/proc/" + process + "/" + file);
   for (std::string line; std::getline(in, line);) {
     if (line.starts_with(label)) {
       return std::strtoull(line.c_str() + label.size(), nullptr, 10);
@@ -41,7 +42,6 @@ uint64_t ProcNumber(int pid, const char* file, const std::string& label) {
 
 ProcessStat ReadProcessStat() {
   constexpr uint64_t kKilobyte = 1024;
-  const int pid = getpid();
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   const auto seconds = [](const timeval& time) {
@@ -49,9 +49,11 @@ ProcessStat ReadProcessStat() {
            static_cast<double>(time.tv_usec) / 1e6;
   };
   return {.cpu_seconds = seconds(usage.ru_utime) + seconds(usage.ru_stime),
-          .written_bytes = ProcNumber(pid, "io", "write_bytes:"),
-          .rss_anon_bytes = ProcNumber(pid, "status", "RssAnon:") * kKilobyte,
-          .rss_file_bytes = ProcNumber(pid, "status", "RssFile:") * kKilobyte};
+          .written_bytes = ProcNumber(kThisProcess, "io", "write_bytes:"),
+          .rss_anon_bytes =
+              ProcNumber(kThisProcess, "status", "RssAnon:") * kKilobyte,
+          .rss_file_bytes =
+              ProcNumber(kThisProcess, "status", "RssFile:") * kKilobyte};
 }
 
 uint64_t AllocatedBytes(const std::string& directory) {

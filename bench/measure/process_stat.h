@@ -6,6 +6,7 @@
 
 namespace strata::bench {
 
+inline constexpr int kThisProcess = -1;
 // The number after `label` in /proc/PID/`file`; 0 if there is none.
 uint64_t ProcNumber(int pid, const char* file, const std::string& label);
 
