@@ -39,7 +39,7 @@ struct BootstrapOptions {
   bool any() const { return !srv_domain.empty() || by_discovery(); }
 };
 
-// For member/standby/standby.h. A standby reaches the archive with the S3
+// For member/standby.h. A standby reaches the archive with the S3
 // options and the key file of ServerOptions::archive.
 struct StandbyOptions {
   std::string url = {};       // of the archive; empty: not a standby

@@ -8,9 +8,9 @@
 #include <functional>
 #include <memory>
 
-#include "base/cpu/thread_shards.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
+#include "base/thread_shards.h"
 #include "strata/types.h"
 
 namespace strata {

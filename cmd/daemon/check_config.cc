@@ -21,7 +21,7 @@
 #include "base/mutex.h"
 #include "cmd/daemon/replication.h"
 #include "member/server.h"
-#include "member/standby/standby.h"
+#include "member/standby.h"
 #include "member/tls.h"
 #include "rpc/members/names.h"
 #include "rpc/monitor/certificate_monitor.h"

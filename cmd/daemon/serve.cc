@@ -10,7 +10,7 @@
 #include "cmd/daemon/replication.h"
 #include "cmd/line/postgres_log.h"
 #include "member/server.h"
-#include "member/standby/standby.h"
+#include "member/standby.h"
 #include "strata/version.h"
 
 namespace strata::daemon {

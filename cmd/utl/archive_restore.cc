@@ -13,7 +13,7 @@
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/archive_session.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/output.h"
+#include "cmd/utl/output.h"
 #include "cmd/utl/snapshot_restore.h"
 #include "server/directory/identity.h"
 

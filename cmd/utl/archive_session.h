@@ -13,8 +13,8 @@
 #include "archive/restore/open.h"
 #include "archive/restore/replay_options.h"
 #include "cmd/line/outcome.h"
-#include "cmd/utl/reading/command.h"
-#include "cmd/utl/reading/progress.h"
+#include "cmd/utl/command.h"
+#include "cmd/utl/progress.h"
 #include "strata/archive_options.h"
 
 namespace strata::utl {

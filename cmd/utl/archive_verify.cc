@@ -7,7 +7,7 @@
 #include "archive/restore/verify.h"
 #include "cmd/utl/archive_session.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/output.h"
+#include "cmd/utl/output.h"
 
 namespace strata::utl {
 namespace {

@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 #include "engine/backend.h"
 #include "proto/auth.pb.h"
 

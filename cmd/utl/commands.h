@@ -1,8 +1,8 @@
 #ifndef STRATA_CMD_UTL_COMMANDS_H_
 #define STRATA_CMD_UTL_COMMANDS_H_
 
-#include "cmd/utl/reading/command.h"
-#include "cmd/utl/reading/context.h"
+#include "cmd/utl/command.h"
+#include "cmd/utl/context.h"
 
 // The command groups. Each Add function adds its subcommands to its argument.
 namespace strata::utl {
@@ -24,6 +24,9 @@ void AddWalCheck(Command* wal);
 void AddArchiveList(Command* archive);
 void AddArchiveRestore(Command* archive);
 void AddArchiveVerify(Command* archive);
+void AddReplicationImport(Command* replication);
+void AddReplicationImportKine(Command* replication);
+void AddReplicationExport(Command* replication);
 void AddAuth(Command* root);
 void AddHashKv(Command* root);
 void AddSnapshot(Command* root);

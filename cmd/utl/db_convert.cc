@@ -1,7 +1,7 @@
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/progress.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/progress.h"
+#include "cmd/utl/target.h"
 #include "engine/backends/backend_dir.h"
 
 namespace strata::utl {

@@ -6,9 +6,9 @@
 
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/image.h"

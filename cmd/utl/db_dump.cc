@@ -1,10 +1,10 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/describe.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/describe.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 
 namespace strata::utl {
 namespace {

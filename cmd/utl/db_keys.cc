@@ -9,11 +9,11 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/describe.h"
-#include "cmd/utl/reading/live_store.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/describe.h"
+#include "cmd/utl/live_store.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 #include "engine/errors.h"
 
 namespace strata::utl {

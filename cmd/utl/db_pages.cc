@@ -1,7 +1,7 @@
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 
 namespace strata::utl {
 namespace {

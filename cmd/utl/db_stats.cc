@@ -3,10 +3,10 @@
 #include <map>
 
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/describe.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/describe.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 #include "engine/btree/zstd/catalog.h"
 
 namespace strata::utl {

@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/live_store.h"
-#include "cmd/utl/reading/output.h"
+#include "cmd/utl/live_store.h"
+#include "cmd/utl/output.h"
 #include "engine/store/lease_table.h"
 
 namespace strata::utl {

@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/output.h"
+#include "cmd/utl/output.h"
 
 namespace strata::utl {
 namespace {

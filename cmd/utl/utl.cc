@@ -10,9 +10,8 @@
 #include "cmd/line/help.h"
 #include "cmd/line/parse.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/live_store.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/replication/commands.h"
+#include "cmd/utl/live_store.h"
+#include "cmd/utl/output.h"
 #include "strata/version.h"
 
 namespace strata::utl {

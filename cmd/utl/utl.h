@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "cmd/utl/reading/context.h"
+#include "cmd/utl/context.h"
 
 namespace strata::utl {
 

@@ -1,11 +1,11 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "cmd/utl/commands.h"
-#include "cmd/utl/reading/db_reader.h"
-#include "cmd/utl/reading/describe.h"
-#include "cmd/utl/reading/log_walk.h"
-#include "cmd/utl/reading/output.h"
-#include "cmd/utl/reading/target.h"
+#include "cmd/utl/db_reader.h"
+#include "cmd/utl/describe.h"
+#include "cmd/utl/log_walk.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/target.h"
 
 namespace strata::utl {
 namespace {

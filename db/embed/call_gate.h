@@ -4,9 +4,9 @@
 #include <atomic>
 #include <cstdint>
 
-#include "base/cpu/thread_shards.h"
 #include "base/mutex.h"
 #include "base/status.h"
+#include "base/thread_shards.h"
 #include "server/errors.h"
 
 namespace strata::embed {

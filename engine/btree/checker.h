@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "engine/btree/cursor.h"
-#include "engine/btree/free/freelist.h"
+#include "engine/btree/freelist.h"
 #include "engine/btree/page/meta.h"
 
 namespace strata::engine::btree {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/btree/free/free_runs.h"
+#include "engine/btree/free_runs.h"
 #include "engine/btree/page/meta.h"
 #include "engine/btree/page/page.h"
 

@@ -14,7 +14,7 @@
 
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
-#include "engine/btree/free/free_runs.h"
+#include "engine/btree/free_runs.h"
 
 namespace strata::engine::btree {
 namespace {

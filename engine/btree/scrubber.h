@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "engine/backend.h"
-#include "engine/btree/free/freelist.h"
+#include "engine/btree/freelist.h"
 #include "engine/btree/page/page.h"
 #include "engine/btree/transaction.h"
 

@@ -4,7 +4,7 @@
 #include <bit>
 #include <cstring>
 
-#include "base/cpu/crc32c_copy.h"
+#include "base/crc32c_copy.h"
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/cpu/crc32c_copy.h"
+#include "base/crc32c_copy.h"
 #include "engine/testing/index_model.h"
 #include "tests/plants/planted.h"
 

@@ -3,9 +3,9 @@
 
 #include <atomic>
 
-#include "base/cpu/thread_shards.h"
 #include "base/mutex.h"
 #include "base/thread_annotations.h"
+#include "base/thread_shards.h"
 
 namespace strata::engine {
 

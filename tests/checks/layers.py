@@ -38,8 +38,8 @@ MAY_INCLUDE = {
 # The folders inside a module, the lowest first: each may include those before
 # it, so there is no cycle. Tests and folders named testing/ may include all.
 FOLDERS = {
-    "base": ["base", "base/cpu", "base/host", "base/loop", "base/posix"],
-    "engine": ["engine", "engine/btree/page", "engine/btree/free", "engine/btree", "engine/btree/zstd",
+    "base": ["base", "base/host", "base/loop", "base/posix"],
+    "engine": ["engine", "engine/btree/page", "engine/btree", "engine/btree/zstd",
                "engine/btree/reader", "engine/backends", "engine/index", "engine/keyspace", "engine/work",
                "engine/store", "engine/watch"],
     "raft": ["raft"],
@@ -64,11 +64,11 @@ FOLDERS = {
     "kit": ["kit"],
     "member/console": ["member/console"],
     "client/discovery": ["client/discovery"],
-    "member": ["member", "member/standby"],
+    "member": ["member"],
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
-            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live", "cmd/utl/reading",
-            "cmd/utl/replication", "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
+            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],
 }

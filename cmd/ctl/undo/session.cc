@@ -12,7 +12,7 @@
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/undo/apply.h"
 #include "cmd/ctl/undo/printer.h"
-#include "cmd/utl/reading/progress.h"
+#include "cmd/utl/progress.h"
 
 namespace strata::ctl::undo {
 namespace {

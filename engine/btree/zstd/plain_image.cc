@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "engine/btree/free/free_runs.h"
+#include "engine/btree/free_runs.h"
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/page/node.h"
 #include "engine/btree/zstd/catalog.h"

@@ -1,0 +1,121 @@
+#include "base/bytes.h"
+#include "base/text.h"
+#include "base/wire.h"
+#include "cmd/utl/describe.h"
+#include "engine/backend.h"
+#include "engine/btree/zstd/codec.h"
+#include "engine/meta.h"
+#include "server/history/history.h"
+
+namespace strata::utl {
+namespace {
+
+constexpr size_t kFieldBytesShown = 32;
+
+std::string QuotedField(std::string_view bytes) {
+  return QuotedShort(bytes, kFieldBytesShown);
+}
+
+std::string DescribeKeyValue(std::string_view value) {
+  if (const auto row = engine::btree::ParseCompressedRow(value)) {
+    return "a KeyValue of " + std::to_string(row->plain_bytes) +
+           " bytes, compressed with dictionary " +
+           std::to_string(static_cast<uint64_t>(row->dictionary));
+  }
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
+  if (!kv.ok())
+    return "invalid KeyValue: " + Printable(value, kFieldBytesShown);
+  std::string text = QuotedField(kv->key);
+  if (kv->mod_revision == Revision()) return text + " deleted";
+  text += " = " + QuotedField(kv->value) + " (" +
+          std::to_string(kv->value.size()) + " bytes), create " +
+          std::to_string(kv->create_revision.value()) + ", mod " +
+          std::to_string(kv->mod_revision.value()) + ", version " +
+          std::to_string(kv->version);
+  if (kv->lease != LeaseId()) {
+    text += ", lease " + HexId(static_cast<uint64_t>(kv->lease.value()));
+  }
+  return text;
+}
+
+// leasepb.Lease: 1 id, 2 TTL, 3 remaining TTL.
+std::string DescribeLease(std::string_view value) {
+  wire::Reader reader(value);
+  wire::Field field;
+  std::string text;
+  while (reader.Next(&field)) {
+    if (field.number == 1) text += "lease " + HexId(field.varint);
+    if (field.number == 2)
+      text += ", TTL " + std::to_string(field.varint) + " s";
+    if (field.number == 3)
+      text += ", remaining " + std::to_string(field.varint) + " s";
+  }
+  return reader.ok() ? text
+                     : "invalid lease: " + Printable(value, kFieldBytesShown);
+}
+
+// authpb.User: 1 name, 2 the password's hash, which is not shown, 3 roles.
+std::string DescribeUser(std::string_view value) {
+  wire::Reader reader(value);
+  wire::Field field;
+  std::string text = "user";
+  while (reader.Next(&field)) {
+    if (field.number == 1) text += " " + QuotedField(field.bytes);
+    if (field.number == 3) text += ", role " + QuotedField(field.bytes);
+  }
+  return reader.ok() ? text : "invalid user";
+}
+
+std::string DescribeMetaValue(std::string_view key, std::string_view value) {
+  if (key == engine::meta::kChecksum) return ToHex(value);
+  if (key == engine::meta::kHistory) {
+    if (const auto history = server::DecodeHistory(value))
+      return server::DescribeHistory(*history);
+  }
+  if (value.size() == sizeof(uint64_t)) {
+    return std::to_string(LoadBig64(value.data()));
+  }
+  engine::ChangeId id;
+  bool tombstone = false;
+  if (key.ends_with("CompactRev") &&
+      engine::ParseRevisionKey(value, &id, &tombstone)) {
+    return "revision " + RevisionText(id, tombstone);
+  }
+  return Printable(value, 4 * kFieldBytesShown);
+}
+
+}  // namespace
+
+std::string RevisionText(engine::ChangeId id, bool tombstone) {
+  return std::to_string(id.main.value()) + "." + std::to_string(id.sub) +
+         (tombstone ? "t" : "");
+}
+
+std::string DescribeKey(std::string_view bucket, std::string_view key) {
+  engine::ChangeId id;
+  bool tombstone = false;
+  if (bucket == engine::TableName(engine::Table::kKey) &&
+      engine::ParseRevisionKey(key, &id, &tombstone)) {
+    return "revision " + RevisionText(id, tombstone);
+  }
+  if (bucket == engine::TableName(engine::Table::kLease) &&
+      key.size() == sizeof(uint64_t)) {
+    return "lease " + HexId(LoadBig64(key.data()));
+  }
+  return QuotedField(key);
+}
+
+std::string DescribeValue(std::string_view bucket, std::string_view key,
+                          std::string_view value) {
+  if (bucket == engine::TableName(engine::Table::kKey))
+    return DescribeKeyValue(value);
+  if (bucket == engine::TableName(engine::Table::kLease))
+    return DescribeLease(value);
+  if (bucket == engine::TableName(engine::Table::kAuthUsers))
+    return DescribeUser(value);
+  if (bucket == engine::TableName(engine::Table::kMeta))
+    return DescribeMetaValue(key, value);
+  return Printable(value, 4 * kFieldBytesShown);
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,116 @@
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "base/logger.h"
+#include "cmd/utl/commands.h"
+#include "cmd/utl/kine_table.h"
+#include "cmd/utl/transfer.h"
+#include "engine/backends/btree_backend.h"
+#include "engine/key_value.h"
+#include "engine/store/lease_table.h"
+
+namespace strata::utl {
+namespace {
+
+constexpr uint64_t kKineBatchBytes = 4 << 20;
+constexpr Duration kKinePollInterval = std::chrono::milliseconds(200);
+
+struct ImportKineOptions {
+  std::string url = {};
+  // A Kubernetes API server writes at least every ten seconds.
+  Duration quiet_period = std::chrono::seconds(15);
+  TransferOptions transfer = {};
+};
+
+// Writes the keys and their leases to a new database, and returns the number of
+// keys.
+StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table, const std::string& path,
+                            Transfer* transfer) {
+  ASSIGN_OR_RETURN(const auto database,
+                   engine::OpenBtreeBackend(
+                       env, path, {.initial_mmap_bytes = 0, .fsync = false},
+                       Logger::Null()));
+  engine::Batch batch;
+  uint64_t keys = 0;
+  uint64_t bytes = 0;
+  uint64_t written = 0;
+  RETURN_IF_ERROR(table->ForEachKey([&](const KeyValue& kv) {
+    const engine::RevisionKey at({.main = kv.mod_revision}, false);
+    const std::string record = engine::EncodeKeyValue(kv);
+    batch.Put(engine::Table::kKey, at.view(), record);
+    if (kv.lease != LeaseId()) {
+      batch.Put(engine::Table::kLease, engine::LeaseRecordKey(kv.lease),
+                engine::EncodeLeaseRecord(
+                    {.id = kv.lease, .ttl_seconds = kv.lease.value()}));
+    }
+    ++keys;
+    bytes += at.view().size() + record.size();
+    if (bytes - written < kKineBatchBytes) return Status::Ok();
+    RETURN_IF_ERROR(database->Write(batch));
+    batch.Clear();
+    written = bytes;
+    return transfer->Report("reading kine's table", bytes, 0);
+  }));
+  RETURN_IF_ERROR(database->Write(batch));
+  return keys;
+}
+
+Status ImportKine(const Context& context, const ImportKineOptions& options,
+                  Transfer* transfer) {
+  KineTable table(options.url, transfer->stop());
+  RETURN_IF_ERROR(table.Open());
+  const auto until = postgres::DeadlineAfter(options.quiet_period);
+  while (!postgres::HasPassed(until)) {
+    RETURN_IF_ERROR(transfer->Report("checking that kine has stopped", 0, 0));
+    RETURN_IF_ERROR(table.CheckUnused());
+    std::this_thread::sleep_for(kKinePollInterval);
+  }
+  // Without the history, a watch from any of kine's revisions must fail, and
+  // one from the compacted revision would not.
+  const server::RestoreOptions source = {
+      .snapshot = transfer->ScratchPath("db"),
+      .move_snapshot = true,
+      .new_revision = table.revision() + 1};
+  ASSIGN_OR_RETURN(const uint64_t keys,
+                   CopyKeys(context.env, &table, source.snapshot, transfer));
+  return transfer->Import(source,
+                          {.confirm = [&table] { return table.CheckUnused(); }},
+                          {{"keys", keys}});
+}
+
+line::Outcome RunImportKine(const Context& context,
+                            const ImportKineOptions& options) {
+  // libpq would fall back to its defaults.
+  if (options.url.empty()) return InvalidArgumentError("KINE_URL is empty");
+  return Transfer::Run(context, options.transfer, [&](Transfer* transfer) {
+    return ImportKine(context, options, transfer);
+  });
+}
+
+}  // namespace
+
+void AddReplicationImportKine(Command* replication) {
+  auto options = std::make_shared<ImportKineOptions>();
+  Command* command = replication->Add(
+      "import-kine", "Seed an empty database from kine's table in PostgreSQL");
+  command->positionals
+      .Add("KINE_URL", &options->url,
+           "kine's database, as in k3s's --datastore-endpoint")
+      ->required = true;
+  Transfer::AddFlags(&options->transfer, command);
+  command->flags.Add("quiet-period", &options->quiet_period,
+                     "How long the table must be unused before it is read");
+  command->notes =
+      "Stop every k3s server and kine first. Writes to Strata's database,\n"
+      "which may be kine's, and does not change kine's table. Keys, values,\n"
+      "their revisions and leases are kept; the history is not. After an\n"
+      "interruption, run it again. Example:\n\n"
+      "  stratautl replication import-kine postgres://k3s@db/kubernetes \\\n"
+      "    --replication-url postgres://k3s@db/kubernetes";
+  SetRun(command, options, RunImportKine);
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,42 @@
+#include "cmd/utl/live_store.h"
+
+#include "base/logger.h"
+#include "base/loop/lazy_loop.h"
+
+namespace strata::utl {
+
+void AddLiveTarget(Command* command, LiveTarget* target) {
+  command->positionals.Add("FILE", &target->file, "Path to inspect");
+  command->flags.Add(
+      "data-dir", &target->data_dir,
+      "A data directory instead of FILE; Strata may be using it");
+  command->flags.Add("wal-dir", &target->wal_dir,
+                     "The member's --wal-dir, if it has one");
+}
+
+bool IsLockHeld(const Status& status) {
+  return status.reason() == Reason::kLockHeld;
+}
+
+StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
+    const Context& context, const LiveTarget& target,
+    std::optional<Level> level) {
+  ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
+  std::string data_dir = DataDirOf(context.env, target);
+  if (data_dir.empty()) {
+    data_dir = DirName(DirName(DirName(path)));
+    if (!("/" + path).ends_with("/member/snap/db")) {
+      return InvalidArgumentError(
+          "cannot find the log of " + path +
+          "; specify its data directory with --data-dir");
+    }
+  }
+  return server::ReadOnlyStore::Open({.data_dir = data_dir,
+                                      .wal_dir = target.wal_dir,
+                                      .level = level,
+                                      .env = context.env,
+                                      .logger = Logger::Null(),
+                                      .clock = NewLazyLoop("clock")});
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,36 @@
+#ifndef STRATA_CMD_UTL_LIVE_STORE_H_
+#define STRATA_CMD_UTL_LIVE_STORE_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "cmd/utl/command.h"
+#include "cmd/utl/context.h"
+#include "cmd/utl/target.h"
+#include "server/directory/read_only_store.h"
+#include "strata/level.h"
+
+namespace strata::utl {
+
+// A data directory that Strata may have open, or the db file in one.
+struct LiveTarget : Target {
+  std::string wal_dir;
+};
+
+// Adds `[FILE]`, --data-dir and --wal-dir.
+void AddLiveTarget(Command* command, LiveTarget* target);
+
+// Whether another process holds a lock that the command needs.
+bool IsLockHeld(const Status& status);
+
+// Opens the current state of the directory, including the writes that are only
+// in its log. Call CheckIntact before printing what was read.
+StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
+    const Context& context, const LiveTarget& target,
+    std::optional<Level> level = std::nullopt);
+
+}  // namespace strata::utl
+
+#endif  // STRATA_CMD_UTL_LIVE_STORE_H_
