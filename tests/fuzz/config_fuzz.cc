@@ -51,7 +51,7 @@ void TestContexts(std::string_view bytes) {
 }  // namespace
 
 std::vector<std::string> Samples() {
-  using namespace std::string_literals;
+  using std::string_literals::operator""s;
   return {
       "name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n"
       "listen-client-urls: [http://127.0.0.1:2379]\n"

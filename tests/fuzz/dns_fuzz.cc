@@ -22,7 +22,7 @@
 namespace strata::fuzz {
 namespace {
 
-using namespace std::string_literals;
+using std::string_literals::operator""s;
 
 class DnsServer {
  public:
