@@ -36,7 +36,6 @@ class ServicesTest : public testing::Test {
     options.level = level;
     options.backend = BackendKind::kMem;
     options.wal_segment_bytes = 1 << 20;
-    options.wal_segment_bytes = 1 << 20;
     options.initial_advertise_peer_urls = {"http://localhost:2380"};
     options.advertise_client_urls = {"http://localhost:2379"};
     auto node = server::Node::Open(options, {.env = Env::Posix(),
@@ -319,6 +318,20 @@ TEST_F(ServicesTest, BytesThatAreNoRequest) {
   EXPECT_EQ(CallBytes("/etcdserverpb.KV/Put", "\xff\xff").ToString(),
             "Internal: grpc: error unmarshalling request: not a "
             "etcdserverpb.PutRequest");
+}
+
+TEST_F(ServicesTest, RolesAreLimitedInNumberAndInTheLengthOfTheirNames) {
+  const auto add = [this](const std::string& name) {
+    etcdserverpb::AuthRoleAddRequest request;
+    request.set_name(name);
+    return CallBytes("/etcdserverpb.Auth/RoleAdd", request.SerializeAsString())
+        .status()
+        .code();
+  };
+  EXPECT_EQ(add(std::string(1025, 'r')), Code::kInvalidArgument);
+  EXPECT_EQ(add(std::string(1024, 'r')), Code::kOk);
+  for (int i = 1; i < 10'000; ++i) ASSERT_EQ(add(std::to_string(i)), Code::kOk);
+  EXPECT_EQ(add("one more"), Code::kResourceExhausted);
 }
 
 TEST(UnknownMethodTest, SaysWhoDoesNotHaveIt) {

@@ -21,7 +21,8 @@ inline constexpr Duration kProgressInterval = std::chrono::minutes(10);
 // A store in memory and a hub on it, in one thread.
 class WatchWorld {
  public:
-  explicit WatchWorld(uint64_t max_large_bytes = UINT64_MAX) {
+  explicit WatchWorld(uint64_t max_large_bytes = UINT64_MAX,
+                      uint64_t max_watchers = limits::kMaxWatchers) {
     engine::StoreOptions options;
     options.flusher = flusher_.get();
     auto backend = engine::NewMemBackend();
@@ -34,7 +35,7 @@ class WatchWorld {
     hub_ = std::make_unique<engine::WatchHubImpl>(
         store_.get(), feeder_.get(),
         engine::WatchHubOptions{.progress_interval = kProgressInterval},
-        Logger::Null(), max_large_bytes);
+        Logger::Null(), max_large_bytes, max_watchers);
   }
   ~WatchWorld() {
     streams_.clear();

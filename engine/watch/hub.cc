@@ -146,10 +146,11 @@ std::unique_ptr<WatchHub> WatchHub::New(Store* store, Loop* feeder,
 
 WatchHubImpl::WatchHubImpl(Store* store, Loop* feeder,
                            const WatchHubOptions& options, Logger* logger,
-                           uint64_t max_large_bytes)
+                           uint64_t max_large_bytes, uint64_t max_watchers)
     : store_(store),
       feeder_(feeder),
       options_(options),
+      max_watchers_(max_watchers),
       logger_(logger),
       anchor_(std::make_shared<Anchor>()),
       large_events_{.max_bytes = max_large_bytes},
@@ -217,7 +218,7 @@ Status WatchHubImpl::CheckRequest(const Stream& stream, const KeyRange& range,
   }
   // As in newer etcd; 3.4 takes -1 for "from now on" and refuses lower values.
   if (request.start < Revision(0)) return errors::Compacted();
-  if (watchers_ >= limits::kMaxWatchers) {
+  if (watchers_ >= max_watchers_) {
     return ResourceExhaustedError("etcdserver: too many requests")
         .WithReason(Reason::kTooManyRequests);
   }

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "base/limits.h"
 #include "base/mutex.h"
 #include "base/random.h"
 #include "engine/watch/interest.h"
@@ -30,7 +31,8 @@ class WatchHubImpl final : public WatchHub {
  public:
   // `max_large_bytes` bounds the memory for large revisions: LargeEventsCache.
   WatchHubImpl(Store* store, Loop* feeder, const WatchHubOptions& options,
-               Logger* logger, uint64_t max_large_bytes = UINT64_MAX);
+               Logger* logger, uint64_t max_large_bytes = UINT64_MAX,
+               uint64_t max_watchers = limits::kMaxWatchers);
   ~WatchHubImpl() override;
 
   using WatchHub::NewStream;
@@ -154,6 +156,7 @@ class WatchHubImpl final : public WatchHub {
   Store* const store_;
   Loop* const feeder_;
   const WatchHubOptions options_;
+  const uint64_t max_watchers_;
   Logger* const logger_;
   const std::shared_ptr<Anchor> anchor_;
 

@@ -157,6 +157,19 @@ void ExpectRevisions(const std::vector<WatchResponse>& responses, int64_t from,
   EXPECT_EQ(next, to + 1);
 }
 
+TEST(WatchHubTest, RefusesWatchersBeyondTheLimitOfAllStreams) {
+  World world(/*max_large_bytes=*/UINT64_MAX, /*max_watchers=*/2);
+  const auto refused = [&world](const std::string& stream) {
+    world.stream(stream)->Watch(All());
+    return world.TakeAll(stream).back().canceled;
+  };
+  EXPECT_FALSE(refused("a"));
+  EXPECT_FALSE(refused("b"));
+  EXPECT_TRUE(refused("b"));
+  world.stream("a")->Cancel(WatchId(0));
+  EXPECT_FALSE(refused("b"));
+}
+
 TEST(WatchHubTest, ASlowClientCostsACursor) {
   World world;
   world.stream("slow")->Watch(All());

@@ -253,6 +253,15 @@ class RecoveryTest(unittest.TestCase):
         launch(members, "--restore-archive=", "--restore-to-revision=")
         self.check_one_cluster(members, "last")
 
+    def test_a_restore_ends_at_a_log_entry(self) -> None:
+        member, = members = self.started(1, *self.archiving)
+        status, = json.loads(must(member, "endpoint", "status", "-w", "json"))
+        must(member, "put", "key", "mistake")
+        member.stop()
+        wipe(member)
+        launch(members, f"--restore-archive={self.url}", f"--restore-to-index={status['Status']['raftIndex']}")
+        self.check_one_cluster(members, "first")
+
     def test_a_cluster_starts_from_a_snapshot_of_etcd(self) -> None:
         snapshot = self.root / "snapshot"
         with server.Server(server.ETCD) as etcd:
