@@ -115,7 +115,8 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
 
   PaceOptions pace{.activity = "creating nodes and pods",
                    .in_flight = kCreatesInFlight,
-                   .series = KubernetesTraffic::SeriesNames()};
+                   .series = KubernetesTraffic::SeriesNames(),
+                   .repeat_refused = true};
   ASSIGN_OR_RETURN(const auto caller, cluster->NewCaller(kRequestsInFlight));
   ASSIGN_OR_RETURN(const PaceResult created,
                    Pacer::Run(cluster, caller.get(), &traffic, pace));
@@ -123,6 +124,7 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   RETURN_IF_ERROR(traffic.StartLoad());
 
   pace.activity = std::to_string(options.nodes) + " nodes";
+  pace.repeat_refused = false;
   pace.warm_up = drive.warm_up;
   pace.duration = drive.duration;
   pace.in_flight =

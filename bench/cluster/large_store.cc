@@ -150,6 +150,7 @@ class LargeStore {
 
   StatusOr<Measurement> Pace(PaceOptions pace, Traffic* traffic) {
     pace.in_flight = options_.in_flight;
+    pace.repeat_refused = true;
     ASSIGN_OR_RETURN(const auto caller,
                      cluster_->NewCaller(options_.in_flight));
     ASSIGN_OR_RETURN(PaceResult result, Pacer::Run(cluster_, caller.get(),

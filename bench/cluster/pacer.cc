@@ -144,17 +144,30 @@ void Pacer::Send(int series, Clock::time_point due, std::string_view method,
     Fail(cluster_->Charge(request.size()));
   }
   if (failed()) return;
+  Call(series, due, method, std::move(request), std::move(verify));
+}
+
+void Pacer::Call(int series, Clock::time_point due, std::string_view method,
+                 std::string request, Verify verify) {
   ++in_flight_;
-  const bool compacts = method == kCompactMethod;
-  caller_->Call(method, std::move(request),
-                [this, series, due, compacts, verify = std::move(verify)](
-                    const Status& status, std::string_view response) {
-                  --in_flight_;
-                  // A later compaction, perhaps another client's, came first.
-                  if (compacts && status.code() == Code::kOutOfRange) return;
-                  if (status.ok()) Complete(series, due);
-                  Fail(status.ok() ? verify(response) : status);
-                });
+  std::string copy = options_.repeat_refused ? request : std::string();
+  caller_->Call(
+      method, std::move(request),
+      [this, series, due, method, copy = std::move(copy),
+       verify = std::move(verify)](const Status& status,
+                                   std::string_view response) {
+        --in_flight_;
+        if (options_.repeat_refused && !failed() &&
+            status.reason() == Reason::kTooManyRequests &&
+            Clock::now() < last_response_ + cluster_->timeout()) {
+          return Call(series, due, method, copy, verify);
+        }
+        // A later compaction, perhaps another client's, came first.
+        if (method == kCompactMethod && status.code() == Code::kOutOfRange)
+          return;
+        if (status.ok()) Complete(series, due);
+        Fail(status.ok() ? verify(response) : status);
+      });
 }
 
 void Pacer::Complete(int series, Clock::time_point due) {

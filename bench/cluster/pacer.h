@@ -45,6 +45,9 @@ struct PaceOptions {
   uint32_t in_flight = 64;
   // Names for the `series` of Send and Record.
   std::vector<std::string> series = {};
+  // Repeat a request that the server refuses as one of too many, as long as it
+  // accepts others within the timeout. For loading data as fast as it can.
+  bool repeat_refused = false;
   // The run is cut short once more than `slow_max` requests took `slow`.
   Duration slow = Duration::max();
   uint64_t slow_max = 0;
@@ -84,6 +87,7 @@ class Pacer {
 
   // For the traffic.
 
+  // `method` must outlive the call.
   void Send(int series, Clock::time_point due, std::string_view method,
             std::string request, Verify verify);
   // Adds the time since `due` to a series, without counting it as a request.
@@ -107,6 +111,8 @@ class Pacer {
         PaceOptions options);
   Clock::time_point SendDue();
   bool IsOver();
+  void Call(int series, Clock::time_point due, std::string_view method,
+            std::string request, Verify verify);
   void Complete(int series, Clock::time_point due);
 
   Sample TakeSample(bool scrape);

@@ -293,7 +293,8 @@ StatusOr<Measurement> Replay(Cluster* cluster, const ReplayOptions& options) {
                           prelude ? 0 : options.speed, prelude);
     return Pacer::Run(cluster, caller.get(), &traffic,
                       {.activity = prelude ? "creating keys" : "replaying",
-                       .in_flight = options.in_flight});
+                       .in_flight = options.in_flight,
+                       .repeat_refused = prelude});
   };
   ASSIGN_OR_RETURN(const PaceResult created, play(/*prelude=*/true));
   RETURN_IF_ERROR(created.overload);
