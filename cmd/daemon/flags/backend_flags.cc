@@ -52,7 +52,7 @@ void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
              TakeFillPercent, flags);
   flags->AddSize("backend-initial-mmap-size", &btree->initial_mmap_bytes,
                  "Strata only: address space reserved for the database file to "
-                 "grow into; uses no memory.");
+                 "grow into; uses no memory. If not set, it covers the quota.");
   flags->AddCustom(
       "backend-mmap-populate", "off",
       "Strata only: preload the database file at startup: on, off, or auto (if "

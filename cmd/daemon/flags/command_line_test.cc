@@ -194,6 +194,18 @@ TEST(CommandLineTest, BackendFlagsAreChecked) {
   EXPECT_TRUE(options.node.btree.mlock);
 }
 
+TEST(CommandLineTest, TheMappingCoversTheQuotaUnlessItsSizeIsSet) {
+  const auto mapped_gib = [](const std::vector<std::string>& arguments) {
+    return Serving(arguments).node.btree.initial_mmap_bytes >> 30;
+  };
+  EXPECT_EQ(mapped_gib({"--quota-backend-bytes=8GiB"}), 10u);
+  EXPECT_EQ(mapped_gib({"--quota-backend-bytes=-1"}), 10u);
+  EXPECT_EQ(mapped_gib({"--quota-backend-bytes=20GiB"}), 22u);
+  EXPECT_EQ(mapped_gib({"--quota-backend-bytes=20GiB",
+                        "--backend-initial-mmap-size=1GiB"}),
+            1u);
+}
+
 TEST(CommandLineTest, EveryFlagOfTheBackendArrives) {
   const StratadOptions options = Serving(
       {"--memory-mlock", "--backend-batch-interval=20ms",

@@ -93,6 +93,16 @@ Status CompleteCluster(const line::Flags& flags, StratadOptions* options) {
   return Status::Ok();
 }
 
+// As etcd does. To map a file again stops all flushes, and with --memory-mlock
+// that lasts until the whole file has been read.
+void MapWholeQuota(server::NodeOptions* node) {
+  constexpr int64_t kMostBytes = int64_t{1} << 40;
+  const auto quota = static_cast<uint64_t>(
+      std::clamp<int64_t>(node->quota_backend_bytes, 0, kMostBytes));
+  node->btree.initial_mmap_bytes =
+      std::max(node->btree.initial_mmap_bytes, quota + quota / 10);
+}
+
 Status CompleteClientTls(StratadOptions* options) {
   RETURN_IF_ERROR(ChooseCipherSuites(&options->tls, &options->warnings));
   RETURN_IF_ERROR(CompleteTls(options->tls, &options->client_tls));
@@ -178,6 +188,7 @@ Status CompleteOptions(const line::Flags& flags, StratadOptions* options) {
         "adjusting watch progress notify interval to minimum period");
   }
   TakeDefaults(options);
+  if (!flags.Given("backend-initial-mmap-size")) MapWholeQuota(node);
   ASSIGN_OR_RETURN(node->auto_compaction,
                    ParseCompaction(Trimmed(options->compaction_mode),
                                    Trimmed(options->compaction_retention),
