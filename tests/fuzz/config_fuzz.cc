@@ -53,22 +53,22 @@ void TestContexts(std::string_view bytes) {
 std::vector<std::string> Samples() {
   using std::string_literals::operator""s;
   return {
-      "name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n"
-      "listen-client-urls: [http://127.0.0.1:2379]\n"
-      "advertise-client-urls: 'http://[::1]:2379'\nquota-backend-bytes: "
-      "0x1000\n"
-      "auto-compaction-mode: periodic\nauto-compaction-retention: 1.5h\n",
-      "base: &tls {cert-file: c, key-file: k, client-cert-auth: yes}\n"
-      "client-transport-security:\n  <<: *tls\n  allowed-cn:\n  - a\n"
-      "auth-token: jwt,priv-key=k,sign-method=HS256,ttl=5m\n---\nname: b\n",
-      R"({"initial-cluster":"default=http://localhost:2380,b=unix://b:1",)"
-      R"("feature-gates":"InitialCorruptCheck=true","log-outputs":["stderr"],)"
-      R"("grpc-keepalive-timeout":20000000000,"archive-url":"s3://b/p","cors":"*"})",
+      ("name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n"
+       "listen-client-urls: [http://127.0.0.1:2379]\n"
+       "advertise-client-urls: 'http://[::1]:2379'\nquota-backend-bytes: "
+       "0x1000\n"
+       "auto-compaction-mode: periodic\nauto-compaction-retention: 1.5h\n"),
+      ("base: &tls {cert-file: c, key-file: k, client-cert-auth: yes}\n"
+       "client-transport-security:\n  <<: *tls\n  allowed-cn:\n  - a\n"
+       "auth-token: jwt,priv-key=k,sign-method=HS256,ttl=5m\n---\nname: b\n"),
+      (R"({"initial-cluster":"default=http://localhost:2380,b=unix://b:1",)"
+       R"("feature-gates":"InitialCorruptCheck=true","log-outputs":["stderr"],)"
+       R"("grpc-keepalive-timeout":20000000000,"archive-url":"s3://b/p","cors":"*"})"),
       "\xff\xfen\0a\0m\0e\0:\0 \0a\0\r\0\n\0"s,
-      "current: a # in use\ncontexts:\n  a:\n    endpoints: [http://a:1, b]\n"
-      "    cacert: ~/ca.crt\n  \"b c\": {user: root, cert: ../c}\n",
-      "[default]\naws_access_key_id = A\nexport AWS_SECRET_ACCESS_KEY='S' ; "
-      "c\n"};
+      ("current: a # in use\ncontexts:\n  a:\n    endpoints: [http://a:1, b]\n"
+       "    cacert: ~/ca.crt\n  \"b c\": {user: root, cert: ../c}\n"),
+      ("[default]\naws_access_key_id = A\nexport AWS_SECRET_ACCESS_KEY='S' ; "
+       "c\n")};
 }
 
 }  // namespace strata::fuzz

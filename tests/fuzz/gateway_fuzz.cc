@@ -60,12 +60,12 @@ std::vector<std::string> Split(const std::vector<std::string_view>& pieces) {
 
 std::vector<std::string> Samples() {
   return {
-      R"({"compare":[{"key":"YQ==","target":"MOD","result":1,"mod_revision":"7"}],)"
-      R"("success":[{"requestPut":{"key":"YQ","value":"-_8=","lease":-1}}],)"
-      R"("failure":[{"request_txn":{"success":[{"request_range":)"
-      R"({"limit":1e2,"sort_order":"DESCEND","keys_only":true}}]}},null]})",
-      R"({"create_request":{"key":"AA==","filters":["NOPUT",1],"watch_id":0}})"
-      R"( {"cancel_request":{"watch_id":"1"}}{"progress_request":{}})",
+      (R"({"compare":[{"key":"YQ==","target":"MOD","result":1,"mod_revision":"7"}],)"
+       R"("success":[{"requestPut":{"key":"YQ","value":"-_8=","lease":-1}}],)"
+       R"("failure":[{"request_txn":{"success":[{"request_range":)"
+       R"({"limit":1e2,"sort_order":"DESCEND","keys_only":true}}]}},null]})"),
+      (R"({"create_request":{"key":"AA==","filters":["NOPUT",1],"watch_id":0}})"
+       R"( {"cancel_request":{"watch_id":"1"}}{"progress_request":{}})"),
       R"({"name":"\u00e9\ud83d\ude00<\n\"","options":{"no_password":false}})",
       R"({"ID":"18446744073709551615","peerURLs":["http://a:1",""],"x":[1.5]})",
       "[[]] 1 null \"text\" true"};

@@ -158,7 +158,8 @@ std::vector<std::string> Samples() {
   }
   const std::string members =
       R"([{"id":1,"peerURLs":["http://a:1"],"name":"a","isLearner":true}])";
-  const auto records = peer::DecodeMembersJson(members).value().members;
+  const std::vector records = {
+      peer::DecodeMembersJson(members).value().members.begin()->second};
   const std::string greeting = server::EncodeGreeting(
       {.process = 1, .history = {.epochs = {{}, {}}, .applied = LogIndex(9)}});
   const auto sample = [](Kind kind, const std::string& bytes) {
@@ -176,7 +177,7 @@ std::vector<std::string> Samples() {
                         .condition = rejoin::PeerState::Condition::kRunning,
                         .members = records,
                         .founders = {1},
-                        .level = Level()})),
+                        .level = Level::V3_5()})),
       sample(kJson, rejoin::Encode(rejoin::Application{.peer_urls = {"u"}})),
       sample(kJson, rejoin::Encode(rejoin::Admission())),
       sample(kJson, rejoin::Encode(rejoin::RecoverRequest{.id = "i"})),

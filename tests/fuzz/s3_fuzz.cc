@@ -82,20 +82,20 @@ std::vector<std::string> Samples() {
            "&#x41;&#66;&lt;</Message><Region>r</Region></Error>";
   };
   return {
-      "200\n<?xml version=\"1.0\"?><ListBucketResult "
-      "xmlns=\"x\"><IsTruncated>true"
-      "</IsTruncated><NextContinuationToken>n</"
-      "NextContinuationToken><KeyCount>1"
-      "</KeyCount><EncodingType>url</EncodingType><Contents><Key>a%20&amp;</"
-      "Key>"
-      "<Size>12</Size></Contents></ListBucketResult>",
-      "200\n<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>A"
-      "</AccessKeyId><SecretAccessKey>S</SecretAccessKey><SessionToken>T"
-      "</SessionToken><Expiration>2030-01-31T12:00:00Z</Expiration></"
-      "Credentials>"
-      "</AssumeRoleWithWebIdentityResult>",
-      "200\n{\"AccessKeyId\":\"A\",\"SecretAccessKey\":\"S\",\"Token\":\"T\","
-      "\"Expiration\":\"2030-01-31T12:00:00.5+01:00\"}",
+      ("200\n<?xml version=\"1.0\"?><ListBucketResult "
+       "xmlns=\"x\"><IsTruncated>true"
+       "</IsTruncated><NextContinuationToken>n</"
+       "NextContinuationToken><KeyCount>1"
+       "</KeyCount><EncodingType>url</EncodingType><Contents><Key>a%20&amp;</"
+       "Key>"
+       "<Size>12</Size></Contents></ListBucketResult>"),
+      ("200\n<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>A"
+       "</AccessKeyId><SecretAccessKey>S</SecretAccessKey><SessionToken>T"
+       "</SessionToken><Expiration>2030-01-31T12:00:00Z</Expiration></"
+       "Credentials>"
+       "</AssumeRoleWithWebIdentityResult>"),
+      ("200\n{\"AccessKeyId\":\"A\",\"SecretAccessKey\":\"S\",\"Token\":\"T\","
+       "\"Expiration\":\"2030-01-31T12:00:00.5+01:00\"}"),
       error("403Sun, 06 Nov 1994 08:49:37 GMT", "RequestTimeTooSkewed"),
       error("400", "ExpiredToken"),
       error("301eu-west-1", "PermanentRedirect"),
