@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <tuple>
 #include <utility>
 
@@ -33,6 +34,13 @@ struct DnsAnswer {
   }
 };
 
+// DNS allows any byte in a name, but a "," or "=" would add to a list of URLs.
+bool IsHostName(const std::string& name) {
+  return std::ranges::all_of(name, [](unsigned char c) {
+    return std::isalnum(c) != 0 || c == '-' || c == '_' || c == '.';
+  });
+}
+
 void TakeSrv(void* argument, int code, int /*timeouts*/, unsigned char* bytes,
              int size) {
   auto* const answer = static_cast<DnsAnswer<SrvRecord>*>(argument);
@@ -47,7 +55,7 @@ void TakeSrv(void* argument, int code, int /*timeouts*/, unsigned char* bytes,
                      .priority = one->priority,
                      .weight = one->weight};
     if (record.target.ends_with('.')) record.target.pop_back();
-    answer->records.push_back(std::move(record));
+    if (IsHostName(record.target)) answer->records.push_back(std::move(record));
   }
   ares_free_data(list);
 }

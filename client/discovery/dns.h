@@ -32,7 +32,8 @@ class Dns {
   ~Dns();
 
   // Completes `name` with resolv.conf's search list. Sorted by priority, then
-  // by name. NotFound if there is no record.
+  // by name. Skips targets that are not host names. NotFound if there is no
+  // record.
   StatusOr<std::vector<SrvRecord>> LookupSrv(const std::string& name);
 
   // Returns a host's addresses as text: "127.0.0.1", "::1". A numeric host

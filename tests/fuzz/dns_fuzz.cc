@@ -118,10 +118,11 @@ void TestDiscovery(std::string_view answers) {
 std::vector<std::string> Samples() {
   const std::string srv = Record(33, "\0\0\0\0\x09\x4c\6member\4test\0"s);
   const std::string address = Record(1, "\x7f\0\0\1"s);
-  return {"\2" + srv + address, "\5" + Record(5, "\1c\xc0\x0c") + srv +
-                                    Record(33, "\0\1\0\2\0\3\1b\xc0\x0c"s) +
-                                    address +
-                                    Record(28, std::string(15, '\0') + "\1")};
+  return {"\2" + srv + address,
+          "\2" + Record(33, "\0\0\0\0\x09\x4c\5a,b=c\0"s) + address,
+          "\5" + Record(5, "\1c\xc0\x0c") + srv +
+              Record(33, "\0\1\0\2\0\3\1b\xc0\x0c"s) + address +
+              Record(28, std::string(15, '\0') + "\1")};
 }
 
 }  // namespace strata::fuzz
