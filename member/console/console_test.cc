@@ -150,6 +150,14 @@ TEST_F(ConsoleTest, HistoryHasDeletions) {
   EXPECT_EQ(many["more"], true);
 }
 
+TEST_F(ConsoleTest, ADeeplyNestedRequestDoesNotOverflowTheStack) {
+  Open(false);
+  const std::string nested =
+      std::string(500'000, '[') + std::string(500'000, ']');
+  const std::string body = R"({"a":)" + nested + R"(,"b":1,"c":2})";
+  EXPECT_EQ(rpc::Ask(routes_, "POST", "/console/keys", body).status, 200);
+}
+
 TEST_F(ConsoleTest, OddQuestionsAreRefused) {
   Open(false);
   for (const char* path :

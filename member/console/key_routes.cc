@@ -35,7 +35,10 @@ constexpr uint64_t kMaxKeyBodyBytes =
 class Question {
  public:
   static StatusOr<Question> Parse(const std::string& body) {
-    Json json = Json::parse(body, nullptr, /*allow_exceptions=*/false);
+    // Not the ordered Json: while it parses, it copies nested values
+    // recursively, and searches all earlier fields for each new one.
+    auto json =
+        nlohmann::json::parse(body, nullptr, /*allow_exceptions=*/false);
     if (!json.is_object())
       return InvalidArgumentError("the request is not a JSON object");
     return Question(std::move(json));
@@ -56,7 +59,7 @@ class Question {
   }
 
  private:
-  explicit Question(Json json) : json_(std::move(json)) {}
+  explicit Question(nlohmann::json json) : json_(std::move(json)) {}
 
   std::string Text(const char* name) const {
     const auto found = json_.find(name);
@@ -65,7 +68,7 @@ class Question {
                : "";
   }
 
-  Json json_;
+  nlohmann::json json_;
 };
 
 std::string Text(Revision revision) { return std::to_string(revision.value()); }

@@ -18,8 +18,8 @@ std::string EncodeMembersJson(const snapshot::Membership& membership) {
 }
 
 StatusOr<snapshot::Membership> DecodeMembersJson(std::string_view json) {
-  const snapshot::OrderedJson list =
-      snapshot::OrderedJson::parse(json, nullptr, false);
+  const snapshot::ParsedJson parsed(json);
+  const snapshot::OrderedJson& list = *parsed;
   if (!list.is_array()) return DataLossError("invalid member list");
   snapshot::Membership membership;
   for (const snapshot::OrderedJson& item : list) {
@@ -39,8 +39,8 @@ std::string EncodeVersionsJson(const Versions& versions) {
 }
 
 StatusOr<Versions> DecodeVersionsJson(std::string_view text) {
-  const snapshot::OrderedJson json =
-      snapshot::OrderedJson::parse(text, nullptr, false);
+  const snapshot::ParsedJson parsed(text);
+  const snapshot::OrderedJson& json = *parsed;
   Versions versions;
   if (!json.is_object() ||
       !snapshot::ReadString(snapshot::FindField(json, "etcdserver"),

@@ -1,6 +1,8 @@
 #include "server/auth/jwt_tokens.h"
 
+#include <algorithm>
 #include <chrono>
+#include <cmath>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
@@ -26,7 +28,8 @@ Json ReadPart(std::string_view text) {
   const StatusOr<std::string> bytes = DecodeBase64Url(text);
   if (!bytes.ok()) return nullptr;
   Json part = Json::parse(*bytes, nullptr, /*allow_exceptions=*/false);
-  return part.is_object() ? part : Json();
+  if (!part.is_object()) return nullptr;
+  return part;  // not a copy, which would recurse as deep as the client nests
 }
 
 // Reads a time claim, in seconds since 1970; `missing` if it is absent.
@@ -159,9 +162,10 @@ std::optional<JwtTokens::Seen> JwtTokens::Parse(std::string_view token,
   }
   const double at = revision->get<double>();
   if (!(at >= 0 && at < 9e18)) return std::nullopt;
-  return Seen{.caller = {.user = user->get<std::string>(),
-                         .revision = static_cast<uint64_t>(at)},
-              .expires = static_cast<int64_t>(*expires)};
+  return Seen{
+      .caller = {.user = user->get<std::string>(),
+                 .revision = static_cast<uint64_t>(at)},
+      .expires = static_cast<int64_t>(std::min(std::ceil(*expires), 9e18))};
 }
 
 StatusOr<std::string> JwtTokens::Issue(std::string_view, LogIndex,

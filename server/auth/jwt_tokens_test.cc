@@ -115,6 +115,24 @@ TEST_F(JwtTokensTest, SignsAndChecksByEachMethod) {
   }
 }
 
+TEST_F(JwtTokensTest, ATokenThatExpiresBeyondInt64StaysValid) {
+  const auto tokens = Make("HS256", "", "secret").value();
+  const std::string text =
+      EncodeBase64Url(R"({"alg":"HS256"})") + "." +
+      EncodeBase64Url(R"({"exp":1e19,"revision":1,"username":"ann"})");
+  const auto key = JwtKey::New("HS256", "", "secret").value();
+  const std::string token = text + "." + EncodeBase64Url(*key->Sign(text));
+  EXPECT_TRUE(tokens->Find(token, 1).has_value());
+  EXPECT_TRUE(tokens->Find(token, 1).has_value()) << "from the cache";
+}
+
+TEST_F(JwtTokensTest, ADeeplyNestedHeaderDoesNotOverflowTheStack) {
+  const auto tokens = Make("HS256", "", "secret").value();
+  const std::string head =
+      R"({"a":)" + std::string(500'000, '[') + std::string(500'000, ']') + "}";
+  EXPECT_FALSE(tokens->Find(EncodeBase64Url(head) + ".e30.AA", 1).has_value());
+}
+
 TEST_F(JwtTokensTest, SaysWhatIsWrongWithAKey) {
   const KeyPair rsa("RSA"), other("RSA"), p256("P-256");
   EXPECT_FALSE(Make("RS257", "", rsa.secret).ok());

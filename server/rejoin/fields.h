@@ -52,12 +52,11 @@ class FieldWriter {
 class FieldReader {
  public:
   explicit FieldReader(const std::string& text)
-      : json_(Json::parse(text, nullptr, /*allow_exceptions=*/false)),
-        ok_(json_.is_object()) {}
+      : json_(text), ok_((*json_).is_object()) {}
 
   template <typename T>
   void operator()(const char* name, T* value) {
-    const Json* const field = snapshot::FindField(json_, name);
+    const Json* const field = snapshot::FindField(*json_, name);
     if (field != nullptr && !Read(*field, value)) ok_ = false;
   }
   bool ok() const { return ok_; }
@@ -107,7 +106,7 @@ class FieldReader {
     return true;
   }
 
-  const Json json_;
+  const snapshot::ParsedJson json_;
   bool ok_;
 };
 

@@ -62,6 +62,9 @@ BANS = [
         "a Logger (base/logger.h)"),
     Ban(call("exit|_exit|quick_exit|abort"), MAINS,
         "a Status, or CHECK for our own mistakes (base/check.h)"),
+    # Input could nest deeply enough to overflow the stack in its copies.
+    Ban(r"\b(OrderedJson|ordered_json)::parse\b", MAINS,
+        "snapshot::ParsedJson (snapshot/go_json.h), or nlohmann::json"),
     Ban(call("assert"), (), "CHECK, which stays on in release (base/check.h)"),
     # These pass on a failed allocation or thread start (base/host/README.md).
     Ban(r"\bthrow\b", ("base/host/", "base/loop/combining_loop.cc", "base/posix/posix_env.cc", "tests/host/"),

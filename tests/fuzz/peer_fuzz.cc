@@ -156,6 +156,8 @@ std::vector<std::string> Samples() {
   for (const auto& header : peer::RequestHeaders(Self())) {
     headers += header.second + "\n";
   }
+  const std::string nested =
+      std::string(100'000, '[') + std::string(100'000, ']');
   const std::string members =
       R"([{"id":1,"peerURLs":["http://a:1"],"name":"a","isLearner":true}])";
   const std::vector records = {
@@ -172,6 +174,7 @@ std::vector<std::string> Samples() {
       sample(kGreeting, greeting + greeting),
       sample(kHeaders, headers),
       sample(kJson, members),
+      sample(kJson, R"({"a":)" + nested + R"(,"b":1,"c":2})"),
       sample(kJson, peer::EncodeVersionsJson({"3.6.0", "3.5.0"})),
       sample(kJson, rejoin::Encode(rejoin::PeerState{
                         .condition = rejoin::PeerState::Condition::kRunning,
