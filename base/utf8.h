@@ -14,7 +14,7 @@ inline size_t Utf8CharacterSize(std::string_view text) {
   if (text.empty()) return 0;
   if (byte(0) < 0x80) return 1;
   const size_t size = byte(0) >= 0xf0 ? 4 : byte(0) >= 0xe0 ? 3 : 2;
-  if (text.size() < size || byte(0) > 0xf4) return 0;
+  if (text.size() < size || byte(0) < 0xc0 || byte(0) > 0xf4) return 0;
   uint32_t code = byte(0) & (0xff >> (size + 1));
   for (size_t at = 1; at < size; ++at) {
     if ((byte(at) & 0xc0) != 0x80) return 0;

@@ -15,6 +15,7 @@ TEST(Utf8Test, Characters) {
       {"\xf0\x9f\x98\x80", 4},
       {"", 0},
       {"\x80", 0},              // a lone continuation byte
+      {"\xad\xad", 0},          // and one before another
       {"\xc3", 0},              // truncated
       {"\xc3(", 0},             // no continuation byte
       {"\xc0\x80", 0},          // overlong
