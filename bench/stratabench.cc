@@ -92,7 +92,8 @@ void AddCommands(Command* root) {
   AddRecord(root);
   AddReplay(root);
   root->Add("version", "Print the version")->print = [](const auto&) {
-    return std::string("stratabench version: ").append(kVersion).append("\n");
+    return std::string("stratabench version: ") + kVersion +
+           "\nGit SHA: " + SourceCommit() + "\n";
   };
   line::AddCompletion(root, "Commands");
   line::AddHelp(root, "Commands");

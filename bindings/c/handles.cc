@@ -248,6 +248,8 @@ const strata_error* ToError(const std::exception& exception) noexcept {
 
 const char* strata_version() { return strata::kVersion; }
 
+const char* strata_source_commit() { return strata::SourceCommit(); }
+
 void strata_free(const void* object) {
   if (object == nullptr) return;
   try {

@@ -20,6 +20,7 @@ void LogStart(const StratadOptions& options, Logger* logger) {
   for (const std::string& warning : options.warnings) logger->Warn(warning);
   logger->Info("starting strata",
                {{"version", kVersion},
+                {"git-sha", SourceCommit()},
                 {"name", options.node.name},
                 {"data-dir", options.node.data_dir},
                 {"listen-client-urls", JoinCommas(options.listen_client_urls)},

@@ -78,7 +78,7 @@ void AddCommands(Command* root) {
   version->notes = "Example:\n\n  stratautl version";
   version->print = [](const auto& /*arguments*/) {
     return std::string("stratautl version: ") + kVersion +
-           "\nAPI version: 3.7\n";
+           "\nAPI version: 3.7\nGit SHA: " + SourceCommit() + "\n";
   };
   line::AddCompletion(root, kEtcdutlGroup);
   line::AddHelp(root, kEtcdutlGroup);

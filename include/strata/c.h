@@ -126,8 +126,12 @@ typedef struct strata_result {
   size_t response_count;
 } strata_result;
 
-// Returns a static string such as "0.1.0".
+// Returns a static string such as "1.0.0".
 const char* strata_version(void);
+
+// Returns the git commit of the library's source as a static string, or
+// "unknown".
+const char* strata_source_commit(void);
 
 // Frees an error, a result or a handle. NULL and freed handles are ignored.
 // Freeing a strata_db closes it, and freeing a strata_watch stops it.

@@ -3,8 +3,14 @@
 
 namespace strata {
 
-// Of the programs, the library and the packages.
-inline constexpr char kVersion[] = "0.1.0";
+// The version of the programs, the libraries and the packages. Every build and
+// package reads it from this line.
+inline constexpr char kVersion[] = "1.0.0";
+
+// The git commit that the linked library was built from: twelve hex digits,
+// followed by "-dirty" if files were modified. It is "unknown" if the source
+// came without that information.
+const char* SourceCommit();
 
 }  // namespace strata
 

@@ -141,6 +141,7 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
   const server::NodeStats stats = node->stats();
   Json status = {
       {"strata", kVersion},
+      {"git_sha", SourceCommit()},
       {"version", node->level().ServerVersion()},
       {"run", std::to_string(run_)},
       {"events", timeline_->count()},

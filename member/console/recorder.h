@@ -37,7 +37,8 @@ struct RecorderOptions {
 class Recorder {
  public:
   enum class Report {
-    // {"strata":"0.1.0","version":"3.5.33","run":"1766761532000000000",
+    // {"strata":"1.0.0","git_sha":"0123456789ab",
+    //  "version":"3.5.33","run":"1766761532000000000",
     //  "leader":"8e9e05c52164694d","last":17,"committed":17,"applied":17,
     //  "match":{"91bc3c398fb3c146":16},"disk_full":false,...}
     // "run" changes with each start. Only the leader fills in "match". With

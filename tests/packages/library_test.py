@@ -111,7 +111,7 @@ class LibraryTest(unittest.TestCase):
             "-Wl,--no-whole-archive", *libraries)
 
     def test_cmake_refuses_another_minor_version(self) -> None:
-        (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 0.2 REQUIRED)\n", encoding="utf-8")
+        (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 99 REQUIRED)\n", encoding="utf-8")
         with self.assertRaisesRegex(AssertionError, "considered but not accepted"):
             run("cmake", "-S", self.folder, "-B", self.folder / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}")
 

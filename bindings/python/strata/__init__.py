@@ -26,6 +26,7 @@ from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedErro
                      ResourceExhaustedError, UnauthenticatedError, UnavailableError, UnimplementedError)
 
 __version__: str = _native.ffi.string(_native.lib.strata_version()).decode()
+__commit__: str = _native.ffi.string(_native.lib.strata_source_commit()).decode()
 
 __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",

@@ -33,6 +33,9 @@ void AddVersion(Command* root) {
         context.program == "etcdctl" ? api + ".0" : std::string(kVersion);
     *context.out << context.program << " version: " << own
                  << "\nAPI version: " << api << "\n";
+    if (context.program != "etcdctl") {
+      *context.out << "Git SHA: " << SourceCommit() << "\n";
+    }
     return {};
   };
 }

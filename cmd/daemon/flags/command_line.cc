@@ -64,7 +64,8 @@ std::string HelpText(const line::Flags& flags) {
 std::string VersionText() {
   return std::string("strata Version: ") + kVersion +
          "\netcd Version: " + Level::V3_5().ServerVersion() +
-         "\netcd Level: 3.5 by default; 3.4, 3.5, 3.6, 3.7\n";
+         "\netcd Level: 3.5 by default; 3.4, 3.5, 3.6, 3.7\nGit SHA: " +
+         SourceCommit() + "\n";
 }
 
 CommandLine Print(std::string output) {

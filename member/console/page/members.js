@@ -42,7 +42,8 @@ function lagOf(member, view) {
 function versionOf({status}) {
   if (!status) return '–';
   if (status.etcd) return `etcd ${status.version}`;
-  return h('span', {}, `Strata ${status.strata ?? ''} `, h('small', {}, `as etcd ${status.version}`));
+  return h('span', {title: `commit ${status.git_sha ?? 'unknown'}`}, `Strata ${status.strata ?? ''} `,
+           h('small', {}, `as etcd ${status.version}`));
 }
 
 // Only http and https lead anywhere.

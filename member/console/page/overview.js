@@ -28,7 +28,8 @@ function tiles(view, own) {
     tile('Database', size(own.in_use), used === null ? '' : `${percent(used)} of the quota`),
     tile('Watchers', count(view.members.reduce((sum, {status}) => sum + (status?.watchers ?? 0), 0))),
     tile('Version', `Strata ${own.strata}`,
-         `as etcd ${own.version}` + (own.version.startsWith(level) ? '' : `, cluster ${view.cluster_version}`)),
+         `commit ${own.git_sha}, as etcd ${own.version}` +
+         (own.version.startsWith(level) ? '' : `, cluster ${view.cluster_version}`)),
   ];
 }
 
