@@ -20,7 +20,7 @@ from typing import Optional
 
 from server import ServerError, free_port, scratch
 
-BIN = pathlib.Path("/usr/lib/postgresql/15/bin")
+BIN = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=pathlib.Path("/usr/bin/initdb")).parent
 # The superuser needs no password; every other role does.
 _HBA = "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
 # The protocol message that commits a statement.

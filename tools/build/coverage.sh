@@ -19,5 +19,5 @@ bazel test --config=gcov --keep_going --ui_event_filters=-info \
 
 cd "$root"
 find "$objects" -name '*.gcda' -not -path '*.runfiles/*' -print0 |
-  xargs -0r gcov-12 --json-format --stdout 2>/dev/null |
+  xargs -0r gcov --json-format --stdout 2>/dev/null |
   python3 "$workspace/tools/build/gcov_summary.py"
