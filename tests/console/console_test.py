@@ -265,7 +265,7 @@ class Reading(Console):
         self.page.wait_text(".members", "leader")
         self.page.wait_text(".tiles", "of the quota")
         self.assertRegex(self.page.text(".members"), r"default\s*this member\s+[0-9a-f]{16}\s+leader\s+healthy\s+0")
-        self.assertRegex(self.page.text(".tiles"), r"Strata \d+\.\d+\.\d+\s+as etcd 3\.5\.")
+        self.assertRegex(self.page.text(".tiles"), r"Strata \d+\.\d+\.\d+\s+commit \w\S+, as etcd 3\.5\.")
         self.assertEqual(self.page.text(".problems"), "")
 
     def get(self, path: str) -> str:

@@ -110,7 +110,7 @@ class LibraryTest(unittest.TestCase):
             self.prefix / "lib/libstrata.a", self.prefix / "lib/libstrata-postgres.a",
             "-Wl,--no-whole-archive", *libraries)
 
-    def test_cmake_refuses_another_minor_version(self) -> None:
+    def test_cmake_refuses_a_later_version(self) -> None:
         (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 99 REQUIRED)\n", encoding="utf-8")
         with self.assertRaisesRegex(AssertionError, "considered but not accepted"):
             run("cmake", "-S", self.folder, "-B", self.folder / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}")
