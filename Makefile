@@ -1,6 +1,6 @@
 # Strata's commands; `make help` lists them. Bazel does the work.
 
-BAZEL ?= /usr/bin/bazel
+BAZEL ?= $(shell tools/setup --known && echo /usr/bin/)bazel
 # Flags for every build and test: make test FLAGS=--config=clang
 FLAGS ?=
 # What to test: make test TESTS=//engine/...
@@ -18,6 +18,10 @@ DESTDIR ?=
 CROSS ?= $(if $(filter x86_64,$(shell uname -m)),arm64)
 # More tags for `make image`, by etcd release: ETCD_TAGS='3.6.4-0 v3.5.21'
 ETCD_TAGS ?=
+# Where packages, tarballs, images and the wheel go.
+OUT ?= dist
+# What `make release` does; by default everything (tools/release).
+STEPS ?=
 # Each program is a source file of its name.
 PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
@@ -32,7 +36,7 @@ CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=
 QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
   + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
 
-.PHONY: help setup server programs build install uninstall deb wheel dist image run cluster
+.PHONY: help setup server programs build install uninstall deb wheel dist image release run cluster
 .PHONY: check test test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
 .PHONY: asan ubsan tsan coverage compdb format
 
@@ -62,7 +66,7 @@ uninstall: ## Remove what was installed: PREFIX=/usr/local DESTDIR=
 
 deb: build ## Build, and make Debian packages in dist/.
 	@tools/setup packaging
-	@packaging/deb dist $(PROGRAMS) $(LIBRARY)
+	@packaging/deb '$(OUT)' $(PROGRAMS) $(LIBRARY)
 
 stratabench: ## Build the benchmark tool in bazel-bin/bench/.
 	@tools/setup programs bench
@@ -74,7 +78,7 @@ install-stratabench: ## Install it once it is built: PREFIX=/usr/local DESTDIR=
 
 deb-stratabench: stratabench ## Build it, and make its Debian package in dist/.
 	@tools/setup packaging
-	@packaging/deb dist $(BENCH)
+	@packaging/deb '$(OUT)' $(BENCH)
 
 wheel: ## Build the Python wheel in dist/.
 	@tools/setup programs library
@@ -89,10 +93,13 @@ dist image:
 	@tools/setup programs library packaging $(CROSS)
 	@$(if $(CROSS),$(BAZEL) build $(CALM) $(FLAGS) --config=arm64 -c opt $(PACKED_TARGET))
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt $(PACKED_TARGET)
-	@ETCD_TAGS='$(ETCD_TAGS)' packaging/$@ dist $(PACKED) $(if $(CROSS),$(call for_arm64,$(PACKED)))
+	@ETCD_TAGS='$(ETCD_TAGS)' packaging/$@ '$(OUT)' $(PACKED) $(if $(CROSS),$(call for_arm64,$(PACKED)))
 
 dist: ## Build, and make tarballs for any Linux in dist/: CROSS=arm64
 image: ## Build, and make container images in dist/: CROSS=arm64 ETCD_TAGS='...'
+
+release: ## Build every artifact with checksums, then install and try each: STEPS='...'
+	@BAZEL='$(BAZEL)' tools/release '$(OUT)' $(STEPS)
 
 run: server ## Build and serve: DATA=data LISTEN=127.0.0.1:2379 ARGS='...'
 	@tools/serve '$(LISTEN)' '$(DATA)' $(ARGS)

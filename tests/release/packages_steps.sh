@@ -1,6 +1,6 @@
 #!/bin/bash
 # What a user does with the packages, from the first install to the last purge, on
-# a booted Debian 12 without a network. packages_test.sh puts the packages there.
+# a booted Debian without a network. packages_test.sh puts the packages there.
 set -Eeuo pipefail
 shopt -s inherit_errexit
 export DEBIAN_FRONTEND=noninteractive HOME=/root
@@ -129,6 +129,16 @@ apt install /packages/libstrata-{c1,dev}_*.deb g++ pkg-config
 # shellcheck disable=SC2046
 g++ -std=c++20 /packages/embedded.cc -o /tmp/embedded $(pkg-config --cflags --libs strata)
 /tmp/embedded /tmp/embedded.data | grep -x "before   blue"
+
+step "the first examples of C, Python and stratabench"
+apt install /packages/{python3-strata,strata-bench,libstrata-postgres-dev}_*.deb
+cd "$(mktemp -d -p /var/tmp)"
+# shellcheck disable=SC2046
+cc -std=c99 /packages/quickstart.c -o quickstart $(pkg-config --cflags --libs strata-c)
+./quickstart c.data | grep -x color=blue
+python3 /packages/quickstart.py | grep -x "b'blue'"
+stratabench run ycsb-a --engine strata,leveldb --keys=200 --operations=100 --rounds=1 | grep '^ycsb-a'
+pkg-config --libs strata-postgres | grep -e -lpq
 apt purge libstrata-dev libstrata-c1
 [[ ! -e /usr/include/strata ]]
 echo "all steps done"
