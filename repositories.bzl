@@ -12,9 +12,11 @@ _stub = repository_rule(
     local = True,
 )
 
-_ROCKSDB = """cc_library(
+_ROCKSDB = """load("@strata_rules//:defs.bzl", "cc_library")
+
+cc_library(
     name = "rocksdb",
-    hdrs = glob(["include/**/*.h"]),
+    hdrs = glob(["include/**/*.h"], allow_empty = True),
     includes = ["include"],
     linkopts = {},
     visibility = ["//visibility:public"],
@@ -39,13 +41,56 @@ def _rocksdb_impl(ctx):
 # For the benchmarks: the system's RocksDB, or the one installed in $STRATA_ROCKSDB.
 _rocksdb = repository_rule(implementation = _rocksdb_impl, environ = ["STRATA_ROCKSDB"], local = True)
 
+def _pkg_config(ctx, prefix, package):
+    """Returns the linker flags of `package`, or None if pkg-config or the package is missing."""
+    folders = [prefix + "/lib/pkgconfig", prefix + "/lib64/pkgconfig", ctx.os.environ.get("PKG_CONFIG_PATH", "")]
+    result = ctx.execute(["pkg-config", "--libs", package], environment = {"PKG_CONFIG_PATH": ":".join(folders)})
+    return [flag for flag in result.stdout.strip().split(" ") if flag] if result.return_code == 0 else None
+
+def _protobuf_impl(ctx):
+    prefix = ctx.os.environ.get("STRATA_PROTOBUF") or "/usr"
+    if prefix != "/usr" and not (prefix.startswith("/") and ctx.path(prefix + "/bin/protoc").exists):
+        fail("STRATA_PROTOBUF={}: expected the absolute path of a directory".format(prefix) +
+             " with bin/protoc; correct or unset it")
+    protobuf = ["-lprotobuf", "-lpthread"]
+    grpc = ["-lgrpc++", "-lgrpc", "-lgpr", "-labsl_synchronization"]
+
+    # This header came with protobuf 22. Since then, generated code calls dozens of Abseil's libraries.
+    if ctx.path(prefix + "/include/google/protobuf/json/json.h").exists:
+        protobuf = _pkg_config(ctx, prefix, "protobuf")
+        if not protobuf:
+            fail("`pkg-config --libs protobuf` failed for the protobuf in {};".format(prefix) +
+                 " install pkg-config and Abseil, or set PKG_CONFIG_PATH")
+
+        # Only tests and benchmarks need gRPC.
+        grpc = _pkg_config(ctx, prefix, "grpc++") or grpc
+    ctx.file("BUILD.bazel")
+    ctx.file("defs.bzl", "PREFIX = %r\nPROTOBUF_LINKOPTS = %r\nGRPC_LINKOPTS = %r\n" % (prefix, protobuf, grpc))
+
+# Where protoc is and how to link its code: the system's, or the one installed in $STRATA_PROTOBUF.
+_protobuf = repository_rule(
+    implementation = _protobuf_impl,
+    environ = ["PKG_CONFIG_PATH", "STRATA_PROTOBUF"],
+    local = True,
+)
+
+def strata_module_dependencies():
+    """Declares the repositories that MODULE.bazel uses."""
+    _stub(name = "strata_rules", stub = "module_rules")
+    _protobuf(name = "strata_protobuf")
+    _rocksdb(name = "strata_rocksdb")
+
 def strata_dependencies():
-    """Declares what Bazel 4 would download, as stubs of a few lines, and the benchmarks' RocksDB.
+    """Declares what Bazel 4 would download, as stubs of a few lines, and Strata's own repositories.
 
     A repository that the WORKSPACE has already declared stays as it is.
     """
     for name in ["rules_cc", "rules_java", "remote_coverage_tools"]:
         if not native.existing_rule(name):
             _stub(name = name, stub = name)
+    if not native.existing_rule("strata_rules"):
+        _stub(name = "strata_rules", stub = "native_rules")
+    if not native.existing_rule("strata_protobuf"):
+        _protobuf(name = "strata_protobuf")
     if not native.existing_rule("strata_rocksdb"):
         _rocksdb(name = "strata_rocksdb")

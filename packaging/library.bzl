@@ -1,5 +1,7 @@
 """The C++ library as it is installed: its archives, and the headers that they take."""
 
+load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
+
 def _installed_library_impl(ctx):
     info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps + ctx.attr.separate.keys()])
     separate = {target.label: name for target, name in ctx.attr.separate.items()}

@@ -344,7 +344,7 @@ class Layering(Planted):
         self.assertEqual(layering_check.link_problems("raft", good), [])
         for bad in ("//base:env", "//base:core", "//base:random_seed.cc",
                     "//engine:store", "//third_party/system:grpc",
-                    "//third_party/system:uring"):
+                    "//third_party/system:zstd"):
             self.assert_found(
                 layering_check.link_problems("raft", good + [bad]), bad)
         messages = ["//proto:messages_cc", "//third_party/system:protobuf"]

@@ -1,5 +1,7 @@
 """A fuzz target: a test of a few seconds, and a long run by its own name."""
 
+load("@strata_rules//:defs.bzl", "cc_test")
+
 def fuzz_target(name, deps, runs, size = "small", samples = False):
     """Makes `name` (so many random inputs) and `name`_long (ten minutes, manual).
 
@@ -23,13 +25,13 @@ def fuzz_target(name, deps, runs, size = "small", samples = False):
             "//conditions:default": ["//tests/fuzz:driver"],
         }),
     }
-    native.cc_test(
+    cc_test(
         name = name,
         size = size,
         args = ["-runs=%d" % runs, "-seed=1"],
         **common
     )
-    native.cc_test(
+    cc_test(
         name = name + "_long",
         size = "enormous",
         args = ["-runs=1000000000", "-max_total_time=600"],

@@ -1,5 +1,7 @@
 """Libraries of the product with mistakes planted in them."""
 
+load("@strata_rules//:defs.bzl", "cc_library")
+
 def planted(name, libraries, private_hdrs = []):
     """Copies of libraries with the mistakes of `name`.txt, in place of the real ones.
 
@@ -27,7 +29,7 @@ def planted(name, libraries, private_hdrs = []):
         ]),
         message = "Planting mistakes in",
     )
-    native.cc_library(
+    cc_library(
         name = name,
         testonly = True,
         srcs = [name + ".unit.cc"] + private_hdrs,

@@ -4,6 +4,8 @@ With --config=apart each file is compiled separately, without a precompiled head
 slower for a whole build and quicker after a change to one file, and it finds missing includes.
 """
 
+load("@strata_rules//:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
+
 _APART = "//tools/build:apart"
 _SCRIPT = "//tools/build:unit.py"
 
@@ -43,15 +45,15 @@ def _with_precompiled(srcs, deps):
     }
 
 def cc_library(name, srcs = [], deps = [], **kwargs):
-    native.cc_library(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
+    _cc_library(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
 
 def cc_binary(name, srcs, deps = [], **kwargs):
-    native.cc_binary(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
+    _cc_binary(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
 
 def cc_test(name, srcs, size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
     effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
-    native.cc_test(name = name, srcs = _sources(name, srcs), size = size, copts = _COPTS + effort, **kwargs)
+    _cc_test(name = name, srcs = _sources(name, srcs), size = size, copts = _COPTS + effort, **kwargs)
 
 def all_cc():
     """The last line of a package with C++: declares :all_cc, which clang-tidy reads."""

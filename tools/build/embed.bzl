@@ -1,5 +1,7 @@
 """Files that are part of a program."""
 
+load("@strata_rules//:defs.bzl", "cc_library")
+
 def embed(name, function, srcs, visibility = None):
     """A cc_library with the files `srcs` inside it.
 
@@ -22,7 +24,7 @@ def embed(name, function, srcs, visibility = None):
         ),
         message = "Embedding files in",
     )
-    native.cc_library(
+    cc_library(
         name = name,
         srcs = [name + ".cc"],
         visibility = visibility,

@@ -5,6 +5,8 @@ is the same either way. With clang the header is empty. Never list a header of t
 repository: gcc would not report it to Bazel as an input, and a change would go unnoticed.
 """
 
+load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
+
 def _precompile(ctx, toolchain, header):
     output = ctx.actions.declare_file(header.basename + ".gch")
     features = cc_common.configure_features(ctx = ctx, cc_toolchain = toolchain)

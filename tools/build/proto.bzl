@@ -1,4 +1,7 @@
-"""C++ code from .proto files, made by Debian's protoc and grpc_cpp_plugin."""
+"""C++ code from .proto files, made by the installed protoc and grpc_cpp_plugin."""
+
+load("@strata_protobuf//:defs.bzl", "PREFIX")
+load("@strata_rules//:defs.bzl", "cc_library")
 
 # Where this repository is: "." if it is the one that is built, and
 # external/strata in a program's that uses it.
@@ -21,11 +24,12 @@ def _generate(name, srcs, protos, flags, suffix):
         outs = hdrs + ccs,
         cmd = """
             made=$$(mktemp -d)
-            /usr/bin/protoc -Istrata/{package}={root}/{package} -I/usr/include {flags}$$made {srcs}
+            {prefix}/bin/protoc -Istrata/{package}={root}/{package} -I{prefix}/include {flags}$$made {srcs}
             for name in {outs}; do
               sed 's,^#include "strata/,#include ",' $$made/strata/{package}/$$name >$(RULEDIR)/$$name
             done
             rm -r $$made""".format(
+            prefix = PREFIX,
             root = _ROOT,
             package = native.package_name(),
             flags = flags,
@@ -64,7 +68,7 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
             done >$@""",
         )
         ccs = [name + "_unit"] + [cc for cc in ccs if cc not in joined]
-    native.cc_library(
+    cc_library(
         name = name,
         srcs = ccs,
         hdrs = hdrs,
@@ -86,10 +90,10 @@ def cc_grpc_gen(name, srcs, messages, visibility = None):
         name,
         srcs,
         [messages + "_protos"],
-        "--plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin --grpc_out=",
+        "--plugin=protoc-gen-grpc={}/bin/grpc_cpp_plugin --grpc_out=".format(PREFIX),
         ".grpc.pb",
     )
-    native.cc_library(
+    cc_library(
         name = name,
         srcs = ccs,
         hdrs = hdrs,

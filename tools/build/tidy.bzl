@@ -4,6 +4,8 @@ The files of a top folder are read together, in an action of their own, so Bazel
 folders side by side and only again when a file, a header or .clang-tidy changed.
 """
 
+load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
+
 TidyInfo = provider(
     doc = "What clang-tidy is to read.",
     fields = {
