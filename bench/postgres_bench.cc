@@ -1,7 +1,11 @@
 // Puts through the PostgreSQL plug-in, or plain inserts of the same keys and
 // values into the same server, or the delay until another instance's watch has
 // a put. bench/postgres_compare.py runs them.
-#include <postgresql/libpq-fe.h>
+#if __has_include(<libpq-fe.h>)
+#include <libpq-fe.h>
+#else
+#include <postgresql/libpq-fe.h>  // Debian
+#endif
 
 #include <CLI/CLI.hpp>
 #include <chrono>

@@ -1,8 +1,6 @@
 #ifndef STRATA_PLUGINS_POSTGRES_CONNECTION_H_
 #define STRATA_PLUGINS_POSTGRES_CONNECTION_H_
 
-#include <postgresql/libpq-fe.h>
-
 #include <cstdint>
 #include <initializer_list>
 #include <map>
@@ -10,6 +8,7 @@
 #include <string_view>
 
 #include "plugins/postgres/dial.h"
+#include "plugins/postgres/libpq_api.h"
 #include "plugins/postgres/primary.h"
 #include "plugins/postgres/system.h"
 #include "plugins/postgres/values.h"

@@ -1,8 +1,6 @@
 #ifndef STRATA_PLUGINS_POSTGRES_DIAL_H_
 #define STRATA_PLUGINS_POSTGRES_DIAL_H_
 
-#include <postgresql/libpq-fe.h>
-
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -10,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "plugins/postgres/libpq_api.h"
 #include "plugins/postgres/system.h"
 #include "strata/status.h"
 #include "strata/types.h"

@@ -1,11 +1,10 @@
 #include "plugins/postgres/errors.h"
 
-#include <postgresql/libpq-fe.h>
-
 #include <chrono>
 #include <memory>
 
 #include "plugins/postgres/libpq.h"
+#include "plugins/postgres/libpq_api.h"
 
 namespace strata::postgres {
 namespace {

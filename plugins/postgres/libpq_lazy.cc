@@ -17,7 +17,7 @@
 
 // Hidden, so that libpq and its other users in the process never call these.
 #pragma GCC visibility push(hidden)
-#include <postgresql/libpq-fe.h>
+#include "plugins/postgres/libpq_api.h"
 #pragma GCC visibility pop
 
 // Each function and the number of its parameters. If the linker reports an

@@ -1,13 +1,13 @@
 #ifndef STRATA_PLUGINS_POSTGRES_VALUES_H_
 #define STRATA_PLUGINS_POSTGRES_VALUES_H_
 
-#include <postgresql/libpq-fe.h>
-
 #include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
 #include <string_view>
+
+#include "plugins/postgres/libpq_api.h"
 
 // Parameters and results in PostgreSQL's binary format.
 namespace strata::postgres {

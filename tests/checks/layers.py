@@ -95,6 +95,7 @@ LIBRARIES = {
     "spdlog/": ["cmd"],
     "yaml-cpp/": ["cmd"],
     "leveldb/": ["engine"],
+    "libpq-fe.h": ["plugins"],
     "postgresql/": ["plugins"],
     "CLI/": [],
     "nlohmann/": ["snapshot", "server", "rpc", "archive", "member/console", "client/discovery",
