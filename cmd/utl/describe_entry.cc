@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "cmd/utl/describe.h"
 #include "server/history/history.h"
+#include "server/message_text.h"
 #include "server/state/command.h"
 
 namespace strata::utl {
@@ -72,7 +73,7 @@ std::string FieldsText(const InternalRaftRequest& request) {
   rest.clear_header();
   rest.clear_id();
   HideSecrets(&rest);
-  const std::string text = Printable(rest.ShortDebugString(), 4 * kShown);
+  const std::string text = Printable(server::MessageText(rest), 4 * kShown);
   return text.empty() ? "unknown request" : text;
 }
 

@@ -27,7 +27,8 @@ std::vector<const google::protobuf::MethodDescriptor*> AllApiMethods() {
 }
 
 std::string MethodPath(const google::protobuf::MethodDescriptor& method) {
-  return "/" + method.service()->full_name() + "/" + method.name();
+  return "/" + std::string(method.service()->full_name()) + "/" +
+         std::string(method.name());
 }
 
 std::vector<StreamMethod> RefuseAllMethods(

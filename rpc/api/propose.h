@@ -1,8 +1,6 @@
 #ifndef STRATA_RPC_API_PROPOSE_H_
 #define STRATA_RPC_API_PROPOSE_H_
 
-#include <google/protobuf/arena.h>
-
 #include <functional>
 #include <utility>
 #include <variant>
@@ -20,8 +18,8 @@ namespace strata::rpc {
 template <typename Request>
 etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
   CHECK(request->GetArena() != nullptr);
-  return google::protobuf::Arena::CreateMessage<
-      etcdserverpb::InternalRaftRequest>(request->GetArena());
+  return etcdserverpb::InternalRaftRequest >
+         (request - ::default_instance().NewGetArena());
 }
 
 // Proposes `request` on behalf of the user of `credentials`.

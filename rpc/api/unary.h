@@ -47,7 +47,8 @@ UnaryMethod MakeUnaryOf(const std::string& path, Serve serve) {
                                          std::string_view bytes,
                                          google::protobuf::Arena* arena,
                                          Reply reply) {
-    auto* request = google::protobuf::Arena::CreateMessage<Request>(arena);
+    // Not Arena::Create, which in protobuf 3.21 leaves GetArena() null.
+    auto* request = Request::default_instance().New(arena);
     if (Status parsed = ParseRequest(bytes, request); !parsed.ok()) {
       return reply(std::move(parsed));
     }

@@ -189,7 +189,8 @@ void CheckAllMethods(Level level) {
     const protobuf::MethodDescriptor* const method = Describe(path);
     ASSERT_NE(method, nullptr);
     const auto found =
-        expectations.find(method->service()->name() + "." + method->name());
+        expectations.find(std::string(method->service()->name()) + "." +
+                          std::string(method->name()));
     ASSERT_NE(found, expectations.end()) << "add the method to Expectations";
     const Least least = found->second.least;
     const std::string request = Encode(path, found->second.request);

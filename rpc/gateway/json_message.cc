@@ -134,8 +134,8 @@ std::optional<Number> ReadProtoNumber(const JsonValue& value) {
 
 // "etcdserverpb.RangeRequest_SortOrder"
 std::string GoName(const EnumDescriptor& type) {
-  const std::string package = type.file()->package();
-  std::string name = type.full_name().substr(package.size() + 1);
+  const std::string package(type.file()->package());
+  std::string name(type.full_name().substr(package.size() + 1));
   std::ranges::replace(name, '.', '_');
   return package + "." + name;
 }
@@ -189,10 +189,10 @@ class FieldWriter {
 
 // Returns protojson's error text.
 Status FieldWriter::Invalid(const JsonValue& value) const {
-  return InvalidArgumentError("proto: " + LineAndColumn(rules_, value.raw) +
-                              ": invalid value for " + field_->type_name() +
-                              " field " + field_->json_name() + ": " +
-                              std::string(value.raw));
+  return InvalidArgumentError(
+      "proto: " + LineAndColumn(rules_, value.raw) + ": invalid value for " +
+      std::string(field_->type_name()) + " field " +
+      std::string(field_->json_name()) + ": " + std::string(value.raw));
 }
 
 Status FieldWriter::Read(const JsonValue& value) {
@@ -322,7 +322,7 @@ Status CheckTwice(const JsonRules& rules, const JsonValue& name,
   if (choice == nullptr || seen->insert(choice).second) return Status::Ok();
   return InvalidArgumentError("proto: " + LineAndColumn(rules, name.raw) +
                               ": error parsing " + std::string(name.raw) +
-                              ", oneof " + choice->full_name() +
+                              ", oneof " + std::string(choice->full_name()) +
                               " is already set");
 }
 
@@ -376,9 +376,9 @@ StatusOr<std::string> WriteJson(const google::protobuf::Descriptor& type,
   text.reserve(bytes.size() + bytes.size() / 2);  // base64, and some names
   pb::io::ArrayInputStream input(bytes.data(), static_cast<int>(bytes.size()));
   pb::io::StringOutputStream output(&text);
-  if (!pb::util::BinaryToJsonStream(resolver.get(),
-                                    prefix + "/" + type.full_name(), &input,
-                                    &output, options)
+  if (!pb::util::BinaryToJsonStream(
+           resolver.get(), prefix + "/" + std::string(type.full_name()), &input,
+           &output, options)
            .ok()) {
     return InternalError("cannot encode the response as JSON");
   }

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "server/message_text.h"
 
 namespace strata::server {
 namespace {
@@ -99,7 +100,7 @@ std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
   } else if (const std::string_view kind = AuthKind(request); !kind.empty()) {
     text += kind;  // no password, no token
   } else {
-    text += request.ShortDebugString();
+    text += MessageText(request);
   }
   if (text.size() > kMaxBytes) text.replace(kMaxBytes, text.npos, "...");
   return text;

@@ -76,7 +76,7 @@ struct GreedyClients::Call {
   server::CallBudget budget;
   google::protobuf::Arena arena;
   etcdserverpb::TxnRequest* const txn =
-      google::protobuf::Arena::CreateMessage<etcdserverpb::TxnRequest>(&arena);
+      etcdserverpb::TxnRequest::default_instance().New(&arena);
   std::vector<std::string> values;  // that it puts
   bool polite = false;
 };

@@ -3,6 +3,7 @@
 #include "cmd/ctl/output/formats.h"
 #include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/text.h"
+#include "server/message_text.h"
 
 namespace strata::ctl {
 namespace {
@@ -139,7 +140,7 @@ Status FieldsOutput::Txn(const etcdserverpb::TxnResponse& answer) {
     } else if (one.has_response_delete_range()) {
       status = Delete(one.response_delete_range());
     } else {
-      Print("Unknown", Quoted(one.ShortDebugString()));
+      Print("Unknown", Quoted(server::MessageText(one)));
     }
     if (!status.ok()) return status;
   }

@@ -4,6 +4,7 @@
 #include "cmd/ctl/output/permissions.h"
 #include "cmd/ctl/output/rows.h"
 #include "cmd/ctl/output/text.h"
+#include "server/message_text.h"
 
 namespace strata::ctl {
 namespace {
@@ -223,7 +224,7 @@ Status SimpleOutput::Txn(const etcdserverpb::TxnResponse& answer) {
     } else if (one.has_response_delete_range()) {
       status = Delete(one.response_delete_range());
     } else {
-      status = Print("unexpected response ", one.ShortDebugString());
+      status = Print("unexpected response ", server::MessageText(one));
     }
     if (!status.ok()) return status;
   }
