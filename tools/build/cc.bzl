@@ -31,13 +31,14 @@ def _sources(name, srcs):
         "//conditions:default": [name + "_unit"] + [src for src in srcs if src not in files],
     })
 
-def _with_precompiled(srcs, deps):
+def _with_precompiled(srcs, deps, header = None, copts = []):
     """The attributes `copts` and `deps` of a target that uses a precompiled header."""
     if not [src for src in srcs if src.endswith(".cc")]:
         return {"deps": deps}
-    header = "protobuf" if type(deps) == "list" and "//proto:messages_cc" in deps else "standard"
+    if not header:
+        header = "protobuf" if type(deps) == "list" and "//proto:messages_cc" in deps else "standard"
     return {
-        "copts": _COPTS + select({
+        "copts": _COPTS + copts + select({
             _APART: [],
             "//conditions:default": ["-include", "tools/build/{}.h".format(header)],
         }),
@@ -50,10 +51,12 @@ def cc_library(name, srcs = [], deps = [], **kwargs):
 def cc_binary(name, srcs, deps = [], **kwargs):
     _cc_binary(name = name, srcs = _sources(name, srcs), **dict(kwargs, **_with_precompiled(srcs, deps)))
 
-def cc_test(name, srcs, size = "medium", **kwargs):
+def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
     effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
-    _cc_test(name = name, srcs = _sources(name, srcs), size = size, copts = _COPTS + effort, **kwargs)
+    header = "gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else None
+    kwargs.update(_with_precompiled(srcs, deps, header, effort))
+    _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
 
 def all_cc():
     """The last line of a package with C++: declares :all_cc, which clang-tidy reads."""

@@ -13,7 +13,7 @@ def _precompile(ctx, toolchain, header):
     variables = cc_common.create_compile_variables(
         feature_configuration = features,
         cc_toolchain = toolchain,
-        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ["-x", "c++-header"],
+        user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ctx.attr.copts + ["-x", "c++-header"],
         source_file = header.path,
         output_file = output.path,
         use_pic = True,
@@ -49,6 +49,7 @@ precompiled_header = rule(
     implementation = _precompiled_header_impl,
     fragments = ["cpp"],
     attrs = {
+        "copts": attr.string_list(),
         "includes": attr.string_list(),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
     },
