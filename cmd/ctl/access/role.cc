@@ -64,7 +64,7 @@ line::Outcome CreateRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthRoleAddResponse>(
                        context, "/etcdserverpb.Auth/RoleAdd", request));
-  return context.output->RoleAdd(role, answer);
+  return context.output->Confirm("Role " + role + " created", answer);
 }
 
 line::Outcome DeleteRole(Context& context) {
@@ -78,7 +78,7 @@ line::Outcome DeleteRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthRoleDeleteResponse>(
                        context, "/etcdserverpb.Auth/RoleDelete", request));
-  return context.output->RoleDelete(role, answer);
+  return context.output->Confirm("Role " + role + " deleted", answer);
 }
 
 line::Outcome GetRole(Context& context) {
@@ -128,7 +128,7 @@ line::Outcome Grant(Context& context, const RangeOptions& options) {
       const auto answer,
       Call<etcdserverpb::AuthRoleGrantPermissionResponse>(
           context, "/etcdserverpb.Auth/RoleGrantPermission", request));
-  return context.output->RoleGrantPermission(arguments[0], answer);
+  return context.output->Confirm("Role " + arguments[0] + " updated", answer);
 }
 
 line::Outcome Revoke(Context& context, const RangeOptions& options) {

@@ -78,7 +78,7 @@ line::Outcome CreateUser(Context& context, const AddOptions& options) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserAddResponse>(
                        context, "/etcdserverpb.Auth/UserAdd", request));
-  return context.output->UserAdd(request.name(), answer);
+  return context.output->Confirm("User " + request.name() + " created", answer);
 }
 
 line::Outcome DeleteUser(Context& context) {
@@ -92,7 +92,7 @@ line::Outcome DeleteUser(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserDeleteResponse>(
                        context, "/etcdserverpb.Auth/UserDelete", request));
-  return context.output->UserDelete(user, answer);
+  return context.output->Confirm("User " + user + " deleted", answer);
 }
 
 // Prints the user's roles with their permissions.
@@ -154,7 +154,7 @@ line::Outcome ChangePassword(Context& context, bool interactive) {
       const auto answer,
       Call<etcdserverpb::AuthUserChangePasswordResponse>(
           context, "/etcdserverpb.Auth/UserChangePassword", request));
-  return context.output->UserChangePassword(answer);
+  return context.output->Confirm("Password updated", answer);
 }
 
 line::Outcome GrantRole(Context& context) {
@@ -169,7 +169,8 @@ line::Outcome GrantRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserGrantRoleResponse>(
                        context, "/etcdserverpb.Auth/UserGrantRole", request));
-  return context.output->UserGrantRole(arguments[0], arguments[1], answer);
+  return context.output->Confirm(
+      "Role " + arguments[1] + " is granted to user " + arguments[0], answer);
 }
 
 line::Outcome RevokeRole(Context& context) {
@@ -184,7 +185,8 @@ line::Outcome RevokeRole(Context& context) {
   ASSIGN_OR_RETURN(const auto answer,
                    Call<etcdserverpb::AuthUserRevokeRoleResponse>(
                        context, "/etcdserverpb.Auth/UserRevokeRole", request));
-  return context.output->UserRevokeRole(arguments[0], arguments[1], answer);
+  return context.output->Confirm(
+      "Role " + arguments[1] + " is revoked from user " + arguments[0], answer);
 }
 
 void AddUserAdd(Command* user) {

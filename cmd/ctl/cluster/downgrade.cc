@@ -1,3 +1,4 @@
+#include "base/strings.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 
@@ -7,14 +8,20 @@ namespace {
 using etcdserverpb::DowngradeRequest;
 using etcdserverpb::DowngradeResponse;
 
-StatusOr<DowngradeResponse> CallDowngrade(
-    Context& context, DowngradeRequest::DowngradeAction action,
-    const std::string& version) {
+Status CallDowngrade(Context& context, DowngradeRequest::DowngradeAction action,
+                     const std::string& version) {
   DowngradeRequest request;
   request.set_action(action);
   request.set_version(version);
-  return Call<DowngradeResponse>(context, "/etcdserverpb.Maintenance/Downgrade",
-                                 request);
+  ASSIGN_OR_RETURN(
+      const auto answer,
+      Call<DowngradeResponse>(context, "/etcdserverpb.Maintenance/Downgrade",
+                              request));
+  const std::string name =
+      Lower(DowngradeRequest::DowngradeAction_Name(action));
+  return context.output->Confirm(
+      "Downgrade " + name + " success, cluster version " + answer.version(),
+      answer);
 }
 
 // Validates the arguments of a command that takes a version.
@@ -34,25 +41,18 @@ line::Outcome CheckVersion(const Context& context) {
 line::Outcome Validate(Context& context) {
   line::Outcome wrong = CheckVersion(context);
   if (wrong.exit_code() != 0) return wrong;
-  ASSIGN_OR_RETURN(
-      const auto answer,
-      CallDowngrade(context, DowngradeRequest::VALIDATE, context.arguments[0]));
-  return context.output->DowngradeValidate(answer);
+  return CallDowngrade(context, DowngradeRequest::VALIDATE,
+                       context.arguments[0]);
 }
 
 line::Outcome Enable(Context& context) {
   line::Outcome wrong = CheckVersion(context);
   if (wrong.exit_code() != 0) return wrong;
-  ASSIGN_OR_RETURN(
-      const auto answer,
-      CallDowngrade(context, DowngradeRequest::ENABLE, context.arguments[0]));
-  return context.output->DowngradeEnable(answer);
+  return CallDowngrade(context, DowngradeRequest::ENABLE, context.arguments[0]);
 }
 
 line::Outcome Cancel(Context& context) {
-  ASSIGN_OR_RETURN(const auto answer,
-                   CallDowngrade(context, DowngradeRequest::CANCEL, ""));
-  return context.output->DowngradeCancel(answer);
+  return CallDowngrade(context, DowngradeRequest::CANCEL, "");
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cmd/ctl/output/formats.h"
-#include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
@@ -10,10 +9,9 @@ namespace {
 using google::protobuf::Message;
 
 // A line for each field: "Revision" : 5
-class FieldsOutput : public GenericOutput {
+class FieldsOutput : public Output {
  public:
-  explicit FieldsOutput(const OutputOptions& options)
-      : GenericOutput(options) {}
+  explicit FieldsOutput(const OutputOptions& options) : Output(options) {}
 
   Status Get(const etcdserverpb::RangeResponse& answer) override;
   Status Put(const etcdserverpb::PutResponse& answer) override;

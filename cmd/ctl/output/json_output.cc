@@ -1,16 +1,15 @@
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "cmd/ctl/output/formats.h"
-#include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/message_json.h"
 #include "cmd/ctl/output/text.h"
 
 namespace strata::ctl {
 namespace {
 
-class JsonOutput : public GenericOutput {
+class JsonOutput : public Output {
  public:
-  explicit JsonOutput(const OutputOptions& options) : GenericOutput(options) {}
+  explicit JsonOutput(const OutputOptions& options) : Output(options) {}
 
   Status Watch(const etcdserverpb::WatchResponse& answer) override;
 

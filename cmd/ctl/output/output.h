@@ -69,10 +69,11 @@ struct EndpointHashKv {
   etcdserverpb::HashKVResponse hash;
 };
 
-// One method per response. Each returns OK or, if the format does not support
-// the response, a Status with etcdctl's text ("table not supported as output
-// format"); refused() is then true, and the program exits with status 4. Used
-// by one thread.
+// Prints responses. A format overrides Any, and the methods of the responses
+// that it prints differently. Each returns OK or, if the format does not
+// support the response, a Status with etcdctl's text ("table not supported as
+// output format"); refused() is then true, and the program exits with status 4.
+// Used by one thread.
 class Output {
  public:
   static std::unique_ptr<Output> New(const OutputOptions& options);
@@ -90,84 +91,121 @@ class Output {
   // get --print-value-only. REQUIRES: the format is simple.
   virtual void PrintValuesOnly();
 
+  // For a response that only confirms a change. The simple format prints
+  // `sentence` instead of it.
+  virtual Status Confirm(std::string_view /*sentence*/,
+                         const google::protobuf::Message& answer) {
+    return Any(answer);
+  }
+
   // Keys. Elections and locks are printed with Get too.
-  virtual Status Get(const etcdserverpb::RangeResponse& answer) = 0;
-  virtual Status Put(const etcdserverpb::PutResponse& answer) = 0;
-  virtual Status Delete(const etcdserverpb::DeleteRangeResponse& answer) = 0;
-  virtual Status Txn(const etcdserverpb::TxnResponse& answer) = 0;
-  virtual Status Watch(const etcdserverpb::WatchResponse& answer) = 0;
+  virtual Status Get(const etcdserverpb::RangeResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status Put(const etcdserverpb::PutResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status Delete(const etcdserverpb::DeleteRangeResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status Txn(const etcdserverpb::TxnResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status Watch(const etcdserverpb::WatchResponse& answer) {
+    return Any(answer);
+  }
 
   // Leases.
-  virtual Status Grant(const etcdserverpb::LeaseGrantResponse& answer) = 0;
-  virtual Status Revoke(int64_t lease,
-                        const etcdserverpb::LeaseRevokeResponse& answer) = 0;
-  virtual Status KeepAlive(
-      const etcdserverpb::LeaseKeepAliveResponse& answer) = 0;
+  virtual Status Grant(const etcdserverpb::LeaseGrantResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status Revoke(int64_t /*lease*/,
+                        const etcdserverpb::LeaseRevokeResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status KeepAlive(const etcdserverpb::LeaseKeepAliveResponse& answer) {
+    return Any(answer);
+  }
   // `keys`: they were requested.
   virtual Status TimeToLive(const etcdserverpb::LeaseTimeToLiveResponse& answer,
-                            bool keys) = 0;
-  virtual Status Leases(const etcdserverpb::LeaseLeasesResponse& answer) = 0;
+                            bool /*keys*/) {
+    return Any(answer);
+  }
+  virtual Status Leases(const etcdserverpb::LeaseLeasesResponse& answer) {
+    return Any(answer);
+  }
 
   // Members.
-  virtual Status MemberAdd(const etcdserverpb::MemberAddResponse& answer) = 0;
+  virtual Status MemberAdd(const etcdserverpb::MemberAddResponse& answer) {
+    return Any(answer);
+  }
   virtual Status MemberRemove(
-      uint64_t member, const etcdserverpb::MemberRemoveResponse& answer) = 0;
+      uint64_t /*member*/, const etcdserverpb::MemberRemoveResponse& answer) {
+    return Any(answer);
+  }
   virtual Status MemberUpdate(
-      uint64_t member, const etcdserverpb::MemberUpdateResponse& answer) = 0;
+      uint64_t /*member*/, const etcdserverpb::MemberUpdateResponse& answer) {
+    return Any(answer);
+  }
   virtual Status MemberPromote(
-      uint64_t member, const etcdserverpb::MemberPromoteResponse& answer) = 0;
-  virtual Status MemberList(const etcdserverpb::MemberListResponse& answer) = 0;
-  virtual Status MoveLeader(uint64_t leader, uint64_t target,
-                            const etcdserverpb::MoveLeaderResponse& answer) = 0;
+      uint64_t /*member*/, const etcdserverpb::MemberPromoteResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status MemberList(const etcdserverpb::MemberListResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status MoveLeader(uint64_t /*leader*/, uint64_t /*target*/,
+                            const etcdserverpb::MoveLeaderResponse& answer) {
+    return Any(answer);
+  }
 
   // Maintenance.
-  virtual Status Health(const std::vector<EndpointHealth>& endpoints) = 0;
-  virtual Status Statuses(const std::vector<EndpointStatus>& endpoints) = 0;
-  virtual Status HashKv(const std::vector<EndpointHashKv>& endpoints) = 0;
-  virtual Status Alarm(const etcdserverpb::AlarmResponse& answer) = 0;
-  virtual Status DowngradeValidate(
-      const etcdserverpb::DowngradeResponse& answer) = 0;
-  virtual Status DowngradeEnable(
-      const etcdserverpb::DowngradeResponse& answer) = 0;
-  virtual Status DowngradeCancel(
-      const etcdserverpb::DowngradeResponse& answer) = 0;
+  virtual Status Health(const std::vector<EndpointHealth>& /*endpoints*/) {
+    return Refuse();
+  }
+  virtual Status Statuses(const std::vector<EndpointStatus>& /*endpoints*/) {
+    return Refuse();
+  }
+  virtual Status HashKv(const std::vector<EndpointHashKv>& /*endpoints*/) {
+    return Refuse();
+  }
+  virtual Status Alarm(const etcdserverpb::AlarmResponse& answer) {
+    return Any(answer);
+  }
 
   // Users and roles.
-  virtual Status AuthStatus(const etcdserverpb::AuthStatusResponse& answer) = 0;
-  virtual Status RoleAdd(std::string_view role,
-                         const etcdserverpb::AuthRoleAddResponse& answer) = 0;
-  virtual Status RoleGet(std::string_view role,
-                         const etcdserverpb::AuthRoleGetResponse& answer) = 0;
-  virtual Status RoleDelete(
-      std::string_view role,
-      const etcdserverpb::AuthRoleDeleteResponse& answer) = 0;
-  virtual Status RoleList(const etcdserverpb::AuthRoleListResponse& answer) = 0;
-  virtual Status RoleGrantPermission(
-      std::string_view role,
-      const etcdserverpb::AuthRoleGrantPermissionResponse& answer) = 0;
+  virtual Status AuthStatus(const etcdserverpb::AuthStatusResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status RoleGet(std::string_view /*role*/,
+                         const etcdserverpb::AuthRoleGetResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status RoleList(const etcdserverpb::AuthRoleListResponse& answer) {
+    return Any(answer);
+  }
   // `range_end` as it was sent: empty for one key, "\0" for an open end.
   virtual Status RoleRevokePermission(
-      std::string_view role, std::string_view key, std::string_view range_end,
-      const etcdserverpb::AuthRoleRevokePermissionResponse& answer) = 0;
-  virtual Status UserAdd(std::string_view user,
-                         const etcdserverpb::AuthUserAddResponse& answer) = 0;
-  virtual Status UserGet(std::string_view user,
-                         const etcdserverpb::AuthUserGetResponse& answer) = 0;
-  virtual Status UserList(const etcdserverpb::AuthUserListResponse& answer) = 0;
-  virtual Status UserChangePassword(
-      const etcdserverpb::AuthUserChangePasswordResponse& answer) = 0;
-  virtual Status UserGrantRole(
-      std::string_view user, std::string_view role,
-      const etcdserverpb::AuthUserGrantRoleResponse& answer) = 0;
-  virtual Status UserRevokeRole(
-      std::string_view user, std::string_view role,
-      const etcdserverpb::AuthUserRevokeRoleResponse& answer) = 0;
-  virtual Status UserDelete(
-      std::string_view user,
-      const etcdserverpb::AuthUserDeleteResponse& answer) = 0;
+      std::string_view /*role*/, std::string_view /*key*/,
+      std::string_view /*range_end*/,
+      const etcdserverpb::AuthRoleRevokePermissionResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status UserGet(std::string_view /*user*/,
+                         const etcdserverpb::AuthUserGetResponse& answer) {
+    return Any(answer);
+  }
+  virtual Status UserList(const etcdserverpb::AuthUserListResponse& answer) {
+    return Any(answer);
+  }
 
  protected:
   explicit Output(const OutputOptions& options);
+
+  // Prints a response as a message with fields.
+  virtual Status Any(const google::protobuf::Message& /*answer*/) {
+    return Refuse();
+  }
 
   std::ostream& out() { return *options_.out; }
   std::ostream& err() { return *options_.err; }

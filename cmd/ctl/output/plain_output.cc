@@ -1,13 +1,12 @@
 #include "cmd/ctl/output/formats.h"
-#include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/message_json.h"
 
 namespace strata::ctl {
 namespace {
 
-class PlainOutput : public GenericOutput {
+class PlainOutput : public Output {
  public:
-  explicit PlainOutput(const OutputOptions& options) : GenericOutput(options) {}
+  explicit PlainOutput(const OutputOptions& options) : Output(options) {}
 
   void Say(std::string_view line) override {
     Print([&](JsonWriter* json, MessageJson* /*messages*/) {

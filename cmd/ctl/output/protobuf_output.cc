@@ -1,15 +1,13 @@
 #include "cmd/ctl/output/formats.h"
-#include "cmd/ctl/output/generic_output.h"
 
 namespace strata::ctl {
 namespace {
 
 // Prints the encoded responses. Some omit fields that the server sent, as in
 // etcdctl, whose client has its own types for them.
-class ProtobufOutput : public GenericOutput {
+class ProtobufOutput : public Output {
  public:
-  explicit ProtobufOutput(const OutputOptions& options)
-      : GenericOutput(options) {}
+  explicit ProtobufOutput(const OutputOptions& options) : Output(options) {}
 
   Status Watch(const etcdserverpb::WatchResponse& answer) override {
     etcdserverpb::WatchResponse known = answer;
@@ -35,15 +33,6 @@ class ProtobufOutput : public GenericOutput {
   }
   Status Leases(const etcdserverpb::LeaseLeasesResponse& answer) override {
     return Any(answer.header());
-  }
-  Status Health(const std::vector<EndpointHealth>& /*endpoints*/) override {
-    return Refuse();
-  }
-  Status Statuses(const std::vector<EndpointStatus>& /*endpoints*/) override {
-    return Refuse();
-  }
-  Status HashKv(const std::vector<EndpointHashKv>& /*endpoints*/) override {
-    return Refuse();
   }
 
  private:

@@ -14,6 +14,11 @@ class SimpleOutput : public Output {
 
   void PrintValuesOnly() override { values_only_ = true; }
 
+  Status Confirm(std::string_view sentence,
+                 const google::protobuf::Message& /*answer*/) override {
+    return Print(sentence);
+  }
+
   Status Get(const etcdserverpb::RangeResponse& answer) override {
     for (const auto& kv : answer.kvs()) PrintKeyValue(kv);
     return Status::Ok();
@@ -90,47 +95,20 @@ class SimpleOutput : public Output {
     return PrintRows(HashKvList(endpoints, options().release));
   }
   Status Alarm(const etcdserverpb::AlarmResponse& answer) override;
-  Status DowngradeValidate(
-      const etcdserverpb::DowngradeResponse& answer) override {
-    return PrintDowngrade("validate", answer);
-  }
-  Status DowngradeEnable(
-      const etcdserverpb::DowngradeResponse& answer) override {
-    return PrintDowngrade("enable", answer);
-  }
-  Status DowngradeCancel(
-      const etcdserverpb::DowngradeResponse& answer) override {
-    return PrintDowngrade("cancel", answer);
-  }
 
   Status AuthStatus(const etcdserverpb::AuthStatusResponse& answer) override {
     Say(answer.enabled() ? "Authentication Status: true"
                          : "Authentication Status: false");
     return Print("AuthRevision: ", answer.authrevision());
   }
-  Status RoleAdd(std::string_view role,
-                 const etcdserverpb::AuthRoleAddResponse& /*answer*/) override {
-    return Print("Role ", role, " created");
-  }
   Status RoleGet(std::string_view role,
                  const etcdserverpb::AuthRoleGetResponse& answer) override {
     out() << PermissionsText(role, answer, options().release);
     return Status::Ok();
   }
-  Status RoleDelete(
-      std::string_view role,
-      const etcdserverpb::AuthRoleDeleteResponse& /*answer*/) override {
-    return Print("Role ", role, " deleted");
-  }
   Status RoleList(const etcdserverpb::AuthRoleListResponse& answer) override {
     for (const std::string& role : answer.roles()) Say(role);
     return Status::Ok();
-  }
-  Status RoleGrantPermission(
-      std::string_view role,
-      const etcdserverpb::AuthRoleGrantPermissionResponse& /*answer*/)
-      override {
-    return Print("Role ", role, " updated");
   }
   Status RoleRevokePermission(
       std::string_view role, std::string_view key, std::string_view range_end,
@@ -143,10 +121,6 @@ class SimpleOutput : public Output {
                  " is revoked from role ", role);
   }
 
-  Status UserAdd(std::string_view user,
-                 const etcdserverpb::AuthUserAddResponse& /*answer*/) override {
-    return Print("User ", user, " created");
-  }
   Status UserGet(std::string_view user,
                  const etcdserverpb::AuthUserGetResponse& answer) override {
     out() << "User: " << user << "\nRoles:";
@@ -156,25 +130,6 @@ class SimpleOutput : public Output {
   Status UserList(const etcdserverpb::AuthUserListResponse& answer) override {
     for (const std::string& user : answer.users()) Say(user);
     return Status::Ok();
-  }
-  Status UserChangePassword(
-      const etcdserverpb::AuthUserChangePasswordResponse& /*answer*/) override {
-    return Print("Password updated");
-  }
-  Status UserGrantRole(
-      std::string_view user, std::string_view role,
-      const etcdserverpb::AuthUserGrantRoleResponse& /*answer*/) override {
-    return Print("Role ", role, " is granted to user ", user);
-  }
-  Status UserRevokeRole(
-      std::string_view user, std::string_view role,
-      const etcdserverpb::AuthUserRevokeRoleResponse& /*answer*/) override {
-    return Print("Role ", role, " is revoked from user ", user);
-  }
-  Status UserDelete(
-      std::string_view user,
-      const etcdserverpb::AuthUserDeleteResponse& /*answer*/) override {
-    return Print("User ", user, " deleted");
   }
 
  private:
@@ -189,12 +144,6 @@ class SimpleOutput : public Output {
   Status PrintMember(uint64_t member, const char* what, const Answer& answer) {
     return Print("Member ", PaddedId(member), " ", what, " cluster ",
                  PaddedId(answer.header().cluster_id()));
-  }
-
-  Status PrintDowngrade(const char* action,
-                        const etcdserverpb::DowngradeResponse& answer) {
-    return Print("Downgrade ", action, " success, cluster version ",
-                 answer.version());
   }
 
   Status PrintRows(const List& list) {

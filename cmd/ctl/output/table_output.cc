@@ -1,13 +1,12 @@
 #include "cmd/ctl/output/formats.h"
-#include "cmd/ctl/output/generic_output.h"
 #include "cmd/ctl/output/rows.h"
 
 namespace strata::ctl {
 namespace {
 
-class TableOutput : public GenericOutput {
+class TableOutput : public Output {
  public:
-  explicit TableOutput(const OutputOptions& options) : GenericOutput(options) {}
+  explicit TableOutput(const OutputOptions& options) : Output(options) {}
 
   Status MemberList(const etcdserverpb::MemberListResponse& answer) override {
     return Draw(MembersList(answer));
@@ -23,10 +22,6 @@ class TableOutput : public GenericOutput {
   }
 
  private:
-  Status Any(const google::protobuf::Message& /*answer*/) override {
-    return Refuse();
-  }
-
   Status Draw(const List& list) {
     out() << DrawTable(
         list.headers, list.rows,
