@@ -3,12 +3,12 @@
 #include <nghttp2/nghttp2.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/numbers.h"
 
 namespace strata::client {
 namespace {
@@ -28,13 +28,6 @@ std::string PercentDecoded(std::string_view text) {
     }
   }
   return bytes;
-}
-
-int NumberOf(std::string_view text) {
-  int number = -1;
-  const char* const end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc() && parsed == end ? number : -1;
 }
 
 // gRPC's mapping of the HTTP status of a non-gRPC response.
@@ -110,11 +103,11 @@ size_t Outgoing::Take(char* into, size_t size) {
 
 void Http2Call::Header(std::string_view name, std::string_view value) {
   if (name == ":status") {
-    http_status_ = NumberOf(value);
+    http_status_ = ParseInteger<int>(value).value_or(-1);
   } else if (name == "content-type") {
     is_grpc_ = value.starts_with("application/grpc");
   } else if (name == "grpc-status") {
-    grpc_status_ = NumberOf(value);
+    grpc_status_ = ParseInteger<int>(value).value_or(-1);
   } else if (name == "grpc-message") {
     grpc_message_ = PercentDecoded(value);
   }

@@ -1,10 +1,10 @@
 #include "member/urls.h"
 
-#include <charconv>
 #include <cstdint>
 #include <system_error>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "rpc/x509/identity.h"
@@ -18,13 +18,6 @@ bool IsUnix(std::string_view scheme) {
 
 bool IsScheme(std::string_view scheme) {
   return scheme == "http" || scheme == "https" || IsUnix(scheme);
-}
-
-bool IsPort(std::string_view text) {
-  uint16_t port = 0;
-  const char* const end = text.data() + text.size();
-  const std::from_chars_result read = std::from_chars(text.data(), end, port);
-  return read.ec == std::errc() && read.ptr == end;
 }
 
 }  // namespace
@@ -47,7 +40,7 @@ StatusOr<std::string> ParseUrl(std::string_view text) {
   }
   const size_t port = host.rfind(':');
   if (port == std::string_view::npos || port == 0 ||
-      !IsPort(host.substr(port + 1))) {
+      !ParseInteger<uint16_t>(host.substr(port + 1))) {
     return InvalidArgumentError(
         "URL address does not have the form \"host:port\": " + url);
   }

@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/numbers.h"
 #include "base/shortage.h"
 #include "base/wire.h"
 
@@ -26,23 +27,18 @@ struct SnapName {
 };
 
 std::string FileName(Term term, LogIndex index) {
-  std::string bytes;
-  AppendBig64(&bytes, term.value());
-  AppendBig64(&bytes, index.value());
-  const std::string hex = ToHex(bytes);
-  return hex.substr(0, 16) + "-" + hex.substr(16) + std::string(kSuffix);
+  return Hex16(term.value()) + "-" + Hex16(index.value()) +
+         std::string(kSuffix);
 }
 
 std::optional<SnapName> ParseName(std::string_view name) {
-  std::string term;
-  std::string index;
-  if (name.size() != 33 + kSuffix.size() || !name.ends_with(kSuffix) ||
-      name[16] != '-' || !FromHex(name.substr(0, 16), &term) ||
-      !FromHex(name.substr(17, 16), &index)) {
+  if (name.size() != 33 + kSuffix.size() || !name.ends_with(kSuffix)) {
     return std::nullopt;
   }
-  return SnapName{.term = Term(LoadBig64(term.data())),
-                  .index = LogIndex(LoadBig64(index.data()))};
+  const auto term = ParseHex16(name.substr(0, 16));
+  const auto index = ParseHex16(name.substr(17, 16));
+  if (!term || name[16] != '-' || !index) return std::nullopt;
+  return SnapName{.term = Term(*term), .index = LogIndex(*index)};
 }
 
 // The names of snapshots, newest first.

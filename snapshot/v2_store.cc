@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "snapshot/member_json.h"
 #include "snapshot/snap_file.h"
 
@@ -126,13 +127,9 @@ std::string EncodeV2Store(const Membership& membership, LogIndex index) {
 namespace {
 
 bool ParseId(std::string_view text, MemberId* id) {
-  if (text.empty() || text.size() > 16) return false;
-  std::string bytes;
-  const std::string padded =
-      std::string(16 - text.size(), '0') + std::string(text);
-  if (!FromHex(padded, &bytes)) return false;
-  *id = MemberId(LoadBig64(bytes.data()));
-  return true;
+  const auto number = ParseHex16(text);
+  if (number) *id = MemberId(*number);
+  return number.has_value();
 }
 
 Status UnknownKey(std::string_view path) {

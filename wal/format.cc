@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/numbers.h"
 #include "base/wire.h"
 
 namespace strata::wal {
@@ -160,22 +161,16 @@ Frame ParseFrame(std::string_view segment, uint64_t offset) {
 }
 
 std::string SegmentName::ToString() const {
-  char name[48];
-  std::snprintf(name, sizeof name, "%016llx-%016llx.wal",
-                static_cast<unsigned long long>(sequence),
-                static_cast<unsigned long long>(first_index.value()));
-  return name;
+  return Hex16(sequence) + "-" + Hex16(first_index.value()) + ".wal";
 }
 
 std::optional<SegmentName> SegmentName::Parse(std::string_view name) {
-  std::string sequence;
-  std::string index;
-  if (name.size() != 37 || !FromHex(name.substr(0, 16), &sequence) ||
-      !FromHex(name.substr(17, 16), &index)) {
-    return std::nullopt;
-  }
-  const SegmentName parsed{.sequence = LoadBig64(sequence.data()),
-                           .first_index = LogIndex(LoadBig64(index.data()))};
+  if (name.size() != 37) return std::nullopt;
+  const auto sequence = ParseHex16(name.substr(0, 16));
+  const auto index = ParseHex16(name.substr(17, 16));
+  if (!sequence || !index) return std::nullopt;
+  const SegmentName parsed{.sequence = *sequence,
+                           .first_index = LogIndex(*index)};
   if (parsed.ToString() != name) return std::nullopt;
   return parsed;
 }

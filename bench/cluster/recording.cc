@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstdio>
 #include <filesystem>
 #include <memory>
@@ -14,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/numbers.h"
 #include "base/random.h"
 #include "bench/cluster/endpoint_checks.h"
 #include "bench/cluster/messages.h"
@@ -71,10 +71,9 @@ std::string_view TakeWord(std::string_view* line) {
 }
 
 bool TakeNumber(std::string_view* line, uint64_t* number) {
-  const std::string_view word = TakeWord(line);
-  const char* const end = word.data() + word.size();
-  const auto [parsed, error] = std::from_chars(word.data(), end, *number);
-  return error == std::errc() && parsed == end;
+  const auto parsed = ParseInteger<uint64_t>(TakeWord(line));
+  *number = parsed.value_or(0);
+  return parsed.has_value();
 }
 
 bool ParseWrite(std::string_view line, RecordedWrite* write) {

@@ -1,11 +1,11 @@
 #include "bench/workloads/dataset.h"
 
 #include <algorithm>
-#include <charconv>
 #include <cmath>
 #include <cstring>
 #include <numeric>
 
+#include "base/numbers.h"
 #include "base/random.h"
 
 namespace strata::bench {
@@ -40,12 +40,6 @@ std::vector<uint32_t> SampleValueSizes(const WorkloadSpec& spec,
 std::string LayerSuffix(uint64_t layer) {
   const std::string digits = std::to_string(layer);
   return std::string{':', static_cast<char>('a' + digits.size() - 1)} + digits;
-}
-
-bool ParseWhole(std::string_view digits, uint32_t* number) {
-  const char* const end = digits.data() + digits.size();
-  const auto parsed = std::from_chars(digits.data(), end, *number);
-  return parsed.ec == std::errc() && parsed.ptr == end;
 }
 
 }  // namespace
@@ -100,19 +94,18 @@ void Dataset::MakeValue(uint32_t number, uint32_t version,
 }
 
 std::optional<uint32_t> Dataset::NumberOf(std::string_view key) const {
-  uint32_t place = 0, layer = 0;
-  if (key.size() < key_bytes_ ||
-      !ParseWhole(key.substr(0, key_bytes_), &place) || place >= layer_size_) {
-    return std::nullopt;
-  }
+  if (key.size() < key_bytes_) return std::nullopt;
+  const auto place = ParseInteger<uint32_t>(key.substr(0, key_bytes_));
+  if (!place || *place >= layer_size_) return std::nullopt;
   const std::string_view suffix = key.substr(key_bytes_);
   if (suffix.empty()) return place;
-  if (suffix.size() < 3 || !ParseWhole(suffix.substr(2), &layer) ||
-      layer == 0 || layer >= capacity_ / layer_size_ ||
+  if (suffix.size() < 3) return std::nullopt;
+  const uint32_t layer = ParseInteger<uint32_t>(suffix.substr(2)).value_or(0);
+  if (layer == 0 || layer >= capacity_ / layer_size_ ||
       suffix != LayerSuffix(layer)) {
     return std::nullopt;
   }
-  return static_cast<uint32_t>(layer * layer_size_ + place);
+  return static_cast<uint32_t>(layer * layer_size_ + *place);
 }
 
 std::optional<uint32_t> Dataset::VersionOf(uint32_t number,

@@ -1,11 +1,11 @@
 #include "client/discovery/discovery.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "base/strings.h"
 
 namespace strata::discovery {
@@ -92,11 +92,8 @@ class Joiner {
     if (rows.empty()) {
       return FailedPreconditionError("discovery: size key not found");
     }
-    const std::string& text = rows.front().value;
-    const auto [end, error] =
-        std::from_chars(text.data(), text.data() + text.size(), size_);
-    if (error != std::errc() || end != text.data() + text.size() ||
-        size_ == 0) {
+    size_ = ParseInteger<size_t>(rows.front().value).value_or(0);
+    if (size_ == 0) {
       return FailedPreconditionError("discovery: size key is bad");
     }
     return Status::Ok();

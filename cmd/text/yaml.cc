@@ -4,12 +4,12 @@
 #include <yaml-cpp/yaml.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <set>
 #include <sstream>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/text/encoding.h"
@@ -28,9 +28,7 @@ constexpr int kMaxDocuments = 8;
 // The code unit of an escape such as \ud83d at the start of `text`, or 0.
 uint32_t EscapedUnit(std::string_view text) {
   if (text.size() < 6 || !text.starts_with("\\u")) return 0;
-  uint32_t unit = 0;
-  const char* const end = text.data() + 6;
-  return std::from_chars(text.data() + 2, end, unit, 16).ptr == end ? unit : 0;
+  return ParseInteger<uint32_t>(text.substr(2, 4), /*base=*/16).value_or(0);
 }
 
 // JSON escapes a character above U+FFFF as two surrogates, which yaml-cpp

@@ -12,6 +12,7 @@
 
 #include "base/base64.h"
 #include "base/limits.h"
+#include "base/numbers.h"
 #include "base/strings.h"
 #include "member/console/answer.h"
 #include "member/console/key_level.h"
@@ -53,7 +54,7 @@ class Question {
   StatusOr<Revision> AtRevision() const {
     const std::string text = Text("revision");
     if (text.empty()) return Revision(0);
-    const auto value = rpc::ParseInteger<int64_t>(text);
+    const auto value = ParseInteger<int64_t>(text);
     if (value.has_value()) return Revision(*value);
     return InvalidArgumentError("revision is not a number");
   }

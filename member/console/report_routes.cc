@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "base/numbers.h"
 #include "member/console/answer.h"
 #include "rpc/http/text.h"
 #include "rpc/members/members_json.h"
@@ -45,7 +46,7 @@ StatusOr<uint64_t> QueryNumber(const rpc::HttpRequest& request,
                                uint64_t missing) {
   const std::vector<std::string> values = rpc::QueryValues(request.query, name);
   if (values.empty()) return missing;
-  const auto number = rpc::ParseInteger<uint64_t>(values[0], base);
+  const auto number = ParseInteger<uint64_t>(values[0], base);
   if (number.has_value()) return *number;
   return InvalidArgumentError(name + " is not a " +
                               (base == 16 ? "hexadecimal ID" : "number"));

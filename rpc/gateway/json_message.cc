@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/base64.h"
+#include "base/numbers.h"
 
 namespace strata::rpc {
 namespace {
@@ -82,15 +83,6 @@ std::optional<std::string> WholeNumber(std::string_view written) {
   return digits + std::string(static_cast<size_t>(exponent), '0');
 }
 
-template <typename Number>
-std::optional<Number> ToNumber(std::string_view text) {
-  Number number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return number;
-}
-
 // Reads a number, quoted or not, as encoding/json does. Quoted text is parsed
 // as JSON, where null is neither a number nor an error.
 template <typename Number>
@@ -112,7 +104,7 @@ StatusOr<Number> ReadGoNumber(const JsonValue& value, std::string_view type) {
   if (number->kind != Kind::kNumber) {
     return CannotUnmarshal(number->KindName(), type);
   }
-  if (const auto read = ToNumber<Number>(number->text)) return *read;
+  if (const auto read = ParseInteger<Number>(number->text)) return *read;
   return CannotUnmarshal("number " + number->text, type);
 }
 
@@ -129,7 +121,7 @@ std::optional<Number> ReadProtoNumber(const JsonValue& value) {
     return std::nullopt;
   }
   const std::optional<std::string> whole = WholeNumber(text);
-  return whole ? ToNumber<Number>(*whole) : std::nullopt;
+  return whole ? ParseInteger<Number>(*whole) : std::nullopt;
 }
 
 // "etcdserverpb.RangeRequest_SortOrder"
@@ -282,7 +274,7 @@ StatusOr<std::string> FieldWriter::ReadBytes(const JsonValue& value) const {
     if (element.kind != Kind::kNumber) {
       return CannotUnmarshal(element.KindName(), "uint8");
     }
-    const auto byte = ToNumber<uint8_t>(element.text);
+    const auto byte = ParseInteger<uint8_t>(element.text);
     if (!byte) return CannotUnmarshal("number " + element.text, "uint8");
     bytes.push_back(static_cast<char>(*byte));
   }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/text.h"
 #include "rpc/api/unary.h"
 #include "rpc/grpc/shared.h"

@@ -6,6 +6,8 @@
 #include <ctime>
 #include <utility>
 
+#include "base/numbers.h"
+
 namespace strata::rpc {
 namespace {
 

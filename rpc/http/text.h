@@ -1,7 +1,6 @@
 #ifndef STRATA_RPC_HTTP_TEXT_H_
 #define STRATA_RPC_HTTP_TEXT_H_
 
-#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -22,16 +21,6 @@ bool SplitTarget(std::string_view target, HttpRequest* request);
 // in their order; a name without '=' has the empty value.
 std::vector<std::string> QueryValues(std::string_view query,
                                      std::string_view name);
-
-// Parses all of `text`; nullopt if it is invalid or out of range.
-template <typename Integer>
-std::optional<Integer> ParseInteger(std::string_view text, int base = 10) {
-  Integer number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [parsed, error] = std::from_chars(text.data(), end, number, base);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return number;
-}
 
 // Formats nanoseconds since 1970 as "Sun, 06 Nov 1994 08:49:37 GMT".
 std::string HttpDate(int64_t wall_now);

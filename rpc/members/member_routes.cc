@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
 #include "rpc/api/admission.h"

@@ -1,7 +1,6 @@
 #include "rpc/net/endpoint.h"
 
-#include <charconv>
-
+#include "base/numbers.h"
 #include "base/strings.h"
 #include "rpc/net/address.h"
 
@@ -68,10 +67,8 @@ StatusOr<Endpoint> ParseEndpoint(std::string_view given, bool tls) {
                     .host = std::string(host),
                     .port = kDefaultPort};
   if (!port.empty()) {
-    const char* const end = port.data() + port.size();
-    const auto [parsed, error] =
-        std::from_chars(port.data(), end, endpoint.port);
-    if (error != std::errc() || parsed != end || endpoint.port == 0) {
+    endpoint.port = ParseInteger<uint16_t>(port).value_or(0);
+    if (endpoint.port == 0) {
       return Wrong(text, "the port must be a number from 1 to 65535");
     }
   }

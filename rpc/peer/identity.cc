@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "base/strings.h"
 #include "rpc/http/text.h"
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "rpc/http/text.h"
 #include "rpc/peer/codec.h"
 #include "rpc/peer/snapshot_receiver.h"

@@ -2,9 +2,10 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <utility>
+
+#include "base/numbers.h"
 
 namespace strata::server {
 namespace {
@@ -21,13 +22,9 @@ struct Parts {
 std::optional<Parts> Split(std::string_view token) {
   const size_t dot = token.find('.');
   if (dot == std::string_view::npos || dot == 0) return std::nullopt;
-  Parts parts{.secret = token.substr(0, dot)};
-  const std::string_view number = token.substr(dot + 1);
-  const char* const end = number.data() + number.size();
-  const auto [parsed, error] =
-      std::from_chars(number.data(), end, parts.number);
-  if (error != std::errc() || parsed != end) return std::nullopt;
-  return parts;
+  const auto number = ParseInteger<uint64_t>(token.substr(dot + 1));
+  if (!number) return std::nullopt;
+  return Parts{.secret = token.substr(0, dot), .number = *number};
 }
 
 std::string_view WithoutDate(std::string_view secret) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "engine/meta.h"
 #include "server/state/cluster.h"
 
@@ -12,14 +13,10 @@ namespace strata::server {
 namespace {
 
 StatusOr<MemberId> ParseId(const std::string& hex) {
-  const std::string padded =
-      std::string(16 - std::min<size_t>(16, hex.size()), '0') + hex;
-  std::string bytes;
-  if (padded.size() != 16 || !FromHex(padded, &bytes)) {
-    return DataLossError("the members table has an invalid key " +
-                         Printable(hex));
-  }
-  return MemberId(LoadBig64(bytes.data()));
+  if (hex.empty()) return MemberId();
+  if (const auto id = ParseHex16(hex)) return MemberId(*id);
+  return DataLossError("the members table has an invalid key " +
+                       Printable(hex));
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 
 namespace strata::server {
 namespace {
@@ -12,12 +13,6 @@ namespace {
 constexpr uint64_t kUnsyncedBytes = 4 << 20;
 constexpr std::string_view kSuffix = ".snap.db";
 constexpr std::string_view kUnfinished = ".snap.db.part";
-
-std::string Hex16(uint64_t number) {
-  std::string bytes;
-  AppendBig64(&bytes, number);
-  return ToHex(bytes);
-}
 
 class DatabaseFile final : public IncomingSnapshot {
  public:

@@ -3,7 +3,6 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
-#include <charconv>
 #include <iterator>
 #include <optional>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/numbers.h"
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "server/auth/auth_store.h"
@@ -278,11 +278,9 @@ StatusOr<V2Put> ParseV2Put(const etcdserverpb::Request& request) {
       path.ends_with(kAttributesSuffix)) {
     path.remove_prefix(kMembersPath.size());
     path.remove_suffix(std::min(path.size(), kAttributesSuffix.size()));
-    uint64_t id = 0;
-    auto [end, error] =
-        std::from_chars(path.data(), path.data() + path.size(), id, 16);
-    if (error == std::errc() && end == path.data() + path.size()) {
-      return V2Put{V2Put::Kind::kMemberAttributes, MemberId(id), request.val()};
+    if (const auto id = ParseInteger<uint64_t>(path, /*base=*/16)) {
+      return V2Put{V2Put::Kind::kMemberAttributes, MemberId(*id),
+                   request.val()};
     }
   }
   if (!MakesV2Key(request)) {

@@ -1,9 +1,9 @@
 #include "cmd/ctl/keys/txn_text.h"
 
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/text.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
@@ -25,11 +25,10 @@ void SkipBlanks(std::string_view* text) {
 bool TakeNumber(std::string_view* text, size_t digits, int base,
                 uint32_t* number) {
   if (text->size() < digits) return false;
-  const char* const end = text->data() + digits;
-  const auto [parsed, error] =
-      std::from_chars(text->data(), end, *number, base);
+  const auto parsed = ParseInteger<uint32_t>(text->substr(0, digits), base);
   text->remove_prefix(digits);
-  return error == std::errc() && parsed == end;
+  *number = parsed.value_or(0);
+  return parsed.has_value();
 }
 
 // Consumes the escape after a backslash. Returns false if Go does not know it.

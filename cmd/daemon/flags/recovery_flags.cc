@@ -1,9 +1,9 @@
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <system_error>
 
+#include "base/numbers.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/text/point_in_time.h"
 
@@ -24,11 +24,8 @@ StatusOr<member::ArchiveBootstrap> ParseArchiveBootstrap(
 // 0, as from a failed script, must not mean "the latest".
 StatusOr<OptionalNumber> ParseRestorePoint(const std::string& word) {
   if (word.empty()) return OptionalNumber();
-  int64_t number = 0;
-  const char* const end = word.data() + word.size();
-  const auto [parsed, error] = std::from_chars(word.data(), end, number);
-  if (error == std::errc() && parsed == end && number > 0)
-    return OptionalNumber(number);
+  const int64_t number = ParseInteger<int64_t>(word).value_or(0);
+  if (number > 0) return OptionalNumber(number);
   return InvalidArgumentError("expected a number of at least 1");
 }
 
