@@ -141,4 +141,35 @@ std::string QuotedShort(std::string_view bytes, size_t limit) {
   return '"' + Printable(bytes, limit) + '"';
 }
 
+std::string PercentEncoded(std::string_view bytes, bool (*is_plain)(char)) {
+  constexpr std::string_view kHex = "0123456789ABCDEF";
+  std::string encoded;
+  encoded.reserve(bytes.size());
+  for (const char byte : bytes) {
+    if (is_plain(byte)) {
+      encoded += byte;
+    } else {
+      const auto bits = static_cast<uint8_t>(byte);
+      encoded += {'%', kHex[bits >> 4], kHex[bits & 15]};
+    }
+  }
+  return encoded;
+}
+
+std::string PercentDecoded(std::string_view text) {
+  std::string bytes;
+  bytes.reserve(text.size());
+  for (size_t i = 0; i < text.size(); ++i) {
+    std::string escaped;
+    if (text[i] == '%' && i + 2 < text.size() &&
+        FromHex(text.substr(i + 1, 2), &escaped)) {
+      bytes += escaped;
+      i += 2;
+    } else {
+      bytes += text[i];
+    }
+  }
+  return bytes;
+}
+
 }  // namespace strata

@@ -19,6 +19,11 @@ std::string QuotedShort(std::string_view bytes, size_t limit = 64);
 // Every byte as "\x66".
 std::string HexEscaped(std::string_view bytes);
 
+// Writes each byte that is not plain as "%2F".
+std::string PercentEncoded(std::string_view bytes, bool (*is_plain)(char));
+// Decodes "%2F" to "/". Leaves invalid escapes unchanged.
+std::string PercentDecoded(std::string_view text);
+
 // Replaces each byte that is not part of a UTF-8 character with U+FFFD.
 std::string ToUtf8(std::string_view text);
 // The number of columns that `text` takes in a terminal.

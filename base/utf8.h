@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 namespace strata {
@@ -32,6 +33,16 @@ inline bool IsUtf8(std::string_view text) {
     text.remove_prefix(size);
   }
   return true;
+}
+
+// REQUIRES: `code` is a Unicode scalar value.
+inline void AppendUtf8(uint32_t code, std::string* text) {
+  const int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+  constexpr uint32_t kLeadBits[] = {0, 0xc0, 0xe0, 0xf0};
+  *text += static_cast<char>(kLeadBits[more] | code >> (6 * more));
+  for (int i = more - 1; i >= 0; --i) {
+    *text += static_cast<char>(0x80 | (code >> (6 * i) & 0x3f));
+  }
 }
 
 }  // namespace strata

@@ -9,26 +9,10 @@
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace strata::client {
 namespace {
-
-// Decodes the %XX escapes of a grpc-message header.
-std::string PercentDecoded(std::string_view text) {
-  std::string bytes;
-  bytes.reserve(text.size());
-  for (size_t i = 0; i < text.size(); ++i) {
-    std::string escaped;
-    if (text[i] == '%' && i + 2 < text.size() &&
-        FromHex(text.substr(i + 1, 2), &escaped)) {
-      bytes += escaped;
-      i += 2;
-    } else {
-      bytes += text[i];
-    }
-  }
-  return bytes;
-}
 
 // gRPC's mapping of the HTTP status of a non-gRPC response.
 Code CodeOfHttp(int status) {

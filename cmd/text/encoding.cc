@@ -1,5 +1,7 @@
 #include "cmd/text/encoding.h"
 
+#include "base/utf8.h"
+
 namespace strata::text {
 namespace {
 
@@ -61,27 +63,6 @@ std::string DecodeText(std::string_view bytes) {
     text.erase(0, kUtf8ByteOrderMark.size());
   }
   return text;
-}
-
-void AppendUtf8(uint32_t code, std::string* out) {
-  const auto rest = [&](int shift) {
-    *out += static_cast<char>(0x80 | (code >> shift & 0x3f));
-  };
-  if (code < 0x80) {
-    *out += static_cast<char>(code);
-  } else if (code < 0x800) {
-    *out += static_cast<char>(0xc0 | code >> 6);
-    rest(0);
-  } else if (code < 0x10000) {
-    *out += static_cast<char>(0xe0 | code >> 12);
-    rest(6);
-    rest(0);
-  } else {
-    *out += static_cast<char>(0xf0 | code >> 18);
-    rest(12);
-    rest(6);
-    rest(0);
-  }
 }
 
 std::string_view HiddenMistake(std::string_view line) {

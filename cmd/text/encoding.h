@@ -1,7 +1,6 @@
 #ifndef STRATA_CMD_TEXT_ENCODING_H_
 #define STRATA_CMD_TEXT_ENCODING_H_
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -17,9 +16,6 @@ bool IsWideText(std::string_view bytes);
 // Converts UTF-16 and UTF-32 to UTF-8, and drops a byte order mark. Invalid
 // code units become U+FFFD. Any other text is returned as it is.
 std::string DecodeText(std::string_view bytes);
-
-// REQUIRES: `code` is a Unicode scalar value.
-void AppendUtf8(uint32_t code, std::string* out);
 
 // Names a hard-to-see mistake in a line that could not be parsed, as the rest
 // of a sentence: "has a no-break space ...". Empty if there is none.

@@ -12,6 +12,7 @@
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 

@@ -22,25 +22,6 @@ Status CutShort() { return InvalidArgumentError("unexpected EOF"); }
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
 
-void AppendUtf8(uint32_t code, std::string* out) {
-  const auto add = [out](uint32_t byte) {
-    out->push_back(static_cast<char>(byte));
-  };
-  if (code < 0x80) return add(code);
-  if (code < 0x800) {
-    add(0xc0 | code >> 6);
-  } else {
-    if (code < 0x10000) {
-      add(0xe0 | code >> 12);
-    } else {
-      add(0xf0 | code >> 18);
-      add(0x80 | (code >> 12 & 0x3f));
-    }
-    add(0x80 | (code >> 6 & 0x3f));
-  }
-  add(0x80 | (code & 0x3f));
-}
-
 // A byte as Go quotes a character: '\n', '\x01', and those after ASCII as if
 // they were Latin-1.
 std::string QuotedByte(char c) {

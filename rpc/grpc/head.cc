@@ -197,18 +197,9 @@ std::optional<Duration> ParseTimeout(std::string_view text) {
 }
 
 std::string PercentEncoded(std::string_view message) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
-  std::string encoded;
-  encoded.reserve(message.size());
-  for (const char byte : message) {
-    if (byte >= ' ' && byte <= '~' && byte != '%') {
-      encoded += byte;
-    } else {
-      const auto bits = static_cast<uint8_t>(byte);
-      encoded += {'%', kHex[bits >> 4], kHex[bits & 15]};
-    }
-  }
-  return encoded;
+  return strata::PercentEncoded(message, [](char byte) {
+    return byte >= ' ' && byte <= '~' && byte != '%';
+  });
 }
 
 }  // namespace strata::rpc

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/numbers.h"
+#include "base/text.h"
 
 namespace strata::rpc {
 namespace {
@@ -19,16 +20,9 @@ std::optional<uint8_t> EscapedByte(std::string_view text) {
 
 // Decodes "%41+b" to "A b". Leaves invalid escapes unchanged.
 std::string Decode(std::string_view text) {
-  std::string decoded;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if (const auto byte = EscapedByte(text.substr(i))) {
-      decoded.push_back(static_cast<char>(*byte));
-      i += 2;
-    } else {
-      decoded.push_back(text[i] == '+' ? ' ' : text[i]);
-    }
-  }
-  return decoded;
+  std::string spaced(text);
+  std::ranges::replace(spaced, '+', ' ');
+  return PercentDecoded(spaced);
 }
 
 // "%2F" -> '/'; false for an invalid escape.
@@ -48,18 +42,11 @@ bool Unescape(std::string_view text, std::string* out) {
 
 // Escapes a path for use in a header or an HTML page.
 std::string Escape(std::string_view path) {
-  constexpr std::string_view kHex = "0123456789ABCDEF";
-  constexpr std::string_view kPlain = "-_.~$&+,/:;=@";
-  std::string escaped;
-  for (const char byte : path) {
-    const auto bits = static_cast<uint8_t>(byte);
-    if (std::isalnum(bits) != 0 || kPlain.find(byte) != kPlain.npos) {
-      escaped += byte;
-    } else {
-      escaped += {'%', kHex[bits >> 4], kHex[bits & 15]};
-    }
-  }
-  return escaped;
+  return PercentEncoded(path, [](char byte) {
+    constexpr std::string_view kPlain = "-_.~$&+,/:;=@";
+    return std::isalnum(static_cast<uint8_t>(byte)) != 0 ||
+           kPlain.find(byte) != kPlain.npos;
+  });
 }
 
 }  // namespace

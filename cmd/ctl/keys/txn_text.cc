@@ -5,10 +5,10 @@
 
 #include "base/numbers.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
 #include "cmd/line/numbers.h"
-#include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 
 namespace strata::ctl {
@@ -54,7 +54,7 @@ bool TakeEscape(std::string_view* text, std::string* out) {
     if (!ok || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) {
       return false;
     }
-    text::AppendUtf8(code, out);
+    AppendUtf8(code, out);
     return true;
   }
   const size_t known = kLetters.find(letter);
