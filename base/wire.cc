@@ -19,6 +19,12 @@ void AppendInt(std::string* out, uint32_t field, int64_t value) {
   AppendUint(out, field, static_cast<uint64_t>(value));
 }
 
+void AppendLength(std::string* out, uint32_t field, uint64_t bytes) {
+  CHECK(field > 0 && field <= kMaxFieldNumber) << field;
+  char head[kMaxHeadBytes];
+  out->append(head, StoreLength(head, field, bytes) - head);
+}
+
 void AppendBytes(std::string* out, uint32_t field, std::string_view value) {
   CHECK(field > 0 && field <= kMaxFieldNumber) << field;
   char head[kMaxHeadBytes];

@@ -14,8 +14,8 @@ namespace strata::wire {
 // protobuf library for them. https://protobuf.dev/programming-guides/encoding
 //
 // gogo-proto, which etcd uses, writes proto2 fields that are `nullable=false`
-// even when they are zero; so the writers below always write, and callers leave
-// a proto3 zero field out themselves.
+// even when they are zero. So the writers below always write, except those
+// named NonZero and NonEmpty, which omit a default value as proto3 does.
 
 enum class Type : uint8_t {
   kVarint = 0,
@@ -31,6 +31,15 @@ void AppendUint(std::string* out, uint32_t field, uint64_t value);
 // A negative int64 or int32 takes ten bytes, as in protobuf.
 void AppendInt(std::string* out, uint32_t field, int64_t value);
 void AppendBytes(std::string* out, uint32_t field, std::string_view value);
+// Begins a field of `bytes`, which the caller appends next.
+void AppendLength(std::string* out, uint32_t field, uint64_t bytes);
+inline void AppendNonZero(std::string* out, uint32_t field, int64_t value) {
+  if (value != 0) AppendInt(out, field, value);
+}
+inline void AppendNonEmpty(std::string* out, uint32_t field,
+                           std::string_view value) {
+  if (!value.empty()) AppendBytes(out, field, value);
+}
 
 // The same for a caller that has made space. Each returns the end of what it
 // stored. A tag with a number or a length takes at most kMaxHeadBytes.
@@ -52,6 +61,21 @@ inline char* StoreLength(char* out, uint32_t field, uint64_t bytes) {
 inline char* StoreBytes(char* out, uint32_t field, std::string_view value) {
   out = StoreLength(out, field, value.size());
   return out + value.copy(out, value.size());
+}
+inline char* StoreNonZero(char* out, uint32_t field, uint64_t value) {
+  return value == 0 ? out : StoreUint(out, field, value);
+}
+inline char* StoreNonEmpty(char* out, uint32_t field, std::string_view value) {
+  return value.empty() ? out : StoreBytes(out, field, value);
+}
+
+// The encoded sizes of fields below 16, whose tag takes one byte.
+constexpr size_t BytesSize(size_t size) { return 1 + VarintSize(size) + size; }
+constexpr size_t NonZeroSize(uint64_t value) {
+  return value == 0 ? 0 : 1 + VarintSize(value);
+}
+constexpr size_t NonEmptySize(std::string_view value) {
+  return value.empty() ? 0 : BytesSize(value.size());
 }
 
 struct Field {

@@ -16,33 +16,6 @@ enum Field : uint32_t {
   kLease = 6,
 };
 
-size_t BytesFieldSize(std::string_view bytes) {
-  return bytes.empty() ? 0 : 1 + VarintSize(bytes.size()) + bytes.size();
-}
-
-size_t NumberFieldSize(int64_t number) {
-  return number == 0 ? 0 : 1 + VarintSize(static_cast<uint64_t>(number));
-}
-
-char* WriteTag(char* out, Field field, wire::Type type) {
-  *out = static_cast<char>(field << 3 | static_cast<uint32_t>(type));
-  return out + 1;
-}
-
-char* WriteBytes(char* out, Field field, std::string_view bytes) {
-  if (bytes.empty()) return out;
-  out =
-      wire::StoreVarint(WriteTag(out, field, wire::Type::kBytes), bytes.size());
-  std::memcpy(out, bytes.data(), bytes.size());
-  return out + bytes.size();
-}
-
-char* WriteNumber(char* out, Field field, int64_t number) {
-  if (number == 0) return out;
-  return wire::StoreVarint(WriteTag(out, field, wire::Type::kVarint),
-                           static_cast<uint64_t>(number));
-}
-
 bool StoreField(const wire::Field& field, KeyValue* kv) {
   const bool bytes = field.type == wire::Type::kBytes;
   const auto number = static_cast<int64_t>(field.varint);
@@ -89,19 +62,20 @@ bool ParseRevisionKey(std::string_view bytes, ChangeId* id, bool* tombstone) {
 }
 
 size_t KeyValueSize(const KeyValue& kv) {
-  return BytesFieldSize(kv.key) + NumberFieldSize(kv.create_revision.value()) +
-         NumberFieldSize(kv.mod_revision.value()) +
-         NumberFieldSize(kv.version) + BytesFieldSize(kv.value) +
-         NumberFieldSize(kv.lease.value());
+  return wire::NonEmptySize(kv.key) +
+         wire::NonZeroSize(kv.create_revision.value()) +
+         wire::NonZeroSize(kv.mod_revision.value()) +
+         wire::NonZeroSize(kv.version) + wire::NonEmptySize(kv.value) +
+         wire::NonZeroSize(kv.lease.value());
 }
 
 void EncodeKeyValue(const KeyValue& kv, char* out) {
-  out = WriteBytes(out, kKey, kv.key);
-  out = WriteNumber(out, kCreateRevision, kv.create_revision.value());
-  out = WriteNumber(out, kModRevision, kv.mod_revision.value());
-  out = WriteNumber(out, kVersion, kv.version);
-  out = WriteBytes(out, kValue, kv.value);
-  WriteNumber(out, kLease, kv.lease.value());
+  out = wire::StoreNonEmpty(out, kKey, kv.key);
+  out = wire::StoreNonZero(out, kCreateRevision, kv.create_revision.value());
+  out = wire::StoreNonZero(out, kModRevision, kv.mod_revision.value());
+  out = wire::StoreNonZero(out, kVersion, kv.version);
+  out = wire::StoreNonEmpty(out, kValue, kv.value);
+  wire::StoreNonZero(out, kLease, kv.lease.value());
 }
 
 std::string EncodeKeyValue(const KeyValue& kv) {
@@ -144,7 +118,7 @@ bool SplitAtValue(std::string_view bytes, std::string_view* before,
     if (field.type != wire::Type::kBytes) return false;
     const size_t end = static_cast<size_t>(field.bytes.data() - bytes.data()) +
                        field.bytes.size();
-    *before = bytes.substr(0, end - BytesFieldSize(field.bytes));
+    *before = bytes.substr(0, end - wire::NonEmptySize(field.bytes));
     *after = bytes.substr(end);
     return true;
   }

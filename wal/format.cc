@@ -31,8 +31,7 @@ void AppendFrame(std::string* out, RecordType type, uint32_t crc,
                  std::string_view data) {
   const auto number = static_cast<uint64_t>(type);
   const uint64_t body_bytes =
-      2 + VarintSize(number) + VarintSize(crc) +
-      (data.empty() ? 0 : 1 + VarintSize(data.size()) + data.size());
+      2 + VarintSize(number) + VarintSize(crc) + wire::NonEmptySize(data);
   const size_t start = out->size();
   out->append(kLengthBytes + body_bytes + PadBytes(body_bytes), '\0');
   char* at = out->data() + start;

@@ -42,23 +42,15 @@ void ForEachPiece(const GeneratedPut& put, Each each) {
   }
 }
 
-size_t FieldBytes(size_t content) { return 1 + VarintSize(content) + content; }
-
 size_t PutBytes(const GeneratedPut& put) {
-  return FieldBytes(put.key.size()) + FieldBytes(put.value_bytes) +
-         (put.lease == 0 ? 0
-                         : 1 + VarintSize(static_cast<uint64_t>(put.lease)));
-}
-
-void AppendFieldHead(uint32_t field, size_t content, std::string* out) {
-  wire::AppendTag(out, field, wire::Type::kBytes);
-  AppendVarint64(out, content);
+  return wire::BytesSize(put.key.size()) + wire::BytesSize(put.value_bytes) +
+         wire::NonZeroSize(put.lease);
 }
 
 void AppendPut(const GeneratedPut& put, std::string* out) {
   out->reserve(out->size() + PutBytes(put));
   wire::AppendBytes(out, 1, put.key);
-  AppendFieldHead(2, put.value_bytes, out);
+  wire::AppendLength(out, 2, put.value_bytes);
   if (put.value_bytes >= kStampBytes) AppendLittle64(out, put.stamp);
   ForEachPiece(put, [out](std::string_view piece) { out->append(piece); });
   if (put.lease != 0) wire::AppendInt(out, 3, put.lease);
@@ -67,8 +59,8 @@ void AppendPut(const GeneratedPut& put, std::string* out) {
 // Appends a RequestOp whose `operation` has only a key.
 void AppendKeyOperation(uint32_t branch, uint32_t operation,
                         std::string_view key, std::string* txn) {
-  AppendFieldHead(branch, FieldBytes(FieldBytes(key.size())), txn);
-  AppendFieldHead(operation, FieldBytes(key.size()), txn);
+  wire::AppendLength(txn, branch, wire::BytesSize(wire::BytesSize(key.size())));
+  wire::AppendLength(txn, operation, wire::BytesSize(key.size()));
   wire::AppendBytes(txn, 1, key);
 }
 
@@ -86,8 +78,8 @@ std::string EncodePut(const GeneratedPut& put) {
 
 void AppendTxnPut(const GeneratedPut& put, std::string* txn) {
   const size_t bytes = PutBytes(put);
-  AppendFieldHead(kTxnSuccess, FieldBytes(bytes), txn);
-  AppendFieldHead(kOpPut, bytes, txn);
+  wire::AppendLength(txn, kTxnSuccess, wire::BytesSize(bytes));
+  wire::AppendLength(txn, kOpPut, bytes);
   AppendPut(put, txn);
 }
 

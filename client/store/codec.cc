@@ -12,16 +12,6 @@ namespace {
 
 using Pin = std::shared_ptr<const void>;
 
-void AddBytes(std::string* out, uint32_t field, std::string_view value) {
-  if (!value.empty()) wire::AppendBytes(out, field, value);
-}
-void AddInt(std::string* out, uint32_t field, int64_t value) {
-  if (value != 0) wire::AppendInt(out, field, value);
-}
-void AddBool(std::string* out, uint32_t field, bool value) {
-  if (value) wire::AppendUint(out, field, 1);
-}
-
 // etcd's numbers: KEY, VERSION, CREATE, MOD, VALUE and NONE, ASCEND, DESCEND.
 static_assert(static_cast<int>(SortTarget::kValue) == 4);
 static_assert(static_cast<int>(SortOrder::kDescend) == 2);
@@ -31,9 +21,9 @@ static_assert(static_cast<int>(CompareTarget::kLease) == 4);
 
 std::string EncodeCompare(const Compare& compare) {
   std::string out;
-  AddInt(&out, 1, static_cast<int>(compare.result));
-  AddInt(&out, 2, static_cast<int>(compare.target));
-  AddBytes(&out, 3, compare.range.key);
+  wire::AppendNonZero(&out, 1, static_cast<int>(compare.result));
+  wire::AppendNonZero(&out, 2, static_cast<int>(compare.target));
+  wire::AppendNonEmpty(&out, 3, compare.range.key);
   // A oneof field is encoded even if it is zero.
   switch (compare.target) {
     case CompareTarget::kVersion:
@@ -52,7 +42,7 @@ std::string EncodeCompare(const Compare& compare) {
       wire::AppendInt(&out, 8, compare.number);
       break;
   }
-  AddBytes(&out, 64, compare.range.end);
+  wire::AppendNonEmpty(&out, 64, compare.range.end);
   return out;
 }
 
@@ -191,39 +181,39 @@ StatusOr<Result> Decode(std::string answer) {
 
 std::string Encode(const RangeRequest& request, bool serializable) {
   std::string out;
-  AddBytes(&out, 1, request.range.key);
-  AddBytes(&out, 2, request.range.end);
-  AddInt(&out, 3, request.limit);
-  AddInt(&out, 4, request.revision.value());
-  AddInt(&out, 5, static_cast<int>(request.sort_order));
-  AddInt(&out, 6, static_cast<int>(request.sort_target));
-  AddBool(&out, 7, serializable);
-  AddBool(&out, 8, request.keys_only);
-  AddBool(&out, 9, request.count_only);
-  AddInt(&out, 10, request.min_mod_revision.value());
-  AddInt(&out, 11, request.max_mod_revision.value());
-  AddInt(&out, 12, request.min_create_revision.value());
-  AddInt(&out, 13, request.max_create_revision.value());
+  wire::AppendNonEmpty(&out, 1, request.range.key);
+  wire::AppendNonEmpty(&out, 2, request.range.end);
+  wire::AppendNonZero(&out, 3, request.limit);
+  wire::AppendNonZero(&out, 4, request.revision.value());
+  wire::AppendNonZero(&out, 5, static_cast<int>(request.sort_order));
+  wire::AppendNonZero(&out, 6, static_cast<int>(request.sort_target));
+  wire::AppendNonZero(&out, 7, serializable);
+  wire::AppendNonZero(&out, 8, request.keys_only);
+  wire::AppendNonZero(&out, 9, request.count_only);
+  wire::AppendNonZero(&out, 10, request.min_mod_revision.value());
+  wire::AppendNonZero(&out, 11, request.max_mod_revision.value());
+  wire::AppendNonZero(&out, 12, request.min_create_revision.value());
+  wire::AppendNonZero(&out, 13, request.max_create_revision.value());
   return out;
 }
 
 std::string Encode(const PutRequest& request) {
   std::string out;
   out.reserve(request.key.size() + request.value.size() + 32);
-  AddBytes(&out, 1, request.key);
-  AddBytes(&out, 2, request.value);
-  AddInt(&out, 3, request.lease.value());
-  AddBool(&out, 4, request.prev_kv);
-  AddBool(&out, 5, request.ignore_value);
-  AddBool(&out, 6, request.ignore_lease);
+  wire::AppendNonEmpty(&out, 1, request.key);
+  wire::AppendNonEmpty(&out, 2, request.value);
+  wire::AppendNonZero(&out, 3, request.lease.value());
+  wire::AppendNonZero(&out, 4, request.prev_kv);
+  wire::AppendNonZero(&out, 5, request.ignore_value);
+  wire::AppendNonZero(&out, 6, request.ignore_lease);
   return out;
 }
 
 std::string Encode(const DeleteRangeRequest& request) {
   std::string out;
-  AddBytes(&out, 1, request.range.key);
-  AddBytes(&out, 2, request.range.end);
-  AddBool(&out, 3, request.prev_kv);
+  wire::AppendNonEmpty(&out, 1, request.range.key);
+  wire::AppendNonEmpty(&out, 2, request.range.end);
+  wire::AppendNonZero(&out, 3, request.prev_kv);
   return out;
 }
 

@@ -9,10 +9,6 @@ namespace {
 
 enum LeaseField : uint32_t { kId = 1, kTtl = 2, kRemainingTtl = 3 };
 
-void AppendNonZero(std::string* out, uint32_t field, int64_t value) {
-  if (value != 0) wire::AppendInt(out, field, value);
-}
-
 }  // namespace
 
 std::string LeaseRecordKey(LeaseId id) {
@@ -23,9 +19,9 @@ std::string LeaseRecordKey(LeaseId id) {
 
 std::string EncodeLeaseRecord(const LeaseRecord& record) {
   std::string bytes;
-  AppendNonZero(&bytes, kId, record.id.value());
-  AppendNonZero(&bytes, kTtl, record.ttl_seconds);
-  AppendNonZero(&bytes, kRemainingTtl, record.remaining_seconds);
+  wire::AppendNonZero(&bytes, kId, record.id.value());
+  wire::AppendNonZero(&bytes, kTtl, record.ttl_seconds);
+  wire::AppendNonZero(&bytes, kRemainingTtl, record.remaining_seconds);
   return bytes;
 }
 

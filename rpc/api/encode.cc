@@ -12,19 +12,13 @@ namespace {
 
 // Every field of these messages is below 16, so that a tag is one byte.
 
-// The size of a varint field, which is omitted if it is zero.
-size_t IntSize(uint64_t value) {
-  return value == 0 ? 0 : 1 + VarintSize(value);
-}
-size_t BytesSize(size_t size) { return 1 + VarintSize(size) + size; }
-
 // Writes into memory that the sizes below have measured.
 class Writer {
  public:
   explicit Writer(char* out) : out_(out) {}
 
   void Int(uint32_t field, uint64_t value) {
-    if (value != 0) out_ = wire::StoreUint(out_, field, value);
+    out_ = wire::StoreNonZero(out_, field, value);
   }
   // The start of a message of `size` bytes, which the caller writes next.
   void Message(uint32_t field, size_t size) {
@@ -45,10 +39,10 @@ ResponseHeader InnerHeader(Revision revision) {
 }
 
 size_t SizeOf(const ResponseHeader& header) {
-  return IntSize(header.cluster_id.value()) +
-         IntSize(header.member_id.value()) +
-         IntSize(static_cast<uint64_t>(header.revision.value())) +
-         IntSize(header.term.value());
+  return wire::NonZeroSize(header.cluster_id.value()) +
+         wire::NonZeroSize(header.member_id.value()) +
+         wire::NonZeroSize(static_cast<uint64_t>(header.revision.value())) +
+         wire::NonZeroSize(header.term.value());
 }
 
 void Write(const ResponseHeader& header, Writer* out) {
@@ -65,7 +59,7 @@ void Write(const ResponseHeader& header, Writer* out) {
 
 size_t KeyValuesSize(const RangeResult& result) {
   size_t size = 0;
-  for (std::string_view kv : result.kvs) size += BytesSize(kv.size());
+  for (std::string_view kv : result.kvs) size += wire::BytesSize(kv.size());
   return size;
 }
 
@@ -76,8 +70,9 @@ void WriteKeyValues(const RangeResult& result, Writer* out) {
 }
 
 size_t SizeOf(const ResponseHeader& header, const RangeResult& result) {
-  return BytesSize(SizeOf(header)) + KeyValuesSize(result) +
-         IntSize(result.more) + IntSize(static_cast<uint64_t>(result.count));
+  return wire::BytesSize(SizeOf(header)) + KeyValuesSize(result) +
+         wire::NonZeroSize(result.more) +
+         wire::NonZeroSize(static_cast<uint64_t>(result.count));
 }
 
 void Write(const ResponseHeader& header, const RangeResult& result,
@@ -90,7 +85,7 @@ void Write(const ResponseHeader& header, const RangeResult& result,
 }
 
 size_t SizeOf(const ResponseHeader& header, const PutResult& result) {
-  return BytesSize(SizeOf(header)) + KeyValuesSize(result.prev);
+  return wire::BytesSize(SizeOf(header)) + KeyValuesSize(result.prev);
 }
 
 void Write(const ResponseHeader& header, const PutResult& result, Writer* out) {
@@ -102,8 +97,8 @@ void Write(const ResponseHeader& header, const PutResult& result, Writer* out) {
 }
 
 size_t SizeOf(const ResponseHeader& header, const DeleteRangeResult& result) {
-  return BytesSize(SizeOf(header)) +
-         IntSize(static_cast<uint64_t>(result.deleted)) +
+  return wire::BytesSize(SizeOf(header)) +
+         wire::NonZeroSize(static_cast<uint64_t>(result.deleted)) +
          KeyValuesSize(result.prev);
 }
 
@@ -143,13 +138,15 @@ auto VisitOp(const OpResult& op, Visit visit) {
 
 size_t SizeOf(const OpResult& op) {
   return VisitOp(op, [](int, const ResponseHeader& header, const auto& result) {
-    return BytesSize(SizeOf(header, result));
+    return wire::BytesSize(SizeOf(header, result));
   });
 }
 
 size_t SizeOf(const ResponseHeader& header, const TxnResult& result) {
-  size_t size = BytesSize(SizeOf(header)) + IntSize(result.succeeded);
-  for (const OpResult& op : result.responses) size += BytesSize(SizeOf(op));
+  size_t size =
+      wire::BytesSize(SizeOf(header)) + wire::NonZeroSize(result.succeeded);
+  for (const OpResult& op : result.responses)
+    size += wire::BytesSize(SizeOf(op));
   return size;
 }
 
@@ -189,7 +186,7 @@ std::string EncodeRangePiece(const RangeResult& piece,
   using Proto = etcdserverpb::RangeStreamResponse;
   const size_t size =
       header == nullptr ? KeyValuesSize(piece) : SizeOf(*header, piece);
-  std::string message(BytesSize(size), '\0');
+  std::string message(wire::BytesSize(size), '\0');
   Writer out(message.data());
   out.Message(Proto::kRangeResponseFieldNumber, size);
   if (header == nullptr) {
@@ -216,7 +213,7 @@ std::string EncodeTxnResponse(ResponseHeader header, const TxnResult& result) {
 
 void AppendHeader(const ResponseHeader& header, std::string* message) {
   const size_t begin = message->size();
-  message->resize(begin + BytesSize(SizeOf(header)));
+  message->resize(begin + wire::BytesSize(SizeOf(header)));
   Writer out(message->data() + begin);
   Write(header, &out);
   CHECK(out.end() == message->data() + message->size());

@@ -27,31 +27,26 @@ constexpr size_t kSmallBytes = 4096;
 constexpr size_t kLargeBytes = 2 * limits::kWatchResponseBytes;
 constexpr size_t kFragmentMarkBytes = 2;
 
-// The size of a bytes field with a one-byte tag.
-size_t BytesFieldSize(size_t size) { return 1 + VarintSize(size) + size; }
-
 size_t EventSize(const engine::WatchEvent& event, bool prev_kv) {
   size_t size = event.encoded().size();
   if (prev_kv && !event.prev_kv().empty()) {
-    size += BytesFieldSize(event.prev_kv().size());
+    size += wire::BytesSize(event.prev_kv().size());
   }
   return size;
 }
 
-void AppendField(int field, int64_t value, std::string* out) {
-  if (value != 0) wire::AppendInt(out, static_cast<uint32_t>(field), value);
-}
-
 void AppendId(WatchId id, std::string* out) {
-  AppendField(Proto::kWatchIdFieldNumber, id.value(), out);
+  wire::AppendNonZero(out, Proto::kWatchIdFieldNumber, id.value());
 }
 
 // Appends whether the watcher was created or cancelled, and why.
 void AppendFate(const engine::WatchResponse& response, std::string* out) {
-  AppendField(Proto::kCreatedFieldNumber, response.created ? 1 : 0, out);
-  AppendField(Proto::kCanceledFieldNumber, response.canceled ? 1 : 0, out);
-  AppendField(Proto::kCompactRevisionFieldNumber,
-              response.compact_revision.value(), out);
+  wire::AppendNonZero(out, Proto::kCreatedFieldNumber,
+                      response.created ? 1 : 0);
+  wire::AppendNonZero(out, Proto::kCanceledFieldNumber,
+                      response.canceled ? 1 : 0);
+  wire::AppendNonZero(out, Proto::kCompactRevisionFieldNumber,
+                      response.compact_revision.value());
   if (!response.cancel_reason.empty()) {
     wire::AppendBytes(out, Proto::kCancelReasonFieldNumber,
                       response.cancel_reason);
@@ -69,17 +64,13 @@ std::string EncodeFront(const ResponseHeader& header,
   return out;
 }
 
-void AppendLength(int field, size_t size, std::string* out) {
-  wire::AppendTag(out, static_cast<uint32_t>(field), wire::Type::kBytes);
-  AppendVarint64(out, size);
-}
-
 void AppendEvent(const engine::WatchEvent& event, bool prev_kv,
                  std::string* out) {
-  AppendLength(Proto::kEventsFieldNumber, EventSize(event, prev_kv), out);
+  wire::AppendLength(out, Proto::kEventsFieldNumber, EventSize(event, prev_kv));
   out->append(event.encoded());
   if (!prev_kv || event.prev_kv().empty()) return;
-  AppendLength(mvccpb::Event::kPrevKvFieldNumber, event.prev_kv().size(), out);
+  wire::AppendLength(out, mvccpb::Event::kPrevKvFieldNumber,
+                     event.prev_kv().size());
   out->append(event.prev_kv());
 }
 
@@ -89,12 +80,12 @@ class Builder {
   explicit Builder(std::string front) : bytes_(std::move(front)) {}
 
   void Add(const EventPtr& event, bool prev_kv) {
-    AppendLength(Proto::kEventsFieldNumber, EventSize(*event, prev_kv),
-                 &bytes_);
+    wire::AppendLength(&bytes_, Proto::kEventsFieldNumber,
+                       EventSize(*event, prev_kv));
     Append(event->encoded(), event);
     if (!prev_kv || event->prev_kv().empty()) return;
-    AppendLength(mvccpb::Event::kPrevKvFieldNumber, event->prev_kv().size(),
-                 &bytes_);
+    wire::AppendLength(&bytes_, mvccpb::Event::kPrevKvFieldNumber,
+                       event->prev_kv().size());
     Append(event->prev_kv(), event);
   }
 
@@ -124,7 +115,7 @@ bool WatchBatch::Add(const engine::SharedResponse& shared, uint64_t max_bytes) {
   if (!response.runs.empty()) return false;
   size_t size = kFrontBytes;
   for (const EventPtr& event : response.events) {
-    size += BytesFieldSize(EventSize(*event, response.prev_kv));
+    size += wire::BytesSize(EventSize(*event, response.prev_kv));
   }
   if (size > kSmallBytes || size >= max_bytes) return false;
   std::string* const out = batch_.Begin();
@@ -175,7 +166,7 @@ WatchEncoder::Position WatchEncoder::Measure(uint64_t limit,
                                              size_t* bytes) const {
   Position at = next_;
   for (; at.run < runs_.size(); Advance(&at)) {
-    const size_t size = BytesFieldSize(EventSize(*At(at), response_.prev_kv));
+    const size_t size = wire::BytesSize(EventSize(*At(at), response_.prev_kv));
     if (at != next_ && *bytes + size >= limit) break;
     *bytes += size;
   }

@@ -225,8 +225,7 @@ void LocalReplicator::AppendToLog(const Proposal& proposal, LogIndex index) {
                    static_cast<uint64_t>(raft::EntryType::kNormal));
   wire::AppendUint(&encoded_, kEntryTerm, term_.value());
   wire::AppendUint(&encoded_, kEntryIndex, index.value());
-  wire::AppendTag(&encoded_, kEntryData, wire::Type::kBytes);
-  AppendVarint64(&encoded_, size);
+  wire::AppendLength(&encoded_, kEntryData, size);
   const size_t begin = encoded_.size();
   encoded_.resize(begin + size);
   auto* const data = reinterpret_cast<uint8_t*>(encoded_.data() + begin);

@@ -17,23 +17,6 @@ using LoggedPut = etcdserverpb::PutRequest;
 using LoggedDelete = etcdserverpb::DeleteRangeRequest;
 using LoggedOp = etcdserverpb::RequestOp;
 
-// The size of a field whose tag takes one byte, as all but the header's do.
-uint64_t FieldBytes(uint64_t bytes) { return 1 + VarintSize(bytes) + bytes; }
-
-// proto3 omits empty strings and zeros.
-uint64_t StringBytes(std::string_view value) {
-  return value.empty() ? 0 : FieldBytes(value.size());
-}
-uint64_t NumberBytes(uint64_t value) {
-  return value == 0 ? 0 : 1 + VarintSize(value);
-}
-char* StoreString(char* out, uint32_t field, std::string_view value) {
-  return value.empty() ? out : wire::StoreBytes(out, field, value);
-}
-char* StoreNumber(char* out, uint32_t field, uint64_t value) {
-  return value == 0 ? out : wire::StoreUint(out, field, value);
-}
-
 bool IsPlain(const PutRequest& put) {
   return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
          !put.ignore_lease;
@@ -43,28 +26,32 @@ bool IsPlain(const DeleteRangeRequest& erase) {
 }
 
 uint64_t BodyBytes(const PutRequest& put) {
-  return StringBytes(put.key) + StringBytes(put.value) +
-         NumberBytes(put.lease.value());
+  return wire::NonEmptySize(put.key) + wire::NonEmptySize(put.value) +
+         wire::NonZeroSize(put.lease.value());
 }
 uint64_t BodyBytes(const DeleteRangeRequest& erase) {
-  return StringBytes(erase.range.key) + StringBytes(erase.range.end);
+  return wire::NonEmptySize(erase.range.key) +
+         wire::NonEmptySize(erase.range.end);
 }
 
 char* StoreBody(char* out, const PutRequest& put) {
-  out = StoreString(out, LoggedPut::kKeyFieldNumber, put.key);
-  out = StoreString(out, LoggedPut::kValueFieldNumber, put.value);
-  return StoreNumber(out, LoggedPut::kLeaseFieldNumber, put.lease.value());
+  out = wire::StoreNonEmpty(out, LoggedPut::kKeyFieldNumber, put.key);
+  out = wire::StoreNonEmpty(out, LoggedPut::kValueFieldNumber, put.value);
+  return wire::StoreNonZero(out, LoggedPut::kLeaseFieldNumber,
+                            put.lease.value());
 }
 char* StoreBody(char* out, const DeleteRangeRequest& erase) {
-  out = StoreString(out, LoggedDelete::kKeyFieldNumber, erase.range.key);
-  return StoreString(out, LoggedDelete::kRangeEndFieldNumber, erase.range.end);
+  out =
+      wire::StoreNonEmpty(out, LoggedDelete::kKeyFieldNumber, erase.range.key);
+  return wire::StoreNonEmpty(out, LoggedDelete::kRangeEndFieldNumber,
+                             erase.range.end);
 }
 
 template <typename Request>
 char* StoreOp(char* out, uint32_t field, const Request& request) {
   const uint64_t bytes = BodyBytes(request);
   out = wire::StoreLength(out, etcdserverpb::TxnRequest::kSuccessFieldNumber,
-                          FieldBytes(bytes));
+                          wire::BytesSize(bytes));
   return StoreBody(wire::StoreLength(out, field, bytes), request);
 }
 
@@ -131,18 +118,20 @@ bool PlainWrite::AddToBatch(const Op& op) {
   if (const auto* const put = std::get_if<PutRequest>(&op)) {
     Count(*put);
     batch_keys_.push_back(put->key);
-    body_bytes_ += FieldBytes(FieldBytes(BodyBytes(*put)));
+    body_bytes_ += wire::BytesSize(wire::BytesSize(BodyBytes(*put)));
     return IsPlain(*put);
   }
   const auto* const erase = std::get_if<DeleteRangeRequest>(&op);
   if (erase == nullptr) return false;
   batch_keys_.push_back(erase->range.key);
-  body_bytes_ += FieldBytes(FieldBytes(BodyBytes(*erase)));
+  body_bytes_ += wire::BytesSize(wire::BytesSize(BodyBytes(*erase)));
   return IsPlain(*erase) && erase->range.single();
 }
 
 uint64_t PlainWrite::EncodedBytes(uint64_t id) const {
-  return FieldBytes(body_bytes_) + 1 + FieldBytes(NumberBytes(id));
+  // The header's tag takes a second byte.
+  return wire::BytesSize(body_bytes_) + 1 +
+         wire::BytesSize(wire::NonZeroSize(id));
 }
 
 void PlainWrite::Encode(uint64_t id, std::string* out) const {
@@ -159,9 +148,9 @@ void PlainWrite::Encode(uint64_t id, std::string* out) const {
   } else {
     at = store(LoggedRequest::kTxnFieldNumber, *batch_);
   }
-  at =
-      wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber, NumberBytes(id));
-  at = StoreNumber(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);
+  at = wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber,
+                         wire::NonZeroSize(id));
+  at = wire::StoreNonZero(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);
   CHECK(at == out->data() + out->size());
 }
 
