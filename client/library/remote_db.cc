@@ -16,6 +16,7 @@
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/txn_writes.h"
 #include "snapshot/db_snapshot.h"
 #include "strata/client.h"
 
@@ -228,7 +229,7 @@ class RemoteDb : public Base {
     RETURN_IF_ERROR(CheckTxnShape(request));
     ASSIGN_OR_RETURN(std::string answer,
                      Wait(kTxn, client::Encode(request, options_.serializable),
-                          client::IsRead(request)));
+                          !engine::HasWrite(request)));
     return client::DecodeTxn(std::move(answer));
   }
 
@@ -455,7 +456,7 @@ class ClientImpl : public RemoteDb<Client> {
           [shape, done = OrIgnore(std::move(done))] { done(shape); });
     }
     Begin(kTxn, client::Encode(request, options.serializable),
-          core_->SettingsFor(options, client::IsRead(request)),
+          core_->SettingsFor(options, !engine::HasWrite(request)),
           client::DecodeTxn, std::move(done));
   }
   using RemoteDb<Client>::KeepLeaseAlive;

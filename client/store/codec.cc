@@ -231,17 +231,6 @@ std::string Encode(const TxnRequest& request, bool serializable) {
   return out;
 }
 
-bool IsRead(const TxnRequest& request) {
-  const auto reads = [](const Op& op) {
-    if (const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {
-      return IsRead(**nested);
-    }
-    return std::holds_alternative<RangeRequest>(op);
-  };
-  return std::ranges::all_of(request.success, reads) &&
-         std::ranges::all_of(request.failure, reads);
-}
-
 StatusOr<RangeResult> DecodeRange(std::string answer) {
   return Decode<RangeResult>(std::move(answer));
 }

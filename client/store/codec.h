@@ -20,8 +20,6 @@ std::string Encode(const RangeRequest& request, bool serializable);
 std::string Encode(const PutRequest& request);
 std::string Encode(const DeleteRangeRequest& request);
 std::string Encode(const TxnRequest& request, bool serializable);
-// Whether the transaction is read-only.
-bool IsRead(const TxnRequest& request);
 
 // Return DataLoss for a malformed message.
 StatusOr<RangeResult> DecodeRange(std::string answer);

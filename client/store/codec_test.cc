@@ -6,6 +6,7 @@
 #include <string>
 
 #include "engine/key_value.h"
+#include "engine/txn_writes.h"
 #include "proto/rpc.pb.h"
 
 // Compares the codec with the protobuf library, as the reference.
@@ -53,9 +54,9 @@ TEST(CodecTest, ATransactionSaysAllThatWasAsked) {
       DeleteRangeRequest{.range = {.key = "a", .end = {}}, .prev_kv = true});
   auto nested = std::make_unique<TxnRequest>();
   nested->success.emplace_back(RangeRequest{.range = {.key = "r", .end = {}}});
-  EXPECT_TRUE(IsRead(*nested));
+  EXPECT_FALSE(engine::HasWrite(*nested));
   txn.failure.emplace_back(std::move(nested));
-  EXPECT_FALSE(IsRead(txn));
+  EXPECT_TRUE(engine::HasWrite(txn));
   etcdserverpb::TxnRequest read;
   ASSERT_TRUE(read.ParseFromString(Encode(txn, /*serializable=*/false)));
   EXPECT_EQ(

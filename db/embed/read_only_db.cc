@@ -22,6 +22,7 @@
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "engine/txn_writes.h"
 #include "server/directory/read_only_store.h"
 #include "server/errors.h"
 #include "server/load/txn_reads.h"
@@ -281,7 +282,7 @@ StatusOr<DbStats> ReadOnlyDb::GetStats() const {
 
 StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
   RETURN_IF_ERROR(CheckTxnShape(request));
-  if (HasWrite(request)) return Refuse("Txn with a write");
+  if (engine::HasWrite(request)) return Refuse("Txn with a write");
   etcdserverpb::TxnRequest checked;
   server::ToProto(request, &checked);
   RETURN_IF_ERROR(server::CheckTxn(checked, max_txn_ops_));
@@ -354,16 +355,6 @@ Status ReadOnlyDb::Close() {
 }
 
 }  // namespace
-
-bool HasWrite(const TxnRequest& request) {
-  const auto writes = [](const Op& op) {
-    const auto* nested = std::get_if<std::unique_ptr<TxnRequest>>(&op);
-    return nested != nullptr ? HasWrite(**nested)
-                             : !std::holds_alternative<RangeRequest>(op);
-  };
-  return std::ranges::any_of(request.success, writes) ||
-         std::ranges::any_of(request.failure, writes);
-}
 
 std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,

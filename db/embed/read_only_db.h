@@ -20,9 +20,6 @@ std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current);
 
-// Whether either branch writes.
-bool HasWrite(const TxnRequest& request);
-
 }  // namespace strata::embed
 
 #endif  // STRATA_DB_EMBED_READ_ONLY_DB_H_

@@ -12,24 +12,9 @@
 #include "engine/keyspace/range.h"
 #include "engine/store/compare.h"
 #include "engine/store/pinned_reader.h"
+#include "engine/txn_writes.h"
 
 namespace strata::engine {
-namespace {
-
-bool ReadOnly(const std::vector<Op>& ops) {
-  for (const Op& op : ops) {
-    if (const auto* txn = std::get_if<std::unique_ptr<TxnRequest>>(&op)) {
-      if (!ReadOnly((*txn)->success) || !ReadOnly((*txn)->failure)) {
-        return false;
-      }
-    } else if (!std::holds_alternative<RangeRequest>(op)) {
-      return false;
-    }
-  }
-  return true;
-}
-
-}  // namespace
 
 StatusOr<TxnResult> Transaction::Run() {
   RETURN_IF_ERROR(ChoosePath(request_));
@@ -41,9 +26,7 @@ StatusOr<TxnResult> Transaction::Run() {
   if (!needed_.empty()) {
     RETURN_IF_ERROR(CheckAll(request_, &Transaction::CheckKept));
   }
-  if (!ReadOnly(request_.success) || !ReadOnly(request_.failure)) {
-    state_->BeginEntry();
-  }
+  if (HasWrite(request_)) state_->BeginEntry();
   at_ = 0;
   StatusOr<TxnResult> result = Apply(request_);
   if (result.ok()) result->revision = state_->EndChanges();
