@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/threads.h"
 #include "kit/rules.h"
 #include "kit/tasks.h"
 
@@ -46,7 +47,7 @@ class Load {
     worker->name = "instance " + std::to_string(workers_.size());
     for (const auto step : {&Load::Append, &Load::Read, &Load::Poll}) {
       tasks_.Repeat([this, step, worker] {
-        Pause(kThinkTime);
+        SleepFor(kThinkTime);
         return (this->*step)(worker);
       });
     }
@@ -90,7 +91,7 @@ class Load {
  private:
   Status Tolerate(const Status& status) const {
     if (status.ok() || errors_ == Errors::kForbidden) return status;
-    Pause(10 * kThinkTime);
+    SleepFor(10 * kThinkTime);
     return Status::Ok();
   }
 
@@ -212,7 +213,7 @@ Status CheckUnconfirmed(Trial& trial) {
   RETURN_IF_ERROR(AppendTexts(*logs[0], {"durable"}));
   std::atomic<bool> held = true;
   const auto forbid = [&held](bool happened, const std::string& what) {
-    Pause(10 * kThinkTime);
+    SleepFor(10 * kThinkTime);
     if (!happened || !held) return Status::Ok();
     return Violation(what + " an entry that is not durable");
   };
@@ -231,7 +232,7 @@ Status CheckUnconfirmed(Trial& trial) {
       return forbid(last.ok() && *last > 1, "LastIndex included");
     });
   }
-  Pause(trial.options().patience / 10);
+  SleepFor(trial.options().patience / 10);
   held = false;
   hold_commits(false);
   RETURN_IF_ERROR(tasks.Join());

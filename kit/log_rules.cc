@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/threads.h"
 #include "kit/rules.h"
 #include "kit/tasks.h"
 
@@ -128,7 +129,7 @@ Status CheckReadWait(Trial& trial) {
   for (const uint64_t last : {0, 1}) {
     Tasks appender;
     appender.Start([&] {
-      Pause(kMoment);
+      SleepFor(kMoment);
       return AppendTexts(*logs[1 - last], {"awaited"});
     });
     start = trial.Now();
@@ -177,7 +178,7 @@ Status CheckStop(Trial& trial) {
     if (!logs[0]->Read(1, 1, 2 * patience).ok()) return Status::Ok();
     return Violation("a Read in progress returned no error after Stop");
   });
-  Pause(kMoment);
+  SleepFor(kMoment);
   logs[0]->Stop();
   if (!reader.AwaitAll(patience)) {
     return Violation("Stop did not interrupt a waiting Read");

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/host/threads.h"
+
 namespace strata::kit {
 namespace {
 
@@ -56,7 +58,7 @@ Status Trial::Eventually(const std::function<StatusOr<bool>()>& condition,
     ASSIGN_OR_RETURN(const bool holds, condition());
     if (holds) return Status::Ok();
     if (is_last_try) return Violation(otherwise);
-    Pause(std::chrono::milliseconds(10));
+    SleepFor(std::chrono::milliseconds(10));
   }
 }
 
@@ -89,13 +91,6 @@ Status Trial::ExpectEntries(Replication& log, uint64_t after,
 
 Status Violation(std::string message) {
   return InternalError(std::move(message));
-}
-
-void Pause(Duration duration) {
-  Mutex mutex;
-  CondVar never;
-  MutexLock lock(&mutex);
-  never.WaitFor(&mutex, duration);
 }
 
 Texts NumberedEntries(int count) {

@@ -58,7 +58,6 @@ class Trial {
 
 // The error for a broken rule.
 Status Violation(std::string message);
-void Pause(Duration duration);
 
 // "entry 1", "entry 2"...
 Texts NumberedEntries(int count);

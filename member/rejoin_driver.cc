@@ -12,6 +12,7 @@
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/rejoin_metrics.h"
 #include "server/directory/data_dir.h"
+#include "server/run_and_wait.h"
 
 namespace strata::member {
 namespace {
@@ -21,16 +22,7 @@ constexpr Duration kPreparePoll = std::chrono::milliseconds(20);
 }  // namespace
 
 RejoinDriver::~RejoinDriver() {
-  RunOnLoop([this] { rejoin_ = nullptr; });
-}
-
-void RejoinDriver::RunOnLoop(const std::function<void()>& function) {
-  const auto done = std::make_shared<std::promise<void>>();
-  loop_->Post([&function, done] {
-    function();
-    done->set_value();
-  });
-  done->get_future().wait();
+  server::RunAndWait(loop_.get(), [this] { rejoin_ = nullptr; });
 }
 
 Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
@@ -51,7 +43,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
   const auto is_done = [&] {
     return result.wait_for(Duration::zero()) == std::future_status::ready;
   };
-  RunOnLoop([&] {
+  server::RunAndWait(loop_.get(), [&] {
     rejoin_ = std::make_unique<server::rejoin::Rejoin>(
         *node, server::rejoin::Deps{.env = options_->env,
                                     .loop = loop_.get(),
@@ -81,7 +73,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
     }
     port->Shutdown();
     if (!waited.ok()) {
-      RunOnLoop([this] { rejoin_ = nullptr; });
+      server::RunAndWait(loop_.get(), [this] { rejoin_ = nullptr; });
       return waited;
     }
   }
@@ -93,7 +85,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
 
 rpc::HttpRoute RejoinDriver::Attach(PeerPort* port, server::Node* node,
                                     Loop* hasher) {
-  RunOnLoop([&] {
+  server::RunAndWait(loop_.get(), [&] {
     rejoin_->Attach({.node = node,
                      .transport = port->transport(),
                      .client = port->leader_client(),
@@ -106,7 +98,7 @@ rpc::HttpRoute RejoinDriver::Attach(PeerPort* port, server::Node* node,
 }
 
 void RejoinDriver::Detach() {
-  RunOnLoop([this] { rejoin_->Detach(); });
+  server::RunAndWait(loop_.get(), [this] { rejoin_->Detach(); });
 }
 
 }  // namespace strata::member

@@ -35,8 +35,6 @@ class RejoinDriver {
   void Detach();
 
  private:
-  void RunOnLoop(const std::function<void()>& function);
-
   const ServerOptions* const options_;
   const ServerHooks* const hooks_;
   RejoinLink* const link_;

@@ -11,6 +11,7 @@
 
 #include "engine/key_value.h"
 #include "rpc/testing/member_testing.h"
+#include "server/run_and_wait.h"
 
 namespace strata::rpc {
 namespace {
@@ -100,9 +101,7 @@ class ClaimTest : public testing::Test {
     }
   }
   void Turn() {
-    std::promise<void> turn;
-    member_.worker()->Post([&turn] { turn.set_value(); });
-    turn.get_future().wait();
+    server::RunAndWait(member_.worker(), [] {});
   }
 
   std::string ValueOf(const std::string& key) {

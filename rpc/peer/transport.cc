@@ -1,7 +1,6 @@
 #include "rpc/peer/transport.h"
 
 #include <algorithm>
-#include <future>
 #include <map>
 #include <utility>
 
@@ -11,6 +10,7 @@
 #include "rpc/peer/peer.h"
 #include "rpc/peer/raft_routes.h"
 #include "rpc/peer/receiver_gate.h"
+#include "server/run_and_wait.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -280,9 +280,7 @@ void HttpTransport::Stop() {
   gate_.Shut();
   for (const auto& [member, peer] : peers) peer->Stop();
   // Wait for the removed peers, which are stopped on that loop.
-  std::promise<void> stopped;
-  disk_->Post([&] { stopped.set_value(); });
-  stopped.get_future().wait();
+  server::RunAndWait(disk_.get(), [] {});
   client_->Stop();
   append_client_->Stop();
   snapshot_client_->Stop();

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/threads.h"
 #include "base/limits.h"
-#include "base/mutex.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/store/index_files.h"
 #include "engine/store/pinned_reader.h"
@@ -47,13 +47,6 @@ class InertLoop final : public Loop {
  private:
   const std::shared_ptr<const Loop> clock_;
 };
-
-void Pause(Duration duration) {
-  Mutex mutex;
-  CondVar never;
-  const MutexLock lock(&mutex);
-  never.WaitFor(&mutex, duration);
-}
 
 DataPaths PathsOf(const ReadOnlyOptions& options) {
   NodeOptions node;
@@ -300,7 +293,7 @@ StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
     StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts, last);
     if (!files.ok()) {
       if (attempt == kPausesMs.size()) return files.status();
-      Pause(std::chrono::milliseconds(kPausesMs[attempt]));
+      SleepFor(std::chrono::milliseconds(kPausesMs[attempt]));
       continue;
     }
     std::shared_ptr<ReadOnlyStore> opened(new ReadOnlyStore());

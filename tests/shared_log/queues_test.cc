@@ -3,7 +3,6 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <future>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "server/replication/shared/appender.h"
 #include "server/replication/shared/read_barrier.h"
 #include "server/replication/shared/shared_context.h"
+#include "server/run_and_wait.h"
 #include "tests/shared_log/fixture.h"
 
 // The limits on waiting writes and reads. A Db needs a thread for each, so
@@ -32,13 +32,7 @@ class SharedLogQueueTest : public testing::Test {
   }
 
   void OnLoop(const std::function<void()>& function) {
-    const auto done = std::make_shared<std::promise<void>>();
-    const std::future<void> finished = done->get_future();
-    loop_->Post([function, done] {
-      function();
-      done->set_value();
-    });
-    finished.wait();
+    server::RunAndWait(loop_.get(), function);
   }
   void FailAll() {
     OnLoop([this] {
