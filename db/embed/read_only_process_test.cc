@@ -21,6 +21,7 @@
 #include "base/check.h"
 #include "base/env.h"
 #include "strata/db.h"
+#include "tests/harness/eventually.h"
 
 namespace strata::embed {
 namespace {
@@ -110,14 +111,6 @@ class Child {
  private:
   pid_t id_ = 0;
 };
-
-template <typename Condition>
-bool Eventually(const Condition& condition) {
-  for (int i = 0; i < 60'000 && !condition(); ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(1));
-  }
-  return condition();
-}
 
 // A child whose test has crashed must not run forever.
 constexpr unsigned kChildSeconds = 240;

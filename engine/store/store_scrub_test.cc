@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
+#include "base/testing/recording_logger.h"
 #include "base/testing/sim_loop.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/mem_backend.h"
@@ -22,20 +23,6 @@ using std::chrono::seconds;
 
 constexpr char kPath[] = "d/db";
 constexpr int kKeys = 1000;
-
-class Errors : public Logger {
- public:
-  bool Enabled(LogLevel level) const override {
-    return level == LogLevel::kError;
-  }
-  void Log(LogLevel, std::string_view message,
-           std::initializer_list<LogField> fields) override {
-    lines.push_back(std::string(message) + ": " +
-                    std::get<std::string>(fields.begin()->value));
-  }
-
-  std::vector<std::string> lines;
-};
 
 class StoreScrubTest : public testing::Test {
  protected:
@@ -98,7 +85,7 @@ class StoreScrubTest : public testing::Test {
   FakeEnv env_;
   SimWorld world_;
   std::unique_ptr<SimLoop> flusher_;
-  Errors log_;
+  RecordingLogger log_{LogLevel::kError};
   Status fatal_;
   std::unique_ptr<Store> store_;
   uint64_t index_ = 0;
@@ -143,8 +130,9 @@ TEST_F(StoreScrubTest, DamageIsLoggedCountedAndNotRead) {
   const std::string fault = "d/db offset " + std::to_string(at / 4096 * 4096) +
                             ": page " + std::to_string(at / 4096) +
                             ": checksum mismatch";
-  EXPECT_EQ(log_.lines,
-            (std::vector<std::string>{"the backend is damaged: " + fault}));
+  EXPECT_EQ(
+      log_.lines(),
+      (std::vector<std::string>{"the backend is damaged fault=" + fault}));
   EXPECT_EQ(Get(500).code(), Code::kDataLoss);
   EXPECT_EQ(Get(500).message(), fault);
   EXPECT_TRUE(Get(1).ok());

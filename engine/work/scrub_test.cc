@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/testing/recording_logger.h"
 #include "engine/testing/work_bed.h"
 
 namespace strata::engine {
@@ -34,21 +35,9 @@ TEST(ScrubTest, NoneIfNoneIsWanted) {
   EXPECT_EQ(bed.backend.scrubbed, 0u);
 }
 
-class CountingLogger : public Logger {
- public:
-  bool Enabled(LogLevel level) const override {
-    return level == LogLevel::kError;
-  }
-  void Log(LogLevel, std::string_view,
-           std::initializer_list<LogField>) override {
-    ++lines;
-  }
-  int lines = 0;
-};
-
 TEST(ScrubTest, CountsAllFaultsAndLogsAHundredOfAPass) {
   testing::WorkBed bed;
-  CountingLogger logger;
+  RecordingLogger logger(LogLevel::kError);
   Scrub scrub(&bed.worker, &bed.backend,
               {.bytes_per_second = 10 << 10, .pause = seconds(100)}, &logger);
   bed.backend.file_bytes = 150 << 10;
@@ -56,10 +45,10 @@ TEST(ScrubTest, CountsAllFaultsAndLogsAHundredOfAPass) {
   scrub.Start();
   bed.world.RunFor(seconds(20));
   EXPECT_EQ(scrub.stats().faults, 150u);
-  EXPECT_EQ(logger.lines, 100);
+  EXPECT_EQ(logger.Count(), 100);
   bed.world.RunFor(seconds(120));
   EXPECT_EQ(scrub.stats().faults, 300u);
-  EXPECT_EQ(logger.lines, 200);
+  EXPECT_EQ(logger.Count(), 200);
 }
 
 }  // namespace

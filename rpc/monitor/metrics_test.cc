@@ -6,33 +6,12 @@
 #include <memory>
 #include <sstream>
 
+#include "base/testing/recording_logger.h"
 #include "base/testing/sim_loop.h"
 #include "rpc/testing/member_testing.h"
 
 namespace strata::rpc {
 namespace {
-
-// Records the log lines.
-class KeepingLogger : public Logger {
- public:
-  bool Enabled(LogLevel) const override { return true; }
-  void Log(LogLevel, std::string_view message,
-           std::initializer_list<LogField> fields) override {
-    const std::lock_guard lock(mutex_);
-    lines_ += std::string(message);
-    for (const LogField& field : fields)
-      lines_ += " " + std::string(field.name);
-    lines_ += "\n";
-  }
-  std::string lines() const {
-    const std::lock_guard lock(mutex_);
-    return lines_;
-  }
-
- private:
-  mutable std::mutex mutex_;
-  std::string lines_;
-};
 
 class MetricsTest : public testing::Test {
  protected:
@@ -79,7 +58,7 @@ class MetricsTest : public testing::Test {
   }
 
   TestMember member_{Level::V3_5()};
-  KeepingLogger logger_;
+  RecordingLogger logger_;
   CallObserver calls_{std::chrono::nanoseconds(1), member_.worker(), &logger_,
                       Level::V3_5()};
   ClientRequests clients_;
@@ -230,12 +209,14 @@ TEST(CallStatsTest, HandlingTimes) {
 
 TEST_F(MetricsTest, SlowCallsAreTold) {
   ASSERT_TRUE(Put("a", "1").ok());
-  EXPECT_EQ(logger_.lines(),
-            "request stats time spent response type request size response "
-            "size error lines-left-out\n");
+  EXPECT_EQ(logger_.Count(), 1);
+  for (const char* part :
+       {"request stats time spent=", " response type=", " request size=",
+        " response size=", " error= lines-left-out="}) {
+    EXPECT_EQ(logger_.Count(part), 1) << part;
+  }
   for (int i = 0; i < 40; ++i) ASSERT_TRUE(Put("a", "1").ok());
-  const std::string lines = logger_.lines();
-  const auto told = std::ranges::count(lines, '\n');
+  const int64_t told = logger_.Count();
   EXPECT_GE(told, 10);
   EXPECT_LT(told, 40);  // no more than ten a second
 }

@@ -4,6 +4,7 @@
 
 #include <chrono>
 
+#include "base/testing/recording_logger.h"
 #include "base/testing/sim_loop.h"
 #include "server/stats/describe_request.h"
 
@@ -12,42 +13,23 @@ namespace {
 
 using std::chrono::milliseconds;
 
-class Lines : public Logger {
- public:
-  bool Enabled(LogLevel) const override { return true; }
-  void Log(LogLevel, std::string_view message,
-           std::initializer_list<LogField> fields) override {
-    ++count;
-    last = std::string(message);
-    for (const LogField& field : fields) {
-      const auto* const text = std::get_if<std::string>(&field.value);
-      const auto* const number = std::get_if<uint64_t>(&field.value);
-      last += " " + std::string(field.name) + "=" +
-              (text != nullptr ? *text : std::to_string(*number));
-    }
-  }
-
-  int count = 0;
-  std::string last;
-};
-
 TEST(SlowLogTest, SaysWhatTookLong) {
   SimWorld world;
   const auto loop = world.NewLoop("loop");
-  Lines lines;
-  SlowLog log(milliseconds(100), loop.get(), &lines);
+  RecordingLogger logger;
+  SlowLog log(milliseconds(100), loop.get(), &logger);
   EXPECT_FALSE(log.IsSlow(milliseconds(100)));
   EXPECT_TRUE(log.IsSlow(milliseconds(101)));
   log.ApplyTook(milliseconds(101), "read-only range ", Status::Ok(),
                 [] { return std::string("key:\"a\" "); });
-  EXPECT_EQ(lines.last,
+  EXPECT_EQ(logger.lines().back(),
             "apply request took too long took=101ms expected-duration=100ms "
             "prefix=read-only range  request=key:\"a\"  error= "
             "lines-left-out=0");
   log.RequestTook(milliseconds(1500),
                   {{"waited", milliseconds(1)}, {"applied", milliseconds(2)}},
                   [] { return std::string("r"); });
-  EXPECT_EQ(lines.last,
+  EXPECT_EQ(logger.lines().back(),
             "slow request duration=1.5s request=r steps=waited 1ms; applied "
             "2ms lines-left-out=0");
   EXPECT_EQ(log.slow_applies(), 1U);
@@ -56,18 +38,18 @@ TEST(SlowLogTest, SaysWhatTookLong) {
 TEST(SlowLogTest, TenLinesASecond) {
   SimWorld world;
   const auto loop = world.NewLoop("loop");
-  Lines lines;
-  SlowLog log(milliseconds(1), loop.get(), &lines);
+  RecordingLogger logger;
+  SlowLog log(milliseconds(1), loop.get(), &logger);
   const auto tell = [&] {
     log.ApplyTook(milliseconds(2), "", Status::Ok(), [] { return "x"; });
   };
   for (int i = 0; i < 25; ++i) tell();
-  EXPECT_EQ(lines.count, 10);
+  EXPECT_EQ(logger.Count(), 10);
   EXPECT_EQ(log.slow_applies(), 25U);
   world.RunFor(std::chrono::seconds(2));
   tell();
-  EXPECT_EQ(lines.count, 11);
-  EXPECT_TRUE(lines.last.ends_with("lines-left-out=15")) << lines.last;
+  EXPECT_EQ(logger.Count(), 11);
+  EXPECT_TRUE(logger.lines().back().ends_with("lines-left-out=15"));
 }
 
 TEST(SlowLogTest, NothingIsSlow) {

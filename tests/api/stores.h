@@ -16,6 +16,7 @@
 #include "base/testing/fake_env.h"
 #include "strata/client.h"
 #include "strata/db.h"
+#include "tests/harness/eventually.h"
 
 // The stores on which the tests of this folder run.
 namespace strata::api_test {
@@ -146,15 +147,6 @@ std::string Join(Range&& range) {
   for (const auto& each : range)
     text += (text.empty() ? "" : ", ") + Text(each);
   return text;
-}
-
-// Polls for up to a minute.
-template <typename Condition>
-bool Eventually(const Condition& holds) {
-  for (int i = 0; i < 6000 && !holds(); ++i) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  return holds();
 }
 
 class ApiTest : public testing::TestWithParam<Access> {

@@ -14,6 +14,7 @@
 
 #include "gtest/gtest.h"
 #include "strata/member.h"
+#include "tests/harness/eventually.h"
 
 namespace strata::host_test {
 
@@ -36,14 +37,6 @@ inline int Join(pid_t child) {
   int status = -1;
   waitpid(child, &status, 0);
   return status;
-}
-
-inline bool Eventually(const std::function<bool()>& condition) {
-  for (int poll = 0; poll < 2000; ++poll) {
-    if (condition()) return true;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
-  }
-  return false;
 }
 
 // A cluster of one, on a loopback address that belongs to `process`.

@@ -6,7 +6,6 @@
 
 #include <cstdio>
 #include <cstdlib>
-#include <thread>
 
 #include "base/check.h"
 
@@ -33,15 +32,6 @@ MemberTlsOptions Certificate(const std::string& name) {
   return {.cert_file = directory + "/member.pem",
           .key_file = directory + "/member.key",
           .ca_file = directory + "/ca.pem"};
-}
-
-bool Eventually(const std::function<bool()>& holds) {
-  const auto deadline = std::chrono::steady_clock::now() + kPatience;
-  while (!holds()) {
-    if (std::chrono::steady_clock::now() > deadline) return false;
-    std::this_thread::sleep_for(std::chrono::milliseconds(20));
-  }
-  return true;
 }
 
 std::string Shell(const std::string& command) {

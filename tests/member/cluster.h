@@ -11,6 +11,7 @@
 #include <string>
 
 #include "strata/member.h"
+#include "tests/harness/eventually.h"
 
 // For tests of strata::Member. member_test.py runs them in a private network,
 // and provides the certificates and programs.
@@ -26,8 +27,6 @@ std::string NewDirectory();
 std::string Given(const char* variable);
 MemberTlsOptions Certificate(const std::string& name);
 
-// Polls; returns false if `holds` is still false after kPatience.
-bool Eventually(const std::function<bool()>& holds);
 // Returns the output of a command, or "failed: " and its output.
 std::string Shell(const std::string& command);
 bool Listens(const std::string& url);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
+#include "base/testing/recording_logger.h"
 #include "tests/member/cluster.h"
 
 namespace strata::member_test {
@@ -188,19 +189,8 @@ TEST_F(ClusterTest, TheLeadershipCallbackMayUseTheMember) {
   for (size_t i = 1; i < count; ++i) EXPECT_NE(seen[i], seen[i - 1]);
 }
 
-class SnapshotLogger : public Logger {
- public:
-  bool Enabled(LogLevel) const override { return true; }
-  void Log(LogLevel, std::string_view message,
-           std::initializer_list<LogField>) override {
-    if (message == "applied snapshot") applied = true;
-  }
-
-  std::atomic<bool> applied = false;
-};
-
 TEST_F(ClusterTest, ViewsAndWatchesSurviveASnapshotFromTheLeader) {
-  SnapshotLogger logger;
+  RecordingLogger logger;
   options_[2].db.logger = &logger;
   for (MemberOptions& options : options_) options.snapshot_count = 5;
   StartAll();
@@ -223,7 +213,7 @@ TEST_F(ClusterTest, ViewsAndWatchesSurviveASnapshotFromTheLeader) {
   Start(0);
   Start(1);
   Ready(2);
-  EXPECT_TRUE(logger.applied);
+  EXPECT_GT(logger.Count("applied snapshot"), 0);
   EXPECT_EQ(NextKeys(watch.get(), 41), keys + "k ");
   EXPECT_EQ(at(2)->History("k").value().size(), 2u);
   EXPECT_EQ(at(2)->GetStats().value().keys, 41);

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/loop.h"
+#include "base/testing/recording_logger.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/store/store.h"
 #include "server/replication/shared/envelope.h"
@@ -20,19 +21,8 @@
 namespace strata {
 namespace {
 
-class FullDiskLogger final : public Logger {
- public:
-  bool Enabled(LogLevel /*level*/) const override { return true; }
-  void Log(LogLevel /*level*/, std::string_view message,
-           std::initializer_list<LogField> /*fields*/) override {
-    if (message.starts_with("no space to write to the backend")) seen = true;
-  }
-
-  std::atomic<bool> seen = false;
-};
-
 TEST_F(SharedLogTest, CloseEndsASnapshotThatWaitsForDiskSpace) {
-  FullDiskLogger logger;
+  RecordingLogger logger;
   const auto link = log_->Connect();
   link->SetLeader(false);
   DbOptions options = Options();
@@ -47,7 +37,8 @@ TEST_F(SharedLogTest, CloseEndsASnapshotThatWaitsForDiskSpace) {
                .count = 1'000'000,
                .status = ResourceExhaustedError("the disk is full")});
   link->SetLeader(true);
-  ASSERT_TRUE(Eventually([&] { return logger.seen.load(); }));
+  ASSERT_TRUE(Eventually(
+      [&] { return logger.Count("no space to write to the backend") > 0; }));
   EXPECT_EQ(db->Close().code(), Code::kResourceExhausted);
   env_.ClearFaults();
   EXPECT_EQ(ValueOf(*Open("a"), "k").size(), 100'000u);

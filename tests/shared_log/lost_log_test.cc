@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/testing/recording_logger.h"
 #include "strata/logger.h"
 #include "tests/shared_log/fixture.h"
 
@@ -41,25 +42,8 @@ TEST_F(SharedLogTest, AnInstanceThatLostTheLogServesNothing) {
   EXPECT_TRUE(lost(a->Get("k").status()));
 }
 
-class ErrorCounter final : public Logger {
- public:
-  explicit ErrorCounter(std::string_view text) : text_(text) {}
-  bool Enabled(LogLevel level) const override {
-    return level == LogLevel::kError;
-  }
-  void Log(LogLevel, std::string_view message,
-           std::initializer_list<LogField>) override {
-    if (message.find(text_) != std::string_view::npos) ++lines;
-  }
-
-  std::atomic<int> lines = 0;
-
- private:
-  const std::string_view text_;
-};
-
 TEST_F(SharedLogTest, RepeatedErrorsAreLoggedAtABoundedRate) {
-  ErrorCounter logger("cannot append");
+  RecordingLogger logger(LogLevel::kError);
   DbOptions options = Options();
   options.logger = &logger;
   const Instance a = Open("a", options);
@@ -67,17 +51,18 @@ TEST_F(SharedLogTest, RepeatedErrorsAreLoggedAtABoundedRate) {
   const auto start = std::chrono::steady_clock::now();
   for (int i = 0; i < 200; ++i) ASSERT_FALSE(a->Put("k", "v").ok());
   const auto elapsed = std::chrono::steady_clock::now() - start;
-  EXPECT_GE(logger.lines, 1);
-  EXPECT_LE(logger.lines, 1 + elapsed / std::chrono::seconds(10));
+  EXPECT_GE(logger.Count("cannot append"), 1);
+  EXPECT_LE(logger.Count("cannot append"),
+            1 + elapsed / std::chrono::seconds(10));
 }
 
 TEST_F(SharedLogTest, AnErrorOfIsLeaderIsLogged) {
-  ErrorCounter logger("no lease expires");
+  RecordingLogger logger(LogLevel::kError);
   DbOptions options = Options();
   options.logger = &logger;
   const Instance a = Open("a", options);
   a.link->Set(Fault::kNoElection);
-  EXPECT_TRUE(Eventually([&] { return logger.lines > 0; }));
+  EXPECT_TRUE(Eventually([&] { return logger.Count("no lease expires") > 0; }));
   EXPECT_EQ(a->Put("k", "v").status(), Status::Ok());
 }
 
