@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "base/mutex.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/forwarding_backend.h"
 #include "engine/meta.h"
 
 namespace strata::utl {
@@ -13,26 +14,12 @@ namespace {
 
 // Reads from the file but drops all writes. A compaction that a crash
 // interrupted is then finished only in the store's memory.
-class FrozenBackend : public engine::Backend {
+class FrozenBackend : public engine::ForwardingBackend {
  public:
-  explicit FrozenBackend(std::unique_ptr<engine::Backend> backend)
-      : backend_(std::move(backend)) {}
+  using ForwardingBackend::ForwardingBackend;
 
-  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
-    return backend_->NewView();
-  }
   Status Write(const engine::Batch& /*batch*/) override { return Status::Ok(); }
   Status Sync() override { return Status::Ok(); }
-  Status Check(const std::function<void(const std::string&)>& report) override {
-    return backend_->Check(report);
-  }
-  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
-    return backend_->WriteSnapshot(view, sink);
-  }
-  engine::BackendSizes Sizes() const override { return backend_->Sizes(); }
-
- private:
-  const std::unique_ptr<engine::Backend> backend_;
 };
 
 StatusOr<std::optional<uint64_t>> MetaNumber(const engine::View& view,

@@ -9,6 +9,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/leveldb_backend.h"
 #include "engine/backends/mem_backend.h"
+#include "engine/forwarding_backend.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/store_impl.h"
 #include "engine/testing/store_testing.h"
@@ -18,29 +19,16 @@ namespace {
 
 // A backend that outlives the store that writes it, as a disk does, and whose
 // disk is full now and then.
-class Lent : public engine::Backend {
+class Lent : public engine::ForwardingBackend {
  public:
-  explicit Lent(std::shared_ptr<engine::Backend> backend)
-      : backend_(std::move(backend)) {}
+  using ForwardingBackend::ForwardingBackend;
 
-  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
-    return backend_->NewView();
-  }
   Status Write(const engine::Batch& batch) override {
     if (++writes_ % 5 == 0) return ResourceExhaustedError("no space left");
     return backend_->Write(batch);
   }
-  Status Sync() override { return backend_->Sync(); }
-  Status Check(const std::function<void(const std::string&)>& report) override {
-    return backend_->Check(report);
-  }
-  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
-    return backend_->WriteSnapshot(view, sink);
-  }
-  engine::BackendSizes Sizes() const override { return backend_->Sizes(); }
 
  private:
-  const std::shared_ptr<engine::Backend> backend_;
   int writes_ = 0;
 };
 

@@ -10,6 +10,7 @@
 
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/mem_backend.h"
+#include "engine/forwarding_backend.h"
 #include "engine/key_value.h"
 #include "engine/store/lease_table.h"
 #include "engine/testing/store_testing.h"
@@ -149,13 +150,10 @@ class Disk {
   }
 
  private:
-  class Lent : public Backend {
+  class Lent : public ForwardingBackend {
    public:
     Lent(std::shared_ptr<Backend> backend, Faults* faults)
-        : backend_(std::move(backend)), faults_(faults) {}
-    StatusOr<std::shared_ptr<const View>> NewView() override {
-      return backend_->NewView();
-    }
+        : ForwardingBackend(std::move(backend)), faults_(faults) {}
     Status Write(const Batch& batch) override {
       std::lock_guard<std::mutex> lock(faults_->mutex);
       RETURN_IF_ERROR(faults_->write);
@@ -164,18 +162,8 @@ class Disk {
           std::max<uint64_t>(faults_->most_changes, batch.changes().size());
       return backend_->Write(batch);
     }
-    Status Sync() override { return backend_->Sync(); }
-    Status Check(
-        const std::function<void(const std::string&)>& report) override {
-      return backend_->Check(report);
-    }
-    Status WriteSnapshot(const View& view, const Sink& sink) override {
-      return backend_->WriteSnapshot(view, sink);
-    }
-    BackendSizes Sizes() const override { return backend_->Sizes(); }
 
    private:
-    const std::shared_ptr<Backend> backend_;
     Faults* const faults_;
   };
 

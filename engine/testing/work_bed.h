@@ -10,29 +10,23 @@
 
 #include "base/testing/sim_loop.h"
 #include "engine/backends/mem_backend.h"
+#include "engine/forwarding_backend.h"
 #include "engine/work/memtable_flusher.h"
 
 // A test bed for the classes of engine/work, in one thread on a virtual clock.
 namespace strata::testing {
 
 // An in-memory backend whose results and failures the test sets.
-class ScriptedBackend : public engine::Backend {
+class ScriptedBackend : public engine::ForwardingBackend {
  public:
-  StatusOr<std::shared_ptr<const engine::View>> NewView() override {
-    return memory_->NewView();
-  }
+  ScriptedBackend() : ForwardingBackend(engine::NewMemBackend()) {}
+
   Status Write(const engine::Batch& batch) override {
     ++writes;
     largest = std::max(largest, batch.changes().size());
-    return refusal.ok() ? memory_->Write(batch) : refusal;
+    return refusal.ok() ? backend_->Write(batch) : refusal;
   }
   Status Sync() override { return refusal; }
-  Status Check(const std::function<void(const std::string&)>& report) override {
-    return memory_->Check(report);
-  }
-  Status WriteSnapshot(const engine::View& view, const Sink& sink) override {
-    return memory_->WriteSnapshot(view, sink);
-  }
   StatusOr<engine::ScrubProgress> ScrubStep(
       uint64_t max_bytes,
       const std::function<void(const std::string&)>& report) override {
@@ -51,7 +45,7 @@ class ScriptedBackend : public engine::Backend {
 
   // Keys in the key table.
   size_t Rows() const {
-    const auto view = memory_->NewView();
+    const auto view = backend_->NewView();
     CHECK_OK(view);
     const auto at = (*view)->NewIterator(engine::Table::kKey);
     size_t rows = 0;
@@ -69,9 +63,6 @@ class ScriptedBackend : public engine::Backend {
   std::vector<std::string> faults;  // reported by each scrub step
   uint64_t file_bytes = 1 << 20;    // bytes in one scrub pass
   uint64_t scrubbed = 0;
-
- private:
-  const std::unique_ptr<engine::Backend> memory_ = engine::NewMemBackend();
 };
 
 class WorkBed {
