@@ -6,7 +6,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -15,89 +14,28 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "engine/backends/leveldb_backend.h"
+#include "engine/testing/backend_model.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine {
 namespace {
 
 constexpr char kPath[] = "d/leveldb";
-constexpr Table kTables[] = {Table::kKey, Table::kMeta, Table::kLease};
 // LevelDB's least: tables are written every few batches.
 constexpr LeveldbOptions kSmall = {.write_buffer_bytes = 64 << 10};
 
-using Model = std::map<std::pair<Table, std::string>, std::string>;
-
-// Batches that append, overwrite and erase, and the state after each of them.
-class Story {
- public:
-  Story(uint64_t seed, int batches) : random_(seed) {
-    states_.push_back({});
-    for (int i = 0; i < batches; ++i) AddBatch(i);
-  }
-
-  const std::vector<Batch>& batches() const { return batches_; }
-  // After that many batches.
-  const Model& state(size_t batches) const { return states_[batches]; }
-  size_t size() const { return batches_.size(); }
-
- private:
-  void AddBatch(int number) {
-    Batch batch;
-    Model model = states_.back();
-    const uint64_t puts = random_.Between(1, 6);
-    for (uint64_t i = 0; i < puts; ++i) {
-      const uint64_t size = random_.OneIn(3) ? random_.Below(20000) : 300;
-      Put(&batch, &model, Table::kKey, "r" + std::to_string(++revision_ + 1000),
-          Noise(size));
-    }
-    if (number % 3 == 2) {
-      for (int i = 0; i < 6 && !model.empty(); ++i) {
-        const auto [table, key] = model.begin()->first;
-        batch.Erase(table, key);
-        model.erase({table, key});
-      }
-    }
-    Put(&batch, &model, Table::kMeta, "applied", std::to_string(number));
-    Put(&batch, &model, Table::kLease, "l" + std::to_string(random_.Below(40)),
-        std::string(40, 'l'));
-    batches_.push_back(std::move(batch));
-    states_.push_back(std::move(model));
-  }
-
-  std::string Noise(uint64_t size) {
-    std::string bytes(size, '\0');
-    for (char& byte : bytes) byte = static_cast<char>(random_.Next());
+BatchSeries Story(uint64_t seed, int batches) {
+  const auto noise = [](Random* random, int /*batch*/) {
+    std::string bytes(random->OneIn(3) ? random->Below(20000) : 300, '\0');
+    for (char& byte : bytes) byte = static_cast<char>(random->Next());
     return bytes;
-  }
-
-  static void Put(Batch* batch, Model* model, Table table,
-                  const std::string& key, const std::string& value) {
-    batch->Put(table, key, value);
-    (*model)[{table, key}] = value;
-  }
-
-  Random random_;
-  uint64_t revision_ = 0;
-  std::vector<Batch> batches_;
-  std::vector<Model> states_;
-};
+  };
+  return {seed, batches, {.puts_max = 6, .value = noise}};
+}
 
 StatusOr<std::unique_ptr<Backend>> Open(
     Env* env, const LeveldbOptions& options = kSmall) {
   return OpenLeveldbBackend(env, kPath, options, Logger::Null());
-}
-
-StatusOr<Model> ReadAll(Backend* backend) {
-  Model model;
-  ASSIGN_OR_RETURN(auto view, backend->NewView());
-  for (Table table : kTables) {
-    auto it = view->NewIterator(table);
-    for (it->SeekToFirst(); it->Valid(); it->Next()) {
-      model[{table, std::string(it->key())}] = it->value();
-    }
-    RETURN_IF_ERROR(it->status());
-  }
-  return model;
 }
 
 std::string FaultOf(Backend* backend) {
@@ -113,11 +51,11 @@ struct Progress {
 };
 
 // The fault of the backend on `env`; empty if there is none.
-std::string Fault(Env* env, const Story& story, Progress progress) {
+std::string Fault(Env* env, const BatchSeries& story, Progress progress) {
   auto backend = Open(env);
   if (!backend.ok()) return backend.ToString();
   if (std::string fault = FaultOf(backend->get()); !fault.empty()) return fault;
-  auto model = ReadAll(backend->get());
+  auto model = ReadModel(backend->get());
   if (!model.ok()) return model.ToString();
   size_t written = progress.synced;
   while (written <= progress.tried && *model != story.state(written)) {
@@ -136,14 +74,14 @@ std::string Fault(Env* env, const Story& story, Progress progress) {
   backend->reset();
   backend = Open(env);
   if (!backend.ok()) return "again: " + backend.ToString();
-  model = ReadAll(backend->get());
+  model = ReadModel(backend->get());
   if (!model.ok() || *model != story.state(written)) return "after a write";
   return FaultOf(backend->get());
 }
 
 // All outcomes of losing power now: each combination of the first few unsynced
 // things, and random ones of all.
-std::string FaultAfterPowerLoss(const FakeEnv& env, const Story& story,
+std::string FaultAfterPowerLoss(const FakeEnv& env, const BatchSeries& story,
                                 Progress progress) {
   std::vector<PowerLoss> losses = {PowerLoss::Nothing(),
                                    PowerLoss::Everything()};
@@ -163,7 +101,7 @@ std::string FaultAfterPowerLoss(const FakeEnv& env, const Story& story,
 }
 
 // Writes until the power is off; every third batch, and the last, is synced.
-Progress WriteStory(Env* env, const Story& story, Progress progress) {
+Progress WriteStory(Env* env, const BatchSeries& story, Progress progress) {
   auto backend = Open(env);
   if (!backend.ok()) return progress;
   for (size_t i = progress.tried; i < story.size(); ++i) {
@@ -184,7 +122,8 @@ struct CrashRun {
 FakeEnvOptions SmallDisk() { return {.file_bytes_max = 8 << 20}; }
 
 // Power off at every `stride`-th operation of the batches from `from` on.
-CrashRun CrashEverywhere(const Story& story, size_t from, uint64_t stride) {
+CrashRun CrashEverywhere(const BatchSeries& story, size_t from,
+                         uint64_t stride) {
   FakeEnv start(SmallDisk());
   {
     auto backend = Open(&start);
@@ -224,7 +163,7 @@ TEST(LeveldbCrashTest, PointsOfAnOlderDirectory) {
 }
 
 TEST(LeveldbCrashTest, EveryPointOfCreation) {
-  const Story story(1, 2);
+  const auto story = Story(1, 2);
   for (uint64_t point = 1;; ++point) {
     FakeEnv env(SmallDisk());
     env.PowerOffAt(point);
@@ -369,7 +308,8 @@ uint64_t SizeOf(Env* env, const std::string& path) {
 
 // Whether the flipped bit is refused or reported with the file's name, or
 // changes nothing, or (in the newest log) leaves an earlier state.
-void ExpectNoticed(FakeEnv* env, const std::string& name, const Story& story) {
+void ExpectNoticed(FakeEnv* env, const std::string& name,
+                   const BatchSeries& story) {
   auto backend = Open(env);
   if (!backend.ok()) {
     EXPECT_EQ(backend.status().code(), Code::kDataLoss) << backend.ToString();
@@ -380,7 +320,7 @@ void ExpectNoticed(FakeEnv* env, const std::string& name, const Story& story) {
     EXPECT_NE(fault.find(name), std::string::npos) << fault;
     return;
   }
-  auto model = ReadAll(backend->get());
+  auto model = ReadModel(backend->get());
   ASSERT_TRUE(model.ok()) << model.ToString();
   size_t written = story.size();
   const size_t least = name.ends_with(".log") ? 0 : written;
@@ -389,7 +329,7 @@ void ExpectNoticed(FakeEnv* env, const std::string& name, const Story& story) {
 }
 
 TEST(LeveldbDamageTest, FlippedBitsAreNoticed) {
-  const Story story(7, 40);
+  const auto story = Story(7, 40);
   FakeEnv start(SmallDisk());
   {
     auto backend = Open(&start);
@@ -422,7 +362,7 @@ TEST(LeveldbDamageTest, FlippedBitsAreNoticed) {
 
 // A scrub goes through the tables a few at a time and names the damaged one.
 TEST(LeveldbDamageTest, AScrubFindsADamagedTable) {
-  const Story story(7, 40);
+  const auto story = Story(7, 40);
   FakeEnv env(SmallDisk());
   {
     auto backend = Open(&env);
@@ -455,7 +395,7 @@ TEST(LeveldbDamageTest, AScrubFindsADamagedTable) {
 }
 
 TEST(LeveldbDamageTest, AMissingFileIsNamed) {
-  const Story story(7, 40);
+  const auto story = Story(7, 40);
   FakeEnv start(SmallDisk());
   {
     auto backend = Open(&start);

@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -16,76 +15,21 @@
 #include "engine/btree/database.h"
 #include "engine/btree/page/meta.h"
 #include "engine/btree/testing/file_testing.h"
+#include "engine/testing/backend_model.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {
 
 constexpr char kPath[] = "d/db";
-constexpr Table kTables[] = {Table::kKey, Table::kMeta, Table::kLease};
 
-using Model = std::map<std::pair<Table, std::string>, std::string>;
-
-// Batches that append, overwrite, erase and grow the file, and the state after
-// each of them. From batch `drain` on, each erases half of the remaining rows.
-class Story {
- public:
-  Story(uint64_t seed, int batches, int drain = 1000)
-      : random_(seed), drain_(drain) {
-    states_.push_back({});
-    for (int i = 0; i < batches; ++i) AddBatch(i);
-  }
-
-  const std::vector<Batch>& batches() const { return batches_; }
-  // After that many batches.
-  const Model& state(size_t batches) const { return states_[batches]; }
-
- private:
-  void AddBatch(int number) {
-    Batch batch;
-    Model model = states_.back();
-    const uint64_t puts = random_.Between(1, 8);
-    for (uint64_t i = 0; i < puts; ++i) {
-      const uint64_t size = random_.OneIn(6) ? random_.Below(9000) : 200;
-      Put(&batch, &model, Table::kKey, "r" + std::to_string(++revision_ + 1000),
-          std::string(size, static_cast<char>('a' + number % 26)));
-    }
-    if (number % 3 == 2) {
-      for (int i = 0; i < 6 && !model.empty(); ++i) {
-        const auto [table, key] = model.begin()->first;
-        batch.Erase(table, key);
-        model.erase({table, key});
-      }
-    }
-    if (number >= drain_) EraseHalf(&batch, &model);
-    Put(&batch, &model, Table::kMeta, "applied", std::to_string(number));
-    Put(&batch, &model, Table::kLease, "l" + std::to_string(random_.Below(40)),
-        std::string(40, 'l'));
-    batches_.push_back(std::move(batch));
-    states_.push_back(std::move(model));
-  }
-
-  static void EraseHalf(Batch* batch, Model* model) {
-    bool odd = false;
-    for (auto at = model->begin(); at != model->end();) {
-      odd = !odd;
-      if (odd) batch->Erase(at->first.first, at->first.second);
-      at = odd ? model->erase(at) : std::next(at);
-    }
-  }
-
-  static void Put(Batch* batch, Model* model, Table table,
-                  const std::string& key, const std::string& value) {
-    batch->Put(table, key, value);
-    (*model)[{table, key}] = value;
-  }
-
-  Random random_;
-  const int drain_;
-  uint64_t revision_ = 0;
-  std::vector<Batch> batches_;
-  std::vector<Model> states_;
-};
+BatchSeries Story(uint64_t seed, int batches, int drain = 1000) {
+  const auto letters = [](Random* random, int batch) {
+    const uint64_t size = random->OneIn(6) ? random->Below(9000) : 200;
+    return std::string(size, static_cast<char>('a' + batch % 26));
+  };
+  return {seed, batches, {.puts_max = 8, .value = letters, .drain = drain}};
+}
 
 // How a file is opened.
 struct Kind {
@@ -102,19 +46,6 @@ constexpr SearchOptions kSearched = {
 
 StatusOr<std::unique_ptr<Backend>> Open(Env* env, const Kind& kind) {
   return OpenDatabase(env, kPath, kind.options, Logger::Null(), kind.search);
-}
-
-StatusOr<Model> ReadAll(Backend* backend) {
-  Model model;
-  ASSIGN_OR_RETURN(auto view, backend->NewView());
-  for (Table table : kTables) {
-    auto it = view->NewIterator(table);
-    for (it->SeekToFirst(); it->Valid(); it->Next()) {
-      model[{table, std::string(it->key())}] = it->value();
-    }
-    RETURN_IF_ERROR(it->status());
-  }
-  return model;
 }
 
 uint64_t FileBytes(Env* env) {
@@ -148,7 +79,7 @@ std::string FaultOfLength(Env* env) {
 
 // The fault of the database on `env`, given that `acknowledged` batches of
 // `story` were acknowledged; empty if there is none.
-std::string Fault(Env* env, const Story& story, size_t acknowledged,
+std::string Fault(Env* env, const BatchSeries& story, size_t acknowledged,
                   const Kind& kind) {
   std::string fault = FaultOfLength(env);
   if (!fault.empty()) return fault;
@@ -159,7 +90,7 @@ std::string Fault(Env* env, const Story& story, size_t acknowledged,
     CHECK_OK((*backend)->Check([&](const std::string& f) { fault = f; }));
     if (!fault.empty()) return fault;
   }
-  auto model = ReadAll(backend->get());
+  auto model = ReadModel(backend->get());
   if (!model.ok()) return model.ToString();
   size_t written = acknowledged;
   const size_t last = std::min(acknowledged + 1, story.batches().size());
@@ -172,7 +103,7 @@ std::string Fault(Env* env, const Story& story, size_t acknowledged,
   for (size_t i = written; i < story.batches().size() && i < written + 2; ++i) {
     Status status = (*backend)->Write(story.batches()[i]);
     if (!status.ok()) return status.ToString();
-    model = ReadAll(backend->get());
+    model = ReadModel(backend->get());
     if (!model.ok() || *model != story.state(i + 1)) return "after a write";
   }
   CHECK_OK((*backend)->Check([&](const std::string& f) { fault = f; }));
@@ -181,7 +112,7 @@ std::string Fault(Env* env, const Story& story, size_t acknowledged,
 
 // All outcomes of losing power now: each combination of the first few unsynced
 // things, and random ones of all.
-std::string FaultAfterPowerLoss(const FakeEnv& env, const Story& story,
+std::string FaultAfterPowerLoss(const FakeEnv& env, const BatchSeries& story,
                                 size_t acknowledged, const Kind& kind) {
   std::vector<PowerLoss> losses = {PowerLoss::Nothing(),
                                    PowerLoss::Everything()};
@@ -221,7 +152,7 @@ bool Shrink(Backend* backend, int steps) {
 
 // Writes the batches from `from` on until the power is off; how many were
 // acknowledged in all.
-size_t WriteStory(Env* env, const Story& story, size_t from,
+size_t WriteStory(Env* env, const BatchSeries& story, size_t from,
                   const Telling& telling) {
   const planted::Scope mistake(telling.mistake);
   auto backend = Open(env, telling.kind);
@@ -244,7 +175,8 @@ struct CrashRun {
 };
 
 // Power off at every operation of the batches from `from` on.
-CrashRun CrashEverywhere(const Story& story, size_t from, Telling telling) {
+CrashRun CrashEverywhere(const BatchSeries& story, size_t from,
+                         Telling telling) {
   telling.kind.options.initial_mmap_bytes = 0;
   const Kind& kind = telling.kind;
   FakeEnv start;
@@ -293,14 +225,14 @@ INSTANTIATE_TEST_SUITE_P(
                     Kind{{.page_size = 1024, .freelist_sync = true}}));
 
 TEST_P(CrashTest, EveryPointOfYoungFile) {
-  Story story(1, 8);
+  const auto story = Story(1, 8);
   CrashRun run = CrashEverywhere(story, 0, {.kind = GetParam()});
   EXPECT_EQ(run.fault, "");
   EXPECT_GT(run.points, 40u);
 }
 
 TEST_P(CrashTest, EveryPointOfOlderFile) {
-  Story story(2, 40);
+  const auto story = Story(2, 40);
   CrashRun run = CrashEverywhere(story, 32, {.kind = GetParam()});
   EXPECT_EQ(run.fault, "");
   EXPECT_GT(run.points, 40u);
@@ -308,7 +240,7 @@ TEST_P(CrashTest, EveryPointOfOlderFile) {
 
 // The mark that every page has a checksum is never there too early.
 TEST_P(CrashTest, EveryPointOfForeignFile) {
-  Story story(3, 22);
+  const auto story = Story(3, 22);
   Telling telling = {.kind = GetParam(), .foreign = true};
   CrashRun run = CrashEverywhere(story, 14, telling);
   EXPECT_EQ(run.fault, "");
@@ -318,7 +250,7 @@ TEST_P(CrashTest, EveryPointOfForeignFile) {
 }
 
 TEST_P(CrashTest, EveryPointOfShrinking) {
-  Story story(3, 26, /*drain=*/23);
+  const auto story = Story(3, 26, /*drain=*/23);
   CrashRun run =
       CrashEverywhere(story, 22, {.kind = GetParam(), .shrink = true});
   EXPECT_EQ(run.fault, "");
@@ -330,7 +262,7 @@ TEST_P(CrashTest, EveryPointOfShrinking) {
 bool Finds(std::string_view mistake, const Kind& kind, bool shrink = false) {
   const Telling telling = {.kind = kind, .mistake = mistake, .shrink = shrink};
   for (uint64_t seed = 1; seed <= 3; ++seed) {
-    Story story(seed, 16, shrink ? 12 : 1000);
+    const auto story = Story(seed, 16, shrink ? 12 : 1000);
     if (!CrashEverywhere(story, 4, telling).fault.empty()) return true;
   }
   return false;
@@ -352,7 +284,7 @@ TEST(CrashOfSearchTest, APageInUseThatIsGivenOutIsFound) {
 }
 
 TEST(CrashOfCreationTest, EveryPoint) {
-  Story story(1, 2);
+  const auto story = Story(1, 2);
   const Kind kind = {{.initial_mmap_bytes = 0}};
   for (uint64_t point = 1;; ++point) {
     FakeEnv env;
