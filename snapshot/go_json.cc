@@ -1,6 +1,7 @@
 #include "snapshot/go_json.h"
 
 #include <algorithm>
+#include <map>
 #include <string_view>
 #include <utility>
 
@@ -50,7 +51,7 @@ class JsonBuilder {
   bool end_array() { return End(); }
   bool key(std::string& name) {
     if (skipped_ > 0) return true;
-    auto& fields = open_.back()->get_ref<OrderedJson::object_t&>();
+    auto& fields = open_.back().json->get_ref<OrderedJson::object_t&>();
     if (fields.size() == fields.capacity()) {
       // The vector would copy the values, because the keys are constant.
       OrderedJson::object_t larger;
@@ -61,16 +62,25 @@ class JsonBuilder {
       for (auto& field : fields) (to++)->second.swap(field.second);
       fields.swap(larger);
     }
-    slot_ = &fields[name];
+    const auto [at, is_new] =
+        open_.back().positions.try_emplace(name, std::ssize(fields));
+    if (is_new) fields.emplace_back(name, nullptr);
+    slot_ = &(fields.begin() + at->second)->second;
     Dismantle(slot_);  // a name may be repeated
     return true;
   }
 
  private:
+  struct Container {
+    OrderedJson* json;
+    // Of an object's fields. The object itself would search them linearly.
+    std::map<std::string, ptrdiff_t> positions = {};
+  };
+
   bool Add(OrderedJson value) {
     if (skipped_ > 0) return true;
-    if (!open_.empty() && open_.back()->is_array())
-      slot_ = &open_.back()->emplace_back();
+    if (!open_.empty() && open_.back().json->is_array())
+      slot_ = &open_.back().json->emplace_back();
     slot_->swap(value);
     return true;
   }
@@ -80,7 +90,7 @@ class JsonBuilder {
       return true;
     }
     Add(OrderedJson(type));
-    open_.push_back(slot_);
+    open_.push_back({slot_});
     return open_.size() <= kMaxJsonDepth;
   }
   bool End() {
@@ -94,7 +104,7 @@ class JsonBuilder {
 
   OrderedJson* slot_;  // for the next value, unless an array is open
   const bool skip_arrays_;
-  std::vector<OrderedJson*> open_;
+  std::vector<Container> open_;
   size_t skipped_ = 0;  // open containers, from a skipped array on
 };
 

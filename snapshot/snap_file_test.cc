@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "base/bytes.h"
+#include "snapshot/go_json.h"
 
 namespace strata::snapshot {
 namespace {
@@ -159,6 +160,19 @@ TEST_F(SnapFileTest, KeepsTheNewest) {
       *env_->List(directory_),
       (std::vector<std::string>{"0000000000000001-0000000000000004.snap",
                                 "0000000000000001-0000000000000005.snap"}));
+}
+
+// With a linear search for each name this would exceed the test's time limit.
+TEST(ParsedJsonTest, ManyFieldsKeepTheirOrderAndLastValue) {
+  constexpr size_t kFields = 500'000;
+  std::string text = R"({"z":[1],"inner":{"z":2})";
+  for (size_t i = 2; i < kFields; ++i) {
+    text += ",\"" + std::to_string(i) + "\":0";
+  }
+  const ParsedJson json(text + R"(,"z":3})");
+  ASSERT_EQ((*json).size(), kFields);
+  EXPECT_EQ(DumpLikeGo((*json).front()), "3");
+  EXPECT_EQ(DumpLikeGo((*json).at("inner")), R"({"z":2})");
 }
 
 }  // namespace
