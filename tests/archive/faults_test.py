@@ -210,10 +210,7 @@ class FaultsTest(unittest.TestCase):
     def kill_all(self, members):
         for member in members:
             member.kill()
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait("healthy", member.healthy, 60)
+        cluster.start_all(members)
 
     def test_restores_match_the_live_store_at_50_revisions(self):
         flags = [*self.destination.flags(), "--archive-base-interval=3s"]

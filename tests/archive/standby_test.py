@@ -11,7 +11,6 @@ import sys
 import threading
 import time
 import unittest
-import urllib.error
 import urllib.request
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
@@ -31,14 +30,6 @@ def ctl(member, *arguments):
     return subprocess.run([STRATACTL, "--endpoints", member.endpoint, "--command-timeout=30s", *arguments], text=True,
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           env=server.clean_environment(), check=False, timeout=120)
-
-
-def page(member, path):
-    try:
-        with urllib.request.urlopen(f"http://{member.endpoint}{path}", timeout=30) as response:
-            return response.status, response.read().decode()
-    except urllib.error.HTTPError as error:
-        return error.code, error.read().decode()
 
 
 def metric(member, name):
@@ -118,8 +109,8 @@ class StandbyTest(unittest.TestCase):
         self.assertEqual(*hashes)
 
     def await_unready(self, standby, text):
-        standby.wait(f"/readyz says {text}", lambda: text in page(standby, "/readyz")[1])
-        self.assertEqual(page(standby, "/readyz")[0], 503)
+        standby.wait(f"/readyz says {text}", lambda: text in standby.page("/readyz")[1])
+        self.assertEqual(standby.page("/readyz")[0], 503)
 
     def put_archived(self, primary, key):
         """Returns the segment that has the put."""
@@ -148,7 +139,7 @@ class StandbyTest(unittest.TestCase):
             self.fails(standby, REFUSAL, *write)
         self.assertIn(f"{REFUSAL}: lag ", standby.must("endpoint", "status"))  # by etcdctl
         self.assertIn(standby.endpoint, self.must(standby, "member", "list"))
-        self.assertEqual(page(standby, "/readyz"), (200, "ok\n"))
+        self.assertEqual(standby.page("/readyz"), (200, "ok\n"))
         self.assertEqual(metric(standby, "strata_standby_active"), 1)
         self.assertLess(metric(standby, "strata_standby_lag_seconds"), 30)
         self.fails(primary, "is not a standby", "standby", "promote")
@@ -204,11 +195,11 @@ class StandbyTest(unittest.TestCase):
         self.await_unready(other, "has the newer timeline")
         self.assertEqual(revision(other), last + 1)
         self.fails(other, "has the newer timeline", ROOT, "standby", "promote")
-        timeline = re.search(r"--standby-timeline (\w+)", page(other, "/readyz")[1]).group(1)
+        timeline = re.search(r"--standby-timeline (\w+)", other.page("/readyz")[1]).group(1)
         other.stop()
         other.flags.append(f"--standby-timeline={timeline}")
         other.start()
-        other.wait("ready", lambda: page(other, "/readyz")[0] == 200)
+        other.wait("ready", lambda: other.page("/readyz")[0] == 200)
         self.await_copy(self.standby(), standby, ROOT)
 
         standby.kill()
@@ -286,7 +277,7 @@ class StandbyTest(unittest.TestCase):
         self.await_unready(standby, self.url)
         self.assertEqual(metric(standby, "strata_standby_failing"), 1)
         self.archive.come_back()
-        standby.wait("ready", lambda: page(standby, "/readyz")[0] == 200)
+        standby.wait("ready", lambda: standby.page("/readyz")[0] == 200)
         standby.stop()
         self.archive.go_away()
         standby.start()

@@ -49,10 +49,6 @@ def read(top, name):
     return (top / name).read_text(encoding="utf-8")
 
 
-def is_test(name):
-    return name.startswith("tests/") or name.endswith("_test.cc")
-
-
 def finish(problems, looked_at):
     """Prints what was found and ends the program; to see nothing is a fault."""
     for problem in problems:

@@ -16,13 +16,6 @@ STRATAUTL = os.path.abspath(sys.argv.pop(2))
 STRATAD = os.path.abspath(sys.argv.pop(1))
 
 
-def start(members: list[cluster.Member]) -> None:
-    for member in members:
-        member.launch()
-    for member in members:
-        member.wait("healthy", member.healthy, 60)
-
-
 def copy(source: pathlib.Path, target: pathlib.Path) -> None:
     subprocess.run(["cp", "-a", "--sparse=always", source, target], check=True)
 
@@ -59,7 +52,7 @@ class IdentityTest(unittest.TestCase):
 
     def old_volume_returns(self, found: str) -> None:
         first, second, third = self.members
-        start([first, second])
+        cluster.start_all([first, second])
         for _ in range(10):
             first.put("key", "new")
         shutil.rmtree(third.data_dir, ignore_errors=True)
@@ -82,7 +75,7 @@ class IdentityTest(unittest.TestCase):
         self.retire()
         for member in self.members:
             self.restore(member, first.root / ("earlier" if member is third else "later"))
-        start([first, second])
+        cluster.start_all([first, second])
         self.expect_refusal(third, "without identity (restored from")
         for member in (first, second):
             member.kill()
@@ -93,7 +86,7 @@ class IdentityTest(unittest.TestCase):
             member.kill()
         for member in self.members:
             copy(member.data_dir, member.root / "image")
-        start(self.members)
+        cluster.start_all(self.members)
         self.retire()
         for member in self.members:
             (member.root / "image").rename(member.data_dir)

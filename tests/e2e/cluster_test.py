@@ -15,14 +15,10 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
+from server import check
 
 # Snapshots after few entries, so that a follower that was away needs one.
 FLAGS = ["--snapshot-count=30", "--snapshot-catchup-entries=5"]
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def error(done):

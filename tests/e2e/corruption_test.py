@@ -14,13 +14,9 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
+from server import check
 
 STRATAD, SPOIL_DB = map(os.path.abspath, sys.argv[1:3])
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def error(done):

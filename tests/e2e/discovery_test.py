@@ -38,9 +38,7 @@ class Finder(cluster.Member):
             f"--listen-peer-urls={self.peer_url}", f"--initial-advertise-peer-urls={self.peer_url}",
             *self.flags,
         ]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=self.environment)
+        self.spawn(command, self.environment)
 
 
 class DiscoveryTest(unittest.TestCase):
@@ -50,10 +48,7 @@ class DiscoveryTest(unittest.TestCase):
 
     def start(self, members):
         self.some.members += members
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait("healthy", member.healthy, 30)
+        cluster.start_all(members, 30)
 
     def check_cluster(self, count):
         for member in self.some.members:

@@ -13,8 +13,6 @@ import subprocess
 import sys
 import time
 import unittest
-import urllib.error
-import urllib.request
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
@@ -104,14 +102,6 @@ class DiskFull(unittest.TestCase):
             self.assertLess(time.monotonic(), deadline, f"{what}: {self.subject.log_tail()}")
             time.sleep(0.2)
 
-    def probe(self, path):
-        """The status code and the body."""
-        try:
-            with urllib.request.urlopen(f"http://{self.subject.endpoint}{path}", timeout=30) as page:
-                return page.status, page.read().decode()
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
-
     def test_own_data_is_freed(self):
         self.subject = Server(STRATAD, self.disk.root / "data", level="3.5", wrap=self.disk.enter)
         self.addCleanup(self.subject.close)
@@ -119,16 +109,16 @@ class DiskFull(unittest.TestCase):
         self.disk.fill()
         self.disk.run("truncate", "--size=-128M", f"{self.disk.root}/filler")  # for its own data
         self.assertIn("no space left", self.put_until_refused())
-        self.until("/health fails", lambda: self.put("k", b"v" * MEGABYTE) and self.probe("/health")[0] == 503)
-        self.assertIn("is full", self.probe("/health")[1])
+        self.until("/health fails", lambda: self.put("k", b"v" * MEGABYTE) and self.subject.page("/health")[0] == 503)
+        self.assertIn("is full", self.subject.page("/health")[1])
         for path in ("/health?exclude=NOSPACE", "/readyz", "/livez"):
-            self.assertEqual(self.probe(path)[0], 200, path)
+            self.assertEqual(self.subject.page(path)[0], 200, path)
         self.check()
         deleted = json.loads(self.subject.ctl("del", "", "--prefix", "-w", "json").stdout)
         self.subject.must("compaction", "--physical", str(deleted["header"]["revision"]), "--command-timeout=60s")
         self.subject.must("defrag", "--command-timeout=60s")
         self.put_until_taken()
-        self.assertEqual(self.probe("/health")[0], 200)
+        self.assertEqual(self.subject.page("/health")[0], 200)
 
     def test_refuses_serves_recovers(self):
         self.subject.start()

@@ -17,6 +17,7 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
+from server import check
 
 STRATAD, RPC_CALLS = map(os.path.abspath, sys.argv[1:3])
 
@@ -24,11 +25,6 @@ WRONG_FORMAT = "3: etcdserver: wrong downgrade target version format"
 INVALID_TARGET = "3: etcdserver: invalid downgrade target version"
 IN_PROGRESS = "9: etcdserver: cluster has a downgrade job in progress"
 NO_JOB = "9: etcdserver: no inflight downgrade job"
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def equal(got, expected, what=""):

@@ -23,6 +23,7 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
+from server import check
 
 INSIDE = "STRATA_FAULTS_INSIDE"
 FLAGS = ["--snapshot-count=2000", "--snapshot-catchup-entries=200"]
@@ -33,11 +34,6 @@ UNDER_S = 2.5
 AFTER_S = 1
 # Room for the log and the database of what full_disk puts.
 SMALL_DISK = "size=800m"
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def run(*command, **more):

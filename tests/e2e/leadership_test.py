@@ -18,11 +18,7 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
+from server import check
 
 
 def error(done):

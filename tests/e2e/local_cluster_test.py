@@ -16,14 +16,10 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
 import server
+from server import check
 
 MEMBERS = 3
 PATIENCE_S = 20
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def free_ports():

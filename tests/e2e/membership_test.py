@@ -16,13 +16,9 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 
 import cluster
 import server
+from server import check
 
 FLAGS = ["--snapshot-count=100"]
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 def text(done):

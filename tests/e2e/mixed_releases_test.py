@@ -48,10 +48,7 @@ class MixedTest(unittest.TestCase):
         return some
 
     def start(self, *members):
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait("healthy", member.healthy, 60)
+        cluster.start_all(members)
 
     def await_version(self, some, version):
         for member in some.members:

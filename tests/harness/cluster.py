@@ -5,7 +5,6 @@ over restarts, and is told of the others.
 """
 import json
 import signal
-import subprocess
 import time
 
 import server
@@ -45,9 +44,7 @@ class Member(server.Server):
             *self.flags,
             *([f"--etcd-level={self.level}"] if server.is_ours(self.binary) and self.level else []),
         ]
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=server.clean_environment())
+        self.spawn(command, server.clean_environment())
 
     def become(self, binary):
         """Stops it, and starts another program on its data directory."""
@@ -90,6 +87,14 @@ def wait(what, condition, timeout_s=20, why=lambda: ""):
         time.sleep(min(0.02 + waited / 8, 0.25))
 
 
+def start_all(members, timeout_s=60):
+    """Launches all before it waits for any, because none is healthy without a quorum."""
+    for member in members:
+        member.launch()
+    for member in members:
+        member.wait("healthy", member.healthy, timeout_s)
+
+
 class Cluster:
     """`with Cluster([binary] * 3) as cluster:` starts them; all end with it."""
 
@@ -115,10 +120,7 @@ class Cluster:
 
     def __enter__(self):
         try:
-            for member in self.members:
-                member.launch()
-            for member in self.members:
-                member.wait("healthy", member.healthy, 30)
+            start_all(self.members, 30)
         except BaseException:
             self.close()
             raise

@@ -65,6 +65,11 @@ def free_port():
         return port
 
 
+def check(condition, what):
+    if not condition:
+        raise AssertionError(what)
+
+
 def scratch(prefix):
     """A new directory that the caller removes."""
     return pathlib.Path(tempfile.mkdtemp(prefix=prefix, dir=os.environ.get("TEST_TMPDIR")))
@@ -138,9 +143,12 @@ class Server:
             QUICK_LOGINS,
             *self.flags,
         ]
+        self.spawn(command, clean_environment())
+
+    def spawn(self, command, environment):
+        """Starts the server's process, whose output is appended to the log."""
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=clean_environment())
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=environment)
 
     def start(self, timeout_s=30):
         """Starts it and waits until `etcdctl endpoint health` is content."""
@@ -212,6 +220,14 @@ class Server:
         request = json.dumps(body).encode()
         with urllib.request.urlopen(f"http://{self.endpoint}/v3/{path}", request, timeout=timeout_s) as answer:
             return json.loads(answer.read())
+
+    def page(self, path):
+        """The status code and the body of a GET on the client port."""
+        try:
+            with urllib.request.urlopen(f"http://{self.endpoint}{path}", timeout=30) as response:
+                return response.status, response.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
 
     def put(self, key, value):
         return self.ask("kv/put", {"key": encoded(key), "value": encoded(value)})

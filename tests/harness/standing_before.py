@@ -1,5 +1,4 @@
 """Starts `gateway` or `grpc-proxy`, etcd's or ours, before members."""
-import subprocess
 from typing import Iterable
 
 import server
@@ -19,6 +18,4 @@ class StandIn(server.Server):
                    f"--endpoints={self.endpoints}", *self.flags]
         if self.command == "grpc-proxy" and not any("advertise" in flag for flag in self.flags):
             command.append(f"--advertise-client-url={self.endpoint}")
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env=server.clean_environment())
+        self.spawn(command, server.clean_environment())

@@ -23,16 +23,12 @@ import cluster
 import patroni
 import postgres
 import server
+from server import check
 
 PATIENCE = 60  # seconds
 FAULT_SECONDS = 1
 # The TTL of the instances' own leases, so that they look expired to a leader that resumes.
 PAUSE_SECONDS = 3
-
-
-def check(condition, what):
-    if not condition:
-        raise AssertionError(what)
 
 
 class Instance:

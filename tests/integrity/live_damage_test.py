@@ -6,8 +6,6 @@ member is etcd, which has to accept the notices that the damaged member logs.
 import os
 import pathlib
 import sys
-import urllib.error
-import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parents[1] / "harness"))
 import cluster
@@ -31,10 +29,7 @@ def truncate(database):
 
 
 def is_ready(member):
-    try:
-        return urllib.request.urlopen(f"http://{member.endpoint}/readyz", timeout=20).status == 200
-    except urllib.error.HTTPError:
-        return False
+    return member.page("/readyz")[0] == 200
 
 
 def run(stratad, damage):

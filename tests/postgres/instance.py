@@ -48,9 +48,7 @@ class Instance(server.Server):
                    f"--replication-url={self.url}", f"--replication-name={self.log_name}", server.QUICK_LOGINS,
                    *self.flags]
         inherited = {name: value for name, value in server.clean_environment().items() if not name.startswith("PG")}
-        with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            env={**inherited, "HOME": str(self.root), **self.environment})
+        self.spawn(command, {**inherited, "HOME": str(self.root), **self.environment})
 
     def start(self, timeout_s=PATIENCE_S):
         self.launch()
