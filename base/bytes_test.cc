@@ -5,6 +5,10 @@
 #include <cstdint>
 #include <string>
 
+#include "base/numbers.h"
+#include "base/text.h"
+#include "base/utf8.h"
+
 namespace strata {
 namespace {
 
@@ -91,6 +95,30 @@ TEST(Printable, EscapesAndCuts) {
   EXPECT_EQ("abcd...", Printable("abcde", 4));
   EXPECT_EQ("a...", Printable("a\n", 4)) << "no half escapes";
   EXPECT_EQ("", Printable(""));
+}
+
+TEST(NumbersTest, Hex16) {
+  EXPECT_EQ(Hex16(0x2d), "000000000000002d");
+  EXPECT_EQ(ParseHex16(Hex16(UINT64_MAX)), UINT64_MAX);
+  EXPECT_EQ(ParseHex16("2D"), 0x2dU);
+  for (const char* bad : {"", "-1", "+1", "0x1", "1 ", "00000000000000001"}) {
+    EXPECT_FALSE(ParseHex16(bad).has_value()) << bad;
+  }
+}
+
+TEST(EncodingTest, Percent) {
+  EXPECT_EQ(PercentEncoded("a/\xff", [](char c) { return c == 'a'; }),
+            "a%2F%FF");
+  EXPECT_EQ(PercentDecoded("%zz+%2f%FF"), "%zz+/\xff");
+  EXPECT_EQ(PercentDecoded("%2"), "%2");
+}
+
+TEST(EncodingTest, Utf8OfEachLength) {
+  std::string text;
+  for (const uint32_t code : {0x7f, 0x7ff, 0x800, 0x10ffff}) {
+    AppendUtf8(code, &text);
+  }
+  EXPECT_EQ(text, "\x7f\u07ff\u0800\U0010ffff");
 }
 
 }  // namespace
