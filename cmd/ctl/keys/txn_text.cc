@@ -1,14 +1,14 @@
 #include "cmd/ctl/keys/txn_text.h"
 
 #include <array>
-#include <charconv>
 #include <utility>
 
+#include "base/numbers.h"
 #include "base/text.h"
+#include "base/utf8.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/ctl/line.h"
 #include "cmd/line/numbers.h"
-#include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 
 namespace strata::ctl {
@@ -25,11 +25,10 @@ void SkipBlanks(std::string_view* text) {
 bool TakeNumber(std::string_view* text, size_t digits, int base,
                 uint32_t* number) {
   if (text->size() < digits) return false;
-  const char* const end = text->data() + digits;
-  const auto [parsed, error] =
-      std::from_chars(text->data(), end, *number, base);
+  const auto parsed = ParseInteger<uint32_t>(text->substr(0, digits), base);
   text->remove_prefix(digits);
-  return error == std::errc() && parsed == end;
+  *number = parsed.value_or(0);
+  return parsed.has_value();
 }
 
 // Consumes the escape after a backslash. Returns false if Go does not know it.
@@ -55,7 +54,7 @@ bool TakeEscape(std::string_view* text, std::string* out) {
     if (!ok || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) {
       return false;
     }
-    text::AppendUtf8(code, out);
+    AppendUtf8(code, out);
     return true;
   }
   const size_t known = kLetters.find(letter);
