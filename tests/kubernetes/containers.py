@@ -82,14 +82,18 @@ class Host:
         with self.entered():
             run("ip", "-batch", "-", input="\n".join(commands) + "\n")
 
-    def answers(self, port: int, path: str, timeout: float) -> bool:
-        """Whether an HTTP request to the host's address succeeds."""
+    def get(self, port: int, path: str, timeout: float) -> tuple[int, bytes]:
+        """Sends an HTTP request to the host's address, and returns the status and the body."""
         with self.entered(), contextlib.closing(http.client.HTTPConnection(self.address, port, timeout)) as connection:
-            try:
-                connection.request("GET", path)
-                return connection.getresponse().status == 200
-            except (OSError, http.client.HTTPException):
-                return False
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.status, response.read()
+
+    def answers(self, port: int, path: str, timeout: float) -> bool:
+        try:
+            return self.get(port, path, timeout)[0] == 200
+        except (OSError, http.client.HTTPException):
+            return False
 
 
 class Network:

@@ -93,9 +93,8 @@ class LifecycleTest(manual.ManualTest):
             self.check_other_values()
             self.check_backup()
             self.assertEqual(set(), self.unread)
-        except Exception:
-            self.node.print_logs()
-            raise
+        except Exception as error:
+            raise self.explain(error) from None
 
     def check_scaling(self, ids: dict[str, int]) -> None:
         pods, secret = self.first_pods(), self.api.get(f"{CORE}/secrets/strata-member")["data"]
@@ -130,8 +129,8 @@ class LifecycleTest(manual.ManualTest):
     def check_lost_volume(self, before: dict[str, int]) -> dict[str, int]:
         old = self.node.pod("strata-1")
         self.follow("A lost volume")
-        containers.wait_until("the new pod is ready", lambda: self.node.pod("strata-1") is not old and
-                              self.node.pod("strata-1").ready)
+        self.wait_until("the new pod is ready", lambda: self.node.pod("strata-1") is not old and
+                        self.node.pod("strata-1").ready)
         after = self.check_members(3)
         self.assertEqual(["strata-1"], [name for name in after if after[name] != before[name]])
         return after
@@ -154,22 +153,22 @@ class LifecycleTest(manual.ManualTest):
         self.follow("Backup")
         self.succeed("kubectl exec strata-0 -- stratactl put /app/last value")
         before = self.control("get --prefix /app/")
-        containers.wait_until("the last write is archived", lambda: self.metric("strata_archive_revision") >=
-                              before["header"]["revision"])
+        self.wait_until("the last write is archived", lambda: self.metric("strata_archive_revision") >=
+                        before["header"]["revision"])
         self.follow("Verify the backup")
-        containers.wait_until("a member has seen the verification",
-                              lambda: self.metric("strata_archive_last_verified_timestamp_seconds") > 0)
+        self.wait_until("a member has seen the verification",
+                        lambda: self.metric("strata_archive_last_verified_timestamp_seconds") > 0)
 
         self.follow("Restore a cluster")
-        containers.wait_until("all members vote", lambda: [None] * 3 == [
+        self.wait_until("all members vote", lambda: [None] * 3 == [
             member.get("isLearner") for member in self.control("member list")["members"]])
         after = self.control("get --prefix /app/")
         self.assertEqual(before["kvs"], after["kvs"])
         self.assertGreater(after["header"]["revision"], before["header"]["revision"])
         self.assertIn("permission denied", self.writer.container.execute("stratactl", "get", "greeting")[1])
         self.assertEqual((0, "OK\n"), self.writer.container.execute("stratactl", "put", "/app/new", "value"))
-        containers.wait_until("the new cluster archives", lambda: self.metric("strata_archive_revision") >
-                              after["header"]["revision"])
+        self.wait_until("the new cluster archives", lambda: self.metric("strata_archive_revision") >
+                        after["header"]["revision"])
 
     def check_other_values(self) -> None:
         for group, kind in (("cert-manager.io", "Issuer"), ("cert-manager.io", "Certificate"),

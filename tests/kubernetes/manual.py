@@ -2,15 +2,20 @@
 
 There is no kubelet: node.py runs the pods, and this module carries out `kubectl exec`.
 """
+import contextlib
 import json
 import os
 import pathlib
 import re
 import shlex
+import signal
 import subprocess
 import sys
 import time
+import traceback
 import unittest
+from collections.abc import Callable
+from typing import Any
 
 import console
 import containers
@@ -44,12 +49,35 @@ class ManualTest(unittest.TestCase):
         containers.run("mkdir", "-p", self.folder / "packaging/helm")
         containers.run("cp", "--recursive", "--dereference", TOP / CHART, self.folder / CHART)
 
+    def explain(self, error: Exception) -> AssertionError:
+        """Prints all details, and returns a failure whose first lines suffice, because CI shows no more."""
+        traceback.print_exception(error)
+        self.node.print_logs()
+        steps = [f"{frame.name}:{frame.lineno}" for frame in traceback.extract_tb(error.__traceback__)]
+        lines = [" > ".join(steps), *f"{type(error).__name__}: {error}".splitlines()[:4], *self.node.describe()]
+        return AssertionError("\n".join(lines))
+
+    def wait_until(self, what: str, condition: Callable[[], Any]) -> None:
+        """Fails as soon as a thread of the node has died."""
+        def holds() -> Any:
+            assert not self.node.problems, f"the node failed while waiting until {what}"
+            return condition()
+        containers.wait_until(what, holds)
+
     def shell(self, command: str) -> tuple[int, str]:
         if match := re.fullmatch(r"kubectl exec (\S+) -- (.*)", command):
             return self.node.pod(match[1]).container.execute(*shlex.split(match[2]))
-        done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=self.api.environment, text=True,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        return done.returncode, done.stdout
+        end = time.monotonic() + containers.WAIT_SECONDS_MAX  # the manual's own timeouts exceed the test's
+        with subprocess.Popen(["bash", "-c", command], cwd=self.folder, env=self.api.environment, text=True,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              start_new_session=True) as process:
+            while not self.node.problems and time.monotonic() < end:
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    output = process.communicate(timeout=1)[0]
+                    return process.returncode, output
+            os.killpg(process.pid, signal.SIGKILL)
+            why = "the node failed during" if self.node.problems else "timed out:"
+            raise AssertionError(f"{why} {command}\n{process.communicate()[0]}")
 
     def succeed(self, command: str) -> str:
         start = time.monotonic()
@@ -81,7 +109,5 @@ class ManualTest(unittest.TestCase):
 
     def metric(self, name: str) -> float:
         """Its value on the first member."""
-        host = self.node.pod("strata-0").host
-        with host.entered():
-            text = containers.run("curl", "--silent", "--noproxy", "*", f"http://{host.address}:2381/metrics")
+        text = self.node.pod("strata-0").host.get(2381, "/metrics", containers.WAIT_SECONDS_MAX)[1].decode()
         return float(re.search(rf"^{name} (.*)", text, re.MULTILINE)[1])

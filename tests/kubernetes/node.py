@@ -36,6 +36,7 @@ class Pod(threading.Thread):
         self.deleted = threading.Event()
         self.ready = False
         self.starts = 0
+        self.last_failure = ""  # the exit status and the last log line of a container that failed
 
     def run(self) -> None:
         try:
@@ -120,6 +121,8 @@ class Pod(threading.Thread):
             self.probe(failures)
         if process.poll() is None:
             self.stop(process)
+        elif process.returncode != 0:
+            self.last_failure = f"exit status {process.returncode}: {''.join(self.log_lines()[-1:])}"
         self.report("Running", False)
         return process.returncode
 
@@ -146,6 +149,17 @@ class Pod(threading.Thread):
             self.node.pre_stops.append((self.metadata["name"], *result))
         assert containers.stop(process, end - time.monotonic()), f"{self.metadata['name']} ignored SIGTERM"
 
+    def log_lines(self) -> list[str]:
+        return self.log.read_text(errors="replace").splitlines() if self.log.exists() else []
+
+    def describe(self) -> list[str]:
+        """The pod's state and, unless it is ready, the log lines that may explain it."""
+        state = "terminating" if self.deleted.is_set() else "ready" if self.ready else "not ready"
+        lines = [f"{self.metadata['name']}: {state}, starts: {self.starts}"]
+        if state != "ready":
+            lines += ["  " + line for line in [self.last_failure, *self.log_lines()[-2:]] if line]
+        return lines
+
 
 class Node(threading.Thread):
 
@@ -158,7 +172,8 @@ class Node(threading.Thread):
         self.runs_pre_stop = True
         self.pre_stops: list[tuple[str, int, str]] = []  # pod, exit status, output
         self.other_names: list[tuple[str, str]] = []  # address and name of hosts that are no pods
-        self.problems: list[str] = []
+        self.problems: list[str] = []  # the tracebacks of threads that died
+        self.names: dict[str, str] = {}  # of the API server's pods, by uid
         self.closed = threading.Event()
         self.expose(HOST, PORT)
 
@@ -184,6 +199,7 @@ class Node(threading.Thread):
 
     def synchronize(self) -> None:
         pods = {pod["metadata"]["uid"]: pod for pod in self.api.get(f"{CORE}/pods")["items"]}
+        self.names = {uid: pod["metadata"]["name"] for uid, pod in pods.items()}
         new = [self.schedule(pod) for uid, pod in pods.items() if uid not in self.pods]
         self.publish([self.pods[uid] for uid in pods if uid in self.pods])
         for pod in filter(None, new):
@@ -220,7 +236,14 @@ class Node(threading.Thread):
                         names.append((pod.host.address, f"{pod.spec['hostname']}.{domain}"))
         self.image.publish(names)
 
+    def describe(self) -> list[str]:
+        """The problems, and then the existing pods, those that are ready last."""
+        pods = [self.pods[uid].describe() if uid in self.pods else [f"{name}: not scheduled"]
+                for uid, name in self.names.items()]
+        problems = [problem.splitlines()[-4:] for problem in self.problems]
+        return [line for lines in problems + sorted(pods, key=len, reverse=True) for line in lines]
+
     def print_logs(self) -> None:
         for pod in list(self.pods.values()):
-            if pod.log.exists():
-                print(f"--- {pod.log.name}", *(line[:400] for line in pod.log.read_text().splitlines()[-12:]), sep="\n")
+            print(f"--- {pod.log.name}", *(line[:1000] for line in pod.log_lines()[-30:]), sep="\n")
+        print(*self.problems, sep="\n", flush=True)

@@ -52,9 +52,8 @@ class PostgresChartTest(manual.ManualTest):
             self.assertEqual(set(), self.unread)
             for pod in self.node.pods.values():
                 self.assertNotIn(PASSWORD, pod.log.read_text() + json.dumps(pod.spec))
-        except Exception:
-            self.node.print_logs()
-            raise
+        except Exception as error:
+            raise self.explain(error) from None
 
     def check_install(self) -> None:
         self.follow("PostgreSQL")
@@ -69,10 +68,10 @@ class PostgresChartTest(manual.ManualTest):
         self.assertIn("is another store", self.fail_with(f"{UPGRADE} --set postgres.name=other"))
 
     def wait_for_log(self, pod: str, text: str) -> None:
-        containers.wait_until(f"{pod} is scheduled",
-                              lambda: any(each.metadata["name"] == pod for each in list(self.node.pods.values())))
-        containers.wait_until(f"{pod} logs {text!r}", lambda: self.node.pod(pod).log.exists() and
-                              text in self.node.pod(pod).log.read_text())
+        self.wait_until(f"{pod} is scheduled",
+                        lambda: any(each.metadata["name"] == pod for each in list(self.node.pods.values())))
+        self.wait_until(f"{pod} logs {text!r}", lambda: self.node.pod(pod).log.exists() and
+                        text in self.node.pod(pod).log.read_text())
         self.assertFalse(self.node.pod(pod).ready)
 
     def check_bad_settings(self) -> None:
@@ -93,7 +92,7 @@ class PostgresChartTest(manual.ManualTest):
                      "auth.enabled=true,archive.url=file:///backup,archive.volumeClaim=backup,replicas=1")
         self.assertTrue(self.control("auth status")["enabled"])
         self.assertEqual(["strata-0"], [member["name"] for member in self.control("member list")["members"]])
-        containers.wait_until("the store is archived", lambda: self.metric("strata_archive_revision") >= 2)
+        self.wait_until("the store is archived", lambda: self.metric("strata_archive_revision") >= 2)
         self.succeed("kubectl create job verify-now --from=cronjob/strata-verify")
         self.succeed("kubectl wait job/verify-now --for=condition=complete --timeout=4m")
 

@@ -39,9 +39,8 @@ class RecoveryTest(manual.ManualTest):
             self.check_failed_restore()
             self.check_released_chart()
             self.assertEqual(set(), self.unread)
-        except Exception:
-            self.node.print_logs()
-            raise
+        except Exception as error:
+            raise self.explain(error) from None
 
     def volume(self, claim: str) -> pathlib.Path:
         """Creates the claim if it is missing."""
@@ -53,7 +52,7 @@ class RecoveryTest(manual.ManualTest):
 
     def stop_pods(self, *lost: str) -> None:
         self.api.call("PATCH", STATEFUL_SET, {"spec": {"replicas": 0}})
-        containers.wait_until("the pods are gone", lambda: not self.api.get(STATEFUL_SET)["status"]["replicas"])
+        self.wait_until("the pods are gone", lambda: not self.api.get(STATEFUL_SET)["status"]["replicas"])
         for member in lost:
             self.succeed(f"kubectl delete pvc data-{member} --timeout=2m")
 
@@ -63,7 +62,7 @@ class RecoveryTest(manual.ManualTest):
             self.wait_for_log(member, "\n")
 
     def wait_for_log(self, name: str, text: str) -> None:
-        containers.wait_until(f"{name} logs {text!r}", lambda: any(
+        self.wait_until(f"{name} logs {text!r}", lambda: any(
             pod.metadata["name"] == name and not pod.deleted.is_set() and pod.log.exists() and
             text in pod.log.read_text() for pod in list(self.node.pods.values())))
 
@@ -71,7 +70,7 @@ class RecoveryTest(manual.ManualTest):
         return self.succeed(f"kubectl exec {pod} -- stratactl get {key} --print-value-only").strip()
 
     def check_one_cluster(self, step: str) -> None:
-        containers.wait_until("the pods are ready", lambda: all(self.node.pod(name).ready for name in MEMBERS))
+        self.wait_until("the pods are ready", lambda: all(self.node.pod(name).ready for name in MEMBERS))
         self.control(f"put step {step}")
         self.assertEqual([step] * 3, [self.get(member, "step") for member in MEMBERS])
         self.assertEqual(MEMBERS, sorted(member["name"] for member in self.control("member list")["members"]))
@@ -121,7 +120,7 @@ class RecoveryTest(manual.ManualTest):
 
     def check_all_volumes_lost(self) -> None:
         revision = self.control("get step")["header"]["revision"]
-        containers.wait_until("all is archived", lambda: self.metric("strata_archive_revision") >= revision)
+        self.wait_until("all is archived", lambda: self.metric("strata_archive_revision") >= revision)
         self.stop_pods(*MEMBERS)
         self.start_pods()
         self.wait_for_log("strata-0", "archive-bootstrap=restore")
@@ -151,7 +150,7 @@ class RecoveryTest(manual.ManualTest):
         before = state()
         self.succeed(f"helm upgrade c {CHART} --reuse-values --wait")
         self.assertEqual(before, state())
-        containers.wait_until("only the member holds its volume", lambda: ["c-strata-0"] == [
+        self.wait_until("only the member holds its volume", lambda: ["c-strata-0"] == [
             pod["metadata"]["name"] for pod in self.api.get(f"{CORE}/pods")["items"]
             if "data-c-strata-0" in json.dumps(pod["spec"])])
         self.succeed("helm rollback c")
