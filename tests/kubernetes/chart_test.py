@@ -22,6 +22,7 @@ EVERYTHING = {"tls": {"source": "certManager"}, "auth": {"enabled": True, "passw
 ARCHIVE = {"archive": {"url": "s3://b/$(POD_NAME)", "keySecret": "k", "restore": {"url": "s3://old"},
                        "s3": {"credentialsSecret": "c", "caSecret": "a", "endpoint": "https://[::1]:9000"}}}
 RELEASED = HERE / "testdata/released-chart.tgz"  # `helm package` of d6c9c407
+RELEASED_VERSION = "0.1.0"  # in its labels and image tags
 SNAPSHOT = {"snapshot": {"volumeClaim": "old", "path": "a b/etcd.db"}}
 RECOVERY = {"recovery": {"member": "strata-1", "id": 20260301}, "repair": "always"}
 NO_TLS = {"tls": {"source": "none"}}
@@ -199,7 +200,9 @@ class ChartTest(unittest.TestCase):
         objects = self.render(values)
         del objects["ConfigMap/strata"]["data"]["used-source"]
         del objects["StatefulSet/strata"]["spec"]["updateStrategy"]["rollingUpdate"]
-        self.assertEqual(self.render(values, chart=RELEASED), objects)
+        version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
+        released = json.dumps(self.render(values, chart=RELEASED))
+        self.assertEqual(json.loads(released.replace(RELEASED_VERSION, version)), objects)
 
     def test_a_role_and_a_kms_key(self) -> None:
         account = {"create": True, "annotations": {"eks.amazonaws.com/role-arn": "arn"}}

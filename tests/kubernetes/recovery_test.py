@@ -139,7 +139,8 @@ class RecoveryTest(manual.ManualTest):
         self.assertEqual("hello", self.get("b-strata-0", "greeting"))
 
     def check_released_chart(self) -> None:
-        self.succeed(f"helm install c {HERE}/testdata/released-chart.tgz --wait"
+        tag = self.node.image.name.rpartition(":")[2]  # the node has only the current image
+        self.succeed(f"helm install c {HERE}/testdata/released-chart.tgz --wait --set image.tag={tag}"
                      " --set replicas=1,archive.volumeClaim=archive,archive.restore.url=file:///a")
 
         def state() -> list[dict]:
