@@ -54,6 +54,13 @@ Status ListObjects(const Archive& archive, TimelineInfo* info) {
   return Status::Ok();
 }
 
+// Whether the timeline expired before it had any data. Such a record remains
+// on a store that forbids deleting, and must not count as the newest.
+bool WasWithdrawn(const TimelineInfo& timeline) {
+  return timeline.expired_before == kWholeTimeline && !timeline.last_segment &&
+         !(timeline.head.ok() && timeline.head->base);
+}
+
 }  // namespace
 
 Position TimelineInfo::End() const {
@@ -148,8 +155,8 @@ StatusOr<Catalog> ReadCatalog(const Archive& archive) {
     catalog.timelines.push_back(std::move(timeline));
   }
   std::ranges::sort(catalog.timelines, {}, [](const TimelineInfo& timeline) {
-    return std::tuple(timeline.record.number, timeline.record.created,
-                      timeline.id());
+    return std::tuple(!WasWithdrawn(timeline), timeline.record.number,
+                      timeline.record.created, timeline.id());
   });
   return catalog;
 }

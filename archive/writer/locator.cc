@@ -121,13 +121,16 @@ Status Locator::CheckNotReplaced() {
 }
 
 Status Locator::FindOrBegin() {
-  RETURN_IF_ERROR(finder_.List());
+  ASSIGN_OR_RETURN(const bool found_new, finder_.List());
+  // A new timeline cannot be proven until its first segment is uploaded.
+  if (found_new) RestartWaiting();
   TimelineFinder::Found found;
   if (!forced_) {
     ASSIGN_OR_RETURN(found, finder_.Find(last_));
   }
   if (found.unchanged) return Refresh(/*thorough=*/true);
   if (found.timeline != nullptr) {
+    finder_.Withdraw();
     Join(std::move(found.timeline), "continuing a timeline of the archive");
     return Status::Ok();
   }
@@ -199,8 +202,14 @@ Status Locator::BeginIfDue(bool undecided) {
   ASSIGN_OR_RETURN(
       std::unique_ptr<TimelineWriter> begun,
       finder_.Begin(parent, reason, forced, deps_.loop->WallNow()));
+  if (begun == nullptr) {
+    deps_.logger->Info("another member is also beginning a timeline; waiting",
+                       {{"url", deps_.archive->UrlOf("")}});
+    RestartWaiting();
+    return Status::Ok();
+  }
   ++timelines_begun_;
-  if (begun->record().number > 1 && !finder_.Has(parent.timeline)) {
+  if (finder_.HasSeveral() && !finder_.Has(parent.timeline)) {
     deps_.logger->Warn(
         "the archive already has a timeline that this store is not known to "
         "continue. If this member has lost its data, stop it, find the old "

@@ -8,6 +8,8 @@
 #include <deque>
 #include <string>
 
+#include "archive/format/expire.h"
+#include "archive/restore/plan.h"
 #include "archive/writer/testing/sim_fixture.h"
 
 namespace strata::archive {
@@ -24,6 +26,35 @@ class LocatorTest : public testing::Test, protected ArchiveSim {
     Pass(0s);
     Load(2);
     return member;
+  }
+
+  // A follower begins a timeline, and a new leader does not see it in time.
+  void RaceToBegin(Duration leaders_clock_error) {
+    Add().leads = false;
+    members[0].Start();
+    Load(5);
+    SimMember& leader = Add();
+    leader.leads = true;
+    leader.clock_error = leaders_clock_error;
+    leader.ListTooEarly();
+    leader.Start();
+    Load(70);
+  }
+
+  // Writes the record of another member, which has uploaded nothing yet.
+  TimelineId PutRecord(uint64_t number, int64_t created) {
+    const TimelineId id(number);
+    CHECK_OK(reader.PutTimeline({id, number, created, ClusterId(7)}));
+    return id;
+  }
+
+  void ExpectRestorableWithoutAChoice() {
+    const Catalog catalog = *ReadCatalog(reader);
+    const StatusOr<RestorePlan> plan = PlanRestore(reader, catalog, {});
+    ASSERT_TRUE(plan.ok()) << plan.status();
+    EXPECT_EQ(plan->end.index, LogIndex(log.size()));
+    EXPECT_EQ(plan->timeline, catalog.timelines.back().id());
+    EXPECT_THAT(plan->warnings, testing::IsEmpty());
   }
 };
 
@@ -188,6 +219,62 @@ TEST_F(LocatorTest, ARollingStartOfAnIdleClusterBeginsOneTimeline) {
   }
   Load(10);
   EXPECT_EQ(Ranges(), "3-" + Last());
+}
+
+TEST_F(LocatorTest, MembersThatBeginConcurrentlyLeaveOneTimeline) {
+  RaceToBegin(0s);
+  ExpectRestorableWithoutAChoice();
+  EXPECT_EQ(Timelines().size(), 1U);
+}
+
+TEST_F(LocatorTest, AnOlderRecordGivesWayToATimelineWithData) {
+  RaceToBegin(-5s);
+  ExpectRestorableWithoutAChoice();
+  EXPECT_EQ(Timelines().size(), 1U);
+}
+
+TEST_F(LocatorTest, AWithdrawnRecordThatCannotBeDeletedIsHarmless) {
+  bucket.MakeWriteOnce();
+  RaceToBegin(0s);
+  ExpectRestorableWithoutAChoice();
+}
+
+TEST_F(LocatorTest, AFailedWithdrawalIsRepeated) {
+  bucket.Inject({.call = StoreCall::kPut, .name_part = "expired/", .count = 2});
+  RaceToBegin(0s);
+  EXPECT_EQ(Timelines().size(), 1U);
+}
+
+TEST_F(LocatorTest, TheOlderOfTwoRecordsWaitsForTheOthersWithdrawal) {
+  const TimelineId other = PutRecord(1, INT64_MAX);
+  Add().ListTooEarly();
+  members[0].Start();
+  Pass(5s);
+  EXPECT_EQ(Timelines().size(), 2U);
+  EXPECT_EQ(Ranges(), "");
+  CHECK_OK(ExpireBefore(reader, other, kWholeTimeline));
+  Pass(2s);
+  ExpectRestorableWithoutAChoice();
+  EXPECT_EQ(Timelines().size(), 1U);
+}
+
+TEST_F(LocatorTest, AMemberThatGaveWayBeginsIfTheOtherNeverUploads) {
+  PutRecord(1, 0);
+  Add().ListTooEarly();
+  members[0].Start();
+  Pass(8s);
+  EXPECT_EQ(Timelines().size(), 1U);
+  Pass(8s);
+  ExpectRestorableWithoutAChoice();
+}
+
+TEST_F(LocatorTest, EachNewRecordGetsTimeForItsFirstSegment) {
+  PutRecord(1, 0);
+  Add().Start();
+  Pass(8s);
+  PutRecord(2, 0);
+  Pass(8s);
+  EXPECT_EQ(Timelines().size(), 2U);
 }
 
 TEST_F(LocatorTest, AWrongKeyShowsInTheStatsFromTheStart) {

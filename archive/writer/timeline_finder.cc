@@ -4,9 +4,21 @@
 #include <tuple>
 #include <utility>
 
-namespace strata::archive {
+#include "archive/format/expire.h"
 
-Status TimelineFinder::List() {
+namespace strata::archive {
+namespace {
+
+// The order of the catalog.
+bool Precedes(const Timeline& a, const Timeline& b) {
+  return std::tie(a.number, a.created, a.id) <
+         std::tie(b.number, b.created, b.id);
+}
+
+}  // namespace
+
+StatusOr<bool> TimelineFinder::List() {
+  RemoveWithdrawn();
   ASSIGN_OR_RETURN(const std::vector<TimelineId> ids,
                    archive_->ListTimelines());
   std::map<TimelineId, Timeline> records;
@@ -24,8 +36,32 @@ Status TimelineFinder::List() {
       records[id] = *std::move(record);
     }
   }
-  records_ = std::move(records);
-  return Status::Ok();
+  const auto before = std::exchange(records_, std::move(records));
+  bool found_new = false;
+  for (const auto& [id, record] : records_) {
+    if (before.contains(id) || id == beginning_ || record.cluster != cluster_) {
+      continue;
+    }
+    found_new = true;
+    // If two members see each other's records, only one of them gives way.
+    if (Has(beginning_) && Precedes(record, Get(beginning_))) Withdraw();
+  }
+  return found_new;
+}
+
+void TimelineFinder::Withdraw() {
+  if (beginning_ == TimelineId()) return;
+  withdrawn_.insert(std::exchange(beginning_, {}));
+  RemoveWithdrawn();
+}
+
+// A store that forbids deleting keeps the record, marked as expired.
+void TimelineFinder::RemoveWithdrawn() {
+  std::erase_if(withdrawn_, [this](TimelineId id) {
+    if (ExpireBefore(*archive_, id, kWholeTimeline).ok()) return true;
+    const StatusOr<LogIndex> expired = archive_->ExpiredBefore(id);
+    return expired.ok() && *expired == kWholeTimeline;
+  });
 }
 
 std::vector<const Timeline*> TimelineFinder::NewestFirst() const {
@@ -52,14 +88,16 @@ LogIndex TimelineFinder::Floor() const {
 
 StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
   Found found;
-  const std::vector<const Timeline*> timelines = NewestFirst();
-  for (const Timeline* record : timelines) {
+  bool newest = true;
+  for (const Timeline* record : NewestFirst()) {
     const bool is_last = record->id == last.id;
     if (record->id == beginning_) continue;
-    ASSIGN_OR_RETURN(const LogIndex expired,
-                     foreign_.contains(record->id) || HasBranchedFrom(*record)
-                         ? kWholeTimeline
-                         : archive_->ExpiredBefore(record->id));
+    const bool foreign =
+        foreign_.contains(record->id) || HasBranchedFrom(*record);
+    if (foreign) newest = false;
+    ASSIGN_OR_RETURN(
+        const LogIndex expired,
+        foreign ? kWholeTimeline : archive_->ExpiredBefore(record->id));
     if (expired != kWholeTimeline) {
       if (is_last && last.in_use) return Found{.unchanged = true};
       ASSIGN_OR_RETURN(const TimelineEnd end,
@@ -74,7 +112,7 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
                          archive_, history_, *record, end, top, Floor())};
       }
       if (verdict == Verdict::kForeign) MarkForeign(record->id);
-      if (record == timelines.front()) {
+      if (std::exchange(newest, false)) {
         found.undecided = verdict == Verdict::kUnknown;
       }
     }
@@ -175,12 +213,15 @@ StatusOr<std::unique_ptr<TimelineWriter>> TimelineFinder::Begin(
                            .parent = parent,
                            .reason = reason,
                            .history = source_->identity().id,
-
                            .forced = forced};
   RETURN_IF_ERROR(archive_->PutTimeline(record));
-  beginning_ = {};
   highest_number_ = record.number;
   records_[record.id] = record;
+  // Each member writes its record before it lists, so of two that begin
+  // concurrently, at least one sees the other.
+  ASSIGN_OR_RETURN(const bool contended, List());
+  if (contended) return std::unique_ptr<TimelineWriter>();
+  beginning_ = {};
   return std::make_unique<TimelineWriter>(archive_, history_, record,
                                           TimelineEnd(), LogIndex(), Floor());
 }

@@ -45,7 +45,9 @@ class TimelineFinder {
         cluster_(source->cluster()) {}
 
   // Reads which timelines exist. The calls below use its result.
-  Status List();
+  // Returns whether another member of the cluster has created one since the
+  // last call.
+  StatusOr<bool> List();
   // Considers no timeline that is older than `last`.
   StatusOr<Found> Find(const Last& last);
   void MarkForeign(TimelineId id) { foreign_.insert(id); }
@@ -59,19 +61,24 @@ class TimelineFinder {
   bool HasAnyOfCluster() const;
   bool HasChildOf(const Origin& origin) const;
   bool Has(TimelineId id) const { return records_.contains(id); }
+  bool HasSeveral() const { return records_.size() > 1; }
   const Timeline& Get(TimelineId id) const { return records_.at(id); }
   // Fails if the keys cannot read a timeline that may be the newest: it may be
   // the store's own, and a new one could not be ordered after it.
   Status CheckKeys() const;
+  // Returns null if another member is beginning a timeline concurrently.
   // REQUIRES: CheckKeys() has succeeded
   StatusOr<std::unique_ptr<TimelineWriter>> Begin(const Origin& parent,
                                                   const std::string& reason,
                                                   bool forced,
                                                   int64_t wall_now);
+  // Removes the record that an unsuccessful Begin has left, if any.
+  void Withdraw();
 
  private:
   std::vector<const Timeline*> NewestFirst() const;
   LogIndex Floor() const;
+  void RemoveWithdrawn();
   // `own` and its ancestors, back to the last restore, promotion or forcing.
   std::set<TimelineId> SameCluster(const Timeline& own) const;
 
@@ -84,6 +91,7 @@ class TimelineFinder {
   std::set<TimelineId> foreign_;
   uint64_t highest_number_ = 0;  // ever seen
   TimelineId beginning_;  // its record may exist, although Begin has failed
+  std::set<TimelineId> withdrawn_;  // their records may still exist
 };
 
 }  // namespace strata::archive

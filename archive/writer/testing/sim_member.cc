@@ -14,11 +14,12 @@ namespace {
 // One member's connection to the bucket.
 class Link final : public ObjectStore {
  public:
-  Link(MemoryBucket* bucket, const bool* cut)
-      : store_(bucket->NewStore()), cut_(cut) {}
+  Link(MemoryBucket* bucket, const bool* cut, bool* lists_early)
+      : store_(bucket->NewStore()), cut_(cut), lists_early_(lists_early) {}
 
   Status Put(const std::string& name, std::string_view bytes) override {
     RETURN_IF_ERROR(Check());
+    *lists_early_ = false;
     return store_->Put(name, bytes);
   }
   StatusOr<std::string> Get(const std::string& name) override {
@@ -29,6 +30,7 @@ class Link final : public ObjectStore {
                                          const std::string& after,
                                          size_t limit) override {
     RETURN_IF_ERROR(Check());
+    if (*lists_early_) return std::vector<ObjectInfo>();
     return store_->List(folder, after, limit);
   }
   Status Delete(const std::string& name) override {
@@ -47,6 +49,7 @@ class Link final : public ObjectStore {
 
   const std::unique_ptr<ObjectStore> store_;
   const bool* const cut_;
+  bool* const lists_early_;
 };
 
 class SimImage final : public engine::StoreImage {
@@ -137,7 +140,7 @@ void SimMember::Start() {
       std::make_unique<SkewedLoop>(world_->NewLoop("archive"), &clock_error);
   worker_ =
       std::make_unique<SkewedLoop>(world_->NewLoop("worker"), &clock_error);
-  store_ = std::make_unique<Link>(bucket_, &cut_off_);
+  store_ = std::make_unique<Link>(bucket_, &cut_off_, &lists_early_);
   archive_.emplace(store_.get(), keys, [this](std::span<char> bytes) {
     for (char& byte : bytes) byte = static_cast<char>(random_.Next());
   });

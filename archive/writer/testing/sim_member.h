@@ -46,6 +46,9 @@ class SimMember final : public Source {
   void TrimLog() { log_after_ = applied_; }
   void SetLog(const SimLog* log, uint64_t applied);
   void SetCutOff(bool cut_off) { cut_off_ = cut_off; }  // from the bucket
+  // Its listings are empty until its next upload, as if the bucket's objects
+  // had all been written while that upload was in flight.
+  void ListTooEarly() { lists_early_ = true; }
   Archiver* archiver() { return archiver_.get(); }
   Archiver::Progress progress() const { return archiver_->progress(); }
   uint64_t backlog_bytes() const { return backlog_->bytes(); }
@@ -94,6 +97,7 @@ class SimMember final : public Source {
   uint64_t applied_ = 0;
   uint64_t log_after_ = 0;
   bool cut_off_ = false;
+  bool lists_early_ = false;
 
   std::unique_ptr<SkewedLoop> loop_;
   std::unique_ptr<SkewedLoop> worker_;
