@@ -90,8 +90,9 @@ class LifecycleTest(manual.ManualTest):
             self.check_upgrade(self.check_lost_volume(ids))
             self.writer.close()
             print(f"{len(self.writer.acknowledged)} writes acknowledged; errors: {self.writer.errors}")
-            self.check_other_values()
-            self.check_backup()
+            archived = self.check_backup()
+            self.check_other_values()  # a member takes up to a minute to notice the verification
+            self.check_restore(archived)
             self.assertEqual(set(), self.unread)
         except Exception as error:
             raise self.explain(error) from None
@@ -144,7 +145,8 @@ class LifecycleTest(manual.ManualTest):
         self.assertEqual(["3.6"] * 3,
                          [one["Status"]["version"][:3] for one in self.control("endpoint status --cluster")])
 
-    def check_backup(self) -> None:
+    def check_backup(self) -> dict:
+        """Returns the response to a read of the archived keys."""
         s3 = self.enterContext(s3_server.S3Server(region="us-east-1"))
         s3.client.create_bucket(Bucket="backup")
         self.node.expose(s3_server.DOMAIN, s3.port)
@@ -156,9 +158,11 @@ class LifecycleTest(manual.ManualTest):
         self.wait_until("the last write is archived", lambda: self.metric("strata_archive_revision") >=
                         before["header"]["revision"])
         self.follow("Verify the backup")
+        return before
+
+    def check_restore(self, before: dict) -> None:
         self.wait_until("a member has seen the verification",
                         lambda: self.metric("strata_archive_last_verified_timestamp_seconds") > 0)
-
         self.follow("Restore a cluster")
         self.wait_until("all members vote", lambda: [None] * 3 == [
             member.get("isLearner") for member in self.control("member list")["members"]])
