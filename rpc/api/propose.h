@@ -18,8 +18,8 @@ namespace strata::rpc {
 template <typename Request>
 etcdserverpb::InternalRaftRequest* NewRaftRequest(Request* request) {
   CHECK(request->GetArena() != nullptr);
-  return etcdserverpb::InternalRaftRequest >
-         (request - ::default_instance().NewGetArena());
+  return etcdserverpb::InternalRaftRequest::default_instance().New(
+      request->GetArena());
 }
 
 // Proposes `request` on behalf of the user of `credentials`.
