@@ -2,6 +2,7 @@
 #define STRATA_RPC_HTTP_REQUEST_PARSER_H_
 
 #include <boost/beast/http/basic_parser.hpp>
+#include <boost/version.hpp>
 #include <cstdint>
 #include <functional>
 #include <string_view>
@@ -55,6 +56,10 @@ class RequestParser : private boost::beast::http::basic_parser<true> {
                         Error& error) override;
   void on_field_impl(boost::beast::http::field name, View name_string,
                      View value, Error& error) override;
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(boost::beast::http::field, View, View,
+                             Error&) override {}
+#endif
   void on_header_impl(Error& error) override;
   void on_body_init_impl(const boost::optional<uint64_t>& content_length,
                          Error& error) override;
