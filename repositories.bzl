@@ -41,36 +41,33 @@ def _rocksdb_impl(ctx):
 # For the benchmarks: the system's RocksDB, or the one installed in $STRATA_ROCKSDB.
 _rocksdb = repository_rule(implementation = _rocksdb_impl, environ = ["STRATA_ROCKSDB"], local = True)
 
-def _pkg_config(ctx, prefix, package):
-    """Returns the linker flags of `package`, or None if pkg-config or the package is missing."""
-    folders = [prefix + "/lib/pkgconfig", prefix + "/lib64/pkgconfig", ctx.os.environ.get("PKG_CONFIG_PATH", "")]
-    result = ctx.execute(["pkg-config", "--libs", package], environment = {"PKG_CONFIG_PATH": ":".join(folders)})
-    return [flag for flag in result.stdout.strip().split(" ") if flag] if result.return_code == 0 else None
+def _abseil_linkopts(ctx, prefix):
+    """Returns flags that link those of Abseil's shared libraries that a program calls.
+
+    pkg-config knows the exact list, but pkgconf 1.8 takes up to a minute to walk Abseil's graph.
+    """
+    found = ctx.execute(["find", prefix + "/lib/", prefix + "/lib64/", "-maxdepth", "2", "-name", "libabsl_*.so"])
+    names = {path.rpartition("/lib")[2][:-len(".so")]: True for path in found.stdout.splitlines()}
+    if not names:
+        fail("the protobuf in {0} needs Abseil, but {0}/lib has no libabsl_*.so; install it".format(prefix))
+    return ["-Wl,--push-state,--as-needed"] + ["-l" + name for name in sorted(names)] + ["-Wl,--pop-state"]
 
 def _protobuf_impl(ctx):
     prefix = ctx.os.environ.get("STRATA_PROTOBUF") or "/usr"
     if prefix != "/usr" and not (prefix.startswith("/") and ctx.path(prefix + "/bin/protoc").exists):
         fail("STRATA_PROTOBUF={}: expected the absolute path of a directory".format(prefix) +
              " with bin/protoc; correct or unset it")
-    protobuf = ["-lprotobuf", "-lpthread"]
-    grpc = ["-lgrpc++", "-lgrpc", "-lgpr", "-labsl_synchronization"]
 
     # This header came with protobuf 22. Since then, generated code calls dozens of Abseil's libraries.
-    if ctx.path(prefix + "/include/google/protobuf/json/json.h").exists:
-        protobuf = _pkg_config(ctx, prefix, "protobuf")
-        if not protobuf:
-            fail("`pkg-config --libs protobuf` failed for the protobuf in {};".format(prefix) +
-                 " install pkg-config and Abseil, or set PKG_CONFIG_PATH")
-
-        # Only tests and benchmarks need gRPC.
-        grpc = _pkg_config(ctx, prefix, "grpc++") or grpc
+    since_22 = ctx.path(prefix + "/include/google/protobuf/json/json.h").exists
+    abseil = _abseil_linkopts(ctx, prefix) if since_22 else []
     ctx.file("BUILD.bazel")
-    ctx.file("defs.bzl", "PREFIX = %r\nPROTOBUF_LINKOPTS = %r\nGRPC_LINKOPTS = %r\n" % (prefix, protobuf, grpc))
+    ctx.file("defs.bzl", "ABSEIL_LINKOPTS = %r\nPREFIX = %r\nSINCE_22 = %r\n" % (abseil, prefix, since_22))
 
 # Where protoc is and how to link its code: the system's, or the one installed in $STRATA_PROTOBUF.
 _protobuf = repository_rule(
     implementation = _protobuf_impl,
-    environ = ["PKG_CONFIG_PATH", "STRATA_PROTOBUF"],
+    environ = ["STRATA_PROTOBUF"],
     local = True,
 )
 

@@ -1,6 +1,6 @@
 """C++ code from .proto files, made by the installed protoc and grpc_cpp_plugin."""
 
-load("@strata_protobuf//:defs.bzl", "PREFIX")
+load("@strata_protobuf//:defs.bzl", "PREFIX", "SINCE_22")
 load("@strata_rules//:defs.bzl", "cc_library")
 
 # Where this repository is: "." if it is the one that is built, and
@@ -46,7 +46,7 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
     Args:
       name: a cc_library; `name`_protos is the filegroup of the sources.
       srcs: .proto files of this package, imported as strata/PACKAGE/NAME.
-      together: those of `srcs` that are compiled, and so linked, as one unit.
+      together: those of `srcs` that are compiled, and so linked, as one unit before protobuf 22.
       deps: other cc_proto_gen targets whose files these import, as "//pkg:name".
       visibility: of the library and of the filegroup.
     """
@@ -57,8 +57,8 @@ def cc_proto_gen(name, srcs, together = [], deps = [], visibility = None):
     )
     hdrs, ccs = _generate(name, srcs, [":" + name + "_protos"], "--cpp_out=", ".pb")
     joined = [src.replace(".proto", ".pb.cc") for src in together]
-    if joined:
-        # Each file has two static arrays with these names.
+    if joined and not SINCE_22:
+        # Each file has two static arrays with these names. Later versions keep adding others.
         native.genrule(
             name = name + "_unit",
             srcs = joined,
