@@ -56,12 +56,27 @@ std::string_view Encoded(const X509_NAME* name) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
+// Returns 1 for a future time, 0 for one that is not in RFC 5280's format, and
+// otherwise -1. OpenSSL 4 deprecates X509_cmp_current_time, which does this.
+int CompareWithNow(const ASN1_TIME* when) {
+  const std::string_view format = ASN1_STRING_type(when) == V_ASN1_UTCTIME
+                                      ? "YYMMDDHHMMSSZ"
+                                      : "YYYYMMDDHHMMSSZ";
+  int days = 0;
+  int seconds = 0;
+  if (BytesOf(when).size() != format.size() || !BytesOf(when).ends_with('Z') ||
+      ASN1_TIME_diff(&days, &seconds, /*from=*/nullptr, when) != 1) {
+    return 0;
+  }
+  return days > 0 || seconds > 0 ? 1 : -1;
+}
+
 // The checks that do not depend on a certificate's place in a chain.
 Verdict CheckCertificate(const X509* certificate) {
   const ASN1_TIME* const begin = X509_get0_notBefore(certificate);
   const ASN1_TIME* const end = X509_get0_notAfter(certificate);
-  const bool early = X509_cmp_current_time(begin) >= 0;
-  if (early || X509_cmp_current_time(end) <= 0) {
+  const bool early = CompareWithNow(begin) >= 0;
+  if (early || CompareWithNow(end) <= 0) {
     return {.code = X509_V_ERR_CERT_HAS_EXPIRED,
             .why = "x509: certificate has expired or is not yet valid: " +
                    Named(certificate) +

@@ -76,9 +76,8 @@ bool IsValidValue(int nid, const void* value) {
   }
 }
 
-bool IsValidExtension(int nid, X509_EXTENSION* extension) {
-  const ASN1_ITEM* const type = ASN1_ITEM_ptr(X509V3_EXT_get(extension)->it);
-  const ASN1_OCTET_STRING* const data = X509_EXTENSION_get_data(extension);
+bool IsValidExtension(int nid, const ASN1_OCTET_STRING* data) {
+  const ASN1_ITEM* const type = ASN1_ITEM_ptr(X509V3_EXT_get_nid(nid)->it);
   const unsigned char* next = ASN1_STRING_get0_data(data);
   const unsigned char* const end = next + ASN1_STRING_length(data);
   ASN1_VALUE* const value = ASN1_item_d2i(nullptr, &next, end - next, type);
@@ -101,7 +100,7 @@ bool MayBeCritical(int nid, const X509* certificate) {
 
 Status CheckExtensions(const X509* certificate) {
   for (int i = 0; i < X509_get_ext_count(certificate); ++i) {
-    X509_EXTENSION* const extension = X509_get_ext(certificate, i);
+    auto* const extension = X509_get_ext(certificate, i);
     const ASN1_OBJECT* const id = X509_EXTENSION_get_object(extension);
     const int nid = OBJ_obj2nid(id);
     const bool parsed = std::ranges::count(kUnderstood, nid) > 0 ||
@@ -109,7 +108,8 @@ Status CheckExtensions(const X509* certificate) {
     const char* problem = nullptr;
     if (X509_get_ext_by_OBJ(certificate, id, i) >= 0) {
       problem = "certificate contains duplicate extension";
-    } else if (parsed && !IsValidExtension(nid, extension)) {
+    } else if (parsed &&
+               !IsValidExtension(nid, X509_EXTENSION_get_data(extension))) {
       problem = "malformed extension";
     } else if (X509_EXTENSION_get_critical(extension) != 0 &&
                !MayBeCritical(nid, certificate)) {

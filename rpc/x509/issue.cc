@@ -65,11 +65,15 @@ bool AddExtensions(X509* certificate, X509* issuer,
 
 bool AddToSubject(X509* certificate, const char* field,
                   const std::string& value) {
-  return value.empty() ||
+  if (value.empty()) return true;
+  const Owned<X509_NAME, X509_NAME_free> name(
+      X509_NAME_dup(X509_get_subject_name(certificate)));
+  return name != nullptr &&
          X509_NAME_add_entry_by_txt(
-             X509_get_subject_name(certificate), field, MBSTRING_UTF8,
+             name.get(), field, MBSTRING_UTF8,
              reinterpret_cast<const unsigned char*>(value.data()),
-             static_cast<int>(value.size()), -1, 0) == 1;
+             static_cast<int>(value.size()), -1, 0) == 1 &&
+         X509_set_subject_name(certificate, name.get()) == 1;
 }
 
 const EVP_MD* DigestFor(const EVP_PKEY* key) {

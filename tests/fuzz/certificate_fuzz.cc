@@ -66,12 +66,13 @@ std::string Sample(const char* subject, const Extensions& extensions) {
   X509* const made = owned.get();
   X509_set_version(made, X509_VERSION_3);
   ASN1_INTEGER_set(X509_get_serialNumber(made), 1);
-  for (const auto& [name, text] :
-       {std::pair(X509_get_subject_name(made), subject),
-        {X509_get_issuer_name(made), "ca"}}) {
-    X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8,
+  for (const auto& [set, text] : {std::pair(&X509_set_subject_name, subject),
+                                  {&X509_set_issuer_name, "ca"}}) {
+    const x509::Owned<X509_NAME, X509_NAME_free> name(X509_NAME_new());
+    X509_NAME_add_entry_by_txt(name.get(), "CN", MBSTRING_UTF8,
                                reinterpret_cast<const unsigned char*>(text), -1,
                                -1, 0);
+    set(made, name.get());
   }
   ASN1_TIME_set_string(X509_getm_notBefore(made), "200101000000Z");
   ASN1_TIME_set_string(X509_getm_notAfter(made), "99990101000000Z");
