@@ -1,5 +1,8 @@
 #include "client/discovery/dns.h"
 
+// Debian 12's c-ares 1.18 lacks the DNS record API, in favor of which later
+// versions deprecate the functions used here.
+#define CARES_NO_DEPRECATED
 #include <ares.h>
 #include <arpa/nameser.h>
 #undef DELETE  // its macro, and a name in etcd's messages
