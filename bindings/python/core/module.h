@@ -4,8 +4,8 @@
 // The stable ABI of CPython 3.10, which all later versions load.
 #define Py_LIMITED_API 0x030A0000
 #define PY_SSIZE_T_CLEAN
-#include <python3.11/Python.h>
-#include <python3.11/structmember.h>
+#include <Python.h>
+#include <structmember.h>
 
 #include <cstddef>
 #include <memory>
