@@ -5,6 +5,7 @@
 #include <dlfcn.h>
 #include <elf.h>
 #include <link.h>
+#include <openssl/crypto.h>
 
 #include <cstddef>
 #include <cstdio>
@@ -116,6 +117,12 @@ Status LoadLibpq() {
 #define STRATA_NAME(f, count) #f,
   for (const char* function : {STRATA_LIBPQ_FUNCTIONS(STRATA_NAME)}) {
     STRATA_RETURN_IF_ERROR(FindInLibpq(function).status());
+  }
+  // libpq's OpenSSL may be another copy than Strata's. It must register its
+  // exit handler before exit.cc does.
+  if (const auto found = FindInLibpq("OPENSSL_init_crypto"); found.ok()) {
+    reinterpret_cast<decltype(&OPENSSL_init_crypto)>(*found)(
+        OPENSSL_INIT_LOAD_CRYPTO_STRINGS, nullptr);
   }
   return Status::Ok();
 }
