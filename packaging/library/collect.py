@@ -23,21 +23,32 @@ def installed(name: str) -> str:
 
 
 def closure(headers: list[str]) -> dict[str, str]:
-    """The text of these headers and of all that they include, by installed path."""
+    """The text of these headers and of all that they include, by source path."""
     found: dict[str, str] = {}
     left = list(headers)
     while left:
-        name = left.pop()
-        if installed(name) not in found:
-            text = pathlib.Path(PUBLIC.sub("include/strata/", name)).read_text(encoding="utf-8")
-            found[installed(name)] = text
-            left += [match[1] for match in INCLUDE.findall(text)]
+        name = PUBLIC.sub("include/strata/", left.pop())
+        if name not in found:
+            found[name] = pathlib.Path(name).read_text(encoding="utf-8")
+            left += [match[1] for match in INCLUDE.findall(found[name])]
     return found
 
 
 def with_relative_includes(name: str, text: str) -> str:
     folder = os.path.dirname(name)
     return INCLUDE.sub(lambda match: match[1] + os.path.relpath(installed(match[2]), folder) + match[3], text)
+
+
+def write_headers(folder: pathlib.Path, roots: list[str]) -> list[str]:
+    """Returns the files that it read. An unchanged header keeps its modification time."""
+    sources = closure(roots)
+    for name, source in sources.items():
+        header = folder / installed(name)
+        text = with_relative_includes(installed(name), source)
+        if not header.exists() or header.read_text(encoding="utf-8") != text:
+            header.parent.mkdir(parents=True, exist_ok=True)
+            header.write_text(text, encoding="utf-8")
+    return list(sources)
 
 
 def main() -> None:
@@ -47,10 +58,7 @@ def main() -> None:
     parser.add_argument("--copy", action="append", dest="copies", default=[])
     parser.add_argument("headers", nargs="+")
     given = parser.parse_args()
-    for name, text in closure(given.headers).items():
-        header = given.folder / "include" / name
-        header.parent.mkdir(parents=True, exist_ok=True)
-        header.write_text(with_relative_includes(name, text), encoding="utf-8")
+    write_headers(given.folder / "include", given.headers)
     for file, subfolder in (copy.split(":") for copy in given.copies):
         (given.folder / subfolder).mkdir(parents=True, exist_ok=True)
         shutil.copy(file, given.folder / subfolder)

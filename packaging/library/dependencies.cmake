@@ -1,0 +1,86 @@
+# Finds the libraries that //third_party/system names. Each becomes the target strata_system_NAME.
+# A missing one is not an error yet: strata_missing_NAME describes it, for _strata_require.
+
+find_package(Python3 3.10 QUIET COMPONENTS Interpreter)
+if(NOT Python3_Interpreter_FOUND)
+  message(FATAL_ERROR "Strata's build needs Python 3.10 or later (Debian: python3, conda-forge: python)")
+endif()
+
+# `library` is empty if only headers are needed.
+function(_strata_find name header library debian conda)
+  add_library(strata_system_${name} INTERFACE IMPORTED)
+  string(TOUPPER STRATA_${name} prefix)
+  find_path(${prefix}_INCLUDE_DIR ${header} ${ARGN})
+  if(library)
+    find_library(${prefix}_LIBRARY ${library})
+  endif()
+  mark_as_advanced(${prefix}_INCLUDE_DIR ${prefix}_LIBRARY)
+  set(packages "(Debian: ${debian}, conda-forge: ${conda})")
+  if(NOT ${prefix}_INCLUDE_DIR)
+    set(strata_missing_${name} "${header} ${packages}" PARENT_SCOPE)
+  elseif(library AND NOT ${prefix}_LIBRARY)
+    set(strata_missing_${name} "lib${library} ${packages}" PARENT_SCOPE)
+  else()
+    target_include_directories(strata_system_${name} INTERFACE "${${prefix}_INCLUDE_DIR}")
+    target_link_libraries(strata_system_${name} INTERFACE ${${prefix}_LIBRARY})
+  endif()
+endfunction()
+
+_strata_find(boost boost/beast.hpp "" libboost-dev libboost-headers)
+_strata_find(cares ares.h cares libc-ares-dev c-ares)
+_strata_find(crypt crypt.h crypt libcrypt-dev libxcrypt)
+_strata_find(crypto openssl/crypto.h crypto libssl-dev openssl)
+_strata_find(json nlohmann/json.hpp "" nlohmann-json3-dev nlohmann_json)
+_strata_find(leveldb leveldb/db.h leveldb libleveldb-dev leveldb)
+_strata_find(nghttp2 nghttp2/nghttp2.h nghttp2 libnghttp2-dev libnghttp2)
+_strata_find(pq libpq-fe.h pq libpq-dev libpq PATH_SUFFIXES postgresql pgsql)
+_strata_find(pq_headers libpq-fe.h "" libpq-dev libpq PATH_SUFFIXES postgresql pgsql)
+_strata_find(snappy snappy.h snappy libsnappy-dev snappy)
+_strata_find(ssl openssl/ssl.h ssl libssl-dev openssl)
+_strata_find(zlib zlib.h z zlib1g-dev zlib)
+_strata_find(zstd zstd.h zstd libzstd-dev zstd)
+
+# A static library does not name its own dependencies.
+target_link_libraries(strata_system_ssl INTERFACE strata_system_crypto)
+if(STRATA_LEVELDB_LIBRARY MATCHES "\\.a$")
+  target_link_libraries(strata_system_leveldb INTERFACE strata_system_snappy)
+endif()
+
+# The sources use Debian's path of this header.
+file(CONFIGURE OUTPUT libpq/postgresql/libpq-fe.h CONTENT "#include <libpq-fe.h>\n")
+target_include_directories(strata_system_pq_headers INTERFACE "${PROJECT_BINARY_DIR}/libpq")
+
+# A program can have only one protobuf, so the parent's comes first. Only protobuf's own package
+# file lists the Abseil libraries that it needs, but Debian's 3.21 has no such file.
+if(NOT TARGET protobuf::libprotobuf)
+  find_package(Protobuf CONFIG QUIET)
+endif()
+if(NOT TARGET protobuf::libprotobuf)
+  find_package(Protobuf MODULE QUIET)
+endif()
+add_library(strata_system_protobuf INTERFACE IMPORTED)
+if(TARGET protobuf::libprotobuf AND TARGET protobuf::protoc)
+  target_link_libraries(strata_system_protobuf INTERFACE protobuf::libprotobuf)
+else()
+  set(strata_missing_protobuf
+    "protobuf with protoc (Debian: libprotobuf-dev protobuf-compiler, conda-forge: libprotobuf)")
+endif()
+
+# Sets `out` to the static forms of the named libraries, or to nothing if one has none.
+function(_strata_archives out)
+  set(${out} "" PARENT_SCOPE)
+  set(STRATA_PROTOBUF_LIBRARY "${Protobuf_LIBRARY_RELEASE}")
+  set(archives "")
+  foreach(name IN LISTS ARGN)
+    string(TOUPPER STRATA_${name}_LIBRARY library)
+    string(REGEX REPLACE "\\.so$" ".a" archive "${${library}}")
+    if(NOT EXISTS "${archive}")
+      if(STRATA_SELF_CONTAINED)
+        message(FATAL_ERROR "STRATA_SELF_CONTAINED needs the static library of ${name}: ${archive}")
+      endif()
+      return()
+    endif()
+    list(APPEND archives "${archive}")
+  endforeach()
+  set(${out} "${archives}" PARENT_SCOPE)
+endfunction()
