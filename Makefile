@@ -76,10 +76,15 @@ deb-stratabench: stratabench ## Build it, and make its Debian package in dist/.
 	@tools/setup packaging
 	@packaging/deb dist $(BENCH)
 
-wheel: ## Build the Python wheel in dist/.
+wheel: ## Build the Python wheel in dist/: manylinux, if micromamba is installed.
+ifneq ($(shell command -v micromamba),)
+	@python3 -B packaging/manylinux.py dist .cache/wheel
+else
+	@echo 'micromamba is not installed, so this wheel will need the libraries of this system' >&2
 	@tools/setup programs library
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
+endif
 
 dist: PACKED_TARGET := //cmd:static_programs
 dist: PACKED := $(STATIC_PROGRAMS)
