@@ -46,10 +46,6 @@ if(STRATA_LEVELDB_LIBRARY MATCHES "\\.a$")
   target_link_libraries(strata_system_leveldb INTERFACE strata_system_snappy)
 endif()
 
-# The sources use Debian's path of this header.
-file(CONFIGURE OUTPUT libpq/postgresql/libpq-fe.h CONTENT "#include <libpq-fe.h>\n")
-target_include_directories(strata_system_pq_headers INTERFACE "${PROJECT_BINARY_DIR}/libpq")
-
 # A program can have only one protobuf, so the parent's comes first. Only protobuf's own package
 # file lists the Abseil libraries that it needs, but Debian's 3.21 has no such file.
 if(NOT TARGET protobuf::libprotobuf)
