@@ -20,13 +20,12 @@ TAG = f"manylinux_2_28_{MACHINE}"
 # The oldest supported Python, so that the extension and cffi's declarations load in all.
 CONDA_TOOLS = [f"gxx_impl_{CONDA_PLATFORM}=12.4.0", f"sysroot_{CONDA_PLATFORM}=2.28", "cmake=4", "ninja=1",
                "python=3.10", "cffi=1.17.1", "auditwheel=6.6.0"]
-CONDA_CONTAINED = [f"libstdcxx-devel_{CONDA_PLATFORM}=12.4.0", "libopenssl-static=3.6.4", "libnghttp2-static=1.68.1",
-                   "c-ares-static=1.34.6", "zstd-static=1.5.7", "zlib=1.3.2", "libxcrypt=4.4.38",
-                   "libboost-headers=1.84.0", "nlohmann_json=3.11.3"]
-# conda-forge has Snappy, and the Abseil that its protobuf needs, only as shared libraries, which would export their
-# symbols. Debian 12's archives call no function that glibc 2.28 lacks; the link fails if they do.
-DEBIAN_CONTAINED = ["libprotobuf-dev", "libleveldb-dev", "libsnappy-dev"]
-DEBIAN_TOOLS = ["protobuf-compiler", "libprotoc32", "libprotobuf32", "libpq-dev"]
+CONDA_CONTAINED = ["libopenssl-static=3.6.4", "libnghttp2-static=1.68.1", "c-ares-static=1.34.6", "zstd-static=1.5.7",
+                   "zlib=1.3.2", "libboost-headers=1.84.0", "nlohmann_json=3.11.3"]
+# conda-forge has Snappy, libcrypt and protobuf's Abseil only as shared libraries, which would export their symbols.
+# So these are Debian 12's archives. The link fails if one calls a function that glibc 2.28 lacks.
+DEBIAN_CONTAINED = ["libprotobuf-dev", "libleveldb-dev", "libsnappy-dev", "libcrypt-dev"]
+DEBIAN_TOOLS = ["protobuf-compiler", "libprotoc32", "libprotobuf32", "libcrypt1", "libpq-dev"]
 
 
 def install_toolchain(work: pathlib.Path) -> None:
@@ -49,6 +48,9 @@ def install_toolchain(work: pathlib.Path) -> None:
         shutil.copytree(pathlib.Path(cached, "info/licenses"), work / "licenses" / package)
     for package in DEBIAN_CONTAINED:
         shutil.copy(work / "debian/usr/share/doc" / package / "copyright", work / "licenses" / package)
+    shutil.copytree(work / "conda/share/licenses/libstdc++", work / "licenses/libstdc++")
+    for name in ("GPL-3", "LGPL-2.1"):  # those of libstdc++ and libcrypt refer to them
+        shutil.copy(f"/usr/share/common-licenses/{name}", work / "licenses")
     stamp.write_text(wanted, encoding="utf-8")
 
 
@@ -71,6 +73,7 @@ def main(out: pathlib.Path, work: pathlib.Path) -> None:
     compile_module(work / "build", f"{conda}/bin/python", [
         "-GNinja", "-DSTRATA_SELF_CONTAINED=ON", "-DCMAKE_SKIP_RPATH=ON", f"-DCMAKE_PREFIX_PATH={debian};{conda}",
         f"-DCMAKE_LIBRARY_PATH={debian_libraries}", f"-DCMAKE_FIND_ROOT_PATH={work}",
+        f"-DSTRATA_CRYPT_LIBRARY={debian_libraries}/libcrypt.a",
         *(f"-DCMAKE_FIND_ROOT_PATH_MODE_{kind}=ONLY" for kind in ("INCLUDE", "LIBRARY", "PACKAGE"))])
     licenses = {str(path.relative_to(work / "licenses")): path for path in work.glob("licenses/**/*") if path.is_file()}
     wheel = make_wheel.pack(out, work / "build", TAG, licenses, [])

@@ -129,9 +129,9 @@ function(_strata_c_library)
 
   if(STRATA_SELF_CONTAINED)
     _strata_archives(archives ssl crypto crypt zlib)
-    target_sources(strata_c PRIVATE bindings/c/static_openssl.cc)
-    target_link_options(strata_c PRIVATE
-      LINKER:--no-undefined,--wrap=X509_get_default_cert_file,--wrap=X509_get_default_cert_dir)
+    target_sources(strata_c PRIVATE bindings/c/self_contained.cc)
+    target_link_options(strata_c PRIVATE LINKER:--no-undefined,--wrap=arc4random_buf
+      LINKER:--wrap=X509_get_default_cert_file,--wrap=X509_get_default_cert_dir)
     target_link_libraries(strata_c PRIVATE ${archives})
   endif()
 endfunction()

@@ -1,11 +1,13 @@
-// Adapts the private OpenSSL of the manylinux wheel to the system that runs it.
+// Adapts the manylinux wheel's private OpenSSL and libcrypt to the system that
+// runs it. The link redirects their calls to the functions below (--wrap).
+//
 // The paths compiled into OpenSSL are those of the build machine. Elsewhere
 // they are missing, or another user could create them, so none may be read.
-//
-// The link redirects OpenSSL's calls to the functions below (--wrap).
-// SSL_CERT_FILE and SSL_CERT_DIR still take precedence.
+// SSL_CERT_FILE and SSL_CERT_DIR still take precedence over the paths here.
 #include <openssl/crypto.h>
 #include <unistd.h>
+
+#include <cstdlib>
 
 namespace {
 
@@ -36,3 +38,7 @@ extern "C" const char* __wrap_X509_get_default_cert_file() {
 extern "C" const char* __wrap_X509_get_default_cert_dir() {
   return "/etc/ssl/certs";
 }
+
+// Debian's libcrypt.a refers to this function, which glibc 2.28 lacks. It would
+// call it to choose a salt, but server/auth/password.cc always supplies one.
+extern "C" void __wrap_arc4random_buf(void*, size_t) { std::abort(); }
