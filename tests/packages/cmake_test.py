@@ -1,0 +1,74 @@
+"""CMakeLists.txt as a subproject, without compiling it: cmake_test.py BAZEL_LABELS
+
+BAZEL_LABELS lists everything that Bazel builds the installed libraries from. tests/release/cmake_test.py compiles.
+"""
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+
+TOP = pathlib.Path(__file__).resolve().parents[2]
+LABELS = pathlib.Path(sys.argv[1]).read_text(encoding="utf-8").split()
+PROJECT = f"""cmake_minimum_required(VERSION 3.20)
+project(outside CXX)
+add_subdirectory("{TOP}" strata)
+add_executable(unrelated main.cc)
+add_executable(program main.cc)
+target_link_libraries(program ${{LINKED}})
+"""
+WITHOUT_ENGINE = ("-DSTRATA_LEVELDB_LIBRARY=OFF", "-DCMAKE_DISABLE_FIND_PACKAGE_Protobuf=ON")
+
+
+class CmakeTest(unittest.TestCase):
+
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.folder / "CMakeLists.txt").write_text(PROJECT, encoding="utf-8")
+        (self.folder / "main.cc").touch()
+
+    def run_here(self, *command: str, status: int = 0) -> str:
+        done = subprocess.run(command, env={"PATH": "/usr/bin:/bin"}, cwd=self.folder, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+        self.assertEqual(status, done.returncode, done.stdout)
+        return done.stdout
+
+    def configure(self, linked: list[str], *options: str, status: int = 0) -> str:
+        return self.run_here("cmake", "-GNinja", "-Bbuild", "-Werror=dev", *options,
+                             "-DLINKED=" + ";".join(f"Strata::{name}" for name in linked), status=status)
+
+    def sources(self) -> set[str]:
+        """The files of the repository that a plain build would compile or embed."""
+        words = self.run_here("ninja", "-C", "build", "-t", "commands", "all").replace(f"{TOP}/", "").split()
+        return compiled(set(words))
+
+    def test_the_installed_targets_have_bazels_sources(self) -> None:
+        installed = (TOP / "packaging/library/StrataConfig.cmake").read_text(encoding="utf-8")
+        self.configure(re.findall(r"Strata::(\w+)", installed), "-DSTRATA_PYTHON=ON",
+                       "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
+        expected = compiled({label.replace(":", "/").lstrip("/") for label in LABELS})
+        self.assertGreater(len(expected), 100)
+        self.assertEqual(expected, self.sources())
+
+        commands = json.loads((self.folder / "build/compile_commands.json").read_bytes())
+        unrelated, = (each["command"] for each in commands if "unrelated.dir" in each["command"])
+        self.assertEqual(["-o", "-c"], re.findall(r" (-\S+)", unrelated), "the parent's flags changed")
+
+    def test_only_what_is_linked_is_needed_and_built(self) -> None:
+        self.configure(["client"], *WITHOUT_ENGINE)
+        sources = self.sources()
+        self.assertIn("client/library/remote_db.cc", sources)
+        self.assertEqual([], [name for name in sources if name.startswith(("proto/", "server/", "engine/btree/"))])
+        self.assertRegex(self.configure(["strata"], *WITHOUT_ENGINE, status=1),
+                         "Strata::strata needs .*libleveldb-dev.*libprotobuf-dev")
+
+
+def compiled(paths: set[str]) -> set[str]:
+    return {path for path in paths if re.fullmatch(r"\w[\w/-]*\.(cc|proto|js|css|html)", path)
+            and (TOP / path).exists()}
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
