@@ -7,7 +7,7 @@
 #include <openssl/crypto.h>
 #include <unistd.h>
 
-#include <cstdlib>
+#include "base/check.h"
 
 namespace {
 
@@ -41,4 +41,4 @@ extern "C" const char* __wrap_X509_get_default_cert_dir() {
 
 // Debian's libcrypt.a refers to this function, which glibc 2.28 lacks. It would
 // call it to choose a salt, but server/auth/password.cc always supplies one.
-extern "C" void __wrap_arc4random_buf(void*, size_t) { std::abort(); }
+extern "C" void __wrap_arc4random_buf(void*, size_t) { CHECK(false); }

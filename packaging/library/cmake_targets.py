@@ -93,7 +93,7 @@ class Translator:
         return True
 
     def libraries(self) -> None:
-        for name, system in (("standard", []), ("protobuf", ["protobuf"])):
+        for name, system in {"standard": [], "protobuf": ["protobuf"]}.items():
             headers = self.workspace.rule(f"//tools/build:{name}").attributes["includes"]
             self.call("_strata_precompiled", f"strata.{name}", HEADERS=[f"<{each}>" for each in headers], NEEDS=system)
         compiled: dict[Rule, bool] = {}
