@@ -22,18 +22,6 @@ Status InvalidUrl(std::string_view url, const std::string& why) {
                               why);
 }
 
-std::string PercentDecoded(std::string_view text) {
-  std::string decoded;
-  while (!text.empty()) {
-    std::string byte;
-    const bool escaped =
-        text.size() >= 3 && text[0] == '%' && FromHex(text.substr(1, 2), &byte);
-    decoded += escaped ? byte[0] : text[0];
-    text.remove_prefix(escaped ? 3 : 1);
-  }
-  return decoded;
-}
-
 bool HasControl(std::string_view text) {
   return std::ranges::any_of(
       text, [](unsigned char c) { return c < 0x20 || c == 0x7f; });

@@ -4,17 +4,10 @@
 #include <cstdint>
 #include <iterator>
 
+#include "base/utf8.h"
+
 namespace strata::archive::s3 {
 namespace {
-
-void AppendUtf8(uint32_t code, std::string* text) {
-  const int more = (code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
-  constexpr uint32_t kLeadBits[] = {0, 0xc0, 0xe0, 0xf0};
-  *text += static_cast<char>(kLeadBits[more] | code >> (6 * more));
-  for (int i = more - 1; i >= 0; --i) {
-    *text += static_cast<char>(0x80 | (code >> (6 * i) & 0x3f));
-  }
-}
 
 // Appends the character of a reference such as "amp" or "#x26", if it is one.
 bool AppendReference(std::string_view name, std::string* text) {
