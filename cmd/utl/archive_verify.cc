@@ -100,6 +100,15 @@ void RecordFailure(archive::VerifyFailure failure, ArchiveSession* session) {
                 "; run `stratactl archive base`");
 }
 
+// Intact timelines are not enough for an unattended restore.
+void WarnIfAmbiguous(ArchiveSession* session) {
+  const auto chosen =
+      archive::ChooseTimeline(session->archive(), session->catalog(), {});
+  if (chosen.status().reason() != Reason::kTimelineRequired) return;
+  session->Warn("a restore without --timeline would fail: " +
+                chosen.status().message());
+}
+
 line::Outcome VerifyArchive(const Context& context,
                             const ArchiveVerifyOptions& options,
                             ArchiveSession* session) {
@@ -130,6 +139,7 @@ line::Outcome VerifyArchive(const Context& context,
                {"timeline", "bases", "segments", "entries_replayed",
                 "hashes_compared", "revision", "hash", "result"},
                std::move(rows));
+  if (problems.empty() && options.timeline.empty()) WarnIfAmbiguous(session);
   if (!options.read_only) RecordFailure(failure, session);
   const Status old_record = archive.GetVerified().status();
   if (problems.empty() && !options.read_only && timelines.back() == &newest) {

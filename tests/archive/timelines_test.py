@@ -45,6 +45,11 @@ class TimelinesTest(unittest.TestCase):
         states = [self.tool.state(f"--timeline={each}") for each in self.tool.timelines()]
         self.assertEqual([sorted(state.keys) for state in states], [sorted(map(encoded, keys)) for keys in timelines])
 
+    def verify(self):
+        done = run(STRATAUTL, "archive", "verify", self.destination.url, *self.destination.access_flags)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
     def test_a_clean_stop_uploads_the_rest_and_a_crash_continues_from_the_log(self):
         with self.single("data", "--archive-interval=1h") as member:
             harness.wait_archived(member)
@@ -83,10 +88,12 @@ class TimelinesTest(unittest.TestCase):
         self.tool.archive("restore", f"--data-dir={self.root}/restored", *peers)
         with self.single("restored") as member:
             self.write(member, "c")
+        self.assertNotIn("--timeline", self.verify())
         done = run(STRATAUTL, "snapshot", "restore", self.root / "snapshot", f"--data-dir={self.root}/old", *peers)
         self.assertEqual(done.returncode, 0, done.stdout)
         with self.single("old") as member:
             self.write(member, "d")
+        self.assertIn("a restore without --timeline would fail: 2 histories", self.verify())
         rows = self.tool.archive("list")
         self.assertEqual([row.get("parent") for row in rows], [None, rows[0]["timeline"] + "@3", None])
         self.assertIn(encoded("c"), self.tool.state(f"--timeline={rows[1]['timeline']}").keys)
