@@ -89,7 +89,7 @@ class ServicesTest : public testing::Test {
     TextFormat::Printer printer;
     printer.SetSingleLineMode(true);
     std::string result;
-    printer.PrintToString(response, &result);
+    EXPECT_TRUE(printer.PrintToString(response, &result));
     while (result.ends_with(' ')) result.pop_back();
     return result;
   }

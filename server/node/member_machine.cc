@@ -248,8 +248,9 @@ void MemberMachine::ObserveProposed(const CommittedEntry& entry) {
   const google::protobuf::MessageLite& message =
       LoggedMessage(*entry.proposal->request);
   encoded_.resize(static_cast<size_t>(message.GetCachedSize()));
-  message.SerializeWithCachedSizesToArray(
-      reinterpret_cast<uint8_t*>(encoded_.data()));
+  auto* const data = reinterpret_cast<uint8_t*>(encoded_.data());
+  CHECK(message.SerializeWithCachedSizesToArray(data) ==
+        data + encoded_.size());
   observer_->OnApplied(PointAt(entry.index, entry.term),
                        raft::EntryType::kNormal, encoded_);
   encoded_.clear();

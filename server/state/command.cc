@@ -187,10 +187,11 @@ Status CheckRequest(const InternalRaftRequest& request) {
       request.GetReflection()->GetUnknownFields(request).empty()) {
     return Status::Ok();
   }
-  return UnimplementedError(
-      "cannot be applied: it is " +
-      (kinds.empty() ? "an unknown request type" : kinds.front()->name()) +
-      ", which this version of strata does not support");
+  return UnimplementedError("cannot be applied: it is " +
+                            std::string(kinds.empty()
+                                            ? "an unknown request type"
+                                            : kinds.front()->name()) +
+                            ", which this version of strata does not support");
 }
 
 // Decodes a ConfChangeV2 of one member, which neither etcd nor strata writes.

@@ -35,7 +35,7 @@ using Call = std::function<bool(const std::string& request, std::string* out)>;
 
 std::string Print(const google::protobuf::Message& message) {
   std::string text;
-  TextFormat::PrintToString(message, &text);
+  if (!TextFormat::PrintToString(message, &text)) text = "unprintable\n";
   return text;
 }
 

@@ -94,7 +94,7 @@ class WatchCalls::Stream {
     std::string out;
     for (const etcdserverpb::WatchResponse& response : received_) {
       std::string text;
-      TextFormat::PrintToString(response, &text);
+      if (!TextFormat::PrintToString(response, &text)) text = "unprintable\n";
       out += "response\n" + text;
     }
     received_.clear();

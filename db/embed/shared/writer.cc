@@ -112,7 +112,7 @@ void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
   if (message.ByteSizeLong() > Feed::kEntryBytesMax) {
     return memory_->feed.Skip(index);
   }
-  message.SerializeToString(&entry_);
+  CHECK(message.SerializeToString(&entry_));
   memory_->feed.Publish(index, term, entry_);
 }
 
