@@ -74,7 +74,10 @@ struct TlsSession::Wire {
     const Result sent = WriteSocket(Of(bio)->fd, {from, size});
     if (sent.outcome == Outcome::kFailed) Of(bio)->error = errno;
     BIO_clear_retry_flags(bio);
-    if (sent.outcome == Outcome::kWait) BIO_set_retry_write(bio);
+    if (sent.outcome == Outcome::kWait ||
+        (sent.outcome == Outcome::kFailed && Of(bio)->hides_write_error)) {
+      BIO_set_retry_write(bio);
+    }
     *bytes = sent.bytes;
     return sent.outcome == Outcome::kDone ? 1 : -1;
   }
@@ -103,6 +106,9 @@ struct TlsSession::Wire {
   bool drained = false;  // by the last read
   bool ended = false;
   int error = 0;  // the errno of a failed read or write
+  // After a failed write, OpenSSL 4 does not read the peer's alert. While this
+  // is set, it sees such a write as blocked, and Judge() reports the failure.
+  bool hides_write_error = false;
   std::optional<char> first_byte = {};
 };
 
@@ -145,7 +151,9 @@ void TlsSession::Attach(ssl_ctx_st* context) {
 }
 
 Outcome TlsSession::Judge(int result) {
-  switch (SSL_get_error(ssl_, result)) {
+  const int error = SSL_get_error(ssl_, result);
+  const bool hidden = error == SSL_ERROR_WANT_WRITE && wire_->error != 0;
+  switch (hidden ? SSL_ERROR_SYSCALL : error) {
     case SSL_ERROR_WANT_READ:
     case SSL_ERROR_WANT_WRITE:
       return Outcome::kWait;
@@ -288,8 +296,10 @@ TlsSession::Result TlsSession::Write(std::string_view bytes) {
   size_t total = 0;
   while (total < bytes.size()) {  // a record at a time
     size_t sent = 0;
+    wire_->hides_write_error = !has_read_;
     const int result =
         SSL_write_ex(ssl_, bytes.data() + total, bytes.size() - total, &sent);
+    wire_->hides_write_error = false;
     if (result != 1) {
       const Outcome outcome = Judge(result);
       // A server that rejects our certificate sends an alert and closes, which
