@@ -2,6 +2,9 @@
 
 The files of that workspace are those that docs/install.md shows; the URL is that of
 a repository made of this tree. Takes as long as a build from nothing, once.
+
+Without arguments it uses Debian's Bazel and WORKSPACE. `workspace_test.py BAZEL [FLAG...]`
+uses MODULE.bazel, with a Bazel 7 or later and these build flags.
 """
 import os
 import pathlib
@@ -41,28 +44,29 @@ def make_repository(top: pathlib.Path, folder: pathlib.Path) -> str:
     return run(folder, "git", "rev-parse", "HEAD")
 
 
-def write_workspace(top: pathlib.Path, folder: pathlib.Path, remote: pathlib.Path, commit: str) -> None:
+def write_workspace(top: pathlib.Path, folder: pathlib.Path, remote: pathlib.Path, commit: str, declares: str) -> None:
     """Each block of the page that begins with the name of a file is that file."""
     folder.mkdir()
     for _, _, content in docs_check.blocks(tree.read(top, "docs/install.md")):
         first, _, rest = content.partition("\n")
-        if first in ("# WORKSPACE", "# .bazelrc", "# BUILD.bazel"):
+        if first in (f"# {declares}", "# .bazelrc", "# BUILD.bazel"):
             text = rest.replace("URL", f"file://{remote}").replace("COMMIT", commit)
             (folder / first.removeprefix("# ")).write_text(text, encoding="utf-8")
     shutil.copy(top / PROGRAM, folder / "program.cc")
 
 
 def main() -> None:
+    program, *flags = sys.argv[1:] or ["/usr/bin/bazel"]
     top = tree.root()
     with tempfile.TemporaryDirectory() as scratch:
         work = pathlib.Path(scratch)
         commit = make_repository(top, work / "strata")
-        write_workspace(top, work / "program", work / "strata", commit)
-        bazel = ["/usr/bin/bazel", f"--output_base={work}/output"]
+        write_workspace(top, work / "program", work / "strata", commit, "MODULE.bazel" if sys.argv[1:] else "WORKSPACE")
+        bazel = [program, f"--output_base={work}/output"]
         # As the user's own: its ~/.bazelrc may have a disk cache.
         os.environ["HOME"] = os.path.expanduser(f"~{os.environ.get('USER', 'root')}")
         try:
-            said = run(work / "program", *bazel, "run", "--curses=no", "--nosandbox_debug",
+            said = run(work / "program", *bazel, "run", "--curses=no", "--nosandbox_debug", *flags,
                        # So that what one run has built is of use to the next.
                        "--incompatible_strict_action_env", "//:program", "--", work / "data")
         finally:
