@@ -10,6 +10,7 @@
 #include <array>
 
 #include "base/host/descriptors.h"
+#include "base/posix/madvise.h"
 #include "base/posix/posix_file.h"
 
 namespace strata {

@@ -3,6 +3,8 @@
 #include <sys/mman.h>
 #include <sys/resource.h>
 
+#include "base/posix/madvise.h"
+
 namespace strata {
 
 uint64_t ThreadDiskReadBytes() {

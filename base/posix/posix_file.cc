@@ -16,6 +16,7 @@
 
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
+#include "base/posix/madvise.h"
 #include "base/posix/mapping_faults.h"
 #include "base/posix/posix_lock.h"
 

@@ -1,0 +1,12 @@
+#ifndef STRATA_BASE_POSIX_MADVISE_H_
+#define STRATA_BASE_POSIX_MADVISE_H_
+
+#include <sys/mman.h>
+
+// glibc defines these since 2.35. Linux before 5.14 rejects them with EINVAL.
+#ifndef MADV_POPULATE_READ
+#define MADV_POPULATE_READ 22
+#define MADV_POPULATE_WRITE 23
+#endif
+
+#endif  // STRATA_BASE_POSIX_MADVISE_H_
