@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -15,11 +16,12 @@ from pip_backend import compile_module, run
 
 MACHINE = platform.machine()
 CONDA_PLATFORM, DEBIAN_ARCHITECTURE = {"x86_64": ("linux-64", "amd64"), "aarch64": ("linux-aarch64", "arm64")}[MACHINE]
-TAG = f"manylinux_2_28_{MACHINE}"
+GLIBC_MINOR = 28
+TAG = f"manylinux_2_{GLIBC_MINOR}_{MACHINE}"
 
 # The oldest supported Python, so that the extension and cffi's declarations load in all.
-CONDA_TOOLS = [f"gxx_impl_{CONDA_PLATFORM}=12.4.0", f"sysroot_{CONDA_PLATFORM}=2.28", "cmake=4", "ninja=1",
-               "python=3.10", "cffi=1.17.1", "auditwheel=6.6.0"]
+CONDA_TOOLS = [f"gxx_impl_{CONDA_PLATFORM}=12.4.0", f"sysroot_{CONDA_PLATFORM}=2.{GLIBC_MINOR}", "cmake=4",
+               "ninja=1", "python=3.10", "cffi=1.17.1", "auditwheel=6.6.0"]
 CONDA_CONTAINED = ["libopenssl-static=3.6.4", "libnghttp2-static=1.68.1", "c-ares-static=1.34.6", "zstd-static=1.5.7",
                    "zlib=1.3.2", "libboost-headers=1.84.0", "nlohmann_json=3.11.3"]
 # conda-forge has Snappy, libcrypt and protobuf's Abseil only as shared libraries, which would export their symbols.
@@ -56,7 +58,8 @@ def install_toolchain(work: pathlib.Path) -> None:
 
 def audit(wheel: pathlib.Path) -> None:
     report = subprocess.run(["auditwheel", "show", wheel], stdout=subprocess.PIPE, text=True, check=False).stdout
-    if f'following platform tag: "{TAG}"' not in " ".join(report.split()):
+    oldest = re.search(r'following platform tag: "manylinux_2_(\d+)_', " ".join(report.split()))
+    if not oldest or int(oldest[1]) > GLIBC_MINOR:
         wheel.unlink()
         sys.exit(f"{report}\nauditwheel does not confirm the tag {TAG}, so the wheel was deleted")
 
