@@ -43,6 +43,9 @@ def install_toolchain(work: pathlib.Path) -> None:
         "--channel", "conda-forge", *CONDA_TOOLS, *CONDA_CONTAINED)
     run(make_wheel.TOP / "tools/unpack_debs", work / "debian", "bookworm", DEBIAN_ARCHITECTURE,
         *DEBIAN_TOOLS, *DEBIAN_CONTAINED)
+    # The compiler would make the wheel search this folder for libraries, on every machine.
+    specs, = work.glob("conda/lib/gcc/*/*/specs")
+    specs.write_text(specs.read_text(encoding="utf-8").replace("-rpath ", "-rpath-link "), encoding="utf-8")
     # conda's licenses are only in its package cache, which may be gone by the next build.
     for package in (pin.replace("=", "-") for pin in CONDA_CONTAINED):
         record, = work.glob(f"conda/conda-meta/{package}-*.json")
