@@ -124,6 +124,7 @@ class WheelTest(outside.Case):
             for scope in ("RTLD_LOCAL", "RTLD_GLOBAL"):
                 self.run_here(environment(NEIGHBORS) / "bin/python", "-c", BESIDE.format(modules=modules, scope=scope),
                               f"127.0.0.1:{server.free_port()}")
+                shutil.rmtree(self.folder / "member")
 
     def test_it_trusts_the_cas_of_each_distribution(self) -> None:
         authority = certificates.Authority(self.folder / "ca")
