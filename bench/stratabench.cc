@@ -92,8 +92,9 @@ void AddCommands(Command* root) {
   AddRecord(root);
   AddReplay(root);
   root->Add("version", "Print the version")->print = [](const auto&) {
-    return std::string("stratabench version: ") + kVersion +
-           "\nGit SHA: " + SourceCommit() + "\n";
+    std::string text = "stratabench version: ";
+    text.append(kVersion).append("\nGit SHA: ").append(SourceCommit());
+    return text + "\n";
   };
   line::AddCompletion(root, "Commands");
   line::AddHelp(root, "Commands");

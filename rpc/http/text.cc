@@ -42,7 +42,7 @@ bool Unescape(std::string_view text, std::string* out) {
 
 // Escapes a path for use in a header or an HTML page.
 std::string Escape(std::string_view path) {
-  return PercentEncoded(path, [](char byte) {
+  return strata::PercentEncoded(path, [](char byte) {
     constexpr std::string_view kPlain = "-_.~$&+,/:;=@";
     return std::isalnum(static_cast<uint8_t>(byte)) != 0 ||
            kPlain.find(byte) != kPlain.npos;
