@@ -123,11 +123,11 @@ StatusOr<DataSet> DataSet::Open(const std::string& parent,
                                 Monitor* monitor) {
   const StoreOptions loading = ForLoading(store);
   // The descriptions round sizes, so the exact ones follow.
-  const std::string about = DescribeStore(engine, loading) + "\n" +
-                            DescribeData(spec) + "\nstratabench " + kVersion +
-                            ", seed " + std::to_string(seed) + ", " +
-                            std::to_string(spec.value_bytes) + " bytes, " +
-                            std::to_string(spec.compressibility) + "\n";
+  const std::string about =
+      DescribeStore(engine, loading) + "\n" + DescribeData(spec) +
+      "\nstratabench " + strata::kVersion + ", seed " + std::to_string(seed) +
+      ", " + std::to_string(spec.value_bytes) + " bytes, " +
+      std::to_string(spec.compressibility) + "\n";
   const std::string directory = JoinPath(
       parent, engine + "-" + std::to_string(std::hash<std::string>()(about)));
   std::error_code ignored;  // the load reports it
