@@ -93,7 +93,8 @@ class Translator:
         return True
 
     def libraries(self) -> None:
-        for name, system in {"standard": [], "protobuf": ["protobuf"]}.items():
+        for name in ("standard", "protobuf"):
+            system = [name] if name == "protobuf" else []
             headers = self.workspace.rule(f"//tools/build:{name}").attributes["includes"]
             self.call("_strata_precompiled", f"strata.{name}", HEADERS=[f"<{each}>" for each in headers], NEEDS=system)
         compiled: dict[Rule, bool] = {}
