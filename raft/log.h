@@ -110,8 +110,6 @@ class Log {
   // REQUIRES: applied() <= index <= applying()
   void AppliedTo(LogIndex index);
 
-  uint64_t memory_bytes() const { return tail_.bytes(); }
-
  private:
   void CutFrom(LogIndex index);
   void Trim();

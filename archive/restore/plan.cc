@@ -115,7 +115,6 @@ Status SkipSegments(const Archive& archive, LogIndex until,
                                     return ++unconnected < kListPage;
                                   unconnected = 0;
                                   ++plan->segments;
-                                  plan->segment_bytes += name.bytes;
                                   if (search.IsBeyond(name.last)) return false;
                                   plan->end = name.last;
                                   return true;

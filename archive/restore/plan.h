@@ -45,7 +45,6 @@ struct RestorePlan {
   // entries whose revision was not recorded.
   Position end = {};
   uint64_t segments = 0;  // after the first of `bases`
-  uint64_t segment_bytes = 0;
   std::vector<std::string> warnings = {};
   // The target is a time after the timeline's last change, so changes up to it
   // may not have been archived. A warning says so.

@@ -1,7 +1,6 @@
 #include "tests/sim/nemesis.h"
 
 #include <algorithm>
-#include <numeric>
 #include <sstream>
 #include <utility>
 
@@ -70,10 +69,6 @@ std::string Nemesis::LastLines() const {
   return text;
 }
 
-uint64_t Nemesis::total() const {
-  return std::accumulate(counts_.begin(), counts_.end(), uint64_t{0});
-}
-
 Duration Nemesis::Draw(int64_t ms_min, int64_t ms_max) {
   return std::chrono::milliseconds(random_.Between(
       static_cast<uint64_t>(ms_min), static_cast<uint64_t>(ms_max)));
@@ -116,15 +111,6 @@ void Nemesis::Strike() {
   ++counts_[static_cast<size_t>(fault)];
   Bring(fault);
   Schedule();
-}
-
-Member* Nemesis::AnyUp() {
-  const size_t first = random_.Below(cluster_->size());
-  for (size_t i = 0; i < cluster_->size(); ++i) {
-    Member& member = cluster_->member((first + i) % cluster_->size());
-    if (member.up()) return &member;
-  }
-  return nullptr;
 }
 
 size_t Nemesis::CountUp() const {

@@ -86,7 +86,6 @@ class Nemesis {
   bool WasRemoved(MemberId id) const { return removed_.contains(id); }
 
   const std::array<uint64_t, kFaults>& counts() const { return counts_; }
-  uint64_t total() const;
   std::string LastLines() const;
   // Called with each line of the trace.
   using OnLine = std::function<void(Time, const std::string&)>;
@@ -117,7 +116,7 @@ class Nemesis {
   void AddMember();
   void RemoveMember();
   void Promote();
-  Member* AnyUp();
+  Member* AnyUp() { return AnyUpBut(nullptr); }
   size_t CountUp() const;
   void Down(Member* member, bool power_loss);
   void StartLater(Member* member, Duration delay);

@@ -197,10 +197,7 @@ void Network::ReleaseHeld(Duration time) {
 
 void Network::SendOne(MemberId from, raft::Message message) {
   const MemberId to = message.to;
-  if (IsCut(from, to) || Lost()) {
-    ++dropped_;
-    return;
-  }
+  if (IsCut(from, to) || Lost()) return;
   const Time sent = world_->Now();
   // A duplicated proposal would be applied twice.
   if (faults_.repeated > 0 && message.type != raft::MessageType::kPropose &&
@@ -219,9 +216,8 @@ void Network::SendOne(MemberId from, raft::Message message) {
 
 void Network::Deliver(MemberId from, MemberId to, raft::Message message,
                       Time sent) {
-  if (IsCut(from, to)) {
-    ++dropped_;
-  } else if (holds_.contains({from, to})) {
+  if (IsCut(from, to)) return;
+  if (holds_.contains({from, to})) {
     held_.push_back({from, to, std::move(message), sent});
   } else {
     HandOver(from, to, std::move(message), sent);
@@ -232,7 +228,6 @@ void Network::HandOver(MemberId from, MemberId to, raft::Message message,
                        Time sent) {
   const auto at = receivers_.find(to);
   if (at == receivers_.end()) {
-    ++dropped_;
     ReportCaller(from, to);
     // For some members that are down, the host is up and refuses connections.
     const auto back = receivers_.find(from);

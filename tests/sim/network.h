@@ -85,7 +85,6 @@ class Network {
   bool Reaches(MemberId from, MemberId to) const;
 
   uint64_t delivered() const { return delivered_; }
-  uint64_t dropped() const { return dropped_; }
   uint64_t snapshots() const { return snapshots_; }
   // Called with each delivered message and the time it was sent; may be null.
   using Observer = std::function<void(const raft::Message&, Time sent)>;
@@ -154,7 +153,6 @@ class Network {
   Observer observer_;
   SnapshotObserver snapshot_observer_;
   uint64_t delivered_ = 0;
-  uint64_t dropped_ = 0;
   uint64_t snapshots_ = 0;
 };
 
