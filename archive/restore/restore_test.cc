@@ -13,6 +13,7 @@
 #include "archive/restore/verify.h"
 #include "archive/store/testing/memory_store.h"
 #include "base/testing/fake_env.h"
+#include "server/testing/requests.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::archive {
@@ -131,16 +132,13 @@ TEST_F(RestoreTest, NoLeaseExpiresDuringAReplay) {
 }
 
 TEST_F(RestoreTest, AlarmsAndPermissionsRefuseWhatTheyRefusedBefore) {
-  etcdserverpb::InternalRaftRequest alarm, user, role, grant, enable;
-  alarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  alarm.mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
-  alarm.mutable_alarm()->set_memberid(7);
-  source_.Propose(alarm);
+  etcdserverpb::InternalRaftRequest user, role, grant, enable;
+  source_.Propose(requests::Alarm(etcdserverpb::NOSPACE, 7));
   source_.Cut();
   source_.Base();
   source_.Put("no space", "v");
-  alarm.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::DEACTIVATE);
-  source_.Propose(alarm);
+  source_.Propose(requests::Alarm(etcdserverpb::NOSPACE, 7,
+                                  etcdserverpb::AlarmRequest::DEACTIVATE));
   source_.Put("allowed", "v");
   user.mutable_auth_user_add()->set_name("root");
   role.mutable_auth_role_add()->set_name("root");
@@ -345,11 +343,7 @@ TEST_F(RestoreTest, ARecoveryRecordOfAnEarlierReleaseIsAnUnknownInterval) {
 
 TEST_F(RestoreTest, ClearsAndNamesTheOldAlarms) {
   for (const auto type : {etcdserverpb::NOSPACE, etcdserverpb::CORRUPT}) {
-    etcdserverpb::InternalRaftRequest request;
-    request.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-    request.mutable_alarm()->set_alarm(type);
-    request.mutable_alarm()->set_memberid(7);
-    source_.Propose(request);
+    source_.Propose(requests::Alarm(type, 7));
   }
   source_.Cut();
   EXPECT_THAT(RestoreSnapshotFile(archive_, *Plan({}), {}, "file", options_)

@@ -8,6 +8,7 @@
 
 #include "base/testing/fake_env.h"
 #include "server/node/node.h"
+#include "server/testing/requests.h"
 #include "server/testing/sim_node.h"
 
 // A single member whose disk fills up.
@@ -68,16 +69,11 @@ class FullDiskTest : public testing::Test {
   }
 
   Status Delete(const std::string& from, const std::string& to) {
-    Request request;
-    request.mutable_delete_range()->set_key(from);
-    request.mutable_delete_range()->set_range_end(to);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Delete(from, to)).status();
   }
   Status Compact() {
-    Request request;
-    request.mutable_compaction()->set_revision(
-        node_->store()->revision().value());
-    const Status status = node_.Propose(std::move(request)).status();
+    const int64_t revision = node_->store()->revision().value();
+    const Status status = node_.Propose(requests::Compact(revision)).status();
     Settle();
     return status;
   }

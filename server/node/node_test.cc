@@ -12,6 +12,7 @@
 #include "engine/store/lease_table.h"
 #include "server/errors.h"
 #include "server/replication/incoming_snapshot.h"
+#include "server/testing/requests.h"
 #include "server/testing/sim_node.h"
 #include "wal/wal.h"
 
@@ -355,21 +356,13 @@ class NodeLeaseTest : public NodeTest {
  protected:
   // The outcome of a request of this kind.
   Status Grant(int64_t id, int64_t ttl) {
-    InternalRaftRequest request;
-    request.mutable_lease_grant()->set_id(id);
-    request.mutable_lease_grant()->set_ttl(ttl);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Grant(id, ttl)).status();
   }
   Status Revoke(int64_t id) {
-    InternalRaftRequest request;
-    request.mutable_lease_revoke()->set_id(id);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Revoke(id)).status();
   }
   Status PutWithLease(const std::string& key, int64_t lease) {
-    InternalRaftRequest request;
-    request.mutable_put()->set_key(key);
-    request.mutable_put()->set_lease(lease);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Put(key, "", lease)).status();
   }
 };
 
@@ -459,18 +452,12 @@ class NodeAlarmTest : public NodeTest {
   // Returns the number of alarms in the response.
   size_t Alarm(etcdserverpb::AlarmRequest::AlarmAction action,
                etcdserverpb::AlarmType type, uint64_t member = 1) {
-    InternalRaftRequest request;
-    request.mutable_alarm()->set_action(action);
-    request.mutable_alarm()->set_memberid(member);
-    request.mutable_alarm()->set_alarm(type);
-    const auto result = node_.Propose(std::move(request));
+    const auto result = node_.Propose(requests::Alarm(type, member, action));
     EXPECT_TRUE(result.ok());
     return std::get<AlarmResult>(*result).alarms.size();
   }
   Status Delete(const std::string& key) {
-    InternalRaftRequest request;
-    request.mutable_delete_range()->set_key(key);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Delete(key)).status();
   }
   Status Txn(bool puts) {
     InternalRaftRequest request;
@@ -483,9 +470,7 @@ class NodeAlarmTest : public NodeTest {
     return node_.Propose(std::move(request)).status();
   }
   Status Compact(int64_t revision) {
-    InternalRaftRequest request;
-    request.mutable_compaction()->set_revision(revision);
-    return node_.Propose(std::move(request)).status();
+    return node_.Propose(requests::Compact(revision)).status();
   }
   static constexpr auto kActivate = etcdserverpb::AlarmRequest::ACTIVATE;
   static constexpr auto kDeactivate = etcdserverpb::AlarmRequest::DEACTIVATE;

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "server/testing/fake_member.h"
+#include "server/testing/requests.h"
 
 namespace strata::server {
 namespace {
@@ -43,10 +44,7 @@ class ProposalsTest : public testing::Test {
     proposals_.Start(&replicator_);
   }
   static InternalRaftRequest Put(size_t bytes) {
-    InternalRaftRequest request;
-    request.mutable_put()->set_key("k");
-    request.mutable_put()->set_value(std::string(bytes, 'v'));
-    return request;
+    return requests::Put("k", std::string(bytes, 'v'));
   }
   // Returns the immediate error; OK if the request reached the replicator.
   Status Propose(InternalRaftRequest* request) {

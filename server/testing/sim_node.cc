@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "engine/key_value.h"
 #include "server/auth/password.h"
+#include "server/testing/requests.h"
 
 namespace strata::server {
 namespace {
@@ -56,37 +57,41 @@ void SimNode::Kill() {
   loop_.reset();
 }
 
-StatusOr<ApplyResult> SimNode::Propose(
-    etcdserverpb::InternalRaftRequest request) {
-  // Shared, because the response may come after Propose has stopped waiting.
+StatusOr<ApplyResult> ProposeAndWait(SimWorld* world, Node* node,
+                                     etcdserverpb::InternalRaftRequest request,
+                                     Duration patience) {
+  // Shared, because the response may arrive after the wait has timed out.
   struct Call {
     etcdserverpb::InternalRaftRequest request;
     std::optional<StatusOr<ApplyResult>> answer;
   };
   auto call = std::make_shared<Call>();
   call->request = std::move(request);
-  node_->Propose(&call->request, [call](StatusOr<ApplyResult> answer) {
+  node->Propose(&call->request, [call](StatusOr<ApplyResult> answer) {
     call->answer = std::move(answer);
   });
-  world_.RunUntil([&] { return call->answer.has_value(); }, kPatience);
+  world->RunUntil([&] { return call->answer.has_value(); }, patience);
   if (!call->answer) return UnavailableError("no answer");
   return std::move(*call->answer);
 }
 
+StatusOr<ApplyResult> SimNode::Propose(
+    etcdserverpb::InternalRaftRequest request) {
+  return ProposeAndWait(&world_, node_.get(), std::move(request), kPatience);
+}
+
 StatusOr<Revision> SimNode::Put(std::string_view key, std::string_view value) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_put()->set_key(std::string(key));
-  request.mutable_put()->set_value(std::string(value));
-  ASSIGN_OR_RETURN(const ApplyResult result, Propose(std::move(request)));
+  ASSIGN_OR_RETURN(const ApplyResult result,
+                   Propose(requests::Put(key, value)));
   return std::get<PutResult>(result).revision;
 }
 
-std::optional<std::string> SimNode::Get(std::string_view key,
-                                        Revision revision) {
+std::optional<std::string> ReadValue(Node* node, std::string_view key,
+                                     Revision revision) {
   RangeRequest request;
   request.range.key = key;
   request.revision = revision;
-  auto result = node_->store()->Range(request);
+  auto result = node->store()->Range(request);
   CHECK_OK(result);
   if (result->kvs.empty()) return std::nullopt;
   auto kv = engine::DecodeKeyValue(result->kvs.front());

@@ -13,6 +13,15 @@
 
 namespace strata::server {
 
+// Runs `world` until the response arrives. Returns Unavailable "no answer" if
+// that takes longer than `patience`.
+StatusOr<ApplyResult> ProposeAndWait(SimWorld* world, Node* node,
+                                     etcdserverpb::InternalRaftRequest request,
+                                     Duration patience);
+// Reads `key` from the node's local store; nullopt if it is missing.
+std::optional<std::string> ReadValue(Node* node, std::string_view key,
+                                     Revision revision = Revision());
+
 // A whole node in the caller's thread, on simulated loops and any Env: for
 // tests. Each request runs the loops until its response arrives.
 class SimNode {
@@ -35,7 +44,9 @@ class SimNode {
   StatusOr<Revision> Put(std::string_view key, std::string_view value);
   // The value; nullopt if there is none.
   std::optional<std::string> Get(std::string_view key,
-                                 Revision revision = Revision());
+                                 Revision revision = Revision()) {
+    return ReadValue(node_.get(), key, revision);
+  }
   // Runs background work.
   void RunFor(Duration duration) { world_.RunFor(duration); }
 

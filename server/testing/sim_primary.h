@@ -12,6 +12,7 @@
 #include "base/testing/fake_env.h"
 #include "proto/raft_internal.pb.h"
 #include "server/replication/entry_source.h"
+#include "server/testing/requests.h"
 #include "server/testing/sim_node.h"
 
 namespace strata::server {
@@ -39,11 +40,7 @@ class SimPrimary final : public EntrySource {
 
   void Put(const std::string& key, const std::string& value,
            int64_t lease = 0) {
-    etcdserverpb::InternalRaftRequest request;
-    request.mutable_put()->set_key(key);
-    request.mutable_put()->set_value(value);
-    request.mutable_put()->set_lease(lease);
-    CHECK_OK(Propose(request));
+    CHECK_OK(Propose(requests::Put(key, value, lease)));
   }
 
   // From now on, FetchDatabase returns the present state.

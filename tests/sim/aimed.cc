@@ -6,16 +6,6 @@
 // log. Random faults coincide too rarely for that.
 namespace strata::sim {
 
-Ways Nemesis::AllWays(const Member& member) const {
-  Ways ways;
-  for (size_t i = 0; i < cluster_->size(); ++i) {
-    const MemberId other = cluster_->member(i).id();
-    if (other == member.id()) continue;
-    ways.insert(ways.end(), {{member.id(), other}, {other, member.id()}});
-  }
-  return ways;
-}
-
 Member* Nemesis::Find(MemberId id) {
   for (size_t i = 0; i < cluster_->size(); ++i) {
     if (cluster_->member(i).id() == id) return &cluster_->member(i);
@@ -62,7 +52,7 @@ void Nemesis::CutLong(bool power_loss_at_install) {
   Member* const member = AnyUp();
   if (member == nullptr) return;
   if (power_loss_at_install) crash_at_install_ = true;
-  CutFor(AllWays(*member), Draw(4000, 15000));
+  CutFor(cluster_->AllWays(*member), Draw(4000, 15000));
 }
 
 void Nemesis::SnapshotComes(MemberId to) {
@@ -117,7 +107,7 @@ void Nemesis::OldMail() {
   if (leader == nullptr || other == nullptr || leader->paused()) return;
   Network& network = cluster_->network();
   network.Hold(other->id(), leader->id());
-  const Ways ways = AllWays(*leader);
+  const Ways ways = cluster_->AllWays(*leader);
   const Duration still = Draw(50, 400);
   const Duration resume = still + Draw(1300, 5000);
   // Sometimes the network heals before it resumes.
@@ -145,7 +135,7 @@ void Nemesis::OldMail() {
 void Nemesis::OldLeases() {
   Member* const leader = cluster_->Leader();
   if (leader == nullptr || leader->paused()) return;
-  const Ways ways = AllWays(*leader);
+  const Ways ways = cluster_->AllWays(*leader);
   cluster_->network().Cut(ways);
   leader->Pause();
   const Duration still = Draw(2500, 8000);
@@ -185,7 +175,7 @@ void Nemesis::LoseLeader() {
       Member& member = cluster_->member(i);
       if (&member == leader || &member == behind) continue;
       if (cluster_->size() < 4 || random_.OneIn(2)) {
-        CutFor(AllWays(member), Draw(1500, 4000));
+        CutFor(cluster_->AllWays(member), Draw(1500, 4000));
       }
     }
     Down(leader, /*power_loss=*/true);

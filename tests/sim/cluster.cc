@@ -4,8 +4,9 @@
 
 #include "base/check.h"
 #include "base/env.h"
-#include "engine/key_value.h"
 #include "server/directory/identity.h"
+#include "server/testing/requests.h"
+#include "server/testing/sim_node.h"
 
 namespace strata::sim {
 namespace {
@@ -95,6 +96,16 @@ void Cluster::Isolate(size_t a) {
   }
 }
 
+Ways Cluster::AllWays(const Member& member) const {
+  Ways ways;
+  for (const auto& each : members_) {
+    const MemberId other = each->id();
+    if (other == member.id()) continue;
+    ways.insert(ways.end(), {{member.id(), other}, {other, member.id()}});
+  }
+  return ways;
+}
+
 Member* Cluster::AddNew(size_t from, MemberId id,
                         const std::vector<std::string>& urls) {
   if (options_.node.auto_rejoin) {
@@ -128,30 +139,22 @@ Member* Cluster::AddEmpty() {
 
 StatusOr<server::ApplyResult> Cluster::Propose(
     Member* member, etcdserverpb::InternalRaftRequest request) {
-  // Shared, because a response may arrive after the wait has timed out.
-  struct Call {
-    etcdserverpb::InternalRaftRequest request;
-    std::optional<StatusOr<server::ApplyResult>> answer;
-  };
-  auto call = std::make_shared<Call>();
-  call->request = std::move(request);
-  member->node()->Propose(&call->request,
-                          [call](StatusOr<server::ApplyResult> answer) {
-                            call->answer = std::move(answer);
-                          });
-  world_.RunUntil([&] { return call->answer.has_value(); }, kPatience);
-  if (!call->answer) return UnavailableError("no answer");
-  return std::move(*call->answer);
+  return server::ProposeAndWait(&world_, member->node(), std::move(request),
+                                kPatience);
 }
 
 StatusOr<Revision> Cluster::Put(Member* member, std::string_view key,
                                 std::string_view value) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_put()->set_key(std::string(key));
-  request.mutable_put()->set_value(std::string(value));
   ASSIGN_OR_RETURN(const server::ApplyResult result,
-                   Propose(member, std::move(request)));
+                   Propose(member, requests::Put(key, value)));
   return std::get<PutResult>(result).revision;
+}
+
+Status Cluster::Renew(Member* member, LeaseId lease) {
+  return Wait([&](const std::function<void(Status)>& done) {
+    member->node()->RenewLease(
+        lease, [done](const StatusOr<int64_t>& ttl) { done(ttl.status()); });
+  });
 }
 
 Status Cluster::RemoveMember(MemberId id) {
@@ -180,14 +183,7 @@ StatusOr<std::optional<std::string>> Cluster::Get(Member* member,
 }
 
 std::optional<std::string> ReadHere(Member* member, std::string_view key) {
-  RangeRequest request;
-  request.range.key = key;
-  const auto result = member->node()->store()->Range(request);
-  CHECK_OK(result);
-  if (result->kvs.empty()) return std::nullopt;
-  const auto kv = engine::DecodeKeyValue(result->kvs.front());
-  CHECK_OK(kv);
-  return std::string(kv->value);
+  return server::ReadValue(member->node(), key);
 }
 
 void FlipValue(Member* member, const std::string& value) {

@@ -46,6 +46,8 @@ class Cluster {
   Member* WaitForLeader();
   // Partitions member `a` from all others.
   void Isolate(size_t a);
+  // The links to and from the member.
+  Ways AllWays(const Member& member) const;
 
   // Adds a stopped member which, when started, joins the cluster as `from`
   // knows it.
@@ -64,6 +66,7 @@ class Cluster {
   // Linearizable.
   StatusOr<std::optional<std::string>> Get(Member* member,
                                            std::string_view key);
+  Status Renew(Member* member, LeaseId lease);
   // Through the leader.
   Status RemoveMember(MemberId id);
   Status Wait(const std::function<void(std::function<void(Status)>)>& start);

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "server/testing/requests.h"
 #include "tests/sim/cluster.h"
 
 namespace strata::sim {
@@ -60,10 +61,8 @@ class DamageTest : public testing::Test {
       etcdserverpb::AlarmRequest::AlarmAction action =
           etcdserverpb::AlarmRequest::GET,
       MemberId member = MemberId()) {
-    etcdserverpb::InternalRaftRequest request;
-    request.mutable_alarm()->set_action(action);
-    request.mutable_alarm()->set_memberid(member.value());
-    request.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
+    const auto request =
+        requests::Alarm(etcdserverpb::CORRUPT, member.value(), action);
     return std::get<server::AlarmResult>(
                cluster_.Propose(through, request).value())
         .alarms;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "server/testing/requests.h"
 #include "tests/sim/cluster.h"
 
 // Clusters in which some disks, or all, fill up.
@@ -74,13 +75,9 @@ class FullDisksTest : public testing::Test {
   }
   // Deletes the keys from `first` on, compacts and defragments.
   void Free(Member* through, const std::string& first = "k") {
-    etcdserverpb::InternalRaftRequest request;
-    request.mutable_delete_range()->set_key(first);
-    request.mutable_delete_range()->set_range_end("l");
+    auto request = requests::Delete(first, "l");
     ASSERT_EQ(cluster_.Propose(through, request).status(), Status::Ok());
-    request.Clear();
-    request.mutable_compaction()->set_revision(
-        through->node()->store()->revision().value());
+    request = requests::Compact(through->node()->store()->revision().value());
     ASSERT_EQ(cluster_.Propose(through, request).status(), Status::Ok());
     Settle();
     for (Member* member : all_) {

@@ -11,6 +11,7 @@
 #include "engine/watch/event.h"
 #include "engine/watch/watch_hub.h"
 #include "rpc/locks/claim.h"
+#include "server/testing/requests.h"
 #include "tests/plants/planted.h"
 #include "tests/sim/cluster.h"
 
@@ -97,33 +98,17 @@ class HistoryTest : public testing::Test {
     return *put;
   }
   Status Delete(Member* at, const std::string& key, const std::string& end) {
-    InternalRaftRequest request;
-    request.mutable_delete_range()->set_key(key);
-    request.mutable_delete_range()->set_range_end(end);
-    return cluster_->Propose(at, std::move(request)).status();
+    return cluster_->Propose(at, requests::Delete(key, end)).status();
   }
   Status Compact(Member* at, Revision revision) {
-    InternalRaftRequest request;
-    request.mutable_compaction()->set_revision(revision.value());
-    return cluster_->Propose(at, std::move(request)).status();
+    return cluster_->Propose(at, requests::Compact(revision.value())).status();
   }
   Status Grant(Member* at, LeaseId id, int64_t ttl) {
-    InternalRaftRequest request;
-    request.mutable_lease_grant()->set_id(id.value());
-    request.mutable_lease_grant()->set_ttl(ttl);
-    return cluster_->Propose(at, std::move(request)).status();
+    return cluster_->Propose(at, requests::Grant(id.value(), ttl)).status();
   }
   Status PutUnder(Member* at, const std::string& key, LeaseId lease) {
-    InternalRaftRequest request;
-    request.mutable_put()->set_key(key);
-    request.mutable_put()->set_lease(lease.value());
-    return cluster_->Propose(at, std::move(request)).status();
-  }
-  Status Renew(Member* at, LeaseId lease) {
-    return cluster_->Wait([&](const std::function<void(Status)>& done) {
-      at->node()->RenewLease(
-          lease, [done](const StatusOr<int64_t>& ttl) { done(ttl.status()); });
-    });
+    return cluster_->Propose(at, requests::Put(key, "", lease.value()))
+        .status();
   }
 
   Watcher* Watch(Member* at, const WatchRequest& request) {
@@ -131,15 +116,6 @@ class HistoryTest : public testing::Test {
     return watchers_.back().get();
   }
 
-  Ways AllWays(const Member& member) {
-    Ways ways;
-    for (size_t i = 0; i < cluster_->size(); ++i) {
-      if (At(i).id() == member.id()) continue;
-      ways.insert(ways.end(),
-                  {{member.id(), At(i).id()}, {At(i).id(), member.id()}});
-    }
-    return ways;
-  }
   bool WaitForAnother(const Member* than) {
     return cluster_->RunUntil(
         [&] { return Leader() != nullptr && Leader() != than; }, seconds(30));
@@ -341,7 +317,7 @@ TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
   node.watch_progress_interval = seconds(1);
   Begin(3, node);
   Member* const behind = Follower();
-  cluster_->network().Cut(AllWays(*behind));
+  cluster_->network().Cut(cluster_->AllWays(*behind));
   for (int i = 0; i < 10; ++i) Put(Leader(), "a", std::to_string(i));
   ASSERT_EQ(Leader()->node()->store()->revision(), Revision(11));
   ASSERT_EQ(behind->node()->store()->revision(), Revision(1));
@@ -604,7 +580,7 @@ TEST_P(OldLeaderTest, Issue20418AReadIsNotConfirmedByOldAnswers) {
   for (size_t i = 0; i < 3; ++i) network.Hold(At(i).id(), old->id());
   RunFor(milliseconds(250));
   old->Pause();
-  network.Cut(AllWays(*old));
+  network.Cut(cluster_->AllWays(*old));
   ASSERT_TRUE(WaitForAnother(old));
   Put(Leader(), "x", "2");
   old->Resume();
@@ -630,14 +606,14 @@ TEST_P(OldLeaderTest, Issue15247ADeposedLeaderEndsNoLease) {
   CHECK_OK(Grant(old, lease, 3));
   CHECK_OK(PutUnder(old, "a", lease));
   old->Pause();
-  cluster_->network().Cut(AllWays(*old));
+  cluster_->network().Cut(cluster_->AllWays(*old));
   ASSERT_TRUE(WaitForAnother(old));
   RunFor(milliseconds(300));
   for (int i = 0; i < 4; ++i) {
-    CHECK_OK(Renew(Leader(), lease));
+    CHECK_OK(cluster_->Renew(Leader(), lease));
     RunFor(seconds(1));
   }
-  CHECK_OK(Renew(Leader(), lease));
+  CHECK_OK(cluster_->Renew(Leader(), lease));
   cluster_->network().Heal();
   RunFor(milliseconds(500));
   old->Resume();

@@ -7,6 +7,7 @@
 #include "engine/watch/event.h"
 #include "server/errors.h"
 #include "server/replication/leadership/log_holds.h"
+#include "server/testing/requests.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/members_fixture.h"
 
@@ -393,10 +394,8 @@ TEST_F(SnapshotTest, AWatcherWhoseChangesWereCompactedMeanwhileIsTold) {
   Member* const leader = cluster_.Leader();
   CHECK_OK(cluster_.Put(leader, "w", "1"));
   Fill(100);
-  etcdserverpb::InternalRaftRequest compact;
   const Revision revision = leader->node()->store()->revision();
-  compact.mutable_compaction()->set_revision(revision.value());
-  CHECK_OK(cluster_.Propose(leader, compact));
+  CHECK_OK(cluster_.Propose(leader, requests::Compact(revision.value())));
   Fill(100);
   cluster_.network().Heal();
   cluster_.RunFor(seconds(5));
@@ -470,17 +469,10 @@ class LeaseTest : public MembersTest {
   explicit LeaseTest(ClusterOptions options = {}) : MembersTest(options) {}
 
   void Grant(int64_t id, int64_t ttl) {
-    etcdserverpb::InternalRaftRequest request;
-    request.mutable_lease_grant()->set_id(id);
-    request.mutable_lease_grant()->set_ttl(ttl);
-    CHECK_OK(cluster_.Propose(cluster_.Leader(), request));
+    CHECK_OK(cluster_.Propose(cluster_.Leader(), requests::Grant(id, ttl)));
   }
   Status Renew(Member* member, int64_t id) {
-    return cluster_.Wait([&](const std::function<void(Status)>& done) {
-      member->node()->RenewLease(
-          LeaseId(id),
-          [done](const StatusOr<int64_t>& ttl) { done(ttl.status()); });
-    });
+    return cluster_.Renew(member, LeaseId(id));
   }
 };
 

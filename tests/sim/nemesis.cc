@@ -209,7 +209,7 @@ void Nemesis::Flap(int times, const Ways& cut) {
   if (times == 0) return;
   Ways next;
   if (times % 2 == 0) {
-    next = AllWays(cluster_->member(random_.Below(cluster_->size())));
+    next = cluster_->AllWays(cluster_->member(random_.Below(cluster_->size())));
     cluster_->network().Cut(next);
   }
   Later(Draw(50, 800), [this, times, next] { Flap(times - 1, next); });

@@ -109,8 +109,6 @@ class Nemesis {
   void OldLeases();
   void CrashLoop(Member* member);
   void LoseLeader();
-  // The links to and from the member.
-  Ways AllWays(const Member& member) const;
   Member* Find(MemberId id);
   Member* AnyUpBut(const Member* member);
   void AddMember();

@@ -8,6 +8,7 @@
 #include "engine/backends/btree_backend.h"
 #include "server/directory/identity.h"
 #include "server/state/removed.h"
+#include "server/testing/requests.h"
 #include "tests/plants/planted.h"
 #include "tests/sim/rejoin_fixture.h"
 #include "tests/sim/simulation.h"
@@ -47,11 +48,9 @@ void Diverge(Member& member, char flip) {
 }
 
 void RaiseCorrupt(Cluster* cluster, MemberId member) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_alarm()->set_action(etcdserverpb::AlarmRequest::ACTIVATE);
-  request.mutable_alarm()->set_memberid(member.value());
-  request.mutable_alarm()->set_alarm(etcdserverpb::CORRUPT);
-  CHECK_OK(cluster->Propose(cluster->WaitForLeader(), request));
+  CHECK_OK(
+      cluster->Propose(cluster->WaitForLeader(),
+                       requests::Alarm(etcdserverpb::CORRUPT, member.value())));
 }
 
 // --- the first start ---

@@ -13,6 +13,7 @@
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/state/applier.h"
+#include "server/testing/requests.h"
 
 namespace strata::archive {
 
@@ -98,33 +99,20 @@ void TestSource::Propose(const etcdserverpb::InternalRaftRequest& request) {
 
 void TestSource::Put(const std::string& key, const std::string& value,
                      int64_t lease) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_put()->set_key(key);
-  request.mutable_put()->set_value(value);
-  request.mutable_put()->set_lease(lease);
-  Propose(request);
+  Propose(requests::Put(key, value, lease));
 }
 
 void TestSource::Grant(int64_t lease, int64_t ttl_seconds) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_lease_grant()->set_id(lease);
-  request.mutable_lease_grant()->set_ttl(ttl_seconds);
-  Propose(request);
+  Propose(requests::Grant(lease, ttl_seconds));
 }
 
-void TestSource::Revoke(int64_t lease) {
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_lease_revoke()->set_id(lease);
-  Propose(request);
-}
+void TestSource::Revoke(int64_t lease) { Propose(requests::Revoke(lease)); }
 
 void TestSource::Compact(Revision revision) {
   if (revision <= store_->compact_revision()) return;
   machine_->compacted = {};
   const std::future<void> done = machine_->compacted.get_future();
-  etcdserverpb::InternalRaftRequest request;
-  request.mutable_compaction()->set_revision(revision.value());
-  Propose(request);
+  Propose(requests::Compact(revision.value()));
   done.wait();
   // Set the next promise only after the callback has returned.
   std::promise<void> idle;
