@@ -9,25 +9,14 @@
 
 #include "base/env.h"
 #include "wal/reader.h"
+#include "wal/wal_suite.h"
 
 namespace strata {
 namespace {
 
 using raft::Entry;
-using raft::HardState;
-
-Entry MakeEntry(uint64_t index, std::string data, uint64_t term = 1) {
-  return Entry{.term = Term(term),
-               .index = LogIndex(index),
-               .type = raft::EntryType::kNormal,
-               .data = std::move(data)};
-}
-
-HardState State(uint64_t term, uint64_t commit) {
-  return HardState{.term = Term(term),
-                   .vote = MemberId(0xc137cfae40bcdb4c),
-                   .commit = LogIndex(commit)};
-}
+using wal::MakeEntry;
+using wal::MakeState;
 
 class WalTest : public ::testing::Test {
  protected:
@@ -60,7 +49,7 @@ class WalTest : public ::testing::Test {
   void Fill(Wal* wal, uint64_t from, uint64_t to) {
     for (uint64_t i = from; i <= to; ++i) {
       const Entry entry = MakeEntry(i, std::string(i * 97 % 700, 'x'));
-      wal->Append(std::span(&entry, 1), State(1, i));
+      wal->Append(std::span(&entry, 1), MakeState(1, i));
       ASSERT_TRUE(wal->Sync().ok());
     }
   }
@@ -77,15 +66,15 @@ TEST_F(WalTest, WhatIsSyncedComesBack) {
   auto wal = Create();
   const std::vector<Entry> entries = {MakeEntry(1, "a"), MakeEntry(2, ""),
                                       MakeEntry(3, std::string(3000, 'c'))};
-  wal->Append(entries, State(1, 2));
+  wal->Append(entries, MakeState(1, 2));
   ASSERT_TRUE(wal->Sync().ok());
   const Entry lost = MakeEntry(4, "never synced");
-  wal->Append(std::span(&lost, 1), State(1, 3));
+  wal->Append(std::span(&lost, 1), MakeState(1, 3));
   wal.reset();
   wal = Open();
   EXPECT_EQ(content_.metadata, "meta");
   EXPECT_EQ(content_.entries, entries);
-  EXPECT_EQ(content_.hard_state, State(1, 2));
+  EXPECT_EQ(content_.hard_state, MakeState(1, 2));
   EXPECT_EQ(content_.snapshots, std::vector<WalSnapshot>{WalSnapshot{}});
   EXPECT_FALSE(content_.cut_tail.has_value());
 }
@@ -108,7 +97,7 @@ TEST_F(WalTest, ASmallRecordCountsAsASmallWrite) {
   const auto wal = Open();
   for (uint64_t i = 1; i <= 8; ++i) {
     const Entry entry = MakeEntry(i, std::string(1 << 20, 'x'));
-    wal->Append(std::span(&entry, 1), State(1, i));
+    wal->Append(std::span(&entry, 1), MakeState(1, i));
     ASSERT_TRUE(wal->Sync().ok());
   }
   const uint64_t before = BytesCountedAsWritten();
@@ -138,7 +127,7 @@ TEST_F(WalTest, AFilterOmitsOnlyOldEntriesThatTheBackendHas) {
   for (const uint64_t term : {1, 2}) {
     for (uint64_t i = term == 1 ? 1 : 25; i <= 100; ++i) {
       const Entry entry = MakeEntry(i, std::string(1000, 'x'), term);
-      wal->Append(std::span(&entry, 1), State(term, 1));
+      wal->Append(std::span(&entry, 1), MakeState(term, 1));
     }
     ASSERT_TRUE(wal->Sync().ok());
   }
@@ -172,10 +161,10 @@ TEST_F(WalTest, ALaterEntryReplacesTheRest) {
   Fill(wal.get(), 1, 10);
   std::vector<Entry> more = {MakeEntry(11, "old"), MakeEntry(12, "old"),
                              MakeEntry(13, "old")};
-  wal->Append(more, State(1, 10));
+  wal->Append(more, MakeState(1, 10));
   ASSERT_TRUE(wal->Sync().ok());
   const Entry other = MakeEntry(12, "new", 2);
-  wal->Append(std::span(&other, 1), State(2, 10));
+  wal->Append(std::span(&other, 1), MakeState(2, 10));
   ASSERT_TRUE(wal->Sync().ok());
   wal.reset();
   wal = Open();
@@ -233,13 +222,13 @@ TEST_F(WalTest, ASnapshotThatTheLogIsNoPartOfEndsIt) {
   Fill(wal.get(), 1, 10);
   const WalSnapshot taken{.index = LogIndex(8), .term = Term(3)};
   wal->AppendSnapshot(taken);
-  wal->AppendHardState(State(3, 8));
+  wal->AppendHardState(MakeState(3, 8));
   ASSERT_TRUE(wal->Sync().ok());
   wal.reset();
   wal = Open(0, taken);
   EXPECT_TRUE(content_.entries.empty());
   const Entry next = MakeEntry(9, "new", 3);
-  wal->Append(std::span(&next, 1), State(3, 9));
+  wal->Append(std::span(&next, 1), MakeState(3, 9));
   ASSERT_TRUE(wal->Sync().ok());
   wal.reset();
   wal = Open(0, taken);
@@ -256,7 +245,7 @@ TEST_F(WalTest, BatchesLargerThanASegment) {
     entries.push_back(MakeEntry(i, std::string(1000, 'a')));
   }
   entries.push_back(MakeEntry(31, std::string(20000, 'b')));
-  wal->Append(entries, State(1, 31));
+  wal->Append(entries, MakeState(1, 31));
   ASSERT_TRUE(wal->Sync().ok());
   wal.reset();
   wal = Open(31);
@@ -272,7 +261,7 @@ TEST_F(WalTest, PreparesSegmentsInTheBackground) {
   EXPECT_EQ(files.back(), "1.tmp");
   for (uint64_t i = 1; i <= 100; ++i) {
     const Entry entry = MakeEntry(i, std::string(100000, 'x'));
-    wal->Append(std::span(&entry, 1), State(1, i));
+    wal->Append(std::span(&entry, 1), MakeState(1, i));
     ASSERT_TRUE(wal->Sync().ok());
   }
   wal.reset();

@@ -1,5 +1,7 @@
 #include "base/testing/power_loss.h"
 
+#include <algorithm>
+
 namespace strata {
 
 PowerLoss::PowerLoss(Kind kind, uint64_t mask, uint64_t seed)
@@ -15,6 +17,15 @@ PowerLoss PowerLoss::Mask(uint64_t mask) {
 }
 PowerLoss PowerLoss::Random(uint64_t seed) {
   return PowerLoss(Kind::kRandom, 0, seed);
+}
+
+std::vector<PowerLoss> PowerLoss::Sample(size_t things, size_t masked,
+                                         uint64_t random) {
+  std::vector<PowerLoss> losses = {Nothing(), Everything()};
+  const uint64_t masks = uint64_t{1} << std::min(things, masked);
+  for (uint64_t mask = 0; mask < masks; ++mask) losses.push_back(Mask(mask));
+  for (uint64_t seed = 0; seed < random; ++seed) losses.push_back(Random(seed));
+  return losses;
 }
 
 size_t PowerLoss::Pick(size_t newest) {

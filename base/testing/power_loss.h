@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 #include "base/random.h"
 
@@ -24,6 +25,10 @@ class PowerLoss {
   // A random subset survives: few, half or most things. A sector that was
   // written several times may also come back in an intermediate state.
   static PowerLoss Random(uint64_t seed);
+  // Nothing, everything, each combination of the first `masked` of `things`,
+  // and `random` random subsets.
+  static std::vector<PowerLoss> Sample(size_t things, size_t masked,
+                                       uint64_t random);
 
   // Picks the state in which the next thing survives, from 0 (as synced) to
   // `newest`. Called by the fake disk.

@@ -79,20 +79,11 @@ std::string Fault(Env* env, const BatchSeries& story, Progress progress) {
   return FaultOf(backend->get());
 }
 
-// All outcomes of losing power now: each combination of the first few unsynced
-// things, and random ones of all.
+// The first fault that losing power now can cause; empty if there is none.
 std::string FaultAfterPowerLoss(const FakeEnv& env, const BatchSeries& story,
                                 Progress progress) {
-  std::vector<PowerLoss> losses = {PowerLoss::Nothing(),
-                                   PowerLoss::Everything()};
-  const size_t things = std::min<size_t>(env.UnsyncedThings(), 3);
-  for (uint64_t mask = 0; mask < (uint64_t{1} << things); ++mask) {
-    losses.push_back(PowerLoss::Mask(mask));
-  }
-  for (uint64_t seed = 0; seed < 6; ++seed) {
-    losses.push_back(PowerLoss::Random(seed));
-  }
-  for (const PowerLoss& loss : losses) {
+  for (const PowerLoss& loss :
+       PowerLoss::Sample(env.UnsyncedThings(), /*masked=*/3, /*random=*/6)) {
     auto after = env.AfterPowerLoss(loss);
     std::string fault = Fault(after.get(), story, progress);
     if (!fault.empty()) return fault;

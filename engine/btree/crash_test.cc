@@ -14,6 +14,7 @@
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
 #include "engine/btree/page/meta.h"
+#include "engine/btree/testing/database_fixture.h"
 #include "engine/btree/testing/file_testing.h"
 #include "engine/testing/backend_model.h"
 #include "tests/plants/planted.h"
@@ -49,11 +50,7 @@ StatusOr<std::unique_ptr<Backend>> Open(Env* env, const Kind& kind) {
 }
 
 uint64_t FileBytes(Env* env) {
-  auto file = env->Open(kPath, OpenMode::kReadOnly);
-  CHECK_OK(file);
-  auto size = (*file)->Size();
-  CHECK_OK(size);
-  return *size;
+  return env->Open(kPath, OpenMode::kReadOnly).value()->Size().value();
 }
 
 // Whether the file has all pages that either meta names, as a way back to the
@@ -110,20 +107,11 @@ std::string Fault(Env* env, const BatchSeries& story, size_t acknowledged,
   return fault;
 }
 
-// All outcomes of losing power now: each combination of the first few unsynced
-// things, and random ones of all.
+// The first fault that losing power now can cause; empty if there is none.
 std::string FaultAfterPowerLoss(const FakeEnv& env, const BatchSeries& story,
                                 size_t acknowledged, const Kind& kind) {
-  std::vector<PowerLoss> losses = {PowerLoss::Nothing(),
-                                   PowerLoss::Everything()};
-  const size_t things = std::min<size_t>(env.UnsyncedThings(), 4);
-  for (uint64_t mask = 0; mask < (uint64_t{1} << things); ++mask) {
-    losses.push_back(PowerLoss::Mask(mask));
-  }
-  for (uint64_t seed = 0; seed < 12; ++seed) {
-    losses.push_back(PowerLoss::Random(seed));
-  }
-  for (const PowerLoss& loss : losses) {
+  for (const PowerLoss& loss :
+       PowerLoss::Sample(env.UnsyncedThings(), /*masked=*/4, /*random=*/12)) {
     auto after = env.AfterPowerLoss(loss);
     std::string fault = Fault(after.get(), story, acknowledged, kind);
     if (!fault.empty()) return fault;
@@ -355,19 +343,11 @@ TEST(CommitTest, Order) {
 
 // --- A disk that is full or fails. ---
 
-class FailingDiskTest : public testing::Test {
+class FailingDiskTest : public DatabaseFixture {
  protected:
-  void SetUp() override {
-    CHECK_OK(env_.MakeDirs("d"));
-    Reopen();
-  }
+  void SetUp() override { Reopen(); }
 
-  void Reopen() {
-    backend_.reset();
-    auto opened = Open(&env_, kind_);
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
-  }
+  void Reopen() { OpenWith(kind_.options); }
 
   Status Put(const std::string& key, size_t size = 10) {
     Batch batch;
@@ -376,23 +356,10 @@ class FailingDiskTest : public testing::Test {
   }
 
   bool Has(const std::string& key) {
-    auto view = backend_->NewView();
-    CHECK_OK(view);
-    auto got = (*view)->Get(Table::kKey, key);
-    CHECK_OK(got);
-    return got->has_value();
+    return NewView()->Get(Table::kKey, key).value().has_value();
   }
 
-  void ExpectSound() {
-    EXPECT_TRUE(
-        backend_
-            ->Check([](const std::string& fault) { ADD_FAILURE() << fault; })
-            .ok());
-  }
-
-  FakeEnv env_;
   const Kind kind_ = {{.initial_mmap_bytes = 0}};
-  std::unique_ptr<Backend> backend_;
 };
 
 TEST_F(FailingDiskTest, AFullDiskIsWaitedOut) {

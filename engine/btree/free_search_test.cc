@@ -15,30 +15,22 @@
 #include "engine/btree/database.h"
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/page/node.h"
+#include "engine/btree/testing/database_fixture.h"
 #include "engine/btree/testing/file_testing.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine::btree {
 namespace {
 
-constexpr char kPath[] = "d/db";
 constexpr uint32_t kPageSize = 1024;
 // Only the test advances the search.
 constexpr SearchOptions kByHand = {
     .walked_bytes = 0, .pages_per_commit = 0, .growth_max = 1000};
 
-class FreeSearchTest : public testing::Test {
+class FreeSearchTest : public DatabaseFixture {
  protected:
-  FreeSearchTest() { CHECK_OK(env_.MakeDirs("d")); }
-
   void Open(const SearchOptions& search = kByHand) {
-    backend_.reset();
-    BtreeOptions options;
-    options.page_size = kPageSize;
-    options.initial_mmap_bytes = 0;
-    auto opened = OpenDatabase(&env_, kPath, options, Logger::Null(), search);
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
+    OpenWith({.page_size = kPageSize}, search);
   }
 
   // Keys [from, to), one in `n`; some values take some pages.
@@ -68,16 +60,6 @@ class FreeSearchTest : public testing::Test {
     Put(0, 1, 'd');
   }
 
-  std::string File() {
-    auto bytes = ReadFile(&env_, kPath, 64 << 20);
-    CHECK_OK(bytes);
-    return *bytes;
-  }
-  void ReplaceFile(const std::string& bytes) {
-    backend_.reset();
-    CHECK_OK(WriteFileAtomically(&env_, kPath, bytes));
-  }
-
   std::vector<std::string> Scrub() {
     std::vector<std::string> faults;
     for (bool finished = false; !finished;) {
@@ -88,13 +70,8 @@ class FreeSearchTest : public testing::Test {
     }
     return faults;
   }
-  void ExpectSound() {
-    CHECK_OK(backend_->Check([](const std::string& f) { ADD_FAILURE() << f; }));
-  }
 
   int large_each_ = 7;
-  FakeEnv env_;
-  std::unique_ptr<Backend> backend_;
 };
 
 std::string PlaceOf(uint64_t page) {

@@ -12,6 +12,7 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
+#include "engine/btree/testing/database_fixture.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine::btree {
@@ -23,24 +24,15 @@ using Model = std::map<std::string, std::string>;
 
 std::string Key(uint64_t number) { return std::to_string(100000000 + number); }
 
-class ShrinkTest : public testing::TestWithParam<BtreeOptions> {
+class ShrinkTest : public DatabaseFixture,
+                   public testing::WithParamInterface<BtreeOptions> {
  protected:
-  ShrinkTest() {
-    CHECK_OK(env_.MakeDirs("d"));
-    Reopen();
-  }
+  ShrinkTest() { Reopen(); }
   ~ShrinkTest() override {
     if (backend_ != nullptr) ExpectSound();
   }
 
-  void Reopen() {
-    backend_.reset();
-    BtreeOptions options = GetParam();
-    options.initial_mmap_bytes = 0;
-    auto opened = OpenDatabase(&env_, "d/db", options, Logger::Null());
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
-  }
+  void Reopen() { OpenWith(GetParam()); }
 
   void Put(uint64_t number, size_t size) {
     const std::string value(size, static_cast<char>('a' + number % 26));
@@ -71,12 +63,6 @@ class ShrinkTest : public testing::TestWithParam<BtreeOptions> {
 
   int ShrinkUnderViews();
 
-  std::shared_ptr<const View> NewView() {
-    auto view = backend_->NewView();
-    CHECK_OK(view);
-    return *view;
-  }
-
   static Model Read(const View& view) {
     Model model;
     auto it = view.NewIterator(Table::kKey);
@@ -88,7 +74,7 @@ class ShrinkTest : public testing::TestWithParam<BtreeOptions> {
   }
 
   void ExpectSound() {
-    CHECK_OK(backend_->Check([](const std::string& f) { ADD_FAILURE() << f; }));
+    DatabaseFixture::ExpectSound();
     EXPECT_EQ(Read(*NewView()), model_);
   }
 
@@ -98,16 +84,7 @@ class ShrinkTest : public testing::TestWithParam<BtreeOptions> {
     for (const auto& [key, value] : model_) bytes += key.size() + value.size();
     return bytes;
   }
-  uint64_t FileBytes() {
-    auto file = env_.Open("d/db", OpenMode::kReadOnly);
-    CHECK_OK(file);
-    auto size = (*file)->Size();
-    CHECK_OK(size);
-    return *size;
-  }
 
-  FakeEnv env_;
-  std::unique_ptr<Backend> backend_;
   Batch batch_;
   Model model_;
 };

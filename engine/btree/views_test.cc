@@ -8,6 +8,7 @@
 
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
+#include "engine/btree/testing/database_fixture.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine::btree {
@@ -15,18 +16,11 @@ namespace {
 
 constexpr int kKeys = 100;
 
-class ViewsTest : public testing::TestWithParam<FreelistType> {
+class ViewsTest : public DatabaseFixture,
+                  public testing::WithParamInterface<FreelistType> {
  protected:
-  ViewsTest() { CHECK_OK(env_.MakeDirs("d")); }
-
   void Open(const SearchOptions& search = {}) {
-    backend_.reset();
-    BtreeOptions options;
-    options.freelist_type = GetParam();
-    options.initial_mmap_bytes = 0;
-    auto opened = OpenDatabase(&env_, "d/db", options, Logger::Null(), search);
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
+    OpenWith({.freelist_type = GetParam()}, search);
   }
 
   // All keys get a value of `letter`.
@@ -36,12 +30,6 @@ class ViewsTest : public testing::TestWithParam<FreelistType> {
       batch.Put(Table::kKey, std::to_string(100 + i), std::string(200, letter));
     }
     CHECK_OK(backend_->Write(batch));
-  }
-
-  std::shared_ptr<const View> NewView() {
-    auto view = backend_->NewView();
-    CHECK_OK(view);
-    return *view;
   }
 
   // Whether the view shows what all keys were when it was made.
@@ -55,9 +43,6 @@ class ViewsTest : public testing::TestWithParam<FreelistType> {
   }
 
   bool ShowsAfterASearch();
-
-  FakeEnv env_;
-  std::unique_ptr<Backend> backend_;
 };
 
 INSTANTIATE_TEST_SUITE_P(Types, ViewsTest,

@@ -8,12 +8,12 @@
 #include "base/testing/fake_env.h"
 #include "engine/btree/database.h"
 #include "engine/btree/page/node.h"
+#include "engine/btree/testing/database_fixture.h"
 #include "engine/btree/testing/file_testing.h"
 
 namespace strata::engine::btree {
 namespace {
 
-constexpr char kPath[] = "d/db";
 constexpr uint32_t kPageSize = 1024;
 
 // --- The bytes. ---
@@ -83,12 +83,10 @@ TEST(MarkTest, CoversTheMetaAndTheRestOfItsPage) {
 
 // --- Files. ---
 
-class ChecksumTest : public testing::TestWithParam<bool> {
+class ChecksumTest : public DatabaseFixture,
+                     public testing::WithParamInterface<bool> {
  protected:
-  void SetUp() override {
-    CHECK_OK(env_.MakeDirs("d"));
-    Reopen();
-  }
+  void SetUp() override { Reopen(); }
 
   StatusOr<std::unique_ptr<Backend>> TryOpen(bool accept_one_meta = false) {
     BtreeOptions options;
@@ -101,9 +99,7 @@ class ChecksumTest : public testing::TestWithParam<bool> {
 
   void Reopen() {
     backend_.reset();
-    auto opened = TryOpen();
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
+    backend_ = TryOpen().value();
   }
 
   // Keys [from, to), on leaves with some of their neighbours.
@@ -122,15 +118,6 @@ class ChecksumTest : public testing::TestWithParam<bool> {
     return std::string(value.value_or("none"));
   }
 
-  std::string File() {
-    auto bytes = ReadFile(&env_, kPath, 64 << 20);
-    CHECK_OK(bytes);
-    return *bytes;
-  }
-  void ReplaceFile(const std::string& bytes) {
-    backend_.reset();
-    CHECK_OK(WriteFileAtomically(&env_, kPath, bytes));
-  }
   bool Marked() {
     const std::string file = File();
     const Layout layout = LayoutOf(file);
@@ -171,9 +158,6 @@ class ChecksumTest : public testing::TestWithParam<bool> {
     ADD_FAILURE() << "no key " << i;
     return 0;
   }
-
-  FakeEnv env_;
-  std::unique_ptr<Backend> backend_;
 };
 
 INSTANTIATE_TEST_SUITE_P(Freelist, ChecksumTest, testing::Bool(),
