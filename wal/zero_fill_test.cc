@@ -17,9 +17,7 @@ constexpr uint64_t kSegmentBytes = 64 * kMiB;
 class ZeroFillTest : public ::testing::Test {
  protected:
   ZeroFillTest() {
-    auto file = env_.Open(kPath, OpenMode::kCreateNew);
-    CHECK_OK(file);
-    file_ = *std::move(file);
+    file_ = env_.Open(kPath, OpenMode::kCreateNew).value();
     auto own = env_.Open(kPath, OpenMode::kReadWrite);
     CHECK_OK(own);
     fill_ = std::make_shared<ZeroFill>(*std::move(own), 0, kSegmentBytes,

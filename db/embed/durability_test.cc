@@ -14,12 +14,11 @@ namespace strata::embed {
 namespace {
 
 std::unique_ptr<Db> OpenOn(Env* env, const Durability& durability) {
-  auto db = Db::Open("data", {.btree = {.initial_mmap_bytes = 1 << 20},
-                              .durability = durability,
-                              .env = env,
-                              .on_fatal = [](const Status&) {}});
-  CHECK_OK(db);
-  return *std::move(db);
+  return Db::Open("data", {.btree = {.initial_mmap_bytes = 1 << 20},
+                           .durability = durability,
+                           .env = env,
+                           .on_fatal = [](const Status&) {}})
+      .value();
 }
 
 // Values of different lengths, some of many sectors.

@@ -34,12 +34,6 @@ constexpr char kLog[] = "/d/member/wal";
 constexpr char kSegment[] =
     "/d/member/wal/0000000000000000-0000000000000000.wal";
 
-template <typename T>
-T Must(StatusOr<T> result) {
-  CHECK(result.ok()) << result.status();
-  return *std::move(result);
-}
-
 template <typename Readable>
 std::string ValueOf(Readable&& readable, std::string_view key) {
   const auto record = readable.Get(key);
@@ -68,16 +62,16 @@ class ReadOnlyTest : public testing::Test {
 
   void StartWriter() {
     writer_.reset();
-    writer_ = Must(Db::Open("/d", options_));
+    writer_ = Db::Open("/d", options_).value();
   }
   void Flush() { ASSERT_TRUE(writer_->Snapshot("/backup").ok()); }
   Revision Put(std::string_view key, std::string_view value) {
-    return Must(writer_->Put(key, value)).revision;
+    return writer_->Put(key, value).value().revision;
   }
   StatusOr<std::unique_ptr<Db>> TryReader() {
     return Db::Open("/d", {.env = &env_, .read_only = true});
   }
-  std::unique_ptr<Db> Reader() { return Must(TryReader()); }
+  std::unique_ptr<Db> Reader() { return TryReader().value(); }
 
   // Replaces all of 100 keys, and frees the pages of their old values.
   void Overwrite(char letter) {
@@ -98,9 +92,11 @@ class ReadOnlyTest : public testing::Test {
     EXPECT_EQ(count, 100);
   }
   std::unique_ptr<File> OpenFile(const std::string& path) {
-    return Must(env_.Open(path, OpenMode::kReadWrite));
+    return env_.Open(path, OpenMode::kReadWrite).value();
   }
-  size_t CountMarks() { return Must(OpenFile(kDatabase)->ReadMarks()).size(); }
+  size_t CountMarks() {
+    return OpenFile(kDatabase)->ReadMarks().value().size();
+  }
 
   // Sees the disk accesses of the test's own thread.
   std::function<void(const DiskAccess&)> counted_;
@@ -123,7 +119,7 @@ TEST_F(ReadOnlyTest, ShowsAcknowledgedWritesAndMovesOnlyOnRefresh) {
   EXPECT_EQ(ValueOf(*reader, "flushed"), "1");
   ASSERT_EQ(reader->Refresh(), Status::Ok());
   EXPECT_EQ(ValueOf(*reader, "flushed"), "(none)");
-  EXPECT_EQ(Must(reader->History("flushed")).size(), 2u);
+  EXPECT_EQ(reader->History("flushed").value().size(), 2u);
   EXPECT_EQ(writer_->Refresh(), Status::Ok());
 }
 
@@ -131,13 +127,13 @@ TEST_F(ReadOnlyTest, ViewsIteratorsAndResultsSurviveARefresh) {
   StartWriter();
   Overwrite('a');
   const auto reader = Reader();
-  const ReadView view = Must(reader->NewView());
+  const ReadView view = reader->NewView().value();
   Iterator iterator = reader->NewIterator();
-  const Record record = *Must(reader->Get("k1"));
+  const Record record = *reader->Get("k1").value();
   for (const char letter : {'b', 'c', 'd', 'e'}) {
     Overwrite(letter);
     ASSERT_EQ(reader->Refresh(), Status::Ok());
-    ExpectAll(Must(reader->NewView()), letter);
+    ExpectAll(reader->NewView().value(), letter);
   }
   ExpectAll(view, 'a');
   iterator.SeekToLast();
@@ -157,7 +153,7 @@ TEST_F(ReadOnlyTest, AChangeIteratorSurvivesARefreshPastACompaction) {
   // More than one page of changes.
   for (int i = 0; i < 40; ++i) Put("k", "v");
   const auto reader = Reader();
-  EXPECT_GT(Must(reader->GetStats()).file_bytes, 0u);
+  EXPECT_GT(reader->GetStats().value().file_bytes, 0u);
   ChangeIterator changes = reader->Changes({.prev_kv = true});
   Overwrite('a');
   ASSERT_EQ(reader->Refresh(), Status::Ok());
@@ -177,9 +173,9 @@ TEST_F(ReadOnlyTest, AWriterThatStartsLaterKeepsTheReadersPages) {
     Overwrite(letter);
     Overwrite(letter);
   }
-  ExpectAll(Must(reader->NewView()), 'a');
+  ExpectAll(reader->NewView().value(), 'a');
   ASSERT_EQ(reader->Refresh(), Status::Ok());
-  ExpectAll(Must(reader->NewView()), 'f');
+  ExpectAll(reader->NewView().value(), 'f');
 }
 
 TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
@@ -200,7 +196,7 @@ TEST_F(ReadOnlyTest, ChangesNothingInTheDirectory) {
 
 TEST_F(ReadOnlyTest, RefusesEveryWrite) {
   StartWriter();
-  const LeaseId lease = Must(writer_->GrantLease(60));
+  const LeaseId lease = writer_->GrantLease(60).value();
   const auto reader = Reader();
   TxnRequest nested;
   nested.failure.emplace_back(PutRequest{.key = "k"});
@@ -219,26 +215,26 @@ TEST_F(ReadOnlyTest, RefusesEveryWrite) {
 
 TEST_F(ReadOnlyTest, ReadsTransactionsLeasesAndCompactionsFromTheLog) {
   StartWriter();
-  const LeaseId lease = Must(writer_->GrantLease(60));
+  const LeaseId lease = writer_->GrantLease(60).value();
   const Revision old = Put("k", "1");
   const Revision last =
-      Must(writer_->Put({.key = "k", .value = "2", .lease = lease})).revision;
+      writer_->Put({.key = "k", .value = "2", .lease = lease}).value().revision;
   ASSERT_TRUE(writer_->Compact(last).ok());
   EXPECT_FALSE(writer_->Put({.key = "x", .lease = LeaseId(7)}).ok());
   const auto reader = Reader();
   EXPECT_EQ(reader->revision(), last);
   EXPECT_EQ(reader->Get("k", old).status().code(), Code::kOutOfRange);
   EXPECT_EQ(reader->Leases(), std::vector<LeaseId>{lease});
-  const LeaseStatus status = Must(reader->GetLease(lease));
+  const LeaseStatus status = reader->GetLease(lease).value();
   EXPECT_EQ(status.keys, std::vector<std::string>{"k"});
   EXPECT_EQ(status.left, std::chrono::seconds(60));
-  EXPECT_EQ(Must(reader->GetStats()).oldest_revision, last);
+  EXPECT_EQ(reader->GetStats().value().oldest_revision, last);
 
   TxnRequest txn;
   txn.compare.push_back(
       {.range = {.key = "k"}, .target = CompareTarget::kVersion, .number = 2});
   txn.success.emplace_back(RangeRequest{.range = {.key = "k"}});
-  const TxnResult result = Must(reader->Txn(txn));
+  const TxnResult result = reader->Txn(txn).value();
   EXPECT_TRUE(result.succeeded);
   EXPECT_EQ(std::get<RangeResult>(result.responses.at(0)).count, 1);
 }
@@ -247,15 +243,16 @@ TEST_F(ReadOnlyTest, AWatchContinuesAfterEachRefresh) {
   StartWriter();
   const Revision first = Put("k", "1");
   const auto reader = Reader();
-  const auto watch = Must(
-      reader->Watch({.range = {.key = "k"}, .start = first, .prev_kv = true}));
-  EXPECT_EQ(Must(watch->Next(milliseconds(0)))->changes.size(), 1u);
+  const auto watch =
+      reader->Watch({.range = {.key = "k"}, .start = first, .prev_kv = true})
+          .value();
+  EXPECT_EQ(watch->Next(milliseconds(0)).value()->changes.size(), 1u);
   Put("other", "x");
   Put("k", "2");
-  EXPECT_FALSE(Must(watch->Next(milliseconds(1))).has_value());
+  EXPECT_FALSE(watch->Next(milliseconds(1)).value().has_value());
 
   std::thread refresher([&] { EXPECT_EQ(reader->Refresh(), Status::Ok()); });
-  const WatchedChanges next = *Must(watch->Next(Duration::max()));
+  const WatchedChanges next = *watch->Next(Duration::max()).value();
   refresher.join();
   ASSERT_EQ(next.changes.size(), 1u);
   EXPECT_EQ(next.changes[0].kv->value, "2");
@@ -272,10 +269,10 @@ TEST_F(ReadOnlyTest, AWatchContinuesAfterEachRefresh) {
 TEST_F(ReadOnlyTest, StopAndCloseEndAWaitingWatch) {
   StartWriter();
   const auto reader = Reader();
-  const auto stopped = Must(reader->Watch({.range = {.key = "k"}}));
-  const auto closed = Must(reader->Watch({.range = {.key = "k"}}));
+  const auto stopped = reader->Watch({.range = {.key = "k"}}).value();
+  const auto closed = reader->Watch({.range = {.key = "k"}}).value();
   std::thread stopper([&] { stopped->Stop(); });
-  EXPECT_FALSE(Must(stopped->Next(Duration::max())).has_value());
+  EXPECT_FALSE(stopped->Next(Duration::max()).value().has_value());
   stopper.join();
   std::thread closer([&] { EXPECT_EQ(reader->Close(), Status::Ok()); });
   EXPECT_EQ(closed->Next(Duration::max()).status().code(), Code::kCanceled);
@@ -315,7 +312,7 @@ TEST_F(ReadOnlyTest, FailsOnceEtcdHasTheDirectory) {
   Put("k", "1");
   writer_.reset();
   const auto reader = Reader();
-  const ReadView view = Must(reader->NewView());
+  const ReadView view = reader->NewView().value();
   // etcd's lock on the log is visible, and that on the database is not.
   const auto log = OpenFile(kSegment);
   ASSERT_EQ(log->Lock(), Status::Ok());
@@ -351,7 +348,7 @@ TEST_F(ReadOnlyTest, ReadsTheLogAfterAPowerLoss) {
   const std::unique_ptr<FakeEnv> after =
       env_.AfterPowerLoss(PowerLoss::Nothing());
   const auto reader =
-      Must(Db::Open("/d", {.env = after.get(), .read_only = true}));
+      Db::Open("/d", {.env = after.get(), .read_only = true}).value();
   EXPECT_EQ(ValueOf(*reader, "k"), "1");
 }
 
@@ -376,7 +373,7 @@ TEST_F(ReadOnlyTest, UsesTheIndexFileInsteadOfReadingEveryKey) {
   Flush();
   const auto database = OpenFile(kDatabase);
   const auto content = [&] {
-    return Must(ReadFile(&env_, kDatabase, 1 << 30));
+    return ReadFile(&env_, kDatabase, 1 << 30).value();
   };
   for (int i = 0; content().find("strataIndexFile") == std::string::npos; ++i) {
     ASSERT_LT(i, 1000);
@@ -396,15 +393,16 @@ TEST_F(ReadOnlyTest, AScanOfKeysKeepsNoValues) {
   Put("large", std::string(200'000, 'v'));
   Flush();
   const auto state =
-      Must(server::ReadOnlyStore::Open({.data_dir = "/d",
-                                        .env = &env_,
-                                        .logger = Logger::Null(),
-                                        .clock = NewLazyLoop("clock")}));
+      server::ReadOnlyStore::Open({.data_dir = "/d",
+                                   .env = &env_,
+                                   .logger = Logger::Null(),
+                                   .clock = NewLazyLoop("clock")})
+          .value();
   const auto reader = state->store().Pin();
   const auto scan =
       reader->Scan({.range = {"k", "m"}, .keys_only = true}, std::nullopt);
   size_t work = SIZE_MAX;
-  ASSERT_TRUE(Must(scan->Step(&work)));
+  ASSERT_TRUE(scan->Step(&work).value());
   EXPECT_LT(scan->memory_bytes(), 100'000u);
   const RangeResult keys = scan->Take();
   ASSERT_EQ(keys.size(), 101u);
@@ -419,10 +417,11 @@ class CompressedScanTest : public ReadOnlyTest {
     options_.compression = Compression::kZstd;
     StartWriter();
     Overwrite('a');
-    return Must(server::ReadOnlyStore::Open({.data_dir = "/d",
-                                             .env = &env_,
-                                             .logger = Logger::Null(),
-                                             .clock = NewLazyLoop("clock")}));
+    return server::ReadOnlyStore::Open({.data_dir = "/d",
+                                        .env = &env_,
+                                        .logger = Logger::Null(),
+                                        .clock = NewLazyLoop("clock")})
+        .value();
   }
 };
 
@@ -434,11 +433,11 @@ TEST_F(CompressedScanTest, ASortByValueCountsTheValuesThatItKeeps) {
   request.sort_target = SortTarget::kValue;
   const auto scan = reader->Scan(request, std::nullopt);
   size_t work = 800;  // for half of the keys
-  ASSERT_FALSE(Must(scan->Select(&work)));
+  ASSERT_FALSE(scan->Select(&work).value());
   EXPECT_GT(scan->memory_bytes(), 20'000u);
   EXPECT_LT(scan->memory_bytes(), 40'000u);
   work = SIZE_MAX;
-  ASSERT_TRUE(Must(scan->Step(&work)));
+  ASSERT_TRUE(scan->Step(&work).value());
   const RangeResult sorted = scan->Take();
   ASSERT_EQ(sorted.size(), 10u);
   EXPECT_EQ(sorted[0].key, "k0");
@@ -449,11 +448,11 @@ TEST_F(CompressedScanTest, EachPieceOwnsItsValues) {
   const auto reader = state->store().Pin();
   auto scan = reader->Scan({.range = {"k", "m"}}, std::nullopt);
   size_t work = SIZE_MAX;
-  ASSERT_TRUE(Must(scan->Select(&work)));
+  ASSERT_TRUE(scan->Select(&work).value());
   std::vector<RangeResult> pieces;
   for (bool done = false; !done; pieces.push_back(scan->Take())) {
     work = 10;
-    done = Must(scan->Step(&work));
+    done = scan->Step(&work).value();
     EXPECT_LT(scan->memory_bytes(), 40'000u);
   }
   scan.reset();
@@ -469,7 +468,7 @@ TEST_F(ReadOnlyTest, StaysWhereItWasAfterAFailedRefresh) {
   Put("k", "needle");
   Put("k", "later");
   env_.FlipBit(kSegment,
-               Must(ReadFile(&env_, kSegment, 1 << 30)).find("needle"), 0);
+               ReadFile(&env_, kSegment, 1 << 30).value().find("needle"), 0);
   EXPECT_EQ(reader->Refresh().code(), Code::kDataLoss);
   EXPECT_EQ(reader->revision(), shown);
   EXPECT_EQ(ValueOf(*reader, "k"), "1");
@@ -478,7 +477,8 @@ TEST_F(ReadOnlyTest, StaysWhereItWasAfterAFailedRefresh) {
 TEST_F(ReadOnlyTest, MaxTxnOpsApplies) {
   StartWriter();
   const auto reader =
-      Must(Db::Open("/d", {.env = &env_, .max_txn_ops = 1, .read_only = true}));
+      Db::Open("/d", {.env = &env_, .max_txn_ops = 1, .read_only = true})
+          .value();
   TxnRequest txn;
   txn.success.emplace_back(RangeRequest{.range = {.key = "a"}});
   EXPECT_EQ(reader->Txn(txn).status(), Status::Ok());
@@ -492,7 +492,7 @@ TEST_F(ReadOnlyTest, IteratorsWatchesAndChangesOutliveTheDb) {
   auto reader = Reader();
   Iterator keys = reader->NewIterator();
   ChangeIterator changes = reader->Changes({.prev_kv = true});
-  const auto watch = Must(reader->Watch({.range = {.key = "k"}}));
+  const auto watch = reader->Watch({.range = {.key = "k"}}).value();
   reader.reset();
   EXPECT_EQ(CountMarks(), 0u);
   keys.SeekToFirst();
@@ -508,12 +508,13 @@ class ReadOnlyMemberTest : public ReadOnlyTest {
   void SetUp() override {
     // A database that has applied nothing.
     ASSERT_EQ(env_.MakeDirs("/d/member/snap"), Status::Ok());
-    Must(engine::OpenBtreeBackend(&env_, kDatabase, options_.btree,
-                                  Logger::Null()));
-    wal_ = Must(Wal::Create(&env_, kLog,
-                            server::EncodeLogOwner({.member = MemberId(1),
-                                                    .cluster = ClusterId(9)}),
-                            {.segment_bytes = 1 << 16}, Logger::Null()));
+    engine::OpenBtreeBackend(&env_, kDatabase, options_.btree, Logger::Null())
+        .value();
+    wal_ = Wal::Create(&env_, kLog,
+                       server::EncodeLogOwner(
+                           {.member = MemberId(1), .cluster = ClusterId(9)}),
+                       {.segment_bytes = 1 << 16}, Logger::Null())
+               .value();
     database_ = OpenFile(kDatabase);
     ASSERT_EQ(database_->LockAllowingReaders(), Status::Ok());
     const server::FirstLog first = server::MakeFirstLog(

@@ -34,13 +34,12 @@ class WriteGateTest : public testing::TestWithParam<DurabilityMode> {
   }
 
   void Open() {
-    auto db = Db::Open("data", {.btree = {.initial_mmap_bytes = 1 << 20},
-                                .max_tail_bytes = kMemtableBytesMax,
-                                .durability = {.mode = GetParam()},
-                                .env = &env_,
-                                .on_fatal = [](const Status&) {}});
-    CHECK_OK(db);
-    db_ = *std::move(db);
+    db_ = Db::Open("data", {.btree = {.initial_mmap_bytes = 1 << 20},
+                            .max_tail_bytes = kMemtableBytesMax,
+                            .durability = {.mode = GetParam()},
+                            .env = &env_,
+                            .on_fatal = [](const Status&) {}})
+              .value();
   }
   // While held, nothing is flushed to the backend.
   void Hold(bool held) {

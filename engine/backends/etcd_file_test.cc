@@ -339,9 +339,7 @@ TEST_F(EtcdFileTest, EtcdGoesOnWhereWeStopped) {
 // --- Checksums in a file that etcd writes too. ---
 
 std::string FileAt(const std::string& path) {
-  auto bytes = ReadFile(Env::Posix(), path, 64 << 20);
-  CHECK_OK(bytes);
-  return *bytes;
+  return ReadFile(Env::Posix(), path, 64 << 20).value();
 }
 
 // Whether the newest meta says that every page has a sum.

@@ -192,9 +192,7 @@ class LeveldbDiskTest : public testing::Test {
 
   void Reopen() {
     backend_.reset();
-    auto opened = Open(&env_);
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
+    backend_ = Open(&env_).value();
   }
 
   Status Put(const std::string& key, size_t size = 10) {
@@ -285,11 +283,7 @@ TEST_F(LeveldbDiskTest, ASecondOpenIsTurnedAway) {
 
 // --- Damage. ---
 
-std::vector<std::string> FilesOf(Env* env) {
-  auto names = env->List(kPath);
-  CHECK_OK(names);
-  return *names;
-}
+std::vector<std::string> FilesOf(Env* env) { return env->List(kPath).value(); }
 
 uint64_t SizeOf(Env* env, const std::string& path) {
   auto file = env->Open(path, OpenMode::kReadOnly);

@@ -94,9 +94,7 @@ class DamageTest : public testing::TestWithParam<FreePages> {
  protected:
   void SetUp() override {
     MakeFile(&env_, GetParam());
-    auto bytes = ReadFile(&env_, kPath, 64 << 20);
-    CHECK_OK(bytes);
-    bytes_ = *bytes;
+    bytes_ = ReadFile(&env_, kPath, 64 << 20).value();
     auto backend = Open(&env_, GetParam());
     CHECK_OK(backend);
     CHECK_OK(ReadAll(backend->get(), &content_));

@@ -90,9 +90,7 @@ class FlipTest : public testing::TestWithParam<Kind> {
       batch.Put(Table::kLease, key, "a lease");
       CHECK_OK((*backend)->Write(batch));
     }
-    auto content = ReadAll(backend->get());
-    CHECK_OK(content);
-    content_ = *content;
+    content_ = ReadAll(backend->get()).value();
     backend->reset();
     auto bytes = ReadFile(&env_, kPath, 64 << 20);
     CHECK_OK(bytes);

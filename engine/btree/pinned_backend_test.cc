@@ -21,19 +21,14 @@ namespace {
 constexpr char kPinnedPath[] = "/db";
 constexpr int kPinnedKeys = 200;
 
-template <typename T>
-T OrDie(StatusOr<T> result) {
-  CHECK(result.ok()) << result.status();
-  return *std::move(result);
-}
-
 class PinnedBackendTest : public testing::Test {
  protected:
   void StartWriter(const SearchOptions& search = {}) {
     writer_.reset();
-    writer_ = OrDie(OpenDatabase(&env_, kPinnedPath,
-                                 {.page_size = 4096, .initial_mmap_bytes = 0},
-                                 Logger::Null(), search));
+    writer_ = OpenDatabase(&env_, kPinnedPath,
+                           {.page_size = 4096, .initial_mmap_bytes = 0},
+                           Logger::Null(), search)
+                  .value();
   }
   void Fill(char letter, size_t bytes = 500) {
     Batch batch;
@@ -43,7 +38,7 @@ class PinnedBackendTest : public testing::Test {
     ASSERT_EQ(writer_->Write(batch), Status::Ok());
   }
   static Status Verify(PinnedBackend* reader, char letter) {
-    const auto view = OrDie(reader->NewView());
+    const auto view = reader->NewView().value();
     for (int i = 0; i < kPinnedKeys; ++i) {
       ASSIGN_OR_RETURN(const auto value,
                        view->Get(Table::kKey, std::to_string(i)));
@@ -55,7 +50,7 @@ class PinnedBackendTest : public testing::Test {
   // Until it is done or blocked.
   ShrinkProgress Shrink() {
     for (;;) {
-      const ShrinkProgress progress = OrDie(writer_->ShrinkStep(1 << 20));
+      const ShrinkProgress progress = writer_->ShrinkStep(1 << 20).value();
       if (progress.done || progress.blocker) return progress;
     }
   }
@@ -67,7 +62,7 @@ class PinnedBackendTest : public testing::Test {
 TEST_F(PinnedBackendTest, HoldsOnlyItsOwnPages) {
   StartWriter();
   Fill('a');
-  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+  const auto reader = PinnedBackend::Open(&env_, kPinnedPath).value();
   for (int i = 0; i < 5; ++i) Fill('b');
   const uint64_t bytes = writer_->Sizes().file_bytes;
   for (int i = 0; i < 20; ++i) Fill('c');
@@ -80,7 +75,7 @@ TEST_F(PinnedBackendTest, SurvivesRestartsAndShrinking) {
   for (const uint64_t walked_bytes : {uint64_t{1} << 30, uint64_t{0}}) {
     StartWriter();
     for (int i = 0; i < 3; ++i) Fill('a');
-    auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+    auto reader = PinnedBackend::Open(&env_, kPinnedPath).value();
     for (int life = 0; life < 3; ++life) {
       for (int i = 0; i < 4; ++i) Fill('b', 10);
       EXPECT_TRUE(Shrink().blocker.has_value());
@@ -114,15 +109,15 @@ TEST_F(PinnedBackendTest, DetectsAForeignPageInAFileThatEtcdHasUsed) {
   StartWriter();
   Fill('a');
   writer_.reset();
-  const auto file = OrDie(env_.Open(kPinnedPath, OpenMode::kReadWrite));
+  const auto file = env_.Open(kPinnedPath, OpenMode::kReadWrite).value();
   for (const uint64_t mark_at : {80, 4096 + 80}) {
     ASSERT_EQ(file->WriteAt(mark_at, std::string(24, '\0')), Status::Ok());
   }
-  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
+  const auto reader = PinnedBackend::Open(&env_, kPinnedPath).value();
   ASSERT_EQ(Verify(reader.get(), 'a'), Status::Ok());
   // As bbolt would write the page: other content, and no checksum.
   const size_t value =
-      OrDie(ReadFile(&env_, kPinnedPath, 1 << 30)).find("aaaaaaaa");
+      ReadFile(&env_, kPinnedPath, 1 << 30).value().find("aaaaaaaa");
   ASSERT_EQ(file->WriteAt(value, "b"), Status::Ok());
   ASSERT_EQ(file->WriteAt(value / 4096 * 4096 + RoomIn(4096),
                           std::string(kChecksumBytes, '\0')),
@@ -135,8 +130,8 @@ TEST_F(PinnedBackendTest, BytesOverwrittenDuringAReadAreNeverReturned) {
   Fill('a');
   writer_.reset();
   const std::string expected(500, 'a');
-  const auto reader = OrDie(PinnedBackend::Open(&env_, kPinnedPath));
-  const auto view = OrDie(reader->NewView());
+  const auto reader = PinnedBackend::Open(&env_, kPinnedPath).value();
+  const auto view = reader->NewView().value();
   const auto rows = view->NewIterator(Table::kKey);
   int count = 0;
   for (rows->SeekToFirst(); rows->Valid(); rows->Next()) ++count;
@@ -146,12 +141,12 @@ TEST_F(PinnedBackendTest, BytesOverwrittenDuringAReadAreNeverReturned) {
   const std::string_view keys[] = {"1"};
   std::string_view located[1];
   view->GetManyUnverified(Table::kKey, keys, located);
-  const auto verified = OrDie(view->Get(Table::kKey, "1"));
-  const auto unverified = OrDie(view->GetUnverified(Table::kKey, "1"));
+  const auto verified = view->Get(Table::kKey, "1").value();
+  const auto unverified = view->GetUnverified(Table::kKey, "1").value();
   rows->SeekToFirst();
 
-  const auto file = OrDie(env_.Open(kPinnedPath, OpenMode::kReadWrite));
-  const std::string bytes = OrDie(ReadFile(&env_, kPinnedPath, 1 << 30));
+  const auto file = env_.Open(kPinnedPath, OpenMode::kReadWrite).value();
+  const std::string bytes = ReadFile(&env_, kPinnedPath, 1 << 30).value();
   for (size_t at = bytes.find(expected); at != std::string::npos;
        at = bytes.find(expected, at + expected.size())) {
     ASSERT_EQ(file->WriteAt(at, "b"), Status::Ok());
@@ -166,26 +161,26 @@ TEST_F(PinnedBackendTest, BytesOverwrittenDuringAReadAreNeverReturned) {
 TEST(ReadMarksTest, TheWriterListsEveryMarkOfARealFile) {
   Env* const env = Env::Posix();
   const std::string path = JoinPath(std::getenv("TEST_TMPDIR"), "marks");
-  auto writer = OrDie(env->Open(path, OpenMode::kCreate));
+  auto writer = env->Open(path, OpenMode::kCreate).value();
   ASSERT_EQ(writer->LockAllowingReaders(), Status::Ok());
   constexpr uint64_t kLast = (uint64_t{1} << 60) - 1;
   std::vector<std::unique_ptr<File>> readers;
   for (const uint64_t mark : std::vector<uint64_t>{7, 0, 7, kLast, 3}) {
-    readers.push_back(OrDie(env->Open(path, OpenMode::kReadOnly)));
+    readers.push_back(env->Open(path, OpenMode::kReadOnly).value());
     ASSERT_EQ(readers.back()->AddReadMark(mark), Status::Ok());
   }
   ASSERT_EQ(readers.back()->AddReadMark(4), Status::Ok());
-  EXPECT_EQ(OrDie(writer->ReadMarks()),
+  EXPECT_EQ(writer->ReadMarks().value(),
             (std::vector<uint64_t>{0, 3, 4, 7, kLast}));
-  EXPECT_TRUE(OrDie(readers[0]->HasWriter()));
+  EXPECT_TRUE(readers[0]->HasWriter().value());
   EXPECT_EQ(readers[0]->Lock().code(), Code::kUnavailable);
   readers.resize(1);
-  EXPECT_EQ(OrDie(writer->ReadMarks()), std::vector<uint64_t>{7});
+  EXPECT_EQ(writer->ReadMarks().value(), std::vector<uint64_t>{7});
 
-  writer = OrDie(env->Open(path, OpenMode::kReadWrite));
-  EXPECT_FALSE(OrDie(readers[0]->HasWriter()));
+  writer = env->Open(path, OpenMode::kReadWrite).value();
+  EXPECT_FALSE(readers[0]->HasWriter().value());
   EXPECT_EQ(writer->Lock().code(), Code::kUnavailable);
-  readers[0] = OrDie(env->Open(path, OpenMode::kReadOnly));
+  readers[0] = env->Open(path, OpenMode::kReadOnly).value();
   ASSERT_EQ(writer->Lock(), Status::Ok());
   EXPECT_EQ(readers[0]->AddReadMark(7).code(), Code::kUnavailable);
 }

@@ -44,9 +44,7 @@ class StoreScrubTest : public testing::Test {
     options.flusher = flusher_.get();
     options.scrub = {.bytes_per_second = bytes_per_second, .pause = hours(5)};
     options.on_fatal = [this](const Status& status) { fatal_ = status; };
-    auto store = Store::Open(std::move(backend), std::move(options), &log_);
-    CHECK_OK(store);
-    store_ = std::move(*store);
+    store_ = Store::Open(std::move(backend), std::move(options), &log_).value();
   }
 
   void Close() {

@@ -37,9 +37,7 @@ class StoreShrinkTest : public testing::Test {
     StoreOptions options;
     options.flusher = flusher_.get();
     options.shrink = shrink;
-    auto store = Store::Open(std::move(*backend), options, Logger::Null());
-    CHECK_OK(store);
-    store_ = std::move(*store);
+    store_ = Store::Open(std::move(*backend), options, Logger::Null()).value();
   }
 
   void Put(int number) {
@@ -75,9 +73,7 @@ class StoreShrinkTest : public testing::Test {
   }
 
   RangeResult ReadAll() {
-    auto result = store_->Range({.range = {"key", "kez"}});
-    CHECK_OK(result);
-    return std::move(*result);
+    return store_->Range({.range = {"key", "kez"}}).value();
   }
 
   FakeEnv env_;

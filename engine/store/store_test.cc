@@ -176,9 +176,7 @@ class StoreDiskTest : public ::testing::Test {
   void Open() {
     flusher_ = NewThreadedLoop("flusher");
     options_.flusher = flusher_.get();
-    auto store = Store::Open(disk_.Open(), options_, Logger::Null());
-    CHECK_OK(store);
-    store_ = std::move(*store);
+    store_ = Store::Open(disk_.Open(), options_, Logger::Null()).value();
     index_ = store_->flushed().value();
   }
   // As a crash: nothing is written any more.
@@ -432,9 +430,7 @@ TEST(StoreSnapshotTest, HasTheTailToo) {
     CHECK_OK(backend);
     StoreOptions options;
     options.flusher = flusher;
-    auto store = Store::Open(std::move(*backend), options, Logger::Null());
-    CHECK_OK(store);
-    return std::move(*store);
+    return Store::Open(std::move(*backend), options, Logger::Null()).value();
   };
   auto flusher = NewThreadedLoop("flusher");
   auto store = open("db", flusher.get());

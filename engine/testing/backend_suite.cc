@@ -47,9 +47,7 @@ Pairs Scan(const View& view, Table table, std::string_view from = "") {
 }
 
 std::shared_ptr<const View> ViewOf(Backend* backend) {
-  auto view = backend->NewView();
-  CHECK_OK(view);
-  return *view;
+  return backend->NewView().value();
 }
 
 // 17 bytes, as revisions are.

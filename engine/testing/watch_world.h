@@ -27,10 +27,8 @@ class WatchWorld {
     options.flusher = flusher_.get();
     auto backend = engine::NewMemBackend();
     backend_ = backend.get();
-    auto store =
-        engine::Store::Open(std::move(backend), options, Logger::Null());
-    CHECK_OK(store);
-    store_ = std::move(*store);
+    store_ = engine::Store::Open(std::move(backend), options, Logger::Null())
+                 .value();
     script_ = std::make_unique<StoreScript>(store_.get());
     hub_ = std::make_unique<engine::WatchHubImpl>(
         store_.get(), feeder_.get(),

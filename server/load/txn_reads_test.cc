@@ -33,10 +33,9 @@ class TestStore {
   explicit TestStore(Loop* flusher) {
     engine::StoreOptions options;
     options.flusher = flusher;
-    auto opened =
-        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null());
-    CHECK_OK(opened);
-    store_ = std::move(*opened);
+    store_ =
+        engine::Store::Open(engine::NewMemBackend(), options, Logger::Null())
+            .value();
   }
   engine::Store* operator->() { return store_.get(); }
   engine::Store& operator*() { return *store_; }

@@ -33,11 +33,7 @@ class LibraryTest : public testing::Test {
     CHECK_OK(env_.SyncDir("/"));
   }
 
-  std::unique_ptr<Db> Open() {
-    auto db = Db::Open("data", options_);
-    CHECK_OK(db);
-    return *std::move(db);
-  }
+  std::unique_ptr<Db> Open() { return Db::Open("data", options_).value(); }
 
   // The keys of each timeline's latest state: "a b | a c ".
   std::string Restored() {

@@ -80,11 +80,7 @@ class SharedLogTest : public testing::Test {
     return revision;
   }
 
-  Catalog ReadArchive() {
-    auto catalog = ReadCatalog(opened_.archive);
-    CHECK_OK(catalog);
-    return *std::move(catalog);
-  }
+  Catalog ReadArchive() { return ReadCatalog(opened_.archive).value(); }
 
   // The restored keys, as "a b ", or the error.
   StatusOr<std::string> Restore(const Target& target = {}) {

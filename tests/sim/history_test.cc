@@ -93,9 +93,7 @@ class HistoryTest : public testing::Test {
   void RunFor(Duration duration) { cluster_->RunFor(duration); }
 
   Revision Put(Member* at, const std::string& key, const std::string& value) {
-    const auto put = cluster_->Put(at, key, value);
-    CHECK_OK(put);
-    return *put;
+    return cluster_->Put(at, key, value).value();
   }
   Status Delete(Member* at, const std::string& key, const std::string& end) {
     return cluster_->Propose(at, requests::Delete(key, end)).status();

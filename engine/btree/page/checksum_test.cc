@@ -435,9 +435,7 @@ TEST_P(ChecksumTest, OneMetaIsEnoughIfAskedFor) {
     env_.FlipBit(kPath, slot * uint64_t{kPageSize} + 500, 3);
     const std::string damaged = File();
     EXPECT_EQ(TryOpen().status().code(), Code::kDataLoss);
-    auto opened = TryOpen(/*accept_one_meta=*/true);
-    CHECK_OK(opened);
-    backend_ = std::move(opened).value();
+    backend_ = TryOpen(/*accept_one_meta=*/true).value();
     for (int i = 0; i < 200; ++i) {
       ASSERT_EQ(*Get(i), std::string(100, newest ? 'v' : 'w'));
     }

@@ -13,9 +13,7 @@ class MetaTest : public testing::Test {
 
   void Write(const std::string& bytes) {
     CHECK_OK(WriteFileAtomically(Env::Posix(), path_, bytes));
-    auto opened = Env::Posix()->Open(path_, OpenMode::kReadWrite);
-    CHECK_OK(opened);
-    file_ = std::move(opened).value();
+    file_ = Env::Posix()->Open(path_, OpenMode::kReadWrite).value();
     bytes_ = bytes.size();
   }
 
