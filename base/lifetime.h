@@ -7,7 +7,7 @@
 namespace strata {
 
 // A member of an object whose callbacks may run after it has been destroyed or
-// closed. It tells them so.
+// closed. It lets them detect that.
 //
 //   loop_->After(pause, lifetime_.Guard([this] { Retry(); }));
 //

@@ -28,9 +28,9 @@ class Story {
   std::string operator()(const TranscriptCommand& command) {
     std::string answer = Do(command);
     if (cluster_ != nullptr) {
-      const std::string told = cluster_->TakeStory();
+      const std::string trace = cluster_->TakeTrace();
       const bool quiet = !command.args.empty() && command.args[0] == "quiet";
-      if (!quiet) answer = told + answer;
+      if (!quiet) answer = trace + answer;
       if (!cluster_->violation().empty()) {
         answer += "\nVIOLATED: " + cluster_->violation();
       }

@@ -81,7 +81,7 @@ void Forward(int signal, siginfo_t* info, void* context) {
 }
 
 // Restores the signal mask here, which saves Probe() a system call. A
-// handler that forwards to ours may have blocked any signal.
+// handler that forwards to this one may have blocked any signal.
 [[noreturn]] void FailProbe(const ucontext_t& interrupted) {
   pthread_sigmask(SIG_SETMASK, &interrupted.uc_sigmask, nullptr);
   siglongjmp(*probe, 1);

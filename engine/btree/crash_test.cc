@@ -121,7 +121,7 @@ std::string FaultAfterPowerLoss(const FakeEnv& env, const BatchSeries& story,
 
 // How a scenario runs: with shrink steps after each batch, and a complete
 // shrink after the last.
-struct Telling {
+struct RunOptions {
   Kind kind = {};
   std::string_view mistake = {};  // "": none
   bool shrink = false;
@@ -141,18 +141,18 @@ bool Shrink(Backend* backend, int steps) {
 // Writes the batches from `from` on until the power is off; how many were
 // acknowledged in all.
 size_t WriteStory(Env* env, const BatchSeries& story, size_t from,
-                  const Telling& telling) {
-  const planted::Scope mistake(telling.mistake);
-  auto backend = Open(env, telling.kind);
+                  const RunOptions& run_options) {
+  const planted::Scope mistake(run_options.mistake);
+  auto backend = Open(env, run_options.kind);
   if (!backend.ok()) return from;
   for (size_t i = from; i < story.batches().size(); ++i) {
     if (!(*backend)->Write(story.batches()[i]).ok()) return i;
-    if (telling.kind.searches()) {
+    if (run_options.kind.searches()) {
       CHECK_OK((*backend)->ScrubStep(1, [](const std::string&) {}));
     }
-    if (telling.shrink && !Shrink(backend->get(), 2)) return i + 1;
+    if (run_options.shrink && !Shrink(backend->get(), 2)) return i + 1;
   }
-  if (telling.shrink) Shrink(backend->get(), 200);
+  if (run_options.shrink) Shrink(backend->get(), 200);
   return story.batches().size();
 }
 
@@ -164,9 +164,9 @@ struct CrashRun {
 
 // Power off at every operation of the batches from `from` on.
 CrashRun CrashEverywhere(const BatchSeries& story, size_t from,
-                         Telling telling) {
-  telling.kind.options.initial_mmap_bytes = 0;
-  const Kind& kind = telling.kind;
+                         RunOptions run_options) {
+  run_options.kind.options.initial_mmap_bytes = 0;
+  const Kind& kind = run_options.kind;
   FakeEnv start;
   CHECK_OK(start.MakeDirs("d"));
   {
@@ -176,7 +176,7 @@ CrashRun CrashEverywhere(const BatchSeries& story, size_t from,
       CHECK_OK((*backend)->Write(story.batches()[i]));
     }
   }
-  if (telling.foreign) {
+  if (run_options.foreign) {
     auto bytes = ReadFile(&start, kPath, 64 << 20);
     CHECK_OK(bytes);
     CHECK_OK(WriteFileAtomically(&start, kPath, WithoutChecksums(*bytes)));
@@ -192,7 +192,7 @@ CrashRun CrashEverywhere(const BatchSeries& story, size_t from,
       run.cuts += access.size < length ? 1 : 0;
       length = access.size;
     });
-    const size_t acknowledged = WriteStory(env.get(), story, from, telling);
+    const size_t acknowledged = WriteStory(env.get(), story, from, run_options);
     if (!env->powered_off()) return run;
     ++run.points;
     run.fault = FaultAfterPowerLoss(*env, story, acknowledged, kind);
@@ -229,12 +229,12 @@ TEST_P(CrashTest, EveryPointOfOlderFile) {
 // The mark that every page has a checksum is never there too early.
 TEST_P(CrashTest, EveryPointOfForeignFile) {
   const auto story = Story(3, 22);
-  Telling telling = {.kind = GetParam(), .foreign = true};
-  CrashRun run = CrashEverywhere(story, 14, telling);
+  RunOptions run_options = {.kind = GetParam(), .foreign = true};
+  CrashRun run = CrashEverywhere(story, 14, run_options);
   EXPECT_EQ(run.fault, "");
   EXPECT_GE(run.points, 30u);
-  telling.mistake = "btree/mark_at_once";
-  EXPECT_NE(CrashEverywhere(story, 14, telling).fault, "");
+  run_options.mistake = "btree/mark_at_once";
+  EXPECT_NE(CrashEverywhere(story, 14, run_options).fault, "");
 }
 
 TEST_P(CrashTest, EveryPointOfShrinking) {
@@ -248,10 +248,11 @@ TEST_P(CrashTest, EveryPointOfShrinking) {
 
 // A mistake is found if some point of some story shows it.
 bool Finds(std::string_view mistake, const Kind& kind, bool shrink = false) {
-  const Telling telling = {.kind = kind, .mistake = mistake, .shrink = shrink};
+  const RunOptions run_options = {
+      .kind = kind, .mistake = mistake, .shrink = shrink};
   for (uint64_t seed = 1; seed <= 3; ++seed) {
     const auto story = Story(seed, 16, shrink ? 12 : 1000);
-    if (!CrashEverywhere(story, 4, telling).fault.empty()) return true;
+    if (!CrashEverywhere(story, 4, run_options).fault.empty()) return true;
   }
   return false;
 }

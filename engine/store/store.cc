@@ -55,7 +55,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           &worker_, backend_.get(), options,
           [this]() REQUIRES(kWork) {
             shrinker_.WatchReaders();
-            compactor_.GoOn();
+            compactor_.Resume();
             index_keeper_.Wake();
           },
           [this]() REQUIRES(kWork) {

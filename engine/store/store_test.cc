@@ -127,7 +127,7 @@ class Disk {
  public:
   struct Faults {
     std::mutex mutex;
-    Status write;  // what the next writes answer
+    Status write;  // what the next writes return
     uint64_t writes = 0;
     uint64_t most_changes = 0;  // in one of them
   };

@@ -82,7 +82,7 @@ void Compactor::PostStep(Duration delay) {
   worker_->Post(this, &Compactor::Step, delay);
 }
 
-void Compactor::GoOn() {
+void Compactor::Resume() {
   {
     const MutexLock lock(&mutex_);
     PostStep();

@@ -29,7 +29,7 @@ namespace strata::engine {
 // which refuses reads, is set by the caller, and reaches the backend with the
 // log entry that requested the compaction.
 //
-// Once nobody holds the changes before it any more (HoldChanges), a compaction
+// Once no reader holds the changes before it (HoldChanges), a compaction
 // goes on in stages small enough that memory stays bounded: the index lists
 // the unreadable changes, some keys at a time; once the watermark is in the
 // backend, they are erased from the key table, a batch at a time. The last
@@ -89,7 +89,7 @@ class Compactor {
   void IndexRebuilt() REQUIRES(kWork);
   // After each flush: a compaction may have waited for it. If there is none,
   // the file may be worth shrinking.
-  void GoOn() REQUIRES(kWork);
+  void Resume() REQUIRES(kWork);
 
  private:
   // A compaction that is still waiting may be replaced by a later one.

@@ -19,7 +19,7 @@ constexpr int kKeys = 20;
 class CompactorTest : public ::testing::Test {
  protected:
   CompactorTest() {
-    bed_.after_run = [this]() REQUIRES(kWork) { compactor_.GoOn(); };
+    bed_.after_run = [this]() REQUIRES(kWork) { compactor_.Resume(); };
     compactor_.Open(Revision(-1), Revision(-1));
     for (int i = 0; i < 5 * kKeys; ++i) {
       bed_.Put("key" + std::to_string(i % kKeys), std::to_string(i));

@@ -247,7 +247,7 @@ StatusOr<Log::Entries> Log::Query(uint64_t after, uint64_t max_bytes) {
     const std::lock_guard lock(mutex_);
     announced_ = 0;
   }
-  polled_at_ = Deadline();  // after an error, the next call queries at once
+  polled_at_ = Deadline();  // after an error, the next call queries immediately
   const Deadline start = Now();
   STRATA_ASSIGN_OR_RETURN(
       const Rows rows,

@@ -154,7 +154,7 @@ bool Cluster::TakeOutput(Node* node) {
          << output_.soft_state->term;
     const MemberId leader = output_.soft_state->leader;
     if (leader != MemberId() && leader != node->id) text << " under " << leader;
-    Tell(text.str());
+    Trace(text.str());
   }
   if (output_.sequence != OutputSequence()) {
     node->to_persist.push_back({.sequence = output_.sequence,
@@ -170,7 +170,7 @@ void Cluster::AnswerReads(Node* node, const Output& output) {
   for (const SafeRead& read : output.reads) {
     std::ostringstream text;
     text << Who(*node) << "read " << read.id << " at " << read.index;
-    Tell(text.str());
+    Trace(text.str());
     auto asked = node->reads.find(read.id);
     if (asked == node->reads.end()) {
       Violated(text.str() + ": nobody asked");
@@ -180,7 +180,7 @@ void Cluster::AnswerReads(Node* node, const Output& output) {
     node->reads.erase(asked);
   }
   for (ReadId lost : output.lost_reads) {
-    Tell(Who(*node) + "read " + std::to_string(lost.value()) + " is lost");
+    Trace(Who(*node) + "read " + std::to_string(lost.value()) + " is lost");
     node->reads.erase(lost);
   }
 }
@@ -240,7 +240,7 @@ bool Cluster::ApplyOne(Node* node) {
     node->machine = {.digest = LoadBig64(next.snapshot->data.data()),
                      .applied = metadata.index,
                      .members = metadata.conf_state};
-    Tell(Who(*node) + "installed " + std::to_string(metadata.index.value()));
+    Trace(Who(*node) + "installed " + std::to_string(metadata.index.value()));
     Violated(invariants_.SeeState(metadata.index, node->machine.digest));
   } else if (next.entry.index > node->machine.applied) {
     ApplyEntry(node, next.entry);
@@ -262,7 +262,7 @@ void Cluster::ApplyEntry(Node* node, const Entry& entry) {
   }
   machine.applied = entry.index;
   if (!entry.data.empty() || entry.type != EntryType::kNormal) {
-    Tell(Who(*node) + "applies " + Describe(entry));
+    Trace(Who(*node) + "applies " + Describe(entry));
   }
   Violated(invariants_.SeeState(entry.index, machine.digest));
   if (entry.type == EntryType::kNormal) return;
@@ -270,10 +270,10 @@ void Cluster::ApplyEntry(Node* node, const Entry& entry) {
   CHECK_OK(change.status());
   const StatusOr<ConfState> members = node->raft->ApplyConfChange(*change);
   if (!members.ok()) {
-    return Tell(Who(*node) + members.status().message());
+    return Trace(Who(*node) + members.status().message());
   }
   machine.members = *members;
-  Tell(Who(*node) + ToString(Configuration::From(*members)));
+  Trace(Who(*node) + ToString(Configuration::From(*members)));
   Violated(invariants_.SeeConfiguration(entry.index, *members));
 }
 
@@ -317,7 +317,7 @@ void Cluster::Deliver(size_t at) {
   const bool cut = cuts_.contains({message.from, message.to});
   Raft* to = message.to.value() <= nodes_.size() ? raft(message.to) : nullptr;
   if (cut || to == nullptr) return ReportIfSnapshot(message, false);
-  Tell(Describe(message));
+  Trace(Describe(message));
   const MemberId id = message.to;
   if (options_.through_bytes) {
     StatusOr<Message> decoded = DecodeMessage(EncodeMessage(message));
@@ -329,7 +329,7 @@ void Cluster::Deliver(size_t at) {
       .type = message.type, .to = message.to, .from = message.from};
   const Status stepped = to->Step(std::move(message));
   if (!stepped.ok()) {
-    Tell(Who(node(id)) + stepped.message());
+    Trace(Who(node(id)) + stepped.message());
     Violated(stepped.ToString());
   }
   HandleOutputs(id);

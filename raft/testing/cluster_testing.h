@@ -78,12 +78,12 @@ class Cluster {
   const std::string& violation() const { return violation_; }
   LogIndex committed() const { return invariants_.committed(); }
   // The events since the last call, one per line.
-  std::string TakeStory() { return std::exchange(story_, ""); }
-  void Tell(const std::string& line) { story_ += line + "\n"; }
+  std::string TakeTrace() { return std::exchange(trace_, ""); }
+  void Trace(const std::string& line) { trace_ += line + "\n"; }
   // The leader with the highest term; 0 if there is none.
   MemberId LeaderNow() const;
 
-  // Steps of a running member. The results are recorded for TakeStory.
+  // Steps of a running member. The results are recorded for TakeTrace.
   void Tick(MemberId id);
   void Campaign(MemberId id);
   Status Propose(MemberId id, std::string data);
@@ -132,7 +132,7 @@ class Cluster {
   ConfState first_members_;
   Invariants invariants_;
   Output output_;
-  std::string story_;
+  std::string trace_;
   std::string violation_;
 };
 

@@ -54,7 +54,7 @@ Cluster::Node* RandomSchedule::AnyUp() {
 }
 
 void RandomSchedule::Remember() {
-  std::istringstream story(cluster_.TakeStory());
+  std::istringstream story(cluster_.TakeTrace());
   for (std::string line; std::getline(story, line);) {
     lines_.push_back(line);
     if (lines_.size() > kMaxLines) lines_.pop_front();

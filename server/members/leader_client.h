@@ -65,7 +65,7 @@ class LeaderClient {
                           std::function<void(StatusOr<MemberHash>)> reply) {
     HashKv(member, revision, std::move(reply));
   }
-  // Asks any member for its release.
+  // Requests any member's release.
   virtual void Release(MemberId member,
                        std::function<void(StatusOr<MemberRelease>)> reply) = 0;
   // Checks whether an HTTP server responds at one of `urls`, which belong to a

@@ -98,7 +98,7 @@ TEST_F(RaftInboxTest, TheRequestThatCompletesABatchWakesTheLoop) {
   EXPECT_EQ(inbox_.TakeRequests({}).reads.size(), 1U);
 }
 
-// Their proposers are not told if one is dropped, so none is for a full batch.
+// Their proposers would not learn of a drop, so a full batch drops none.
 TEST_F(RaftInboxTest, WhatFollowersSendOnGathersForOneBatch) {
   turn_.min_proposals = RaftInbox::Turn::kNever;
   ExpectEmpty();

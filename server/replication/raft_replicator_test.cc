@@ -383,7 +383,7 @@ TEST_F(RaftReplicatorTest, WhatFollowersSendOnOutlivesAHandOver) {
   EXPECT_EQ(forwarded(), 2) << "one of them back to where it came from";
 }
 
-// What raft has answered waits until it is applied; that may be never.
+// A confirmed read waits until its index is applied, which may never happen.
 TEST_F(RaftReplicatorTest, ReadsThatWaitAreBounded) {
   machine_.has_room = false;
   Propose();

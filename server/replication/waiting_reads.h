@@ -58,7 +58,7 @@ class WaitingReads {
   NodeCounters* const counters_;
   raft::ReadId last_id_;
   Reads reads_;  // by id, so by deadline too
-  // The reads that raft has answered. Some of them may have been given up.
+  // The reads that raft has confirmed. Some of them may have been given up.
   std::multimap<LogIndex, raft::ReadId> safe_;
 };
 

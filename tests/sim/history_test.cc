@@ -33,14 +33,14 @@ class Watcher {
     stream_->Watch(request);
   }
 
-  void AskProgress() { stream_->RequestProgress(); }
-  const std::vector<std::string>& Told() {
+  void SendProgressRequest() { stream_->RequestProgress(); }
+  const std::vector<std::string>& Responses() {
     while (auto response = stream_->Next()) Take(*response);
-    return told_;
+    return responses_;
   }
   // Revisions of events, one for each.
   const std::vector<int64_t>& Revisions() {
-    Told();
+    Responses();
     return revisions_;
   }
 
@@ -49,27 +49,27 @@ class Watcher {
     const std::string at = " @" + std::to_string(response.revision.value());
     if (response.created) return;
     if (response.compact_revision > Revision()) {
-      told_.push_back("compacted @" +
-                      std::to_string(response.compact_revision.value()));
+      responses_.push_back("compacted @" +
+                           std::to_string(response.compact_revision.value()));
     } else if (response.canceled) {
-      told_.emplace_back("canceled");
+      responses_.emplace_back("canceled");
     } else if (response.events.empty()) {
-      told_.push_back("progress" + at);
+      responses_.push_back("progress" + at);
     }
     for (const auto& event : response.events) {
       const auto kv = engine::DecodeKeyValue(event->kv());
       CHECK_OK(kv);
       const std::string key(kv->key);
       revisions_.push_back(event->revision().value());
-      told_.push_back((event->is_delete()
-                           ? "delete " + key
-                           : "put " + key + "=" + std::string(kv->value)) +
-                      " @" + std::to_string(event->revision().value()));
+      responses_.push_back((event->is_delete()
+                                ? "delete " + key
+                                : "put " + key + "=" + std::string(kv->value)) +
+                           " @" + std::to_string(event->revision().value()));
     }
   }
 
   std::unique_ptr<engine::WatchStream> stream_;
-  std::vector<std::string> told_;
+  std::vector<std::string> responses_;
   std::vector<int64_t> revisions_;
 };
 
@@ -286,15 +286,15 @@ TEST_F(HistoryTest, Issue15220ProgressComesAfterTheEvents) {
   Watcher* const watcher =
       Watch(Follower(), {.range = {"a", ""}, .start = Revision(2)});
   for (int i = 0; i < 20; ++i) {
-    watcher->AskProgress();
+    watcher->SendProgressRequest();
     RunFor(milliseconds(5));
     Put(Leader(), "a", "more");
-    watcher->Told();
+    watcher->Responses();
   }
   RunFor(seconds(1));
   int64_t last = 1;
   int progress = 0;
-  for (const std::string& line : watcher->Told()) {
+  for (const std::string& line : watcher->Responses()) {
     const int64_t at = std::stoll(line.substr(line.find('@') + 1));
     if (line.starts_with("progress")) {
       EXPECT_LE(at, last) << line;
@@ -322,12 +322,12 @@ TEST_F(HistoryTest, Issue15271And20221AFutureRevisionBringsNothingOlder) {
   Watcher* const watcher = Watch(
       behind,
       {.range = {"a", ""}, .start = Revision(12), .progress_notify = true});
-  watcher->AskProgress();
+  watcher->SendProgressRequest();
   RunFor(seconds(3));
-  EXPECT_EQ(watcher->Told(), std::vector<std::string>{});
+  EXPECT_EQ(watcher->Responses(), std::vector<std::string>{});
   cluster_->network().Heal();
   RunFor(seconds(5));
-  for (const std::string& line : watcher->Told()) {
+  for (const std::string& line : watcher->Responses()) {
     EXPECT_EQ(line, "progress @11");
   }
   Put(Leader(), "a", "new");
@@ -353,8 +353,8 @@ TEST_F(HistoryTest, Issue17247ATransactionsEventsComeOnce) {
   Watcher* const late =
       Watch(Follower(), {.range = {"a", "z"}, .start = Revision(2)});
   RunFor(seconds(1));
-  EXPECT_EQ(live->Told().size(), 60U);
-  EXPECT_EQ(live->Told(), late->Told());
+  EXPECT_EQ(live->Responses().size(), 60U);
+  EXPECT_EQ(live->Responses(), late->Responses());
 }
 
 // 17529: a watcher with a slow client lost events.
@@ -364,12 +364,12 @@ TEST_F(HistoryTest, Issue17529ASlowWatcherLosesNothing) {
   Watcher* const fast = Watch(Follower(), {.range = {"a", "z"}});
   for (int i = 0; i < 3000; ++i) {
     Put(Leader(), "k" + std::to_string(i % 50), std::string(500, 'v'));
-    if (i % 50 == 0) fast->Told();
+    if (i % 50 == 0) fast->Responses();
   }
   RunFor(seconds(1));
   EXPECT_EQ(fast->Revisions().size(), 3000U);
   for (int i = 0; i < 100; ++i) {
-    slow->Told();
+    slow->Responses();
     RunFor(milliseconds(20));
   }
   EXPECT_EQ(slow->Revisions(), fast->Revisions());
@@ -386,11 +386,11 @@ TEST_F(HistoryTest, Issue18089And19179ADeletionAtTheCompactedRevisionIsTold) {
   Watcher* const at_once =
       Watch(member, {.range = {"a", ""}, .start = Revision(3)});
   RunFor(seconds(2));
-  EXPECT_EQ(at_once->Told(), wanted);
+  EXPECT_EQ(at_once->Responses(), wanted);
   Watcher* const later =
       Watch(member, {.range = {"a", ""}, .start = Revision(3)});
   RunFor(seconds(1));
-  EXPECT_EQ(later->Told(), wanted);
+  EXPECT_EQ(later->Responses(), wanted);
   watchers_.clear();
   member->LosePower(1);
   CHECK_OK(member->Start());
@@ -400,8 +400,8 @@ TEST_F(HistoryTest, Issue18089And19179ADeletionAtTheCompactedRevisionIsTold) {
   Watcher* const before =
       Watch(member, {.range = {"a", ""}, .start = Revision(2)});
   RunFor(seconds(1));
-  EXPECT_EQ(restarted->Told(), wanted);
-  EXPECT_EQ(before->Told(), std::vector<std::string>{"compacted @3"});
+  EXPECT_EQ(restarted->Responses(), wanted);
+  EXPECT_EQ(before->Responses(), std::vector<std::string>{"compacted @3"});
 }
 
 // Jepsen 2020: revision 0 means "from now on", not the first revision.

@@ -126,7 +126,7 @@ class Nemesis {
   void StrikeRejoin();
   void Wipe();
   bool SurvivesLossOf(const Member& victim);
-  // Also records the time, if the answer is yes.
+  // Also records the time, if it returns true.
   bool OperatorMayChangeMembers();
   size_t CountImpaired() const;
   std::string AttendRejoin(Member* member);

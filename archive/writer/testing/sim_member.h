@@ -24,7 +24,7 @@ using SimLog = std::vector<raft::Entry>;
 uint64_t StateAfter(uint64_t state, const raft::Entry& entry);
 uint64_t StateOf(const SimLog& log, uint64_t entries);
 
-// A member that applies `log` when told to, and runs a real Archiver on
+// A member that applies `log` on request, and runs a real Archiver on
 // simulated loops, a fake disk and a bucket in memory.
 class SimMember final : public Source {
  public:

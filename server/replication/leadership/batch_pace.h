@@ -31,7 +31,7 @@ class WritePace {
 
   // A batch of this many proposals has started its round trip.
   void Began(size_t proposals);
-  // It has ended, and `waiting` proposals have arrived meanwhile.
+  // It has ended, and `waiting` proposals arrived while it ran.
   void Ended(size_t waiting);
   void Stop();
 

@@ -15,7 +15,7 @@ namespace strata::server {
 // for the backend to make room. Half an election timeout is too long. After a
 // hand-over the next one is not tried before an election timeout has passed.
 //
-// A value without a clock of its own. RaftReplicator asks it at each tick.
+// A value without a clock of its own. RaftReplicator polls it at each tick.
 class DiskWatch {
  public:
   explicit DiskWatch(Duration election_timeout) : timeout_(election_timeout) {}

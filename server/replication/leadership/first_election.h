@@ -17,7 +17,7 @@ namespace strata::server {
 // counts as over. That happens at most once in a member's life, in its first
 // five seconds.
 //
-// A value without a clock of its own. RaftReplicator asks it at each tick.
+// A value without a clock of its own. RaftReplicator polls it at each tick.
 class FirstElection {
  public:
   // How long after the start to wait for other members, as in etcd.
@@ -32,7 +32,7 @@ class FirstElection {
   void Start(Time now) { until_ = now + kPatience; }
   // Whether ticks may still be skipped.
   bool pending() const { return until_.has_value(); }
-  // Returns how many ticks to give raft at once, usually 0. `leader` is the
+  // Returns how many ticks to give raft now, usually 0. `leader` is the
   // leader known to raft. `reaches` tells whether a voter is reachable, and is
   // true for this member. REQUIRES: pending()
   uint32_t TicksToSkip(MemberId leader, const raft::MemberSet& voters,
