@@ -1,7 +1,5 @@
 #include "raft/progress.h"
 
-#include <memory>
-
 #include "base/testing/transcript.h"
 #include "gtest/gtest.h"
 

@@ -2,7 +2,6 @@
 #include <iostream>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "gtest/gtest.h"
 #include "raft/testing/random_schedule_testing.h"

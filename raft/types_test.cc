@@ -1,7 +1,6 @@
 #include "raft/types.h"
 
 #include <string>
-#include <vector>
 
 #include "base/bytes.h"
 #include "gtest/gtest.h"

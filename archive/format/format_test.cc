@@ -4,7 +4,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "archive/format/base.h"
 #include "archive/format/catalog.h"

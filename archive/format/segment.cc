@@ -1,7 +1,6 @@
 #include "archive/format/segment.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"

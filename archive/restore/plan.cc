@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
-#include <utility>
 
 #include "archive/format/cursor.h"
 #include "archive/format/holes.h"

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <utility>
-#include <vector>
 
 #include "archive/format/base.h"
 #include "archive/format/catalog.h"

@@ -1,7 +1,6 @@
 #include "archive/writer/log_range.h"
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 #include "wal/format.h"

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <filesystem>
 #include <iterator>
-#include <memory>
 #include <string>
 #include <system_error>
 #include <thread>

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <string>
 #include <thread>
-#include <vector>
 
 #include "base/testing/fake_env.h"
 #include "server/state/convert.h"

@@ -1,7 +1,5 @@
 #include "engine/backends/backend_dir.h"
 
-#include <utility>
-
 #include "base/check.h"
 #include "engine/backends/mem_backend.h"
 

@@ -1,7 +1,6 @@
 #include "engine/btree/shrinker.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace strata::engine::btree {
 namespace {

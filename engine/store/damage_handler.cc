@@ -3,7 +3,6 @@
 #include <chrono>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "engine/keyspace/read_changes.h"
 #include "engine/store/lease_table.h"

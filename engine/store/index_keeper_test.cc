@@ -6,10 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <csignal>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 

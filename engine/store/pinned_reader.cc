@@ -1,7 +1,6 @@
 #include "engine/store/pinned_reader.h"
 
 #include <algorithm>
-#include <atomic>
 #include <string_view>
 
 #include "engine/key_value.h"

@@ -1,8 +1,6 @@
 #include "engine/store/restore.h"
 
 #include <algorithm>
-#include <chrono>
-#include <memory>
 #include <string>
 #include <string_view>
 

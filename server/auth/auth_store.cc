@@ -1,7 +1,6 @@
 #include "server/auth/auth_store.h"
 
 #include <algorithm>
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>

@@ -4,9 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/bytes.h"

@@ -1,7 +1,6 @@
 #include "server/directory/first_log.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/wire.h"

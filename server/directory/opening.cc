@@ -1,7 +1,6 @@
 #include "server/directory/opening.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/bytes.h"
 #include "base/check.h"

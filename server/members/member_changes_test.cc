@@ -5,7 +5,6 @@
 #include <chrono>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "server/members/new_voters.h"
 #include "server/members/peers.h"

@@ -2,9 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <functional>
-#include <utility>
-
 #include "server/testing/fake_member.h"
 
 namespace strata::server {

@@ -4,7 +4,6 @@
 #include <map>
 #include <memory>
 #include <tuple>
-#include <utility>
 
 #include "base/bytes.h"
 #include "server/rejoin/recovery_call.h"

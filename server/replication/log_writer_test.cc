@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"

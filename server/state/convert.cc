@@ -1,7 +1,5 @@
 #include "server/state/convert.h"
 
-#include <utility>
-
 namespace strata::server {
 namespace {
 

@@ -1,6 +1,5 @@
 #include "server/stats/slow_log.h"
 
-#include <array>
 #include <chrono>
 #include <cstdio>
 #include <utility>

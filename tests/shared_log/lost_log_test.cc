@@ -1,12 +1,9 @@
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <chrono>
 #include <future>
 #include <initializer_list>
-#include <memory>
 #include <string>
-#include <string_view>
 
 #include "base/testing/recording_logger.h"
 #include "strata/logger.h"

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <memory>
 #include <string>
-#include <utility>
 
 #include "server/directory/restore.h"
 #include "tests/shared_log/fixture.h"

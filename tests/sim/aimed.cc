@@ -1,4 +1,3 @@
-#include <utility>
 
 #include "tests/sim/nemesis.h"
 

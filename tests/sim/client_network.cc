@@ -14,7 +14,6 @@
 namespace strata::sim {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // A paused member is detected after this time, as if by a ping.

@@ -10,7 +10,6 @@
 namespace strata::sim {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 class ClusterTest : public testing::Test {

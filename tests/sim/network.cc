@@ -1,7 +1,6 @@
 #include "tests/sim/network.h"
 
 #include <algorithm>
-#include <optional>
 
 #include "server/errors.h"
 

@@ -1,7 +1,6 @@
 #include "engine/btree/page/meta.h"
 
 #include <bit>
-#include <vector>
 
 #include "base/bytes.h"
 #include "engine/btree/page/checksum.h"

@@ -9,7 +9,6 @@
 #include <memory>
 #include <set>
 #include <utility>
-#include <vector>
 
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
