@@ -219,8 +219,9 @@ uint64_t GrowthByOpens(FakeEnv* env) {
   uint64_t first = 0;
   uint64_t last = 0;
   for (int i = 0; i < 500; ++i) {
-    auto backend = OpenDatabase(env, kPath, options, Logger::Null(),
-                                {.walked_bytes = 0, .pages_per_commit = 1});
+    auto backend =
+        OpenDatabase(env, DatabaseFixture::kPath, options, Logger::Null(),
+                     {.walked_bytes = 0, .pages_per_commit = 1});
     CHECK_OK(backend);
     Batch batch;
     batch.Put(Table::kKey, std::to_string(100000 + i), std::string(300, 'e'));

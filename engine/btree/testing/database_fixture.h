@@ -16,9 +16,10 @@ namespace strata::engine::btree {
 
 // One database file on a fake disk.
 class DatabaseFixture : public ::testing::Test {
- protected:
+ public:
   static constexpr char kPath[] = "d/db";
 
+ protected:
   DatabaseFixture() { CHECK_OK(env_.MakeDirs("d")); }
 
   // Closes the database if it is open, and opens it with a minimal mapping.
