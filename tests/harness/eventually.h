@@ -7,13 +7,12 @@
 
 namespace strata {
 
-// Polls for up to a minute.
-inline bool Eventually(const std::function<bool()>& condition) {
+// Polls until `condition` holds; false after `timeout`.
+inline bool Eventually(const std::function<bool()>& condition,
+                       std::chrono::seconds timeout = std::chrono::minutes(1)) {
   const auto start = std::chrono::steady_clock::now();
   while (!condition()) {
-    if (std::chrono::steady_clock::now() - start > std::chrono::minutes(1)) {
-      return false;
-    }
+    if (std::chrono::steady_clock::now() - start > timeout) return false;
     std::this_thread::sleep_for(std::chrono::milliseconds(10));
   }
   return true;

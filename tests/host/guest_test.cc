@@ -84,7 +84,8 @@ TEST_F(GuestTest, LeavesClosedStandardDescriptorsClosed) {
     });
     const Guests guests;
     for (const int standard : {0, 1, 2}) {
-      EXPECT_TRUE(Eventually([&] { return fcntl(standard, F_GETFD) < 0; }));
+      EXPECT_TRUE(
+          Eventually([&] { return fcntl(standard, F_GETFD) < 0; }, kWaitLimit));
     }
   });
   EXPECT_EQ(KeysIn("db"), 1);
@@ -146,7 +147,7 @@ TEST_F(GuestTest, ForkedChildHoldsNoLockMarkOrPort) {
     char byte = 0;
     _exit(static_cast<int>(read(alive[0], &byte, 1)));
   }));
-  ASSERT_TRUE(Eventually([] { return fs::exists("forked"); }));
+  ASSERT_TRUE(Eventually([] { return fs::exists("forked"); }, kWaitLimit));
   const auto file =
       Env::Posix()->Open("db/member/snap/db", OpenMode::kReadOnly);
   EXPECT_TRUE((*file)->ReadMarks()->empty());
@@ -288,7 +289,8 @@ TEST_F(GuestTest, CompactsByBytesAndBeforeTheQuotaRefuses) {
   const auto roomy = Db::Open("roomy", options).value();
   Overwrite(roomy.get(), 20);
   EXPECT_TRUE(Eventually(
-      [&] { return roomy->GetStats()->oldest_revision > Revision(1); }));
+      [&] { return roomy->GetStats()->oldest_revision > Revision(1); },
+      kWaitLimit));
 
   options.quota_bytes = 4 << 20;
   Overwrite(Db::Open("db", options).value().get(), 60);
@@ -359,7 +361,8 @@ TEST_F(GuestTest, MemberRestartsWithoutACall) {
     EXPECT_FALSE(watch->Next(Duration::max()).ok());
     EndShortage();
     const auto client = Client::Connect(options.client_url).value();
-    EXPECT_TRUE(Eventually([&] { return client->Put("k", "v").ok(); }));
+    EXPECT_TRUE(
+        Eventually([&] { return client->Put("k", "v").ok(); }, kWaitLimit));
     EXPECT_FALSE(watch->Next(0s).ok());
   });
 }

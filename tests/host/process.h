@@ -18,6 +18,8 @@
 
 namespace strata::host_test {
 
+inline constexpr std::chrono::seconds kWaitLimit(20);
+
 // Runs `body` in a child process, whose exit status reports failed assertions.
 inline pid_t Spawn(const std::function<void()>& body) {
   std::fflush(nullptr);
