@@ -4,14 +4,12 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <cstdlib>
 #include <future>
 #include <memory>
 #include <string>
-#include <utility>
 
-#include "base/env.h"
 #include "base/loop.h"
+#include "rpc/testing/member_testing.h"
 
 namespace strata::rpc {
 namespace {
@@ -22,52 +20,17 @@ using google::protobuf::TextFormat;
 class ServicesTest : public testing::Test {
  protected:
   void SetUp() override { Open(Level::V3_5()); }
-  void TearDown() override {
-    if (node_ == nullptr) return;
-    EXPECT_TRUE(node_->Stop().ok());
-  }
 
   void Open(Level level) {
-    TearDown();
-    const auto* info = testing::UnitTest::GetInstance()->current_test_info();
-    server::NodeOptions options;
-    options.data_dir =
-        JoinPath(std::getenv("TEST_TMPDIR"), info->name()) + level.ToString();
-    options.level = level;
-    options.backend = BackendKind::kMem;
-    options.wal_segment_bytes = 1 << 20;
-    options.initial_advertise_peer_urls = {"http://localhost:2380"};
-    options.advertise_client_urls = {"http://localhost:2379"};
-    auto node = server::Node::Open(options, {.env = Env::Posix(),
-                                             .loop = loop_.get(),
-                                             .flusher = flusher_.get(),
-                                             .background = background_.get(),
-                                             .logger = Logger::Null(),
-                                             .on_fatal = nullptr});
-    ASSERT_TRUE(node.ok()) << node.status();
-    node_ = std::move(*node);
-    services_ =
-        std::make_unique<Services>(node_.get(),
-                                   ServiceLoops{.worker = worker_.get(),
-                                                .hasher = hasher_.get(),
-                                                .copier = worker_.get(),
-                                                .claims = worker_.get()},
-                                   KvOptions());
-    methods_ = services_->Methods();
+    member_.reset();
+    member_ = std::make_unique<TestMember>(level);
+    node_ = member_->node();
+    methods_ = member_->services()->Methods();
   }
 
   StatusOr<std::string> CallBytes(const std::string& path,
                                   const std::string& request) {
-    for (const UnaryMethod& method : methods_) {
-      if (method.path != path) continue;
-      google::protobuf::Arena arena;
-      std::promise<StatusOr<std::string>> answered;
-      method.call({}, request, &arena, [&](StatusOr<std::string> answer) {
-        answered.set_value(std::move(answer));
-      });
-      return answered.get_future().get();
-    }
-    return UnknownMethodError(path);
+    return CallUnary(methods_, path, request);
   }
 
   // Takes and returns text format. Omits the header's IDs, which never change.
@@ -127,13 +90,8 @@ class ServicesTest : public testing::Test {
     return response;
   }
 
-  const std::unique_ptr<Loop> loop_ = NewThreadedLoop("node");
-  const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("flusher");
-  const std::unique_ptr<Loop> background_ = NewThreadedLoop("background");
-  const std::unique_ptr<Loop> worker_ = NewThreadedLoop("worker");
-  const std::unique_ptr<Loop> hasher_ = NewThreadedLoop("hasher");
-  std::unique_ptr<server::Node> node_;
-  std::unique_ptr<Services> services_;
+  std::unique_ptr<TestMember> member_;
+  server::Node* node_ = nullptr;
   std::vector<UnaryMethod> methods_;
 };
 
@@ -272,8 +230,8 @@ TEST_F(ServicesTest, HashKvNamesItsRevisionFrom36On) {
 // A hash of a large store takes a while.
 TEST_F(ServicesTest, LongRangesDoNotWaitForHashes) {
   Put("key: 'a' value: '1'");
-  std::promise<void> go_on;
-  hasher_->Post([&] { go_on.get_future().wait(); });
+  std::promise<void> resume;
+  member_->hasher()->Post([&] { resume.get_future().wait(); });
   auto hash = std::async(std::launch::async, [this] { return HashKv(""); });
   auto range = std::async(std::launch::async, [this] {
     return Range("key: 'a' range_end: 'z' keys_only: true");
@@ -282,7 +240,7 @@ TEST_F(ServicesTest, LongRangesDoNotWaitForHashes) {
             std::future_status::ready);
   EXPECT_EQ(hash.wait_for(std::chrono::milliseconds(0)),
             std::future_status::timeout);
-  go_on.set_value();
+  resume.set_value();
   EXPECT_TRUE(hash.get().starts_with("header { revision: 2 } hash: "));
   EXPECT_TRUE(range.get().ends_with("count: 1"));
 }

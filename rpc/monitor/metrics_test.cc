@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <future>
 #include <memory>
 #include <sstream>
 
@@ -22,16 +21,7 @@ class MetricsTest : public testing::Test {
 
   StatusOr<std::string> Call(const std::string& path,
                              const std::string& request) {
-    for (const UnaryMethod& method : methods_) {
-      if (method.path != path) continue;
-      google::protobuf::Arena arena;
-      std::promise<StatusOr<std::string>> answered;
-      method.call({}, request, &arena, [&](StatusOr<std::string> answer) {
-        answered.set_value(std::move(answer));
-      });
-      return answered.get_future().get();
-    }
-    return UnknownMethodError(path);
+    return CallUnary(methods_, path, request);
   }
 
   Status Put(const std::string& key, const std::string& value) {

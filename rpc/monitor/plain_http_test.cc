@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <future>
 #include <nlohmann/json.hpp>
 
 #include "rpc/http/access.h"
@@ -31,15 +30,10 @@ class PlainHttpTest : public testing::Test {
     request.set_action(action);
     request.set_alarm(type);
     request.set_memberid(5);
-    for (const UnaryMethod& method : member_->services()->Methods()) {
-      if (method.path != "/etcdserverpb.Maintenance/Alarm") continue;
-      google::protobuf::Arena arena;
-      std::promise<bool> done;
-      method.call(
-          {}, request.SerializeAsString(), &arena,
-          [&](const StatusOr<std::string>& a) { done.set_value(a.ok()); });
-      ASSERT_TRUE(done.get_future().get());
-    }
+    ASSERT_TRUE(CallUnary(member_->services()->Methods(),
+                          "/etcdserverpb.Maintenance/Alarm",
+                          request.SerializeAsString())
+                    .ok());
   }
 
   TestAnswer Get(const std::string& target) {

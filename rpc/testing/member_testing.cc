@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <utility>
 
@@ -52,6 +53,21 @@ TestMember::~TestMember() {
   EXPECT_TRUE(node_->Stop().ok());
   claims_.reset();
   hasher_.reset();
+}
+
+StatusOr<std::string> CallUnary(const std::vector<UnaryMethod>& methods,
+                                const std::string& path,
+                                const std::string& request) {
+  for (const UnaryMethod& method : methods) {
+    if (method.path != path) continue;
+    google::protobuf::Arena arena;
+    std::promise<StatusOr<std::string>> done;
+    method.call({}, request, &arena, [&](StatusOr<std::string> response) {
+      done.set_value(std::move(response));
+    });
+    return done.get_future().get();
+  }
+  return UnknownMethodError(path);
 }
 
 std::string TestAnswer::Header(const std::string& name) const {

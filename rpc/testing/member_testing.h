@@ -36,6 +36,11 @@ class TestMember {
   std::unique_ptr<Services> services_;
 };
 
+// Calls the method with this path, and waits for its encoded response.
+StatusOr<std::string> CallUnary(const std::vector<UnaryMethod>& methods,
+                                const std::string& path,
+                                const std::string& request);
+
 // The response received so far.
 struct TestAnswer {
   int status = 0;  // 0: nothing yet
