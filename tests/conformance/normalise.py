@@ -32,7 +32,6 @@ SLOWEST_CALL_S = 60  # a busy disk holds up either server
 SERVER_VERSION = re.compile(r'("?[vV]ersion"?\s?:\s?"\d+\.\d+)\.\d+"')
 DURATION = r"[0-9.]+(?:ns|\\xc2\\xb5s|ms|s)"
 TOOK = re.compile(r'(took = |"took":"|"Took" : |^\| ENDPOINT \| (?:true|false) \| )' + DURATION, re.M)
-LOG_LINE = re.compile(r'^\{"level":', re.M)
 CLIENT_ID = re.compile(r"client-[0-9a-f-]{36}")
 LONG_WORD = re.compile(r"\b\w{10000,}")
 ESCAPES = [chr(byte) if 32 <= byte < 127 or byte == 10 else f"\\x{byte:02x}" for byte in range(256)]
