@@ -12,7 +12,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "rpc/front.h"
+#include "rpc/port_mux.h"
 
 namespace strata {
 namespace {
@@ -44,10 +44,10 @@ void ServeEcho(const char* address, const char* directory) {
       {}, {{.path = "/strata.bench.Echo/Echo", .call = Echo},
            {.path = "/strata.bench.Echo/Discard", .call = Discard}});
   CHECK_OK(grpc);
-  const auto front = rpc::Front::Start(
+  const auto mux = rpc::PortMux::Start(
       &thread, {},
       {{.address = address, .grpc = grpc->get(), .tls = tls.get()}});
-  CHECK_OK(front);
+  CHECK_OK(mux);
   for (;;) pause();
 }
 

@@ -202,12 +202,11 @@ Status ClientPorts::Start(const ServerOptions& options,
   metrics_ = rpc::HttpServer::New(
       http_threads_.threads(),
       rpc::WithAccess(options.http.access, plain_.MetricsRoutes()));
-  ASSIGN_OR_RETURN(
-      front_,
-      rpc::Front::Start(&thread_,
-                        {.listen = ListenOptionsOf(options, parts_.logger),
-                         .handshake_threads = PoolSize()},
-                        Addresses(options), std::move(listeners)));
+  ASSIGN_OR_RETURN(mux_, rpc::PortMux::Start(
+                             &thread_,
+                             {.listen = ListenOptionsOf(options, parts_.logger),
+                              .handshake_threads = PoolSize()},
+                             Addresses(options), std::move(listeners)));
   LogServing(options);
   return Status::Ok();
 }
@@ -225,13 +224,13 @@ void ClientPorts::LogServing(const ServerOptions& options) const {
   }
 }
 
-std::vector<rpc::FrontAddress> ClientPorts::Addresses(
+std::vector<rpc::PortMuxAddress> ClientPorts::Addresses(
     const ServerOptions& options) const {
-  std::vector<rpc::FrontAddress> addresses;
+  std::vector<rpc::PortMuxAddress> addresses;
   const auto add = [&](const ListenUrl& url, rpc::GrpcServer* grpc,
                        rpc::HttpServer* http) {
     // As in etcd, http and https URLs with one address share a listener.
-    for (rpc::FrontAddress& address : addresses) {
+    for (rpc::PortMuxAddress& address : addresses) {
       if (address.address != url.address) continue;
       address.plain = address.plain || !url.tls;
       if (url.tls) address.tls = parts_.tls;
@@ -284,13 +283,13 @@ std::string ClientPorts::MetricsPage() const {
 
 void ClientPorts::Shutdown(Duration grace) {
   monitor_.reset();
-  if (front_ != nullptr) front_->Shutdown();
+  if (mux_ != nullptr) mux_->Shutdown();
   if (grpc_ != nullptr) grpc_->Shutdown(grace);
   if (http_ != nullptr) http_->Shutdown(grace);
   if (metrics_ != nullptr) metrics_->Shutdown(grace);
   parts_.recorder->Stop();  // it reads calls_
   // The routes hold scans of the store, which must end before the node stops.
-  front_.reset();
+  mux_.reset();
   metrics_.reset();
   http_.reset();
   grpc_.reset();

@@ -12,7 +12,6 @@
 #include "member/console/console.h"
 #include "member/options.h"
 #include "member/server.h"
-#include "rpc/front.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/client.h"
@@ -28,6 +27,7 @@
 #include "rpc/net/node_loops.h"
 #include "rpc/net/tls.h"
 #include "rpc/peer/stats.h"
+#include "rpc/port_mux.h"
 #include "rpc/services.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
@@ -78,7 +78,8 @@ class ClientPorts {
 
   std::vector<rpc::UnaryMethod> Methods();
   Status Start(const ServerOptions& options, rpc::Listeners listeners);
-  std::vector<rpc::FrontAddress> Addresses(const ServerOptions& options) const;
+  std::vector<rpc::PortMuxAddress> Addresses(
+      const ServerOptions& options) const;
   void LogServing(const ServerOptions& options) const;
 
   console::ConsoleOptions Console(const ServerOptions& options) const;
@@ -96,7 +97,7 @@ class ClientPorts {
   std::unique_ptr<rpc::GrpcServer> grpc_;
   std::unique_ptr<rpc::HttpServer> http_;     // all paths
   std::unique_ptr<rpc::HttpServer> metrics_;  // --listen-metrics-urls
-  std::unique_ptr<rpc::Front> front_;
+  std::unique_ptr<rpc::PortMux> mux_;
   std::unique_ptr<rpc::LeaderMonitor> monitor_;
 };
 

@@ -206,7 +206,7 @@ Status PeerPort::Listen(const std::vector<ListenUrl>& urls,
   server_ = rpc::HttpServer::New(
       &thread_, std::move(routes),
       {.body_timeout = kBodyTimeout, .write_timeout = kWriteTimeout});
-  std::vector<rpc::FrontAddress> addresses;
+  std::vector<rpc::PortMuxAddress> addresses;
   for (const ListenUrl& url : urls) {
     addresses.push_back({.address = url.address,
                          .http = server_.get(),
@@ -214,21 +214,21 @@ Status PeerPort::Listen(const std::vector<ListenUrl>& urls,
                          .tls = url.tls ? tls_.get() : nullptr});
     logger_->Info("serving peer traffic", {{"url", url.url}});
   }
-  ASSIGN_OR_RETURN(front_,
-                   rpc::Front::Start(&thread_,
-                                     {.listen = {.env = Env::Posix(),
-                                                 .logger = logger_,
-                                                 .reuse_port = reuse_port_},
-                                      .endpoint = "peer",
-                                      .check_client_address = check_addresses_},
-                                     addresses));
+  ASSIGN_OR_RETURN(
+      mux_, rpc::PortMux::Start(&thread_,
+                                {.listen = {.env = Env::Posix(),
+                                            .logger = logger_,
+                                            .reuse_port = reuse_port_},
+                                 .endpoint = "peer",
+                                 .check_client_address = check_addresses_},
+                                addresses));
   return Status::Ok();
 }
 
 void PeerPort::Shutdown() {
-  if (front_ != nullptr) front_->Shutdown();
+  if (mux_ != nullptr) mux_->Shutdown();
   if (server_ != nullptr) server_->Shutdown(kPeerGrace);
-  front_ = nullptr;
+  mux_ = nullptr;
   server_ = nullptr;
 }
 

@@ -9,11 +9,11 @@
 #include "base/loop/combining_loop.h"
 #include "member/bootstrap.h"
 #include "member/options.h"
-#include "rpc/front.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
 #include "rpc/peer/transport.h"
+#include "rpc/port_mux.h"
 #include "server/node/node.h"
 
 namespace strata::member {
@@ -84,7 +84,7 @@ class PeerPort {
   const std::unique_ptr<Loop> heartbeats_ = NewThreadedLoop("heartbeats");
   rpc::IoThread thread_{"peer-port"};
   std::unique_ptr<rpc::HttpServer> server_;
-  std::unique_ptr<rpc::Front> front_;
+  std::unique_ptr<rpc::PortMux> mux_;
 };
 
 }  // namespace strata::member

@@ -49,7 +49,7 @@ WaitingPorts::WaitingPorts(const ServerOptions* options,
           &thread_, WaitingRoutes(*options, reason_, std::move(metrics)))) {}
 
 WaitingPorts::~WaitingPorts() {
-  if (front_ != nullptr) front_->Shutdown();
+  if (mux_ != nullptr) mux_->Shutdown();
   if (grpc_ != nullptr) grpc_->Shutdown(Duration::zero());
   server_->Shutdown(Duration::zero());
 }
@@ -62,10 +62,10 @@ Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls, Grpc grpc,
                      rpc::GrpcServer::Start(options_->grpc, {},
                                             rpc::RefuseAllMethods(refusal)));
   }
-  std::vector<rpc::FrontAddress> addresses;
+  std::vector<rpc::PortMuxAddress> addresses;
   for (const ListenUrl& url : urls) {
-    auto at =
-        std::ranges::find(addresses, url.address, &rpc::FrontAddress::address);
+    auto at = std::ranges::find(addresses, url.address,
+                                &rpc::PortMuxAddress::address);
     if (at == addresses.end()) {
       at = addresses.insert(
           at, {.address = url.address, .http = server_.get(), .plain = false});
@@ -78,12 +78,12 @@ Status WaitingPorts::Listen(const std::vector<ListenUrl>& urls, Grpc grpc,
     }
   }
   if (addresses.empty()) return Status::Ok();
-  ASSIGN_OR_RETURN(front_, rpc::Front::Start(
-                               &thread_,
-                               {.listen = {.env = Env::Posix(),
-                                           .logger = logger,
-                                           .reuse_port = options_->reuse_port}},
-                               addresses));
+  ASSIGN_OR_RETURN(mux_, rpc::PortMux::Start(
+                             &thread_,
+                             {.listen = {.env = Env::Posix(),
+                                         .logger = logger,
+                                         .reuse_port = options_->reuse_port}},
+                             addresses));
   return Status::Ok();
 }
 

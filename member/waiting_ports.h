@@ -9,11 +9,11 @@
 #include "base/logger.h"
 #include "base/status.h"
 #include "member/options.h"
-#include "rpc/front.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/server.h"
 #include "rpc/net/io_thread.h"
 #include "rpc/net/tls.h"
+#include "rpc/port_mux.h"
 
 namespace strata::member {
 
@@ -44,7 +44,7 @@ class WaitingPorts {
   rpc::IoThread thread_{"waiting"};
   std::unique_ptr<rpc::HttpServer> server_;
   std::unique_ptr<rpc::GrpcServer> grpc_;  // null: kNoConnection
-  std::unique_ptr<rpc::Front> front_;
+  std::unique_ptr<rpc::PortMux> mux_;
 };
 
 }  // namespace strata::member

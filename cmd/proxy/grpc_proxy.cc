@@ -82,11 +82,11 @@ class GrpcProxyImpl : public GrpcProxy {
     return Serve();
   }
 
-  std::vector<int> ports() const override { return front_->ports(); }
+  std::vector<int> ports() const override { return mux_->ports(); }
 
   void Shutdown(Duration grace) override {
     Unregister();
-    if (front_ != nullptr) front_->Shutdown();
+    if (mux_ != nullptr) mux_->Shutdown();
     if (grpc_ != nullptr) grpc_->Shutdown(grace);
     if (http_ != nullptr) http_->Shutdown(grace);
   }
@@ -138,7 +138,7 @@ class GrpcProxyImpl : public GrpcProxy {
       routes.push_back(std::move(route));
     }
     http_ = rpc::HttpServer::New(http_threads_.threads(), std::move(routes));
-    std::vector<rpc::FrontAddress> addresses = {
+    std::vector<rpc::PortMuxAddress> addresses = {
         {.address = options_.listen_address,
          .grpc = grpc_.get(),
          .http = http_.get(),
@@ -150,12 +150,12 @@ class GrpcProxyImpl : public GrpcProxy {
                            .plain = tls == nullptr,
                            .tls = tls});
     }
-    ASSIGN_OR_RETURN(front_,
-                     rpc::Front::Start(&thread_,
-                                       {.listen = {.env = options_.cluster.env,
-                                                   .logger = options_.logger},
-                                        .handshake_threads = pool_size_},
-                                       addresses));
+    ASSIGN_OR_RETURN(
+        mux_, rpc::PortMux::Start(&thread_,
+                                  {.listen = {.env = options_.cluster.env,
+                                              .logger = options_.logger},
+                                   .handshake_threads = pool_size_},
+                                  addresses));
     return Status::Ok();
   }
 
@@ -229,7 +229,7 @@ class GrpcProxyImpl : public GrpcProxy {
   std::unique_ptr<proxy::HttpPaths> paths_;
   std::unique_ptr<rpc::GrpcServer> grpc_;
   std::unique_ptr<rpc::HttpServer> http_;
-  std::unique_ptr<rpc::Front> front_;
+  std::unique_ptr<rpc::PortMux> mux_;
 };
 
 }  // namespace

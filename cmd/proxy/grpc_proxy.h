@@ -9,9 +9,9 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "cmd/proxy/members.h"
-#include "rpc/front.h"
 #include "rpc/grpc/grpc_options.h"
 #include "rpc/net/tls.h"
+#include "rpc/port_mux.h"
 #include "strata/client_options.h"
 
 namespace strata::proxy {

@@ -300,12 +300,12 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
               },
           .through_log = true}},
         PollerIsNeverReplaced());
-  int carried_through = 0;
+  int ran_inline = 0;
   for (int i = 0; i < 100; ++i) {
     EXPECT_EQ(client_->Call("/test.Test/Put", "x"), "logged x");
-    carried_through += worked == took;
+    ran_inline += worked == took;
   }
-  EXPECT_EQ(carried_through, 100);
+  EXPECT_EQ(ran_inline, 100);
 }
 
 // Concurrent calls need no other thread either: those that arrive while the
@@ -313,11 +313,11 @@ TEST_F(GrpcServerTest, ACallThatIsAloneNeedsNoOtherThread) {
 TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
   std::mutex mutex;
   std::map<std::string, std::thread::id> took;
-  int carried_through = 0;
+  int ran_inline = 0;
   UnaryMethod put = ThroughLog("Put", [&](const std::string& text) {
     std::this_thread::sleep_for(std::chrono::microseconds(200));  // the disk
     const std::lock_guard lock(mutex);
-    carried_through += took[text] == std::this_thread::get_id();
+    ran_inline += took[text] == std::this_thread::get_id();
   });
   Start({{.path = put.path,
           .call =
@@ -341,7 +341,7 @@ TEST_F(GrpcServerTest, CallsThatComeTogetherNeedNoOtherThread) {
     });
   }
   for (std::thread& thread : threads) thread.join();
-  EXPECT_EQ(carried_through, 200);
+  EXPECT_EQ(ran_inline, 200);
 }
 
 // Watchers of the written keys need no other thread either.

@@ -9,7 +9,7 @@ namespace {
 // After a call has waited for a log that it does not need, calls for the log
 // are left to the node's own thread for this many rounds. Also caps the backoff
 // when the log is so slow that the poller is replaced each time.
-constexpr int kSparedRounds = 64;
+constexpr int kSuspendedRounds = 64;
 
 }  // namespace
 
@@ -26,54 +26,54 @@ void PollerTurns::Start(Loop* poller, Loop* standby, Poll poll) {
 
 void PollerTurns::BeginTurn(uint64_t turn) {
   thread_ = std::this_thread::get_id();
-  in_carry_ = false;
+  running_inline_ = false;
   poll_(turn);
 }
 
-bool PollerTurns::MayCarry() {
-  if (spared_rounds_ == 0) return true;
-  --spared_rounds_;
+bool PollerTurns::MayRunInline() {
+  if (suspended_rounds_ == 0) return true;
+  --suspended_rounds_;
   return false;
 }
 
-void PollerTurns::Spare() { spared_rounds_ = kSparedRounds; }
+void PollerTurns::SuspendInline() { suspended_rounds_ = kSuspendedRounds; }
 
-bool PollerTurns::TakeCameBack() { return std::exchange(came_back_, false); }
+bool PollerTurns::TakeReturned() { return std::exchange(returned_, false); }
 
-void PollerTurns::Carry(const std::function<void()>& work, bool several) {
+void PollerTurns::RunInline(const std::function<void()>& work, bool batched) {
   MutexLock lock(&mutex_);
   const uint64_t turn = turn_;
-  in_carry_ = true;
-  several_ = several;
-  ++carried_;
-  if (!checking_) CheckLater(carried_);
+  running_inline_ = true;
+  batched_ = batched;
+  ++inline_runs_;
+  if (!checking_) CheckLater(inline_runs_);
   lock.Unlock();
   work();
   lock.Lock();
   if (turn_ != turn) return;
-  in_carry_ = false;
-  came_back_ = true;
+  running_inline_ = false;
+  returned_ = true;
   slow_rounds_ = 0;
 }
 
-void PollerTurns::CheckLater(uint64_t carried) {
+void PollerTurns::CheckLater(uint64_t run) {
   checking_ = true;
-  standby_->After(check_interval_, [this, carried] { CheckOnPoller(carried); });
+  standby_->After(check_interval_, [this, run] { CheckOnPoller(run); });
 }
 
-void PollerTurns::CheckOnPoller(uint64_t carried) {
+void PollerTurns::CheckOnPoller(uint64_t run) {
   MutexLock lock(&mutex_);
   checking_ = false;
   // The checks continue while the poller runs the log, so that no call wakes
   // the standby.
-  if (carried_ != carried) return CheckLater(carried_);
-  if (!in_carry_) return;
+  if (inline_runs_ != run) return CheckLater(inline_runs_);
+  if (!running_inline_) return;
   std::swap(poller_, standby_);
   const uint64_t turn = ++turn_;
   lock.Unlock();
-  // Double the spared rounds with each consecutive replacement.
-  spared_rounds_ = std::exchange(slow_rounds_,
-                                 std::min(2 * slow_rounds_ + 1, kSparedRounds));
+  // Double the suspension with each consecutive replacement.
+  suspended_rounds_ = std::exchange(
+      slow_rounds_, std::min(2 * slow_rounds_ + 1, kSuspendedRounds));
   BeginTurn(turn);
 }
 

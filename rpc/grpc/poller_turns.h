@@ -13,7 +13,7 @@ namespace strata::rpc {
 
 // Decides which of a worker's two threads is its poller.
 //
-// The poller does not poll while it runs the log inline ("carries" calls), so a
+// The poller does not poll while it runs the log inline, so a
 // second thread stands by. If the poller does not return soon, the two swap
 // roles. If that happens repeatedly, the poller stops running the log inline
 // for a while.
@@ -39,31 +39,33 @@ class PollerTurns {
     return thread_.load(std::memory_order_relaxed) ==
            std::this_thread::get_id();
   }
-  // Whether the caller is the poller, and not in Carry. BeginTurn sets the
+  // Whether the caller is the poller, and not in RunInline. BeginTurn sets the
   // thread before it clears the flag, so a poller that was just replaced sees
   // one of the two.
-  bool InRound() const { return !in_carry_.load() && OnPoller(); }
-  // Whether the poller is in Carry; whether the last Carry had several calls.
-  bool carrying() const { return in_carry_.load(std::memory_order_relaxed); }
-  bool several() const { return several_.load(std::memory_order_relaxed); }
+  bool InRound() const { return !running_inline_.load() && OnPoller(); }
+  // Whether the poller is in RunInline; whether the last run had several calls.
+  bool running_inline() const {
+    return running_inline_.load(std::memory_order_relaxed);
+  }
+  bool batched() const { return batched_.load(std::memory_order_relaxed); }
 
   // --- The poller ---
 
   // Call once per round that has calls for the log.
-  bool MayCarry();
-  // Suspends carrying, after a call has waited for a log it does not need.
-  void Spare();
+  bool MayRunInline();
+  // Suspends inline runs, after a call has waited for a log it does not need.
+  void SuspendInline();
   // Runs `work`, which may wait for the disk. Afterwards the caller's turn may
   // be over, and it must touch nothing of the poller's. REQUIRES: has_standby()
-  void Carry(const std::function<void()>& work, bool several);
-  // Whether the poller has returned from a Carry since the last call.
-  bool TakeCameBack();
+  void RunInline(const std::function<void()>& work, bool batched);
+  // Whether the poller has returned from a RunInline since the last call.
+  bool TakeReturned();
 
  private:
   void BeginTurn(uint64_t turn);
-  // On the standby: takes over if Carry number `carried` is still running.
-  void CheckOnPoller(uint64_t carried);
-  void CheckLater(uint64_t carried) REQUIRES(mutex_);
+  // On the standby: takes over if RunInline number `run` is still running.
+  void CheckOnPoller(uint64_t run);
+  void CheckLater(uint64_t run) REQUIRES(mutex_);
 
   const Duration check_interval_;
   // Constant once started.
@@ -71,20 +73,20 @@ class PollerTurns {
   bool has_standby_ = false;
 
   // Used by the poller only.
-  bool came_back_ = false;
-  int spared_rounds_ = 0;  // rounds left without carrying
-  int slow_rounds_ = 0;    // spared_rounds_ after the next replacement
+  bool returned_ = false;
+  int suspended_rounds_ = 0;  // rounds left without inline runs
+  int slow_rounds_ = 0;       // suspended_rounds_ after the next replacement
 
   Mutex mutex_;
   Loop* poller_ GUARDED_BY(mutex_) = nullptr;
   Loop* standby_ GUARDED_BY(mutex_) = nullptr;
-  uint64_t carried_ GUARDED_BY(mutex_) = 0;   // Carry calls begun
+  uint64_t inline_runs_ GUARDED_BY(mutex_) = 0;  // RunInline calls begun
   bool checking_ GUARDED_BY(mutex_) = false;  // CheckOnPoller is to be called
 
   std::atomic<uint64_t> turn_ = 0;
   std::atomic<std::thread::id> thread_;  // the poller
-  std::atomic<bool> in_carry_ = false;
-  std::atomic<bool> several_ = false;
+  std::atomic<bool> running_inline_ = false;
+  std::atomic<bool> batched_ = false;
 };
 
 }  // namespace strata::rpc

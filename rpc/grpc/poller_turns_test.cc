@@ -18,15 +18,15 @@ TEST(PollerTurnsTest, APollerThatComesBackKeepsItsTurn) {
   std::vector<uint64_t> polled;
   turns.Start(first.get(), second.get(), [&](uint64_t turn) {
     polled.push_back(turn);
-    turns.Carry([&] { EXPECT_FALSE(turns.InRound()); }, /*several=*/false);
+    turns.RunInline([&] { EXPECT_FALSE(turns.InRound()); }, /*batched=*/false);
     EXPECT_TRUE(turns.InRound());
   });
   world.RunFor(std::chrono::seconds(1));
   EXPECT_EQ(polled, std::vector<uint64_t>{0});
-  EXPECT_TRUE(turns.TakeCameBack());
-  EXPECT_TRUE(turns.MayCarry());
-  turns.Spare();
-  EXPECT_FALSE(turns.MayCarry());
+  EXPECT_TRUE(turns.TakeReturned());
+  EXPECT_TRUE(turns.MayRunInline());
+  turns.SuspendInline();
+  EXPECT_FALSE(turns.MayRunInline());
 }
 
 TEST(PollerTurnsTest, TheStandbyTakesOverFromOneThatWaitsForTheDisk) {
@@ -37,7 +37,7 @@ TEST(PollerTurnsTest, TheStandbyTakesOverFromOneThatWaitsForTheDisk) {
   turns.Start(first.get(), second.get(), [&](uint64_t turn) {
     EXPECT_TRUE(turns.InRound());
     if (turn == 1) return taken_over.set_value();
-    turns.Carry([&] { taken_over.get_future().wait(); }, /*several=*/false);
+    turns.RunInline([&] { taken_over.get_future().wait(); }, /*batched=*/false);
     EXPECT_FALSE(turns.IsCurrent(turn));
     EXPECT_FALSE(turns.InRound());
   });

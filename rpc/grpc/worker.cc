@@ -132,7 +132,7 @@ void GrpcWorker::AskFlush(std::shared_ptr<GrpcConnection> connection) {
 
 bool GrpcWorker::FlushesNow() const {
   if (InRound()) return false;
-  return !awake_.load(std::memory_order_relaxed) || turns_.carrying();
+  return !awake_.load(std::memory_order_relaxed) || turns_.running_inline();
 }
 
 bool GrpcWorker::SendsNow() {
@@ -142,7 +142,7 @@ bool GrpcWorker::SendsNow() {
 }
 
 bool GrpcWorker::FlushesAnswers() const {
-  return !turns_.several() || !turns_.OnPoller();
+  return !turns_.batched() || !turns_.OnPoller();
 }
 
 bool GrpcWorker::AnswersNow() const {
@@ -183,7 +183,7 @@ bool GrpcWorker::Round(uint64_t turn) {
 
 void GrpcWorker::WaitForWork() {
   kept_waiting_ = false;
-  if (turns_.TakeCameBack()) {
+  if (turns_.TakeReturned()) {
     Wait(/*timeout_ms=*/0);
     kept_waiting_ = !readable_.empty();
     if (kept_waiting_) return;
@@ -374,7 +374,7 @@ void GrpcWorker::Serve(GrpcUnaryCall* call) {
   if (turns_.has_standby() && !stopping_ && call->through_log()) {
     return for_log_.push_back(call);
   }
-  if (kept_waiting_) turns_.Spare();
+  if (kept_waiting_) turns_.SuspendInline();
   call->Serve();
 }
 
@@ -383,13 +383,13 @@ void GrpcWorker::ServeForLog() {
   const auto serve = [&calls] {
     for (GrpcUnaryCall* const call : calls) call->Serve();
   };
-  if (!turns_.MayCarry()) return serve();
-  const bool several = calls.size() > 1;
+  if (!turns_.MayRunInline()) return serve();
+  const bool batched = calls.size() > 1;
   // The responses go first, then the events.
-  const auto applied = [this, several] {
-    if (several) FlushLeft();
+  const auto applied = [this, batched] {
+    if (batched) FlushLeft();
   };
-  turns_.Carry([&] { shared_->loops.Carry(serve, applied); }, several);
+  turns_.RunInline([&] { shared_->loops.RunInline(serve, applied); }, batched);
 }
 
 }  // namespace strata::rpc

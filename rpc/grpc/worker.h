@@ -161,7 +161,7 @@ class GrpcWorker final : public server::CallOrigin {
   std::set<std::pair<Time, const GrpcCall*>> deadlines_;  // of streams_
   Time next_tick_ = Time::max();                          // of idle connections
   std::vector<GrpcUnaryCall*> for_log_;                   // this round's
-  // This round's input arrived while the poller was carrying calls.
+  // This round's input arrived while the poller ran the log inline.
   bool kept_waiting_ = false;
   bool finish_streams_ = false;
   bool stopping_ = false;

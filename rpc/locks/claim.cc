@@ -107,8 +107,8 @@ void Claim::Entered(const TxnResult& result) {
       return Proclaim();
     }
   }
-  if (done_ == nullptr) return TakeBack();  // abandoned since
-  Look();
+  if (done_ == nullptr) return DeleteKey();  // abandoned since
+  SyncAndCheckQueue();
 }
 
 // Updates a key that an earlier claim with the same lease left with a different
@@ -120,15 +120,15 @@ void Claim::Proclaim() {
   AddPut(txn);
   Propose(std::move(request), [this](const server::ApplyResult& result) {
     if (!std::get<TxnResult>(result).succeeded) return End(request_.lost);
-    Look();
+    SyncAndCheckQueue();
   });
 }
 
-void Claim::Look() {
+void Claim::SyncAndCheckQueue() {
   deps_.node->ReadIndex([self = shared_from_this()](const Status& status) {
     self->deps_.loop->Post([self, status] {
       if (!status.ok()) return self->End(status);
-      self->LookNow();
+      self->CheckQueue();
     });
   });
 }
@@ -140,7 +140,7 @@ Status Claim::CheckMayRead() const {
 }
 
 // Waits for the key created just before, if there is one.
-void Claim::LookNow() {
+void Claim::CheckQueue() {
   if (done_ == nullptr) return;
   if (const Status allowed = CheckMayRead(); !allowed.ok()) return End(allowed);
   const auto before =
@@ -154,7 +154,7 @@ void Claim::LookNow() {
       {.range = {kv->key, {}}, .start = before->revision + 1, .no_put = true},
       [this](const engine::WatchEvent*, Revision) {
         reader_.Stop();
-        Look();
+        SyncAndCheckQueue();
       });
 }
 
@@ -180,7 +180,7 @@ void Claim::End(StatusOr<Held> outcome) {
   if (!outcome.ok()) {
     // Delete the key, or later claimants would wait until its lease expires. A
     // key from an earlier claim stays: that claimant may hold the name.
-    if (made_key_) TakeBack();
+    if (made_key_) DeleteKey();
     outcome = Status(Code::kUnknown, outcome.status().message());
   }
   std::exchange(done_, nullptr)(std::move(outcome));
@@ -191,12 +191,12 @@ void Claim::Abandon() {
     if (self->done_ == nullptr) return;
     self->done_ = nullptr;
     self->reader_.Stop();
-    if (self->created_ != Revision(0)) self->TakeBack();
+    if (self->created_ != Revision(0)) self->DeleteKey();
   });
 }
 
 // Deletes the key as root: the caller may since have lost its permission.
-void Claim::TakeBack() {
+void Claim::DeleteKey() {
   auto request = std::make_shared<InternalRaftRequest>();
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   AddCreateCompare(key_, created_, txn);
@@ -208,12 +208,12 @@ void Claim::TakeBack() {
                  request](const StatusOr<server::ApplyResult>& result) {
         // The claim was reported as failed, so its key must be deleted.
         if (result.status().reason() == Reason::kTooManyRequests) {
-          self->deps_.loop->After(kRetryPause, [self] { self->TakeBack(); });
+          self->deps_.loop->After(kRetryPause, [self] { self->DeleteKey(); });
           return;
         }
         // Retry if users or roles changed while the proposal was in flight.
         if (result.status().reason() != Reason::kAuthOldRevision) return;
-        self->deps_.loop->Post([self] { self->TakeBack(); });
+        self->deps_.loop->Post([self] { self->DeleteKey(); });
       });
 }
 

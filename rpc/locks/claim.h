@@ -72,13 +72,13 @@ class Claim : public std::enable_shared_from_this<Claim> {
   void Entered(const TxnResult& result);
   void Proclaim();
   void AddPut(etcdserverpb::TxnRequest* txn) const;
-  void Look();
-  void LookNow();
+  void SyncAndCheckQueue();
+  void CheckQueue();
   // A claimant needs permission to read the other claimants' keys.
   Status CheckMayRead() const;
   void CheckOwnKey();
   void End(StatusOr<Held> outcome);
-  void TakeBack();
+  void DeleteKey();
 
   // Proposes the request, then runs `next` on the loop, or fails the claim.
   void Propose(std::shared_ptr<etcdserverpb::InternalRaftRequest> request,

@@ -31,8 +31,8 @@ struct NodeLoops {
   // Like RunNodeAndLog, for a thread that none of these loops ever waits for.
   // The thread may wait for them, and so for the disk. Calls `applied` after
   // the node's part, and feeds the watchers.
-  void Carry(const std::function<void()>& start,
-             const std::function<void()>& applied) const {
+  void RunInline(const std::function<void()>& start,
+                 const std::function<void()>& applied) const {
     const auto run_node = [&] {
       node == nullptr ? start() : void(node->TakeOverAfter(start));
       applied();

@@ -6,7 +6,7 @@
 #include <memory>
 #include <utility>
 
-#include "rpc/front.h"
+#include "rpc/port_mux.h"
 
 namespace strata::rpc {
 
@@ -17,21 +17,21 @@ class ListeningForTest {
 
   // Returns the port.
   int Listen(GrpcServer* server) {
-    auto front = Front::Start(&thread_, {},
+    auto mux = PortMux::Start(&thread_, {},
                               {{.address = "127.0.0.1:0", .grpc = server}});
-    EXPECT_TRUE(front.ok()) << front.status();
-    front_ = std::move(*front);
-    return front_->ports().front();
+    EXPECT_TRUE(mux.ok()) << mux.status();
+    mux_ = std::move(*mux);
+    return mux_->ports().front();
   }
   // Before the server ends.
   void Stop() {
-    if (front_ != nullptr) front_->Shutdown();
-    front_ = nullptr;
+    if (mux_ != nullptr) mux_->Shutdown();
+    mux_ = nullptr;
   }
 
  private:
   IoThread thread_{"front-test"};
-  std::unique_ptr<Front> front_;
+  std::unique_ptr<PortMux> mux_;
 };
 
 }  // namespace strata::rpc

@@ -10,10 +10,10 @@
 
 #include "base/check.h"
 #include "base/env.h"
-#include "rpc/front.h"
 #include "rpc/http/access.h"
 #include "rpc/http/text.h"
 #include "rpc/net/address.h"
+#include "rpc/port_mux.h"
 
 namespace strata::fuzz {
 namespace {
@@ -67,13 +67,13 @@ std::unique_ptr<rpc::GrpcServer> EchoGrpcServer() {
 class EchoPort {
  public:
   EchoPort()
-      : front_(rpc::Front::Start(&thread_, {.listen = {.env = Env::Posix()}},
+      : mux_(rpc::PortMux::Start(&thread_, {.listen = {.env = Env::Posix()}},
                                  {{.address = "unix:" + path_,
                                    .grpc = grpc_.get(),
                                    .http = http_.get()}})
-                   .value()) {}
+                 .value()) {}
   ~EchoPort() {
-    front_->Shutdown();
+    mux_->Shutdown();
     grpc_->Shutdown(Duration::zero());
     http_->Shutdown(Duration::zero());
   }
@@ -94,7 +94,7 @@ class EchoPort {
   const std::unique_ptr<rpc::HttpServer> http_ = rpc::HttpServer::New(
       &thread_, EchoRoutes(), {.max_head_bytes = kMaxBytes});
   const std::unique_ptr<rpc::GrpcServer> grpc_ = EchoGrpcServer();
-  const std::unique_ptr<rpc::Front> front_;
+  const std::unique_ptr<rpc::PortMux> mux_;
 };
 
 }  // namespace

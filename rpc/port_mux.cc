@@ -1,4 +1,4 @@
-#include "rpc/front.h"
+#include "rpc/port_mux.h"
 
 #include <algorithm>
 #include <array>
@@ -39,7 +39,7 @@ Protocol ProtocolOf(std::string_view bytes) {
 // after this delay, which doubles each time.
 constexpr Duration kFirstLook = std::chrono::milliseconds(5);
 
-class FrontImpl;
+class PortMuxImpl;
 
 // The first byte of a ClientHello's record.
 constexpr char kTlsHandshake = 0x16;
@@ -52,7 +52,7 @@ constexpr size_t kQueuedHandshakesMax = 64;
 
 // An accepted connection, of which nothing has been read.
 struct Arrival {
-  size_t address = 0;  // an index into the front's addresses
+  size_t address = 0;  // an index into the mux's addresses
   int fd = -1;
   std::string peer = {};
   Time deadline = {};
@@ -63,13 +63,13 @@ class PendingConnection;
 // The connections on one thread that have no server yet. Bound to the thread.
 class Lobby {
  public:
-  Lobby(FrontImpl* front, IoThread* thread)
-      : front_(front),
+  Lobby(PortMuxImpl* mux, IoThread* thread)
+      : mux_(mux),
         thread_(thread),
         address_check_(std::make_unique<AddressCheck>(thread)) {}
 
   // These two may be called on any thread.
-  FrontImpl* front() const { return front_; }
+  PortMuxImpl* mux() const { return mux_; }
   IoThread* thread() const { return thread_; }
 
   AddressCheck* address_check() const { return address_check_.get(); }
@@ -79,7 +79,7 @@ class Lobby {
   void Close();
 
  private:
-  FrontImpl* const front_;
+  PortMuxImpl* const mux_;
   IoThread* const thread_;
   std::map<PendingConnection*, std::unique_ptr<PendingConnection>> pending_;
   std::unique_ptr<AddressCheck> address_check_;
@@ -112,8 +112,8 @@ class PendingConnection {
   void Leave();
 
   Lobby* const lobby_;
-  FrontImpl* const front_;
-  const FrontAddress* const address_;
+  PortMuxImpl* const mux_;
+  const PortMuxAddress* const address_;
   const Arrival arrival_;
   // One of these two is set, until a server takes the connection.
   std::unique_ptr<PlainStream> plain_;
@@ -165,15 +165,16 @@ class RejectionLog {
   uint64_t not_logged_ GUARDED_BY(mutex_) = 0;       // since the last line
 };
 
-bool AnyHasTls(const std::vector<FrontAddress>& addresses) {
-  return std::ranges::any_of(
-      addresses, [](const FrontAddress& each) { return each.tls != nullptr; });
+bool AnyHasTls(const std::vector<PortMuxAddress>& addresses) {
+  return std::ranges::any_of(addresses, [](const PortMuxAddress& each) {
+    return each.tls != nullptr;
+  });
 }
 
-class FrontImpl : public Front {
+class PortMuxImpl : public PortMux {
  public:
-  FrontImpl(IoThread* thread, const FrontOptions& options,
-            std::vector<FrontAddress> addresses)
+  PortMuxImpl(IoThread* thread, const PortMuxOptions& options,
+              std::vector<PortMuxAddress> addresses)
       : thread_(thread),
         options_(options),
         addresses_(std::move(addresses)),
@@ -193,7 +194,9 @@ class FrontImpl : public Front {
   Status Start(Listeners listeners) {
     if (listeners.empty()) {
       std::vector<std::string> names;
-      for (const FrontAddress& each : addresses_) names.push_back(each.address);
+      for (const PortMuxAddress& each : addresses_) {
+        names.push_back(each.address);
+      }
       ASSIGN_OR_RETURN(listeners, OpenListeners(names, options_.listen));
     }
     CHECK(listeners.size() == addresses_.size());
@@ -211,7 +214,7 @@ class FrontImpl : public Front {
 
   std::vector<int> ports() const override { return ports_; }
 
-  ~FrontImpl() override { Shutdown(); }
+  ~PortMuxImpl() override { Shutdown(); }
 
   void Shutdown() override {
     thread_->Run([this] {
@@ -225,8 +228,10 @@ class FrontImpl : public Front {
     thread_->Run([] {});  // waits for their calls of CountQueued
   }
 
-  const FrontOptions& options() const { return options_; }
-  const FrontAddress* address(size_t index) const { return &addresses_[index]; }
+  const PortMuxOptions& options() const { return options_; }
+  const PortMuxAddress* address(size_t index) const {
+    return &addresses_[index];
+  }
   RejectionLog* rejections() { return &rejections_; }
 
   // On thread_.
@@ -275,8 +280,8 @@ class FrontImpl : public Front {
 
   // Constant after Start.
   IoThread* const thread_;
-  const FrontOptions options_;
-  const std::vector<FrontAddress> addresses_;
+  const PortMuxOptions options_;
+  const std::vector<PortMuxAddress> addresses_;
   RejectionLog rejections_;
   const IoPool pool_;
   std::vector<std::unique_ptr<Lobby>> tls_lobbies_;
@@ -306,8 +311,8 @@ void Lobby::Close() {
 
 PendingConnection::PendingConnection(Lobby* lobby, const Arrival& arrival)
     : lobby_(lobby),
-      front_(lobby->front()),
-      address_(front_->address(arrival.address)),
+      mux_(lobby->mux()),
+      address_(mux_->address(arrival.address)),
       arrival_(arrival),
       plain_(NewPlainStream(lobby->thread(), arrival.fd)),
       deadline_(lobby->thread(), [this] { TimedOut(); }),
@@ -349,7 +354,7 @@ void PendingConnection::Route(std::string_view first_bytes) {
 
 void PendingConnection::QueueForTls() {
   plain_->Release();  // arrival_ has the descriptor
-  front_->QueueHandshake(arrival_);
+  mux_->QueueHandshake(arrival_);
   Leave();
 }
 
@@ -365,7 +370,7 @@ void PendingConnection::StartTls() {
 
 void PendingConnection::OnHandshake(const Status& status) {
   if (!status.ok()) return Reject(status);
-  if (!front_->options().check_client_address) {
+  if (!mux_->options().check_client_address) {
     return OnAddressChecked(Status::Ok());
   }
   checks_address_ = true;
@@ -427,7 +432,7 @@ void PendingConnection::TimedOut() {
 }
 
 void PendingConnection::Reject(const Status& why) {
-  front_->rejections()->Add(lobby_->thread()->Now(), arrival_.peer, why);
+  mux_->rejections()->Add(lobby_->thread()->Now(), arrival_.peer, why);
   Leave();
 }
 
@@ -435,12 +440,12 @@ void PendingConnection::Leave() { lobby_->Remove(this); }
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Front>> Front::Start(
-    IoThread* thread, const FrontOptions& options,
-    const std::vector<FrontAddress>& addresses, Listeners listeners) {
-  auto front = std::make_unique<FrontImpl>(thread, options, addresses);
-  RETURN_IF_ERROR(front->Start(std::move(listeners)));
-  return front;
+StatusOr<std::unique_ptr<PortMux>> PortMux::Start(
+    IoThread* thread, const PortMuxOptions& options,
+    const std::vector<PortMuxAddress>& addresses, Listeners listeners) {
+  auto mux = std::make_unique<PortMuxImpl>(thread, options, addresses);
+  RETURN_IF_ERROR(mux->Start(std::move(listeners)));
+  return mux;
 }
 
 }  // namespace strata::rpc

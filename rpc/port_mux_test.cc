@@ -1,4 +1,4 @@
-#include "rpc/front.h"
+#include "rpc/port_mux.h"
 
 #include <gtest/gtest.h>
 #include <sys/socket.h>
@@ -71,11 +71,11 @@ class GatedEnv : public FakeEnv {
   Gate gate;
 };
 
-class FrontTest : public testing::Test {
+class PortMuxTest : public testing::Test {
  protected:
   enum Port { kPlain, kTls, kBoth };
 
-  FrontTest() {
+  PortMuxTest() {
     TlsOptions files;
     CHECK_OK(UseSelfSigned(&env_, "/tls", {"127.0.0.1"}, /*years=*/1,
                            thread_.WallNow(), Logger::Null(), &files));
@@ -87,8 +87,8 @@ class FrontTest : public testing::Test {
     server_ = HttpServer::New(pool_.threads(), Routes());
     const std::string any = "127.0.0.1:0";
     HttpServer* const http = server_.get();
-    front_ =
-        Front::Start(
+    mux_ =
+        PortMux::Start(
             &thread_,
             {.first_bytes_timeout = kPatience, .handshake_threads = kThreads},
             {{.address = any, .http = http},
@@ -97,11 +97,11 @@ class FrontTest : public testing::Test {
             .value();
   }
 
-  ~FrontTest() override {
+  ~PortMuxTest() override {
     env_.gate.SetClosed(false);
     handlers_.SetClosed(false);
     client_->Stop();
-    front_->Shutdown();
+    mux_->Shutdown();
     server_->Shutdown(Duration::zero());
   }
 
@@ -162,7 +162,7 @@ class FrontTest : public testing::Test {
   }
 
   std::string PortText(Port port) const {
-    return std::to_string(front_->ports()[port]);
+    return std::to_string(mux_->ports()[port]);
   }
 
   GatedEnv env_;
@@ -174,29 +174,29 @@ class FrontTest : public testing::Test {
   std::unique_ptr<TlsContext> client_tls_;
   std::unique_ptr<HttpClient> client_;
   std::unique_ptr<HttpServer> server_;
-  std::unique_ptr<Front> front_;
+  std::unique_ptr<PortMux> mux_;
 };
 
-TEST_F(FrontTest, HandshakesRunConcurrently) {
+TEST_F(PortMuxTest, HandshakesRunConcurrently) {
   ExpectConcurrent(&env_.gate, "https", kTls);
 }
 
-TEST_F(FrontTest, HandshakesOfAMixedPortRunConcurrently) {
+TEST_F(PortMuxTest, HandshakesOfAMixedPortRunConcurrently) {
   ExpectConcurrent(&env_.gate, "https", kBoth);
 }
 
-TEST_F(FrontTest, RequestsRunConcurrently) {
+TEST_F(PortMuxTest, RequestsRunConcurrently) {
   ExpectConcurrent(&handlers_, "http", kPlain);
   ExpectConcurrent(&handlers_, "https", kTls);
 }
 
-TEST_F(FrontTest, Http2ConnectionsGetTheThreadsInTurn) {
+TEST_F(PortMuxTest, Http2ConnectionsGetTheThreadsInTurn) {
   for (IoThread* const thread : pool_.threads()) {
     EXPECT_EQ(server_->NextSite()->thread, thread);
   }
 }
 
-TEST_F(FrontTest, AFloodOfHandshakesDelaysNoRequestAndIsBounded) {
+TEST_F(PortMuxTest, AFloodOfHandshakesDelaysNoRequestAndIsBounded) {
   constexpr uint64_t kFlood = 400;
   constexpr uint64_t kQueued = uint64_t{64} * kThreads;
   ASSERT_EQ(Get("https", kTls, /*new_connection=*/false).get(), "200");
@@ -206,7 +206,7 @@ TEST_F(FrontTest, AFloodOfHandshakesDelaysNoRequestAndIsBounded) {
   for (auto& connection : flood) connection = Connect(kTls);
   ASSERT_TRUE(env_.gate.AwaitBlocked(kThreads));
 
-  // Each round also lets the front accept more, if it is willing to.
+  // Each round also lets the mux accept more, if it is willing to.
   for (int round = 0; round < 8; ++round) {
     ASSERT_EQ(Get("https", kTls, /*new_connection=*/false).get(), "200");
     ASSERT_EQ(Get("http", round % 2 == 0 ? kPlain : kBoth).get(), "200");
@@ -237,7 +237,7 @@ class ThreadSink : public HttpSink {
   const IoPool* const pool_;
 };
 
-TEST_F(FrontTest, JsonIsNotWrittenOnTheNodesLoop) {
+TEST_F(PortMuxTest, JsonIsNotWrittenOnTheNodesLoop) {
   const std::vector<HttpRoute> routes = Routes();
   for (IoThread* const thread : pool_.threads()) {
     const auto sink = std::make_shared<ThreadSink>(&pool_);

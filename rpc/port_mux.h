@@ -1,5 +1,5 @@
-#ifndef STRATA_RPC_FRONT_H_
-#define STRATA_RPC_FRONT_H_
+#ifndef STRATA_RPC_PORT_MUX_H_
+#define STRATA_RPC_PORT_MUX_H_
 
 #include <chrono>
 #include <memory>
@@ -20,7 +20,7 @@ namespace strata::rpc {
 // An address and its servers. A connection's first bytes (inside TLS, if any)
 // choose the server: HTTP/2 goes to the gRPC server, which also serves the HTTP
 // paths, and everything else to the HTTP server.
-struct FrontAddress {
+struct PortMuxAddress {
   std::string address;  // as Listener::Open takes it
   // At least one of the two; borrowed.
   GrpcServer* grpc = nullptr;
@@ -30,7 +30,7 @@ struct FrontAddress {
   TlsContext* tls = nullptr;  // borrowed
 };
 
-struct FrontOptions {
+struct PortMuxOptions {
   ListenOptions listen = {};
   // A connection is closed if its protocol is still unknown after this time,
   // including any handshake.
@@ -49,16 +49,16 @@ struct FrontOptions {
 // hands each connection to its server, after which no traffic passes through
 // here. An address whose handshakes queue up stops accepting until the threads
 // have caught up.
-class Front {
+class PortMux {
  public:
   // Is serving when it returns. `thread` accepts connections, and must outlive
   // the result. `listeners` correspond to `addresses`, in order; if empty, they
   // are opened here.
-  static StatusOr<std::unique_ptr<Front>> Start(
-      IoThread* thread, const FrontOptions& options,
-      const std::vector<FrontAddress>& addresses, Listeners listeners = {});
+  static StatusOr<std::unique_ptr<PortMux>> Start(
+      IoThread* thread, const PortMuxOptions& options,
+      const std::vector<PortMuxAddress>& addresses, Listeners listeners = {});
   // Not on the thread.
-  virtual ~Front() = default;
+  virtual ~PortMux() = default;
 
   // The port of each address, in order; 0 for a unix socket.
   virtual std::vector<int> ports() const = 0;
@@ -70,4 +70,4 @@ class Front {
 
 }  // namespace strata::rpc
 
-#endif  // STRATA_RPC_FRONT_H_
+#endif  // STRATA_RPC_PORT_MUX_H_
