@@ -23,7 +23,7 @@ class ClusterFlags {
   // Adds those, and the flags for local servers, the client and the prefix.
   void AddTargetFlags(line::Flags* flags);
 
-  // After the parse. These ask for the password if it is missing.
+  // After the parse. These prompt for the password if it is missing.
 
   // The endpoints are empty without --endpoints: there is no default cluster.
   StatusOr<CallerOptions> Connection();

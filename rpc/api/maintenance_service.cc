@@ -89,7 +89,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
   reply(std::move(bytes));
 }
 
-// Every user may ask for the alarms; "root" alone may change them.
+// Every user may list the alarms; only "root" may change them.
 void MaintenanceService::Alarm(const server::Credentials& credentials,
                                etcdserverpb::AlarmRequest* request,
                                Reply reply) {
@@ -147,7 +147,7 @@ void MaintenanceService::HashKV(etcdserverpb::HashKVRequest* request,
   });
 }
 
-// etcd answers with an empty message.
+// etcd responds with an empty message.
 void MaintenanceService::Defragment(etcdserverpb::DefragmentRequest*,
                                     Reply reply) {
   logger_->Info("starting defragment");
@@ -162,7 +162,7 @@ void MaintenanceService::Defragment(etcdserverpb::DefragmentRequest*,
   });
 }
 
-// etcd answers with an empty message here too.
+// etcd responds with an empty message here too.
 void MaintenanceService::MoveLeader(etcdserverpb::MoveLeaderRequest* request,
                                     Reply reply) {
   node_->MoveLeader(

@@ -14,7 +14,7 @@ namespace {
 
 using etcdserverpb::InternalRaftRequest;
 
-// What an answer says beside its header.
+// Fills in the fields of a response other than its header.
 template <typename Response>
 void Fill(const server::AuthResult&, Response*) {}
 void Fill(const server::AuthResult& result,
@@ -79,7 +79,7 @@ Status CheckNewName(const std::string& name) {
 }
 
 // At a level at which members hash passwords themselves, others need the
-// password: the log has both then, and ours take the hash.
+// password: the log has both then, and Strata members use the hash.
 bool OthersHash(const server::Node& node) {
   if (!node.level().LogsPasswords()) return false;
   // Only a raft peer can be etcd.

@@ -87,7 +87,7 @@ Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
 
 }  // namespace
 
-void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool ours) {
+void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool is_strata) {
   const MutexLock lock(&mutex_);
   if (stopped_) return snapshot.done(false);
   try {
@@ -97,12 +97,12 @@ void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool ours) {
     return snapshot.done(false);  // raft sends it again
   }
   auto shared = std::make_shared<server::OutgoingSnapshot>(std::move(snapshot));
-  thread_->Post([this, shared, ours] {
+  thread_->Post([this, shared, is_strata] {
     const std::string to = HexId(shared->message.to.value());
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
     ++counters->under_way;
     const Time began = options_.client->Now();
-    const Status status = SendAll(*shared, ours);
+    const Status status = SendAll(*shared, is_strata);
     counters->Ended(status.ok(), options_.client->Now() - began);
     if (!status.ok()) {
       options_.logger->Warn("failed to send database snapshot",
@@ -135,7 +135,7 @@ void SnapshotSender::Wait(Duration delay) {
 
 // Returns how many bytes the receiver has; nullopt if it is unreachable or,
 // like etcd, does not support the query.
-std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
+std::optional<uint64_t> SnapshotSender::QueryProgress(const std::string& name) {
   FetchRequest request;
   request.url = options_.urls->Pick();
   request.path = "/raft/snapshot/progress/" + name;
@@ -158,33 +158,34 @@ std::optional<uint64_t> SnapshotSender::AskProgress(const std::string& name) {
 }
 
 Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
-                               bool ours) {
+                               bool is_strata) {
   // A new member may need a snapshot before it has opened a stream, whose
   // headers would show that it runs Strata.
-  ours = ours || AskProgress("none").has_value();
+  is_strata = is_strata || QueryProgress("none").has_value();
   const raft::SnapshotMetadata& metadata = snapshot.message.snapshot->metadata;
   // Another image of the same entry may have other bytes.
   const std::string name =
-      ours ? HexId(metadata.index.value()) + "-" +
-                 std::to_string(options_.client->Now().count())
-           : "";
-  Outcome outcome = SendFrom(snapshot, ours, name, 0);
+      is_strata ? HexId(metadata.index.value()) + "-" +
+                      std::to_string(options_.client->Now().count())
+                : "";
+  Outcome outcome = SendFrom(snapshot, is_strata, name, 0);
   Duration delay = kFirstDelay;
-  for (int tries = 1; tries < kTries && ours && outcome.broken; ++tries) {
+  for (int tries = 1; tries < kTries && is_strata && outcome.broken; ++tries) {
     if (stopped()) break;
     Wait(delay);
     delay *= 2;
-    const std::optional<uint64_t> offset = AskProgress(name);
+    const std::optional<uint64_t> offset = QueryProgress(name);
     // The receiver may have the data, even if it cannot respond now.
     if (!offset.has_value()) continue;
     options_.logger->Info("resuming an interrupted snapshot transfer",
                           {{"from-byte", *offset}});
-    outcome = SendFrom(snapshot, ours, name, *offset);
+    outcome = SendFrom(snapshot, is_strata, name, *offset);
   }
   return outcome.status;
 }
 
-FetchRequest SnapshotSender::MakeRequest(bool ours, const std::string& name,
+FetchRequest SnapshotSender::MakeRequest(bool is_strata,
+                                         const std::string& name,
                                          uint64_t offset) const {
   FetchRequest request;
   request.url = options_.urls->Pick();
@@ -193,7 +194,7 @@ FetchRequest SnapshotSender::MakeRequest(bool ours, const std::string& name,
   request.headers = options_.headers();
   request.headers.emplace_back("Content-Type", "application/octet-stream");
   request.own_connection = true;
-  if (ours) {
+  if (is_strata) {
     if (options_.compress) {
       request.headers.emplace_back("Content-Encoding", "zstd");
     }
@@ -208,10 +209,10 @@ FetchRequest SnapshotSender::MakeRequest(bool ours, const std::string& name,
 // The request begins only when there are bytes to send. A large store can take
 // longer to produce the first one than either end lets a connection idle.
 SnapshotSender::Outcome SnapshotSender::SendFrom(
-    const server::OutgoingSnapshot& snapshot, bool ours,
+    const server::OutgoingSnapshot& snapshot, bool is_strata,
     const std::string& name, uint64_t offset) {
-  const bool compress = ours && options_.compress;
-  const FetchRequest request = MakeRequest(ours, name, offset);
+  const bool compress = is_strata && options_.compress;
+  const FetchRequest request = MakeRequest(is_strata, name, offset);
   const std::string& url = request.url;
   auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
   std::shared_ptr<Fetch> fetch;

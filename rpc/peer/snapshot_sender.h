@@ -33,10 +33,10 @@ class SnapshotSender {
   explicit SnapshotSender(Options options) : options_(std::move(options)) {}
   ~SnapshotSender() { Stop(); }
 
-  // `snapshot.done` is called on the sender's thread. `ours` means that the
-  // receiver is known to be a Strata member, which supports zstd and
+  // `snapshot.done` is called on the sender's thread. `is_strata` means that
+  // the receiver is known to be a Strata member, which supports zstd and
   // resumption; otherwise it is queried.
-  void Send(server::OutgoingSnapshot snapshot, bool ours);
+  void Send(server::OutgoingSnapshot snapshot, bool is_strata);
   // Aborts the transfers, and blocks until every `done` has been called.
   void Stop();
 
@@ -46,12 +46,12 @@ class SnapshotSender {
     Status status = {};
     bool broken = false;
   };
-  Status SendAll(const server::OutgoingSnapshot& snapshot, bool ours);
-  FetchRequest MakeRequest(bool ours, const std::string& name,
+  Status SendAll(const server::OutgoingSnapshot& snapshot, bool is_strata);
+  FetchRequest MakeRequest(bool is_strata, const std::string& name,
                            uint64_t offset) const;
-  Outcome SendFrom(const server::OutgoingSnapshot& snapshot, bool ours,
+  Outcome SendFrom(const server::OutgoingSnapshot& snapshot, bool is_strata,
                    const std::string& name, uint64_t offset);
-  std::optional<uint64_t> AskProgress(const std::string& name);
+  std::optional<uint64_t> QueryProgress(const std::string& name);
   void Wait(Duration delay);
   bool stopped();
   std::shared_ptr<Fetch> Begin(

@@ -40,7 +40,7 @@ void AddConnected(const Survivor& survivor,
 
 StatusOr<Survivor> CallRecover(Context& context, const std::string& endpoint,
                                server::rejoin::RecoverRequest request) {
-  RETURN_IF_ERROR(context.channel().status());  // asks for the password
+  RETURN_IF_ERROR(context.channel().status());  // prompts for the password
   request.user = context.client.user;
   request.password = context.client.password;
   client::CallSettings settings{.is_read = request.id.empty(),

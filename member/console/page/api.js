@@ -1,25 +1,25 @@
-// What the page asks of its server. All of it lies below the page's own path,
+// The page's requests to its server. All paths are below the page's own,
 // so that the console works behind a proxy too.
 
 const ROOT = new URL('.', import.meta.url);
 const LONGEST_MS = 20_000;
 
-// Who has logged in; nowhere but here, and gone with the page.
+// The current login. It is stored only here, and is lost with the page.
 let token = '';
 let onStranger = () => {};
 
 export class ApiError extends Error {
   constructor(message, status) {
     super(message);
-    this.status = status;  // 0: there was no answer
+    this.status = status;  // 0: there was no response
   }
-  // The server wants to know who asks.
+  // The server requires a login.
   get isStranger() {
     return this.status === 401 || /user name is empty|invalid auth token/.test(this.message);
   }
 }
 
-// `called` when a call was refused because nobody is logged in.
+// `called` when a call was refused because no user is logged in.
 export function whenStranger(called) {
   onStranger = called;
 }

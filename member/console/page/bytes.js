@@ -18,7 +18,7 @@ export function fromArray(array) {
 
 const DECODER = new TextDecoder('utf-8', {fatal: true, ignoreBOM: true});
 
-// The text that the bytes are in UTF-8; null if they are none.
+// Decodes the bytes as UTF-8; null if they are invalid.
 export function toText(bytes) {
   try {
     return DECODER.decode(toArray(bytes));
@@ -84,7 +84,7 @@ export function runs(bytes, max = 2000) {
 // The same as one string, which parse() reads.
 export const printable = (bytes, max) => runs(bytes, max).map(([text]) => text).join('');
 
-// What somebody has typed: text, with the escapes of printable().
+// Parses user input: text, with the escapes of printable().
 export function parse(typed) {
   const escape = /\\(?:x([0-9a-f]{2})|u\{([0-9a-f]{1,6})\}|([ntr\\]))/giy;
   const plain = {n: '\n', t: '\t', r: '\r', '\\': '\\'};

@@ -12,7 +12,7 @@ import * as value from './value.js';
 const fact = (name, text) => h('div', {}, h('dt', {}, name), h('dd', {}, text));
 
 export class Detail {
-  // Shows the key anew: `again`; after a change of it: `changed`.
+  // `again` reloads the key; `changed` is called after an edit.
   constructor(key, session, {again, changed, showFolder}) {
     this.key = key;
     this.session = session;

@@ -1,6 +1,6 @@
 // What differs between two lists of lines.
 
-// Beyond so many pairs of lines, all that lies between the first and the last
+// Beyond this many pairs of lines, everything between the first and the last
 // difference counts as changed.
 const MOST_PAIRS = 4_000_000;
 const CONTEXT = 3;

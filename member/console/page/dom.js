@@ -37,7 +37,7 @@ export function note(kind, ...text) {
            ...text);
 }
 
-// A button whose work is under way cannot be pressed again.
+// A button whose work is in progress cannot be pressed again.
 export function button(label, work, attributes = {}) {
   const made = h('button', {type: 'button', ...attributes}, label);
   made.addEventListener('click', async () => {

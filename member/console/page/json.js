@@ -1,5 +1,5 @@
-// JSON, laid out anew without a change to any token: a number keeps all its
-// digits, and a name that is there twice stays so.
+// Reformats JSON without changing any token: a number keeps all its
+// digits, and duplicate names are kept.
 
 import {h} from './dom.js';
 
@@ -15,7 +15,7 @@ const isJson = (text) => {
 };
 
 // [kind, text] of each token, with the blanks between them; null if the text is
-// no JSON object or array.
+// not a JSON object or array.
 function tokens(text) {
   if (!isJson(text)) return null;
   const found = text.match(TOKEN);

@@ -32,7 +32,7 @@ export class Keys {
     this.browse();
   }
 
-  // Reads the keys anew; the folders that were open are open again.
+  // Reloads the keys, and reopens the folders that were open.
   browse() {
     this.results?.close?.();
     const {opened} = this.results || {};
@@ -56,7 +56,7 @@ export class Keys {
         this.results.element);
   }
 
-  // Shows the folder in which a key lies.
+  // Shows the folder that contains a key.
   showFolder(key) {
     this.prefix.value = printable(key.slice(0, key.lastIndexOf('/') + 1), Infinity);
     this.text.value = '';

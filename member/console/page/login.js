@@ -1,9 +1,9 @@
-// Who asks, where the cluster wants to know.
+// The login form, for clusters with authentication.
 
 import * as api from './api.js';
 import {h, note} from './dom.js';
 
-// `done` is called when somebody has logged in.
+// `done` is called after a successful login.
 export function login(done) {
   const name = h('input', {name: 'name', autocomplete: 'username', required: true, autocapitalize: 'off'});
   const password = h('input', {name: 'password', type: 'password', autocomplete: 'current-password'});

@@ -1,4 +1,4 @@
-// Begins: who asks, which page, and what stands above all pages.
+// Startup: the login, the choice of page, and the header of all pages.
 
 import * as api from './api.js';
 import * as cluster from './cluster.js';
@@ -59,7 +59,7 @@ function askWho() {
   main.querySelector('input').focus();
 }
 
-// Until the member answers.
+// Until the member responds.
 async function start() {
   for (;;) {
     try {

@@ -1,5 +1,5 @@
 // Keys in which a text occurs. The server looks at a bounded number of them at
-// a time; this goes on until there is enough to show.
+// a time; this continues until there is enough to show.
 
 import * as api from './api.js';
 import {fromBase64, toBase64} from './bytes.js';

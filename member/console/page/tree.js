@@ -48,7 +48,7 @@ export class Tree {
     waiting.replaceWith(...items);
     if (hadFocus) this.focus(items[0]);
     this.keepOneReachable();
-    // A folder that is all there is in its level is opened at once.
+    // A folder that is the only entry of its level is opened immediately.
     if (items.length === 1 && level.entries[0]?.folder) this.opened.add(items[0].bytes);
     await Promise.all(items.filter(({bytes}) => this.opened.has(bytes)).map((item) => this.open(item)));
   }

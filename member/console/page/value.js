@@ -6,8 +6,8 @@ import {size} from './format.js';
 import * as json from './json.js';
 import * as kubernetes from './kubernetes.js';
 
-// More than that is shown when it is asked for, and values that are much longer
-// are not laid out before.
+// More than this is shown only on request. Until then, much longer values are
+// not formatted.
 const SHOWN = 64 * 1024;
 const LAID_OUT = 4 * SHOWN;
 
