@@ -154,4 +154,4 @@ compdb: setup ## compile_commands.json, for clangd and other editors.
 	@BAZEL='$(BAZEL)' python3 tools/build/compile_commands.py --config=apart $(FLAGS)
 
 format: setup ## Format every C++ file.
-	@git ls-files -z '*.cc' '*.h' | xargs -0 clang-format -i
+	@git ls-files -z '*.cc' '*.h' | xargs -0 tools/clang_format -i

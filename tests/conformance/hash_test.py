@@ -38,7 +38,7 @@ class Etcd:
 
     def ctl(self, *arguments, text=None):
         return subprocess.run(
-            ["etcdctl", "--endpoints", self.endpoint, *arguments], input=text,
+            [server.ETCDCTL, "--endpoints", self.endpoint, *arguments], input=text,
             env={**os.environ, "ETCDCTL_API": "3"}, capture_output=True,
             text=True, check=False)
 

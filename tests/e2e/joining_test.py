@@ -227,9 +227,9 @@ def main() -> None:
             grows_and_is_replaced(some, others)
 
     steps = {
-        "ours-3.4": lambda: guide("3.4", stratad, [stratad] * 2, "/usr/bin/etcdctl"),
+        "ours-3.4": lambda: guide("3.4", stratad, [stratad] * 2, server.ETCDCTL),
         "ours-3.5": lambda: guide("3.5", stratad, [stratad] * 2, server.ETCDCTL_3_5),
-        "beside-3.4": lambda: guide("3.4", server.ETCD, [stratad, server.ETCD], "/usr/bin/etcdctl"),
+        "beside-3.4": lambda: guide("3.4", server.ETCD, [stratad, server.ETCD], server.ETCDCTL),
         "beside-3.5": lambda: guide("3.5", server.ETCD_3_5, [stratad, server.ETCD_3_5], server.ETCDCTL_3_5),
         "etcd-joins": lambda: guide("3.5", stratad, [server.ETCD_3_5, stratad], server.ETCDCTL_3_5),
         "wrong-address": lambda: wrong_address(stratad),

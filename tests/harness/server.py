@@ -19,11 +19,11 @@ import urllib.request
 
 from gateway import encoded
 
-ETCD = "/usr/bin/etcd"
-ETCDCTL = "/usr/bin/etcdctl"
-
-# The programs of etcd 3.5, which tools/etcd_3_5 puts into the source tree.
-_NEWER = pathlib.Path(__file__).resolve().parents[2] / "third_party/etcd/3.5"
+# The programs of etcd 3.4 and 3.5, which tools/etcd_releases puts into the source tree.
+_RELEASES = pathlib.Path(__file__).resolve().parents[2] / "third_party/etcd"
+ETCD = str(_RELEASES / "3.4/etcd")
+ETCDCTL = str(_RELEASES / "3.4/etcdctl")
+_NEWER = _RELEASES / "3.5"
 ETCD_3_5 = str(_NEWER / "etcd")
 ETCDCTL_3_5 = str(_NEWER / "etcdctl")
 ETCDUTL_3_5 = str(_NEWER / "etcdutl")

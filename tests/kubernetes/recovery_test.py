@@ -5,7 +5,6 @@ recovery_test.py packaging/image PROGRAM...
 import json
 import os
 import pathlib
-import shutil
 import sys
 import unittest
 
@@ -77,7 +76,7 @@ class RecoveryTest(manual.ManualTest):
         self.assertIn("authentication failed", self.fail_with("kubectl exec strata-0 -- stratactl --user=a:b get step"))
 
     def check_snapshot(self) -> None:
-        with server.Server(shutil.which("etcd")) as etcd:
+        with server.Server(server.ETCD) as etcd:
             for command in ("put greeting hello", "user add root:secret", "auth enable"):
                 etcd.must(*command.split())
             etcd.must("--user=root:secret", "snapshot", "save", str(self.volume("snapshots") / "etcd.db"))

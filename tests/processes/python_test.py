@@ -8,7 +8,6 @@ import os
 import pathlib
 import random
 import resource
-import shutil
 import signal
 import socket
 import subprocess
@@ -175,7 +174,7 @@ class SharedTest(unittest.TestCase):
             os.kill(os.getpid(), signal.SIGKILL)
 
         self.finish(self.start(child), -signal.SIGKILL)
-        with server.Server(shutil.which("etcd"), self.path) as etcd:
+        with server.Server(server.ETCD, self.path) as etcd:
             self.assertIn("shared", str(etcd.must("get", "k")))
             self.assertRaises(strata.UnavailableError, self.open)
             etcd.put(b"k", b"etcd")

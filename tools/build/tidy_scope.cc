@@ -19,7 +19,7 @@ class OwnDeclarations : public clang::ASTConsumer {
     for (clang::Decl* declaration : context.getTranslationUnitDecl()->decls()) {
       const auto place = files.getExpansionLoc(declaration->getLocation());
       if (place.isValid() && !files.isInSystemHeader(place) &&
-          !files.getFilename(place).endswith(".pb.h")) {
+          files.getFilename(place).take_back(5) != ".pb.h") {
         own.push_back(declaration);
       }
     }
