@@ -113,8 +113,7 @@ cluster: programs ## Build and serve three members: DATA=data MEMBERS=3 ARGS='..
 	@tools/cluster '$(MEMBERS)' '$(DATA)' $(ARGS)
 
 check: setup ## The quick tests and checks, for the edit loop.
-	@$(BAZEL) test $(CALM) $(FLAGS) --local_test_jobs=4 --jobs=4 \
-	  $$($(BAZEL) query --noshow_progress '$(QUICK)')
+	@$(BAZEL) test $(CALM) $(FLAGS) $$($(BAZEL) query --noshow_progress '$(QUICK)')
 
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
 	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(TESTS)
