@@ -82,12 +82,12 @@ deb-stratabench: stratabench ## Build it, and make its Debian package in dist/.
 
 wheel: ## Build the Python wheel in dist/: manylinux, if micromamba is installed.
 ifneq ($(shell command -v micromamba),)
-	@python3 -B packaging/manylinux.py dist .cache/wheel
+	@python3 -B packaging/manylinux.py '$(OUT)' .cache/wheel
 else
 	@echo 'micromamba is not installed, so this wheel will need the libraries of this system' >&2
 	@tools/setup programs library
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
-	@/usr/bin/python3 -B packaging/make_wheel.py dist $(LIBRARY)
+	@/usr/bin/python3 -B packaging/make_wheel.py '$(OUT)' $(LIBRARY)
 endif
 
 dist: PACKED_TARGET := //cmd:static_programs
