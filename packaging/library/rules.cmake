@@ -11,7 +11,9 @@ set(CMAKE_CXX_VISIBILITY_PRESET default)  # the C library exports by a version s
 set(CMAKE_CXX_CLANG_TIDY "")
 set(CMAKE_UNITY_BUILD OFF)
 set(CMAKE_AUTOMOC OFF)
-if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  add_compile_options(--param=ggc-min-heapsize=400000)  # compiles faster; see .bazelrc
+else()
   set(CMAKE_DISABLE_PRECOMPILE_HEADERS ON)  # Clang refuses one that was built with other flags
 endif()
 # -w, because the parent's warnings and -Werror are meant for its own code.
