@@ -18,8 +18,8 @@ from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-import browser  # type: ignore[import]  # noqa: E402
-import gateway  # type: ignore[import]  # noqa: E402
+import browser  # type: ignore  # noqa: E402
+import gateway  # type: ignore  # noqa: E402
 
 # mypy would take the folder bench/cluster for this module.
 cluster: Any = importlib.import_module("cluster")

@@ -29,13 +29,13 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import grpc  # type: ignore[import]
-from etcd3 import etcdrpc as pb  # type: ignore[import]
+import grpc  # type: ignore
+from etcd3 import etcdrpc as pb  # type: ignore
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "tests/harness"))
-import http2  # type: ignore[import]  # noqa: E402
-from gateway import Gateway, encoded  # type: ignore[import]  # noqa: E402
+import http2  # type: ignore  # noqa: E402
+from gateway import Gateway, encoded  # type: ignore  # noqa: E402
 from server import Server, free_port  # type: ignore[attr-defined]  # noqa: E402
 from tables import table  # noqa: E402
 
@@ -298,8 +298,8 @@ def measure(kind: str, member: Any, target: Target, args: argparse.Namespace) ->
         print(f"{kind}: {count} polite calls failed: {error}", file=sys.stderr)
     alive = member.process.poll() is None
     latencies.sort()
-    row = [kind, "yes" if alive else "NO", max(samples) // MB, len(latencies), len(errors),
-           f"{latencies[len(latencies) * 99 // 100] * 1000:.1f}", f"{latencies[-1] * 1000:.1f}", outcomes]
+    row: list[object] = [kind, "yes" if alive else "NO", max(samples) // MB, len(latencies), len(errors),
+                         f"{latencies[len(latencies) * 99 // 100] * 1000:.1f}", f"{latencies[-1] * 1000:.1f}", outcomes]
     return row, alive and not errors and max(samples) <= args.cap_mb * MB and not outcomes.startswith("failed")
 
 

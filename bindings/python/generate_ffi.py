@@ -6,7 +6,7 @@ import pathlib
 import re
 import sys
 
-import cffi  # type: ignore[import]
+import cffi  # type: ignore
 
 
 def main(header: pathlib.Path, output: str) -> None:
