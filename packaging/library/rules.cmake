@@ -93,7 +93,11 @@ endfunction()
 
 function(_strata_library name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "OBJECTS;NEEDS")
-  _strata_require(${name} ${arg_NEEDS})
+  set(required ${arg_NEEDS})
+  if(name STREQUAL "c")
+    list(APPEND required snappy)  # for its private copy of LevelDB
+  endif()
+  _strata_require(${name} ${required})
   if(TARGET Strata::${name})
     return()
   endif()
@@ -127,6 +131,9 @@ function(_strata_c_library)
     target_sources(strata_c PRIVATE bindings/c/static_protobuf.cc)
     target_link_options(strata_c PRIVATE LINKER:--wrap=stderr -static-libstdc++)
     target_link_libraries(strata_c PRIVATE ${archives})
+  else()
+    message(STATUS "Strata::c will link shared libraries. Private copies need protobuf 3.21, and static "
+      "libraries of protobuf, LevelDB, Snappy, nghttp2, c-ares and zstd")
   endif()
 
   if(STRATA_SELF_CONTAINED)

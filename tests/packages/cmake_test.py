@@ -64,6 +64,14 @@ class CmakeTest(unittest.TestCase):
         self.assertRegex(self.configure(["strata"], *WITHOUT_ENGINE, status=1),
                          "Strata::strata needs .*libleveldb-dev.*libprotobuf-dev")
 
+    def test_the_c_library_does_not_lose_its_private_copies_silently(self) -> None:
+        self.assertNotIn("shared libraries", self.configure(["c"]))
+        (self.folder / "libzstd.so").touch()
+        self.assertIn("Strata::c will link shared libraries",
+                      self.configure(["c"], f"-DSTRATA_ZSTD_LIBRARY={self.folder}/libzstd.so"))
+        self.assertRegex(self.configure(["c"], "-DSTRATA_SNAPPY_LIBRARY=OFF", status=1),
+                         "Strata::c needs .*libsnappy-dev")
+
 
 def compiled(paths: set[str]) -> set[str]:
     return {path for path in paths if re.fullmatch(r"\w[\w/-]*\.(cc|proto|js|css|html)", path)
