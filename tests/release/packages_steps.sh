@@ -65,6 +65,12 @@ within 60 value greeting
 [[ $(systemctl show -P MainPID strata) != "$before" ]]
 grep -q ETCD_LOG_LEVEL /etc/default/strata
 
+step "the package warns of another installation that hides it"
+touch /usr/local/bin/stratad
+apt install "$server"
+grep 'warning: /usr/local/bin/stratad is used instead' /tmp/log
+rm /usr/local/bin/stratad
+
 step "remove keeps data and settings, and they are there after a new install"
 apt remove strata-server
 is "$(systemctl is-active strata || true)" inactive
