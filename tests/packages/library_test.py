@@ -110,6 +110,10 @@ class LibraryTest(unittest.TestCase):
             self.prefix / "lib/libstrata.a", self.prefix / "lib/libstrata-postgres.a",
             "-Wl,--no-whole-archive", *libraries)
 
+    def test_cmake_accepts_the_version_of_earlier_releases(self) -> None:
+        (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 0.1 REQUIRED)\n", encoding="utf-8")
+        run("cmake", "-S", self.folder, "-B", self.folder / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}")
+
     def test_cmake_refuses_a_later_version(self) -> None:
         (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 99 REQUIRED)\n", encoding="utf-8")
         with self.assertRaisesRegex(AssertionError, "considered but not accepted"):
