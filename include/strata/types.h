@@ -1,6 +1,10 @@
 #ifndef STRATA_INCLUDE_STRATA_TYPES_H_
 #define STRATA_INCLUDE_STRATA_TYPES_H_
 
+#if __cplusplus <= 201703L
+#error "Strata's headers need C++20: compile with -std=c++20 or later"
+#endif
+
 #include <chrono>
 #include <compare>
 #include <cstdint>

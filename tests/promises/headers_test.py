@@ -107,6 +107,12 @@ class HeadersTest(unittest.TestCase):
                     uses = "\n".join(map(use, sorted(offered_by(header, headers))))
                     self.compile(f'#include "{header}"\nnamespace program {{\n{uses}\n}}\n', "-fsyntax-only")
 
+    def test_an_older_standard_is_named_first(self):
+        for header in ("db.h", "client.h", "member.h"):
+            done = subprocess.run(["g++", "-std=c++17", "-Wfatal-errors", "-fsyntax-only", "-x", "c++",
+                                   self.prefix / "include/strata" / header], text=True, capture_output=True, check=False)
+            self.assertIn("compile with -std=c++20", done.stderr, header)
+
     def test_older_and_public_headers_mix(self):
         older = "".join(f'#include "{header}"\n' for header in released_headers())
         self.compile(older + self.includes, "-fsyntax-only")
