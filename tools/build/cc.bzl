@@ -12,6 +12,31 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header.
 _COPTS = ["-Wno-subobject-linkage"]
 
+# Libraries whose headers include etcd's messages. Their users get those precompiled.
+_WITH_MESSAGES = [
+    "//cmd/ctl:command",
+    "//cmd/ctl/output:output",
+    "//member:options",
+    "//proto:messages_cc",
+    "//proto:services_cc",
+    "//rpc:services",
+    "//rpc/api:api",
+    "//rpc/testing:member",
+    "//server:directory",
+    "//server:node",
+    "//server:sim_node",
+    "//server:state",
+    "//server:test_requests",
+    "//server/auth:auth",
+    "//server/space:space",
+    "//tests/sim:cluster",
+]
+
+def _absolute(label):
+    if label.startswith(":"):
+        return "//" + native.package_name() + label
+    return label if ":" in label else label + ":" + label.split("/")[-1]
+
 def _sources(name, srcs):
     """What is compiled for `srcs`. `name`_sources is the filegroup of the .cc files."""
     files = [src for src in srcs if src.endswith(".cc")]
@@ -31,16 +56,16 @@ def _sources(name, srcs):
         "//conditions:default": [name + "_unit"] + [src for src in srcs if src not in files],
     })
 
-def _with_precompiled(srcs, deps, header = None, copts = []):
+def _with_precompiled(srcs, deps, variant = "", copts = []):
     """The attributes `copts` and `deps` of a target that uses a precompiled header."""
     if not [src for src in srcs if src.endswith(".cc")]:
         return {"deps": deps}
-    if not header:
-        header = "protobuf" if type(deps) == "list" and "//proto:messages_cc" in deps else "standard"
+    with_messages = type(deps) == "list" and [dep for dep in deps if _absolute(dep) in _WITH_MESSAGES]
+    header = ("protobuf" if with_messages else "standard") + variant
     return {
         "copts": _COPTS + copts + select({
             _APART: [],
-            "//conditions:default": ["-include", "tools/build/{}.h".format(header)],
+            "//conditions:default": ["-include", "tools/build/{}.h".format(header), "-include", "tools/build/{}.own.h".format(header)],
         }),
         "deps": deps + ["//tools/build:" + header],
     }
@@ -54,8 +79,8 @@ def cc_binary(name, srcs, deps = [], **kwargs):
 def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
     effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
-    header = "gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else None
-    kwargs.update(_with_precompiled(srcs, deps, header, effort))
+    variant = "_gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else ""
+    kwargs.update(_with_precompiled(srcs, deps, variant, effort))
     _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
 
 def all_cc():

@@ -1,13 +1,23 @@
-"""System headers that gcc parses once, instead of once for each translation unit.
+"""Headers that gcc parses once, instead of once for each translation unit.
 
 gcc uses NAME.h.gch when its flags match, and otherwise reads NAME.h, so the result
-is the same either way. With clang the header is empty. Never list a header of this
-repository: gcc would not report it to Bazel as an input, and a change would go unnoticed.
+is the same either way. With clang the headers are empty.
+
+gcc does not report the contents of NAME.h.gch to Bazel as inputs, so a change to one of our
+headers would go unnoticed. A unit therefore also includes NAME.own.h, which names those again.
 """
 
 load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
 
-def _precompile(ctx, toolchain, header):
+def _root(ctx):
+    return "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
+
+def _write(ctx, suffix, includes):
+    header = ctx.actions.declare_file(ctx.label.name + suffix)
+    ctx.actions.write(header, "".join(["#include {}\n".format(name) for name in includes]))
+    return header
+
+def _precompile(ctx, toolchain, header, own):
     output = ctx.actions.declare_file(header.basename + ".gch")
     features = cc_common.configure_features(ctx = ctx, cc_toolchain = toolchain)
     variables = cc_common.create_compile_variables(
@@ -16,6 +26,7 @@ def _precompile(ctx, toolchain, header):
         user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts + ctx.attr.copts + ["-x", "c++-header"],
         source_file = header.path,
         output_file = output.path,
+        quote_include_directories = depset([_root(ctx)]),
         use_pic = True,
     )
     ctx.actions.run(
@@ -25,7 +36,7 @@ def _precompile(ctx, toolchain, header):
             action_name = "c++-compile",
             variables = variables,
         ),
-        inputs = depset([header], transitive = [toolchain.all_files]),
+        inputs = depset([header] + own, transitive = [toolchain.all_files]),
         outputs = [output],
         use_default_shell_env = True,
         progress_message = "Precompiling " + header.short_path,
@@ -34,22 +45,25 @@ def _precompile(ctx, toolchain, header):
 
 def _precompiled_header_impl(ctx):
     toolchain = ctx.attr._cc_toolchain[cc_common.CcToolchainInfo]
-    is_gcc = "clang" not in toolchain.compiler_executable
-    header = ctx.actions.declare_file(ctx.label.name + ".h")
-    ctx.actions.write(header, "".join(["#include <{}>\n".format(name) for name in ctx.attr.includes if is_gcc]))
-    files = [header, _precompile(ctx, toolchain, header)] if is_gcc else [header]
-    root = "/".join([part for part in [ctx.bin_dir.path, ctx.label.workspace_root] if part])
+    if "clang" in toolchain.compiler_executable:
+        files = [_write(ctx, ".h", []), _write(ctx, ".own.h", [])]
+    else:
+        own = [file for file in ctx.files.generated if file.extension == "h"]
+        quoted = ['"{}"'.format(file.path[len(_root(ctx)) + 1:]) for file in own]
+        header = _write(ctx, ".h", ["<{}>".format(name) for name in ctx.attr.includes] + quoted)
+        files = [header, _write(ctx, ".own.h", quoted), _precompile(ctx, toolchain, header, own)] + own
     return [CcInfo(compilation_context = cc_common.create_compilation_context(
         headers = depset(files),
-        quote_includes = depset([root]),
+        quote_includes = depset([_root(ctx)]),
     ))]
 
 precompiled_header = rule(
-    doc = "NAME.h, which includes `includes`, and its precompiled form.",
+    doc = "NAME.h, which includes the system's `includes` and the headers in `generated`, and its precompiled form.",
     implementation = _precompiled_header_impl,
     fragments = ["cpp"],
     attrs = {
         "copts": attr.string_list(),
+        "generated": attr.label_list(),
         "includes": attr.string_list(),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),
     },
