@@ -12,6 +12,9 @@ _SCRIPT = "//tools/build:unit.py"
 # gcc takes every file of a unit for a header.
 _COPTS = ["-Wno-subobject-linkage"]
 
+# The flags of small tests and of the others. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
+TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized"]]
+
 # Libraries whose headers include etcd's messages. Their users get those precompiled.
 _WITH_MESSAGES = [
     "//cmd/ctl:command",
@@ -78,7 +81,7 @@ def cc_binary(name, srcs, deps = [], **kwargs):
 
 def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
-    effort = ["-O0"] if size == "small" else ["-O1", "-Wno-maybe-uninitialized"]
+    effort = TEST_EFFORTS[0 if size == "small" else 1]
     variant = "_gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else ""
     kwargs.update(_with_precompiled(srcs, deps, variant, effort))
     _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
