@@ -146,7 +146,8 @@ std::vector<CallId> Writer::Take() {
 // After a shortage has stopped this writer, the next one knows the outcome.
 void Writer::Answer(CallId call, const std::string& reply) {
   const FaultDomain::Effect effect;
-  if (!FaultDomain::Current()->failed()) mailbox_.Answer(call, reply);
+  const FaultDomain* const domain = FaultDomain::Current();
+  if (domain == nullptr || !domain->failed()) mailbox_.Answer(call, reply);
 }
 
 Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
