@@ -130,7 +130,7 @@ class Setter {
   }
 
   void SetBytes(const FieldDescriptor* field) {
-    std::string value = RandomWord(chance_, field->name());
+    std::string value = RandomWord(chance_, std::string(field->name()));
     // Protobuf refuses to parse a string field that is not valid UTF-8.
     const bool text = field->type() == FieldDescriptor::TYPE_STRING;
     if (text && value == "\xff") value = "text";
