@@ -241,7 +241,9 @@ TEST_F(PostgresTest, AnInstanceThatStallsBeforeItsCommitBlocksNoOther) {
   EXPECT_THAT(ReadAll(stalled, 1), ElementsAre("c"));
 }
 
-// OpenSSL runs its own exit handlers just before it frees its state.
+// OpenSSL runs its own exit handlers just before it frees its state. Version 4
+// has none.
+#if OPENSSL_VERSION_MAJOR < 4
 TEST_F(PostgresTest, ExitDisconnectsBeforeOpenSslEnds) {
   const auto exit_while_connected = [&] {
     static const Plugin* const log = new Plugin(Connect());
@@ -255,6 +257,7 @@ TEST_F(PostgresTest, ExitDisconnectsBeforeOpenSslEnds) {
   EXPECT_EXIT(exit_while_connected(), ::testing::ExitedWithCode(0),
               "the plug-in is stopped");
 }
+#endif
 
 TEST_F(PostgresTest, WorksOverTls) {
   server_->Do("enable_tls");

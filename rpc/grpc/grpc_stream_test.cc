@@ -26,12 +26,20 @@ namespace {
 constexpr uint64_t kMaxRequestBytes = 1000;
 constexpr auto kLong = std::chrono::seconds(10);
 
+// With a fixed receive window: by default it is megabytes in newer versions.
+std::shared_ptr<grpc::Channel> Connect(int port) {
+  grpc::ChannelArguments arguments;
+  arguments.SetInt(GRPC_ARG_HTTP2_BDP_PROBE, 0);
+  arguments.SetInt(GRPC_ARG_HTTP2_STREAM_LOOKAHEAD_BYTES, 64 << 10);
+  return grpc::CreateCustomChannel("127.0.0.1:" + std::to_string(port),
+                                   grpc::InsecureChannelCredentials(),
+                                   arguments);
+}
+
 // A client stream whose operations block.
 class ClientStream {
  public:
-  ClientStream(int port, const std::string& path)
-      : stub_(grpc::CreateChannel("127.0.0.1:" + std::to_string(port),
-                                  grpc::InsecureChannelCredentials())) {
+  ClientStream(int port, const std::string& path) : stub_(Connect(port)) {
     call_ = stub_.PrepareCall(&context_, path, &queue_);
     call_->StartCall(this);
     EXPECT_TRUE(Step());
@@ -195,7 +203,7 @@ TEST_F(GrpcStreamTest, OtherStreamsGoOnAfterOneIsCancelled) {
   ASSERT_TRUE(first->Send("a"));
   EXPECT_EQ(first->Receive(), "echo a");
   first->Cancel();
-  EXPECT_EQ(first->End(), "Canceled: CANCELLED");
+  EXPECT_TRUE(first->End().starts_with("Canceled: "));  // the client's own text
   EXPECT_TRUE(script_.WaitDone(1));
   ASSERT_TRUE(second->Send("b"));
   EXPECT_EQ(second->Receive(), "echo b");
