@@ -111,15 +111,16 @@ StatusOr<MemberId> ClusterDb::AddMember(const std::string& peer_url,
   ASSIGN_OR_RETURN(const std::string url, ParseMemberUrl(peer_url));
   ASSIGN_OR_RETURN(
       const snapshot::MemberRecord added,
-      ChangeMembers<StatusOr<snapshot::MemberRecord>>(
-          [&](auto reply) { node()->AddMember({url}, is_learner, reply); }));
+      ChangeMembers<StatusOr<snapshot::MemberRecord>>([&](const auto& reply) {
+        node()->AddMember({url}, is_learner, reply);
+      }));
   return added.id;
 }
 
 Status ClusterDb::PromoteLearner(MemberId id) {
   // The caller has no token for the leader. Like one with a certificate, it is
   // authorized by this member.
-  return ChangeMembers<MembersResult>([&](auto reply) {
+  return ChangeMembers<MembersResult>([&](const auto& reply) {
            node()->Promote(
                {.id = id, .by_certificate = node()->auth()->store().enabled()},
                reply);
@@ -129,19 +130,19 @@ Status ClusterDb::PromoteLearner(MemberId id) {
 
 Status ClusterDb::RemoveMember(MemberId id) {
   return ChangeMembers<MembersResult>(
-             [&](auto reply) { node()->RemoveMember(id, reply); })
+             [&](const auto& reply) { node()->RemoveMember(id, reply); })
       .status();
 }
 
 Status ClusterDb::MoveLeader(MemberId to) {
   return ChangeMembers<Status>(
-      [&](auto reply) { node()->MoveLeader(to, reply); });
+      [&](const auto& reply) { node()->MoveLeader(to, reply); });
 }
 
 Status ClusterDb::UpdateMember(MemberId id, const std::string& peer_url) {
   ASSIGN_OR_RETURN(const std::string url, ParseMemberUrl(peer_url));
   return ChangeMembers<MembersResult>(
-             [&](auto reply) { node()->UpdateMember(id, {url}, reply); })
+             [&](const auto& reply) { node()->UpdateMember(id, {url}, reply); })
       .status();
 }
 
@@ -177,7 +178,7 @@ Status ClusterDb::AdoptSingleNode(const std::string& peer_url, size_t peers) {
   }
   const std::vector<std::string> urls = {peer_url};
   if (membership.members.begin()->second.peer_urls == urls) return Status::Ok();
-  return ChangeMembers<MembersResult>([&](auto reply) {
+  return ChangeMembers<MembersResult>([&](const auto& reply) {
            node()->UpdateMember(node()->member_id(), urls, reply);
          })
       .status();

@@ -103,6 +103,7 @@ PeerPort::~PeerPort() { Shutdown(); }
 
 Status PeerPort::CheckFree(const ServerOptions& options) {
   std::vector<std::string> addresses;
+  addresses.reserve(options.peer_urls.size());
   for (const ListenUrl& url : options.peer_urls) {
     addresses.push_back(url.address);
   }

@@ -194,6 +194,7 @@ class PortMuxImpl : public PortMux {
   Status Start(Listeners listeners) {
     if (listeners.empty()) {
       std::vector<std::string> names;
+      names.reserve(addresses_.size());
       for (const PortMuxAddress& each : addresses_) {
         names.push_back(each.address);
       }

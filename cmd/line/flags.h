@@ -19,7 +19,7 @@ using Setter = std::function<Status(const std::string& value)>;
 // A setter that stores the result of `parse`, a value or a StatusOr of one.
 template <typename Value, typename Parse>
 Setter Store(Value* target, Parse parse) {
-  return [target, parse](const std::string& text) {
+  return [target, parse = std::move(parse)](const std::string& text) {
     if constexpr (requires { parse(text).status(); }) {
       ASSIGN_OR_RETURN(*target, parse(text));
     } else {

@@ -14,6 +14,7 @@ namespace {
 
 std::vector<EndpointShare> SharesOf(const TcpGatewayOptions& options) {
   std::vector<EndpointShare> shares;
+  shares.reserve(options.endpoints.size());
   for (const GatewayEndpoint& each : options.endpoints) {
     shares.push_back(each.share);
   }

@@ -2,6 +2,7 @@
 #define STRATA_CMD_UTL_COMMAND_H_
 
 #include <memory>
+#include <utility>
 
 #include "cmd/line/command.h"
 #include "cmd/utl/context.h"
@@ -16,7 +17,7 @@ inline constexpr char kEtcdutlGroup[] = "etcdutl commands";
 // Makes `command` call `run` with the options that its flags have set.
 template <typename Options, typename Function>
 void SetRun(Command* command, std::shared_ptr<Options> options, Function run) {
-  command->run = [options, run](const Context& context) {
+  command->run = [options = std::move(options), run](const Context& context) {
     return run(context, *options);
   };
 }

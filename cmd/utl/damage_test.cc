@@ -44,7 +44,6 @@ TEST_F(DamageTest, SoundFilesAreSound) {
 
 TEST_F(DamageTest, AnyFlippedBitLeavesThemReadingAndTheFilesAlone) {
   const std::string db = Content(&env_, kDb);
-  const std::string log = Content(&env_, kSegment);
   Random random(7);
   for (int round = 0; round < 150; ++round) {
     const uint64_t db_at = random.Below(db.size());

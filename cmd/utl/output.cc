@@ -46,6 +46,7 @@ Rows::Rows(const Context& context, std::vector<Column> columns)
     : context_(context), columns_(std::move(columns)) {
   if (context_.format != Format::kSimple) return;
   std::vector<std::string> names;
+  names.reserve(columns_.size());
   for (const Column& column : columns_) {
     names.push_back(text::Upper(WithSpaces(column.name)));
   }
@@ -79,6 +80,7 @@ void Rows::AddSimple(const std::vector<std::string>& cells) {
 void Rows::Finish() {
   if (context_.format != Format::kTable) return;
   std::vector<std::string> header;
+  header.reserve(columns_.size());
   for (const Column& column : columns_) header.push_back(column.name);
   *context_.out << DrawTable(header, kept_, ctl::TableStyle::kUnwrapped);
 }

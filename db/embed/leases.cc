@@ -25,8 +25,9 @@ StatusOr<LeaseId> NodeDb::GrantLease(int64_t ttl_seconds, LeaseId id) {
 StatusOr<int64_t> NodeDb::KeepLeaseAlive(LeaseId id) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  return Await<StatusOr<int64_t>>(
-      "KeepLeaseAlive", [&](auto reply) { node_->RenewLease(id, reply); });
+  return Await<StatusOr<int64_t>>("KeepLeaseAlive", [&](const auto& reply) {
+    node_->RenewLease(id, reply);
+  });
 }
 
 Status NodeDb::RevokeLease(LeaseId id) {
@@ -52,11 +53,11 @@ StatusOr<LeaseStatus> NodeDb::GetLease(LeaseId id) const {
 }
 
 StatusOr<LeaseStatus> NodeDb::GetReplicatedLease(LeaseId id) const {
-  ASSIGN_OR_RETURN(
-      server::LeaseDescription lease,
-      Await<StatusOr<server::LeaseDescription>>("GetLease", [&](auto reply) {
-        node_->DescribeLease(id, /*with_keys=*/true, reply);
-      }));
+  ASSIGN_OR_RETURN(server::LeaseDescription lease,
+                   Await<StatusOr<server::LeaseDescription>>(
+                       "GetLease", [&](const auto& reply) {
+                         node_->DescribeLease(id, /*with_keys=*/true, reply);
+                       }));
   return LeaseStatus{
       .id = id,
       .ttl_seconds = lease.ttl_seconds,

@@ -62,8 +62,8 @@ void NodeDb::Release() {
 
 Status NodeDb::CatchUp(Duration timeout) const {
   return Await<Status>(
-      "a linearizable read", [this](auto reply) { node_->ReadIndex(reply); },
-      timeout);
+      "a linearizable read",
+      [this](const auto& reply) { node_->ReadIndex(reply); }, timeout);
 }
 
 Status NodeDb::Snapshot(const std::string& path) {

@@ -193,7 +193,7 @@ StatusOr<server::ApplyResult> NodeDb::ProposeReplicated(
     const auto copy = std::make_shared<InternalRaftRequest>(request);
     node_->auth()->NameRoot(copy.get());
     auto result =
-        Await<StatusOr<server::ApplyResult>>("a write", [&](auto reply) {
+        Await<StatusOr<server::ApplyResult>>("a write", [&](const auto& reply) {
           node_->ProposeWithSync(
               copy.get(), sync,
               [copy, reply](StatusOr<server::ApplyResult> applied) {

@@ -97,6 +97,7 @@ uint64_t Freelist::WaitingFor(TxId state) const {
 
 bool Freelist::All(std::vector<PageRun>* runs) const {
   std::vector<PageRun> pending;
+  pending.reserve(freed_.size());
   for (const Pending& page : freed_) pending.push_back(page.run);
   for (const auto& [state, pages] : waiting_) {
     for (const Pending& page : pages) pending.push_back(page.run);

@@ -211,7 +211,7 @@ class SortedRun::Cursor final : public LayerCursor {
 // --- opening ---
 
 StatusOr<SortedRun::Pointer> SortedRun::Open(File* file, uint64_t id) {
-  const std::shared_ptr<SortedRun> run(new SortedRun(id));
+  std::shared_ptr<SortedRun> run(new SortedRun(id));
   run->path_ = file->path();
   ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   if (size < sizeof(footer_)) {
@@ -231,7 +231,7 @@ StatusOr<SortedRun::Pointer> SortedRun::Open(File* file, uint64_t id) {
 
 StatusOr<SortedRun::Pointer> SortedRun::InMemory(std::string bytes,
                                                  uint64_t id) {
-  const std::shared_ptr<SortedRun> run(new SortedRun(id));
+  std::shared_ptr<SortedRun> run(new SortedRun(id));
   run->memory_ = std::move(bytes);
   run->bytes_ = run->memory_;
   RETURN_IF_ERROR(run->ReadFooter());

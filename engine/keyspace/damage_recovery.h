@@ -55,6 +55,7 @@ class DamageRecovery {
   void CountRebuild() { rebuilds_.fetch_add(1, std::memory_order_release); }
 
  private:
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter)
   static const Status& StatusOf(const Status& status) { return status; }
   template <typename T>
   static const Status& StatusOf(const StatusOr<T>& result) {

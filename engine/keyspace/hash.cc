@@ -166,6 +166,7 @@ StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision) {
 std::vector<HashKvResult> CompactionHashes(const Keyspace& keyspace) {
   std::vector<HashKvResult> hashes;
   const ReaderLock lock(&keyspace.lock);
+  hashes.reserve(keyspace.compaction_hashes.size());
   for (const CompactionHash& hash : keyspace.compaction_hashes) {
     hashes.push_back(AnswerOf(hash, keyspace.revision()));
   }

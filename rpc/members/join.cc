@@ -197,8 +197,9 @@ std::optional<Level> FoundingLevel(HttpClient* client,
 
 void Probe(HttpClient* client, std::vector<std::string> urls,
            std::function<void(const Status&)> done) {
-  FetchFromAny(client, std::move(urls), {.path = "/version"},
-               [done = std::move(done)](auto got) { done(got.status()); });
+  FetchFromAny(
+      client, std::move(urls), {.path = "/version"},
+      [done = std::move(done)](const auto& got) { done(got.status()); });
 }
 
 Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {

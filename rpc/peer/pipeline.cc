@@ -38,7 +38,7 @@ void Pipeline::StartNext() {
     const std::string url = request.url;
     const size_t bytes = request.body.size();
     FetchWhole(options_.client, std::move(request),
-               [self = shared_from_this(), url, bytes](auto response) {
+               [self = shared_from_this(), url, bytes](const auto& response) {
                  if (response.ok()) self->options_.sent(bytes);
                  self->Answered(url, response);
                });

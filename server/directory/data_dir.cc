@@ -164,6 +164,7 @@ StatusOr<Flags> ReadFlags(const NodeOptions& options, const NodeDeps& world) {
                               " members, but no peer transport is configured");
   }
   std::vector<MemberId> ids;
+  ids.reserve(flags.members.size());
   for (const snapshot::MemberRecord& member : flags.members)
     ids.push_back(member.id);
   flags.cluster = MakeClusterId(std::move(ids));
@@ -259,8 +260,7 @@ Status OpenAtSnapFile(const NodeOptions& options, const NodeDeps& world,
 std::optional<WalSnapshot> RecordWithoutFile(Env* env, const DataPaths& paths) {
   const auto records = Wal::ReadSnapshots(env, paths.wal);
   if (!records.ok() || records->empty()) return std::nullopt;
-  const WalSnapshot newest =
-      std::ranges::max(*records, {}, &WalSnapshot::index);
+  WalSnapshot newest = std::ranges::max(*records, {}, &WalSnapshot::index);
   if (newest.index == LogIndex()) return std::nullopt;
   std::vector<snapshot::DamagedSnapFile> damaged;
   const auto file = snapshot::LoadNewestSnapFile(

@@ -78,7 +78,7 @@ bool Call(const Module& module, Function function, Args... args) {
 // For a PyMethodDef, whose flags give the real signature.
 template <typename Function>
 PyCFunction AsMethod(Function* function) {
-  return reinterpret_cast<PyCFunction>(reinterpret_cast<void*>(function));
+  return reinterpret_cast<PyCFunction>(reinterpret_cast<void (*)()>(function));
 }
 
 }  // namespace strata::python

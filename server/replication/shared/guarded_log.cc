@@ -17,6 +17,7 @@ bool NeedsOperator(Code code) {
          code == Code::kDataLoss;
 }
 
+// NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter)
 const Status& StatusOfCall(const Status& status) { return status; }
 template <typename T>
 const Status& StatusOfCall(const StatusOr<T>& result) {

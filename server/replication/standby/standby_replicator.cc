@@ -71,7 +71,8 @@ void StandbyReplicator::Schedule(Step step, Duration delay) {
 
 template <typename Work, typename Done>
 void StandbyReplicator::CallSource(Work work, Done done) {
-  deps_.world->log->Post([this, work, done] {
+  deps_.world->log->Post([this, work = std::move(work),
+                          done = std::move(done)] {
     // Shared only because a std::function must be copyable.
     const auto result = std::make_shared<decltype(work())>(work());
     loop_->Post(lifetime_.Guard([done, result] { done(std::move(*result)); }));
