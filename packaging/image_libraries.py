@@ -4,13 +4,16 @@ The libraries of this machine's architecture are the installed ones. Those of an
 third_party/ARCHITECTURE/image, where tools/arm64_libraries unpacks them.
 """
 import pathlib
+import platform
 import re
 import subprocess
 import sys
 from collections.abc import Iterable
 
 HERE = pathlib.Path(__file__).absolute().parent
-PACKAGES = re.findall(r"^[a-z]\S*", (HERE / "image_packages.txt").read_text(encoding="utf-8"), re.MULTILINE)
+_ROWS = re.findall(r"^[a-z].*", (HERE / "image_packages.txt").read_text(encoding="utf-8"), re.MULTILINE)
+_COLUMN = 0 if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm" else -1
+PACKAGES = [name for row in _ROWS if (name := row.split()[_COLUMN]) != "-"]
 # Compiled into the programs.
 HEADER_PACKAGES = ["libboost-dev", "libfmt-dev", "libspdlog-dev", "nlohmann-json3-dev"]
 TRIPLETS = {"amd64": "x86_64-linux-gnu", "arm64": "aarch64-linux-gnu"}
