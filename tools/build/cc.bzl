@@ -5,6 +5,7 @@ slower for a whole build and quicker after a change to one file, and it finds mi
 """
 
 load("@strata_rules//:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
+load(":precompiled.bzl", "precompiled_header")
 
 _APART = "//tools/build:apart"
 _SCRIPT = "//tools/build:unit.py"
@@ -13,7 +14,7 @@ _SCRIPT = "//tools/build:unit.py"
 _COPTS = ["-Wno-subobject-linkage"]
 
 # The flags of small tests and of the others. Except on Debian, glibc warns of _FORTIFY_SOURCE at -O0.
-TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized"]]
+_TEST_EFFORTS = [["-O0", "-U_FORTIFY_SOURCE"], ["-O1", "-Wno-maybe-uninitialized"]]
 
 # Libraries whose headers include etcd's messages. Their users get those precompiled.
 _WITH_MESSAGES = [
@@ -81,10 +82,21 @@ def cc_binary(name, srcs, deps = [], **kwargs):
 
 def cc_test(name, srcs, deps = [], size = "medium", **kwargs):
     # Optimizing a test's own code takes longer than it saves. What it tests is as shipped.
-    effort = TEST_EFFORTS[0 if size == "small" else 1]
+    effort = _TEST_EFFORTS[0 if size == "small" else 1]
     variant = "_gtest" + effort[0] if "//third_party/system:gtest" in str(deps) else ""
     kwargs.update(_with_precompiled(srcs, deps, variant, effort))
     _cc_test(name = name, srcs = _sources(name, srcs), size = size, **kwargs)
+
+def precompiled_gtest(name, includes, generated = []):
+    """Declares `name`-O0 and `name`-O1, for cc_test's two optimization levels."""
+    for effort in _TEST_EFFORTS:
+        precompiled_header(
+            name = name + effort[0],
+            copts = effort,
+            generated = generated,
+            includes = includes + ["gtest/gtest.h"],
+            visibility = ["//:__subpackages__"],
+        )
 
 def all_cc():
     """The last line of a package with C++: declares :all_cc, which clang-tidy reads."""
