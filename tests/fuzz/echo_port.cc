@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cerrno>
+#include <cstdlib>
 #include <memory>
 #include <utility>
 
@@ -64,6 +65,14 @@ std::unique_ptr<rpc::GrpcServer> EchoGrpcServer() {
       .value();
 }
 
+// Not named by the process id, which is the same in all of Bazel's sandboxes.
+std::string NewSocketPath() {
+  std::string path = "/tmp/strata-fuzz-XXXXXX";
+  CHECK_EQ(close(mkstemp(path.data())), 0);
+  unlink(path.c_str());
+  return path;
+}
+
 class EchoPort {
  public:
   EchoPort()
@@ -89,7 +98,7 @@ class EchoPort {
   }
 
  private:
-  const std::string path_ = "/tmp/strata-fuzz-" + std::to_string(getpid());
+  const std::string path_ = NewSocketPath();
   rpc::IoThread thread_{"front"};
   const std::unique_ptr<rpc::HttpServer> http_ = rpc::HttpServer::New(
       &thread_, EchoRoutes(), {.max_head_bytes = kMaxBytes});
