@@ -45,7 +45,7 @@ class PortTest(unittest.TestCase):
             self.assertEqual(curl("-o", "/dev/null", "-w", "%{http_code}", url + "/none").stdout, b"404")
             # Two requests on one connection.
             both = curl("-v", url + "/version", url + "/health")
-            self.assertIn(b"Re-using existing connection", both.stderr)
+            self.assertRegex(both.stderr, rb"Re-using existing (http: )?connection")
             # A watch in JSON goes on while others are served.
             log = subject.root / "watched"
             with open(log, "wb") as output:

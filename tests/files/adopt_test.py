@@ -95,8 +95,9 @@ class Systemd:
     STRINGS = ctypes.POINTER(ctypes.c_char_p)
 
     def __init__(self):
-        self.library = ctypes.CDLL(glob.glob("/usr/lib/*/systemd/libsystemd-shared-*.so")[0])
-        self.library.replace_env_argv.restype = self.STRINGS
+        path = glob.glob("/usr/lib/*/systemd/libsystemd-shared-*.so")[0]
+        self.library = ctypes.CDLL(path)
+        self.release = int(pathlib.Path(path).stem.split("-")[2].split(".")[0])
 
     @staticmethod
     def listed(strings):
@@ -113,7 +114,13 @@ class Systemd:
 
     def words(self, value):
         pair = ctypes.c_char_p * 2
-        return self.listed(self.library.replace_env_argv(pair(b"$A", None), pair(f"A={value}".encode(), None)))
+        arguments = pair(b"$A", None), pair(f"A={value}".encode(), None)
+        if self.release < 254:
+            self.library.replace_env_argv.restype = self.STRINGS
+            return self.listed(self.library.replace_env_argv(*arguments))
+        strings = self.STRINGS()
+        assert self.library.replace_env_argv(*arguments, ctypes.byref(strings), None, None) == 0
+        return self.listed(strings)
 
 
 def write(path, content):

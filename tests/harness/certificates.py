@@ -60,7 +60,8 @@ class Authority:
         (self.directory / "serial").write_text("1000\n")
         self.cert = self.directory / "ca.pem"
         _openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "30",
-                 "-subj", "/CN=" + name, "-keyout", self.directory / "ca.key", "-out", self.cert)
+                 "-subj", "/CN=" + name, "-keyout", self.directory / "ca.key", "-out", self.cert,
+                 "-addext", "keyUsage=critical,keyCertSign,cRLSign")  # Python 3.13 requires it
 
     def issue(self, name, hosts=(), common_name=None, until=None):
         """A certificate for `hosts`, for servers and clients; `until` as 20210101000000Z."""

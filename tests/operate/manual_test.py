@@ -74,7 +74,8 @@ class World:
             (self.root / folder).mkdir()
         for program in programs:
             (self.root / "bin" / os.path.basename(program)).symlink_to(program)
-        self.variables = {**server.clean_environment(), "PATH": f"{self.root}/bin:{os.environ['PATH']}"}
+        path = f"{self.root}/bin:{os.path.dirname(server.ETCD)}:{os.environ['PATH']}"
+        self.variables = {**server.clean_environment(), "PATH": path}
 
     def here(self, text: str) -> str:
         for there, here in self.places.items():
