@@ -41,6 +41,13 @@ def openssl(*arguments):
     return done.stdout
 
 
+def validity(days):
+    # OpenSSL 3.4 refuses negative days, and is the first to take dates.
+    if days < 0 and ssl.OPENSSL_VERSION_INFO >= (3, 4):
+        return ["-not_before", "20200101000000Z", "-not_after", "20210101000000Z"]
+    return ["-days", days]
+
+
 class Pki:
     """Issues certificates into a directory. Keys of one kind and label are shared, which saves time."""
 
@@ -68,7 +75,7 @@ class Pki:
             "-CA", issuer.path, "-CAkey", issuer.key, "-force_pubkey", cert.key.with_suffix(".pub")]
         lines = "".join(f"{kind}={value}\n" for kind, value in extensions.items() if value is not None)
         config = ["-extfile", self.write(lines + sections, "ext")] if lines else []
-        openssl("x509", "-new", "-subj", "/CN=" + name, "-days", days, *signer, *config, *options, "-out", cert.path)
+        openssl("x509", "-new", "-subj", "/CN=" + name, *validity(days), *signer, *config, *options, "-out", cert.path)
         return cert
 
     def ca(self, issuer=None, name=None, key=None, days=90, options=(), sections="", **extensions):
