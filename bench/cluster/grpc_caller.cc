@@ -21,6 +21,7 @@ namespace {
 
 // A server that starts is seen soon.
 constexpr int kReconnectMs = 20;
+constexpr std::chrono::seconds kConnectTimeMax(1);
 constexpr int kLoginsPerCall = 3;
 constexpr unsigned kRereadFilesSeconds = 60;
 
@@ -93,13 +94,20 @@ class GrpcCaller : public Caller {
 
   Status Connect() {
     const ClientOptions& cluster = options_.cluster;
+    std::vector<std::shared_ptr<grpc::Channel>> channels;
     for (int i = 0; i < cluster.connections; ++i) {
       for (const std::string& name : cluster.endpoints) {
         ASSIGN_OR_RETURN(const rpc::Endpoint endpoint,
                          rpc::ParseEndpoint(name, !cluster.tls.empty()));
-        stubs_.emplace_back(NewGrpcChannel(endpoint, cluster.tls));
+        channels.push_back(NewGrpcChannel(endpoint, cluster.tls));
+        channels.back()->GetState(/*try_to_connect=*/true);
+        stubs_.emplace_back(channels.back());
       }
     }
+    // Lets gRPC retry: on Debian 13 Abseil can overwrite the errno of a first
+    // connect. The calls report a server that stays unreachable.
+    const auto deadline = std::chrono::system_clock::now() + kConnectTimeMax;
+    for (const auto& channel : channels) channel->WaitForConnected(deadline);
     return cluster.user.empty() ? Status::Ok() : LogIn();
   }
 
