@@ -26,13 +26,15 @@ def interrupt(call):
         return
     raise AssertionError("not interrupted")
 """
+# Python 3.12 and later warn of every fork with threads, which is what some of these test.
+FORKING = ["-W", "ignore:This process (pid=:DeprecationWarning"]
 
 
 class ProcessTest(stores.Case):
 
     def run_script(self, script, *arguments):
         """It must exit cleanly, and print no warning."""
-        done = subprocess.run([sys.executable, "-B", "-c", PRELUDE + textwrap.dedent(script), *arguments],
+        done = subprocess.run([sys.executable, "-B", *FORKING, "-c", PRELUDE + textwrap.dedent(script), *arguments],
                               cwd=self.folder, capture_output=True, text=True, timeout=stores.PATIENCE)
         self.assertEqual((0, ""), (done.returncode, done.stderr))
 

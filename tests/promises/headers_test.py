@@ -109,8 +109,9 @@ class HeadersTest(unittest.TestCase):
 
     def test_an_older_standard_is_named_first(self):
         for header in ("db.h", "client.h", "member.h"):
-            done = subprocess.run(["g++", "-std=c++17", "-Wfatal-errors", "-fsyntax-only", "-x", "c++",
-                                   self.prefix / "include/strata" / header], text=True, capture_output=True, check=False)
+            path = self.prefix / "include/strata" / header
+            done = subprocess.run(["g++", "-std=c++17", "-Wfatal-errors", "-fsyntax-only", "-x", "c++", path],
+                                  text=True, capture_output=True, check=False)
             self.assertIn("compile with -std=c++20", done.stderr, header)
 
     def test_older_and_public_headers_mix(self):
