@@ -4,7 +4,9 @@
 #include <grpcpp/security/tls_certificate_verifier.h>
 #include <grpcpp/security/tls_credentials_options.h>
 
+#include <chrono>
 #include <list>
+#include <memory>
 #include <utility>
 #include <vector>
 
