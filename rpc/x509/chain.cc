@@ -241,7 +241,7 @@ class ChainSearch {
   bool Extend() {
     const OwnedStack anchors = Anchors(X509_get_issuer_name(chain_.back()));
     missing_issuer_ = IssuerOf(chain_.back());
-    other_key_ = anchors != nullptr;
+    other_key_ = sk_X509_num(anchors.get()) > 0;
     return TryIssuers(anchors.get(), /*trusted=*/true) ||
            TryIssuers(X509_STORE_CTX_get0_untrusted(context_),
                       /*trusted=*/false);
