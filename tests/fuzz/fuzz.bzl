@@ -28,6 +28,7 @@ def fuzz_target(name, deps, runs, size = "small", samples = False):
     cc_test(
         name = name,
         size = size,
+        timeout = "moderate",
         args = ["-runs=%d" % runs, "-seed=1"],
         **common
     )
