@@ -19,7 +19,8 @@ class CompactionWaiters {
 
  private:
   Mutex mutex_;
-  Revision finished_ GUARDED_BY(mutex_);
+  // Below 0, which can be compacted too.
+  Revision finished_ GUARDED_BY(mutex_) = Revision(-1);
   std::multimap<Revision, std::function<void()>> waiting_ GUARDED_BY(mutex_);
 };
 
