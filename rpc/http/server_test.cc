@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <condition_variable>
+#include <cstdlib>
 #include <cstring>
 #include <future>
 #include <memory>
@@ -573,8 +574,9 @@ TEST_F(HttpServerTest, ShutdownCutsOffAfterItsGrace) {
 TEST_F(HttpServerTest, UnixSocket) {
   Start();
   // Keep it short: a socket's path is limited to 108 bytes.
-  const std::string path =
-      "/tmp/strata-http-" + std::to_string(getpid()) + ".sock";
+  std::string path = "/tmp/strata-http-XXXXXX";
+  ASSERT_EQ(close(mkstemp(path.data())), 0);
+  unlink(path.c_str());
   const std::string address = "unix:" + path;
   {  // left behind by a server that was killed
     const int fd = socket(AF_UNIX, SOCK_STREAM, 0);
