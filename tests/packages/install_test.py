@@ -129,6 +129,18 @@ class InstallTest(unittest.TestCase):
         assert exposure, said
         self.assertLessEqual(float(exposure.group(1)), EXPOSURE_MAX, unit.name)
 
+    def test_the_backup_finds_the_programs_of_its_prefix(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            url = "unix://client:0"
+            with subprocess.Popen([STRATAD, f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                                   "--listen-peer-urls=unix://peer:0", "--log-level=error"], cwd=folder) as member:
+                try:
+                    run("env", "-C", folder, self.root / PREFIX[1:] / "sbin/strata-backup", ".",
+                        ETCDCTL_ENDPOINTS=url, ETCDCTL_DIAL_TIMEOUT="60s")
+                finally:
+                    member.kill()
+            self.assertEqual(1, len(list(pathlib.Path(folder).glob("strata-*.db"))))
+
     def test_no_word_is_left_in_a_unit(self) -> None:
         for unit in self.root.glob("**/systemd/system/*"):
             self.assertNotRegex(unit.read_text(encoding="utf-8"), "@[A-Z_]+@")
