@@ -200,6 +200,7 @@ class ChartTest(unittest.TestCase):
         objects = self.render(values)
         del objects["ConfigMap/strata"]["data"]["used-source"]
         del objects["StatefulSet/strata"]["spec"]["updateStrategy"]["rollingUpdate"]
+        self.assertEqual(600, objects["Job/strata-prune"]["spec"].pop("activeDeadlineSeconds"))
         version = yaml.safe_load((CHART / "Chart.yaml").read_text())["appVersion"]
         released = json.dumps(self.render(values, chart=RELEASED))
         self.assertEqual(json.loads(released.replace(RELEASED_VERSION, version)), objects)

@@ -181,6 +181,11 @@ class LifecycleTest(manual.ManualTest):
         self.follow("Monitoring")
         self.follow("Network policy")
         self.follow("Your own certificates")
+        self.assertIn("this cluster runs with TLS",
+                      self.fail_with(f"helm upgrade etcd {CHART} --set tls.source=none"))
+        self.succeed(f"helm install plain {CHART} --set tls.source=none,replicas=1")
+        self.assertIn("this cluster runs without TLS", self.fail_with(f"helm upgrade plain {CHART} --set replicas=1"))
+        self.succeed(f"helm upgrade plain {CHART} --reuse-values --wait")
         for values in ("tls.source=certManager,antiAffinity=required,persistence.storageClass=fast,"
                        "serviceAccount.create=true",
                        "tls.source=none,antiAffinity=none,service.type=NodePort,image.pullSecrets={registry}"):

@@ -70,7 +70,8 @@ resources:
 {{- end }}
 
 {{/* A hook that runs stratactl: (dict "root" . "name" NAME "events" EVENTS "args" LIST), and
-"passwordSecret" if it needs root's password. The commands are idempotent, so it can be retried. */}}
+"passwordSecret" if it needs root's password, and "seconds" to limit its life. The commands are
+idempotent, so it can be retried. */}}
 {{- define "strata.hook" -}}
 {{- $ := .root -}}
 {{- $endpoints := list -}}
@@ -85,6 +86,9 @@ metadata:
     helm.sh/hook: {{ .events }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
+  {{- with .seconds }}
+  activeDeadlineSeconds: {{ . }}
+  {{- end }}
   backoffLimit: 2
   template:
     metadata:

@@ -10,8 +10,9 @@ repair a cluster that is down. A rollback runs the hooks of the revision that it
 {{- $events = print "pre-upgrade,post-upgrade," $events }}
 {{- end }}
 {{- $args := list "member" "prune" (print "--keep=" (include "strata.members" .)) "--wait=80s" }}
+{{- /* Helm leaves a hook that timed out. Started much later, it could remove members that were added since. */}}
 ---
-{{ include "strata.hook" (dict "root" . "name" "prune" "events" $events "args" $args) }}
+{{ include "strata.hook" (dict "root" . "name" "prune" "events" $events "args" $args "seconds" 600) }}
 {{- else if eq .Values.persistence.whenScaled "Delete" }}
 {{- fail "persistence.whenScaled=Delete needs pruneMembers, or scaling down would delete the data of members that still vote; set persistence.whenScaled=Retain" }}
 {{- end }}

@@ -11,6 +11,13 @@
 {{- $postgres := include "strata.postgresAccess" . | fromJson }}
 {{- $volumes := concat $postgres.volumes $access.volumes $start.volumes }}
 {{- include "strata.checkExtraArgs" . }}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- if and $raft (dig "spec" "replicas" 0 $installed) }}
+{{- $other := printf "--listen-peer-urls=%s://0.0.0.0:2380" (ternary "http" "https" $tls) }}
+{{- if has $other (first $installed.spec.template.spec.containers).args }}
+{{- fail (printf "this cluster runs %s TLS, and with tls.source=%s its members would no longer reach each other. Keep tls.source with --reuse-values, or restore a backup into another release" (ternary "without" "with" $tls) .Values.tls.source) }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
