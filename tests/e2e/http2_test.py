@@ -169,6 +169,15 @@ class Http2Test(unittest.TestCase):
                 client.until(lambda: b"event" in client.bodies[watch], "the watch is told of a put")
         self.on_both(check)
 
+    def test_the_server_ends_a_watch_at_its_deadline(self) -> None:
+        """This client has no timer of its own. etcd has the same words, but sometimes the code Unknown."""
+        with Server(STRATAD) as subject, Client(subject.client_port) as client:
+            begun = time.monotonic()
+            watch = client.request(head(("grpc-timeout", "300m"), path=WATCH), message(WATCH_W), end=False)
+            trailers = client.answer(watch).trailers
+            self.assertGreaterEqual(time.monotonic() - begun, 0.3)
+            self.assertEqual((trailers["grpc-status"], trailers["grpc-message"]), ("4", "context deadline exceeded"))
+
     # --- compressed messages ---
 
     def test_compressed(self) -> None:
