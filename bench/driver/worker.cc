@@ -69,8 +69,7 @@ Status Worker::Run(TargetSession* session) {
     }
     const Clock::time_point now = Clock::now();
     const Clock::time_point due = NextDue(now);
-    if (!ending &&
-        (phase_->stop || due >= phase_->end || now >= phase_->give_up)) {
+    if (!ending && (phase_->stop || TimeIsUp(now, due))) {
       ending = true;
     } else if (ending || idle_.empty()) {
       session->Wait(now + kLongestWait);
@@ -94,6 +93,16 @@ Clock::time_point Worker::NextDue(Clock::time_point now) const {
   const uint64_t turn = sent_ * options_.workers + options_.index;
   return phase_->start + FromSeconds(static_cast<double>(turn) /
                                      static_cast<double>(options_.rate));
+}
+
+bool Worker::TimeIsUp(Clock::time_point now, Clock::time_point due) const {
+  if (options_.rate > 0 && due >= phase_->end) return true;
+  // A short run on a busy machine may be over before its threads are scheduled.
+  // It still measures one operation.
+  const bool measured_none = options_.index == 0 &&
+                             idle_.size() == slots_.size() &&
+                             tally_.last_completion == Clock::time_point();
+  return !measured_none && (due >= phase_->end || now >= phase_->give_up);
 }
 
 Operation Worker::ChooseOperation() {

@@ -80,6 +80,7 @@ class Worker {
   class Slot;
 
   Clock::time_point NextDue(Clock::time_point now) const;
+  bool TimeIsUp(Clock::time_point now, Clock::time_point due) const;
   // Returns false if no operation is left.
   bool Prepare(Slot* slot);
   bool PrepareWrite(Slot* slot);

@@ -277,6 +277,19 @@ TEST(Driver, DoesNotMeasureTheWarmUp) {
   EXPECT_LT(result->all.operations(), 40U);
 }
 
+TEST(Driver, MeasuresARunThatIsOverBeforeItsThreadsStart) {
+  WorkloadSpec spec = Small("readrandom");
+  spec.operations = 0;
+  for (const uint64_t rate : {0, 1000}) {
+    MapStore store;
+    const auto result = RunOn(
+        &store, spec,
+        {.duration = std::chrono::nanoseconds(1), .warm_up = {}, .rate = rate});
+    ASSERT_TRUE(result.ok()) << result.status();
+    EXPECT_EQ(result->all.operations(), 1U);
+  }
+}
+
 TEST(Driver, ComputesAmplification) {
   MapStore store;
   const auto result = RunOn(&store, Small("overwrite"));
