@@ -13,6 +13,7 @@ import unittest
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
+import compare
 import normalise
 import script
 import server
@@ -128,6 +129,11 @@ class Planted(unittest.TestCase):
         self.assertIn('short.rpc:2: KV/Range\n  key: "a"\n', done.stdout)
         self.assertIn("mod_revision: 3", done.stdout)
         self.assertIn("2 passed, 1 failed", done.stdout)
+
+    def test_a_wait_that_times_out_on_both_sides(self):
+        transcripts = ["response\n" + compare.WAITED_IN_VAIN]
+        found, = compare.mismatches(script.parse_rpc("f", "Watch/a wait 2\n"), transcripts, transcripts)
+        self.assertIn("f:1: Watch/a wait 2\nthe script waits for more than etcd sends", str(found))
 
     def test_a_subject_that_does_not_start(self):
         with tempfile.TemporaryDirectory() as scratch:

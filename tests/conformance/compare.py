@@ -17,6 +17,7 @@ import script
 from server import Server, clean_environment, is_ours, scratch
 
 PATIENCE_S = 20  # for what a process in the background should print or do
+WAITED_IN_VAIN = "(and no more came)"  # watch_calls.cc prints it too
 
 
 @dataclasses.dataclass
@@ -62,7 +63,7 @@ class Process:
             if count is None or len(lines) >= count:
                 break
             if time.monotonic() > deadline:
-                lines.append(f"(no more than {len(lines)} lines in {PATIENCE_S} s)")
+                lines.append(WAITED_IN_VAIN)
                 break
             time.sleep(0.02)
         lines = lines[:count]
@@ -236,6 +237,14 @@ def diff(expected, got):
     return "\n".join(difflib.unified_diff(expected.splitlines(), got.splitlines(), "etcd", "subject", lineterm="", n=3))
 
 
+def mismatches(calls, etcds, subjects):
+    for call, expected, got in zip(calls, etcds, subjects):
+        if WAITED_IN_VAIN in expected:  # a mistake in the script, also if the subject is equally silent
+            yield Mismatch(call, f"the script waits for more than etcd sends:\n{expected}")
+        elif expected != got:
+            yield Mismatch(call, diff(expected, got))
+
+
 def compare(calls, etcd, etcd_client, subject, subject_client, level="3.4", make_subject=Server):
     """The mismatches between the two servers, and etcd's transcripts. `level` is that of a subject of ours."""
     sides = [Side(etcd, etcd_client, calls, level), Side(subject, subject_client, calls, level, make_subject)]
@@ -248,6 +257,4 @@ def compare(calls, etcd, etcd_client, subject, subject_client, level="3.4", make
             raise side.error
         if len(side.transcripts) != len(calls):
             raise RuntimeError(f"{len(side.transcripts)} answers to {len(calls)} calls")
-    pairs = zip(calls, sides[0].transcripts, sides[1].transcripts)
-    mismatches = [Mismatch(call, diff(expected, got)) for call, expected, got in pairs if expected != got]
-    return mismatches, sides[0].transcripts
+    return list(mismatches(calls, sides[0].transcripts, sides[1].transcripts)), sides[0].transcripts
