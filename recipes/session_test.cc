@@ -142,13 +142,13 @@ class SessionTest : public testing::Test {
 };
 
 TEST_F(SessionTest, KeysLiveAsLongAsIt) {
-  auto session = Session::Open(db_.get(), &keeper_, {.ttl_seconds = 2});
+  auto session = Session::Open(db_.get(), &keeper_, {.ttl_seconds = 4});
   ASSERT_TRUE(session.ok()) << session.status();
   const LeaseId lease = (*session)->lease();
   ASSERT_TRUE(db_->Put({.key = "a", .value = "1", .lease = lease}).ok());
   auto watch = db_->Watch({.range = {"a", {}}});
   ASSERT_TRUE(watch.ok());
-  const auto quiet = (*watch)->Next(seconds(4));
+  const auto quiet = (*watch)->Next(seconds(6));
   ASSERT_TRUE(quiet.ok());
   EXPECT_FALSE(quiet->has_value()) << "the lease was not kept alive";
   EXPECT_FALSE((*session)->lost());

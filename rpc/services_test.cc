@@ -320,8 +320,8 @@ TEST_F(ServicesTest, LeasesAreGrantedListedAndRevoked) {
                 etcdserverpb::LeaseTimeToLiveResponse>(
         "/etcdserverpb.Lease/LeaseTimeToLive", text);
   };
+  const auto began = std::chrono::steady_clock::now();
   EXPECT_EQ(grant("ID: 7 TTL: 60"), "header { revision: 1 } ID: 7 TTL: 60");
-  EXPECT_EQ(grant("ID: 8 TTL: -5"), "header { revision: 1 } ID: 8 TTL: 2");
   EXPECT_EQ(grant("ID: 7 TTL: 60"),
             "FailedPrecondition: etcdserver: lease already exists");
   EXPECT_EQ(grant("ID: 9 TTL: 9000000001"),
@@ -331,18 +331,18 @@ TEST_F(ServicesTest, LeasesAreGrantedListedAndRevoked) {
   EXPECT_EQ(Put("key: 'b' lease: 7"), "header { revision: 2 }");
   EXPECT_EQ(Put("key: 'a' lease: 7"), "header { revision: 3 }");
   const std::string left = ask("ID: 7 keys: true");
-  EXPECT_TRUE(left ==
-                  "header { revision: 3 } ID: 7 TTL: 59 grantedTTL: 60 "
-                  "keys: \"a\" keys: \"b\"" ||
-              left ==
-                  "header { revision: 3 } ID: 7 TTL: 60 grantedTTL: 60 "
-                  "keys: \"a\" keys: \"b\"")
-      << left;
+  const auto elapsed = std::chrono::steady_clock::now() - began;
+  const int64_t ttl = std::stoll(left.substr(left.find(" TTL: ") + 6));
+  EXPECT_LE(ttl, 60);
+  EXPECT_GE(ttl, 59 - elapsed / std::chrono::seconds(1));
+  EXPECT_EQ(left, "header { revision: 3 } ID: 7 TTL: " + std::to_string(ttl) +
+                      " grantedTTL: 60 keys: \"a\" keys: \"b\"");
   EXPECT_EQ(ask("ID: 77"), "header { revision: 3 } ID: 77 TTL: -1");
 
   EXPECT_EQ(revoke("ID: 7"), "header { revision: 4 }");
   EXPECT_EQ(revoke("ID: 7"), "NotFound: etcdserver: requested lease not found");
   EXPECT_EQ(revoke(""), "NotFound: etcdserver: requested lease not found");
+  EXPECT_EQ(grant("ID: 8 TTL: -5"), "header { revision: 4 } ID: 8 TTL: 2");
   const std::string leases =
       Call<etcdserverpb::LeaseLeasesRequest, etcdserverpb::LeaseLeasesResponse>(
           "/etcdserverpb.Lease/LeaseLeases", "");

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <functional>
 #include <thread>
 
 namespace strata {
@@ -14,10 +15,12 @@ using std::chrono::seconds;
 // Generous even on a busy machine, where idle threads get almost no CPU time.
 constexpr Duration kPatience = seconds(30);
 
-bool Becomes(const IdlePoll& poll, int polling) {
+bool Becomes(const IdlePoll& poll, int polling,
+             const std::function<void()>& meanwhile = nullptr) {
   const auto end = std::chrono::steady_clock::now() + kPatience;
   while (poll.polling() != polling) {
     if (std::chrono::steady_clock::now() > end) return false;
+    if (meanwhile) meanwhile();
     std::this_thread::sleep_for(milliseconds(1));
   }
   return true;
@@ -27,8 +30,8 @@ TEST(IdlePollTest, PollsForAWhileAfterWork) {
   IdlePoll poll(milliseconds(100), 1);
   for (int i = 0; i < 2; ++i) {
     EXPECT_TRUE(Becomes(poll, 0)) << "it goes on without work";
-    poll.Touch();
-    EXPECT_TRUE(Becomes(poll, 1)) << "work " << i << " does not wake it";
+    EXPECT_TRUE(Becomes(poll, 1, [&] { poll.Touch(); }))
+        << "work " << i << " does not wake it";
   }
 }
 

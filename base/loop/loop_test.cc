@@ -107,21 +107,29 @@ TEST(ThreadedLoop, ExtremeDelaysDoNotOverflow) {
 }
 
 TEST(ThreadedLoop, TimersRunInOrderOfTheirTimeAndNotBefore) {
+  // After() reads the clock itself, so a timer's time is known within bounds.
+  struct Timer {
+    milliseconds delay;
+    Time earliest = {};
+    Time latest = {};
+  };
+  std::vector<Timer> timers = {
+      {milliseconds(30)}, {milliseconds(10)}, {milliseconds(20)}};
+  std::vector<const Timer*> order;
   Event done;
-  std::vector<int> order;
-  Time last{};
   auto loop = NewThreadedLoop("timers");
-  const Time start = loop->Now();
-  loop->After(milliseconds(30), [&] {
-    order.push_back(30);
-    last = loop->Now();
-    done.Set();
-  });
-  loop->After(milliseconds(10), [&] { order.push_back(10); });
-  loop->After(milliseconds(20), [&] { order.push_back(20); });
+  for (Timer& timer : timers) {
+    timer.earliest = loop->Now() + timer.delay;
+    loop->After(timer.delay, [&, due = &timer] {
+      EXPECT_GE(loop->Now(), due->earliest);
+      order.push_back(due);
+      if (order.size() == timers.size()) done.Set();
+    });
+    timer.latest = loop->Now() + timer.delay;
+  }
   done.Wait();
-  EXPECT_EQ((std::vector<int>{10, 20, 30}), order);
-  EXPECT_GE(last - start, milliseconds(30));
+  EXPECT_LE(order[0]->earliest, order[1]->latest);
+  EXPECT_LE(order[1]->earliest, order[2]->latest);
 }
 
 TEST(ThreadedLoop, ATimerWakesASleeperThatWaitsForALaterOne) {

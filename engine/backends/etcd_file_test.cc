@@ -212,11 +212,10 @@ TEST_F(EtcdFileTest, ReadsWhatEtcdWrote) {
                          std::string(i * 17 + 1, 'v') + "\n");
     }
     script += etcd.Ctl("del key7\n") + etcd.Ctl("lease grant 1000\n") +
-              etcd.Ctl("compaction 122\n");
+              etcd.Ctl("compaction --physical 122\n");
     CHECK_OK(WriteFileAtomically(Env::Posix(), directory_ + ".sh",
                                  "export ETCDCTL_API=3\n" + script));
     Output("sh -e " + directory_ + ".sh");
-    usleep(300000);  // the compaction outlasts the reply
   }
   auto backend = Open(db_);
   int live = 0;

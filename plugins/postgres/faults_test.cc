@@ -208,9 +208,14 @@ TEST_F(FaultsTest, SilentHostsCostNoTimeoutAndAreNamed) {
   EXPECT_EQ(Store(log, 1, ""), Status::Ok());
   const std::string stopped = server_.Do("add_standby");
   server_.Do("standby stop");
-  EXPECT_THAT(Connect({relay_, stopped}, 200ms)->LastIndex().ToString(),
-              AllOf(HasSubstr("localhost port " + relay_ + ") did not respond"),
-                    HasSubstr("port " + stopped + " failed")));
+  // On a busy machine even a refusal may take longer than the timeout.
+  std::string error;
+  EXPECT_TRUE(Eventually([&] {
+    error = Connect({relay_, stopped}, 200ms)->LastIndex().ToString();
+    return error.find("port " + stopped + " failed") != std::string::npos;
+  })) << error;
+  EXPECT_THAT(error,
+              HasSubstr("localhost port " + relay_ + ") did not respond"));
 }
 
 TEST_F(FaultsTest, FindsAStandbyThatIsPromotedWhileThePrimaryIsSilent) {

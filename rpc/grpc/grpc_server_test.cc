@@ -249,8 +249,13 @@ TEST_F(GrpcServerTest, CallsThatWereTakenBackCountUntilTheyAreOver) {
   const auto call = [&](std::chrono::milliseconds patience) {
     return client_->Call("/test.Test/Hold", request, patience);
   };
+  const auto admitted = [&] {
+    const std::lock_guard lock(mutex);
+    return held.size();
+  };
   size_t refused = 0;
-  for (size_t i = 0; i < kCalls; ++i) {
+  // A call that times out before the server has seen it is neither.
+  for (size_t i = 0; i < 10 * kCalls && refused + admitted() < kCalls; ++i) {
     refused += call(std::chrono::milliseconds(50))
                    .starts_with("ResourceExhausted: etcdserver: too many");
   }

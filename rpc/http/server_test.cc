@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <cstdlib>
 #include <cstring>
+#include <functional>
 #include <future>
 #include <memory>
 #include <mutex>
@@ -181,6 +182,7 @@ class HttpServerTest : public testing::Test {
             [this, pauses](HttpRequest, std::shared_ptr<HttpSink> sink) {
               const auto seen = std::make_shared<Seen>();
               seen->sink = std::move(sink);
+              if (on_open_) on_open_(seen->sink.get());
               const std::lock_guard lock(mutex_);
               seen_ = seen;
               opened_.notify_all();
@@ -192,7 +194,17 @@ class HttpServerTest : public testing::Test {
     opened_.wait_for(lock, 5s, [this] { return seen_ != nullptr; });
     return std::exchange(seen_, nullptr);
   }
+  // Sends before the server accepts, and so before any of its timers starts.
+  std::unique_ptr<Client> ClientThatSent(const std::string& bytes) {
+    std::unique_ptr<Client> client;
+    thread_.Run([&] {
+      client = std::make_unique<Client>(port_);
+      client->Send(bytes);
+    });
+    return client;
+  }
 
+  std::function<void(HttpSink*)> on_open_;  // runs on the server's thread
   std::mutex mutex_;
   std::condition_variable opened_;
   std::shared_ptr<Seen> seen_;
@@ -315,31 +327,32 @@ TEST_F(HttpServerTest, SlowRequestsAreCutOff) {
   Start({.head_timeout = 50ms, .idle_timeout = 200ms, .body_timeout = 100ms});
   Client silent(port_);
   EXPECT_EQ(silent.ReadAll(), "");
-  Client head(port_);
-  head.Send("GET /echo/ HTTP/1.1\r\n");
-  EXPECT_TRUE(head.ReadAll().starts_with("HTTP/1.1 408 "));
-  Client body(port_);
-  body.Send("POST /echo/ HTTP/1.1\r\nContent-Length: 3\r\n\r\nab");
-  EXPECT_TRUE(body.ReadAll().starts_with("HTTP/1.1 408 "));
-  Client idle(port_);
-  EXPECT_NE(idle.Ask(Get("/echo/"), "? ").find("200 OK"), std::string::npos);
-  EXPECT_EQ(idle.ReadAll(), "");
+  const auto head = ClientThatSent("GET /echo/ HTTP/1.1\r\n");
+  EXPECT_TRUE(head->ReadAll().starts_with("HTTP/1.1 408 "));
+  const auto body =
+      ClientThatSent("POST /echo/ HTTP/1.1\r\nContent-Length: 3\r\n\r\nab");
+  EXPECT_TRUE(body->ReadAll().starts_with("HTTP/1.1 408 "));
+  const auto idle = ClientThatSent(Get("/echo/"));
+  EXPECT_NE(idle->ReadUntil("? ").find("200 OK"), std::string::npos);
+  EXPECT_EQ(idle->ReadAll(), "");
   // Trickling bytes does not extend the timeout.
-  Client drops(port_);
+  const auto drops = ClientThatSent("x");
   for (int sent = 0; sent < 20; ++sent) {
-    drops.Send("x");
+    drops->Send("x");
     usleep(10'000);
   }
-  EXPECT_TRUE(drops.ReadAll().starts_with("HTTP/1.1 408 "));
+  EXPECT_TRUE(drops->ReadAll().starts_with("HTTP/1.1 408 "));
 }
 
 TEST_F(HttpServerTest, PiecesBothWaysAtOnce) {
+  on_open_ = [](HttpSink* sink) {
+    sink->Begin(200, {{"Content-Type", "text/plain"}});
+  };
   Start({.body_timeout = 50ms});
   Client client(port_);
   client.Send("POST /stream HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n");
   const auto seen = Opened();
   ASSERT_NE(seen, nullptr);
-  seen->sink->Begin(200, {{"Content-Type", "text/plain"}});
   seen->sink->Write("one");
   EXPECT_NE(client.ReadUntil("3\r\none\r\n").find("chunked\r\n"),
             std::string::npos);
@@ -399,9 +412,8 @@ TEST_F(HttpServerTest, ABodyIsReadAsItsHandlerWants) {
   Client client(port_);
   client.Send(
       "POST /pausing HTTP/1.1\r\nContent-Length: 6\r\n"
-      "Expect: 100-continue\r\n\r\n");
+      "Expect: 100-continue\r\n\r\nabc");
   EXPECT_EQ(client.ReadUntil("\r\n\r\n"), "HTTP/1.1 100 Continue\r\n\r\n");
-  client.Send("abc");
   const auto seen = Opened();
   EXPECT_TRUE(seen->Await([&] { return seen->body == "abc"; }));
   client.Send("def");
@@ -469,6 +481,7 @@ TEST_F(HttpServerTest, AClientThatReadsSlowly) {
   client.Send(Get("/stream"));
   const auto seen = Opened();
   seen->sink->Begin(200, {});
+  thread_.Run([] {});  // the headers are sent, so Fill reaches the kernel
   const uint64_t written = Fill(*seen);
   ASSERT_LT(written, kFarTooMuch);
   // All data arrives, and the handler gets OnWritable.
@@ -488,6 +501,7 @@ TEST_F(HttpServerTest, AClientThatDoesNotReadIsCutOff) {
   client.Send(Get("/stream"));
   const auto seen = Opened();
   seen->sink->Begin(200, {});
+  thread_.Run([] {});  // the headers are sent, so Fill reaches the kernel
   ASSERT_LT(Fill(*seen), kFarTooMuch);
   EXPECT_TRUE(seen->AwaitDone());
 }

@@ -55,8 +55,8 @@ TEST(LeaseExpiryTest, OnlyAnAbandonedLeaseExpires) {
       Session::Open(store.other(), &keeper, {.ttl_seconds = 3}).value();
   WriteBatch batch;
   batch.Put("here", "1", here->lease()).Put("there", "1", there->lease());
-  batch.Put("abandoned", "1", db->GrantLease(4).value());
   const auto start = std::chrono::steady_clock::now();
+  batch.Put("abandoned", "1", db->GrantLease(4).value());
   ASSERT_TRUE(db->Write(batch).ok());
   ASSERT_TRUE(Eventually([&] { return !db->Get("abandoned").value(); }));
   EXPECT_GT(std::chrono::steady_clock::now() - start, std::chrono::seconds(3));
