@@ -299,6 +299,7 @@ void StandbyServer::OnPromote(const archive::PromoteRequest& request,
 
 void StandbyServer::Promote(const archive::PromoteRequest& request,
                             const rpc::Reply& reply) {
+  logger_->Info("asked to promote the standby");
   const Status committed = Commit(request);
   {
     const MutexLock lock(&mutex_);

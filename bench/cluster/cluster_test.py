@@ -151,10 +151,6 @@ class Case(unittest.TestCase):
     def contents(member):
         return member.ask("kv/range", EVERYTHING).get("kvs", []), member.ask("lease/leases", {}).get("leases", [])
 
-    @staticmethod
-    def revision(member):
-        return int(member.ask("kv/range", {"key": encoded("none")})["header"]["revision"])
-
 
 class Measuring(Case):
     def test_kubernetes_on_local_clusters(self):
@@ -190,8 +186,8 @@ class Measuring(Case):
         member = self.serve()
         run = self.start(*KUBERNETES, "--nodes=1000", "--api-servers=1", "--duration=3s", "--concurrency=1",
                          f"--endpoints={member.endpoint}", "--json=report.json")
-        wait("the load", lambda: self.revision(member) > 3 * 1000 + 10, 60)
-        member.process.send_signal(signal.SIGSTOP)
+        wait("the load", lambda: member.revision() > 3 * 1000 + 10, 60)
+        member.freeze()
         time.sleep(0.1)
         member.process.send_signal(signal.SIGCONT)
         self.assertRegex(self.finish(run, statuses=[CHECK_FAILED]), "FAIL .*p99 under 50 ms")
@@ -338,9 +334,9 @@ class Sharing(Case):
             self.measure("run", "large", "--keys=2100", "--value-size=10", *target)  # more than one page to delete
             self.measure("run", "ycsb-e", "--keys=20", *SHORT, "--duration=100ms", *target)
             for workload in (KUBERNETES, ["run", "put", "--keys=20", "--rate=100"]):
-                start = self.revision(member)
+                start = member.revision()
                 run = self.start(*workload, "--duration=1h" if "put" in workload else "--duration=5m", *target)
-                wait("the load", lambda: self.revision(member) > start + (30 if "put" in workload else 305), 60)
+                wait("the load", lambda: member.revision() > start + (30 if "put" in workload else 305), 60)
                 run.send_signal(signal.SIGINT)
                 self.assertIn("interrupted", self.finish(run, statuses=set(range(1, 256)) - {CHECK_FAILED}))
             self.assertEqual(self.contents(member), before)
@@ -357,7 +353,7 @@ class Sharing(Case):
         for second, evidence, revision in ((other, "their cluster IDs differ", 1), (twin, "a key written", 3)):
             self.fails(f"belong to different clusters: {evidence}", "run", "put", "--keys=20", *SHORT,
                        f"--endpoints={first.endpoint},{second.endpoint}")
-            self.assertEqual((self.revision(first), self.revision(second)), (revision, 1))
+            self.assertEqual((first.revision(), second.revision()), (revision, 1))
             self.assertEqual(self.contents(first), ([], []))
         relay = Tamperer(first.client_port, ROW, nth=0)  # a second address, which damages nothing
         self.measure("run", "large", "--keys=5", f"--endpoints={first.endpoint},{relay.endpoint}")
@@ -368,7 +364,7 @@ class Sharing(Case):
             member = self.serve(program, ["--quota-backend-bytes=8000000"])
             target = f"--endpoints={member.endpoint}"
             self.fails("would fill more than 80% of the cluster's quota, 7.63 MiB", "run", "kubernetes", target)
-            self.assertEqual(self.revision(member), 1)
+            self.assertEqual(member.revision(), 1)
             self.fails("stopped, because further writes would fill", "run", "put", "--keys=5", "--value-size=50000",
                        "--duration=1m", target)
             self.assertEqual(member.must("alarm", "list"), "")
@@ -383,7 +379,7 @@ class Sharing(Case):
             f"0 {key} create 16 0 {key}\n" for key in range(3000)))
         for words in (["run", "large", "--keys=3000", "--value-size=16"], ["replay", "many"]):
             self.fails("this load writes about .* would fill", *words, *target)
-        self.assertEqual(self.revision(member), 1)
+        self.assertEqual(member.revision(), 1)
         self.fails("further writes would fill", "run", "get", "--keys=3000", "--value-size=16", *SHORT, *target)
         self.assertEqual(self.contents(member), ([], []))
         member.stop()
@@ -403,7 +399,7 @@ class Sharing(Case):
         runs = [self.start(*words, *target, f"--prefix=/{number}/") for number, words in
                 enumerate([[*KUBERNETES, "--nodes=10"], ["run", "put", "--keys=5", "--rate=10"]] * 2)]
         wait("the loads", lambda: len({base64.b64decode(kv["key"])[:2] for kv in self.contents(member)[0]}) == 4, 60)
-        member.process.send_signal(signal.SIGSTOP)
+        member.freeze()
         for run in runs[:2]:
             run.send_signal(signal.SIGINT)
         member.kill()
@@ -522,7 +518,7 @@ class Recording(Case):
         path.write_text("stratabench recording 1\n0 1 update 8 0 first\n" + "".join(
             f"3600000000 {txn} create 8 0 {txn:01000}\n" for txn in range(2, 2000)) + "3600000000 0 delete 0 0 last\n")
         run = self.start("replay", "long", f"--endpoints={member.endpoint}")
-        wait("the first write", lambda: self.revision(member) == 4, 60)
+        wait("the first write", lambda: member.revision() == 4, 60)
         self.assertEqual([(base64.b64decode(kv["key"]).split(b"/")[-1], kv["version"])
                           for kv in self.contents(member)[0]], [(b"first", "2"), (b"last", "1")])
         read = int(re.search(r"rchar: (\d+)", pathlib.Path(f"/proc/{run.pid}/io").read_text())[1])
@@ -542,7 +538,7 @@ class Recording(Case):
             self.fails(message, "replay", "bad", f"--endpoints={member.endpoint}")
         os.mkfifo(self.root / "pipe")
         self.fails("pipe is not a regular file", "replay", "pipe", f"--endpoints={member.endpoint}")
-        self.assertEqual(self.revision(member), 1)
+        self.assertEqual(member.revision(), 1)
 
 
 class Manual(Case):

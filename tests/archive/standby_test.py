@@ -9,7 +9,6 @@ import signal
 import subprocess
 import sys
 import threading
-import time
 import unittest
 import urllib.request
 
@@ -232,7 +231,8 @@ class StandbyTest(unittest.TestCase):
         self.await_copy(standby, primary)
         command = [STRATACTL, "--endpoints", standby.endpoint, "standby", "promote"]
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True, env=server.clean_environment()) as process:
-            time.sleep(1.5)  # into the 5 s for which the archive must be quiet
+            # It then waits 5 s for the archive to be quiet.
+            standby.wait("the request", lambda: "asked to promote the standby" in standby.log())
             process.send_signal(signal.SIGINT)
             self.assertIn(f"run: stratactl endpoint status --endpoints {standby.endpoint}", process.communicate()[1])
         self.assertEqual(process.returncode, 5)
@@ -322,8 +322,9 @@ class StandbyTest(unittest.TestCase):
         state = standby.data_dir / "standby/state"
         command = [STRATACTL, "--endpoints", standby.endpoint, "standby", "promote", "--force"]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, env=server.clean_environment()) as promote:
-            while "following" in state.read_text():
-                self.assertIsNone(promote.poll())
+            while promote.poll() is None and "following" in state.read_text():
+                pass
+            self.assertNotIn("following", state.read_text())
             standby.kill()
             promote.kill()
         standby.start()
@@ -440,7 +441,7 @@ class StandbyTest(unittest.TestCase):
         watch = json.dumps({"create_request": {"key": encoded("key")}}).encode()
         with urllib.request.urlopen(f"http://{standby.endpoint}/v3/watch", watch, timeout=30) as stream:
             self.assertTrue(json.loads(stream.readline())["result"]["created"])
-            standby.process.send_signal(signal.SIGSTOP)
+            standby.freeze()
             try:
                 for _ in range(2):
                     primary.put("key", "value")

@@ -147,7 +147,7 @@ class TimelinesTest(unittest.TestCase):
             learner = members.add(STRATAD)
             leader.put("a", "value")
             harness.wait_archived(learner, 2)
-            learner.process.send_signal(signal.SIGSTOP)
+            learner.freeze()
             try:
                 leader.put("b", "value")
                 frozen = datetime.datetime.now(datetime.timezone.utc).isoformat()
@@ -189,13 +189,15 @@ class TimelinesTest(unittest.TestCase):
         self.assertRaisesRegex(server.ServerError, "2 histories", self.tool.state)
 
     def test_two_clusters_with_the_same_id_keep_apart(self):
-        with self.single("one") as one, self.single("two", "--archive-bootstrap=ignore") as two:
-            for first, second in ("ab", "cd"):
-                self.write(one, first)
-                self.write(two, second)
-            one.kill()
-            one.start()
-            self.write(one, "e")
+        with self.single("one") as one:
+            self.write(one, "a")  # so that its timeline is the older one
+            with self.single("two", "--archive-bootstrap=ignore") as two:
+                self.write(two, "b")
+                self.write(one, "c")
+                self.write(two, "d")
+                one.kill()
+                one.start()
+                self.write(one, "e")
         self.check("ace", "bd")
 
     def test_an_offline_compaction_leads_to_a_base(self):

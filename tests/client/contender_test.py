@@ -54,15 +54,15 @@ class ContenderTest(unittest.TestCase):
     def test_one_at_a_time(self):
         def check(server):
             inside = str(server.root / "inside")
-            ours = [self.ours(server, "turns", "l", "60", inside) for _ in range(2)]
             theirs = 0
-            while any(each.poll() is None for each in ours):
-                turn = self.etcdctl(server, "lock", "--", "l", "sh", "-c", ALONE, inside)
-                self.assertEqual(turn.communicate(timeout=60), ("", None))
-                self.assertEqual(turn.returncode, 0)
-                theirs += 1
-            self.assertEqual([each.returncode for each in ours], [0, 0])
-            self.assertGreater(theirs, 2)
+            while theirs <= 2:  # on a busy machine ours may finish before etcdctl has had its turns
+                ours = [self.ours(server, "turns", "l", "60", inside) for _ in range(2)]
+                while any(each.poll() is None for each in ours):
+                    turn = self.etcdctl(server, "lock", "--", "l", "sh", "-c", ALONE, inside)
+                    self.assertEqual(turn.communicate(timeout=60), ("", None))
+                    self.assertEqual(turn.returncode, 0)
+                    theirs += 1
+                self.assertEqual([each.returncode for each in ours], [0, 0])
         self.on_both(check)
 
     def test_who_does_not_lock_is_found(self):
@@ -100,7 +100,7 @@ class ContenderTest(unittest.TestCase):
             ours = self.ours(server, "hold", "l", "15")
             self.expect(ours, "held")
             for _ in range(3):
-                server.process.send_signal(signal.SIGSTOP)
+                server.freeze()
                 time.sleep(5)
                 server.process.send_signal(signal.SIGCONT)
                 time.sleep(3)
@@ -114,7 +114,7 @@ class ContenderTest(unittest.TestCase):
         with Server(BINARIES[1]) as server:
             ours = self.ours(server, "hold", "l", "4")
             self.expect(ours, "held")
-            server.process.send_signal(signal.SIGSTOP)
+            server.freeze()
             # It says so while the server can still give the lock to nobody.
             self.expect(ours, "lost")
             server.process.send_signal(signal.SIGCONT)

@@ -1,7 +1,7 @@
 """python3-etcd3gw, the JSON gateway: key-value, transactions, watches, leases, locks."""
 import base64
 import sys
-import time
+import threading
 
 import etcd3gw
 
@@ -47,16 +47,18 @@ def transactions(c):
 
 def watches(c):
     events, cancel = c.watch("w")
-    seen = Background(lambda: [next(events) for _ in range(2)])
-    time.sleep(0.3)
+    # One event at a time: the library cannot parse two that arrive in one chunk.
     c.put("w", "x")
+    got = [Background(lambda: next(events)).end("the put's event")]
     c.delete("w")
-    got = seen.end("two events")
+    got.append(Background(lambda: next(events)).end("the delete's event"))
     equal([event.get("type", "PUT") for event in got], ["PUT", "DELETE"], "kinds of events")
     equal(got[0]["kv"]["value"], b"x", "the value of an event")
     cancel()
+    created = threading.Event()  # the response's headers come with the watch's first message
+    c.session.hooks["response"].append(lambda *_, **__: created.set())
     once = Background(lambda: c.watch_once("w2", timeout=8))
-    time.sleep(0.3)
+    true(created.wait(10), "the watch is created")
     c.put("w2", "y")
     equal(once.end("one event")["kv"]["value"], b"y", "watch_once")
 

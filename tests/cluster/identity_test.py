@@ -102,7 +102,7 @@ class IdentityTest(unittest.TestCase):
         copy(original.data_dir, moved.data_dir)
         moved.launch()
         moved.wait("the refusal", lambda: "has not responded at the peer URLs" in moved.log(), 60)
-        self.assertNotIn("leader", moved.status())
+        self.assertNotIn("leader", moved.must_status())
         leader.must("member", "update", f"{member_id:x}", f"--peer-urls={moved.peer_url}")
         moved.wait("healthy", moved.healthy, 60)
 

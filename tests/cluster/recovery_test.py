@@ -119,7 +119,9 @@ class RecoveryTest(unittest.TestCase):
         for member in behind, best:
             logs(member, "reaches 2 of 4 voters")
         self.assertIn("stratactl cluster recover", best.log())
-        self.assertIn("the quorum is lost", ctl(best, "endpoint", "status", ROOT, "--command-timeout=1s").stdout)
+        # The login must miss this timeout, and the call after it must not.
+        best.wait("the warning", lambda: "the quorum is lost" in
+                  ctl(best, "endpoint", "status", ROOT, "--command-timeout=1s").stdout)
 
         for flags, answer, refusal in (([], "y", "pass --user"), (["--user=root:wrong"], "y", "authentication failed"),
                                        (["--user=reader:secret"], "y", "permission denied"),
@@ -162,9 +164,9 @@ class RecoveryTest(unittest.TestCase):
 
     def test_a_recovery_keeps_entries_that_are_not_known_to_be_committed(self) -> None:
         members = self.started(2, "--election-timeout=2000")
-        follower, leader = sorted(members, key=lambda member: member.status()["leader"] == member.id())
+        follower, leader = sorted(members, key=lambda member: member.must_status()["leader"] == member.id())
         follower.kill()
-        self.assertNotEqual(ctl(leader, "put", "key", "last", "--command-timeout=1s").returncode, 0)
+        self.assertNotEqual(ctl(leader, "put", "key", "last", "--command-timeout=3s").returncode, 0)
         launch([leader], REJOIN, f"--recover-from={leader.name}", "--recovery-id=1")
         self.check_one_cluster([leader], "last")
 

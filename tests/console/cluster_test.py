@@ -82,7 +82,7 @@ class Clustered(unittest.TestCase):
         page.wait("document.querySelector('[data-chart=writes] path')?.getAttribute('d')")
 
         # A member that hangs falls behind, and has no round-trip time.
-        other.process.send_signal(signal.SIGSTOP)
+        other.freeze()
         page.wait_text(".problems", f"{other.name} is unreachable.")
         for _ in range(5):
             leader.put("k", "v")
@@ -95,7 +95,7 @@ class Clustered(unittest.TestCase):
         page.go(f"http://{follower.endpoint}/console")
         leader.kill()
         successor = members.leader()
-        wait_event(page, f"^{successor.name} was elected leader in term {successor.status()['raftTerm']}$")
+        wait_event(page, f"^{successor.name} was elected leader in term {successor.must_status()['raftTerm']}$")
         wait_row(page, ".members", f"^{leader.name} .* voter unreachable – – ")
         dead = next(each for each in get(follower, "members")[1]["members"] if each["name"] == leader.name)
         self.assertNotIn("round_trip", dead)
@@ -103,7 +103,7 @@ class Clustered(unittest.TestCase):
         # The restarted member has not seen the election, but the others have.
         leader.start()
         restarted = self.open(leader)
-        wait_event(restarted, f"^{successor.name} was elected leader in term {successor.status()['raftTerm']}$")
+        wait_event(restarted, f"^{successor.name} was elected leader in term {successor.must_status()['raftTerm']}$")
 
         leader.stop()
         other.stop()

@@ -122,7 +122,7 @@ def through_the_gateway(some):
     equal((status, answer), (400, {"error": text, "message": text, "code": 3}))
     status, answer = gateway(leader, {"action": "CANCEL"})
     equal((status, answer["code"], answer["message"]), (400, 9, "etcdserver: no inflight downgrade job"))
-    before = leader.status()["raftIndex"]
+    before = leader.must_status()["raftIndex"]
     equal(gateway(leader, {"action": 1, "version": "3.4.0"})[0], 200)
     cluster.wait("a lower version", lambda: versions(some) == {"3.4.0"})
     return before

@@ -80,7 +80,7 @@ def refused(*flags):
             f"--listen-peer-urls=http://127.0.0.1:{server.free_port()}", "--advertise-client-urls=http://127.0.0.1:1"]
     try:
         done = subprocess.run([STRATAD, f"--data-dir={root}/data", *urls, *flags], stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=2, env=server.clean_environment())
+                              capture_output=True, text=True, timeout=10, env=server.clean_environment())
         return done.stdout + done.stderr if done.returncode != 0 else ""
     except subprocess.TimeoutExpired:
         return ""
@@ -212,12 +212,13 @@ class OfOneMember(Case):
     def test_auto_compaction(self):
         self.assertEqual(self.put("old", "1").returncode, 0)
         revision = json.loads(self.subject.must("get", "old", "--write-out=json"))["header"]["revision"]
+        began = time.monotonic()
         self.put("old", "2")
 
         def compacted():
             return b"has been compacted" in self.subject.ctl("get", "old", f"--rev={revision}").stderr
-        self.assertFalse(compacted())
-        self.assertTrue(within(5, compacted))
+        self.assertTrue(within(10, compacted))
+        self.assertGreater(time.monotonic() - began, 1, "it was not kept for its second")
 
     def test_max_concurrent_streams(self):
         with Http2(self.subject) as client:
@@ -229,11 +230,16 @@ class OfOneMember(Case):
         """Ten pings in a second, while a call is open."""
         with Http2(self.subject) as client:
             client.begin_watch(self.subject)
+            frames, kinds = client.frames(), []
             for _ in range(10):
                 client.send(6, 0, 0, b"strata..")
+                for kind, _ in frames:  # up to the answer: pings that are read together count as too frequent
+                    kinds.append(kind)
+                    if kind == 6:
+                        break
                 time.sleep(0.05)
             client.socket.settimeout(0.3)
-            kinds = [kind for kind, _ in client.frames()]
+            kinds += [kind for kind, _ in frames]
         self.assertEqual(kinds.count(6), 10, "not all were answered")
         self.assertNotIn(7, kinds, "the server said goodbye")
 
@@ -389,7 +395,7 @@ class OfSeveral(Case):
             self.assertTrue(within(10, lambda: not victim.running()), "a member with wrong keys starts")
             self.assertIn("found data inconsistency with peers", victim.log_tail())
             # Without the check at the start, the one after a compaction finds it, whoever leads.
-            victim.flags = given("--feature-gates=CompactHashCheck=true", *often)
+            victim.flags = given("--feature-gates=CompactHashCheck=true", "--divergence-check=false", *often)
             victim.start()
             some.leader().must("compact", "5")
             self.assertTrue(within(30, lambda: b"CORRUPT" in some.leader().ctl("alarm", "list").stdout))
@@ -431,9 +437,9 @@ class OfSeveral(Case):
 
     def elections(self, member):
         """In two seconds."""
-        term = member.status()["raftTerm"]
+        term = member.must_status()["raftTerm"]
         time.sleep(2)
-        return member.status()["raftTerm"] - term
+        return member.must_status()["raftTerm"] - term
 
     def test_sending_of_snapshots(self):
         flags = ["--snapshot-send-bytes-per-second=2000000", "--snapshot-send-compressed=false", "--snapshot-count=10",

@@ -16,6 +16,7 @@ import unittest
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
+import cluster
 import directories
 import server
 from gateway import encoded
@@ -41,10 +42,6 @@ def hash_at(subject, revision):
     answer = json.loads(subject.must("endpoint", "hashkv", f"--rev={revision}", "--write-out=json"))[0]["HashKV"]
     answer["header"].pop("raft_term")
     return answer
-
-
-def revision_of(subject):
-    return int(subject.ask("kv/range", {"key": encoded("none")})["header"]["revision"])
 
 
 def view(subject):
@@ -86,7 +83,9 @@ def fill(subject, tag):
 
 def end_under_load(subject, end):
     """Calls `end` while many writers write."""
+    before = subject.revision()
     process = subprocess.Popen([WRITERS, subject.endpoint, "32", "load"], stdout=subprocess.DEVNULL)
+    cluster.wait("writes", lambda: subject.revision() > before + 32, 60)
     time.sleep(0.6)
     end()
     process.wait(60)
@@ -119,7 +118,7 @@ class ForeignEyes(unittest.TestCase):
             self.same(expected, view(subject))
             # It can be written to, and goes on from there.
             subject.must("put", "after", "1")
-            self.assertEqual(revision_of(subject), int(expected["newest"]["header"]["revision"]) + 1)
+            self.assertEqual(subject.revision(), int(expected["newest"]["header"]["revision"]) + 1)
             self.assertEqual(subject.stop(), self.clean_exit(binary))
 
     def clean_exit(self, binary):
@@ -169,7 +168,7 @@ class ForeignEyes(unittest.TestCase):
             if batch % 5:
                 delete_prefix(subject, f"many/{batch}/")
             subject.put(f"many/{batch}/7", "again")
-        subject.must("compaction", "--physical", str(revision_of(subject) - 3))
+        subject.must("compaction", "--physical", str(subject.revision() - 3))
         db = self.data / "member" / "snap" / "db"
         before = db.stat().st_size
         answer = subject.must("defrag")
@@ -225,7 +224,7 @@ class ForeignEyes(unittest.TestCase):
         for _ in range(66):
             subject.must("put", "again", stdin=b"v" * 1_000_000)
         subprocess.run([WRITERS, subject.endpoint, "64", f"many{tag}", "90"], stdout=subprocess.DEVNULL, check=True)
-        subject.must("compaction", str(revision_of(subject)))
+        subject.must("compaction", str(subject.revision()))
         fill(subject, f"after{tag}")
 
     def released(self, binary, other):
@@ -253,7 +252,7 @@ class ForeignEyes(unittest.TestCase):
                     self.same(expected, view(subject))
                 fill(subject, f"turn{turn}")
                 if turn % 3 == 2:
-                    subject.must("compaction", str(revision_of(subject) - 30))
+                    subject.must("compaction", str(subject.revision() - 30))
                 expected = view(subject)
                 if turn % 2:
                     subject.kill()

@@ -22,6 +22,7 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
 import certificates
+import cluster
 import server
 from server import Server
 
@@ -411,8 +412,9 @@ class Idle(Hostile):
         for _ in range(count):
             (self.secured(context) if secure else self.connect(self.port)).sendall(HELLO)
         took = time.monotonic() - began
-        time.sleep(1)
         # But for a connection of the client beside them.
+        cluster.wait("all accepted", lambda: self.descriptors() - descriptors > count - 10)
+        time.sleep(1)
         self.assertGreater(self.descriptors() - descriptors, count - 10)
         each = (self.memory() - before) / count
         print(f"{count} idle connections{' with TLS' if secure else ''}: {each / 1024:.1f} KiB each, {took:.1f} s")

@@ -17,7 +17,6 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 import cluster
 import ledger
 import server
-from gateway import encoded
 
 WRITERS = 64
 ROUNDS_PER_LIFE = 5
@@ -30,15 +29,11 @@ LIVES = (
 )
 
 
-def revision(subject):
-    return int(subject.ask("kv/range", {"key": encoded("k")})["header"]["revision"])
-
-
 def write_until_killed(subject, writers, name, seconds):
     """Runs the writers, kills the server so long after their first writes; the ledger."""
-    before = revision(subject)
+    before = subject.revision()
     process = subprocess.Popen([writers, subject.endpoint, str(WRITERS), name], stdout=subprocess.PIPE, text=True)
-    cluster.wait("writes", lambda: revision(subject) > before + WRITERS, 60)
+    cluster.wait("writes", lambda: subject.revision() > before + WRITERS, 60)
     time.sleep(seconds)
     subject.kill()
     out, _ = process.communicate(timeout=60)

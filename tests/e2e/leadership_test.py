@@ -87,10 +87,12 @@ def leases_go_through_any_member(stratad):
                 through = f"through {member.name} ({member.binary}) to {leader.name} ({leader.binary})"
                 left = member.must("lease", "timetolive", lease, "--keys")
                 check("granted with TTL(100s), remaining(9" in left and f"of-{lease}" in left, f"{through}: {left}")
+                began = time.monotonic()
                 kept = member.must("lease", "keep-alive", "--once", lease)
                 check("keepalived with TTL(100)" in kept, f"{through}: {kept}")
                 left = member.must("lease", "timetolive", lease)
-                check("remaining(99s)" in left or "remaining(100s)" in left, f"{through}: not renewed: {left}")
+                least = int(100 - (time.monotonic() - began))
+                check(any(f"remaining({s}s)" in left for s in range(least, 101)), f"{through}: not renewed: {left}")
                 done = member.ctl("lease", "keep-alive", "--once", "1234")
                 check("requested lease not found" in error(done), f"{through}: {done}")
                 member.must("lease", "revoke", lease)
@@ -129,7 +131,7 @@ def renewals_outlive_a_leader(stratad):
             status, kept = post(member, "/v3/lease/keepalive", {"ID": int(lease, 16)})
             check(status == 200 and kept["result"].get("TTL") == "60", f"{member.name}: {status} {kept}")
         followers[0].kill()
-        followers[1].wait("no leader", lambda: not followers[1].status().get("leader"))
+        followers[1].wait("no leader", lambda: not followers[1].must_status().get("leader"))
         # Who asks for a leader is refused, or its stream is ended.
         _, ended = post(followers[1], "/v3/watch", {"create_request": {"key": "YQ=="}},
                              {"Grpc-Metadata-Hasleader": "true"})
@@ -188,7 +190,7 @@ def who_asks_for_a_leader_is_told(stratad):
         some.check_equal()
         check(is_served(left), "no answer")
         gone.kill()
-        left.wait("no leader", lambda: not left.status().get("leader"))
+        left.wait("no leader", lambda: not left.must_status().get("leader"))
         # As in etcd, a leader that has just exited counts for up to two election timeouts.
         left.wait("a refusal", lambda: not is_served(left))
         # Who does not ask is served.

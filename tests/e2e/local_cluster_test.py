@@ -27,13 +27,8 @@ def free_ports():
     while True:
         first = server.free_port()
         row = [first + 10 * i + j for i in range(MEMBERS) for j in (0, 1)]
-        try:
-            for port in row:
-                with server.socket.create_server(("127.0.0.1", port)):
-                    pass
+        if all(server.reserve(port) for port in row[1:]):
             return first
-        except OSError:
-            continue
 
 
 def said(cluster):

@@ -135,7 +135,9 @@ def page(member):
 
 
 def measured(binary, level):
-    with server.Server(binary, flags=["--metrics=extensive"], level=level) as member:
+    # The count of slow applies is compared too, and must not depend on the machine's load.
+    flags = ["--metrics=extensive", "--experimental-warning-apply-duration=1h"]
+    with server.Server(binary, flags=flags, level=level) as member:
         work(member)
         return page(member)
 

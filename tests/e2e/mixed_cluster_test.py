@@ -68,7 +68,7 @@ class Clients:
     member that it comes to knows no leader yet, so not through members that are
     started meanwhile."""
 
-    LEASE_S = 3
+    LEASE_S = 5
 
     def __init__(self, some, but=()):
         self.some = some
@@ -78,7 +78,7 @@ class Clients:
         self.lease = members[0].must("lease", "grant", str(self.LEASE_S)).split()[1]
         members[0].must("put", "--lease", self.lease, "kept", "x")
         self.began = time.monotonic()
-        self.revision = members[0].status()["header"]["revision"]
+        self.revision = members[0].must_status()["header"]["revision"]
 
     def start(self, *arguments, output=subprocess.DEVNULL):
         return subprocess.Popen([server.ETCDCTL, f"--endpoints={self.endpoints}", *arguments],
@@ -107,7 +107,7 @@ class Clients:
 
     def check(self):
         last = self.some.leader()
-        until = last.status()["header"]["revision"]
+        until = last.must_status()["header"]["revision"]
         got = last.must("get", "load", "--prefix", "--write-out=json", f"--rev={until}", "--command-timeout=20s")
         kvs = sorted(json.loads(got).get("kvs", []), key=lambda kv: kv["mod_revision"])
         expected = [base64.b64decode(kv["key"]).decode() for kv in kvs if kv["mod_revision"] > self.revision]
@@ -116,6 +116,7 @@ class Clients:
         watched = self.watched()[:len(expected)]
         if watched != expected or not expected:
             raise AssertionError(f"watched {watched[-5:]} of {len(watched)}, not {expected[-5:]}")
+        time.sleep(max(0, self.began + self.LEASE_S + 1 - time.monotonic()))  # or it would live without renewals
         lasted = time.monotonic() - self.began
         if last.must("get", "kept") != "kept\nx\n":
             raise AssertionError(f"a lease of {self.LEASE_S} s that was kept has ended within {lasted:.1f} s")

@@ -16,6 +16,7 @@ import unittest
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 
+import cluster
 import ledger
 import server
 from server import Server
@@ -139,6 +140,8 @@ class Process(unittest.TestCase):
         for number in (signal.SIGTERM, signal.SIGINT):
             with Server(STRATAD) as subject:
                 process = subprocess.Popen([WRITERS, subject.endpoint, "64", "load"], stdout=subprocess.PIPE, text=True)
+                # After 65 writes, one of the 64 writers has had an answer.
+                cluster.wait("writes", lambda: subject.revision() > 65, 60)
                 stopper = threading.Timer(0.5, subject.process.send_signal, [number])
                 stopper.start()
                 out, _ = process.communicate(timeout=60)

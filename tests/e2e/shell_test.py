@@ -17,6 +17,7 @@ from typing import Optional, Type
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path.insert(0, str(HERE.parent / "harness"))
 
+import cluster
 from server import Server, clean_environment, free_port
 
 PATIENCE_S = 30
@@ -67,6 +68,10 @@ class Shell:
         before, self.seen = self.seen.split(text, 1)
         return before
 
+    def stays_silent(self) -> bool:
+        """Whether nothing more is printed within a second."""
+        return not self.seen and not select.select([self.terminal], [], [], 1)[0]
+
     def run(self, command: str) -> str:
         """What a command prints that ends by itself."""
         self.line(command)
@@ -93,6 +98,9 @@ class ShellTest(unittest.TestCase):
 
     def shell(self) -> Shell:
         return Shell(self.server.endpoint)
+
+    def await_two_contenders(self, prefix: str) -> None:
+        cluster.wait("two keys", lambda: self.server.must("get", prefix, "--prefix", "--keys-only").count(prefix) == 2)
 
     def test_a_watch_goes_on_until_it_is_interrupted(self) -> None:
         with self.shell() as watcher, self.shell() as writer:
@@ -131,8 +139,8 @@ class ShellTest(unittest.TestCase):
             first.line("stratactl lock door")
             first.expect("door/")
             second.line("stratactl lock door -- sh -c 'echo in as $ETCD_LOCK_KEY; exit 7'")
-            time.sleep(1)
-            self.assertEqual(second.seen, "")
+            self.await_two_contenders("door/")
+            self.assertTrue(second.stays_silent())
             self.assertRegex(first.interrupt(), r"status 0\n$")
             second.expect("in as door/")
             self.assertIn("Error: exit status 7", second.expect(PROMPT))
@@ -144,7 +152,7 @@ class ShellTest(unittest.TestCase):
             first.line("stratactl lock gate")
             first.expect("gate/")
             second.line("stratactl lock gate")
-            time.sleep(1)
+            self.await_two_contenders("gate/")
             self.assertIn("status 1\n", second.interrupt())
             self.assertEqual(len(re.findall("gate/", second.run("stratactl get gate/ --prefix --keys-only"))), 1)
 
@@ -155,8 +163,8 @@ class ShellTest(unittest.TestCase):
             first.expect("ann\n")
             observer.expect("ann\n")
             second.line("stratactl elect chair bob")
-            time.sleep(1)
-            self.assertEqual(second.seen, "")
+            self.await_two_contenders("chair/")
+            self.assertTrue(second.stays_silent())
             self.assertIn("status 0\n", first.interrupt())
             second.expect("bob\n")
             observer.expect("bob\n")

@@ -66,8 +66,12 @@ class Member(server.Server):
         except (ValueError, IndexError, KeyError):
             return None
 
+    def must_status(self):
+        """As status, but asks again if a busy machine misses its short timeouts."""
+        return wait(f"{self.name}: its status", self.status, why=self.log_tail)
+
     def id(self):
-        return self.status()["header"]["member_id"]
+        return self.must_status()["header"]["member_id"]
 
     def wait(self, what, condition, timeout_s=20):
         wait(f"{self.name}: {what}", condition, timeout_s, self.log_tail)
@@ -213,6 +217,13 @@ class Cluster:
                 return None
             raise server.ServerError(done.stderr.decode(errors="replace"))
         reply = wait("member add", added)
+        # The new member asks any other for the member list, and exits if that one has not applied the change yet.
+        def is_known_to(other):
+            done = other.ctl("member", "list", "--command-timeout=2s")
+            return done.returncode != 0 or member.peer_url.encode() in done.stdout  # a learner may refuse
+        if len(self.running()) > 1:
+            for other in self.running():
+                other.wait("the new member in its list", lambda: is_known_to(other))
         member.member_id = reply["member"]["ID"]
         member.state = "existing"
         member.initial = self.initial_cluster(self.members + [member])

@@ -47,22 +47,26 @@ PORTS = range(10_000, 32_768)
 _reserved = {}  # port -> the socket that keeps other tests away from it
 
 
+def reserve(port):
+    """Keeps other tests away from a port until this process ends. Returns False if it is taken."""
+    name = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
+    with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
+        try:
+            name.bind(f"\0strata-test-port-{port}")
+            probe.bind(("127.0.0.1", port))
+        except OSError:
+            name.close()
+            return False
+    _reserved[port] = name
+    return True
+
+
 def free_port():
     """One that no test has, even while nobody listens there: a killed server gets its port back."""
     while True:
         port = random.choice(PORTS)
-        if port in _reserved:
-            continue
-        name = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
-        with socket.socket(socket.AF_INET, socket.SOCK_STREAM) as probe:
-            try:
-                name.bind(f"\0strata-test-port-{port}")
-                probe.bind(("127.0.0.1", port))
-            except OSError:
-                name.close()
-                continue
-        _reserved[port] = name
-        return port
+        if reserve(port):
+            return port
 
 
 def check(condition, what):
@@ -232,10 +236,18 @@ class Server:
     def put(self, key, value):
         return self.ask("kv/put", {"key": encoded(key), "value": encoded(value)})
 
+    def revision(self):
+        return int(self.ask("kv/range", {"key": encoded("k")})["header"]["revision"])
+
     def kill(self):
         """kill -9."""
         self.process.kill()
         self.process.wait()
+
+    def freeze(self):
+        """SIGSTOP. Returns when all threads have stopped; they run on for a moment after the signal."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def stop(self, timeout_s=20):
         """SIGTERM; returns the exit code, negative for a signal."""

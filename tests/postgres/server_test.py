@@ -202,7 +202,7 @@ class Instances(Case):
         watch = urllib.request.urlopen(f"{b.advertised}/v3/watch", b'{"create_request":{"key":"ZW5k"}}', PATIENCE_S)
         self.addCleanup(watch.close)
         watch.readline()
-        b.process.send_signal(signal.SIGSTOP)
+        b.freeze()
         behind = int(a.status()["raftIndex"]) + 10
 
         def trimmed():
@@ -345,7 +345,7 @@ class Outages(Case):
         a.put("key", "saved")
         backup = subprocess.check_output([BIN / "pg_dump", "--clean", f"--table={self.log_name}_*", a.url])
         a.put("key", "lost")
-        a.process.send_signal(signal.SIGSTOP)
+        a.freeze()
         subprocess.run([BIN / "psql", "-Xq", "-1", "-v", "ON_ERROR_STOP=1", a.url], input=backup, check=True,
                        stdout=subprocess.DEVNULL)
         # The restored log grows beyond what a has applied.

@@ -134,6 +134,7 @@ class SharedTest(unittest.TestCase):
         os.waitid(os.P_PID, writer.pid, os.WSTOPPED)
         self.assertRaisesRegex(strata.DeadlineExceededError, f"process {writer.pid} ", db.put, b"k", b"v")
         writer.kill()
+        os.waitid(os.P_PID, writer.pid, os.WEXITED | os.WNOWAIT)
         db.put(b"k", b"v")  # within the timeout of a second
         self.assertEqual(1, db.get(b"k").version)
 
