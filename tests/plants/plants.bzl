@@ -35,6 +35,9 @@ def planted(name, libraries, private_hdrs = []):
         srcs = [name + ".unit.cc"] + private_hdrs,
         # The originals are compiled with all warnings.
         copts = ["-w", "-O1"],
+        # lld may still take an original, for a standard template that gtest needs. The first
+        # definition then counts, which is the copy's.
+        linkopts = ["-Wl,--allow-multiple-definition"],
         deps = libraries + [":planted"],
         alwayslink = True,
     )
