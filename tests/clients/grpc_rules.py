@@ -54,8 +54,10 @@ def large(c):
 def deadlines(c):
     """The client and the server both time the call, and either may end it. If etcd is first, it may report Go's
     error without a code. tests/e2e/http2_test.py checks the server's timer alone."""
+    answers = c.stream_stream(WATCH)(iter([WATCH_A]), timeout=1)
+    true(next(answers), "a watch is made")
     try:
-        list(c.stream_stream(WATCH)(iter([WATCH_A]), timeout=1))
+        next(answers)
     except grpc.RpcError as error:
         if (error.code(), error.details()) != (grpc.StatusCode.UNKNOWN, "context deadline exceeded"):
             equal(error.code(), grpc.StatusCode.DEADLINE_EXCEEDED, "a watch with a deadline")

@@ -131,7 +131,7 @@ class Planted(unittest.TestCase):
         self.assertIn("2 passed, 1 failed", done.stdout)
 
     def test_a_wait_that_times_out_on_both_sides(self):
-        transcripts = ["response\n" + compare.WAITED_IN_VAIN]
+        transcripts = ["response\n" + compare.WAIT_TIMED_OUT]
         found, = compare.mismatches(script.parse_rpc("f", "Watch/a wait 2\n"), transcripts, transcripts)
         self.assertIn("f:1: Watch/a wait 2\nthe script waits for more than etcd sends", str(found))
 

@@ -17,7 +17,7 @@ import script
 from server import Server, clean_environment, is_ours, scratch
 
 PATIENCE_S = 20  # for what a process in the background should print or do
-WAITED_IN_VAIN = "(and no more came)"  # watch_calls.cc prints it too
+WAIT_TIMED_OUT = "(and no more came)"  # watch_calls.cc prints it too
 
 
 @dataclasses.dataclass
@@ -63,7 +63,7 @@ class Process:
             if count is None or len(lines) >= count:
                 break
             if time.monotonic() > deadline:
-                lines.append(WAITED_IN_VAIN)
+                lines.append(WAIT_TIMED_OUT)
                 break
             time.sleep(0.02)
         lines = lines[:count]
@@ -239,7 +239,7 @@ def diff(expected, got):
 
 def mismatches(calls, etcds, subjects):
     for call, expected, got in zip(calls, etcds, subjects):
-        if WAITED_IN_VAIN in expected:  # a mistake in the script, also if the subject is equally silent
+        if WAIT_TIMED_OUT in expected:  # a mistake in the script, also if the subject is equally silent
             yield Mismatch(call, f"the script waits for more than etcd sends:\n{expected}")
         elif expected != got:
             yield Mismatch(call, diff(expected, got))

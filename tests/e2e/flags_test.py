@@ -217,7 +217,7 @@ class OfOneMember(Case):
 
         def compacted():
             return b"has been compacted" in self.subject.ctl("get", "old", f"--rev={revision}").stderr
-        self.assertTrue(within(10, compacted))
+        self.assertTrue(within(5, compacted))
         self.assertGreater(time.monotonic() - began, 1, "it was not kept for its second")
 
     def test_max_concurrent_streams(self):
