@@ -28,7 +28,8 @@ TEST(Reason, NumbersAndNamesArePermanent) {
             "cluster_directory directory_not_empty log_segment_missing "
             "log_contradicted member_removed member_superseded foreign_history "
             "timeline_required number_out_of_range response_too_large "
-            "no_member_available tls_mismatch shared_log_lost ");
+            "no_member_available tls_mismatch shared_log_lost damaged "
+            "access_denied cold_object later_commits ");
   EXPECT_EQ(
       NamesFrom(100),
       "compacted future_revision key_not_found lease_not_found lease_exists "

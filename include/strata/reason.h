@@ -53,6 +53,14 @@ enum class Reason {
   kTlsMismatch = 17,
   // A plug-in's log no longer has what this instance applied.
   kSharedLogLost = 18,
+  // Stored bytes are wrong or unreadable. The message names the file.
+  kDamaged = 19,
+  // The system or an object store denied access to a file or an object.
+  kAccessDenied = 20,
+  // An archived object is in a storage class that must be restored first.
+  kColdObject = 21,
+  // A recovery would give up commits that a running member has.
+  kLaterCommits = 22,
 
   // The errors of etcd's API, with etcd's codes and messages. A Client reports
   // them for etcd's servers too.
