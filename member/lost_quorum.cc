@@ -22,30 +22,50 @@ using server::rejoin::Survivor;
 constexpr int kLostQuorumTimeouts = 4;
 constexpr Duration kLostQuorumRepeat = std::chrono::seconds(30);
 
-// Empty unless the member has had a cluster, and cannot reach a majority of it.
-std::string LostQuorumText(const QuorumDeps& deps) {
+// Why a member that has had a cluster cannot reach a majority of it.
+struct Isolation {
+  std::string text = {};  // empty: it can
+  bool refused = false;   // a majority runs, so the quorum may not be lost
+};
+
+Isolation FindIsolation(const QuorumDeps& deps) {
   const server::Node& node = *deps.node;
-  if (node.replication().leader != MemberId() || !HasCopy(node)) return "";
+  if (node.replication().leader != MemberId() || !HasCopy(node)) return {};
+  const server::PeerReport report = node.peer_report();
   size_t voters = 0;
   std::vector<std::string> missing;
+  std::vector<std::string> refusing;
+  std::string why;
   const snapshot::Membership membership = node.membership();
   for (const auto& [id, member] : membership.members) {
     if (member.is_learner) continue;
     ++voters;
     if (id == node.member_id() || deps.transport->Active(id)) continue;
-    missing.push_back(member.name.empty() ? HexId(id.value()) : member.name);
+    const auto refusal = report.refusals.find(id);
+    const bool refuses = refusal != report.refusals.end();
+    (refuses ? refusing : missing)
+        .push_back(member.name.empty() ? HexId(id.value()) : member.name);
+    if (refuses) why = refusal->second;
   }
-  const size_t reached = voters - missing.size();
-  if (reached > voters / 2) return "";
-  return "the quorum is lost: " + deps.options->node.name + " reaches " +
-         std::to_string(reached) + " of " + std::to_string(voters) +
-         " voters, and not " + JoinCommas(missing) + ". " +
-         server::rejoin::kLostQuorumAdvice;
+  const size_t running = voters - missing.size();
+  if (running - refusing.size() > voters / 2) return {};
+  const std::string& name = deps.options->node.name;
+  if (running > voters / 2) {
+    return {.text = name + " has no leader, because it is refused by " +
+                    JoinCommas(refusing) + " (docs/identity.md): " + why,
+            .refused = true};
+  }
+  missing.insert(missing.end(), refusing.begin(), refusing.end());
+  return {.text = "the quorum is lost: " + name + " reaches " +
+                  std::to_string(voters - missing.size()) + " of " +
+                  std::to_string(voters) + " voters, and not " +
+                  JoinCommas(missing) + ". " +
+                  server::rejoin::kLostQuorumAdvice};
 }
 
 void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
   loop->After(deps.options->node.election_timeout, [deps, loop, warn_at] {
-    const std::string text = LostQuorumText(deps);
+    const std::string text = FindIsolation(deps).text;
     if (text.empty()) return WatchQuorum(deps, loop);
     if (loop->Now() < warn_at) return CheckQuorumLater(deps, loop, warn_at);
     deps.logger->Warn(text);
@@ -56,6 +76,7 @@ void CheckQuorumLater(const QuorumDeps& deps, Loop* loop, Time warn_at) {
 Survivor DescribeSurvivor(const QuorumDeps& deps) {
   server::Node& node = *deps.node;
   const server::ReplicatorStatus status = node.replication();
+  const Isolation isolation = FindIsolation(deps);
   Survivor survivor{
       .name = deps.options->node.name,
       .id = node.member_id(),
@@ -65,7 +86,8 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
       .last_term = status.last_term.value(),
       .last_index = status.last_index.value(),
       .revision = static_cast<uint64_t>(node.store()->revision().value()),
-      .lost_quorum = LostQuorumText(deps),
+      .lost_quorum = isolation.text,
+      .refused = isolation.refused,
       .damage = node.CheckDamage().message(),
       .auto_rejoin = deps.options->node.auto_rejoin};
   const snapshot::Membership membership = node.membership();

@@ -18,7 +18,8 @@ bool IsReady(const server::Node& node,
   const snapshot::Membership membership = node.membership();
   const auto self = membership.members.find(node.member_id());
   return self != membership.members.end() &&
-         self->second.client_urls == client_urls;
+         self->second.client_urls == client_urls &&
+         !(self->second.is_learner && self->second.becomes_voter);
 }
 
 bool HasCopy(const server::Node& node) {

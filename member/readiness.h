@@ -11,8 +11,8 @@
 
 namespace strata::member {
 
-// Whether a member that listens can serve all calls: it knows a leader, and the
-// cluster knows where clients find it.
+// Whether a member that listens can serve all calls: it knows a leader, the
+// cluster knows where clients find it, and it votes if it was added as a voter.
 bool IsReady(const server::Node& node,
              const std::vector<std::string>& client_urls);
 

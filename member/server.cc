@@ -383,6 +383,7 @@ void RunningServer::ReportReady() const {
 
 void RunningServer::StopClients() {
   readiness_.reset();
+  node_->AbandonWaits();
   if (ports_ != nullptr) {
     logger_->Info("stopping; waiting for requests in flight");
     ports_->Shutdown(kGrace);

@@ -45,6 +45,13 @@ bool HasJoined(const server::Node& node) {
          !(self->second.name.empty() && self->second.client_urls.empty());
 }
 
+bool AwaitsVote(const server::Node& node) {
+  const snapshot::Membership membership = node.membership();
+  const auto self = membership.members.find(node.member_id());
+  return self != membership.members.end() && self->second.is_learner &&
+         self->second.becomes_voter;
+}
+
 void HealthService::Check(
     grpc::health::v1::HealthCheckRequest* request,
     Reply reply) {  // NOLINT(performance-unnecessary-value-param):
@@ -53,7 +60,8 @@ void HealthService::Check(
     return reply(NotFoundError("unknown service"));
   }
   grpc::health::v1::HealthCheckResponse response;
-  const bool serves = HasJoined(*node_) && node_->replication().trouble.ok();
+  const bool serves = HasJoined(*node_) && !AwaitsVote(*node_) &&
+                      node_->replication().trouble.ok();
   response.set_status(serves ? HealthCheckResponse::SERVING
                              : HealthCheckResponse::NOT_SERVING);
   reply(response.SerializeAsString());

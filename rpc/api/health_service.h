@@ -11,6 +11,8 @@ namespace strata::rpc {
 // False for a new member of a cluster until the member list has its name. Until
 // then its store may be empty. Copies the membership.
 bool HasJoined(const server::Node& node);
+// Whether it is listed as a voter, but has yet to be promoted.
+bool AwaitsVote(const server::Node& node);
 
 // A member that can respond at all reports SERVING, even without a quorum. One
 // that is joining reports NOT_SERVING until the member list has its name.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "rpc/api/header.h"
+#include "rpc/api/health_service.h"
 #include "rpc/api/propose.h"
 #include "server/state/alarms.h"
 #include "server/stats/status_extension.h"
@@ -78,12 +79,13 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
     response.mutable_downgradeinfo()->set_enabled(downgrade.enabled);
     response.mutable_downgradeinfo()->set_targetversion(downgrade.target);
   }
-  const auto self = membership.members.find(node_->member_id());
+  server::PeerReport peers = node_->peer_report();
+  if (!peers.two_clusters.empty()) response.add_errors(peers.two_clusters);
   const server::StatusExtension extension = {
       .avoids_leadership = stats.avoids_leadership,
-      .awaits_vote = self != membership.members.end() &&
-                     self->second.is_learner && self->second.becomes_voter,
-      .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace())};
+      .awaits_vote = AwaitsVote(*node_),
+      .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace()),
+      .warnings = std::move(peers.unreachable)};
   std::string bytes = response.SerializeAsString();
   extension.AppendTo(&bytes);
   reply(std::move(bytes));

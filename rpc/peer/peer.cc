@@ -1,5 +1,6 @@
 #include "rpc/peer/peer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -17,6 +18,11 @@ constexpr size_t kMaxQueuedMessages = 16 << 20;
 // etcd's.
 constexpr int kKeepAliveTicks = 15;
 constexpr int kProbeTicks = 40;
+// A peer that cannot dial this member knows by the probes that it still runs.
+constexpr int kOneWayProbeTicks = 10;
+constexpr Duration kCallLifetime = std::chrono::seconds(3);
+// The streams of a peer that starts or dies do not begin or end together.
+constexpr Duration kOneWayDelay = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -172,6 +178,7 @@ void Peer::Probe() {
   FetchRequest request;
   request.url = urls_->Pick();
   request.path = "/raft/probing";
+  if (!messages_out_->working()) request.headers = HeaderSource()();
   const Time start = options_.client->Now();
   FetchWhole(options_.client, std::move(request),
              [client = options_.client, counters = counters_,
@@ -181,6 +188,18 @@ void Peer::Probe() {
              });
 }
 
+// A stream that this member reads times out, but one that it writes outlives a
+// dead peer for minutes. So that one needs a recent call too.
+bool Peer::Works() const {
+  const bool in = messages_in_->working();
+  const bool out = messages_out_->working();
+  if (in == out) return in;
+  const Time now = options_.client->Now();
+  const Time one_way = symmetric_at_.load() + kOneWayDelay;
+  return now > one_way &&
+         (in || called_at_.load() > std::max(one_way, now - kCallLifetime));
+}
+
 void Peer::Tick() {
   if (stopped_ || options_.stranger) return;
   const int tick = ticks_++;
@@ -188,8 +207,11 @@ void Peer::Tick() {
     messages_out_->KeepAlive();
     appends_out_->KeepAlive();
   }
-  if (tick % kProbeTicks == 0) Probe();
-  const bool active = messages_in_->working() && messages_out_->working();
+  const bool in = messages_in_->working();
+  const bool out = messages_out_->working();
+  if (tick % (in && !out ? kOneWayProbeTicks : kProbeTicks) == 0) Probe();
+  if (in == out) symmetric_at_ = options_.client->Now();
+  const bool active = Works();
   if (active == (active_since_ != 0)) return;
   active_since_ = active ? options_.client->Now().count() : 0;
   if (!active) ++counters_->times_lost;
@@ -203,9 +225,7 @@ std::optional<Duration> Peer::ActiveFor() const {
   const int64_t since = active_since_;
   // Check the streams now, not at the next tick: a member that has just died
   // must not count toward a quorum.
-  if (since == 0 || !messages_in_->working() || !messages_out_->working()) {
-    return std::nullopt;
-  }
+  if (since == 0 || !Works()) return std::nullopt;
   return options_.client->Now() - Time(since);
 }
 

@@ -79,8 +79,15 @@ class Peer {
   static constexpr Duration kTickPeriod = std::chrono::milliseconds(100);
   void Tick();
 
-  // How long both directions have been connected; nullopt if they are not.
+  // How long messages have flowed in both directions; nullopt if they do not.
+  // If only one member can dial the other, it reads a stream and posts.
   std::optional<Duration> ActiveFor() const;
+  // Whether a stream from the peer's URLs works.
+  bool Reached() const {
+    return messages_in_ != nullptr && messages_in_->working();
+  }
+  // The peer has made a request, and was admitted.
+  void NoteCall() { called_at_ = options_.client->Now(); }
   MemberId member() const { return options_.member; }
   bool stranger() const { return options_.stranger; }
   std::vector<std::string> urls() const { return urls_->All(); }
@@ -96,6 +103,7 @@ class Peer {
   // False: the message is dropped.
   bool Enqueue(const raft::Message& message);
   void Probe();
+  bool Works() const;
 
   const Options options_;
   const std::shared_ptr<Urls> urls_;
@@ -113,7 +121,10 @@ class Peer {
   SnapshotSender snapshots_;
   std::atomic<bool> stopped_ = false;
   std::atomic<int64_t> active_since_ = 0;  // 0: not active
-  int ticks_ = 0;                          // used only by Tick
+  std::atomic<Time> called_at_ = Time::min();
+  // When the streams of both directions last worked, or both did not.
+  std::atomic<Time> symmetric_at_ = options_.client->Now();
+  int ticks_ = 0;  // used only by Tick
 };
 
 }  // namespace strata::rpc::peer

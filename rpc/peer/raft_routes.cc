@@ -96,10 +96,13 @@ std::optional<HttpResponse> RaftRoutes::CheckCaller(
     const PeerIdentity& self, const HttpRequest& request) {
   const MemberId from = CallerOf(request);
   const Status verdict = greeter_->Called(from, request);
-  if (verdict.ok()) return std::nullopt;
+  const auto peer = host_->FindPeer(from);
+  if (verdict.ok()) {
+    if (peer != nullptr) peer->NoteCall();
+    return std::nullopt;
+  }
   const bool unverified = verdict.code() == Code::kUnauthenticated;
-  if (const auto peer = unverified ? host_->FindPeer(from) : nullptr)
-    peer->Redial();
+  if (unverified && peer != nullptr) peer->Redial();
   const bool transient = unverified || verdict.code() == Code::kUnavailable;
   return Refusal(self, request, transient ? 503 : 412, verdict.message());
 }
@@ -231,12 +234,14 @@ HttpResponse RaftRoutes::TakeMessage(const HttpRequest& request,
   return DoneResponse(*self);
 }
 
-HttpResponse RaftRoutes::Probe(const HttpRequest& request) const {
+HttpResponse RaftRoutes::Probe(const HttpRequest& request) {
   const auto self = host_->Self();
   if (!self.has_value()) return NotReady();
   if (request.method != "GET") {
     return TextResponse(*self, 405, "Method Not Allowed");
   }
+  // A peer that this member cannot dial adds its headers, as a sign of life.
+  if (!CheckRequest(*self, request, "GET")) CheckCaller(*self, request);
   // The caller uses "Now" only to compute the clock difference.
   return {
       .status = 200,

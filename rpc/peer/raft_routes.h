@@ -54,7 +54,7 @@ class RaftRoutes {
   Handler OpenSnapshot(const HttpRequest& request, const Sink& sink);
   void ServeProgress(const HttpRequest& request, const HttpReply& reply);
   HttpResponse TakeMessage(const HttpRequest& request, std::string_view body);
-  HttpResponse Probe(const HttpRequest& request) const;
+  HttpResponse Probe(const HttpRequest& request);
   bool IsRemoved(MemberId member) const;
   // The caller may be a member that this one does not know yet.
   void Meet(const HttpRequest& request);

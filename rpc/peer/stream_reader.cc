@@ -13,6 +13,9 @@ using std::chrono::milliseconds;
 constexpr Duration kFirstBackOff = milliseconds(20);
 constexpr Duration kMaxBackOff = milliseconds(500);
 constexpr size_t kMaxRefusalBytes = 1024;
+// A restart is shorter, and so is a new member's wait for its peers to know it.
+constexpr Duration kLastingFailure = std::chrono::seconds(30);
+constexpr int kUnknownSender = 404;
 constexpr int kGone = 410;
 constexpr int kTryLater = 503;
 
@@ -64,7 +67,8 @@ bool StreamReader::Begin(const HttpResponse& head) {
   reads_zstd_ = std::ranges::any_of(head.headers, [](const auto& header) {
     return header.first == "X-Strata-Accept" && header.second == "zstd";
   });
-  last_logged_.clear();
+  failing_since_.reset();
+  last_logged_ = {};
   options_.logger->Info("established TCP streaming connection with remote peer",
                         {{"stream-reader-type", options_.kind},
                          {"local-member-id", options_.local},
@@ -85,18 +89,24 @@ bool StreamReader::Read(std::string_view bytes) {
   if (!messages.empty()) options_.receive(std::move(messages));
   if (!status.ok()) {
     options_.not_understood();
-    Warn("failed to decode Raft message", status.ToString());
+    Log(LogLevel::kWarn, "failed to decode Raft message", status.ToString());
   }
   return status.ok();
 }
 
-void StreamReader::Warn(std::string_view message, const std::string& error) {
-  if (error == std::exchange(last_logged_, error)) return;
-  options_.logger->Warn(message, {{"stream-reader-type", options_.kind},
-                                  {"local-member-id", options_.local},
-                                  {"remote-peer-id", options_.peer},
-                                  {"remote-peer-url", url_},
-                                  {"error", error}});
+void StreamReader::Log(LogLevel level, std::string_view message,
+                       const std::string& error) {
+  const std::pair line(level, error);
+  if (line == std::exchange(last_logged_, line) ||
+      !options_.logger->Enabled(level)) {
+    return;
+  }
+  options_.logger->Log(level, message,
+                       {{"stream-reader-type", options_.kind},
+                        {"local-member-id", options_.local},
+                        {"remote-peer-id", options_.peer},
+                        {"remote-peer-url", url_},
+                        {"error", error}});
 }
 
 // Scripts wait for these lines, so those that etcd has use its text.
@@ -105,12 +115,21 @@ void StreamReader::LogEnd(const Status& status) {
   if (!verdict_.ok()) return;
   // A peer defers the first calls of a process, until it has dialed back.
   if (status_ == kTryLater && back_off_ < kMaxBackOff) return;
+  const Time now = options_.client->Now();
+  if (!failing_since_) failing_since_ = now;
+  const bool may_pass =
+      status_ == 0
+          ? status.reason() != Reason::kTlsMismatch
+          : status_ == 200 || status_ == kUnknownSender || status_ == kTryLater;
+  const LogLevel level = may_pass && now - *failing_since_ < kLastingFailure
+                             ? LogLevel::kInfo
+                             : LogLevel::kWarn;
   if (status_ == 0) {
-    return Warn("failed to connect to remote peer", status.message());
+    return Log(level, "failed to connect to remote peer", status.message());
   }
   if (status_ == 200) {
-    return Warn("lost TCP streaming connection with remote peer",
-                status.ok() ? "EOF" : status.message());
+    return Log(level, "lost TCP streaming connection with remote peer",
+               status.ok() ? "EOF" : status.message());
   }
   while (refusal_.ends_with('\n')) refusal_.pop_back();
   std::string message = "request sent was ignored by remote peer";
@@ -118,8 +137,8 @@ void StreamReader::LogEnd(const Status& status) {
   if (refusal_ == "incompatible version") {
     message += " due to server version incompatibility";
   }
-  Warn(message,
-       refusal_.empty() ? "HTTP status " + std::to_string(status_) : refusal_);
+  Log(level, message,
+      refusal_.empty() ? "HTTP status " + std::to_string(status_) : refusal_);
 }
 
 // A member that was up and now refuses connections at all addresses has exited.

@@ -4,8 +4,10 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -65,7 +67,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   void Ended(const Status& status);
   void NoticeRefusal(const Status& status);
   void LogEnd(const Status& status);
-  void Warn(std::string_view message, const std::string& error);
+  void Log(LogLevel level, std::string_view message, const std::string& error);
 
   const Options options_;
   std::atomic<bool> working_ = false;
@@ -80,9 +82,10 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   std::string url_;  // of the last dial
   std::shared_ptr<Fetch> fetch_;
   std::unique_ptr<Decoder> decoder_;
-  int status_ = 0;           // of the response
-  std::string refusal_;      // its text
-  std::string last_logged_;  // suppresses repeated errors
+  int status_ = 0;       // of the response
+  std::string refusal_;  // its text
+  std::optional<Time> failing_since_;
+  std::pair<LogLevel, std::string> last_logged_;  // suppresses repeated errors
 };
 
 }  // namespace strata::rpc::peer

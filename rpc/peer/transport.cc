@@ -51,6 +51,10 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
   bool Active(MemberId member) const override {
     return ActiveFor(member).has_value();
   }
+  bool Reaches(MemberId member) const override {
+    const auto peer = FindPeer(member);
+    return peer != nullptr && peer->Reached();
+  }
   std::optional<Duration> ActiveFor(MemberId member) const override {
     const auto peer = FindPeer(member);
     return peer == nullptr ? std::nullopt : peer->ActiveFor();

@@ -39,7 +39,7 @@ class PeerTransport : public server::Transport {
   // destroyed.
   virtual std::vector<HttpRoute> Routes() = 0;
 
-  // How long both directions have been connected; nullopt if they are not.
+  // How long the member has been active; nullopt if it is not.
   virtual std::optional<Duration> ActiveFor(MemberId member) const = 0;
   virtual std::vector<PeerStats> Stats() const = 0;
   // Empty: not known.

@@ -1,6 +1,8 @@
 #include "server/history/greeting.h"
 
+#include <algorithm>
 #include <array>
+#include <chrono>
 #include <utility>
 
 #include "server/history/numbers.h"
@@ -71,15 +73,20 @@ Relation RelateApplied(const History& behind, const History& ahead) {
 
 std::string EncodeGreeting(const Greeting& greeting) {
   std::string bytes;
-  AppendNumbers(&bytes,
-                {greeting.process, greeting.receiver_process, greeting.urls,
-                 greeting.has_leader ? 1U : 0U, greeting.removed.value()});
+  AppendNumbers(
+      &bytes,
+      {greeting.process, greeting.receiver_process, greeting.urls,
+       greeting.has_leader ? 1U : 0U, greeting.removed.value(),
+       greeting.member.value(), greeting.wall_millis, greeting.disproved,
+       greeting.lists_other_cluster ? 1U : 0U, greeting.term.value(),
+       greeting.last_index.value(), greeting.outdated_process});
   return bytes + EncodeHistory(greeting.history);
 }
 
 std::optional<Greeting> DecodeGreeting(std::string_view bytes) {
-  std::array<uint64_t, 5> numbers = {};
-  if (!ConsumeNumbers(&bytes, &numbers) || numbers[0] == 0) return std::nullopt;
+  std::array<uint64_t, 12> numbers = {};
+  if (!ConsumeNumbers(&bytes, &numbers, /*required=*/5) || numbers[0] == 0)
+    return std::nullopt;
   std::optional<History> history = DecodeHistory(bytes);
   if (!history) return std::nullopt;
   return Greeting{.process = numbers[0],
@@ -87,7 +94,22 @@ std::optional<Greeting> DecodeGreeting(std::string_view bytes) {
                   .urls = numbers[2],
                   .has_leader = numbers[3] != 0,
                   .removed = MemberId(numbers[4]),
+                  .member = MemberId(numbers[5]),
+                  .wall_millis = numbers[6],
+                  .disproved = numbers[7],
+                  .lists_other_cluster = numbers[8] != 0,
+                  .term = Term(numbers[9]),
+                  .last_index = LogIndex(numbers[10]),
+                  .outdated_process = numbers[11],
                   .history = *std::move(history)};
+}
+
+Duration AgeOfForcing(const Greeting& greeting) {
+  constexpr uint64_t kCentury = uint64_t{100} * 365 * 24 * 3600 * 1000;
+  const uint64_t forced = greeting.history.lineage.forced_millis;
+  if (forced == 0 || greeting.wall_millis < forced) return Duration::zero();
+  return std::chrono::milliseconds(
+      std::min(greeting.wall_millis - forced, kCentury));
 }
 
 Relation Relate(const Greeting& a, const Greeting& b) {

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/loop.h"
 #include "server/history/history.h"
 
 namespace strata::server {
@@ -13,12 +14,24 @@ namespace strata::server {
 // The self-description that a member sends to its peers. A value.
 struct Greeting {
   uint64_t process = 0;  // random for each start
-  // The process that the sender is connected to at the receiver's URLs, or 0.
+  // The process that the sender is connected to as the receiver, or 0.
   uint64_t receiver_process = 0;
   uint64_t urls = 0;  // a hash of the sender's peer URLs in its own member list
   bool has_leader = false;
   // The member that this greeting is for, if the sender knows it to be removed.
   MemberId removed = {};
+
+  // Release 1.0 sends none of these.
+  MemberId member = {};      // the sender
+  uint64_t wall_millis = 0;  // its clock
+  uint64_t disproved = 0;    // a forced lineage to which it does not yield
+  // Its --initial-cluster has peers, but none that it knows as a member.
+  bool lists_other_cluster = false;
+  Term term = {};            // raft's
+  LogIndex last_index = {};  // of its log
+  // A process that must not run as the receiver: server/members/stand_ins.h.
+  uint64_t outdated_process = 0;
+
   History history = {};
 
   friend bool operator==(const Greeting&, const Greeting&) = default;
@@ -26,6 +39,9 @@ struct Greeting {
 
 std::string EncodeGreeting(const Greeting& greeting);
 std::optional<Greeting> DecodeGreeting(std::string_view bytes);
+
+// How long before `greeting` its lineage was forced; zero if that is not known.
+Duration AgeOfForcing(const Greeting& greeting);
 
 enum class Relation {
   kSame,      // one has applied a prefix of the other's log

@@ -15,21 +15,22 @@ constexpr std::string_view kMarkPrefix("\xa2\x06\x00\x52\x00\xc2\xb2\x04", 8);
 
 void AppendLineage(std::string* out, const Lineage& lineage) {
   AppendNumbers(
-      out,
-      {lineage.id, lineage.parent, static_cast<uint64_t>(lineage.origin),
-       lineage.since.value(), lineage.base, lineage.family, lineage.forcings});
+      out, {lineage.id, lineage.parent, static_cast<uint64_t>(lineage.origin),
+            lineage.since.value(), lineage.base, lineage.family,
+            lineage.forcings, lineage.forced_millis});
 }
 
 bool ConsumeLineage(std::string_view* in, Lineage* lineage) {
-  std::array<uint64_t, 7> numbers = {};
-  if (!ConsumeNumbers(in, &numbers)) return false;
+  std::array<uint64_t, 8> numbers = {};
+  if (!ConsumeNumbers(in, &numbers, /*required=*/7)) return false;
   *lineage = {.id = numbers[0],
               .parent = numbers[1],
               .origin = static_cast<Origin>(numbers[2]),
               .since = LogIndex(numbers[3]),
               .base = numbers[4],
               .family = numbers[5],
-              .forcings = numbers[6]};
+              .forcings = numbers[6],
+              .forced_millis = numbers[7]};
   return true;
 }
 

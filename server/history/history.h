@@ -24,6 +24,11 @@ enum class Origin : uint64_t {
 };
 std::string_view OriginName(Origin origin);
 
+// Converts a time of Loop::WallNow() to the unit that is stored and sent.
+inline uint64_t ToWallMillis(int64_t nanoseconds) {
+  return nanoseconds <= 0 ? 0 : static_cast<uint64_t>(nanoseconds) / 1'000'000;
+}
+
 struct Lineage {
   uint64_t id = 0;      // random
   uint64_t parent = 0;  // the id that the data had before
@@ -35,6 +40,7 @@ struct Lineage {
   // Forcing keeps the family, and counts. Any other origin begins a family.
   uint64_t family = 0;
   uint64_t forcings = 0;
+  uint64_t forced_millis = 0;  // the forced member's wall clock at that time
 
   friend bool operator==(const Lineage&, const Lineage&) = default;
 };

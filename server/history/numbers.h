@@ -19,11 +19,13 @@ inline void AppendNumbers(std::string* out,
   for (const uint64_t number : numbers) AppendVarint64(out, number);
 }
 
-// Fails if there are fewer than N. Skips those that a later release has added.
+// Fails if there are fewer than `required`; an earlier release wrote no more.
+// Skips those that a later release has added.
 template <size_t N>
-bool ConsumeNumbers(std::string_view* in, std::array<uint64_t, N>* numbers) {
+bool ConsumeNumbers(std::string_view* in, std::array<uint64_t, N>* numbers,
+                    size_t required = N) {
   uint64_t count = 0;
-  if (!ConsumeVarint64(in, &count) || count < N) return false;
+  if (!ConsumeVarint64(in, &count) || count < required) return false;
   for (uint64_t i = 0; i < count; ++i) {
     uint64_t number = 0;
     if (!ConsumeVarint64(in, &number)) return false;

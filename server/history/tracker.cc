@@ -109,8 +109,8 @@ void HistoryTracker::LogReplaced(Term term) {
 }
 
 // A leader commits its whole log, so the last mark in it decides.
-Lineage HistoryTracker::NextLineage(LogIndex index,
-                                    std::optional<Origin> fork) {
+Lineage HistoryTracker::NextLineage(LogIndex index, std::optional<Origin> fork,
+                                    int64_t wall_now) {
   Lineage lineage = unapplied_.empty()
                         ? applied_.lineage
                         : unapplied_.rbegin()->second.mark.lineage;
@@ -122,19 +122,22 @@ Lineage HistoryTracker::NextLineage(LogIndex index,
   lineage.since = index;
   if (lineage.origin == Origin::kForced) {
     ++lineage.forcings;
+    lineage.forced_millis = ToWallMillis(wall_now);
   } else {
     lineage.family = lineage.id;
-    lineage.forcings = 0;
+    lineage.forcings = lineage.forced_millis = 0;
   }
   return lineage;
 }
 
 std::string HistoryTracker::NewMark(Term term, LogIndex index,
-                                    std::optional<Origin> fork) {
+                                    std::optional<Origin> fork,
+                                    int64_t wall_now) {
   if (!enabled_) return "";
   const MutexLock lock(&mutex_);
   if (led_.term != term) led_ = {.term = term, .nonce = random_.Next() | 1};
-  return EncodeMark({.lineage = NextLineage(index, fork), .nonce = led_.nonce});
+  return EncodeMark(
+      {.lineage = NextLineage(index, fork, wall_now), .nonce = led_.nonce});
 }
 
 void HistoryTracker::BeforeApply(const raft::Entry& entry,

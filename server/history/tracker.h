@@ -46,9 +46,11 @@ class HistoryTracker {
   void LogReplaced(Term term);
 
   // Returns the data of a mark, which this member appends at `index` as the
-  // leader of `term`. `fork` is kForced or kCloned, to begin such a history.
+  // leader of `term`. `fork` is kForced or kCloned, to begin such a history at
+  // the time `wall_now`.
   std::string NewMark(Term term, LogIndex index,
-                      std::optional<Origin> fork = std::nullopt);
+                      std::optional<Origin> fork = std::nullopt,
+                      int64_t wall_now = 0);
 
   // Call before an entry is applied, unless this member has proposed it.
   void BeforeApply(const raft::Entry& entry, engine::Store* store);
@@ -73,8 +75,8 @@ class HistoryTracker {
   };
 
   void Advance(LogIndex index, Term term, const engine::Store& store);
-  Lineage NextLineage(LogIndex index, std::optional<Origin> fork)
-      REQUIRES(mutex_);
+  Lineage NextLineage(LogIndex index, std::optional<Origin> fork,
+                      int64_t wall_now) REQUIRES(mutex_);
 
   bool enabled_ = false;
   mutable Mutex mutex_;

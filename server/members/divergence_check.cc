@@ -96,7 +96,7 @@ void DivergenceCheck::CheckKeys() {
   if (now < *check_keys_at_) return;
   // Any process at a peer's URL returns a hash, even one of another history.
   const auto unverified = [this](MemberId id) {
-    return !member_->world.transport->Active(id) || gate_->Refuses(id);
+    return !member_->world.transport->Reaches(id) || gate_->Refuses(id);
   };
   std::vector<MemberId> peers = gate_->Admitted();
   std::erase_if(peers, unverified);

@@ -1,5 +1,6 @@
 #include "server/members/history_guard.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 
@@ -20,10 +21,12 @@ HistoryGuard::~HistoryGuard() {
   if (transport != nullptr) transport->SetHandshake(nullptr);
 }
 
-void HistoryGuard::Start(bool alone) {
+void HistoryGuard::Start(const DataDir& dir) {
   if (member_->world.transport == nullptr) return;
+  witness_.Load(dir);
+  gate_.SetPosition(dir.hard_state.term, dir.last_index);
   member_->world.transport->SetHandshake(&gate_);
-  if (!alone && member_->history.history().revision > Revision(1))
+  if (!dir.alone && member_->history.history().revision > Revision(1))
     divergence_.ScheduleKeyCheck();
 }
 
@@ -39,6 +42,16 @@ void HistoryGuard::Observe(const raft::Output& output) {
   if (output.snapshot)
     member_->history.LogReplaced(output.snapshot->metadata.term);
   member_->history.Logged(output.entries);
+  witness_.Observe(output);
+}
+
+bool HistoryGuard::IsPeerAbsent() const {
+  return std::ranges::any_of(
+      member_->cluster.membership().members, [this](const auto& known) {
+        const MemberId id = known.first;
+        return id != member_->self &&
+               (!member_->world.transport->Active(id) || gate_.Refuses(id));
+      });
 }
 
 bool HistoryGuard::NeedsGreeting(const raft::Message& message) {
@@ -62,6 +75,10 @@ bool HistoryGuard::Send(raft::Message* message) {
 bool HistoryGuard::Receive(const raft::Message& message) {
   if (!message.greeting.empty() && !TakeGreeting(message)) return false;
   if (gate_.Refuses(message.from)) return false;
+  if (!message.reject && (message.type == raft::MessageType::kVoteResponse ||
+                          message.type == raft::MessageType::kAppendResponse)) {
+    gate_.Promised(message.from, message.term);
+  }
   if (message.type == raft::MessageType::kAppendResponse && !message.reject &&
       message.term == term_ && message.index >= last_mark_ &&
       !following_.contains(message.from) &&
@@ -107,6 +124,8 @@ Status HistoryGuard::Tick(raft::Raft* raft) {
                                 DescribeHistory(member_->history.history()));
   }
   divergence_.Tick(raft->leader());
+  witness_.Tick(raft->leader(), raft->log().last_index(), IsPeerAbsent());
+  gate_.SetPosition(raft->term(), raft->log().last_index());
   return gate_.Tick(raft->leader());
 }
 

@@ -14,7 +14,9 @@
 
 namespace strata::server {
 
-// Connects raft to the member's HistoryTracker, PeerGate and DivergenceCheck.
+// Connects raft to the member's HistoryTracker, PeerGate, QuorumWitness and
+// DivergenceCheck.
+//
 // Histories can fork while a connection is open, so greetings also travel with
 // the messages of an election, and with a leader's until the follower has its
 // first entry. A follower adds one to a heartbeat response every second.
@@ -24,12 +26,14 @@ class HistoryGuard final : public MessageGuard {
   HistoryGuard(MemberContext* member, const engine::Store* store,
                DivergenceCheck::Raise raise)
       : member_(member),
-        gate_(member, store),
+        witness_(member),
+        gate_(member, store, &witness_),
         divergence_(member, store, &gate_, std::move(raise)) {}
   ~HistoryGuard() override;
 
   // Call once, while the member opens and after its history is loaded.
-  void Start(bool alone);
+  void Start(const DataDir& dir);
+  PeerReport Report() const { return gate_.Report(); }  // any thread
 
   // MessageGuard.
   std::string FirstEntry(Term term, LogIndex index) override;
@@ -39,10 +43,12 @@ class HistoryGuard final : public MessageGuard {
   Status Tick(raft::Raft* raft) override;
 
  private:
+  bool IsPeerAbsent() const;
   bool NeedsGreeting(const raft::Message& message);
   bool TakeGreeting(const raft::Message& message);
 
   MemberContext* const member_;
+  QuorumWitness witness_;
   PeerGate gate_;
   DivergenceCheck divergence_;
 

@@ -26,13 +26,15 @@ constexpr Duration kNextWarning = std::chrono::seconds(30);
 void NewVoters::Watch(Term term) {
   if (member_->EstablishedTerm() != term) return;
   const snapshot::Membership membership = member_->cluster.membership();
-  std::erase_if(next_warnings_, [&](const auto& warning) {
-    return !membership.members.contains(warning.first);
-  });
+  const auto removed = [&](const auto& entry) {
+    return !membership.members.contains(entry.first);
+  };
+  std::erase_if(next_warnings_, removed);
+  std::erase_if(next_attempts_, removed);
   for (const auto& [id, member] : membership.members) {
     if (member.is_learner) LookAt(member);
   }
-  member_->timers.After(member_->options.election_timeout,
+  member_->timers.After(member_->options.heartbeat_interval,
                         [this, term] { Watch(term); });
 }
 
@@ -45,6 +47,10 @@ void NewVoters::LookAt(const snapshot::MemberRecord& learner) {
     return;
   }
   if (learner.becomes_voter && !HasCaughtUp(learner.id)) return;
+  const Time now = member_->world.loop->Now();
+  Time& next = next_attempts_[learner.id];
+  if (now < next) return;
+  next = now + member_->options.election_timeout;
   changes_->PromoteAsLeader(
       learner.id, [logger = member_->world.logger, id = learner.id](
                       const StatusOr<snapshot::Membership>& promoted) {

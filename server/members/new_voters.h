@@ -21,8 +21,8 @@ class NewVoters {
   NewVoters(MemberContext* member, Consensus* consensus, MemberChanges* changes)
       : member_(member), consensus_(consensus), changes_(changes) {}
 
-  // Checks all learners now and after each election timeout, for as long as
-  // this member leads in `term`. Call once for each such term.
+  // Checks all learners now and with each heartbeat, for as long as this member
+  // leads in `term`. Call once for each such term.
   void Watch(Term term);
 
  private:
@@ -35,6 +35,8 @@ class NewVoters {
   MemberChanges* const changes_;
   // When to warn again of new voters that are silent.
   std::map<MemberId, Time> next_warnings_;
+  // A refused promotion is counted, so it is not repeated with each heartbeat.
+  std::map<MemberId, Time> next_attempts_;
 };
 
 }  // namespace strata::server

@@ -6,38 +6,23 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "base/strings.h"
+#include "server/directory/identity.h"
 #include "server/members/key_comparison.h"
-#include "server/state/removed.h"
 
 namespace strata::server {
 namespace {
 
-// A refused peer dials again within a second, so an older greeting is from a
-// process that has exited.
-constexpr Duration kGreetingLifetime = std::chrono::seconds(3);
-// Longer than a peer takes to notice that this member's last process has died.
-constexpr Duration kCopyPatience = std::chrono::seconds(10);
+// A call makes this member dial the caller's URLs, and a process that runs
+// there responds within this time.
+constexpr Duration kDialPatience = std::chrono::seconds(1);
+// Longer than the stream from a dead process takes to time out.
+constexpr Duration kLastingRefusal = std::chrono::seconds(9);
 constexpr Duration kRefusalLogInterval = std::chrono::seconds(10);
-// A member that had a leader stops only after this many election timeouts
-// without one: an election must not let a foreign peer end a working cluster.
-constexpr int kLeaderlessTimeouts = 5;
 // A peer with a damaged database never returns its hash.
 constexpr int kComparisonAttempts = 3;
 
-constexpr char kReplaceAdvice[] =
-    ". Its data is unchanged. If the peers have the right data, move this "
-    "member's data directory away and "
-    "replace the member; with --auto-rejoin a restart then does that. "
-    "Otherwise see docs/identity.md";
-
 uint64_t HashOfUrls(const std::optional<snapshot::MemberRecord>& member) {
   return member ? crc32c::Value(JoinCommas(member->peer_urls)) : 0;
-}
-
-bool HasLeftBehind(const Greeting& theirs, const Lineage& own) {
-  const Lineage& lineage = theirs.history.lineage;
-  if (own.id != 0) return Supersedes(lineage, own);
-  return lineage.origin == Origin::kForced && theirs.removed != MemberId();
 }
 
 void LogComparison(Logger* logger, MemberId peer, Revision revision,
@@ -57,17 +42,63 @@ void LogComparison(Logger* logger, MemberId peer, Revision revision,
 
 Status InvalidGreeting() { return InvalidArgumentError("invalid greeting"); }
 
+Status Unverified(MemberId member, std::string_view why) {
+  return Status(Code::kUnauthenticated,
+                "the caller has not responded at the peer URLs of member " +
+                    HexId(member.value()) + std::string(why));
+}
+
 }  // namespace
 
+PeerGate::PeerGate(MemberContext* member, const engine::Store* store,
+                   QuorumWitness* witness)
+    : member_(member), store_(store), witness_(witness) {
+  const NodeOptions& options = member->options;
+  if (options.initial_cluster.empty()) return;
+  const auto listed = ParseInitialCluster(options.initial_cluster,
+                                          options.initial_cluster_token);
+  if (!listed.ok()) return;  // an existing member ignores the flag
+  for (const snapshot::MemberRecord& peer : *listed) {
+    if (peer.name == options.name) continue;
+    listed_urls_.insert(listed_urls_.end(), peer.peer_urls.begin(),
+                        peer.peer_urls.end());
+  }
+}
+
+bool PeerGate::ListsOtherCluster() const {
+  if (listed_urls_.empty()) return false;
+  const snapshot::Membership membership = member_->cluster.membership();
+  // A joining member knows only part of the cluster until it finds itself.
+  if (!membership.members.contains(member_->self)) return false;
+  return std::ranges::none_of(membership.members, [this](const auto& known) {
+    const std::vector<std::string>& urls = known.second.peer_urls;
+    return std::ranges::find_first_of(urls, listed_urls_) != urls.end();
+  });
+}
+
+bool PeerGate::IsConnected(MemberId member) const {
+  const auto stream = connected_.find(member);
+  return stream != connected_.end() && stream->second == last_tick_;
+}
+
 Greeting PeerGate::Own(MemberId to) const {
+  const Time now = member_->world.loop->Now();
   const auto peer = processes_.find(to);
-  const bool connected = peer != processes_.end() && peer->second.connected;
+  const bool connected = peer != processes_.end() && IsConnected(to);
   return {.process = member_->history.process(),
-          .receiver_process = connected ? peer->second.greeting.process : 0,
+          .receiver_process = connected ? peer->second.greeting.process
+                                        : stand_ins_.Running(to, now),
           .urls = HashOfUrls(member_->cluster.Find(member_->self)),
-          .has_leader = uses_raft_ ? has_leader_
+          .has_leader = last_tick_ ? has_leader_
                                    : member_->cluster.IsAlone(member_->self),
           .removed = member_->cluster.IsRemoved(to) ? to : MemberId(),
+          .member = member_->self,
+          .wall_millis = ToWallMillis(member_->world.loop->WallNow()),
+          .disproved = disproved_,
+          .lists_other_cluster = ListsOtherCluster(),
+          .term = term_,
+          .last_index = last_index_,
+          .outdated_process = stand_ins_.Outdated(to),
           .history = member_->history.history()};
 }
 
@@ -79,10 +110,18 @@ std::string PeerGate::Greet(MemberId to) const {
 Status PeerGate::Dialed(MemberId member, std::string_view greeting) {
   const std::optional<Greeting> theirs = DecodeGreeting(greeting);
   const MutexLock lock(&mutex_);
-  if (!theirs) {
+  const bool related =
+      theirs && Relate(Own(member), *theirs) != Relation::kForeign;
+  // Members that have swapped addresses respond at each other's URLs.
+  const bool other_member =
+      related && theirs->member != MemberId() && theirs->member != member;
+  if (!theirs || other_member) {
     processes_.erase(member);
-    return greeting.empty() ? Status::Ok() : InvalidGreeting();
+    return theirs || greeting.empty() ? Status::Ok() : InvalidGreeting();
   }
+  if (related && stand_ins_.Outdates(member, *theirs))
+    return CheckCaller(member, *theirs);
+  stand_ins_.Dismiss(member);
   Process& process = processes_[member];
   if (process.greeting.process != theirs->process) {
     process = Process();
@@ -100,28 +139,58 @@ Status PeerGate::Called(MemberId member, std::string_view greeting) {
   if (theirs->removed != member_->self) theirs->removed = MemberId();
   const MutexLock lock(&mutex_);
   if (!greeting.empty()) RETURN_IF_ERROR(Judge(member, *theirs));
-  if (MayCall(member, *theirs)) return Status::Ok();
-  Status refusal(Code::kUnauthenticated,
-                 "the caller has not responded at the peer URLs of member " +
-                     HexId(member.value()) +
-                     ": if it has moved, run `stratactl member update`; if it "
-                     "is a copy, stop it");
-  if (Own(member).receiver_process != 0) Warn(member, refusal);
-  return refusal;
+  return CheckCaller(member, *theirs);
 }
 
-bool PeerGate::MayCall(MemberId member, const Greeting& theirs) const {
+Status PeerGate::CheckCaller(MemberId member, const Greeting& theirs) {
+  if (stand_ins_.Outdates(member, theirs)) {
+    Status refusal = FailedPreconditionError(
+        "another process has since voted or acknowledged entries as member " +
+        HexId(member.value()) + ", which this one lacks");
+    Warn(member, refusal);
+    return refusal;
+  }
   const auto known = processes_.find(member);
   const bool greets = known != processes_.end();
   if (theirs.process == (greets ? known->second.greeting.process : 0))
-    return true;
-  if (greets && known->second.connected) return false;
-  // The caller may have been added or moved by an entry that this member lacks,
-  // and may be the leader that has to send it.
+    return Status::Ok();
   const auto record = member_->cluster.Find(member);
-  return !record ||
-         (theirs.urls != HashOfUrls(record) &&
-          theirs.history.applied > member_->history.history().applied);
+  if (!record) return Status::Ok();  // added by an entry that this member lacks
+  // Or moved by one, and it may be the leader that has to send it.
+  if (!(greets && IsConnected(member)) && theirs.urls != HashOfUrls(record) &&
+      theirs.history.applied > member_->history.history().applied) {
+    return Status::Ok();
+  }
+  return CheckStandIn(member, theirs);
+}
+
+Status PeerGate::CheckStandIn(MemberId member, const Greeting& theirs) {
+  const Time now = member_->world.loop->Now();
+  const auto known = processes_.find(member);
+  const auto stream = connected_.find(member);
+  const bool responds =
+      IsConnected(member) ||
+      (stream != connected_.end() && IsRecent(stream->second)) ||
+      (known != processes_.end() && IsRecent(known->second.heard));
+  if (responds || !stand_ins_.IsAdmitted(member, theirs.process)) {
+    const Duration waited = stand_ins_.Wait(member, theirs.process, now);
+    Status refusal;
+    if (responds || stand_ins_.Running(member, now) != 0) {
+      refusal = Unverified(member, ", and another process runs as that member");
+    } else if (theirs.lists_other_cluster) {
+      refusal = Unverified(member,
+                           ", and its --initial-cluster lists only peers that "
+                           "are not in this cluster");
+    } else if (waited < kDialPatience) {
+      refusal = Unverified(member, " yet");
+    }
+    if (waited > kLastingRefusal && !refusal.ok()) Warn(member, refusal);
+    RETURN_IF_ERROR(refusal);
+    processes_.erase(member);
+  }
+  stand_ins_.Admit(member, theirs, now);
+  ever_stood_in_ = true;
+  return Status::Ok();
 }
 
 Status PeerGate::Heard(MemberId member, const Greeting& theirs) {
@@ -129,10 +198,18 @@ Status PeerGate::Heard(MemberId member, const Greeting& theirs) {
   return Judge(member, theirs);
 }
 
+void PeerGate::Promised(MemberId member, Term term) {
+  if (!ever_stood_in_) return;
+  const MutexLock lock(&mutex_);
+  stand_ins_.Promised(member, term);
+}
+
 // Only the process at the member's URLs leaves a trace, so a caller cannot
-// disturb the member that it claims to be.
+// disturb the member that it claims to be. A stand-in's keys cannot be fetched,
+// but it compares them itself before it sends a message.
 Status PeerGate::Judge(MemberId member, const Greeting& theirs) {
-  Relation relation = Relate(Own(member), theirs);
+  const Greeting own = Own(member);
+  Relation relation = Relate(own, theirs);
   const auto known = processes_.find(member);
   if (known != processes_.end() &&
       known->second.greeting.process == theirs.process) {
@@ -142,14 +219,21 @@ Status PeerGate::Judge(MemberId member, const Greeting& theirs) {
       return UnavailableError("the members are comparing their keys");
   }
   if (relation != Relation::kForeign) return Status::Ok();
-  Status refusal = FailedPreconditionError(
-      "history mismatch: " + DescribeBoth(member, theirs.history));
-  Warn(member, refusal);
+  Status refusal = FailedPreconditionError(DescribeMismatch(member, theirs));
+  if (theirs.disproved != 0 && theirs.disproved == own.history.lineage.id) {
+    rival_ = {member, theirs.history.revision, member_->world.loop->Now()};
+    LogReport();
+  } else if (disproved_ == 0 || disproved_ != theirs.history.lineage.id) {
+    Warn(member, refusal);
+  }
   return refusal;
 }
 
 void PeerGate::Update(const Greeting& theirs, Relation relation,
                       Process* process) {
+  const Lineage& lineage = theirs.history.lineage;
+  if (lineage.id != process->greeting.history.lineage.id)
+    process->forced.reset();
   process->greeting = theirs;
   process->heard = member_->world.loop->Now();
   if (theirs.receiver_process == 0 ||
@@ -158,6 +242,9 @@ void PeerGate::Update(const Greeting& theirs, Relation relation,
   } else if (!process->sees_other_since) {
     process->sees_other_since = process->heard;
   }
+  // A greeting that was delayed makes the forcing seem later than it was.
+  process->forced = std::min(process->forced.value_or(Time::max()),
+                             process->heard - AgeOfForcing(theirs));
   Keys& keys = process->keys;
   if (relation == Relation::kSame) keys = Keys::kAccepted;
   if (relation == Relation::kUnproven) {
@@ -187,14 +274,23 @@ std::vector<MemberId> PeerGate::Admitted() const {
   return admitted;
 }
 
-std::string PeerGate::DescribeBoth(MemberId member,
-                                   const History& theirs) const {
+std::string PeerGate::DescribeMismatch(MemberId member,
+                                       const Greeting& theirs) const {
+  const std::string self = HexId(member_->self.value());
+  const std::string peer = HexId(member.value());
+  const auto known = processes_.find(member);
+  if (known != processes_.end() && known->second.hashes_differ_at &&
+      known->second.greeting.process == theirs.process) {
+    return "history mismatch: members " + self + " and " + peer +
+           " have different key hashes at revision " +
+           std::to_string(known->second.hashes_differ_at->value()) +
+           "; compare all members with `stratactl endpoint hashkv`";
+  }
   const History own = member_->history.history();
   const bool forked =
-      own.lineage.id != 0 && own.lineage.id == theirs.lineage.id;
-  return "member " + HexId(member_->self.value()) + " has " +
-         DescribeHistory(own) + ", and member " + HexId(member.value()) +
-         " has " + DescribeHistory(theirs) +
+      own.lineage.id != 0 && own.lineage.id == theirs.history.lineage.id;
+  return "history mismatch: member " + self + " has " + DescribeHistory(own) +
+         ", and member " + peer + " has " + DescribeHistory(theirs.history) +
          (forked ? "; the logs have forked, as after a rollback of disks" : "");
 }
 
@@ -230,69 +326,46 @@ void PeerGate::CheckKeys(MemberId member, const Greeting& theirs) {
           return;
         }
         LogComparison(member_->world.logger, member, common, found);
+        if (differ) process.hashes_differ_at = common;
         process.keys = differ ? Keys::kDifferent : Keys::kAccepted;
         process.relation = differ ? Relation::kForeign : Relation::kSame;
       });
 }
 
+void PeerGate::SetPosition(Term term, LogIndex last_index) {
+  const MutexLock lock(&mutex_);
+  term_ = term;
+  last_index_ = last_index;
+  disproved_ = witness_->disproved();
+}
+
 Status PeerGate::Tick(MemberId leader) {
   // The transport calls this object, so it is not called under the lock.
-  std::vector<MemberId> connected = Admitted();
-  std::erase_if(connected, [this](MemberId id) {
-    return !member_->world.transport->Active(id);
-  });
+  std::vector<MemberId> connected;
+  for (const auto& [id, peer] : member_->cluster.membership().members) {
+    if (member_->world.transport->Reaches(id) && !Refuses(id))
+      connected.push_back(id);
+  }
   const MutexLock lock(&mutex_);
-  std::erase_if(processes_, [this](const auto& known) {
+  const Time now = member_->world.loop->Now();
+  const auto removed = [this](const auto& known) {
     return member_->cluster.IsRemoved(known.first);
-  });
+  };
+  std::erase_if(processes_, removed);
+  std::erase_if(connected_, removed);
+  stand_ins_.ForgetIf(removed);
+  for (const MemberId id : connected) connected_[id] = now;
   for (auto& [id, process] : processes_) {
-    process.connected = std::ranges::count(connected, id) > 0;
     if (process.keys != Keys::kWanted) continue;
     process.keys = Keys::kComparing;
     CheckKeys(id, process.greeting);
   }
-  const Time now = member_->world.loop->Now();
-  uses_raft_ = true;
+  last_tick_ = now;
   has_leader_ = leader != MemberId();
   if (has_leader_) leader_seen_ = now;
-  if (leader_seen_ &&
-      now - *leader_seen_ <
-          kLeaderlessTimeouts * member_->options.election_timeout) {
-    return Status::Ok();
-  }
+  RETURN_IF_ERROR(CheckForcings());
+  LogReport();
   return CheckBelonging();
-}
-
-Status PeerGate::CheckBelonging() const {
-  const Time now = member_->world.loop->Now();
-  const std::vector<MemberId> voters = member_->cluster.conf_state().voters;
-  size_t foreign_voters = 0;
-  std::string working_cluster;
-  for (const auto& [id, process] : processes_) {
-    if (now - process.heard > kGreetingLifetime) continue;
-    if (process.sees_other_since &&
-        process.heard - *process.sees_other_since > kCopyPatience) {
-      return ForeignHistoryError(
-          "another process runs as member " + HexId(member_->self.value()) +
-          " at that member's peer URLs, so " + member_->options.data_dir +
-          " is a copy. Its data is unchanged. To run copied volumes as a "
-          "cluster of their own, use "
-          "--recover-from and --recovery-id (docs/operate.md#copied-volumes)");
-    }
-    if (process.relation != Relation::kForeign) continue;
-    const std::string both = DescribeBoth(id, process.greeting.history);
-    if (HasLeftBehind(process.greeting, member_->history.history().lineage)) {
-      return SupersededError(
-          "a peer was forced into a new cluster without this member: " + both +
-          kReplaceAdvice);
-    }
-    if (std::ranges::count(voters, id) > 0) ++foreign_voters;
-    if (process.greeting.has_leader) working_cluster = both;
-  }
-  // While the other voters could form a quorum, the peer may be the stray one.
-  if (working_cluster.empty() || 2 * foreign_voters < voters.size())
-    return Status::Ok();
-  return ForeignHistoryError(working_cluster + kReplaceAdvice);
 }
 
 }  // namespace strata::server

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_MEMBERS_PEER_GATE_H_
 
 #include <atomic>
+#include <chrono>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,18 +13,32 @@
 #include "engine/store/store.h"
 #include "server/history/greeting.h"
 #include "server/members/member_context.h"
+#include "server/members/peer_report.h"
+#include "server/members/quorum_witness.h"
+#include "server/members/stand_ins.h"
 #include "server/replication/transport.h"
 
 namespace strata::server {
 
-// Admits a process as a peer only if it has this member's history, and responds
-// at the URLs of the member that it claims to be. Also finds out when this
-// member is the one that does not belong. Thread-safe.
+// Decides which process is which peer, and finds out when this member is the
+// one that does not belong. It refuses a process only on evidence:
+//
+//   - the process has another history;
+//   - another one responds at the member's URLs, or has called as that member
+//     from elsewhere within the last seconds;
+//   - it does not respond at those URLs, and its --initial-cluster describes a
+//     cluster at other addresses;
+//   - it lacks what a stand-in has promised as that member (stand_ins.h).
+//
+// Silence at the URLs is no evidence, as etcd works behind NAT. It only delays
+// a caller until this member has had time to dial them.
+//
+// Thread-safe. peer_gate.cc admits processes, and belonging.cc judges this one.
 class PeerGate final : public Handshake {
  public:
-  // Both outlive this object.
-  PeerGate(MemberContext* member, const engine::Store* store)
-      : member_(member), store_(store) {}
+  // All outlive this object.
+  PeerGate(MemberContext* member, const engine::Store* store,
+           QuorumWitness* witness);
 
   // Handshake.
   std::string Greet(MemberId to) const override;
@@ -33,14 +48,24 @@ class PeerGate final : public Handshake {
 
   // Checks a greeting that came with a raft message.
   Status Heard(MemberId member, const Greeting& theirs);
-  // The admitted peers that send greetings.
+  // `member` has granted a vote or acknowledged entries in `term`.
+  void Promised(MemberId member, Term term);
+  // The admitted peers that send greetings, and respond at their URLs.
   std::vector<MemberId> Admitted() const;
+  PeerReport Report() const;
 
+  // Sets raft's term and the end of its log, for greetings. Bound to the
+  // member's loop, once that runs.
+  void SetPosition(Term term, LogIndex last_index);
   // Starts the comparisons of keys that are due. Returns the error with which
   // this member has to stop, or OK. Bound to the member's loop.
   Status Tick(MemberId leader);
 
  private:
+  // A refused peer dials again within a second, so an older greeting is from a
+  // process that has exited.
+  static constexpr Duration kGreetingLifetime = std::chrono::seconds(3);
+
   enum class Keys { kUnchecked, kWanted, kComparing, kAccepted, kDifferent };
   // The process that last responded at a member's URLs.
   struct Process {
@@ -49,31 +74,65 @@ class PeerGate final : public Handshake {
     Relation relation = Relation::kUnproven;
     Keys keys = Keys::kUnchecked;
     int failed_comparisons = 0;
-    bool connected = false;
+    std::optional<Revision> hashes_differ_at;
     // Since when the peer has reported another process as this member.
     std::optional<Time> sees_other_since;
+    // When its lineage was forced, or else when that was first heard of.
+    std::optional<Time> forced;
+  };
+  // A member of the cluster that this one was wrongly forced out of.
+  struct Rival {
+    MemberId member;
+    Revision revision;
+    Time heard;
   };
 
   Greeting Own(MemberId to) const REQUIRES(mutex_);
+  bool ListsOtherCluster() const;
+  bool IsConnected(MemberId member) const REQUIRES(mutex_);
   Status Judge(MemberId member, const Greeting& theirs) REQUIRES(mutex_);
   void Update(const Greeting& theirs, Relation relation, Process* process)
       REQUIRES(mutex_);
-  bool MayCall(MemberId member, const Greeting& theirs) const REQUIRES(mutex_);
+  Status CheckCaller(MemberId member, const Greeting& theirs) REQUIRES(mutex_);
+  Status CheckStandIn(MemberId member, const Greeting& theirs) REQUIRES(mutex_);
   void Warn(MemberId member, const Status& why) REQUIRES(mutex_);
   void CheckKeys(MemberId member, const Greeting& theirs);
+  std::string DescribeMismatch(MemberId member, const Greeting& theirs) const
+      REQUIRES(mutex_);
+
+  // belonging.cc
+  bool IsRecent(Time heard) const;
+  bool HasLeftBehind(const Process& process) const;
+  Status CheckForcings() REQUIRES(mutex_);
   Status CheckBelonging() const REQUIRES(mutex_);
-  std::string DescribeBoth(MemberId member, const History& theirs) const;
+  std::string DescribeTwoClusters() const REQUIRES(mutex_);
+  std::string DescribeRefusal(MemberId member, const Process& process) const
+      REQUIRES(mutex_);
+  PeerReport MakeReport() const REQUIRES(mutex_);
+  void LogReport() REQUIRES(mutex_);
 
   MemberContext* const member_;
   const engine::Store* const store_;
-  std::atomic<bool> ever_refused_ = false;  // saves most messages the lock
+  QuorumWitness* const witness_;          // used only on the loop
+  std::vector<std::string> listed_urls_;  // of the peers in --initial-cluster
+  // These save most messages the lock.
+  std::atomic<bool> ever_refused_ = false;
+  std::atomic<bool> ever_stood_in_ = false;
 
   mutable Mutex mutex_;
   std::map<MemberId, Process> processes_ GUARDED_BY(mutex_);
-  bool uses_raft_ GUARDED_BY(mutex_) = false;
+  // When a stream from each member's URLs last worked.
+  std::map<MemberId, Time> connected_ GUARDED_BY(mutex_);
+  StandIns stand_ins_ GUARDED_BY(mutex_);
+  Term term_ GUARDED_BY(mutex_);
+  LogIndex last_index_ GUARDED_BY(mutex_);
+  std::optional<Time> last_tick_ GUARDED_BY(mutex_);  // only with raft
   bool has_leader_ GUARDED_BY(mutex_) = false;
+  uint64_t disproved_ GUARDED_BY(mutex_) = 0;  // the witness's
+  std::optional<Rival> rival_ GUARDED_BY(mutex_);
   std::optional<Time> leader_seen_ GUARDED_BY(mutex_);
   std::optional<Time> warned_ GUARDED_BY(mutex_);
+  std::optional<Time> reported_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::server

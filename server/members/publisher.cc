@@ -33,14 +33,20 @@ bool Publisher::IsPublished() const {
          self->client_urls == member_->options.advertise_client_urls;
 }
 
-void Publisher::HoldRequests() { holding_ = !IsPublished(); }
+bool Publisher::AwaitsVote() const {
+  const auto self = member_->cluster.Find(member_->self);
+  return self && self->is_learner && self->becomes_voter;
+}
+
+void Publisher::HoldRequests() { holding_ = !IsPublished() || AwaitsVote(); }
 
 void Publisher::Publish() {
   // A halted member applies nothing, and has its own errors for requests.
   if (member_->damage.halted()) Release();
-  if (IsPublished()) return Release();
+  const bool published = IsPublished();
+  if (published && !AwaitsVote()) return Release();
   ExpireRequests();
-  if (member_->world.loop->Now() >= next_proposal_ &&
+  if (!published && member_->world.loop->Now() >= next_proposal_ &&
       consensus_->leader() != MemberId() &&
       member_->cluster.Find(member_->self).has_value()) {
     Propose();
@@ -59,7 +65,7 @@ void Publisher::Propose() {
       std::make_shared<etcdserverpb::InternalRaftRequest>(SelfAttributesRequest(
           member_->level, member_->self, member_->options)),
       Term(), [this](const Status& status) {
-        if (status.ok() || IsRefusal(status)) Release();
+        if (status.ok() ? !AwaitsVote() : IsRefusal(status)) Release();
       });
 }
 

@@ -15,7 +15,8 @@ namespace strata::server {
 
 // Publishes this member's name and client URLs through the log, and holds back
 // writes and linearizable reads until then. So a script that waits for a new
-// member to respond finds it in the member list, as with etcd.
+// member to respond finds it in the member list, as with etcd. A new voter also
+// holds them until it has its vote: the script may stop another member next.
 //
 // Nothing is held if the list is already right, as after most restarts, or once
 // the publication is refused: the cause may be an alarm or a full disk, which
@@ -47,6 +48,7 @@ class Publisher {
   };
 
   bool IsPublished() const;
+  bool AwaitsVote() const;
   void Propose();
   void ExpireRequests();
 

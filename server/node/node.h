@@ -15,6 +15,7 @@
 #include "server/auth/auth.h"
 #include "server/history/history.h"
 #include "server/members/leader_client.h"
+#include "server/members/peer_report.h"
 #include "server/options.h"
 #include "server/replication/replicator.h"
 #include "server/state/apply_result.h"
@@ -81,7 +82,18 @@ class Node {
 
   // For a `physical` compaction: calls `done` once the space is freed.
   // `revision` must have been compacted through Propose. Any thread.
-  virtual void WaitCompacted(Revision revision, std::function<void()> done) = 0;
+  virtual void AwaitCompaction(Revision revision,
+                               std::function<void(const Status&)> done) = 0;
+  // The same for a caller that can stop waiting: after a failure, `done` is
+  // never called.
+  void WaitCompacted(Revision revision, std::function<void()> done) {
+    AwaitCompaction(revision, [done = std::move(done)](const Status& status) {
+      if (status.ok()) done();
+    });
+  }
+  // Fails those waits, which have no deadline, because the member is about to
+  // stop. Any thread.
+  virtual void AbandonWaits() = 0;
 
   // --- leases; any thread ---
 
@@ -166,6 +178,7 @@ class Node {
   virtual ClusterId cluster_id() const = 0;
   // Empty for a node without a transport or an observer. Any thread.
   virtual History history() const = 0;
+  virtual PeerReport peer_report() const = 0;  // any thread
   virtual Level level() const = 0;
   virtual ReplicatorStatus replication() const = 0;     // term, leader, indexes
   virtual snapshot::Membership membership() const = 0;  // a copy

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/directory/data_dir.h"
+#include "server/errors.h"
 #include "server/members/cluster_version.h"
 #include "server/members/member_changes.h"
 #include "server/members/member_context.h"
@@ -70,9 +71,11 @@ class NodeImpl final : public Node {
     return machine_.WriteNow(write, sync);
   }
   void ReadIndex(std::function<void(const Status&)> done) override;
-  void WaitCompacted(Revision revision, std::function<void()> done) override {
+  void AwaitCompaction(Revision revision,
+                       std::function<void(const Status&)> done) override {
     compactions_.Wait(revision, std::move(done));
   }
+  void AbandonWaits() override { compactions_.GiveUp(errors::Stopped()); }
   LeaseId NewLeaseId() override {
     LeaseKeeper* const keeper = proposals_.replicator()->lease_keeper();
     if (keeper != nullptr) return keeper->NewLeaseId();
@@ -145,6 +148,7 @@ class NodeImpl final : public Node {
   bool is_learner() const override { return member_->IsLearner(); }
   ClusterId cluster_id() const override { return member_->cluster_id; }
   History history() const override { return member_->history.history(); }
+  PeerReport peer_report() const override { return workers_.guard()->Report(); }
   Level level() const override { return member_->level; }
   ReplicatorStatus replication() const override;
   snapshot::Membership membership() const override;

@@ -153,7 +153,8 @@ void Proposals::RaiseNoSpace(std::function<void(Status)> done) {
   request->mutable_alarm()->set_alarm(etcdserverpb::NOSPACE);
   member_->world.logger->Warn(
       "backend quota exceeded; raising the NOSPACE alarm",
-      {{"in-use-bytes", store_->Sizes().in_use_bytes}});
+      {{"in-use-bytes", QuotaRoom::Used(*store_, store_->memtable_bytes())},
+       {"quota-bytes", quota().bytes()}});
   ProposeOwn(request, Term(), std::move(done));
 }
 

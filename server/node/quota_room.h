@@ -23,15 +23,19 @@ class QuotaRoom {
   // Negative: there is no limit.
   int64_t bytes() const { return bytes_; }
 
-  // How many bytes of live data may be added. The quota counts data, including
-  // unflushed data, not the file's size. `memtable_bytes` is the store's
-  // current memtable_bytes(). Compressed rows count with their uncompressed
-  // size.
+  // The quota counts live data, including unflushed data, not the file's size.
+  // `memtable_bytes` is the store's current memtable_bytes(). Compressed rows
+  // count with their uncompressed size.
+  static uint64_t Used(const engine::Store& store, uint64_t memtable_bytes) {
+    const engine::BackendSizes sizes = store.Sizes();
+    return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes +
+           memtable_bytes;
+  }
+
+  // How many bytes may be added.
   uint64_t Left(uint64_t memtable_bytes) const {
     if (bytes_ < 0) return UINT64_MAX;
-    const engine::BackendSizes sizes = store_->Sizes();
-    const uint64_t live = sizes.in_use_bytes - sizes.pending_bytes +
-                          sizes.saved_bytes + memtable_bytes;
+    const uint64_t live = Used(*store_, memtable_bytes);
     return static_cast<uint64_t>(bytes_) - std::min<uint64_t>(bytes_, live);
   }
 

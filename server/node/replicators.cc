@@ -82,7 +82,7 @@ Status Replicators::Start(DataDir* dir) {
     member_->history.Enable();
   }
   RETURN_IF_ERROR(parts_.machine->applied()->LoadHistory(*dir));
-  parts_.workers->guard()->Start(dir->alone);
+  parts_.workers->guard()->Start(*dir);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
 
@@ -121,7 +121,8 @@ Status Replicators::StartAlone(DataDir* dir) {
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   parts_.proposals->ids());
   opening.SetMark(member_->history.NewMark(opening.term(), dir->last_index + 1,
-                                           ForkOf(member_->options, *dir)));
+                                           ForkOf(member_->options, *dir),
+                                           member_->world.loop->WallNow()));
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   if (member_->options.force_new_cluster && opening.entries().empty()) {

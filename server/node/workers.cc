@@ -26,6 +26,10 @@ void Workers::StartCompactor() {
           [store = store_] { return store->revision(); },
           [requests = requests_](Revision revision, auto done) {
             requests->Compact(revision, std::move(done));
+          },
+          [member = member_, proposals = proposals_] {
+            return !proposals->elects_leader() ||
+                   member->EstablishedTerm() != Term();
           }},
       member_->world.logger);
   compactor_->Start();

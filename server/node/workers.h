@@ -32,6 +32,7 @@ class Workers {
                [requests](MemberId wrong) { requests->RaiseCorrupt(wrong); }) {}
 
   HistoryGuard* guard() { return &guard_; }
+  const HistoryGuard* guard() const { return &guard_; }
 
   // REQUIRES: `proposals` is started. `snapshot_index` is the index of the last
   // raft snapshot. `applied` notifies the snapshotter of applied entries; the

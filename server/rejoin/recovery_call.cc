@@ -32,6 +32,7 @@ void SurvivorFields(Visitor& field, T* survivor) {
   field("members", &survivor->members);
   field("connected", &survivor->connected);
   field("lostQuorum", &survivor->lost_quorum);
+  field("refused", &survivor->refused);
   field("damage", &survivor->damage);
   field("token", &survivor->token);
   field("autoRejoin", &survivor->auto_rejoin);

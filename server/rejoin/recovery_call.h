@@ -48,6 +48,7 @@ struct Survivor {
   std::vector<snapshot::MemberRecord> members = {};
   std::vector<MemberId> connected = {};
   std::string lost_quorum = {};  // for people; empty if it may have one
+  bool refused = false;  // that text names a refusal by members that run
   std::string damage = {};
   std::string token = {};  // only for root
   bool auto_rejoin = false;

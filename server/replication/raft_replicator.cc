@@ -41,7 +41,7 @@ RaftReplicator::RaftReplicator(Options options, const World& world,
       shell_(&options_, world, std::move(wal), machine, &inbox_,
              {.leader_changed =
                   [this](const raft::SoftState& now) { LeaderChanged(now); },
-              .failed = [this] { TakeRequests(); }}),
+              .failed = [this] { GiveUpAll(); }}),
       first_election_(options_.election_ticks()),
       disk_(options_.election_timeout),
       receiver_(&options_, world, shell_.raft(), machine, &inbox_) {}
@@ -78,6 +78,7 @@ void RaftReplicator::ReadIndex(std::function<void(const Status&)> done) {
 void RaftReplicator::MoveLeader(MemberId to,
                                 std::function<void(const Status&)> done) {
   inbox_.Run([this, to, done = std::move(done)] {
+    if (shell_.ended()) return done(errors::Stopped());
     if (raft().leader() == to) return done(Status::Ok());
     if (transfer_.pending()) return done(errors::TimedOutTransfer());
     const LogField target("new-leader-member-id", HexId(to.value()));
@@ -99,11 +100,8 @@ void RaftReplicator::Stop() {
   RunAndWait(world_.loop, [this] {
     Drain();
     shell_.Stop();
-    TakeRequests();
     if (tick_) world_.loop->Cancel(*tick_);
-    shell_.proposals()->GiveUpAll(errors::Stopped());
-    shell_.reads()->GiveUpAll(errors::Stopped());
-    transfer_.GiveUp(errors::Stopped());
+    GiveUpAll();
   });
   shell_.StopLog();
   // What the log has posted to the loop runs before this does.
@@ -111,6 +109,14 @@ void RaftReplicator::Stop() {
 }
 
 // --- on the loop ---
+
+// Once the shell has ended no deadline expires, so nothing may be left waiting.
+void RaftReplicator::GiveUpAll() {
+  TakeRequests();
+  shell_.proposals()->GiveUpAll(errors::Stopped());
+  shell_.reads()->GiveUpAll(errors::Stopped());
+  transfer_.GiveUp(errors::Stopped());
+}
 
 // Also handles work that arrives while it runs: the disk and the peers often
 // respond back to back, and the second response would otherwise wake a thread.
@@ -336,7 +342,7 @@ void RaftReplicator::CheckDamage() {
 
 void RaftReplicator::CheckPreference() {
   const MemberId to = shell_.preference()->Tick([this](MemberId voter) {
-    return world_.transport->Active(voter) && !machine_->IsDamaged(voter) &&
+    return world_.transport->Reaches(voter) && !machine_->IsDamaged(voter) &&
            !shell_.space().IsFull(voter);
   });
   if (to == MemberId()) return;
@@ -377,7 +383,7 @@ MemberId RaftReplicator::BestSuccessor() const {
   std::tuple<bool, bool, LogIndex> best_rank;
   for (const raft::Peer& peer : leader.peers) {
     if (!members().voters.Contains(peer.id) || !peer.progress.recent_active ||
-        !world_.transport->Active(peer.id) || machine_->IsDamaged(peer.id)) {
+        !world_.transport->Reaches(peer.id) || machine_->IsDamaged(peer.id)) {
       continue;
     }
     const std::tuple rank(!shell_.space().IsFull(peer.id),

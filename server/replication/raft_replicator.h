@@ -96,6 +96,7 @@ class RaftReplicator final : public Replicator {
   const raft::Raft& raft() const { return shell_.raft(); }
 
   void StopListening();
+  void GiveUpAll();
   void Drain();
   void Handle(RaftInbox::Work work);
   void TakeRequests();

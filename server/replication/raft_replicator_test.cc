@@ -314,6 +314,24 @@ TEST_F(RaftReplicatorTest, AFailedLogIsToldToAllThatGathered) {
   EXPECT_TRUE(machine_.applied.empty());
 }
 
+TEST_F(RaftReplicatorTest, AFailureAnswersEveryWaitingCall) {
+  std::vector<Reason> answers;
+  const auto note = [&](const Status& end) { answers.push_back(end.reason()); };
+  HoldLog();
+  ProposeFirst();
+  replicator_->ReadIndex(note);
+  replicator_->MoveLeader(MemberId(2), note);
+  world_.RunUntilIdle();
+  ASSERT_TRUE(answers.empty());
+  env_.Inject({.operation = DiskOperation::kSync, .count = 1});
+  ReleaseLog();
+  world_.RunUntilIdle();
+  replicator_->ReadIndex(note);
+  replicator_->MoveLeader(MemberId(2), note);
+  world_.RunUntilIdle();
+  EXPECT_EQ(answers, std::vector(4, Reason::kStopped));
+}
+
 // They go to the new leader, as those of any follower.
 TEST_F(RaftReplicatorTest, WhatGatheredOutlivesTheReign) {
   HoldLog();

@@ -78,7 +78,8 @@ class Handshake {
   // has refused the call. After an error, nothing else in the response counts.
   virtual Status Dialed(MemberId member, std::string_view greeting) = 0;
   // Judges a caller that claims to be `member`. Unauthenticated: it has not
-  // responded at that member's URLs yet. Unavailable: it is being checked.
+  // responded at that member's URLs, and is not admitted without that, or not
+  // yet. Unavailable: it is being checked.
   virtual Status Called(MemberId member, std::string_view greeting) = 0;
   // Whether the connections to `member` should end.
   virtual bool Refuses(MemberId member) const = 0;
@@ -108,6 +109,9 @@ class Transport {
   virtual void RemovePeer(MemberId member) = 0;
   // Whether the connections to `member` work at present.
   virtual bool Active(MemberId member) const = 0;
+  // The same for a connection to its URLs. An active member that cannot be
+  // reached there gets no snapshots or forwarded calls.
+  virtual bool Reaches(MemberId member) const { return Active(member); }
 };
 
 }  // namespace strata::server

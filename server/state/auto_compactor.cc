@@ -72,10 +72,16 @@ void AutoCompactor::LookAtNotes() {
 }
 
 void AutoCompactor::Compact(Revision revision) {
+  if (!store_.leads()) return;
   const std::string what = keep_.revisions > 0 ? "auto revision compaction"
                                                : "auto periodic compaction";
   logger_->Info("starting " + what, {{"revision", revision.value()}});
   store_.compact(revision, [this, revision, what](const Status& status) {
+    // The next leader repeats a compaction that an election has interrupted.
+    if (!status.ok() &&
+        (!store_.leads() || status.reason() == Reason::kStopped)) {
+      return;
+    }
     if (!status.ok() && status.reason() != Reason::kCompacted) {
       logger_->Warn("failed " + what + "; trying again",
                     {{"revision", revision.value()}, {"error", status}});

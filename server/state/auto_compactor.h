@@ -28,6 +28,8 @@ class AutoCompactor {
   struct Store {
     std::function<Revision()> revision;
     std::function<void(Revision, std::function<void(Status)> done)> compact;
+    // Only the leader compacts, but all take notes, as any may lead next.
+    std::function<bool()> leads = [] { return true; };
   };
 
   AutoCompactor(const AutoCompaction& keep, Loop* loop, Store store,

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "base/wire.h"
@@ -22,11 +23,14 @@ struct StatusExtension {
   static constexpr uint32_t kAvoidsLeadershipField = 1001;
   static constexpr uint32_t kAwaitsVoteField = 1002;
   static constexpr uint32_t kDiskFullField = 1003;
+  static constexpr uint32_t kWarningField = 1004;
 
   bool avoids_leadership = false;
   // It is listed as a voter, but gets its vote only when it has caught up.
   bool awaits_vote = false;
   bool disk_full = false;  // its own, whatever the state of the others
+  // Not among etcd's errors, as tools take those for bad health.
+  std::vector<std::string> warnings = {};
 
   // `response` is an encoded StatusResponse.
   void AppendTo(std::string* response) const {
@@ -35,6 +39,9 @@ struct StatusExtension {
     }
     if (awaits_vote) wire::AppendUint(response, kAwaitsVoteField, 1);
     if (disk_full) wire::AppendUint(response, kDiskFullField, 1);
+    for (const std::string& warning : warnings) {
+      wire::AppendBytes(response, kWarningField, warning);
+    }
   }
 
   static StatusExtension Of(std::string_view response) {
@@ -44,6 +51,8 @@ struct StatusExtension {
       found.avoids_leadership |= field.number == kAvoidsLeadershipField;
       found.awaits_vote |= field.number == kAwaitsVoteField;
       found.disk_full |= field.number == kDiskFullField;
+      if (field.number == kWarningField)
+        found.warnings.emplace_back(field.bytes);
     }
     return found;
   }

@@ -1,4 +1,4 @@
-"""Volumes of another history, with real processes: identity_test.py STRATAD STRATAUTL"""
+"""Volumes of another history, with real processes: identity_test.py STRATAD STRATAUTL STRATACTL"""
 import os
 import pathlib
 import shutil
@@ -12,6 +12,7 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 import cluster
 import server
 
+STRATACTL = os.path.abspath(sys.argv.pop(3))
 STRATAUTL = os.path.abspath(sys.argv.pop(2))
 STRATAD = os.path.abspath(sys.argv.pop(1))
 
@@ -22,6 +23,12 @@ def copy(source: pathlib.Path, target: pathlib.Path) -> None:
 
 def value(member: cluster.Member) -> str:
     return member.must("get", "key", "--print-value-only").strip()
+
+
+def stratactl(member: cluster.Member, *arguments: str) -> str:
+    """Its output and its errors."""
+    return subprocess.run([STRATACTL, f"--endpoints={member.endpoint}", *arguments], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, env=server.clean_environment(), timeout=60).stdout
 
 
 class IdentityTest(unittest.TestCase):
@@ -92,19 +99,70 @@ class IdentityTest(unittest.TestCase):
             (member.root / "image").rename(member.data_dir)
         self.old_volume_returns("the logs have forked")
 
-    def test_a_copy_is_heard_only_after_member_update(self) -> None:
-        leader, original = self.some.leader(), self.some.follower()
-        member_id = original.id()
+    def copy_of(self, original: cluster.Member) -> cluster.Member:
+        """Stops it, and returns a member with its data at another address."""
         original.stop()
-        moved = self.some.new_member(STRATAD, original.name)
-        self.some.gone.append(moved)
-        moved.initial = self.some.initial_cluster([moved])
-        copy(original.data_dir, moved.data_dir)
+        other = self.some.new_member(STRATAD, original.name)
+        self.some.gone.append(other)
+        other.initial = self.some.initial_cluster([other if one is original else one for one in self.members])
+        copy(original.data_dir, other.data_dir)
+        return other
+
+    def test_a_copy_is_heard_only_while_its_original_is_down(self) -> None:
+        original = self.some.follower()
+        member_id = original.id()
+        moved = self.copy_of(original)
+        original.start()
         moved.launch()
-        moved.wait("the refusal", lambda: "has not responded at the peer URLs" in moved.log(), 60)
-        self.assertNotIn("leader", moved.must_status())
-        leader.must("member", "update", f"{member_id:x}", f"--peer-urls={moved.peer_url}")
-        moved.wait("healthy", moved.healthy, 60)
+        self.assertEqual(moved.process.wait(60), 1)
+        self.assertIn("is a copy", moved.log())
+        original.stop()
+        moved.start()
+        leader = self.some.leader()
+        notice = f"cannot be reached at {original.peer_url}"
+        leader.wait("the warning", lambda: notice in stratactl(leader, "endpoint", "status") and notice in leader.log())
+        moved.must("member", "update", f"{member_id:x}", f"--peer-urls={moved.peer_url}")
+        leader.wait("no warning", lambda: notice not in stratactl(leader, "endpoint", "status"))
+        self.assertEqual(value(moved), "first")
+
+    def test_a_staging_clone_is_refused_while_its_original_restarts(self) -> None:
+        original = self.some.follower()
+        clone = self.copy_of(original)
+        clone.initial = f"{clone.name}={clone.peer_url},other=http://127.0.0.1:1"
+        clone.launch()
+        clone.wait("the refusal", lambda: "lists only peers that are not in the cluster" in clone.log(), 60)
+        for command in (["endpoint", "status"], ["cluster", "recover", "--dry-run"]):
+            said = stratactl(clone, *command)
+            self.assertIn("because it is refused by", said)
+            self.assertNotIn("quorum is lost", said)
+        self.assertNotIn("leader", clone.must_status())
+        original.start()
+        self.assertEqual(value(original), "first")
+
+    def test_a_majority_keeps_its_writes_after_a_mistaken_forcing(self) -> None:
+        forced, second, third = self.members
+        forced.stop()
+        forced.flags.append("--force-new-cluster")
+        forced.start()
+        second.wait("a write", lambda: second.ctl("put", "key", "since").returncode == 0)
+        for member in self.members:
+            member.wait("the error", lambda: "there are two clusters" in member.log(), 60)
+        for member in (second, third):
+            member.stop()
+        third.flags.append("--auto-rejoin")
+        third.launch()
+        third.wait("the error", lambda: "there are two clusters" in stratactl(third, "endpoint", "status"), 60)
+        second.start()
+        self.assertEqual((value(third), value(forced)), ("since", "first"))
+
+    def test_a_member_with_other_keys_is_told_so(self) -> None:
+        member = self.some.follower()
+        member.become(server.ETCD)
+        member.stop()
+        database = member.data_dir / "member/snap/db"
+        database.write_bytes(database.read_bytes().replace(b"first", b"wrong"))
+        member.binary = STRATAD
+        self.expect_refusal(member, "different key hashes at revision 2")
 
     def test_etcd_runs_on_a_volume_in_between(self) -> None:
         member = self.some.follower()

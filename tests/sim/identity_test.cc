@@ -1,12 +1,15 @@
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "server/history/greeting.h"
+#include "server/history/quorum_record.h"
 #include "server/state/removed.h"
 #include "tests/plants/planted.h"
 #include "tests/sim/operator.h"
@@ -16,6 +19,7 @@ namespace strata::sim {
 namespace {
 
 using std::chrono::seconds;
+using ::testing::HasSubstr;
 
 TEST(OperatorTest, HistoriesStayApart) {
   // In these, the key hash of a foreign process once raised the alarm.
@@ -49,6 +53,18 @@ INSTANTIATE_TEST_SUITE_P(All, OperatorPlantsTest,
                                            "identity/one_process",
                                            "identity/follow_a_clone"));
 
+TEST(OperatorTest, TheCheckerFindsWritesThatAMistakenForcingLost) {
+  const planted::Scope mistake("identity/forget_quorum");
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    const Outcome outcome = SimulateOperator(
+        {.seed = seed, .duration = Duration::zero(), .auto_rejoin = true});
+    if (outcome.violation.find("has lost the acknowledged write") !=
+        std::string::npos)
+      return;
+  }
+  FAIL() << "not found";
+}
+
 class IdentityTest : public ::testing::Test {
  protected:
   void SetUp() override { StartAndWrite(); }
@@ -80,6 +96,20 @@ class IdentityTest : public ::testing::Test {
     batch.Erase(engine::Table::kMeta, record);
     ASSERT_TRUE(backend->Write(batch).ok());
     ASSERT_TRUE(backend->Sync().ok());
+  }
+
+  static void Force(Member* host) {
+    host->options().force_new_cluster = true;
+    ASSERT_TRUE(host->Start().ok());
+    host->options().force_new_cluster = false;
+  }
+
+  // A stopped host with another address, and the disk and flags of `original`.
+  Member* CopyOf(Member* original) {
+    Member* const copy = site_.staging()[0];
+    copy->ReplaceDisk(*original->CopyDisk());
+    copy->options().initial_cluster = original->options().initial_cluster;
+    return copy;
   }
 
   Status AwaitStop(Member* host) {
@@ -164,15 +194,95 @@ TEST_F(IdentityTest, ACopyStops) {
   EXPECT_TRUE(site_.IsWhole());
 }
 
-TEST_F(IdentityTest, ForcingSupersedesOnlyMembersWithoutALeader) {
-  Member* const forced = Follower();
-  forced->options().force_new_cluster = true;
-  ASSERT_TRUE(forced->Start().ok());
-  site_.RunFor(seconds(20));
-  for (Member* const host : hosts_) ASSERT_TRUE(host->up());
-  EXPECT_TRUE(site_.cluster().Put(hosts_[2], "key", "").ok());
-  hosts_[forced == hosts_[0] ? 1 : 0]->Kill();
+TEST_F(IdentityTest, AMajorityThatKeptItsLeaderNeverYields) {
+  Force(hosts_[0]);
+  site_.RunFor(seconds(10));
+  hosts_[1]->Kill();
+  ASSERT_TRUE(hosts_[2]->Start().ok());
+  site_.RunFor(seconds(30));
+  ASSERT_TRUE(hosts_[2]->up());
+  for (Member* const side : {hosts_[0], hosts_[2]}) {
+    EXPECT_THAT(side->node()->peer_report().two_clusters,
+                HasSubstr("there are two clusters"));
+  }
+}
+
+TEST_F(IdentityTest, ALaterForcingIsJudgedByItself) {
+  Force(hosts_[0]);
+  site_.RunFor(seconds(10));
+  hosts_[1]->Kill();
+  hosts_[2]->Kill();
+  Force(hosts_[0]);
   EXPECT_TRUE(server::IsSuperseded(AwaitStop(hosts_[2])));
+}
+
+// The parameter says whether a client writes to the majority.
+class ReturningMajorityTest : public IdentityTest,
+                              public ::testing::WithParamInterface<bool> {};
+
+TEST_P(ReturningMajorityTest, YieldsUnlessItHasAcceptedAWrite) {
+  site_.network().Isolate(hosts_[0]->url());
+  site_.set_lent(hosts_[0]);
+  site_.RunFor(seconds(5));
+  ASSERT_TRUE(site_.cluster().Put(site_.Leader(), "before", "").ok());
+  const Site::Hosts majority = {hosts_[1], hosts_[2]};
+  for (Member* const host : majority) host->Kill();
+  site_.RunFor(std::chrono::milliseconds(10));
+  Force(hosts_[0]);
+  site_.RunFor(seconds(1));
+  for (Member* const host : majority) ASSERT_TRUE(host->Start().ok());
+  site_.RunFor(seconds(10));
+  ASSERT_NE(site_.Leader(), nullptr);
+  if (GetParam()) {
+    ASSERT_TRUE(site_.cluster().Put(site_.Leader(), "since", "").ok());
+    for (Member* const host : majority) host->LosePower(1);
+    for (Member* const host : majority) ASSERT_TRUE(host->Start().ok());
+  }
+  site_.network().Heal();
+  site_.RunFor(seconds(20));
+  for (Member* const host : majority) {
+    EXPECT_EQ(host->up(), GetParam());
+    EXPECT_EQ(server::IsSuperseded(host->fatal()), !GetParam());
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Both, ReturningMajorityTest, ::testing::Bool());
+
+TEST_F(IdentityTest, AMemberBehindNatWorksAndIsReported) {
+  site_.network().Hide(hosts_[2]->url());
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(hosts_[2]->Start().ok());
+    site_.RunFor(seconds(10));
+    EXPECT_TRUE(site_.cluster().Put(hosts_[2], "key", "").ok());
+  }
+  EXPECT_THAT(hosts_[0]->node()->peer_report().unreachable,
+              ::testing::ElementsAre(HasSubstr(hosts_[2]->url())));
+  Member* const copy = CopyOf(hosts_[2]);
+  EXPECT_TRUE(server::IsForeignHistory(AwaitStop(copy)));
+  EXPECT_TRUE(site_.cluster().Put(hosts_[2], "key", "").ok());
+}
+
+TEST_F(IdentityTest, AnOriginalWhoseCopyHasStoodInMustBeReplaced) {
+  hosts_[2]->Kill();
+  Member* const copy = CopyOf(hosts_[2]);
+  ASSERT_TRUE(copy->Start().ok());
+  site_.RunFor(seconds(10));
+  ASSERT_TRUE(site_.cluster().Put(copy, "key", "").ok());
+  site_.RunFor(seconds(1));
+  copy->Kill();
+  EXPECT_THAT(AwaitStop(hosts_[2]).hint(),
+              HasSubstr("has voted or acknowledged"));
+}
+
+TEST_F(IdentityTest, AStagingCloneIsRefusedWhileItsOriginalIsDown) {
+  hosts_[2]->Kill();
+  Member* const clone = CopyOf(hosts_[2]);
+  Site::Configure(site_.staging());
+  ASSERT_TRUE(clone->Start().ok());
+  site_.RunFor(seconds(30));
+  EXPECT_EQ(clone->node()->replication().leader, MemberId());
+  EXPECT_EQ(clone->node()->peer_report().refusals.size(), 2U);
+  StartAndWrite();
 }
 
 TEST_F(IdentityTest, ACallForARemovedMemberDoesNotConcernItsReplacement) {
@@ -227,12 +337,48 @@ INSTANTIATE_TEST_SUITE_P(Both, DivergenceTest, ::testing::Bool());
 TEST(HistoryFormatTest, AMarkIsARequestToListAlarms) {
   const std::string mark = server::EncodeMark(
       {.lineage = {.id = 5, .origin = server::Origin::kFounded}, .nonce = 9});
-  EXPECT_EQ(ToHex(mark), "a206005200c2b2040a07050001000000000109");
+  EXPECT_EQ(ToHex(mark), "a206005200c2b2040b0805000100000000000109");
   etcdserverpb::InternalRaftRequest request;
   ASSERT_TRUE(request.ParseFromString(mark));
   EXPECT_TRUE(request.has_header() && request.has_alarm());
   EXPECT_EQ(request.alarm().action(), etcdserverpb::AlarmRequest::GET);
   EXPECT_FALSE(server::IsMark(request.SerializeAsString()));
+}
+
+TEST(HistoryFormatTest, MarksAndGreetingsOfRelease1Decode) {
+  using std::string_view_literals::operator""sv;
+  const auto mark = server::DecodeMark(
+      "\xa2\x06\x00\x52\x00\xc2\xb2\x04\x0a\x07\x05\x00\x01\x00\x00\x00\x00"
+      "\x01\x09"sv);
+  ASSERT_TRUE(mark.has_value());
+  EXPECT_EQ(mark->lineage,
+            (server::Lineage{.id = 5, .origin = server::Origin::kFounded}));
+  EXPECT_EQ(mark->nonce, 9U);
+  EXPECT_EQ(server::DecodeGreeting(
+                "\x05\x03\x00\x00\x01\x00\x07\x05\x00\x00\x00\x00\x00\x00"
+                "\x05\x00\x00\x00\x00\x00"sv),
+            (server::Greeting{.process = 3,
+                              .has_leader = true,
+                              .history = {.lineage = {.id = 5}}}));
+}
+
+TEST(HistoryFormatTest, TheAgeOfAForcingDoesNotDependOnTheReceiversClock) {
+  server::Greeting greeting{.wall_millis = 7000};
+  EXPECT_EQ(server::AgeOfForcing(greeting), Duration::zero());
+  greeting.history.lineage.forced_millis = 2000;
+  EXPECT_EQ(server::AgeOfForcing(greeting), seconds(5));
+}
+
+TEST(HistoryFormatTest, ADamagedQuorumRecordIsInvalid) {
+  const server::QuorumRecord record{
+      .member = MemberId(7), .saved = 900, .wrote = 800, .spans = {{1, 500}}};
+  const std::string bytes = server::EncodeQuorumRecord(record);
+  EXPECT_EQ(server::DecodeQuorumRecord(bytes), record);
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    std::string damaged = bytes;
+    damaged[i] ^= 1;
+    EXPECT_FALSE(server::DecodeQuorumRecord(damaged).has_value()) << i;
+  }
 }
 
 TEST(HistoryFormatTest, ATruncatedGreetingIsInvalid) {

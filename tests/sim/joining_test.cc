@@ -53,6 +53,7 @@ TEST_F(JoiningTest, ANewMemberIsListedBeforeItServes) {
   });
   CHECK_OK(cluster_.Put(member, "a", "1"));
   EXPECT_NE(Known(added->id).name, "");
+  EXPECT_FALSE(Known(added->id).is_learner) << "it served without a vote";
   ASSERT_TRUE(
       cluster_.RunUntil([&] { return name_at_read.has_value(); }, seconds(1)));
   EXPECT_NE(*name_at_read, "");

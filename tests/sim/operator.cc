@@ -25,7 +25,7 @@ class Operator {
         hosts_(site_.production()) {}
 
   Outcome Run() {
-    static constexpr std::pair<const char*, void (Operator::*)()> kActions[] = {
+    static constexpr Action kActions[] = {
         {"found again", &Operator::FoundAgain},
         {"restore", &Operator::Restore},
         {"roll all disks back", &Operator::RollAllBack},
@@ -33,33 +33,40 @@ class Operator {
         {"clone", &Operator::Clone},
         {"reuse an address", &Operator::ReuseAddress},
         {"force a member", &Operator::Force}};
-    std::map<std::string, uint64_t> counts;
+    static constexpr Action kMistakes[] = {
+        {"force a member by mistake", &Operator::ForceByMistake},
+        {"force a member too soon", &Operator::ForceTooSoon}};
     StartAll(hosts_);
     Work();
     while (site_.ok() && site_.cluster().world().Now() < options_.duration) {
       TakeBackup();
       Work();
       if (!site_.ok()) break;
-      const auto& [name, action] = kActions[random_.Below(std::size(kActions))];
-      chosen_ = AnyHost();
-      site_.Note(std::string(name) + ", with " + chosen_->options().name);
-      ++counts[name];
-      (this->*action)();
-      Repair();
+      Take(kActions[random_.Below(std::size(kActions))]);
     }
+    if (site_.ok()) Take(kMistakes[random_.Below(std::size(kMistakes))]);
     Outcome outcome = site_.Finish();
-    outcome.operator_actions = counts;
+    outcome.operator_actions = counts_;
     return outcome;
   }
 
  private:
   using Seconds = std::chrono::seconds;
+  using Action = std::pair<const char*, void (Operator::*)()>;
 
   struct Backup {
     std::map<const Member*, std::unique_ptr<FakeEnv>> disks;
     std::string snapshot;
     Site::Keys keys;
   };
+
+  void Take(const Action& action) {
+    chosen_ = AnyHost();
+    site_.Note(std::string(action.first) + ", with " + chosen_->options().name);
+    ++counts_[action.first];
+    (this->*action.second)();
+    Repair();
+  }
 
   Member* AnyHost() { return hosts_[random_.Below(hosts_.size())]; }
   const Backup& AnyBackup() { return backups_[random_.Below(backups_.size())]; }
@@ -241,6 +248,52 @@ class Operator {
     ExpectUp({chosen_});
   }
 
+  // The others keep their quorum, and may be unable to reach the chosen host.
+  void ForceByMistake() {
+    site_.set_lent(chosen_);
+    if (random_.OneIn(2)) site_.network().Isolate(chosen_->url());
+    site_.set_writing(random_.OneIn(2));
+    StartForced(chosen_);
+    site_.RunFor(Seconds(8));
+    KeepTheOthers();
+  }
+
+  // The others are down, but return and accept writes before they hear of it.
+  void ForceTooSoon() {
+    site_.set_lent(chosen_);
+    site_.network().Isolate(chosen_->url());
+    for (Member* const host : Others()) host->Kill();
+    StartForced(chosen_);
+    Pause(3000);
+    StartAll(Others());
+    const auto written = [this] {
+      Member* const leader = site_.Leader();
+      return leader != nullptr && site_.cluster().Put(leader, "x", "").ok();
+    };
+    site_.RunUntil(written, Seconds(30));
+    KeepTheOthers();
+  }
+
+  // No restart may cost the majority a write. Then the forced host is replaced.
+  void KeepTheOthers() {
+    for (Member* const host : Others()) {
+      if (random_.OneIn(3)) continue;
+      random_.OneIn(2) ? host->Kill() : host->LosePower(random_.Next());
+      if (random_.OneIn(2)) StartAll({host});
+    }
+    site_.network().Heal();
+    StartAll(Others());
+    site_.set_writing(true);
+    site_.RunFor(Seconds(10));
+    if (site_.RunUntil([this] { return site_.IsSettled(); }, Seconds(60))) {
+      site_.CheckWrites();
+    } else {
+      site_.Violated("the majority has not survived a mistaken forcing");
+    }
+    chosen_->Wipe();
+    site_.set_lent(nullptr);
+  }
+
   void StartForced(Member* host) {
     host->options().force_new_cluster = true;
     CHECK_OK(host->Start());
@@ -312,6 +365,7 @@ class Operator {
   Site site_;
   const Site::Hosts hosts_;
   std::vector<Backup> backups_;
+  std::map<std::string, uint64_t> counts_;  // of the actions
   Member* chosen_ = nullptr;  // the host that the present action singles out
 };
 

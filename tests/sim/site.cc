@@ -139,6 +139,21 @@ bool Site::IsWhole() const {
          });
 }
 
+bool Site::IsSettled() const {
+  std::set<uint64_t> checksums;
+  for (Member* const host : production_) {
+    if (host == lent_) continue;
+    if (!host->up()) return false;
+    const server::Node* const node = host->node();
+    const server::ReplicatorStatus status = node->replication();
+    if (status.leader == MemberId() || node->history().term != status.term ||
+        node->Applied().index != status.last_index)
+      return false;
+    checksums.insert(node->history().checksum);
+  }
+  return checksums.size() == 1;
+}
+
 Site::Keys Site::KeysOf(Member* member) {
   const std::string_view all("\0", 1);
   const RangeResult found =
@@ -156,6 +171,7 @@ void Site::MayLose(const Keys& kept) {
 
 void Site::CheckWrites() {
   for (Member* const host : production_) {
+    if (host == lent_) continue;
     const Keys keys = KeysOf(host);
     for (const std::string& key : promised_) {
       if (!keys.contains(key))

@@ -44,13 +44,16 @@ class Site {
 
   // Whether all production hosts vote in one cluster, and have its whole log.
   bool IsWhole() const;
+  // Whether those that are not lent have a leader, and the same entries.
+  bool IsSettled() const;
   // Acknowledged writes may be lost, except `kept`. So may those to come, until
   // Recovered.
   void MayLose(const Keys& kept);
   void Recovered() { promising_ = true; }
   bool promising() const { return promising_; }
   static Keys KeysOf(Member* member);
-  // REQUIRES: IsWhole()
+  // Covers the hosts that are not lent, whichever leader they follow.
+  // REQUIRES: IsSettled()
   void CheckWrites();
 
   void Note(const std::string& line);

@@ -47,8 +47,11 @@ class UrlTransport final : public server::Transport {
   }
   void RemovePeer(MemberId member) override { peers_.erase(member); }
   bool Active(MemberId member) const override {
-    return ReaderOf(member) != nullptr && Reads(member);
+    const UrlTransport* const reader = ReaderOf(member);
+    if (reader != nullptr) return Reads(member) || reader != At(member);
+    return Reads(member) && At(member)->At(id()) != this;
   }
+  bool Reaches(MemberId member) const override { return Reads(member); }
 
  private:
   friend class UrlNetwork;
@@ -65,7 +68,8 @@ class UrlTransport final : public server::Transport {
   // The process of this cluster id at the URL of `member`, or null.
   UrlTransport* At(MemberId member) const {
     const auto peer = peers_.find(member);
-    if (peer == peers_.end()) return nullptr;
+    if (peer == peers_.end() || network_->hidden_.contains(peer->second.url))
+      return nullptr;
     UrlTransport* const other = network_->Reach(url_, peer->second.url);
     return other != nullptr && other->node_->cluster_id() == node_->cluster_id()
                ? other
@@ -95,8 +99,13 @@ class UrlTransport final : public server::Transport {
 
   void DialMissing() {
     for (const auto& [member, peer] : peers_) {
-      if (!peer.stranger && At(member) != nullptr && !Reads(member))
-        Dial(member, At(member));
+      UrlTransport* const other = peer.stranger ? nullptr : At(member);
+      if (other == nullptr) continue;
+      if (!Reads(member)) {
+        Dial(member, other);
+      } else if (other->At(id()) != this) {
+        other->Admits(*this, member);  // a probe
+      }
     }
     network_->loop_->After(
         std::chrono::milliseconds(network_->random_.Between(20, 300)),

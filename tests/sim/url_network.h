@@ -38,6 +38,8 @@ class UrlNetwork {
 
   void Isolate(const std::string& url) { isolated_.insert(url); }
   void Heal() { isolated_.clear(); }
+  // The process at `url` can dial others, but cannot be dialed, as behind NAT.
+  void Hide(const std::string& url) { hidden_.insert(url); }
 
  private:
   friend class UrlTransport;
@@ -53,6 +55,7 @@ class UrlNetwork {
   const std::unique_ptr<SimLoop> loop_;
   std::map<std::string, UrlTransport*> ports_;
   std::set<std::string> isolated_;
+  std::set<std::string> hidden_;
 };
 
 }  // namespace strata::sim

@@ -1,13 +1,17 @@
 #include <memory>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "archive/standby/status_field.h"
+#include "base/bytes.h"
 #include "base/wire.h"
 #include "cmd/ctl/cluster/endpoints.h"
 #include "cmd/ctl/cluster/health.h"
 #include "cmd/ctl/cluster/survivors.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "server/stats/status_extension.h"
 
 namespace strata::ctl {
 namespace {
@@ -23,8 +27,9 @@ line::Outcome Health(Context& context, bool cluster) {
 }
 
 // Scripts that call this program as etcdctl get only etcd's errors.
-StatusOr<etcdserverpb::StatusResponse> StatusWithArchiveError(
-    Context& context, const std::string& endpoint) {
+StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
+    Context& context, const std::string& endpoint,
+    std::set<std::string>* warnings) {
   constexpr std::string_view kMethod = "/etcdserverpb.Maintenance/Status";
   ASSIGN_OR_RETURN(
       const std::string bytes,
@@ -37,6 +42,9 @@ StatusOr<etcdserverpb::StatusResponse> StatusWithArchiveError(
     if (field.number == archive::kArchiveErrorField) {
       status.add_errors(std::string(field.bytes));
     }
+  }
+  for (std::string& text : server::StatusExtension::Of(bytes).warnings) {
+    warnings->insert(std::move(text));
   }
   return status;
 }
@@ -60,8 +68,9 @@ line::Outcome Statuses(Context& context, bool cluster) {
   if (!listed.ok()) ExplainStatuses(context, {}, /*needed_quorum=*/true);
   ASSIGN_OR_RETURN(const auto endpoints, std::move(listed));
   std::vector<EndpointStatus> statuses;
+  std::set<std::string> warnings;  // several members report the same
   for (const std::string& endpoint : endpoints) {
-    const auto answer = StatusWithArchiveError(context, endpoint);
+    const auto answer = ExtendedStatus(context, endpoint, &warnings);
     if (answer.ok()) {
       statuses.push_back({endpoint, *answer});
     } else {
@@ -70,6 +79,10 @@ line::Outcome Statuses(Context& context, bool cluster) {
     }
   }
   RETURN_IF_ERROR(context.output->Statuses(statuses));
+  context.out->flush();
+  for (const std::string& warning : warnings) {
+    *context.err << "Warning: " << Printable(warning, warning.size()) << "\n";
+  }
   ExplainStatuses(context, statuses, !context.client.user.empty());
   const bool all = statuses.size() == endpoints.size();
   return line::Outcome::Silently(

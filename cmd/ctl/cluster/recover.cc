@@ -62,6 +62,11 @@ VoterCount CountVoters(const Survivors& survivors, const Survivor& chosen) {
 
 Status CheckQuorumIsLost(const Survivors& survivors) {
   for (const Survivor& survivor : survivors) {
+    if (survivor.refused) {
+      return FailedPreconditionError(
+          survivor.lost_quorum +
+          ". To give up those members and their data, stop them first");
+    }
     if (survivor.leader == MemberId()) continue;
     return FailedPreconditionError(
         survivor.name +
