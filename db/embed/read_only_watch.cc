@@ -1,6 +1,7 @@
 #include "db/embed/read_only_watch.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -9,6 +10,7 @@
 #include "base/loop/timer_queue.h"
 #include "db/embed/watch_reader.h"
 #include "engine/errors.h"
+#include "engine/store/change_reader.h"
 #include "engine/watch/event.h"
 #include "engine/watch/watch_hub.h"
 
@@ -77,6 +79,7 @@ class CurrentStoreWatch final : public WatchReader {
         no_put_(request.no_put),
         no_delete_(request.no_delete),
         reports_progress_(request.progress_notify && current_->is_live()),
+        reader_(std::array{range}),
         next_(request.start > Revision() ? request.start
                                          : store.revision() + 1),
         outlasts_compactions_(current_->is_live() &&
@@ -142,8 +145,8 @@ class CurrentStoreWatch final : public WatchReader {
     if (next_ > found->revision) return Status::Ok();
     ASSIGN_OR_RETURN(
         const engine::ChangeList list,
-        store.ReadChanges(
-            {.from = next_, .end = found->revision + 1, .held = held}));
+        reader_.Read(
+            store, {.from = next_, .end = found->revision + 1, .held = held}));
     const KeyRange range = {.key = key_, .end = end_};
     for (const engine::Change& change : list.changes) {
       if (change.tombstone ? no_delete_ : no_put_) continue;
@@ -171,6 +174,7 @@ class CurrentStoreWatch final : public WatchReader {
   const bool no_delete_;
   const bool reports_progress_;
 
+  engine::ChangeReader reader_;
   Revision next_;
   // It reads compacted changes for as long as the store has them, as a watch of
   // a writable Db does that keeps up.

@@ -1,6 +1,7 @@
 #include "db/embed/store_reads.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "db/key_bounds.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/store/change_reader.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
@@ -29,11 +31,13 @@ class StoredChanges : public ChangeSource {
         store_(store),
         keys_(api::KeyBounds::Of(options)),
         prev_kv_(options.prev_kv),
-        left_(span) {}
+        left_(span) {
+    if (!keys_.empty()) reader_.emplace(std::array{keys_.range()});
+  }
 
   StatusOr<std::vector<WatchedChange>> Read() override {
     std::vector<WatchedChange> changes;
-    while (changes.empty() && !left_.empty() && !keys_.empty()) {
+    while (changes.empty() && !left_.empty() && reader_) {
       RETURN_IF_ERROR(ReadSome(&changes));
     }
     return changes;
@@ -48,10 +52,10 @@ class StoredChanges : public ChangeSource {
     constexpr uint64_t kChangesWithPrevMax = 16;
     ASSIGN_OR_RETURN(
         const engine::ChangeList list,
-        store_->ReadChanges(
-            {.from = left_.after + 1,
-             .end = left_.until + 1,
-             .max_changes = prev_kv_ ? kChangesWithPrevMax : kChangesMax}));
+        reader_->Read(*store_, {.from = left_.after + 1,
+                                .end = left_.until + 1,
+                                .max_changes = prev_kv_ ? kChangesWithPrevMax
+                                                        : kChangesMax}));
     // The store also accepts the compacted revision, whose deletes may be gone.
     if (left_.after < store_->compact_revision()) return errors::Compacted();
     for (const engine::Change& stored : list.changes) {
@@ -80,6 +84,7 @@ class StoredChanges : public ChangeSource {
   const api::KeyBounds keys_;
   const bool prev_kv_;
   api::RevisionSpan left_;
+  std::optional<engine::ChangeReader> reader_;  // unless there are no keys
 };
 
 }  // namespace

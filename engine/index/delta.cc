@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/memory.h"
 #include "engine/index/key_slots.h"
+#include "engine/index/read_probe.h"
 
 namespace strata::engine {
 namespace {
@@ -83,6 +84,7 @@ struct Delta::Inner {
   struct Child {
     void* node;
     Rank count;
+    Recency recency;
   };
   KeySlots<Entry, kDeltaFanout - 1> separators;
   std::array<Child, kDeltaFanout> children;
@@ -93,13 +95,14 @@ class Delta::Cursor final : public LayerCursor {
   Cursor(const Delta* delta, bool reverse) : delta_(delta), reverse_(reverse) {}
 
   StatusOr<bool> Seek(std::string_view key) override {
+    if (delta_->summary_.last < since_.changed) return false;
     if (reverse_ && key.empty()) {
-      leaf_ = delta_->last_leaf_;
-      gap_ = leaf_->entries.size();
+      if (!Enter(delta_->last_leaf_)) return false;
     } else {
       const Place place = delta_->Locate(key);
-      leaf_ = place.leaf_;
-      gap_ = place.slot_;
+      leaf_ = skips() ? RecentLeaf(place) : place.leaf_;
+      if (leaf_ == nullptr) return false;
+      gap_ = leaf_ == place.leaf_ ? place.slot_ : FirstGap();
     }
     WarmFirst();
     return Next();
@@ -107,9 +110,7 @@ class Delta::Cursor final : public LayerCursor {
 
   StatusOr<bool> Next() override {
     if (gap_ == (reverse_ ? 0 : leaf_->entries.size())) {
-      leaf_ = reverse_ ? leaf_->previous : leaf_->next;
-      if (leaf_ == nullptr) return false;
-      gap_ = reverse_ ? leaf_->entries.size() : 0;
+      if (!Enter(reverse_ ? leaf_->previous : leaf_->next)) return false;
       PrefetchLines(reverse_ ? leaf_->previous : leaf_->next, sizeof(Leaf));
       WarmFirst();
     }
@@ -119,6 +120,21 @@ class Delta::Cursor final : public LayerCursor {
   }
 
  private:
+  size_t FirstGap() const { return reverse_ ? leaf_->entries.size() : 0; }
+  const Leaf* RecentLeaf(const Place& from) const {
+    return delta_->RecentLeaf(delta_->root_, 0, &from, since_, reverse_);
+  }
+  // Moves to the start of `leaf`, or of a later one. False at the end.
+  bool Enter(const Leaf* leaf) {
+    if (skips() && leaf != nullptr && leaf->entries.size() > 0) {
+      leaf = RecentLeaf(delta_->Locate(leaf->entries[0]->key()));
+    }
+    if (leaf == nullptr) return false;
+    leaf_ = leaf;
+    gap_ = FirstGap();
+    return true;
+  }
+
   // Entries are stored in the order of their arrival, so each is a cache miss.
   static constexpr size_t kAhead = 4;
   void WarmFirst() const {
@@ -202,7 +218,8 @@ void Delta::Insert(Place* place, const KeyRecord& change) {
   leaf->entries.Insert(place->slot_, entry);
   InsertBit(&leaf->live, place->slot_, change.live());
   InsertBit(&leaf->live_before, place->slot_, change.live_before);
-  Count(*place, {1, int{change.live()} - int{change.live_before}});
+  Count(*place, {1, int{change.live()} - int{change.live_before}},
+        change.newest.id.main);
   summary_.AddKey(change.live(), change.live_before);
 }
 
@@ -227,16 +244,19 @@ void Delta::Update(const Place& place, const KeyRecord& change) {
   entry->older = older;
   entry->older_count = static_cast<uint32_t>(count + 1);
   const int created = int{change.live()} - int{!previous.tombstone()};
+  Count(place, {0, created}, change.newest.id.main);
   if (created == 0) return;
   place.leaf_->live ^= uint64_t{1} << place.slot_;
-  Count(place, {0, created});
   summary_.live += created;
 }
 
-void Delta::Count(const Place& place, Rank added) {
+void Delta::Count(const Place& place, Rank added, Revision revision) {
+  const Recency recency =
+      added.live == 0 ? Recency::Changed(revision) : Recency::Toggled(revision);
   for (size_t level = 0; level < height_; ++level) {
-    AddRank(&place.nodes_[level]->children[place.children_[level]].count,
-            added);
+    Inner::Child& child = place.nodes_[level]->children[place.children_[level]];
+    AddRank(&child.count, added);
+    child.recency.Add(recency);
   }
 }
 
@@ -249,7 +269,8 @@ void Delta::Split(const Place& place, Entry* coming) {
   if (level == 0) {
     CHECK_LT(height_, kMaxHeight);
     auto* const root = new (AllocateNode(sizeof(Inner))) Inner;
-    root->children[0] = {root_, {summary_.keys, summary_.live}};
+    root->children[0] = {
+        root_, {summary_.keys, summary_.live}, Recency::Toggled(summary_.last)};
     root_ = root;
     ++height_;
     return;
@@ -262,7 +283,7 @@ void Delta::Split(const Place& place, Entry* coming) {
     left->separators.MoveTail(kHalf, &right->separators);
     separator = left->separators.PopBack();
     std::copy_n(&left->children[kHalf], kHalf, right->children.begin());
-    added = {right, right->RankAt(kHalf)};
+    added = {right, right->RankAt(kHalf), {}};
   } else {
     Leaf* const left = place.leaf_;
     auto* const right = new (AllocateNode(sizeof(Leaf))) Leaf;
@@ -276,7 +297,7 @@ void Delta::Split(const Place& place, Entry* coming) {
     right->previous = left;
     right->next = std::exchange(left->next, right);
     (left == last_leaf_ ? last_leaf_ : right->next->previous) = right;
-    added = {right, right->RankAt(right->entries.size())};
+    added = {right, right->RankAt(right->entries.size()), {}};
   }
   Inner* const parent = place.nodes_[level - 1];
   const size_t child = place.children_[level - 1];
@@ -284,6 +305,8 @@ void Delta::Split(const Place& place, Entry* coming) {
   std::shift_right(children + child + 1, children + parent->size() + 1, 1);
   children[child].count.position -= added.count.position;
   children[child].count.live -= added.count.live;
+  // A bound that is too high costs at most one leaf for each later change.
+  added.recency = children[child].recency;
   children[child + 1] = added;
   parent->separators.Insert(child, separator);
 }
@@ -309,7 +332,25 @@ bool Delta::MayHave(uint64_t hash) const {
          filter_[FilterLine::NumberOf(hash, kDeltaFilterLines)].MayHave(hash);
 }
 
+const Delta::Leaf* Delta::RecentLeaf(const void* node, size_t level,
+                                     const Place* from, Recency since,
+                                     bool reverse) const {
+  if (level == height_) return static_cast<const Leaf*>(node);
+  const auto* const inner = static_cast<const Inner*>(node);
+  size_t i = reverse ? inner->size() - 1 : 0;
+  if (from != nullptr) i = from->children_[level];
+  for (; i < inner->size(); i = reverse ? i - 1 : i + 1, from = nullptr) {
+    const Inner::Child& child = inner->children[i];
+    if (!child.recency.Reaches(since)) continue;
+    const Leaf* const leaf =
+        RecentLeaf(child.node, level + 1, from, since, reverse);
+    if (leaf != nullptr) return leaf;
+  }
+  return nullptr;
+}
+
 void Delta::Read(const Leaf& leaf, size_t slot, KeyRecord* record) const {
+  ProbeRead();
   Entry* const entry = leaf.entries[slot];
   record->key = entry->key();
   record->newest = entry->newest;
@@ -332,6 +373,7 @@ StatusOr<bool> Delta::Find(const HashedKey& key, RecordBuffer* /*buffer*/,
 
 StatusOr<KeyState> Delta::OlderChange(uint64_t older_at,
                                       uint64_t number) const {
+  ProbeRead();
   return reinterpret_cast<const KeyState*>(older_at)[number];
 }
 

@@ -11,7 +11,8 @@
 namespace strata::engine {
 
 // The layer that takes new changes: a B+tree in an arena, from which nothing is
-// removed. Its inner nodes count the keys below them. Not thread-safe.
+// removed. Its inner nodes count the keys below them, and know their Recency.
+// Not thread-safe.
 class Delta final : public Layer {
   struct Entry;
   struct Leaf;
@@ -67,10 +68,14 @@ class Delta final : public Layer {
   Entry* NewEntry(const KeyRecord& change);
   void Insert(Place* place, const KeyRecord& change);
   void Update(const Place& place, const KeyRecord& change);
-  void Count(const Place& place, Rank added);
+  void Count(const Place& place, Rank added, Revision revision);
   void Split(const Place& place, Entry* coming);
   void AddToFilter(uint64_t hash);
   bool MayHave(uint64_t hash) const;
+  // The first leaf under `node`, in the direction, that may reach `since`, or
+  // null. Begins at `from`, unless that is null.
+  const Leaf* RecentLeaf(const void* node, size_t level, const Place* from,
+                         Recency since, bool reverse) const;
   void Read(const Leaf& leaf, size_t slot, KeyRecord* record) const;
 
   Arena arena_;

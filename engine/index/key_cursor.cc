@@ -1,6 +1,7 @@
 #include "engine/index/key_cursor.h"
 
 #include <bit>
+#include <optional>
 #include <string>
 
 namespace strata::engine {
@@ -46,7 +47,9 @@ Status KeyCursor::Next() {
 Status KeyCursor::SkipDeleted() {
   const std::string_view from = key();
   const Layer& layer = *merged_[0].layer;
-  ASSIGN_OR_RETURN(const uint64_t live, index_.LiveBefore(from));
+  ASSIGN_OR_RETURN(const std::optional<std::string> bound,
+                   index_.NextMiscounted(from, reverse_, at_));
+  ASSIGN_OR_RETURN(const int64_t live, index_.LiveBefore(from, at_.main));
   ASSIGN_OR_RETURN(const Layer::Rank rank, layer.RankOf(from));
   const uint64_t left =
       reverse_ ? rank.position : layer.positions() - 1 - rank.position;
@@ -62,10 +65,10 @@ Status KeyCursor::SkipDeleted() {
     RETURN_IF_ERROR(layer.KeyAt(
         reverse_ ? rank.position - distance : rank.position + distance,
         &probe));
-    ASSIGN_OR_RETURN(const uint64_t live_there, index_.LiveBefore(probe));
-    const std::string_view to = probe;
-    if (live_there == live &&
-        !index_.MayHaveDeleted(std::min(from, to), std::max(from, to), at_)) {
+    ASSIGN_OR_RETURN(const int64_t live_there,
+                     index_.LiveBefore(probe, at_.main));
+    const bool exact = !bound || (reverse_ ? probe > *bound : probe <= *bound);
+    if (exact && live_there == live) {
       good = distance;
       target.swap(probe);
     } else {

@@ -9,18 +9,23 @@ namespace strata::engine {
 // Walks the keys of an index in one direction, as they were after the change
 // `at`. It also stops at keys that did not exist then, so that each step takes
 // bounded time, but it may skip them: a long stretch of deleted keys, as at the
-// head of a queue, costs a few searches.
+// head of a queue, costs a few searches, and a few more for each key in it that
+// was created or deleted after `at`.
 //
 // The index's lock must be held while the cursor is used. After a change of the
 // index it needs a Seek, and after one of KeyIndex::generation() it may only be
 // destroyed. An error leaves it unusable.
 class KeyCursor {
  public:
-  KeyCursor(const KeyIndex& index, ChangeId at, bool reverse = false)
+  // The caller ignores the records from before `changed_since`: they may be
+  // skipped, and may not be their key's last.
+  KeyCursor(const KeyIndex& index, ChangeId at, bool reverse = false,
+            Revision changed_since = {})
       : index_(index),
         at_(at),
         reverse_(reverse),
-        merged_(index.LayersUpTo(at.main), reverse) {}
+        merged_(index.LayersBetween(changed_since, at.main), reverse,
+                Recency::Changed(changed_since)) {}
 
   // Moves to the first key >= `key` or, in reverse, to the last key < `key`. An
   // empty key is no bound.

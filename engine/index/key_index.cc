@@ -1,6 +1,7 @@
 #include "engine/index/key_index.h"
 
 #include <algorithm>
+#include <array>
 
 #include "base/check.h"
 #include "engine/index/layer_merge.h"
@@ -8,6 +9,9 @@
 
 namespace strata::engine {
 namespace {
+
+// NextMiscounted gives up after this many keys: a few leaves.
+constexpr int kMiscountSearchKeys = 256;
 
 StatusOr<bool> FindIn(LayerSpan layers, const HashedKey& key, ChangeId at,
                       RecordBuffer* buffer, KeyRecord* record) {
@@ -25,12 +29,32 @@ void WarmFilters(LayerSpan layers, const HashedKey& key) {
   for (const auto& layer : layers) layer->WarmFilter(key);
 }
 
+// Walks at least the keys that were created or deleted after `at`, in the
+// layers that a read at `at` uses.
+MergeCursor ToggledAfter(const KeyIndex& index, ChangeId at, bool reverse) {
+  const Revision since = at == EndOf(at.main) ? at.main + 1 : at.main;
+  return {index.LayersBetween(since, at.main), reverse,
+          Recency::Toggled(since)};
+}
+
+// What the changes after `at` add to the layers' counts for the cursor's key.
+StatusOr<int> Miscount(const MergeCursor& cursor, ChangeId at) {
+  int added = 0;
+  for (size_t i = 0; i < cursor.size(); ++i) {
+    if (cursor[i].newest.id <= at) continue;
+    KeyRecord then = cursor[i];
+    ASSIGN_OR_RETURN(const bool old_enough, then.Rewind(at));
+    added += int{cursor[i].live()} -
+             int{old_enough ? then.live() : then.live_before};
+  }
+  return added;
+}
+
 }  // namespace
 
 void KeyIndex::Reset(Layers runs, SweepState swept) {
   layers_ = std::move(runs);
   newest_ = layers_.empty() ? Revision() : layers_.back()->summary().last;
-  untracked_ = EndOf(newest_);
   changes_ = 0;
   swept_ = swept;
   AddDelta();
@@ -97,18 +121,12 @@ StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
 Status KeyIndex::Delete(std::string_view key, ChangeId id) {
   BeginChange(id);
   KeyRecord change = {.key = key, .newest = {.id = id}};
-  RETURN_IF_ERROR(Add(&change, [](const KeyState& previous) {
+  return Add(&change, [](const KeyState& previous) {
     CHECK(!previous.tombstone()) << "delete of a missing key";
-  }));
-  RecentDelete& recent = recent_deletes_[deletes_++ % recent_deletes_.size()];
-  untracked_ = std::max(untracked_, recent.id);
-  recent.id = id;
-  recent.key = key;
-  return Status::Ok();
+  });
 }
 
 Status KeyIndex::Restore(KeyRecord row) {
-  if (!row.live()) untracked_ = std::max(untracked_, row.newest.id);
   return Add(&row, [](const KeyState& /*previous*/) {});
 }
 
@@ -118,6 +136,14 @@ LayerSpan KeyIndex::LayersUpTo(Revision at) const {
   size_t count = layers_.size();
   while (count > 0 && layers_[count - 1]->summary().first > at) --count;
   return LayerSpan(layers_).first(count);
+}
+
+LayerSpan KeyIndex::LayersBetween(Revision from, Revision at) const {
+  LayerSpan layers = LayersUpTo(at);
+  while (!layers.empty() && layers.front()->summary().last < from) {
+    layers = layers.subspan(1);
+  }
+  return layers;
 }
 
 StatusOr<bool> KeyIndex::Find(std::string_view key, ChangeId at,
@@ -153,13 +179,14 @@ void KeyIndex::Warm(std::span<const std::string_view> keys,
 
 uint64_t KeyIndex::live() const { return Total(layers_).live; }
 
-StatusOr<uint64_t> KeyIndex::LiveBefore(std::string_view key) const {
+StatusOr<int64_t> KeyIndex::LiveBefore(std::string_view key,
+                                       Revision at) const {
   int64_t live = 0;
-  for (const auto& layer : layers_) {
+  for (const auto& layer : LayersUpTo(at)) {
     ASSIGN_OR_RETURN(const Layer::Rank rank, layer->RankOf(key));
     live += rank.live;
   }
-  return static_cast<uint64_t>(live);
+  return live;
 }
 
 StatusOr<uint64_t> KeyIndex::CountLive(const KeyRange& range) const {
@@ -167,19 +194,60 @@ StatusOr<uint64_t> KeyIndex::CountLive(const KeyRange& range) const {
     ASSIGN_OR_RETURN(const auto state, Get(range.key, newest_));
     return uint64_t{state.has_value()};
   }
-  ASSIGN_OR_RETURN(const uint64_t before, LiveBefore(range.key));
-  if (range.open_ended()) return live() - before;
-  ASSIGN_OR_RETURN(const uint64_t end, LiveBefore(range.end));
-  return end > before ? end - before : 0;
+  ASSIGN_OR_RETURN(const int64_t before, LiveBefore(range.key, newest_));
+  if (range.open_ended()) return live() - static_cast<uint64_t>(before);
+  ASSIGN_OR_RETURN(const int64_t end, LiveBefore(range.end, newest_));
+  return static_cast<uint64_t>(std::max<int64_t>(0, end - before));
 }
 
-bool KeyIndex::MayHaveDeleted(std::string_view begin, std::string_view end,
-                              ChangeId at) const {
-  if (at >= EndOf(newest_)) return false;
-  return at < untracked_ ||
-         std::ranges::any_of(recent_deletes_, [&](const RecentDelete& recent) {
-           return recent.id > at && recent.key >= begin && recent.key <= end;
-         });
+StatusOr<bool> KeyIndex::CountSome(const KeyRange& range, ChangeId at,
+                                   size_t* work, std::string* resume,
+                                   uint64_t* count) const {
+  if (range.single()) {
+    RecordBuffer buffer;
+    KeyRecord record;
+    ASSIGN_OR_RETURN(const bool found, Find(range.key, at, &buffer, &record));
+    *count += found && record.live() ? 1 : 0;
+    return true;
+  }
+  if (!range.Contains(*resume)) return true;
+  MergeCursor toggled = ToggledAfter(*this, at, /*reverse=*/false);
+  RETURN_IF_ERROR(toggled.Seek(*resume));
+  const auto more = [&] {
+    return toggled.Valid() && range.Contains(toggled.key());
+  };
+  int64_t miscounted = 0;
+  size_t keys = 0;
+  for (; keys < *work && more(); ++keys) {
+    ASSIGN_OR_RETURN(const int added, Miscount(toggled, at));
+    miscounted += added;
+    RETURN_IF_ERROR(toggled.Next());
+  }
+  ASSIGN_OR_RETURN(const int64_t before, LiveBefore(*resume, at.main));
+  const bool done = !more();
+  int64_t end = Total(LayersUpTo(at.main)).live;
+  if (!done || !range.open_ended()) {
+    ASSIGN_OR_RETURN(end,
+                     LiveBefore(done ? range.end : toggled.key(), at.main));
+  }
+  *count += static_cast<uint64_t>(end - before - miscounted);
+  *work -= keys;
+  if (!done) *resume = toggled.key();
+  return done;
+}
+
+StatusOr<std::optional<std::string>> KeyIndex::NextMiscounted(
+    std::string_view from, bool reverse, ChangeId at) const {
+  MergeCursor toggled = ToggledAfter(*this, at, reverse);
+  RETURN_IF_ERROR(toggled.Seek(from));
+  for (int keys = 0; toggled.Valid(); ++keys) {
+    ASSIGN_OR_RETURN(const int added, Miscount(toggled, at));
+    if (added != 0 || keys == kMiscountSearchKeys) {
+      return std::optional<std::string>(toggled.key());
+    }
+    RETURN_IF_ERROR(toggled.Next());
+  }
+  return std::optional<std::string>();
 }
 
 // --- compaction ---
@@ -273,7 +341,7 @@ Status KeyIndex::damage() const {
 void KeyIndex::Check() const {
   MergeCursor cursor(layers_, /*reverse=*/false);
   CHECK_OK(cursor.Seek({}));
-  uint64_t counted = 0;
+  int64_t counted = 0;
   for (std::optional<std::string> previous; cursor.Valid();) {
     CHECK(!previous || *previous < cursor.key());
     previous = cursor.key();
@@ -282,12 +350,12 @@ void KeyIndex::Check() const {
       CHECK(cursor[i].live_before == (!lowest && cursor[i + 1].live()));
       CHECK(lowest || cursor[i + 1].newest.id < cursor[i].Change(0)->id);
     }
-    CHECK_EQ(LiveBefore(cursor.key()).value(), counted);
+    CHECK_EQ(LiveBefore(cursor.key(), newest_).value(), counted);
     CHECK(Get(cursor.key(), newest_)->has_value() == cursor[0].live());
     counted += cursor[0].live() ? 1 : 0;
     CHECK_OK(cursor.Next());
   }
-  CHECK_EQ(counted, live());
+  CHECK_EQ(counted, Total(layers_).live);
 }
 
 }  // namespace strata::engine

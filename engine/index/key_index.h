@@ -1,7 +1,6 @@
 #ifndef STRATA_ENGINE_INDEX_KEY_INDEX_H_
 #define STRATA_ENGINE_INDEX_KEY_INDEX_H_
 
-#include <array>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -87,11 +86,23 @@ class KeyIndex {
   // These count the keys that exist after all changes so far, at the cost of a
   // search in each layer.
   StatusOr<uint64_t> CountLive(const KeyRange& range) const;
-  StatusOr<uint64_t> LiveBefore(std::string_view key) const;
   uint64_t live() const;
-  // False only if no key in [begin, end] has been deleted after `at`.
-  bool MayHaveDeleted(std::string_view begin, std::string_view end,
-                      ChangeId at) const;
+  // Adds to `*count` the keys of `range`, from `*resume` on, that existed after
+  // the change `at`. Besides those searches, it looks at the keys of the range
+  // that were created or deleted later, and at their neighbors. It subtracts
+  // their number from `*work`. If that is used up, it advances `*resume` and
+  // returns false. REQUIRES: *work > 0; `*resume` is not before the range
+  StatusOr<bool> CountSome(const KeyRange& range, ChangeId at, size_t* work,
+                           std::string* resume, uint64_t* count) const;
+  // The keys before `key` that exist in LayersUpTo(at), which may also have
+  // some changes after `at`.
+  StatusOr<int64_t> LiveBefore(std::string_view key, Revision at) const;
+  // Returns a key, in the direction of a Seek to `from`, short of which the
+  // differences of LiveBefore are true for `at`; nothing if all are. It is the
+  // nearest key that they miscount, unless that takes long to find.
+  StatusOr<std::optional<std::string>> NextMiscounted(std::string_view from,
+                                                      bool reverse,
+                                                      ChangeId at) const;
 
   // How many changes were added since Reset.
   uint64_t changes() const { return changes_; }
@@ -118,6 +129,8 @@ class KeyIndex {
   const Delta& delta() const { return *delta_; }
   // Leaves out the top layers that have no change up to `at`.
   LayerSpan LayersUpTo(Revision at) const;
+  // Also leaves out the bottom layers that have no change from `from` on.
+  LayerSpan LayersBetween(Revision from, Revision at) const;
   // Changes whenever the list of layers does.
   uint64_t generation() const { return generation_; }
   uint64_t file_bytes() const;
@@ -135,11 +148,6 @@ class KeyIndex {
   void Check() const;
 
  private:
-  struct RecentDelete {
-    ChangeId id;
-    std::string key;
-  };
-
   void AddDelta();
   void BeginChange(ChangeId id);
   // `complete` is given the key's previous state, and fills in `change`.
@@ -154,11 +162,6 @@ class KeyIndex {
   uint64_t changes_ = 0;
   Revision newest_;
   SweepState swept_;
-
-  // A ring with all deletes after untracked_.
-  std::array<RecentDelete, 32> recent_deletes_;
-  uint64_t deletes_ = 0;
-  ChangeId untracked_;
 };
 
 }  // namespace strata::engine

@@ -108,6 +108,34 @@ TEST(KeyIndexPropertyTest, ACursorSkipsOnlyDeletedKeys) {
   EXPECT_FALSE(SkipsOnlyDeletedKeys());
 }
 
+// A few changes in trees of three levels, at first in the delta of the load.
+bool FindsRareChanges() {
+  constexpr uint64_t kJobs = 10'000;
+  IndexModel model;
+  Random random(1);
+  for (uint64_t i = 0; i < kJobs; ++i) model.Put(JobKey(2 * i));
+  for (int round = 0; round < 24; ++round) {
+    const Revision at = model.revision();
+    for (uint64_t i = random.Below(5); i > 0; --i) {
+      const std::string key = JobKey(random.Below(2 * kJobs));
+      for (int change = 0; change < 2; ++change) {
+        model.Step(random.Between(5, 7), key, &random);
+      }
+    }
+    if (round >= 8 && round % 2 == 0) model.MergeAll();
+    const std::string from =
+        round % 3 == 0 ? "" : JobKey(random.Below(2 * kJobs));
+    if (!model.SkipsAgree(from, at)) return false;
+  }
+  return true;
+}
+
+TEST(KeyIndexPropertyTest, RareChangesAreFoundAmongManyKeys) {
+  EXPECT_TRUE(FindsRareChanges());
+  const planted::Scope bug("runs/forget_older_toggle");
+  EXPECT_FALSE(FindsRareChanges());
+}
+
 TEST(KeyIndexPropertyTest, TheHeadOfADrainedQueueTakesFewSteps) {
   IndexModel model;
   for (uint64_t i = 0; i < 40'000; ++i) model.Put(JobKey(i));
@@ -119,9 +147,13 @@ TEST(KeyIndexPropertyTest, TheHeadOfADrainedQueueTakesFewSteps) {
   }
   const Revision at = model.revision();
   model.Delete(JobKey(20'000));  // by another consumer
+  for (uint64_t i = 50'000; i < 50'100; ++i) {
+    model.Put("0" + JobKey(i));
+    model.Delete("0" + JobKey(i));
+  }
   for (const bool reverse : {false, true}) {
     KeyCursor cursor(model.index, EndOf(at), reverse);
-    CHECK_OK(cursor.Seek({}));
+    CHECK_OK(cursor.Seek(reverse ? "" : JobKey(0)));
     for (int steps = 0; cursor.record() == nullptr; ++steps) {
       ASSERT_LT(steps, 200);
       CHECK_OK(cursor.Next());

@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_INDEX_LAYER_H_
 #define STRATA_ENGINE_INDEX_LAYER_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -32,6 +33,25 @@ struct LayerSummary {
   uint64_t shadowing = 0;  // records with KeyRecord::live_before
 };
 
+// How recently some keys have changed. Each subtree of a layer knows an upper
+// bound, so a cursor can skip the keys that have not.
+struct Recency {
+  // Of a change at `revision`, and of one that creates or deletes its key.
+  static Recency Changed(Revision revision) { return {revision, {}}; }
+  static Recency Toggled(Revision revision) { return {revision, revision}; }
+
+  void Add(Recency other) {
+    changed = std::max(changed, other.changed);
+    toggled = std::max(toggled, other.toggled);
+  }
+  bool Reaches(Recency since) const {
+    return changed >= since.changed && toggled >= since.toggled;
+  }
+
+  Revision changed{};
+  Revision toggled{};  // at most `changed`
+};
+
 // Walks one layer in one direction. Any change of the layer invalidates its
 // position, but it may be destroyed after the layer.
 class LayerCursor {
@@ -44,9 +64,15 @@ class LayerCursor {
   virtual StatusOr<bool> Seek(std::string_view key) = 0;
   virtual StatusOr<bool> Next() = 0;
   const KeyRecord& record() const { return record_; }
+  // Lets the cursor skip records whose changes do not reach `since`. It still
+  // returns those that share a leaf with one that does. Call before Seek.
+  void SkipBefore(Recency since) { since_ = since; }
 
  protected:
+  bool skips() const { return since_.changed > Revision(0); }
+
   KeyRecord record_;
+  Recency since_;
 };
 
 // The changes of a span of revisions, sorted by key: a Delta or a SortedRun.

@@ -3,6 +3,7 @@
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "engine/checksum.h"
+#include "engine/index/read_probe.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
@@ -155,6 +156,7 @@ ReadState::Located ReadState::Locate(std::span<const KeyState> keys) const {
 // Only after a mismatch are the pages verified, to name the damaged one.
 StatusOr<std::string_view> ReadState::Value(const KeyState& key,
                                             std::string_view located) const {
+  ProbeRead();
   const ChangeId id = key.id;
   std::optional<std::string_view> value;
   if (const Memtable* const memtable = MemtableOf(id.main)) {

@@ -6,10 +6,12 @@
 
 namespace strata::engine {
 
-MergeCursor::MergeCursor(LayerSpan layers, bool reverse) : reverse_(reverse) {
+MergeCursor::MergeCursor(LayerSpan layers, bool reverse, Recency since)
+    : reverse_(reverse) {
   sources_.reserve(layers.size());
   for (const auto& layer : layers) {
     sources_.push_back({layer->NewCursor(reverse), sources_.size()});
+    sources_.back().cursor->SkipBefore(since);
   }
 }
 

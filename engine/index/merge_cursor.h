@@ -12,7 +12,9 @@ namespace strata::engine {
 // must exist while it is used, and a change of one invalidates its position.
 class MergeCursor {
  public:
-  MergeCursor(LayerSpan layers, bool reverse);
+  // `since`: see LayerCursor::SkipBefore. A key may then lack some of its
+  // records.
+  MergeCursor(LayerSpan layers, bool reverse, Recency since = {});
 
   // See LayerCursor. After an error the cursor is invalid.
   Status Seek(std::string_view key);

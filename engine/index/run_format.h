@@ -82,6 +82,14 @@ struct Node {
 };
 static_assert(sizeof(Node) == 128);
 
+// The Recency of the children of the directory's node with the same number.
+struct RecencyNode {
+  uint32_t checksum = 0;
+  uint32_t unused = 0;
+  std::array<Recency, Node::kFanout> children = {};  // unused ones are zero
+};
+static_assert(sizeof(RecencyNode) == 264);
+
 // The records of one leaf that have a lease.
 struct LeasedSlots {
   uint32_t checksum;
@@ -90,8 +98,11 @@ struct LeasedSlots {
 };
 
 struct Footer {
-  // Increment on every change of the format.
+  // Increment on every change that a reader of this version would misread.
   static constexpr uint32_t kVersion = 3;
+
+  // Equals leased_at if the file has no RecencyNodes.
+  uint64_t recency_at() const { return table_at + leaves * sizeof(uint64_t); }
 
   uint32_t checksum = 0;
   uint32_t version = kVersion;

@@ -89,10 +89,25 @@ Status RunWriter::Add(const KeyRecord& record) {
   summary.AddKey(record.live(), record.live_before);
   summary.changes += record.older + 1;
   summary.first = std::min(summary.first, record.newest.id.main);
+  live_ = record.live_before;
+  older_left_ = record.older;
+  if (older_left_ == 0) {
+    NoteChange(record.newest);
+  } else {
+    newest_ = record.newest;
+  }
   return AppendRecord(record);
 }
 
+void RunWriter::NoteChange(const KeyState& change) {
+  const bool was_live = std::exchange(live_, !change.tombstone());
+  leaf_recency_.Add(live_ == was_live ? Recency::Changed(change.id.main)
+                                      : Recency::Toggled(change.id.main));
+}
+
 Status RunWriter::AddOlder(const KeyState& change) {
+  NoteChange(change);
+  if (--older_left_ == 0) NoteChange(newest_);
   footer_.summary.first = std::min(footer_.summary.first, change.id.main);
   return Append(
       run_format::OlderChange{.checksum = 0,
@@ -156,6 +171,7 @@ Status RunWriter::EndLeaf(std::string_view bound) {
   if (leased_slots_ != 0) leased_.push_back({0, leaf_.number, leased_slots_});
   AddChild(0, std::string(KeyOfSlot(0)));
   table_.push_back(bytes());
+  recency_.push_back(std::exchange(leaf_recency_, {}));
   RETURN_IF_ERROR(Append(leaf_));
   leaf_ = {};
   leaf_.begin = bytes();
@@ -201,6 +217,25 @@ void RunWriter::ShrinkFilter() {
   }
 }
 
+// Each level of recency_ is replaced in place by the one above it.
+Status RunWriter::AppendRecency() {
+  constexpr size_t kFanout = run_format::Node::kFanout;
+  while (recency_.size() > 1) {
+    size_t nodes = 0;
+    for (size_t first = 0; first < recency_.size(); first += kFanout) {
+      run_format::RecencyNode node;
+      std::copy_n(&recency_[first], std::min(kFanout, recency_.size() - first),
+                  node.children.begin());
+      RETURN_IF_ERROR(Append(node));
+      Recency all;
+      for (const Recency child : node.children) all.Add(child);
+      recency_[nodes++] = all;
+    }
+    recency_.resize(nodes);
+  }
+  return Status::Ok();
+}
+
 Status RunWriter::AppendSections(std::string_view last_key) {
   const size_t padding = -bytes() % sizeof(run_format::Node);
   std::fill_n(Extend(padding), padding, '\0');
@@ -221,6 +256,7 @@ Status RunWriter::AppendSections(std::string_view last_key) {
     StoreLittle64(Extend(sizeof(offset)), offset);
     RETURN_IF_ERROR(WritePieces());
   }
+  RETURN_IF_ERROR(AppendRecency());
   footer_.leased_at = bytes();
   for (const auto& slots : leased_) RETURN_IF_ERROR(Append(slots));
   return Append(footer_);

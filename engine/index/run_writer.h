@@ -21,7 +21,7 @@ struct RunOutput {
   bool paced = false;
 };
 
-// Writes a SortedRun from front to back. Needs about two bytes of memory for
+// Writes a SortedRun from front to back. Needs about three bytes of memory for
 // each key. Used by one thread; unusable after an error.
 class RunWriter {
  public:
@@ -55,6 +55,9 @@ class RunWriter {
   void AddChild(size_t level, std::string first_key);
   void EndNode(size_t level, std::string_view bound);
   void ShrinkFilter();
+  // Call for each change of a key, oldest first.
+  void NoteChange(const KeyState& change);
+  Status AppendRecency();
   Status AppendSections(std::string_view last_key);
 
   const RunOutput output_;
@@ -68,10 +71,18 @@ class RunWriter {
   std::string keys_;
   std::array<size_t, run_format::Leaf::kSlots + 1> key_offsets_ = {};
   std::array<uint64_t, run_format::Leaf::kSlots> hashes_ = {};
+  Recency leaf_recency_;
+
+  // The last record: its newest change, the number of older ones to come, and
+  // whether the key exists after those so far.
+  KeyState newest_;
+  uint64_t older_left_ = 0;
+  bool live_ = false;
 
   std::vector<DirectoryLevel> directory_;
   std::vector<FilterLine> filter_;
   std::vector<uint64_t> table_;
+  std::vector<Recency> recency_;  // of each leaf
   std::vector<run_format::LeasedSlots> leased_;
   run_format::Footer footer_;
 };

@@ -7,6 +7,7 @@
 #include "base/crc32c_copy.h"
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
+#include "engine/index/read_probe.h"
 
 namespace strata::engine {
 namespace {
@@ -95,6 +96,8 @@ class SortedRun::ReadAhead {
   ReadAhead(const SortedRun* run, bool reverse)
       : run_(run), reverse_(reverse) {}
 
+  // The walk has skipped a part of the file.
+  void Restart() { last_ = UINT64_MAX; }
   // The walk has reached `offset`.
   void At(uint64_t offset) {
     const uint64_t size = run_->bytes();
@@ -143,18 +146,21 @@ class SortedRun::Cursor final : public LayerCursor {
       : run_(run), reverse_(reverse), ahead_(run, reverse) {}
 
   StatusOr<bool> Seek(std::string_view key) override {
-    if (run_->footer_.leaves == 0) return false;
+    if (run_->footer_.leaves == 0 || run_->summary_.last < since_.changed) {
+      return false;
+    }
     if (key.empty() || !run_->Spans(key)) {
       if (!key.empty() && (key > run_->largest_) != reverse_) return false;
-      if (!Enter(reverse_ ? run_->footer_.leaves - 1 : 0))
-        return run_->damage();
-      return Next();
+      return MoveTo(reverse_ ? run_->footer_.leaves - 1 : 0);
     }
     Slot slot;
     if (!run_->Search(key, reverse_ ? kRecordWarmBytes : kCursorWarmBytes,
                       &leaf_, &slot, &buffer_, &record_)) {
       return run_->damage();
     }
+    uint64_t number = leaf_.number;
+    if (!Skip(&number)) return run_->damage();
+    if (number != leaf_.number) return MoveTo(number);
     gap_ = slot.number;
     if (gap_ > kLeafSlots / 2 || reverse_) WarmNextLeaf();
     if (reverse_ || !slot.equal) return Next();
@@ -164,10 +170,7 @@ class SortedRun::Cursor final : public LayerCursor {
   }
 
   StatusOr<bool> Next() override {
-    if (gap_ == (reverse_ ? 0 : leaf_.size)) {
-      if (next_leaf() >= run_->footer_.leaves) return false;
-      if (!Enter(next_leaf())) return run_->damage();
-    }
+    if (gap_ == (reverse_ ? 0 : leaf_.size)) return MoveTo(next_leaf());
     if (!run_->ReadRecord(leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
                           &record_)) {
       return run_->damage();
@@ -192,12 +195,24 @@ class SortedRun::Cursor final : public LayerCursor {
     if (next_leaf() >= run_->footer_.leaves) return;
     PrefetchLines(&run_->bytes_[run_->LeafOffset(next_leaf())], sizeof(Leaf));
   }
-  bool Enter(uint64_t number) {
-    if (!run_->ReadLeaf(number, &leaf_)) return false;
+  // False for damage.
+  bool Skip(uint64_t* number) {
+    if (!skips()) return true;
+    const uint64_t from = *number;
+    if (!run_->FindRecentLeaf(since_, reverse_, number)) return false;
+    if (*number != from) ahead_.Restart();
+    return true;
+  }
+  // Moves to the first record of this leaf, or of a later one. No leaf is
+  // empty.
+  StatusOr<bool> MoveTo(uint64_t number) {
+    if (!Skip(&number)) return run_->damage();
+    if (number >= run_->footer_.leaves) return false;
+    if (!run_->ReadLeaf(number, &leaf_)) return run_->damage();
     gap_ = reverse_ ? leaf_.size : 0;
     ahead_.At(leaf_.begin);
     WarmNextLeaf();
-    return true;
+    return Next();
   }
 
   const SortedRun* const run_;
@@ -284,6 +299,7 @@ bool SortedRun::Fail(uint64_t offset) const {
 [[gnu::always_inline]] inline bool SortedRun::Copy(uint64_t offset,
                                                    size_t bytes,
                                                    void* to) const {
+  ProbeRead();
   if (offset + bytes > bytes_.size()) return Fail(offset);
   const char* const from = &bytes_[offset];
   const uint32_t checksum = crc32c::CopyAndExtend(
@@ -372,6 +388,44 @@ StatusOr<KeyState> SortedRun::OlderChange(uint64_t older_at,
 bool SortedRun::Spans(std::string_view key) const {
   return footer_.leaves > 0 && CompareKeys(smallest_, key) <= 0 &&
          CompareKeys(key, largest_) <= 0;
+}
+
+// Climbs while the rest of a node is too old, and descends into the first child
+// that is not. In reverse, a number wraps around to one beyond the end.
+bool SortedRun::FindRecentLeaf(Recency since, bool reverse,
+                               uint64_t* number) const {
+  if (footer_.recency_at() == footer_.leased_at) return true;
+  const uint64_t step = reverse ? UINT64_MAX : 1;
+  uint64_t at = *number;  // a child of `level`
+  for (size_t level = 0;
+       level < levels_.size() && at < levels_[level].children;) {
+    const uint64_t parent = at / Node::kFanout;
+    const uint64_t below =
+        (levels_[level].offset - footer_.directory_at) / sizeof(Node);
+    run_format::RecencyNode node;
+    if (!Copy(footer_.recency_at() + (below + parent) * sizeof(node),
+              sizeof(node), &node)) {
+      return false;
+    }
+    uint64_t child = at % Node::kFanout;
+    while (child < Node::kFanout && !node.children[child].Reaches(since)) {
+      child += step;
+    }
+    at = parent * Node::kFanout + child;
+    if (child >= Node::kFanout) {
+      ++level;
+      at = parent + step;
+    } else if (level == 0) {
+      *number = at;
+      return true;
+    } else {
+      --level;
+      at = std::min(at * Node::kFanout + (reverse ? Node::kFanout - 1 : 0),
+                    levels_[level].children - 1);
+    }
+  }
+  *number = footer_.leaves;
+  return true;
 }
 
 // A key that reaches a node is within the node's bounds, so it has their common

@@ -76,6 +76,9 @@ class SortedRun final : public Layer {
   bool ReadRecord(const Leaf& leaf, size_t slot, RecordBuffer* buffer,
                   KeyRecord* record) const;
   bool ReadAt(uint64_t position, RecordBuffer* buffer, KeyRecord* record) const;
+  // Advances `*number`, in the direction, to the first leaf that may reach
+  // `since`, or to the number of leaves.
+  bool FindRecentLeaf(Recency since, bool reverse, uint64_t* number) const;
   // The last leaf whose first key is <= `key`. REQUIRES: Spans(key)
   bool FindLeaf(std::string_view key, uint64_t* number) const;
   bool FindLeaf(std::string_view key, Leaf* leaf) const;

@@ -26,6 +26,27 @@ std::string ContentOf(IndexModel* model) {
   return ReadFile(&model->env, model->path(), 1 << 30).value();
 }
 
+// File 1 as release 1.0 wrote it.
+std::string WithoutRecency(const std::string& file) {
+  run_format::Footer footer;
+  const size_t footer_at = file.size() - sizeof(footer);
+  file.copy(reinterpret_cast<char*>(&footer), sizeof(footer), footer_at);
+  std::string old = file.substr(0, footer.recency_at());
+  const auto append = [&old](std::string part) {
+    StoreLittle32(part.data(), crc32c::ExtendPortable(
+                                   run_format::Seed(1, old.size()),
+                                   part.substr(run_format::kChecksumBytes)));
+    old += part;
+  };
+  constexpr size_t kLeasedBytes = sizeof(run_format::LeasedSlots);
+  for (size_t at = footer.leased_at; at < footer_at; at += kLeasedBytes) {
+    append(file.substr(at, kLeasedBytes));
+  }
+  footer.leased_at = footer.recency_at();
+  append({reinterpret_cast<const char*>(&footer), sizeof(footer)});
+  return old;
+}
+
 // Flips a bit in each byte of an open file, and counts the wrong results.
 int WrongResultsAfterFlips() {
   IndexModel model;
@@ -45,6 +66,7 @@ int WrongResultsAfterFlips() {
       check(model.WalkAgrees("", at, /*reverse=*/offset % 2 == 0));
     }
     check(model.CountAgrees({"key2", "key68"}));
+    check(model.CountAgrees({"key2", "key68"}, EndOf(Revision(kRunKeys)), 100));
     model.index.Warm(std::vector<std::string_view>{"key1", "key5"},
                      offset % 2 == 0);
     model.env.FlipBit(model.path(), offset, static_cast<int>(offset % 8));
@@ -88,8 +110,20 @@ TEST(SortedRunTest, TheFormatIsThatOfItsVersion) {
   IndexModel model;
   FillSmallRun(&model);
   EXPECT_EQ(run_format::Footer::kVersion, 3u);
-  EXPECT_EQ(HashedKey(ContentOf(&model)).hash, 17504424812854439665u)
+  EXPECT_EQ(HashedKey(ContentOf(&model)).hash, 6617267428919738139u)
       << "increment the version";
+  EXPECT_EQ(HashedKey(WithoutRecency(ContentOf(&model))).hash,
+            17504424812854439665u);
+}
+
+TEST(SortedRunTest, AFileWithoutRecencyIsReadInFull) {
+  IndexModel model;
+  FillSmallRun(&model);
+  model.index.Reset(
+      {SortedRun::InMemory(WithoutRecency(ContentOf(&model)), 1).value()}, {});
+  for (Revision at(1); at <= model.revision(); ++at) {
+    ASSERT_TRUE(model.Agrees("key3", at)) << at;
+  }
 }
 
 TEST(SortedRunTest, TheInlineChecksumIsCrc32c) {

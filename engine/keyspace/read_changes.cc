@@ -6,6 +6,7 @@
 
 #include "engine/arena.h"
 #include "engine/errors.h"
+#include "engine/index/read_probe.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/selection.h"
 
@@ -20,6 +21,7 @@ struct ChangeSize {
   uint64_t bytes = 0;
 
   void Add(std::string_view value) {
+    ProbeRead();
     ++changes;
     bytes += value.size();
   }

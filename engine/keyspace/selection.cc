@@ -9,10 +9,6 @@
 namespace strata::engine {
 namespace {
 
-// A change to the index is published almost immediately, unless it is part of a
-// long transaction. A range makes this many attempts to see it published before
-// falling back to counting keys one by one.
-constexpr int kPinAttempts = 100;
 // The work of one key in a sort by value, which reads the value.
 constexpr size_t kValueSortWork = 16;
 // The memory of one key in SortedKeys, and in the list that is taken from it.
@@ -80,16 +76,17 @@ Selection::Selection(const Keyspace& keyspace, const RangeRequest& request,
       reverse_(request.sort_order == SortOrder::kDescend &&
                request.sort_target == SortTarget::kKey &&
                !request.range.single()),
-      take_(Wanted(request)) {}
+      take_(Wanted(request)),
+      changed_since_(std::max({Revision(0), request.min_mod_revision,
+                               request.min_create_revision})) {}
 
 StatusOr<bool> Selection::Step(size_t* work) {
   const bool first_step = state_ == nullptr;
-  int attempts = 0;
   while (!done_ && *work > 0) {
-    ASSIGN_OR_RETURN(const bool advanced,
-                     keyspace_.damage->Run(
-                         [&] { return Advance(first_step, &attempts, work); },
-                         point_.wait()));
+    ASSIGN_OR_RETURN(
+        const bool advanced,
+        keyspace_.damage->Run([&] { return Advance(first_step, work); },
+                              point_.wait()));
     if (!advanced) continue;
     const Status sorted = SortChunk();
     if (!sorted.ok()) keyspace_.damage->ReportBackend(sorted);
@@ -99,13 +96,10 @@ StatusOr<bool> Selection::Step(size_t* work) {
   return done_;
 }
 
-StatusOr<bool> Selection::Advance(bool first_step, int* attempts,
-                                  size_t* work) {
+StatusOr<bool> Selection::Advance(bool first_step, size_t* work) {
   const ReaderLock lock(&keyspace_.lock);
   if (!started_) {
     RETURN_IF_ERROR(Begin());
-    const bool between = at_ == current_ && !point_.current.has_value();
-    if (!counted_ && between && ++*attempts < kPinAttempts) return false;
     // The index counts more keys than this step could look at. Its caller
     // may prefer to start over on another thread, so it wastes no work.
     if (first_step && std::min<uint64_t>(count_, take_) > *work) {
@@ -113,7 +107,8 @@ StatusOr<bool> Selection::Advance(bool first_step, int* attempts,
       return false;
     }
   }
-  ASSIGN_OR_RETURN(const bool more, TakeChunk(work));
+  ASSIGN_OR_RETURN(const bool more,
+                   counting_ ? CountChunk(work) : TakeChunk(work));
   done_ = !more;
   if (more && !point_.compacted.has_value() && !pin_.has_value()) {
     pin_.emplace(&keyspace_.pins, keyspace_.compacted);
@@ -147,6 +142,11 @@ uint64_t Selection::memory_bytes() const {
          copied_bytes_ + (sorted_.has_value() ? sorted_->copied_bytes() : 0);
 }
 
+ChangeId Selection::last_change() const {
+  const bool inside = point_.changes > 0 && at_ == current_;
+  return inside ? ChangeId{at_, point_.changes - 1} : EndOf(at_);
+}
+
 // Where the walk begins or continues.
 std::string_view Selection::Start() const {
   const KeyRange& range = request_.range;
@@ -163,37 +163,51 @@ StatusOr<bool> Selection::TakeChunk(size_t* work) {
       std::clamp<size_t>(*work / key_work, 1, limits::kRangeChunkKeys);
   const size_t found_before = found_.size();
   const uint64_t count_before = count_;
-  const StatusOr<size_t> looked_at =
-      counted_ && full() ? size_t{0} : Walk(keys);
+  const uint64_t bytes_before = least_bytes_;
+  const StatusOr<size_t> looked_at = full() ? size_t{0} : Walk(keys);
   if (!looked_at.ok()) {
     found_.resize(found_before);
     rows_.resize(std::min(rows_.size(), found_before));
     count_ = count_before;
+    least_bytes_ = bytes_before;
     return looked_at.status();
   }
   started_ = true;
   *work -= std::min(*work, *looked_at * key_work);
   // No key is before the empty one, which Seek would take for no bound.
-  return *looked_at == keys && !resume_.empty();
+  if (*looked_at == keys && !resume_.empty() && !full()) return true;
+  counting_ = !counted_ && (full() || changed_since_ > Revision(0));
+  if (counting_) {
+    count_ = 0;
+    resume_ = request_.range.key;
+  }
+  return counting_;
+}
+
+StatusOr<bool> Selection::CountChunk(size_t* work) {
+  const size_t keys = std::min<size_t>(*work, limits::kRangeChunkKeys);
+  size_t left = keys;
+  ASSIGN_OR_RETURN(const bool done,
+                   keyspace_.index.CountSome(request_.range, last_change(),
+                                             &left, &resume_, &count_));
+  *work -= keys - left;
+  return !done;
 }
 
 StatusOr<size_t> Selection::Walk(size_t keys) {
-  KeyCursor at(
-      keyspace_.index,
-      inside_revision() ? ChangeId{at_, point_.changes - 1} : EndOf(at_),
-      reverse_);
+  KeyCursor at(keyspace_.index, last_change(), reverse_, changed_since_);
   RETURN_IF_ERROR(at.Seek(Start()));
   size_t looked_at = 0;
   while (at.Valid() && request_.range.Contains(at.key())) {
     if (const KeyRecord* const record = at.record()) {
       if (!counted_) ++count_;
-      if (!full() && Passes(request_, record->newest)) Take(*record);
+      if (Passes(request_, record->newest)) Take(*record);
     }
     if (++looked_at == keys) {
       resume_ = at.key();
       if (!reverse_) resume_ += '\0';
     }
-    if (looked_at == keys || (counted_ && full())) break;
+    if (looked_at == keys || full()) break;
     RETURN_IF_ERROR(at.Next());
   }
   return looked_at;
@@ -212,6 +226,9 @@ void Selection::Take(const KeyRecord& record) {
     copied_bytes_ += size;
     rows_.resize(found_.size());
     rows_.emplace_back(row, size);
+  }
+  if (request_.max_bytes > 0 && request_.sort_target == SortTarget::kKey) {
+    least_bytes_ += record.key.size() + (keys_only ? 0 : record.value.size());
   }
   found_.push_back(record.newest);
 }

@@ -81,14 +81,22 @@ class Selection {
   uint64_t memory_bytes() const;
 
  private:
-  bool full() const { return taken_ + found_.size() >= take_; }
-  bool inside_revision() const { return point_.changes > 0 && at_ == current_; }
+  // Whether the keys found are the result, and show that there are more. The
+  // first key is returned whatever its size.
+  bool full() const {
+    return taken_ + found_.size() >= take_ ||
+           (least_bytes_ > request_.max_bytes && found_.size() > 1);
+  }
+  // The last change that the range sees.
+  ChangeId last_change() const;
   // One hold of the lock. Returns whether it has taken a chunk.
-  StatusOr<bool> Advance(bool first_step, int* attempts, size_t* work);
+  StatusOr<bool> Advance(bool first_step, size_t* work);
   Status Begin() REQUIRES_SHARED(keyspace_.lock);
   std::string_view Start() const;
   // False when nothing is left to look at. Changes nothing if it fails.
   StatusOr<bool> TakeChunk(size_t* work) REQUIRES_SHARED(keyspace_.lock);
+  // Like TakeChunk, for the count after the walk.
+  StatusOr<bool> CountChunk(size_t* work) REQUIRES_SHARED(keyspace_.lock);
   // Returns the number of keys looked at, which is less than `keys` at the end.
   StatusOr<size_t> Walk(size_t keys) REQUIRES_SHARED(keyspace_.lock);
   void Take(const KeyRecord& record);
@@ -100,16 +108,22 @@ class Selection {
   const bool reverse_;
   // Keys wanted; with this many found the rest matters only for the count.
   const size_t take_;
+  // No key that last changed before this passes the filters.
+  const Revision changed_since_;
 
   // Pinned when the range begins.
   std::shared_ptr<const ReadState> state_;
   Revision current_;
   Revision at_;
-  // Whether count_ is known without looking at every key.
+  // Whether count_ was known at the start. If not, the walk counts. If that
+  // leaves out keys, the index counts afterwards.
   bool counted_ = false;
+  bool counting_ = false;
   uint64_t count_ = 0;
 
   std::vector<KeyState> found_;
+  // A lower bound of their size; 0 if max_bytes cannot end the walk.
+  uint64_t least_bytes_ = 0;
   bool copies_rows_ = false;
   std::vector<std::string_view> rows_;
   std::shared_ptr<Arena> row_bytes_;

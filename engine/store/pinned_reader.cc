@@ -8,6 +8,19 @@
 
 namespace strata::engine {
 
+// "Nothing has changed since" holds for every older key, and for an empty
+// range.
+RangeRequest CompareScan::KeysToCompare(const Compare& compare) {
+  RangeRequest request = {.range = compare.range, .uncounted = true};
+  if (compare.result != CompareResult::kLess || compare.number <= 0)
+    return request;
+  const Revision bound(compare.number);
+  if (compare.target == CompareTarget::kMod) request.min_mod_revision = bound;
+  if (compare.target == CompareTarget::kCreate)
+    request.min_create_revision = bound;
+  return request;
+}
+
 StatusOr<bool> CompareScan::Step(size_t* work) {
   // Small chunks, because the values of a chunk are read without a pause.
   constexpr size_t kChunkKeys = 64;

@@ -23,7 +23,7 @@ class CompareScan {
               const ReadPoint& point)
       : keyspace_(keyspace),
         compare_(compare),
-        request_{.range = compare.range, .uncounted = true},
+        request_(KeysToCompare(compare)),
         selection_(keyspace, request_, point) {}
 
   // Like RangeScan::Step.
@@ -32,6 +32,7 @@ class CompareScan {
   bool holds() const { return holds_; }
 
  private:
+  static RangeRequest KeysToCompare(const Compare& compare);
   StatusOr<bool> HoldsForKey(const KeyState& key, size_t* work) const;
 
   const Keyspace& keyspace_;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <deque>
 
 #include "base/random.h"
@@ -11,6 +12,7 @@
 #include "engine/forwarding_backend.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/store_impl.h"
+#include "engine/testing/read_checks.h"
 #include "engine/testing/store_testing.h"
 
 namespace strata::testing {
@@ -100,6 +102,8 @@ class Pair {
       case 3:
         return CheckHash();
       case 4:
+        CheckNarrowReads();
+        [[fallthrough]];
       case 5:
       case 6:
       case 7:
@@ -210,6 +214,20 @@ class Pair {
     const TranscriptCommand command = ParseTranscriptCommand(line);
     const RangeRequest request = ToRange(command);
     ASSERT_EQ(Range(request), model_.Range(request, false)) << line;
+  }
+
+  void CheckNarrowReads() {
+    const std::string key = Key(&random_);
+    const Revision at(std::max(PastRevision(), model_.compacted()));
+    ASSERT_GE(
+        CheckChangeReader(*store_, std::array{KeyRange{.key = key}},
+                          {.from = std::max(at, store_->compact_revision() + 1),
+                           .end = store_->revision() + 1,
+                           .max_changes = random_.Between(1, 20)}),
+        0);
+    ASSERT_TRUE(PageAgrees(*store_, {.range = {key, std::string_view("\0", 1)},
+                                     .revision = at,
+                                     .max_bytes = random_.Below(100)}));
   }
 
   void CheckHash() {

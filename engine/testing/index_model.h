@@ -111,18 +111,22 @@ class IndexModel {
     return found && record.live() ? Matches(record, at)
                                   : At(key, at) == nullptr;
   }
-  StatusOr<bool> WalkAgrees(const std::string& from, Revision at,
-                            bool reverse) const {
+  // Only for the keys that last changed at `since` or later.
+  StatusOr<bool> WalkAgrees(const std::string& from, Revision at, bool reverse,
+                            Revision since = {}) const {
     std::vector<std::string> walked, expected;
     for (const auto& [key, changes] : keys_) {
-      if ((from.empty() || (key < from) == reverse) && At(key, at) != nullptr) {
+      const Change* const change = At(changes, EndOf(at));
+      if ((from.empty() || (key < from) == reverse) && change != nullptr &&
+          change->state.id.main >= since) {
         expected.push_back(key);
       }
     }
-    KeyCursor cursor(index, EndOf(at), reverse);
+    KeyCursor cursor(index, EndOf(at), reverse, since);
     RETURN_IF_ERROR(cursor.Seek(from));
     while (cursor.Valid()) {
-      if (cursor.record() != nullptr) {
+      if (cursor.record() != nullptr &&
+          cursor.record()->newest.id.main >= since) {
         if (!Matches(*cursor.record(), at)) return false;
         walked.emplace_back(cursor.key());
       }
@@ -138,11 +142,34 @@ class IndexModel {
     }
     return count == 0;
   }
+  // Counts in steps of `work`.
+  StatusOr<bool> CountAgrees(const KeyRange& range, ChangeId at,
+                             size_t work) const {
+    uint64_t count = 0;
+    std::string resume(range.key);
+    for (bool done = false; !done;) {
+      size_t left = work;
+      ASSIGN_OR_RETURN(done,
+                       index.CountSome(range, at, &left, &resume, &count));
+    }
+    for (const auto& [key, changes] : keys_) {
+      count -= range.Contains(key) && At(changes, at) != nullptr ? 1 : 0;
+    }
+    return count == 0;
+  }
+  // The reads that skip what has not changed after `at`.
+  bool SkipsAgree(const std::string& key, Revision at) const {
+    return *CountAgrees({key, {"\0", 1}}, EndOf(at), 1000) &&
+           *CountAgrees({key, ""}, EndOf(at), 1) &&
+           *CountAgrees({"", key}, {at + 1, 0}, 1 + puts_ % 50) &&
+           *WalkAgrees(key, revision(), puts_ % 2 == 0, at) &&
+           *WalkAgrees(key, at, puts_ % 2 == 1, at - 3);
+  }
   bool Agrees(const std::string& key, Revision at) const {
     index.Warm(std::vector<std::string_view>{"", key}, /*from_disk=*/false);
     return *GetAgrees(key, at) && *WalkAgrees(key, at, false) &&
            *WalkAgrees(key, at, true) && *CountAgrees({key, key + "\x7f"}) &&
-           *CountAgrees({key, {"\0", 1}});
+           *CountAgrees({key, {"\0", 1}}) && SkipsAgree(key, at);
   }
 
   FakeEnv env{{.file_bytes_max = 16 << 20}};
@@ -163,10 +190,11 @@ class IndexModel {
   }
   const Change* At(std::string_view key, Revision at) const {
     const auto found = keys_.find(key);
-    if (found == keys_.end()) return nullptr;
-    for (auto it = found->second.rbegin(); it != found->second.rend(); ++it) {
-      if (it->state.id.main <= at)
-        return it->state.tombstone() ? nullptr : &*it;
+    return found == keys_.end() ? nullptr : At(found->second, EndOf(at));
+  }
+  static const Change* At(const std::vector<Change>& changes, ChangeId at) {
+    for (auto it = changes.rbegin(); it != changes.rend(); ++it) {
+      if (it->state.id <= at) return it->state.tombstone() ? nullptr : &*it;
     }
     return nullptr;
   }

@@ -1,5 +1,6 @@
 #include <algorithm>
 #include <string>
+#include <unordered_set>
 #include <utility>
 
 #include "base/check.h"
@@ -25,6 +26,10 @@ constexpr uint64_t kEventsEach = 8;
 // A step through the history is larger than the CPU cache, so each change is
 // prefetched this many changes before it is matched.
 constexpr size_t kAhead = 4;
+// Watchers that are behind with more ranges than this, or longer ones, share a
+// scan of all changes.
+constexpr size_t kMaxCoveredRanges = 1024;
+constexpr size_t kMaxCoveredBytes = 256 << 10;
 
 // The CPU prefetches the rest of a larger value by itself.
 void Prefetch(const Change& change) {
@@ -287,7 +292,9 @@ bool WatchHubImpl::FeedBehind() {
     const MutexLock lock(&mutex_);
     const std::vector<Watcher*> chosen =
         behind_.Choose(Revision(INT64_MIN), kNoEnd);
+    if (behind_.size() == 0) behind_reader_.reset();
     if (chosen.empty()) return false;
+    Cover(chosen);
     request.from = kNoEnd;
     for (const Watcher* watcher : chosen) {
       request.from = std::min(request.from, watcher->next);
@@ -297,7 +304,9 @@ bool WatchHubImpl::FeedBehind() {
     request.max_bytes *= (step_factor_ + 1) / 2;
   }
   const Revision now = store_->revision();
-  StatusOr<ChangeList> list = store_->ReadChanges(request);
+  StatusOr<ChangeList> list = behind_reader_
+                                  ? behind_reader_->Read(*store_, request)
+                                  : store_->ReadChanges(request);
   if (list.ok()) {
     behind_large_ = LargeRevision::Take(&*list, request.from, /*live=*/false,
                                         &large_events_);
@@ -323,9 +332,28 @@ bool WatchHubImpl::FeedBehind() {
   return true;
 }
 
+void WatchHubImpl::Cover(const std::vector<Watcher*>& chosen) {
+  if (behind_reader_ && std::ranges::all_of(chosen, &Watcher::covered)) return;
+  behind_reader_.reset();
+  std::unordered_set<const Interest*> seen;
+  std::vector<KeyRange> ranges;
+  size_t bytes = 0;
+  for (const Watcher* watcher : chosen) {
+    if (!seen.insert(watcher->interest).second) continue;
+    const KeyRange range = ranges.emplace_back(watcher->interest->range());
+    bytes += range.key.size() + range.end.size();
+    if (ranges.size() > kMaxCoveredRanges || bytes > kMaxCoveredBytes) return;
+  }
+  behind_.Cover(chosen);
+  behind_reader_.emplace(ranges);
+}
+
 void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
                                  Revision now, Fed* fed) {
-  const std::vector<Watcher*> chosen = behind_.Choose(from, list.next);
+  std::vector<Watcher*> chosen = behind_.Choose(from, list.next);
+  if (behind_reader_ && behind_reader_->narrowed()) {
+    std::erase_if(chosen, [](const Watcher* each) { return !each->covered; });
+  }
   for (Watcher* watcher : chosen) watcher->chosen = true;
   const uint64_t enough = pending_events_ + kEventsEach * chosen.size();
   Revision next = list.next;

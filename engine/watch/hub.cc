@@ -305,9 +305,7 @@ std::vector<WatchId> WatchHubImpl::CancelFor(
     Stream* stream, const std::function<std::string(const KeyRange&)>& why) {
   std::vector<std::pair<WatchId, std::string>> ended;
   for (const auto& [id, watcher] : stream->watchers) {
-    const Interest& interest = *watcher->interest;
-    const std::string_view end = interest.open ? kSmallestKey : interest.end;
-    std::string reason = why({.key = interest.key, .end = end});
+    std::string reason = why(watcher->interest->range());
     if (!reason.empty()) ended.emplace_back(id, std::move(reason));
   }
   std::vector<WatchId> ids;

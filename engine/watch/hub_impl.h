@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/mutex.h"
 #include "base/random.h"
+#include "engine/store/change_reader.h"
 #include "engine/watch/interest.h"
 #include "engine/watch/large_revision.h"
 #include "engine/watch/watch_hub.h"
@@ -107,6 +108,9 @@ class WatchHubImpl final : public WatchHub {
   void Run();
   bool FeedNew();
   bool FeedBehind();
+  // Makes behind_reader_ read the keys of all these watchers, or resets it if
+  // they have too many ranges.
+  void Cover(const std::vector<Watcher*>& chosen) REQUIRES(mutex_);
   // One step of a large revision; resets `*large` after the last one.
   void FeedLarge(std::unique_ptr<LargeRevision>* large);
   // These return false, and deliver nothing, if events must be built first.
@@ -170,6 +174,8 @@ class WatchHubImpl final : public WatchHub {
   std::unique_ptr<LargeRevision> new_large_;
   std::unique_ptr<LargeRevision> behind_large_;
   LargeEventsCache large_events_;
+  // Also the feeder's. Reads the past for the watchers with Watcher::covered.
+  std::optional<ChangeReader> behind_reader_;
 
   mutable Mutex mutex_;
   // From QueueStep. RunStep is posted or running while there are any.

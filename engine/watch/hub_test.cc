@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "base/random.h"
 #include "base/testing/sim_loop.h"
 #include "base/testing/transcript.h"
 #include "engine/backends/mem_backend.h"
@@ -215,12 +216,52 @@ TEST(WatchHubTest, AClientThatDoesNotReadIsNotFedAgain) {
   EXPECT_EQ(taken.size(), 3u);
 }
 
+// A range this long is not looked up in the index.
+void WatchRareByScan(World* world) {
+  const std::string end = "rare" + std::string(300'000, 'x');
+  world->stream("rare")->Watch({.range = {"rare", end}, .start = Revision(2)});
+}
+
+// They come, fall behind and read at different times, so the reader of the past
+// has the keys of now these and now those.
+TEST(WatchHubTest, NarrowWatchersOfThePastGetEachEventOnce) {
+  constexpr int64_t kKeys = 40;
+  constexpr int64_t kChanges = 12'000;
+  World world;
+  for (int64_t i = 0; i < kChanges; ++i) {
+    world.Put(std::to_string(i % kKeys), std::string(i % 3 * 100, 'v'));
+    if (i == kChanges / 2) world.Flush();
+  }
+  Random random(1);
+  std::map<int64_t, int64_t> next;  // by key, the number of its next change
+  const auto take = [&](int64_t key) {
+    const auto response = world.stream(std::to_string(key))->Next();
+    if (!response) return;
+    for (const auto& event : response->events) {
+      ASSERT_EQ(event->revision(), Revision(2 + next[key]));
+      next[key] += kKeys;
+    }
+  };
+  for (int round = 0; round < 400; ++round) {
+    const auto key = static_cast<int64_t>(random.Below(12));
+    const auto start = key + kKeys * static_cast<int64_t>(random.Below(200));
+    const std::string name = std::to_string(key);
+    if (next.emplace(key, start).second) {
+      world.stream(name)->Watch(
+          {.range = {.key = name}, .start = Revision(2 + start)});
+    }
+    take(key);
+    if (random.OneIn(2)) world.Feed();
+  }
+  for (const auto& [key, number] : next) EXPECT_EQ(number, kChanges + key);
+}
+
 TEST(WatchHubTest, RareEventsOfThePastShareResponses) {
   World world;
   constexpr int64_t kRare = 40;  // one in a thousand changes
   for (int64_t i = 0; i < 1000 * kRare; ++i)
     world.Put(i % 1000 == 0 ? "rare" : "k", "v");
-  world.stream("rare")->Watch({.range = {.key = "rare"}, .start = Revision(2)});
+  WatchRareByScan(&world);
   const auto taken = world.TakeAll("rare");
   int64_t events = 0;
   for (const WatchResponse& response : taken) {
@@ -298,7 +339,7 @@ TEST(WatchHubTest, ALongStepMeetsDamageNoSoonerThanAUsualOne) {
   world.Damage(9500);
   world.Put("k", "v");
   world.Flush();
-  world.stream("rare")->Watch({.range = {.key = "rare"}, .start = Revision(2)});
+  WatchRareByScan(&world);
   const auto taken = world.TakeAll("rare");
   ASSERT_GE(taken.size(), 3u);
   EXPECT_TRUE(taken.back().canceled);

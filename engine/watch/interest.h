@@ -17,6 +17,11 @@ struct Watcher;
 
 // A key or a range, and the watchers of exactly that key or range.
 struct Interest {
+  // Borrows from this object.
+  KeyRange range() const {
+    return {key, open ? std::string_view("\0", 1) : std::string_view(end)};
+  }
+
   std::string key;
   std::string end;    // empty: the one key
   bool open = false;  // no end: all from `key` on

@@ -28,12 +28,17 @@ void BehindList::Add(Watcher* watcher) {
 }
 
 void BehindList::Remove(Watcher* watcher) {
-  watcher->behind = false;
+  watcher->behind = watcher->covered = false;
   Watcher* const moved = watchers_.back();
   watchers_[watcher->behind_slot] = moved;
   moved->behind_slot = watcher->behind_slot;
   watchers_.pop_back();
   --watcher->stream->behind;
+}
+
+void BehindList::Cover(const std::vector<Watcher*>& covered) {
+  for (Watcher* watcher : watchers_) watcher->covered = false;
+  for (Watcher* watcher : covered) watcher->covered = true;
 }
 
 std::vector<Watcher*> BehindList::Choose(Revision from, Revision end) const {

@@ -42,6 +42,8 @@ struct Watcher {
   bool behind = false;
   bool chosen = false;  // to be fed in this step
   bool fed = false;     // has pending events from such a step
+  // Behind, and its keys are among those of the hub's ChangeReader.
+  bool covered = false;
   size_t behind_slot = 0;
   // If behind, the first revision not yet matched. If synced, every fed
   // revision has been matched, and the watcher wants nothing before this one.
@@ -85,6 +87,8 @@ class BehindList {
   // per stream. Skips streams that have not taken the events of an earlier
   // step: a client that does not read is not fed again.
   std::vector<Watcher*> Choose(Revision from, Revision end) const;
+  // Sets Watcher::covered for these watchers, and clears it for the others.
+  void Cover(const std::vector<Watcher*>& covered);
 
  private:
   std::vector<Watcher*> watchers_;
