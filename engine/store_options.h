@@ -27,7 +27,8 @@ struct IndexFileOptions {
   // Distinguishes this store's files from others, such as another member's.
   uint64_t owner = 0;
   // New changes are written to a file once there are this many and the pause
-  // has passed, or they take 16 to 64 MiB. A start reads the unwritten ones.
+  // has passed, or they take 16 to 64 MiB. A start reads the unwritten ones,
+  // so a large value counts as one change for every 4 KiB.
   uint64_t changes = 50'000;
   // Bytes merged in one step. The log may wait for the disk to write four.
   size_t piece_bytes = 512 << 10;
@@ -44,7 +45,8 @@ struct IndexFileOptions {
   // Ignored; kept for existing programs.
   std::shared_ptr<const IndexFile> opened = nullptr;
   // Close merges the recent files, and includes the new changes if there are at
-  // least a fiftieth of `changes`.
+  // least a fiftieth of `changes`. It also works briefly on a compaction that
+  // is unfinished.
   bool write_on_close = false;
   // The files also hold current values up to this size, which saves a read the
   // search of the backend. Requires `env`.

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <utility>
 
+#include "base/host/fault_domain.h"
 #include "base/host/reply.h"
 #include "db/embed/callbacks.h"
 #include "engine/errors.h"
@@ -20,8 +20,10 @@ constexpr int kTicksPerAge = 10;
 // These three are promised in AutoCompactionOptions.
 constexpr uint64_t kKeysPerDiscardedRevision = 10;
 constexpr Duration kLongestDelay = std::chrono::minutes(5);
-constexpr Duration kCloseWait = std::chrono::seconds(5);
+constexpr uint64_t kGrowthShare = 8;
 constexpr uint64_t kLeastGrowthBytes = 1 << 20;
+// The growth is checked whenever this fraction of the data has been written.
+constexpr uint64_t kCheckShare = 32;
 constexpr uint64_t kTimesFileBytesMax = 1 << 20;
 
 }  // namespace
@@ -33,6 +35,7 @@ AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
       last_compaction_(deps_.node_loop->Now()),
       least_bytes_(LiveBytes()),
       loop_(NewThreadedLoop("strata-history")) {
+  ScheduleCheck();
   if (by_age()) Load();
   Schedule(loop_.get());
 }
@@ -67,18 +70,15 @@ void AutoCompaction::Tick() {
   SaveIfFlushed();
   // One unsaved sample at a time, or a busy store would never save any.
   if (!unsaved_ && times_.IsDue(deps_.node_loop->WallNow())) Sample();
-  CompactIfDue();
+  // The time of an earlier program's last compaction is not known.
+  CompactIfDue(/*forced=*/!std::exchange(has_ticked_, true));
 }
 
-void AutoCompaction::Finish(bool waits) {
+// Short programs together may write much, though none makes a compaction due.
+void AutoCompaction::Finish(bool thoroughly) {
   loop_.reset();
   Sample();
-  if (deps_.propose_replicated == nullptr) CompactIfDue();
-  if (!compacted_ || !waits) return;
-  const auto done = std::make_shared<std::promise<void>>();
-  const std::future<void> freed = done->get_future();
-  deps_.node->WaitCompacted(*compacted_, [done] { done->set_value(); });
-  freed.wait_for(kCloseWait);  // the next Open resumes what is left
+  if (deps_.propose_replicated == nullptr) CompactIfDue(/*forced=*/thoroughly);
 }
 
 void AutoCompaction::Sample() {
@@ -116,7 +116,7 @@ uint64_t AutoCompaction::LiveBytes() const {
          server::QuotaRoom(INT64_MAX, store).Left(store->memtable_bytes());
 }
 
-// By half, or by half of what the quota had left.
+// By an eighth, or by half of what the quota had left.
 bool AutoCompaction::HasGrown() {
   const engine::Store* const store = deps_.node->store();
   const uint64_t live = LiveBytes();
@@ -124,7 +124,8 @@ bool AutoCompaction::HasGrown() {
   const uint64_t left =
       server::QuotaRoom(deps_.quota_bytes, store).Left(store->memtable_bytes());
   return live - least_bytes_ >=
-         std::min(left, std::max(least_bytes_ / 2, kLeastGrowthBytes));
+         std::min(left,
+                  std::max(least_bytes_ / kGrowthShare, kLeastGrowthBytes));
 }
 
 // Also on a follower: its quota refuses the write, and not the leader's.
@@ -140,8 +141,26 @@ void AutoCompaction::CompactNow() {
   done->Take();
 }
 
-void AutoCompaction::CompactIfDue() {
-  const bool grown = HasGrown();
+void AutoCompaction::ScheduleCheck() {
+  until_check_ = static_cast<int64_t>(
+      std::max(LiveBytes() / kCheckShare, kLeastGrowthBytes));
+}
+
+void AutoCompaction::CheckGrowth(bool waits) {
+  const auto done = std::make_shared<Reply<bool>>();
+  FaultDomain::Critical([&] {
+    loop_->Post([this, done] {
+      const CallbackScope scope(deps_.db);
+      ScheduleCheck();
+      CompactIfDue(/*forced=*/false);
+      done->Set(true);
+    });
+  });
+  if (waits) done->Take();
+}
+
+void AutoCompaction::CompactIfDue(bool forced) {
+  const bool due = HasGrown() || forced;
   // In a replicated store, the leader compacts for all.
   if (deps_.node->replication().leader != deps_.node->member_id()) return;
   const engine::Store* const store = deps_.node->store();
@@ -149,7 +168,7 @@ void AutoCompaction::CompactIfDue() {
   const Revision oldest = std::max(store->compact_revision(), Revision(1));
   if (keep <= oldest) return;
   const Time now = deps_.node_loop->Now();
-  if (!grown &&
+  if (!due &&
       static_cast<uint64_t>(keep - oldest) <
           store->stats().keys / kKeysPerDiscardedRevision &&
       now - last_compaction_ < kLongestDelay) {
@@ -163,8 +182,6 @@ void AutoCompaction::CompactTo(Revision keep) {
   if (status.ok()) {
     last_compaction_ = deps_.node_loop->Now();
     least_bytes_ = LiveBytes();
-    compacted_ = keep;
-    *deps_.compacting = keep.value();
   } else if (status.reason() != Reason::kCompacted &&
              status.reason() != Reason::kStopped) {
     deps_.logger->Warn("automatic compaction failed; it will be retried",

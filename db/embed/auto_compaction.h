@@ -31,7 +31,6 @@ class AutoCompaction {
     const Db* db = nullptr;
     server::Node* node = nullptr;
     CombiningLoop* node_loop = nullptr;
-    std::atomic<int64_t>* compacting = nullptr;  // gets each new compaction
     Env* env = nullptr;
     std::string path = {};  // of the file with the RevisionTimes
     Logger* logger = nullptr;
@@ -47,9 +46,21 @@ class AutoCompaction {
   // not wait for the space. Any thread but the store's own, before Finish.
   void CompactNow();
 
-  // Stops the thread, compacts if that is due and needs no other instance, and
-  // may wait for the space to be freed. Call once, before the node is stopped.
-  void Finish(bool waits);
+  // Counts a write. Returns true, to one caller, when so much was written that
+  // it should call CheckGrowth: a fast writer cannot wait for a timer.
+  bool AddWritten(uint64_t bytes) {
+    const auto added = static_cast<int64_t>(bytes);
+    const int64_t before = until_check_.fetch_sub(added);
+    return before > 0 && before <= added;
+  }
+  // Compacts if that is due. Any thread, before Finish; with `waits`, none of
+  // the store's own.
+  void CheckGrowth(bool waits);
+
+  // Stops the thread, and compacts unless that needs another instance; without
+  // `thoroughly`, only if it is due. The store's Close frees the space. Call
+  // once, before the node is stopped.
+  void Finish(bool thoroughly);
   // Writes new samples to the file, unless a power loss could still undo the
   // revisions that they name. Call after the node is stopped.
   void SaveIfFlushed();
@@ -64,7 +75,8 @@ class AutoCompaction {
   Revision OldestToKeep();
   uint64_t LiveBytes() const;
   bool HasGrown();
-  void CompactIfDue();
+  void ScheduleCheck();
+  void CompactIfDue(bool forced);
   void CompactTo(Revision keep);
   Status Compact(Revision revision);
 
@@ -73,10 +85,12 @@ class AutoCompaction {
 
   // Bound to loop_ until Finish.
   RevisionTimes times_;
-  std::optional<LogIndex> unsaved_;    // the entry of the last unsaved sample
-  Time last_compaction_;               // or the start
-  uint64_t least_bytes_;               // of live data, since then
-  std::optional<Revision> compacted_;  // by this object
+  std::optional<LogIndex> unsaved_;  // the entry of the last unsaved sample
+  Time last_compaction_;             // or the start
+  uint64_t least_bytes_;             // of live data, since then
+  bool has_ticked_ = false;
+
+  std::atomic<int64_t> until_check_ = 0;  // bytes; see AddWritten
 
   std::unique_ptr<Loop> loop_;  // destroyed first; null after Finish
 };

@@ -85,18 +85,46 @@ TEST_F(AutoCompactionTest, ABriefProgramFreesItsSpaceAtClose) {
   EXPECT_EQ(Oldest(), 100);
 }
 
-TEST_F(AutoCompactionTest, WaitsForOneRevisionForEveryTenKeys) {
+TEST_F(AutoCompactionTest, ACommandWithOneWriteIsCompactedToo) {
   options_.auto_compaction.keep_revisions = 1;
   Reopen();
   WriteBatch batch;
   for (int i = 0; i < 100; ++i) batch.Put(std::to_string(i), "");
   ASSERT_TRUE(db_->Write(batch).ok());
-  Put(9);
+  for (int64_t revision = 3; revision < 6; ++revision) {
+    Put(1);
+    Reopen();
+    EXPECT_EQ(Oldest(), revision - 1);
+  }
+}
+
+TEST_F(AutoCompactionTest, AFastWriterDoesNotWaitForTheTimer) {
+  options_.auto_compaction.keep_revisions = 1;
   Reopen();
-  EXPECT_EQ(Oldest(), 1);
-  Put(1);
+  Put(8, std::string(400'000, 'v'));
+  EXPECT_GT(Oldest(), 1);
+}
+
+// The copy of the disk is that of a crash before the compaction could begin.
+TEST_F(AutoCompactionTest, TheQuotaAndShrinkWaitForAnEarlierCompaction) {
+  const std::string value(100'000, 'v');
   Reopen();
-  EXPECT_EQ(Oldest(), 11);
+  Put(30, value);
+  const ReadView view = db_->NewView().value();
+  ASSERT_TRUE(db_->Compact(db_->revision()).ok());
+  ASSERT_TRUE(db_->Snapshot("flushes").ok());
+  for (const bool shrinks : {false, true}) {
+    const auto crashed = env_.AfterPowerLoss(PowerLoss::Everything());
+    DbOptions options = options_;
+    options.env = crashed.get();
+    options.quota_bytes = 1 << 20;
+    const auto db = Db::Open("db", options).value();
+    if (shrinks) {
+      EXPECT_LT(db->Shrink().value().file_bytes, 1U << 20);
+    } else {
+      EXPECT_EQ(db->Put("k", value).status(), Status::Ok());
+    }
+  }
 }
 
 TEST_F(AutoCompactionTest, CompactsByAgeAndCountsTheTimeWhileClosed) {

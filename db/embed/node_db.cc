@@ -21,7 +21,6 @@ void NodeDb::Attach(const Deps& deps) {
   AutoCompaction::Deps parts = {.db = this,
                                 .node = node_,
                                 .node_loop = loop_,
-                                .compacting = &compacting_,
                                 .env = deps.env,
                                 .path = JoinPath(deps.member_dir, "retention"),
                                 .logger = options_.logger,
@@ -126,9 +125,7 @@ std::shared_ptr<Reply<bool>> NodeDb::WhenCompacted(Revision revision) {
 void NodeDb::AwaitCompaction() {
   constexpr auto kPoll = std::chrono::milliseconds(10);
   constexpr auto kPatience = std::chrono::seconds(30);
-  const Revision at(compacting_.load());
-  if (at == Revision()) return;
-  const auto freed = WhenCompacted(at);
+  const auto freed = WhenCompacted(node_->store()->compact_revision());
   for (auto polls = kPatience / kPoll; polls > 0; --polls) {
     if (calls_->closed() || !pins_->empty()) return;
     if (freed->WaitFor(kPoll)) return;

@@ -163,6 +163,12 @@ class NodeDb : public Db {
       etcdserverpb::InternalRaftRequest* request,
       std::optional<bool> sync = std::nullopt);
   Status CheckQuota(const etcdserverpb::InternalRaftRequest& request);
+  // Notifies the automatic compaction of a write that adds `bytes`.
+  void NoteWrite(uint64_t bytes) {
+    if (auto_compaction_ != nullptr && auto_compaction_->AddWritten(bytes)) {
+      auto_compaction_->CheckGrowth(!replicated_ && !InCallback());
+    }
+  }
   // The reply is set when that compaction has freed its space.
   std::shared_ptr<Reply<bool>> WhenCompacted(Revision revision);
   // Applies backpressure, proposes and waits.
@@ -180,7 +186,7 @@ class NodeDb : public Db {
   Status Encode(const TxnRequest& txn,
                 etcdserverpb::InternalRaftRequest* proposal) const;
 
-  // Lets the last Compact free its space, unless a view may hold it back.
+  // Lets the last compaction free its space, unless a view may hold it back.
   void AwaitCompaction();
 
   StatusOr<ReadView> PinView(Revision revision) const;
@@ -208,8 +214,8 @@ class NodeDb : public Db {
   ReusedRequest::Slot txn_request_;
   WatchReaders readers_;
   const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
-  // The newest compaction that may still be freeing space; 0: none.
-  std::atomic<int64_t> compacting_ = 0;
+  // The last compaction that the quota has waited for to the end, or in vain.
+  std::atomic<int64_t> awaited_compaction_ = 0;
   std::unique_ptr<AutoCompaction> auto_compaction_;  // null if off or closed
 
   Mutex snapshot_mutex_;  // two snapshots to one path would share a temporary

@@ -24,6 +24,7 @@ namespace {
 
 // How long a write that exceeds the quota waits for a compaction in progress.
 constexpr Duration kCompactionWait = std::chrono::seconds(5);
+constexpr Duration kCompactionPoll = std::chrono::milliseconds(10);
 constexpr int kCompactionRounds = 8;
 
 // The log, the memtable and the flush each copy a request.
@@ -50,6 +51,7 @@ std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
       gate_.IsClear(memtable_bytes)) {
     loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
   }
+  if (result && result->ok()) NoteWrite(write.quota_cost());
   return result;
 }
 
@@ -91,15 +93,11 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
   const auto propose = [&] {
     for (GroupedWrite& write : writes) {
       if (!write.status.ok()) continue;
-      node_->ProposeWithSync(
-          write.request, write.sync,
-          [&](const StatusOr<server::ApplyResult>& result) {
-            write.status = result.status();
-            if (result.ok() && write.request->has_compaction()) {
-              compacting_ = write.request->compaction().revision();
-            }
-            done = --pending == 0;
-          });
+      node_->ProposeWithSync(write.request, write.sync,
+                             [&](const StatusOr<server::ApplyResult>& result) {
+                               write.status = result.status();
+                               done = --pending == 0;
+                             });
     }
   };
   // On the loop, so that the replies come one at a time.
@@ -126,6 +124,7 @@ Status NodeDb::ClearSpaceAlarms() {
 
 Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
   const uint64_t cost = server::QuotaCost(request);
+  if (cost > 0) NoteWrite(cost);
   const auto fits = [&] {
     const engine::Store* const store = node_->store();
     return cost < server::QuotaRoom(options_.quota_bytes, store)
@@ -140,11 +139,17 @@ Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
   // Other writers may take the space that a compaction has freed.
   for (int round = 0; round < kCompactionRounds && !fits(); ++round) {
     if (auto_compaction_ != nullptr) auto_compaction_->CompactNow();
-    int64_t revision = compacting_.load();
-    if (revision == 0) break;
-    const bool freed =
-        WhenCompacted(Revision(revision))->WaitFor(kCompactionWait);
-    compacting_.compare_exchange_strong(revision, 0);
+    const Revision at = node_->store()->compact_revision();
+    if (at.value() <= awaited_compaction_) break;
+    const auto done = WhenCompacted(at);
+    bool freed = false;
+    for (auto polls = kCompactionWait / kCompactionPoll; !freed && polls > 0;
+         --polls) {
+      if (fits()) return Status::Ok();
+      if (calls_->closed()) return StoreClosedError();
+      freed = done->WaitFor(kCompactionPoll);
+    }
+    awaited_compaction_ = at.value();
     if (!freed) break;
   }
   return fits() ? Status::Ok() : errors::NoSpace();
@@ -311,9 +316,7 @@ Status NodeDb::Compact(Revision revision) {
   if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   proposal.mutable_compaction()->set_revision(revision.value());
-  RETURN_IF_ERROR(Write(&proposal).status());
-  compacting_ = node_->store()->compact_revision().value();
-  return Status::Ok();
+  return Write(&proposal).status();
 }
 
 }  // namespace strata::embed

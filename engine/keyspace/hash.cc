@@ -124,6 +124,8 @@ bool IsHashed(std::string_view meta_key, Level level) {
   return meta_key != meta::kConsistentIndex && meta_key != meta::kTerm &&
          meta_key != meta::kStorageVersion && meta_key != meta::kIndexFile &&
          meta_key != meta::kHistory && meta_key != meta::kChecksum &&
+         meta_key != meta::kCompactionProgress &&
+         meta_key != meta::kRowCounts &&
          (meta_key != meta::kConfState || level.HashesConfState());
 }
 

@@ -49,6 +49,12 @@ class AppliedState {
   DamageHandler* damage() { return &damage_; }
   const LeaseTable& leases() const { return leases_; }
   void Count(StoreStats* stats) const;  // any thread
+  // About the size that the puts since Open have in the key table.
+  uint64_t put_row_bytes() const {
+    constexpr uint64_t kRowOverhead = 48;
+    return put_bytes_.load(std::memory_order_relaxed) +
+           puts_.load(std::memory_order_relaxed) * kRowOverhead;
+  }
 
   // --- a change each; for what is not said here see Store ---
 

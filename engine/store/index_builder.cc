@@ -85,9 +85,11 @@ StatusOr<IndexManifest> IndexBuilder::Build(const View& view,
   for (;;) {
     index_->Reset({}, {});
     has_written_ = write_failed_ = false;
+    read_bytes_ = 0;
     const IndexManifest manifest =
         files != nullptr ? files->manifest() : IndexManifest();
-    Status unusable = files != nullptr ? Load(*files, compacted) : Status::Ok();
+    Status unusable =
+        files != nullptr ? Load(view, *files, compacted) : Status::Ok();
     Status added;
     if (unusable.ok()) {
       added = AddRowsAfter(view, manifest.revision);
@@ -111,10 +113,12 @@ StatusOr<IndexManifest> IndexBuilder::Build(const View& view,
   }
 }
 
-Status IndexBuilder::Load(const IndexFileOpener& files, Revision compacted) {
+Status IndexBuilder::Load(const View& view, const IndexFileOpener& files,
+                          Revision compacted) {
   RETURN_IF_ERROR(files.status());
   if (files.runs().empty()) return Status::Ok();
-  if (compacted > files.manifest().revision) {
+  const Revision last = files.manifest().revision;
+  if (compacted > last && !HasAllRowsAfter(view, last, compacted)) {
     return FailedPreconditionError("a later compaction has removed changes");
   }
   index_->Reset({files.runs().begin(), files.runs().end()},
@@ -175,6 +179,7 @@ Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
     logger_->Info("still building the key index",
                   {{"changes-read", index_->changes()}});
   }
+  read_bytes_ += batch.bytes();
   const bool full =
       index_->delta().bytes() >= std::min(index_->options().delta_bytes,
                                           options_.index_file.resident_bytes);
@@ -183,6 +188,7 @@ Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
 
 Status IndexBuilder::WriteDelta() {
   has_written_ = true;
+  read_bytes_ = 0;
   index_->Freeze(index_->newest());
   const LayerSpan layers = index_->frozen();
   const bool merges = to_files_ && layers.size() > kMaxUnmergedRuns;

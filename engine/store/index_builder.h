@@ -28,9 +28,12 @@ class IndexBuilder {
   // may be null. `compacted` is the backend's last compaction.
   StatusOr<IndexManifest> Build(const View& view, const IndexFileOpener* files,
                                 Revision compacted);
+  // The size of the rows that Build has read and not written to a run.
+  uint64_t read_bytes() const { return read_bytes_; }
 
  private:
-  Status Load(const IndexFileOpener& files, Revision compacted);
+  Status Load(const View& view, const IndexFileOpener& files,
+              Revision compacted);
   Status AddRowsAfter(const View& view, Revision revision);
   Status AddBatch(const RestoreBatch& batch);
   Status WriteDelta();
@@ -45,6 +48,7 @@ class IndexBuilder {
   bool to_files_;             // else runs stay in memory
   bool has_written_ = false;  // a run
   bool write_failed_ = false;
+  uint64_t read_bytes_ = 0;
   Time logged_at_;
 };
 

@@ -13,6 +13,7 @@
 #include "engine/backend.h"
 #include "engine/index/key_index.h"
 #include "engine/index/run_writer.h"
+#include "engine/keyspace/keyspace.h"
 #include "engine/store_options.h"
 
 // The directory of index files, and how the backend names them.
@@ -31,6 +32,14 @@ struct IndexManifest {
   Revision revision = {};            // of the last file
   SweepState swept = {};
 };
+
+// The record meta::kRowCounts, which is written when a compaction is requested;
+// empty if the index has no files that end before the compaction.
+// REQUIRES: no revision is in progress
+std::string EncodeRowCounts(const Keyspace& keyspace);
+// Whether that record proves that no program has erased a row after `revision`,
+// although `compacted` is later. Reads the keys of those rows.
+bool HasAllRowsAfter(const View& view, Revision revision, Revision compacted);
 
 // Opens the files that a view names, in constant time for each. They then stay
 // readable even if their writer removes them. Immutable.
@@ -64,8 +73,9 @@ class IndexDirectory {
   // A new file or, without `in_file`, memory.
   StatusOr<RunOutput> NewOutput(bool in_file, Revision revision);
   // Removes all files but `ids`. A file that cannot be
-  // removed is left to a later call.
-  void RemoveAllBut(const std::vector<uint64_t>& ids);
+  // removed is left to a later call. Unless `urgent`, their space is freed
+  // gradually.
+  void RemoveAllBut(const std::vector<uint64_t>& ids, bool urgent = false);
 
  private:
   const IndexFileOptions options_;
@@ -76,6 +86,11 @@ class IndexDirectory {
 
 // The ids of those layers that are files.
 std::vector<uint64_t> FileIds(LayerSpan layers);
+
+// If all keys in the range of the oldest layer were deleted by `swept`, returns
+// that layer and the adjacent ones that have deleted them; otherwise nothing.
+// The layers in between have no key in that range, so a merge may skip them.
+StatusOr<Layers> FindDeadLayer(LayerSpan layers, Revision swept);
 
 // The options of an index whose files have `file_bytes`.
 KeyIndex::Options IndexOptions(const IndexFileOptions& options,

@@ -14,11 +14,23 @@ constexpr Duration kMinRest = std::chrono::milliseconds(500);
 // write many pieces between two flushes, which slows the writers down.
 constexpr size_t kBehindLayers = 14;
 constexpr int kBehindPieces = 64;
+// With this many layers, or frozen deltas, the writers are paced too.
+constexpr size_t kFarBehindLayers = 20;
+constexpr int kFarBehindDeltas = 4;
 // A delta is merged directly only with runs of up to this many times its size,
 // so that its memory is freed soon.
 constexpr uint64_t kDirectMergeRatio = 6;
 // Close writes a file after this fraction of the usual number of changes.
 constexpr uint64_t kCloseShare = 50;
+// A start spends about as long on this much of a value as on one change.
+constexpr int64_t kBytesPerChange = 4 << 10;
+// A dead file is dropped if that rewrites at most this many times its size.
+constexpr uint64_t kDropRatio = 4;
+// All files are merged when this fraction of their changes is compacted, and
+// the disk is short of space or the larger fraction is obsolete.
+constexpr uint64_t kLeastGarbageShare = 8;
+constexpr uint64_t kObsoleteShare = 3;
+constexpr uint64_t kMaxMergedInMemoryBytes = 256 << 20;
 
 bool IsDelta(const std::shared_ptr<const Layer>& layer) {
   return dynamic_cast<const Delta*>(layer.get()) != nullptr;
@@ -32,25 +44,38 @@ uint64_t MergedBytes(LayerSpan layers, uint64_t garbage) {
   return garbage >= changes ? 0 : bytes / changes * (changes - garbage);
 }
 
+// `merged` has nothing of the first of `inputs`, which is the oldest layer and
+// need not be adjacent to the others.
+void ReplaceWithoutOldest(LayerSpan inputs, const SortedRun::Pointer& merged,
+                          KeyIndex* index) {
+  index->Replace(inputs.subspan(1), merged, {});
+  const Layers oldest = {index->frozen()[0], index->frozen()[1]};
+  index->Replace(oldest, oldest[1], {.garbage = inputs[0]->summary().changes});
+}
+
 }  // namespace
 
 IndexKeeper::IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
-                         MemtableFlusher* flusher, IndexFileOptions options,
-                         Logger* logger)
+                         MemtableFlusher* flusher, WritePacer* pacer,
+                         IndexFileOptions options, Logger* logger)
     : worker_(worker),
       backend_(backend),
       keyspace_(keyspace),
       flusher_(flusher),
+      pacer_(pacer),
       options_(std::move(options)),
       logger_(logger),
       directory_(options_, worker->loop(), worker->loop()) {}
 
-void IndexKeeper::Open(IndexManifest loaded) {
+void IndexKeeper::Open(IndexManifest loaded, uint64_t read_bytes) {
   const WorkScope work(worker_);
   named_ = std::move(loaded);
+  if (named_.files.empty()) compacting_ = keyspace_->compact_revision();
+  DeltaWeight();
+  delta_from_bytes_ = -static_cast<int64_t>(read_bytes);
   FilesChanged();
   // An index that was built at this start is saved even if no write follows.
-  if (Look().changes >= options_.changes)
+  if (std::max(Look().changes, DeltaWeight()) >= options_.changes)
     PostStep(std::max(options_.pause, kMinRest));
 }
 
@@ -60,6 +85,7 @@ void IndexKeeper::IndexRebuilt() {
   // If this fails, the backend names files that no longer exist.
   if (flusher_->broken().ok()) WriteManifest({});
   named_ = {};
+  compacting_ = keyspace_->compact_revision();
   FilesChanged();
   Wake();
 }
@@ -87,8 +113,10 @@ IndexKeeper::Snapshot IndexKeeper::Look() const {
 void IndexKeeper::Wake() {
   // A small store has nothing to merge, and needs no timer.
   const Snapshot index = Look();
-  if (!index.frozen.empty() || index.changes >= options_.changes)
+  if (!index.frozen.empty() ||
+      std::max(index.changes, DeltaWeight()) >= options_.changes) {
     PostStep(kPause);
+  }
 }
 
 void IndexKeeper::PostStep(Duration delay) {
@@ -103,11 +131,13 @@ void IndexKeeper::Step() {
   if (!posted_for_ || Now() < *posted_for_) return;
   posted_for_.reset();
   for (int pieces = 1; !stopped_ && Advance(); ++pieces) {
+    PaceWriters();
     const Layers frozen = Look().frozen;
     const bool behind = frozen.size() >= kBehindLayers ||
                         std::ranges::count_if(frozen, IsDelta) > 1;
     if (!behind || pieces == kBehindPieces) return PostStep(kPause);
   }
+  pacer_->End(WritePacer::Task::kMerge);
   const bool waits = seen_changes_ != settled_changes_ || Now() < next_freeze_;
   if (waits && !Paused()) PostStep(std::max(options_.pause, kMinRest));
 }
@@ -125,28 +155,58 @@ bool IndexKeeper::Advance() {
   return works || !status.ok();
 }
 
-bool IndexKeeper::MayCompact(Revision at) {
-  const auto allowed = [&]() REQUIRES(kWork) {
-    return named_.files.empty() || named_.revision >= at;
-  };
-  if (allowed()) return true;
-  // The compaction may be what frees the disk.
-  if (backoff_until_) WriteManifest({});
-  flusher_->HasFlushed(flusher_->newest_sequence());  // starts a flush
-  Wake();
-  return allowed();
+void IndexKeeper::PaceWriters() {
+  const Layers frozen = Look().frozen;
+  if (!jobs_.empty() &&
+      (jobs_.front().purpose != Purpose::kOrdinary ||
+       frozen.size() >= kFarBehindLayers ||
+       std::ranges::count_if(frozen, IsDelta) >= kFarBehindDeltas)) {
+    pacer_->Begin(WritePacer::Task::kMerge);
+  } else {
+    pacer_->End(WritePacer::Task::kMerge);
+  }
 }
 
+bool IndexKeeper::MayCompact(Revision at) {
+  compacting_ = std::max(compacting_, at);
+  if (!named_.files.empty() && named_.revision >= at) return true;
+  // The compaction may be what frees the disk.
+  if (backoff_until_) WriteManifest({});
+  const Layers frozen = Look().frozen;
+  if (named_.files.empty() && (!UsesFiles() || frozen.empty())) return true;
+  if (!frozen.empty() && keyspace_->CurrentState()->first_in_memtables() <=
+                             frozen.back()->summary().last) {
+    flusher_->HasFlushed(flusher_->newest_sequence());  // starts a flush
+  }
+  Wake();
+  return false;
+}
+
+// The index also freezes its delta by itself, which is noticed here.
+uint64_t IndexKeeper::DeltaWeight() {
+  if (options_.env == nullptr) return 0;
+  const ReaderLock lock(&keyspace_->lock);
+  const auto written = static_cast<int64_t>(pacer_->written());
+  const uint64_t changes = keyspace_->index.delta().summary().changes;
+  const uint64_t from = keyspace_->index.changes() - changes;
+  if (std::exchange(delta_from_changes_, from) != from)
+    delta_from_bytes_ = written;
+  if (changes == 0) return 0;
+  return static_cast<uint64_t>((written - delta_from_bytes_) / kBytesPerChange);
+}
+
+// A compaction that is still queued does not count: a run for each request
+// would leave no time for merges.
 bool IndexKeeper::MaybeFreeze(uint64_t min_changes) {
+  const uint64_t weight = DeltaWeight();
   bool awaited = false;
   {
     const ReaderLock lock(&keyspace_->lock);
     const LayerSpan frozen = keyspace_->index.frozen();
-    awaited = !frozen.empty() && keyspace_->compacted > named_.revision;
-    const bool lacks =
-        awaited && frozen.back()->summary().last < keyspace_->compacted;
-    if (!lacks && keyspace_->index.delta().summary().changes < min_changes)
-      return awaited;
+    awaited = !frozen.empty() && compacting_ > named_.revision;
+    const bool lacks = awaited && frozen.back()->summary().last < compacting_;
+    const uint64_t changes = keyspace_->index.delta().summary().changes;
+    if (!lacks && std::max(changes, weight) < min_changes) return awaited;
   }
   const WriterLock lock(&keyspace_->lock);
   keyspace_->index.Freeze(keyspace_->revision());
@@ -155,7 +215,7 @@ bool IndexKeeper::MaybeFreeze(uint64_t min_changes) {
 
 void IndexKeeper::Close() {
   if (options_.env == nullptr) return;
-  if (!Paused()) WriteLastRun();
+  WriteLastRun(options_.write_on_close);
   Status damage;
   {
     const ReaderLock lock(&keyspace_->lock);
@@ -167,22 +227,25 @@ void IndexKeeper::Close() {
   WriteManifest({});
 }
 
-void IndexKeeper::WriteLastRun() {
+void IndexKeeper::WriteLastRun(bool merges) {
+  if (options_.env == nullptr || Paused()) return;
   jobs_.clear();
   backoff_until_.reset();
-  const bool writes = options_.write_on_close;
+  compacting_ = keyspace_->compact_revision();
   const bool awaited =
-      MaybeFreeze(writes ? std::max<uint64_t>(1, options_.changes / kCloseShare)
+      MaybeFreeze(merges ? std::max<uint64_t>(1, options_.changes / kCloseShare)
                          : UINT64_MAX);
   Status status;
-  if (writes || awaited) {
+  if (merges) status = Reclaim(Look(), /*paced=*/false);
+  if (status.ok()) status = FinishJobs();
+  if (status.ok() && (merges || awaited)) {
     const Snapshot index = Look();
     status = Begin(index,
                    std::max(CountUnwritten(index.frozen),
-                            writes ? Choose(index, /*settle=*/true) : 0),
+                            merges ? Choose(index, /*settle=*/true) : 0),
                    /*paced=*/false);
   }
-  while (status.ok() && !jobs_.empty()) status = Continue();
+  if (status.ok()) status = FinishJobs();
   if (!status.ok()) GiveUp(status);
   NameFiles();
   FilesChanged();
@@ -225,7 +288,10 @@ Status IndexKeeper::MaybeBegin() {
   Snapshot index = Look();
   if (std::exchange(seen_changes_, index.changes) != index.changes)
     seen_at_ = Now();
+  if (jobs_.empty()) RETURN_IF_ERROR(Reclaim(index, /*paced=*/true));
   if (!jobs_.empty()) {
+    // A new file that did not fit would end the merge that makes room for it.
+    if (jobs_.back().purpose == Purpose::kReclaimInMemory) return Status::Ok();
     const Layers& busy = jobs_.back().merge->inputs();
     const auto last = std::ranges::find(index.frozen, busy.back());
     // Files are written in order. A rebuild may have replaced all layers.
@@ -248,14 +314,58 @@ Status IndexKeeper::MaybeBegin() {
 
 Status IndexKeeper::Begin(const Snapshot& index, size_t count, bool paced) {
   if (count == 0) return Status::Ok();
+  return AddJob(LayerSpan(index.frozen).last(count), index.swept,
+                Purpose::kOrdinary, paced);
+}
+
+Status IndexKeeper::Reclaim(const Snapshot& index, bool paced) {
+  const LayerSpan all = index.frozen;
+  const LayerSpan files = all.first(all.size() - CountUnwritten(all));
+  const uint64_t garbage = index.swept.garbage;
+  if (!UsesFiles() || files.empty() || garbage == 0) return Status::Ok();
+  const auto measured = options_.env->FreeBytes(options_.directory);
+  const uint64_t free = measured.ok() ? *measured : UINT64_MAX;
+  ASSIGN_OR_RETURN(const Layers dead,
+                   FindDeadLayer(files, index.swept.revision));
+  if (!dead.empty() && MergedBytes(LayerSpan(dead).subspan(1), 0) <=
+                           std::min(free / 2, kDropRatio * dead[0]->bytes())) {
+    return AddJob(dead, index.swept, Purpose::kDropOldest, paced);
+  }
+  const LayerSummary total = Total(all);
+  const uint64_t result = MergedBytes(all, garbage);
+  const bool short_of_space = MergedBytes(all, 0) - result >= free / 2;
+  const uint64_t obsolete = std::max(garbage, total.shadowing);
+  if (kLeastGarbageShare * garbage < total.changes ||
+      (!short_of_space && kObsoleteShare * obsolete < total.changes)) {
+    return Status::Ok();
+  }
+  if (result > free / 2 && result <= std::min(options_.resident_bytes / 2,
+                                              kMaxMergedInMemoryBytes)) {
+    return AddJob(all, index.swept, Purpose::kReclaimInMemory, paced);
+  }
+  if (result > free - free / 8) return Status::Ok();
+  return AddJob(files, index.swept, Purpose::kReclaim, paced);
+}
+
+Status IndexKeeper::AddJob(LayerSpan inputs, const SweepState& swept,
+                           Purpose purpose, bool paced) {
+  // After a merge into memory the old files make room for the new one. Until
+  // that is written, a start would have to read the whole key table.
+  if (UsesFiles() && FileIds(Look().frozen).empty()) WriteManifest({});
+  const bool to_file = UsesFiles() && purpose != Purpose::kReclaimInMemory;
   ASSIGN_OR_RETURN(RunOutput output,
-                   directory_.NewOutput(UsesFiles(), keyspace_->revision()));
+                   directory_.NewOutput(to_file, keyspace_->revision()));
   output.paced = paced;
   jobs_.push_back(
-      {std::make_unique<LayerMerge>(
-           LayerSpan(index.frozen).last(count), index.swept.revision,
-           UsesFiles() ? options_.value_bytes : 0, std::move(output)),
-       index.swept, Now()});
+      {std::make_unique<LayerMerge>(inputs, swept.revision,
+                                    UsesFiles() ? options_.value_bytes : 0,
+                                    std::move(output)),
+       swept, Now(), purpose});
+  return Status::Ok();
+}
+
+Status IndexKeeper::FinishJobs() {
+  while (!jobs_.empty()) RETURN_IF_ERROR(Continue());
   return Status::Ok();
 }
 
@@ -269,7 +379,11 @@ Status IndexKeeper::Continue() {
     RETURN_IF_ERROR(keyspace_->index.damage());
     if (keyspace_->rebuilding)
       return UnavailableError("the key index was rebuilt");
-    keyspace_->index.Replace(job.merge->inputs(), run, job.swept);
+    if (job.purpose == Purpose::kDropOldest) {
+      ReplaceWithoutOldest(job.merge->inputs(), run, &keyspace_->index);
+    } else {
+      keyspace_->index.Replace(job.merge->inputs(), run, job.swept);
+    }
   }
   const Duration took = Now() - job.began;
   if (IsDelta(job.merge->inputs().back())) {
@@ -308,9 +422,8 @@ void IndexKeeper::NameFiles() {
     manifest.revision = layer->summary().last;
   }
   if (manifest.files.empty() || manifest.revision < named_.revision) return;
-  // These would be unusable, and would only make the compaction wait.
-  if (named_.files.empty() && manifest.revision < keyspace_->compact_revision())
-    return;
+  // These would be unusable, as a compaction may have erased later rows.
+  if (named_.files.empty() && manifest.revision < compacting_) return;
   if (manifest.files != named_.files) {
     const Status synced = options_.env->SyncDir(options_.directory);
     if (!synced.ok()) return GiveUp(synced);
@@ -339,6 +452,7 @@ void IndexKeeper::WriteManifest(IndexManifest manifest) {
 
 void IndexKeeper::FilesChanged() {
   std::vector<uint64_t> used;
+  bool needs_space = false;  // for a run that is in memory
   {
     const WriterLock lock(&keyspace_->lock);
     KeyIndex& index = keyspace_->index;
@@ -346,10 +460,11 @@ void IndexKeeper::FilesChanged() {
     if (!index.damage().ok()) return;
     index.set_options(IndexOptions(options_, index.file_bytes()));
     used = FileIds(index.frozen());
+    needs_space = used.empty() && !index.frozen().empty();
   }
   used.insert(used.end(), named_.files.begin(), named_.files.end());
   for (const Job& job : jobs_) used.push_back(job.merge->id());
-  directory_.RemoveAllBut(used);
+  directory_.RemoveAllBut(used, /*urgent=*/needs_space);
 }
 
 }  // namespace strata::engine

@@ -14,6 +14,7 @@
 #include "engine/store_options.h"
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/worker.h"
+#include "engine/work/write_pacer.h"
 
 namespace strata::engine {
 
@@ -27,6 +28,11 @@ namespace strata::engine {
 // A small merge interrupts a large one. Without files, or while they cannot be
 // written, the runs are kept in memory.
 //
+// Compacted changes leave the files in one of three ways (Reclaim): the oldest
+// file is dropped when all its keys are gone; all files are merged into one;
+// or, on a disk without space for that, they are merged into memory, removed,
+// and written again.
+//
 // Files are usable until a compaction erases changes after their revision; both
 // Strata and etcd record a compaction in the backend before erasing. So our
 // compactions wait until the named files reach their revision.
@@ -37,13 +43,13 @@ class IndexKeeper {
  public:
   // All arguments except `options` must outlive this object.
   IndexKeeper(Worker* worker, Backend* backend, Keyspace* keyspace,
-              MemtableFlusher* flusher, IndexFileOptions options,
-              Logger* logger);
+              MemtableFlusher* flusher, WritePacer* pacer,
+              IndexFileOptions options, Logger* logger);
 
   // Call once, before any other method, with the files that the index was
   // loaded from. Writes nothing to the backend yet, as the caller may still
-  // refuse the database.
-  void Open(IndexManifest loaded) EXCLUDES(kWork);
+  // refuse the database. `read_bytes`: see Restored.
+  void Open(IndexManifest loaded, uint64_t read_bytes) EXCLUDES(kWork);
   // The index was replaced by one that uses none of the named files.
   void IndexRebuilt() REQUIRES(kWork);
   // Call after each flush and each compaction.
@@ -53,15 +59,25 @@ class IndexKeeper {
   bool MayCompact(Revision at) REQUIRES(kWork);
   // Ends the merges in the background, which Close would discard. Any thread.
   void StopMerging() { stopped_ = true; }
+  // Brings the files up to the last compaction, so that it need not wait.
+  // REQUIRES: all changes are flushed, and no step follows.
+  void CatchUp() REQUIRES(kWork) { WriteLastRun(/*merges=*/false); }
   // See IndexFileOptions::write_on_close.
   // REQUIRES: all changes are flushed, and no more work follows.
   void Close() REQUIRES(kWork);
 
  private:
+  enum class Purpose {
+    kOrdinary,    // writes new changes, or keeps the layers few
+    kDropOldest,  // see FindDeadLayer
+    kReclaim,
+    kReclaimInMemory,
+  };
   struct Job {
     std::unique_ptr<LayerMerge> merge;
     SweepState swept;
     Time began;
+    Purpose purpose;
   };
   // A copy of the state on which decisions are based.
   struct Snapshot {
@@ -78,6 +94,8 @@ class IndexKeeper {
   void Step() REQUIRES(kWork);
   // Returns whether there is more to do.
   bool Advance() REQUIRES(kWork);
+  // The size of the delta's rows, as a number of ordinary changes.
+  uint64_t DeltaWeight() REQUIRES(kWork);
   // Freezes the delta if it has `min_changes`, or a compaction waits for it.
   // Returns whether a compaction does.
   bool MaybeFreeze(uint64_t min_changes) REQUIRES(kWork);
@@ -87,8 +105,15 @@ class IndexKeeper {
   size_t Choose(const Snapshot& index, bool settle) REQUIRES(kWork);
   Status MaybeBegin() REQUIRES(kWork);
   Status Begin(const Snapshot& index, size_t count, bool paced) REQUIRES(kWork);
+  // Begins a merge that frees the space of compacted changes, if one is due.
+  // REQUIRES: no merge is running
+  Status Reclaim(const Snapshot& index, bool paced) REQUIRES(kWork);
+  Status AddJob(LayerSpan inputs, const SweepState& swept, Purpose purpose,
+                bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);
-  void WriteLastRun() REQUIRES(kWork);
+  Status FinishJobs() REQUIRES(kWork);
+  void PaceWriters() REQUIRES(kWork);
+  void WriteLastRun(bool merges) REQUIRES(kWork);
   // Abandons all merges; a later step tries again.
   void GiveUp(const Status& why) REQUIRES(kWork);
   void NameFiles() REQUIRES(kWork);
@@ -100,12 +125,15 @@ class IndexKeeper {
   Backend* const backend_;
   Keyspace* const keyspace_;
   MemtableFlusher* const flusher_;
+  WritePacer* const pacer_;
   const IndexFileOptions options_;
   Logger* const logger_;
 
   std::atomic<bool> stopped_ = false;
   IndexDirectory directory_ GUARDED_BY(kWork);
   IndexManifest named_ GUARDED_BY(kWork);
+  // The last compaction that has wanted to begin, or may have begun.
+  Revision compacting_ GUARDED_BY(kWork);
   // Each has newer layers than the one before, which waits for it.
   std::vector<Job> jobs_ GUARDED_BY(kWork);
   std::optional<Time> posted_for_ GUARDED_BY(kWork);
@@ -115,6 +143,10 @@ class IndexKeeper {
   uint64_t seen_changes_ GUARDED_BY(kWork) = 0;
   Time seen_at_ GUARDED_BY(kWork) = {};
   uint64_t settled_changes_ GUARDED_BY(kWork) = 0;
+  // KeyIndex::changes() and WritePacer::written() when the delta began. The
+  // latter is negative for a delta that Open was given.
+  uint64_t delta_from_changes_ GUARDED_BY(kWork) = 0;
+  int64_t delta_from_bytes_ GUARDED_BY(kWork) = 0;
 };
 
 }  // namespace strata::engine

@@ -86,6 +86,7 @@ StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
   const WriterLock lock(&keyspace->lock);
   IndexBuilder builder(options, &keyspace->index, leases, logger);
   ASSIGN_OR_RETURN(restored.index_files, builder.Build(view, files, compacted));
+  restored.read_bytes = builder.read_bytes();
   // The changes of the newest revisions may all have been compacted away, so
   // the watermarks count too.
   const Revision newest =

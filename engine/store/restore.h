@@ -28,6 +28,7 @@ struct Restored {
   }
   // The named files that the index came from, if any.
   IndexManifest index_files;
+  uint64_t read_bytes = 0;  // of the rows that were read in addition
 };
 
 enum class NamedIndexFile { kUse, kIgnore };

@@ -53,12 +53,14 @@ StatusOr<KeyRecord> RestoreBatch::RowOf(ChangeId id, bool tombstone,
 
 Status RestoreBatch::Read(View::Iterator* iterator, size_t max_rows) {
   rows_.clear();
+  bytes_ = 0;
   copies_.Clear();
   for (; iterator->Valid(); iterator->Next()) {
     ASSIGN_OR_RETURN(KeyRecord row, Decode(iterator->key(), iterator->value()));
     if (rows_.size() >= max_rows &&
         row.newest.id.main != rows_.back().newest.id.main)
       break;
+    bytes_ += iterator->value().size();
     row.LimitValue(value_bytes_);
     if (!iterator->stays()) {
       row.key = copies_.Copy(row.key);

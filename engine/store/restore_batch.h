@@ -41,6 +41,7 @@ class RestoreBatch {
   Status Read(View::Iterator* iterator, size_t max_rows);
   bool empty() const { return rows_.empty(); }
   size_t size() const { return rows_.size(); }
+  uint64_t bytes() const { return bytes_; }  // of the rows in the table
   // The rows in key order; those of one key in revision order.
   const KeyRecord& operator[](size_t i) const { return rows_[order_[i].row]; }
   // The same, and prefetches later rows, which are not adjacent in memory.
@@ -71,6 +72,7 @@ class RestoreBatch {
 
   size_t value_bytes_;
   std::vector<KeyRecord> rows_;
+  uint64_t bytes_ = 0;
   Arena copies_;
   std::vector<Item> order_;
 };

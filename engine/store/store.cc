@@ -5,6 +5,7 @@
 #include "engine/keyspace/hash.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/read_changes.h"
+#include "engine/meta.h"
 #include "engine/store/backend_image.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/restore.h"
@@ -50,6 +51,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
     : backend_(std::move(backend)),
       level_(options.level),
       resident_index_bytes_(options.index_file.resident_bytes),
+      works_on_close_(options.index_file.write_on_close),
       worker_(options.flusher),
       state_(
           &worker_, backend_.get(), options,
@@ -63,20 +65,19 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
             index_keeper_.IndexRebuilt();
           },
           logger),
+      pacer_(options.flusher, backend_.get(), state_.keyspace()),
       shrinker_(&worker_, backend_.get(), state_.flusher(), options.shrink,
                 logger),
       compactor_(
           &worker_, backend_.get(), state_.keyspace(), state_.flusher(),
-          &shrinker_,
-          [this](Revision at) REQUIRES(kWork) {
-            return keyspace().pins.MayCompact(at) &&
-                   index_keeper_.MayCompact(at);
-          },
+          &shrinker_, &pacer_,
+          [this](Revision at)
+              REQUIRES(kWork) { return index_keeper_.MayCompact(at); },
           [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
-                    state_.flusher(), options.index_file, logger),
+                    state_.flusher(), &pacer_, options.index_file, logger),
       hash_(kHashBounds),
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
@@ -89,8 +90,9 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   ASSIGN_OR_RETURN(std::shared_ptr<const View> view, backend_->NewView());
   ASSIGN_OR_RETURN(Restored restored,
                    state_.Open(std::move(view), options, logger));
-  index_keeper_.Open(std::move(restored.index_files));
-  compactor_.Open(restored.finished_compaction, restored.scheduled_compaction);
+  index_keeper_.Open(std::move(restored.index_files), restored.read_bytes);
+  RETURN_IF_ERROR(compactor_.Open(restored.finished_compaction,
+                                  restored.scheduled_compaction));
   scrub_.Start();
   return Status::Ok();
 }
@@ -212,6 +214,9 @@ StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
 
 Status StoreImpl::Compact(Revision revision, std::function<void()> done) {
   ASSIGN_OR_RETURN(const Revision previous, state_.SetCompacted(revision));
+  if (const std::string counts = EncodeRowCounts(keyspace()); !counts.empty()) {
+    state_.PutRecord(Table::kMeta, meta::kRowCounts, counts);
+  }
   std::optional<CompactionHash> hash;
   if (level_.CompactionsLeaveHashes()) hash.emplace(previous, revision);
   compactor_.Start(revision, state_.sequence(), std::move(done), hash);
@@ -249,6 +254,10 @@ Status StoreImpl::Close() {
   {
     const WorkScope work(&worker_);
     status = state_.flusher()->FlushAll();
+    if (status.ok() && works_on_close_ && !compactor_.idle()) {
+      index_keeper_.CatchUp();
+      compactor_.Close();
+    }
     if (status.ok()) index_keeper_.Close();
     worker_.StopAfter();
     state_.flusher()->Close(status);

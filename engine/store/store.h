@@ -44,8 +44,8 @@ class StoreImage {
 // after some log entry (applied()), and replaying the log restores the rest.
 class Store {
  public:
-  // Reads the index from the backend, and resumes a compaction that a crash
-  // interrupted. `logger` must outlive the store.
+  // Reads the index from the backend, and resumes a compaction that is
+  // unfinished. `logger` must outlive the store.
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options,
                                                Logger* logger);
@@ -80,6 +80,11 @@ class Store {
   virtual LogIndex flushed() const = 0;
   // Bytes of changes not yet in the backend.
   virtual uint64_t memtable_bytes() const = 0;
+  // Whether a compaction or a merge of index files is freeing space.
+  virtual bool reclaiming() const { return false; }
+  // How long new puts should be held back, so that they do not outrun that
+  // work. Usually zero. It may end early, so ask again while waiting.
+  virtual Duration write_delay() const { return Duration::zero(); }
   virtual BackendSizes Sizes() const = 0;
   // The scrub's findings; each fault is logged too, with file and offset.
   virtual ScrubStats scrub_stats() const = 0;
@@ -139,6 +144,9 @@ class Store {
   // freed in bounded steps on the flusher. `done`, which may be null, is called
   // there when the compaction is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
+  // Calls `done` as Compact does, when all compactions so far have finished,
+  // including one that Open has resumed; immediately if there is none.
+  virtual void AfterCompactions(const std::function<void()>& done) { done(); }
   // Fails, in etcd's order, for a missing id, too long a TTL, or an id in use.
   virtual Status GrantLease(const LeaseRecord& lease) = 0;
   // Deletes the lease and, in key order and under one revision, its keys.

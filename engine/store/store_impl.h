@@ -20,6 +20,7 @@
 #include "engine/work/scrub.h"
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
+#include "engine/work/write_pacer.h"
 
 namespace strata::engine {
 
@@ -59,6 +60,8 @@ class StoreImpl final : public Store {
     const ReaderLock lock(&space.lock);
     return space.state->memtable_bytes();
   }
+  bool reclaiming() const override { return pacer_.has_tasks(); }
+  Duration write_delay() const override { return pacer_.Delay(); }
   BackendSizes Sizes() const override { return backend_->Sizes(); }
   ScrubStats scrub_stats() const override { return scrub_.stats(); }
   StoreStats stats() const override;
@@ -87,6 +90,9 @@ class StoreImpl final : public Store {
   }
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   Status Compact(Revision revision, std::function<void()> done) override;
+  void AfterCompactions(const std::function<void()>& done) override {
+    compactor_.AfterAll(done);
+  }
   Status GrantLease(const LeaseRecord& lease) override {
     return state_.GrantLease(lease);
   }
@@ -105,6 +111,7 @@ class StoreImpl final : public Store {
     state_.EraseRecord(table, key);
   }
   void EndEntry(LogIndex index, Term term) override {
+    pacer_.SetWritten(state_.put_row_bytes());
     state_.EndEntry(index, term);
   }
   uint64_t checksum() const override { return state_.checksum(); }
@@ -134,9 +141,11 @@ class StoreImpl final : public Store {
   const std::unique_ptr<Backend> backend_;
   const Level level_;
   const uint64_t resident_index_bytes_;
+  const bool works_on_close_;  // IndexFileOptions::write_on_close
 
   Worker worker_;
   AppliedState state_;
+  WritePacer pacer_;
   ShrinkScheduler shrinker_;
   Compactor compactor_;
   Scrub scrub_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bytes.h"
+#include "engine/index/layer_merge.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/hash.h"
 #include "engine/meta.h"
@@ -16,17 +18,36 @@ constexpr int kIndexStepHolds = 32;
 constexpr Duration kIndexPause = std::chrono::microseconds(100);
 // Adjacent changes are cheaper to erase: up to this many count as one.
 constexpr uint64_t kSideBySide = 10;
-// A batch copies the leaves that it touches before it frees any, and those may
-// hold large values. So after a full disk it is a quarter as large, this often.
+// A batch copies the leaves that it touches before it frees any, so it copies
+// at most this fraction of the store. A leaf has a page, or a few large rows.
+constexpr uint64_t kCopiedShare = 32;
+constexpr uint64_t kLeastCopiedBytes = 512 << 10;
+constexpr uint64_t kLeafBytes = 4 << 10;
+constexpr uint64_t kLeafRows = 4;
+// After a full disk a batch is a quarter as large, this often.
 constexpr int kMaxNoSpace = 8;
 // The minimum pause between steps. A pause also lasts at least half as long as
-// its step, so that the disk is free for the log a third of the time.
+// its step, so that the disk is free for the log a third of the time. There
+// is none while the writers are waiting for the compaction.
 constexpr Duration kStepPause = std::chrono::milliseconds(1);
 // The pause before asking may_begin_ again is a fraction of the time waited so
 // far, within these bounds: a view may block a compaction for hours.
-constexpr Duration kBeginPauseMin = std::chrono::milliseconds(10);
+constexpr Duration kBeginPauseMin = std::chrono::milliseconds(1);
 constexpr Duration kBeginPauseMax = std::chrono::seconds(1);
 constexpr int kBeginPauseShare = 8;
+// After this long, a reader keeps its history and the writers their speed: one
+// of them may be that reader.
+constexpr Duration kReaderPatience = std::chrono::milliseconds(250);
+// Each slice may rewrite the same leaves, so those of a resumed stage grow.
+constexpr uint64_t kFirstSliceSteps = 4;
+constexpr uint64_t kSliceGrowth = 4;
+constexpr uint64_t kCloseSliceSteps = 64;
+// See Compactor::Close. The steps bound it on a clock that does not advance.
+constexpr Duration kCloseTime = std::chrono::milliseconds(100);
+constexpr Duration kLongestCloseTime = std::chrono::seconds(1);
+constexpr int kCloseSteps = 128;
+
+constexpr auto kCompacting = WritePacer::Task::kCompaction;
 
 // etcd's histogram buckets.
 constexpr auto kTotalBounds = DoublingBounds<14>(100);
@@ -35,15 +56,29 @@ constexpr auto kIndexPauseBounds = DoublingBounds<14>(0.5);
 
 }  // namespace
 
+std::string Compactor::Progress::Encode() const {
+  return meta::EncodeNumber(swept.value()) + meta::EncodeNumber(stage.value()) +
+         meta::EncodeNumber(erased) + key;
+}
+
+Compactor::Progress Compactor::Progress::Decode(std::string_view bytes) {
+  if (bytes.size() < 24) return {};
+  return {.swept = Revision(static_cast<int64_t>(LoadBig64(&bytes[0]))),
+          .stage = Revision(static_cast<int64_t>(LoadBig64(&bytes[8]))),
+          .erased = LoadBig64(&bytes[16]),
+          .key = std::string(bytes.substr(24))};
+}
+
 Compactor::Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
                      MemtableFlusher* flusher, ShrinkScheduler* shrinker,
-                     MayBegin may_begin, Callback on_erased,
+                     WritePacer* pacer, MayBegin may_begin, Callback on_erased,
                      const StoreOptions& options, Logger* logger)
     : worker_(worker),
       backend_(backend),
       keyspace_(keyspace),
       flusher_(flusher),
       shrinker_(shrinker),
+      pacer_(pacer),
       may_begin_(std::move(may_begin)),
       on_erased_(std::move(on_erased)),
       batch_(options.compaction_batch),
@@ -53,20 +88,36 @@ Compactor::Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
       index_pause_ms_(kIndexPauseBounds),
       pause_ms_(kPauseBounds) {}
 
-void Compactor::Open(Revision finished, Revision scheduled) {
-  {
-    const WorkScope work(worker_);
-    swept_ = std::max(finished, Revision(0));
+Status Compactor::Open(Revision finished, Revision scheduled) {
+  const WorkScope work(worker_);
+  progress_.swept = std::max(finished, Revision(0));
+  if (scheduled <= finished) return Status::Ok();
+  const auto state = keyspace_->CurrentState();
+  ASSIGN_OR_RETURN(const auto record,
+                   state->view->Get(Table::kMeta, meta::kCompactionProgress));
+  Progress stored = Progress::Decode(record.value_or(std::string_view()));
+  // Another program may have finished the compaction that wrote it.
+  const Revision reached = std::max(stored.swept, stored.stage);
+  if (reached > progress_.swept && stored.swept < scheduled &&
+      reached <= scheduled) {
+    progress_ = std::move(stored);
   }
-  if (scheduled > finished)
-    Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
+  slice_.end = progress_.key;
+  slice_steps_ = kFirstSliceSteps;
+  resumed_ = true;
+  Start(scheduled, /*sequence=*/0, nullptr, std::nullopt);
+  return Status::Ok();
 }
 
 // Replaces a waiting compaction: the new one frees all that it would have.
 void Compactor::Start(Revision at, uint64_t sequence, Callback done,
                       std::optional<CompactionHash> hash) {
   const MutexLock lock(&mutex_);
-  if (!queue_.empty()) hash.reset();
+  if (queue_.empty()) {
+    pacer_->Begin(kCompacting);
+  } else {
+    hash.reset();
+  }
   if (queue_.size() < 2) queue_.emplace_back();
   Compaction& job = queue_.back();
   job.hasher = CompactionHasher(hash, &hashed_);
@@ -74,6 +125,19 @@ void Compactor::Start(Revision at, uint64_t sequence, Callback done,
   job.sequence = sequence;
   if (done != nullptr) job.done.push_back(std::move(done));
   PostStep();
+}
+
+void Compactor::AfterAll(const Callback& done) {
+  {
+    const MutexLock lock(&mutex_);
+    if (!queue_.empty()) return queue_.back().done.push_back(done);
+  }
+  done();
+}
+
+bool Compactor::idle() const {
+  const MutexLock lock(&mutex_);
+  return queue_.empty();
 }
 
 void Compactor::PostStep(Duration delay) {
@@ -92,73 +156,109 @@ void Compactor::Resume() {
 }
 
 void Compactor::IndexRebuilt() {
+  slice_ = {.end = progress_.key};
   const MutexLock lock(&mutex_);
-  if (queue_.empty()) return;
-  Compaction& job = queue_.front();
-  job.resume.clear();
-  job.index_done = false;
-  job.removed = EraseQueue();
   PostStep();
 }
 
-bool Compactor::Rebuilding() const {
-  const ReaderLock lock(&keyspace_->lock);
-  return keyspace_->rebuilding;
+Compactor::Compaction* Compactor::Front() {
+  if (!flusher_->broken().ok()) return nullptr;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return nullptr;
+  }
+  const MutexLock lock(&mutex_);
+  return queue_.empty() ? nullptr : &queue_.front();
 }
 
-bool Compactor::Held(const Compaction& job) const {
+std::optional<Duration> Compactor::Wait(Compaction* job) {
   const int64_t from = held_from_.load(std::memory_order_acquire);
-  return from > 0 && from <= job.at.value();
+  const bool held = from > 0 && from <= job->at.value();
+  const bool read = held || !keyspace_->pins.MayCompact(job->at);
+  if ((read && job->waited >= kReaderPatience) || job->no_space > 0) {
+    pacer_->End(kCompacting);
+  } else {
+    pacer_->Begin(kCompacting);
+  }
+  if (!read && (job->began || may_begin_(job->at))) return std::nullopt;
+  const Duration pause = held ? kStepPause
+                              : std::clamp(job->waited / kBeginPauseShare,
+                                           kBeginPauseMin, kBeginPauseMax);
+  job->waited += pause;
+  return pause;
 }
 
 void Compactor::Step() {
-  const bool paused = !flusher_->broken().ok() || Rebuilding();
-  Compaction* job;
   {
     const MutexLock lock(&mutex_);
     posted_ = false;
-    if (paused || queue_.empty()) return;
-    job = &queue_.front();
-    if (Held(*job)) return PostStep(kStepPause);
   }
-  if (!job->began && !may_begin_(job->at)) {
-    const Duration pause = std::clamp(job->waited / kBeginPauseShare,
-                                      kBeginPauseMin, kBeginPauseMax);
-    job->waited += pause;
+  Compaction* const job = Front();
+  if (job == nullptr) return pacer_->End(kCompacting);
+  if (const std::optional<Duration> wait = Wait(job)) {
     const MutexLock lock(&mutex_);
-    return PostStep(pause);
+    return PostStep(*wait);
   }
   const Time began = worker_->loop()->Now();
   if (!job->began) job->began = began;
-  Duration pause = kStepPause;
+  // The hash may read the whole key table.
+  const bool behind = pacer_->IsBehind(kCompacting);
+  if (behind) job->hasher = CompactionHasher();
+  Duration pause = behind ? Duration::zero() : kStepPause;
   if (!job->erased_all && job->hasher.BeforeAll(*keyspace_, logger_) &&
       !StageStep(job, &pause)) {
     return;
   }
-  if (job->erased_all && job->hasher.AfterAll(*keyspace_, logger_)) Finish(job);
-  pause = std::max(pause, (worker_->loop()->Now() - began) / 2);
+  if (job->erased_all && job->hasher.AfterAll(*keyspace_, logger_)) {
+    Finish(job);
+    if (idle()) shrinker_->MaybeBegin();
+  }
+  if (!behind) pause = std::max(pause, (worker_->loop()->Now() - began) / 2);
   const MutexLock lock(&mutex_);
   PostStep(pause);
 }
 
+void Compactor::Close() {
+  const Time began = worker_->loop()->Now();
+  const uint64_t commits = commits_;
+  for (int steps = 0;; ++steps) {
+    const Duration took = worker_->loop()->Now() - began;
+    const bool enough = freed_bytes_ >= 2 * pacer_->written()
+                            ? took >= kCloseTime || steps >= kCloseSteps
+                            : took >= kLongestCloseTime;
+    // Only a commit outlasts the program.
+    if (enough && commits_ != commits) return;
+    Compaction* const job = Front();
+    if (job == nullptr || Wait(job)) return;
+    if (!job->began) job->began = began;
+    job->hasher = CompactionHasher();
+    slice_steps_ = std::min(slice_steps_, kCloseSliceSteps);
+    Duration pause;
+    if (!job->erased_all && !StageStep(job, &pause)) return;
+    if (job->no_space == kMaxNoSpace) return;
+    if (job->erased_all) Finish(job);
+  }
+}
+
 bool Compactor::StageStep(Compaction* job, Duration* pause) {
   const Time began = worker_->loop()->Now();
-  if (job->stage == Revision(0)) BeginStage(job);
-  if (!job->index_done) {
-    job->index_done = ListSome(job);
+  if (progress_.stage == Revision(0)) BeginStage(*job);
+  if (!slice_.listed) {
+    ListSome();
     index_pause_ms_.AddMilliseconds(worker_->loop()->Now() - began);
   }
-  if (!job->index_done) {
-    *pause = kIndexPause;
+  if (!slice_.listed) {
+    *pause = std::min(*pause, kIndexPause);
     return true;
   }
   if (!flusher_->HasFlushed(job->sequence)) return false;
-  if (!job->hasher.BeforeErase(*keyspace_, job->stage, logger_)) return true;
+  if (!job->hasher.BeforeErase(*keyspace_, progress_.stage, logger_))
+    return true;
   const Time hashed = worker_->loop()->Now();
-  const Status status = EraseBatch(job);
+  const Status status = EraseBatch(*job);
   pause_ms_.AddMilliseconds(worker_->loop()->Now() - hashed);
   if (status.ok()) {
-    job->erased_all = EndStage(job);
+    if (slice_.removed.size() == 0) EndSlice(job);
   } else {
     if (!flusher_->Survives(status)) return false;
     job->no_space = std::min(job->no_space + 1, kMaxNoSpace);
@@ -167,94 +267,158 @@ bool Compactor::StageStep(Compaction* job, Duration* pause) {
   return true;
 }
 
-void Compactor::BeginStage(Compaction* job) {
+void Compactor::BeginStage(const Compaction& job) {
   uint64_t keys = 0;
   {
     const ReaderLock lock(&keyspace_->lock);
-    for (const auto& layer : keyspace_->index.LayersUpTo(job->at)) {
+    for (const auto& layer : keyspace_->index.LayersUpTo(job.at)) {
       keys = std::max(keys, layer->summary().keys);
     }
   }
   // Each stage may walk the whole index, so it must be worth it.
   const auto span = static_cast<int64_t>(std::max(stage_min_, keys / 2));
   // Avoid a short stage at the end.
-  job->stage = job->at - swept_ <= span + span / 2 ? job->at : swept_ + span;
+  const Revision swept = progress_.swept;
+  progress_.stage = job.at - swept <= span + span / 2 ? job.at : swept + span;
 }
 
-// One step through the index; true at the end, when job->removed is complete.
-bool Compactor::ListSome(Compaction* job) {
+// One step through the index.
+void Compactor::ListSome() {
   std::vector<RemovedChange> removed;
   StatusOr<bool> through = false;
   for (int i = 0; i < kIndexStepHolds && through.ok() && !*through; ++i) {
     const ReaderLock lock(&keyspace_->lock);
-    if (keyspace_->rebuilding) return false;
-    through = keyspace_->index.ListRemoved(job->stage, kIndexHoldKeys,
-                                           &job->resume, &removed);
+    if (keyspace_->rebuilding) return;
+    through = keyspace_->index.ListRemoved(progress_.stage, kIndexHoldKeys,
+                                           &slice_.end, &removed);
   }
   if (!through.ok()) {
     keyspace_->damage->NoteIndexDamage();
-    return false;
+    return;
   }
-  for (const RemovedChange& change : removed) job->removed.Add(change);
-  return *through;
+  for (const RemovedChange& change : removed) slice_.removed.Add(change);
+  slice_.changes += removed.size();
+  slice_.is_last = *through;
+  slice_.listed = *through || ++slice_.steps >= slice_steps_;
 }
 
 // A batch covers up to batch_ places in the key table. Adjacent changes count
-// as one place, because they are dropped cheaply, by whole leaves.
+// as one place, because they are dropped cheaply, by whole leaves. The rows
+// that stay between two changes are copied, up to a leaf of them.
 size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed,
                              int no_space) const {
-  const uint64_t batch = std::max<uint64_t>(1, batch_ >> (2 * no_space));
-  size_t end = 0;
-  const size_t last = std::min<size_t>(removed.size(), batch * kSideBySide);
-  for (uint64_t places = 0; end < last; ++end) {
-    const bool follows =
-        end > 0 && removed[end].main - removed[end - 1].main <= 1;
-    if (!follows && ++places > batch) break;
+  uint64_t rows = 0;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    const KeyIndex& index = keyspace_->index;
+    rows = Total(index.frozen()).changes + index.delta().summary().changes;
+    rows -= std::min(rows, index.swept().garbage);
   }
-  return end;
+  const uint64_t bytes = RowBytes(backend_->Sizes());
+  const uint64_t row_bytes = bytes / (rows + 1) + 1;
+  const uint64_t leaf_rows = std::max(kLeafRows, kLeafBytes / row_bytes);
+  const uint64_t max_copied =
+      std::max(bytes / kCopiedShare, kLeastCopiedBytes) / row_bytes;
+  const uint64_t batch = std::max<uint64_t>(1, batch_ >> (2 * no_space));
+  const size_t last = std::min<size_t>(removed.size(), batch * kSideBySide);
+  uint64_t places = 1;
+  uint64_t copied = 0;
+  for (size_t end = 1; end < last; ++end) {
+    const RemovedChange& before = removed[end - 1];
+    const auto apart = static_cast<uint64_t>(removed[end].main - before.main);
+    const uint64_t between = apart == 0 ? removed[end].sub - before.sub - 1
+                                        : apart - 1 + removed[end].sub;
+    copied += std::min(between, leaf_rows);
+    if ((apart > 1 && ++places > batch) || copied > max_copied) return end;
+  }
+  return last;
 }
 
-Status Compactor::EraseBatch(Compaction* job) {
-  const std::span<const RemovedChange> next = job->removed.Front();
-  const size_t end = EndOfBatch(next, job->no_space);
+size_t Compactor::CountErased(std::span<const RemovedChange> removed) const {
+  const auto state = keyspace_->CurrentState();
+  const auto row = state->view->NewIterator(Table::kKey);
+  size_t count = 0;
+  for (const RemovedChange& change : removed) {
+    const RevisionKey key(change.id(), change.tombstone);
+    row->Seek(key.view());
+    // Damage is left for the write to report.
+    if (row->Valid() ? row->key() == key.view() : !row->status().ok()) break;
+    ++count;
+  }
+  return count;
+}
+
+Compactor::Progress Compactor::AfterSlice() const {
+  if (slice_.is_last) return {.swept = progress_.stage};
+  return {.swept = progress_.swept,
+          .stage = progress_.stage,
+          .erased = progress_.erased + slice_.changes,
+          .key = slice_.end};
+}
+
+void Compactor::Record(const Compaction& job, const Progress& progress,
+                       Batch* batch) const {
+  if (!slice_.is_last || progress.swept != job.at) {
+    batch->Put(Table::kMeta, meta::kCompactionProgress, progress.Encode());
+    return;
+  }
+  batch->Put(Table::kMeta, meta::kFinishedCompact,
+             RevisionKey({job.at, 0}, /*tombstone=*/false).view());
+  batch->Erase(Table::kMeta, meta::kCompactionProgress);
+  const MutexLock lock(&mutex_);
+  // Otherwise the next compaction has written it.
+  if (queue_.size() == 1) batch->Erase(Table::kMeta, meta::kRowCounts);
+}
+
+Status Compactor::EraseBatch(const Compaction& job) {
+  std::span<const RemovedChange> next = slice_.removed.Front();
+  const size_t skipped = resumed_ ? CountErased(next) : 0;
+  slice_.removed.Pop(skipped);
+  next = next.subspan(skipped);
+  const size_t end = EndOfBatch(next, job.no_space);
   Batch batch;
   for (const RemovedChange& change : next.first(end)) {
     batch.Erase(Table::kKey, RevisionKey(change.id(), change.tombstone).view());
     hashed_.Forget(change.id());
   }
-  if (end == job->removed.size() && job->stage == job->at) {
-    batch.Put(Table::kMeta, meta::kFinishedCompact,
-              RevisionKey({job->at, 0}, /*tombstone=*/false).view());
-  }
+  if (end == slice_.removed.size()) Record(job, AfterSlice(), &batch);
   if (!batch.empty()) {
+    const uint64_t before = RowBytes(backend_->Sizes());
     RETURN_IF_ERROR(backend_->Write(batch));
     RETURN_IF_ERROR(flusher_->ShowBackend());
+    const uint64_t freed =
+        before - std::min(before, RowBytes(backend_->Sizes()));
+    pacer_->Freed(kCompacting, freed);
+    freed_bytes_ += freed;
+    ++commits_;
   }
   flusher_->ResetRetry();
   Bump(&removed_changes_, end);
-  job->removed.Pop(end);
-  job->erased += end;
+  slice_.removed.Pop(end);
   return Status::Ok();
 }
 
-// True at the end of the last stage.
-bool Compactor::EndStage(Compaction* job) {
-  if (job->removed.size() > 0) return false;
+void Compactor::EndSlice(Compaction* job) {
+  const bool ends_stage = slice_.is_last;
+  const uint64_t erased = progress_.erased + slice_.changes;
+  progress_ = AfterSlice();
+  slice_ = {.end = progress_.key};
+  if (!ends_stage) {
+    slice_steps_ *= kSliceGrowth;
+    return;
+  }
   logger_->Debug("finished a compaction stage",
-                 {{"revision", job->stage.value()},
+                 {{"revision", progress_.swept.value()},
                   {"of", job->at.value()},
-                  {"removed", job->erased}});
-  swept_ = job->stage;
+                  {"removed", erased}});
   {
     const WriterLock lock(&keyspace_->lock);
-    keyspace_->index.MarkSwept(swept_, job->erased);
+    keyspace_->index.MarkSwept(progress_.swept, erased);
   }
-  if (swept_ == job->at) on_erased_();
-  job->stage = Revision(0);
-  job->resume.clear();
-  job->index_done = false;
-  job->erased = 0;
-  return swept_ == job->at;
+  slice_steps_ = UINT64_MAX;
+  resumed_ = false;
+  job->erased_all = progress_.swept == job->at;
+  if (job->erased_all) on_erased_();
 }
 
 void Compactor::Finish(Compaction* job) {
@@ -262,13 +426,11 @@ void Compactor::Finish(Compaction* job) {
   total_ms_.AddMilliseconds(worker_->loop()->Now() - *job->began);
   last_wall_.store(worker_->loop()->WallNow(), std::memory_order_relaxed);
   if (job->hasher.hash()) KeepCompactionHash(keyspace_, *job->hasher.hash());
+  const MutexLock lock(&mutex_);
   for (Callback& done : job->done) worker_->CallAfter(std::move(done));
-  {
-    const MutexLock lock(&mutex_);
-    queue_.pop_front();
-    if (!queue_.empty()) return;
-  }
-  shrinker_->MaybeBegin();
+  queue_.pop_front();
+  pacer_->End(kCompacting);
+  if (!queue_.empty()) pacer_->Begin(kCompacting);
 }
 
 void Compactor::Count(StoreStats* stats) const {

@@ -22,6 +22,7 @@
 #include "engine/work/memtable_flusher.h"
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
+#include "engine/work/write_pacer.h"
 
 namespace strata::engine {
 
@@ -41,9 +42,11 @@ namespace strata::engine {
 // One change makes at most two others useless, one before it and, if it is a
 // tombstone, itself: so a stage removes at most twice its changes.
 //
-// After a crash the watermark is there, or the log brings it back; what the
-// last batches erased stays erased, and the rest starts over: Open() says what
-// is left.
+// After a crash the watermark is there, or the log brings it back. The record
+// meta::kCompactionProgress has the finished stages, and the keys that the next
+// one has finished. A resumed stage works on slices of the keys, short ones
+// first, and skips the rows that are gone, so even a program that runs only
+// briefly moves it on. etcd ignores the record, and starts over.
 //
 // Meanwhile the compaction's hash is made (CompactionHasher), which reads the
 // new changes and the ranges of the key table that have lost a row.
@@ -58,13 +61,13 @@ class Compactor {
   // The pointers must outlive this object.
   Compactor(Worker* worker, Backend* backend, Keyspace* keyspace,
             MemtableFlusher* flusher, ShrinkScheduler* shrinker,
-            MayBegin may_begin, Callback on_erased, const StoreOptions& options,
-            Logger* logger);
+            WritePacer* pacer, MayBegin may_begin, Callback on_erased,
+            const StoreOptions& options, Logger* logger);
 
   // Once, before any other call. All up to `finished` is compacted. If
-  // `scheduled` is later, a crash has interrupted that compaction, and it is
-  // resumed. Either is -1 if there was none.
-  void Open(Revision finished, Revision scheduled);
+  // `scheduled` is later, that compaction is resumed. Either is -1 if there was
+  // none.
+  Status Open(Revision finished, Revision scheduled);
 
   // --- the apply thread ---
 
@@ -81,17 +84,48 @@ class Compactor {
   void HoldChanges(Revision from) {
     held_from_.store(from.value(), std::memory_order_release);
   }
+  // See Store::AfterCompactions.
+  void AfterAll(const Callback& done);
+  bool idle() const;
   void Count(StoreStats* stats) const;
 
   // --- work ---
 
-  // The index was built from the key table again. The stage starts over.
+  // The index was built from the key table again. The slice starts over.
   void IndexRebuilt() REQUIRES(kWork);
   // After each flush: a compaction may have waited for it. If there is none,
   // the file may be worth shrinking.
   void Resume() REQUIRES(kWork);
+  // Does this program's share of the compactions that need not wait: a tenth of
+  // a second's work, or up to a second's until they have freed twice as much as
+  // it has written. Makes no hash.
+  // REQUIRES: all changes are flushed, and no step follows.
+  void Close() REQUIRES(kWork);
 
  private:
+  // The record meta::kCompactionProgress: three big-endian numbers, and a key.
+  // Rows never come back, so it stays true whatever program opens the backend.
+  struct Progress {
+    std::string Encode() const;
+    static Progress Decode(std::string_view bytes);
+
+    Revision swept = {};  // the key table is compacted up to here
+    Revision stage = {};  // the last revision of the current stage; 0: none
+    // The stage has finished the keys before `key`, which had `erased` changes.
+    uint64_t erased = 0;
+    std::string key = {};
+  };
+
+  // The keys from Progress::key on that are listed, and then erased, together.
+  struct Slice {
+    std::string end = {};  // the keys before this one are listed
+    uint64_t steps = 0;    // of listing
+    bool listed = false;
+    bool is_last = false;  // of its stage
+    uint64_t changes = 0;
+    EraseQueue removed = {};
+  };
+
   // A compaction that is still waiting may be replaced by a later one.
   struct Compaction {
     Revision at;
@@ -99,14 +133,7 @@ class Compactor {
     std::vector<Callback> done;
     CompactionHasher hasher;
     std::optional<Time> began = std::nullopt;
-    Duration waited = Duration::zero();  // for may_begin_
-
-    // The last revision of the current stage.
-    Revision stage;
-    std::string resume;  // the keys before this one are listed
-    bool index_done = false;
-    EraseQueue removed;
-    uint64_t erased = 0;
+    Duration waited = Duration::zero();  // for readers and may_begin_
     // How often a batch did not fit on the disk. Each time makes them smaller.
     int no_space = 0;
     bool erased_all = false;  // of all stages: only the hash is to be finished
@@ -114,18 +141,24 @@ class Compactor {
 
   void PostStep(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
-  // Whether the reader of new changes (HoldChanges) still needs changes that
-  // the compaction would remove.
-  bool Held(const Compaction& job) const;
+  // Null if there is none, or the backend or the index cannot be used.
+  Compaction* Front() REQUIRES(kWork);
+  // If `job` must wait for a reader or for may_begin_, returns how long.
+  std::optional<Duration> Wait(Compaction* job) REQUIRES(kWork);
   // Runs one step of a stage and sets the pause after it. False if the caller
   // must not post the next step: a flush will, or the backend is broken.
   bool StageStep(Compaction* job, Duration* pause) REQUIRES(kWork);
-  void BeginStage(Compaction* job) REQUIRES(kWork);
-  bool ListSome(Compaction* job) REQUIRES(kWork);
+  void BeginStage(const Compaction& job) REQUIRES(kWork);
+  void ListSome() REQUIRES(kWork);
   size_t EndOfBatch(std::span<const RemovedChange> removed, int no_space) const;
-  Status EraseBatch(Compaction* job) REQUIRES(kWork);
-  bool Rebuilding() const;
-  bool EndStage(Compaction* job) REQUIRES(kWork);
+  // How many of `removed`, from the first on, the key table lacks.
+  size_t CountErased(std::span<const RemovedChange> removed) const;
+  // The progress once the slice is erased.
+  Progress AfterSlice() const REQUIRES(kWork);
+  void Record(const Compaction& job, const Progress& progress,
+              Batch* batch) const REQUIRES(kWork);
+  Status EraseBatch(const Compaction& job) REQUIRES(kWork);
+  void EndSlice(Compaction* job) REQUIRES(kWork);
   void Finish(Compaction* job) REQUIRES(kWork);
 
   Worker* const worker_;
@@ -133,6 +166,7 @@ class Compactor {
   Keyspace* const keyspace_;
   MemtableFlusher* const flusher_;
   ShrinkScheduler* const shrinker_;
+  WritePacer* const pacer_;
   const MayBegin may_begin_;
   const Callback on_erased_;
   const uint64_t batch_;      // StoreOptions::compaction_batch
@@ -141,8 +175,14 @@ class Compactor {
 
   std::atomic<int64_t> held_from_{0};  // written by any thread
 
-  // The revision up to which the index and the key table are compacted.
-  Revision swept_ GUARDED_BY(kWork);
+  Progress progress_ GUARDED_BY(kWork);
+  Slice slice_ GUARDED_BY(kWork);
+  uint64_t slice_steps_ GUARDED_BY(kWork) = UINT64_MAX;  // at most
+  // Whether the stage may list rows that were erased before Open.
+  bool resumed_ GUARDED_BY(kWork) = false;
+  // Since Open.
+  uint64_t commits_ GUARDED_BY(kWork) = 0;
+  uint64_t freed_bytes_ GUARDED_BY(kWork) = 0;
   HashedRanges hashed_;  // used only by work
 
   mutable Mutex mutex_;

@@ -19,7 +19,7 @@ class CompactorTest : public ::testing::Test {
  protected:
   CompactorTest() {
     bed_.after_run = [this]() REQUIRES(kWork) { compactor_.Resume(); };
-    compactor_.Open(Revision(-1), Revision(-1));
+    CHECK_OK(compactor_.Open(Revision(-1), Revision(-1)));
     for (int i = 0; i < 5 * kKeys; ++i) {
       bed_.Put("key" + std::to_string(i % kKeys), std::to_string(i));
     }
@@ -49,12 +49,17 @@ class CompactorTest : public ::testing::Test {
                             &bed_.flusher,
                             {.free_fraction = 1},
                             Logger::Null()};
-  Compactor compactor_{
-      &bed_.worker,   &bed_.backend,
-      &bed_.keyspace, &bed_.flusher,
-      &shrinker_,     [this](Revision) { return may_begin_; },
-      [] {},          {.compaction_batch = 2, .compaction_stage = 30},
-      Logger::Null()};
+  WritePacer pacer_{bed_.loop.get(), &bed_.backend, &bed_.keyspace};
+  Compactor compactor_{&bed_.worker,
+                       &bed_.backend,
+                       &bed_.keyspace,
+                       &bed_.flusher,
+                       &shrinker_,
+                       &pacer_,
+                       [this](Revision) { return may_begin_; },
+                       [] {},
+                       {.compaction_batch = 2, .compaction_stage = 30},
+                       Logger::Null()};
   bool may_begin_ = true;
   std::vector<int64_t> done_;
 };

@@ -140,6 +140,9 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   machine_.AuthRestored();
+  store_.store->AfterCompactions([this, at = store_.store->compact_revision()] {
+    compactions_.Finished(at);
+  });
   RETURN_IF_ERROR(replicators_.Start(&dir));
   member_->space->Start(store_.store.get(), [this] {
     // With others, the log may not yet have the commit index that a snapshot

@@ -80,7 +80,7 @@ class Node {
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
   // For a `physical` compaction: calls `done` once the space is freed.
-  // `revision` must have been compacted through Propose. Any thread.
+  // `revision` must have been compacted, perhaps before Open. Any thread.
   virtual void WaitCompacted(Revision revision, std::function<void()> done) = 0;
 
   // --- leases; any thread ---

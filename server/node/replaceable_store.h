@@ -49,6 +49,8 @@ class ReplaceableStore final : public engine::Store {
   LogIndex applied() const override { return get()->applied(); }
   LogIndex flushed() const override { return get()->flushed(); }
   uint64_t memtable_bytes() const override { return get()->memtable_bytes(); }
+  bool reclaiming() const override { return get()->reclaiming(); }
+  Duration write_delay() const override { return get()->write_delay(); }
   engine::BackendSizes Sizes() const override { return get()->Sizes(); }
   engine::ScrubStats scrub_stats() const override {
     return get()->scrub_stats();
@@ -80,6 +82,9 @@ class ReplaceableStore final : public engine::Store {
       const DeleteRangeRequest& request) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   Status Compact(Revision revision, std::function<void()> done) override;
+  void AfterCompactions(const std::function<void()>& done) override {
+    current_->AfterCompactions(done);
+  }
   Status GrantLease(const engine::LeaseRecord& lease) override;
   StatusOr<Revision> RevokeLease(LeaseId id) override;
   Status CheckpointLease(LeaseId id, int64_t remaining_seconds) override;

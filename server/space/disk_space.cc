@@ -35,6 +35,8 @@ constexpr int64_t kTombstoneOverhead = 48;
 constexpr int64_t kSampledKeys = 64;
 
 constexpr Duration kLowRefresh = std::chrono::milliseconds(250);
+// The longest that a log is kept while space is low but not needed.
+constexpr Duration kReleasePause = std::chrono::seconds(5);
 // How long flushing, releasing and shrinking may take to win headroom.
 constexpr Duration kImprovePatience = std::chrono::seconds(3);
 // How long an overstated free space stays distrusted once all fits again.
@@ -92,8 +94,12 @@ DiskSpace::DiskSpace(const NodeOptions& options, const NodeDeps& world,
                 .unit_bytes = sizes_.unit,
                 .became_low = [this] { Wake(); }}),
       env_(NewReserveEnv(world.env, paths.snap, &reserve_)),
-      gate_(std::make_shared<SpaceGate>(world.loop, options.name,
-                                        [this] { Wake(); })) {}
+      gate_(std::make_shared<SpaceGate>(
+          world.loop, options.name, [this] { Wake(); },
+          [this] {
+            const engine::Store* const store = store_;
+            return store != nullptr ? store->write_delay() : Duration::zero();
+          })) {}
 
 void DiskSpace::Start(engine::Store* store,
                       std::function<void()> take_snapshot) {
@@ -136,11 +142,11 @@ void DiskSpace::Refresh() {
   if (store == nullptr) return;
   // Read first: a request that ends later is then counted twice, not missed.
   const int64_t released = gate_->released();
-  bool may_improve = gate_->in_flight() > 0;
+  bool may_improve = gate_->in_flight() > 0 || store->reclaiming();
   const bool unflushed = store->flushed() < store->applied();
   const int64_t headroom = Measure();
   if (reserve_.low()) {
-    may_improve |= ReleaseLog();
+    may_improve |= ReleaseLog(headroom);
     RefreshAfter(kLowRefresh, &DiskSpace::timer_posted_);
   }
   if (headroom <= 0 || gate_->locally_full()) may_improve |= Shrink();
@@ -230,9 +236,18 @@ int64_t DiskSpace::TombstoneBytes() {
   return Signed(keys) * (sample_.mean_bytes + kTombstoneOverhead);
 }
 
-// Returns whether some of the log is about to be released.
-bool DiskSpace::ReleaseLog() {
+// Returns whether some of the log is about to be released. That takes a raft
+// snapshot and several syncs, so the log may first grow by as much as is left.
+bool DiskSpace::ReleaseLog(int64_t headroom) {
   if (!sizes_.log_releases || !reserve_.log_state().releasable) return false;
+  const int64_t spare = std::min({headroom - kRecoveredUnits * sizes_.unit,
+                                  reserve_.FreeLogBytes(), sizes_.segment});
+  if (log_released_at_ && flusher_->Now() - *log_released_at_ < kReleasePause &&
+      gate_->released() - log_released_bytes_ < spare) {
+    return false;
+  }
+  log_released_at_ = flusher_->Now();
+  log_released_bytes_ = gate_->released();
   gate_->Post(take_snapshot_);
   return true;
 }

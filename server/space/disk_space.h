@@ -93,7 +93,7 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   int64_t TombstoneBytes() REQUIRES(mutex_);
   int64_t Measure() REQUIRES(mutex_);
   int64_t MeasureLow(int64_t needed, int64_t backlog) REQUIRES(mutex_);
-  bool ReleaseLog() REQUIRES(mutex_);
+  bool ReleaseLog(int64_t headroom) REQUIRES(mutex_);
   bool Shrink() REQUIRES(mutex_);
   bool IsFull(int64_t headroom, bool may_improve) REQUIRES(mutex_);
 
@@ -112,6 +112,9 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
 
   Mutex mutex_;
   std::function<void()> take_snapshot_ GUARDED_BY(mutex_);
+  // When the log was last released, and SpaceGate::released() at that time.
+  std::optional<Time> log_released_at_ GUARDED_BY(mutex_);
+  int64_t log_released_bytes_ GUARDED_BY(mutex_) = 0;
   KeySample sample_ GUARDED_BY(mutex_);
   // The least free space in the database file since the last shrink began.
   int64_t unshrinkable_ GUARDED_BY(mutex_) = 0;

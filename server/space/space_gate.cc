@@ -11,10 +11,12 @@
 namespace strata::server {
 namespace {
 
+constexpr Duration kShortestPoll = std::chrono::milliseconds(1);
 constexpr Duration kPollInterval = std::chrono::milliseconds(10);
 // Longer than DiskSpace takes to decide that the disk is full, and shorter than
 // the five seconds that etcdctl waits.
 constexpr Duration kLongestWait = std::chrono::seconds(4);
+constexpr Duration kLongestPacing = std::chrono::milliseconds(500);
 
 Status NoSpaceInCluster() {
   return ResourceExhaustedError(
@@ -25,8 +27,12 @@ Status NoSpaceInCluster() {
 }  // namespace
 
 SpaceGate::SpaceGate(Loop* loop, std::string member,
-                     std::function<void()> measure)
-    : loop_(loop), member_(std::move(member)), measure_(std::move(measure)) {}
+                     std::function<void()> measure,
+                     std::function<Duration()> delay)
+    : loop_(loop),
+      member_(std::move(member)),
+      measure_(std::move(measure)),
+      delay_(std::move(delay)) {}
 
 Status SpaceGate::NoSpaceHere() const {
   return ResourceExhaustedError(
@@ -68,6 +74,7 @@ std::optional<SpaceClaim> SpaceGate::Claim(int64_t cost) {
 
 std::optional<SpaceClaim> SpaceGate::TryClaim(int64_t cost) {
   if (polling_) return std::nullopt;  // others have waited longer
+  if (delay_() > Duration::zero()) return std::nullopt;
   return Claim(cost);
 }
 
@@ -86,11 +93,10 @@ void SpaceGate::Wait(int64_t cost, Done done) {
                waiting_cost_ > CostOfBytes(limits::kMaxPendingProposalBytes)) {
       refusal = errors::TooManyRequests();
     } else {
-      waiters_.push_back({cost, loop_->Now() + kLongestWait, std::move(done)});
+      waiters_.push_back({cost, loop_->Now(), std::move(done)});
       waiting_cost_ += cost;
-      if (polling_.exchange(true)) return;
-      measure_();
-      return Post([this] { Poll(); }, kPollInterval);
+      if (!polling_.exchange(true)) PostPoll(kShortestPoll);
+      return;
     }
   }
   done(std::move(refusal));
@@ -100,19 +106,28 @@ void SpaceGate::Poll() {
   while (ResumeFirst()) continue;
   const MutexLock lock(&mutex_);
   polling_ = !waiters_.empty();
-  if (!polling_) return;
-  measure_();
-  Post([this] { Poll(); }, kPollInterval);
+  if (polling_) PostPoll(kPollInterval);
+}
+
+void SpaceGate::PostPoll(Duration longest) {
+  const Duration delay = delay_();
+  const bool paced = delay > Duration::zero();
+  if (!paced) measure_();
+  Post([this] { Poll(); },
+       paced ? std::clamp(delay, kShortestPoll, longest) : longest);
 }
 
 bool SpaceGate::ResumeFirst() {
   MutexLock lock(&mutex_);
   if (waiters_.empty()) return false;
   Status refusal = Check();
+  const Duration waited = loop_->Now() - waiters_.front().since;
+  if (refusal.ok() && waited < kLongestPacing && delay_() > Duration::zero())
+    return false;
   std::optional<SpaceClaim> claim;
   if (refusal.ok()) claim = Claim(waiters_.front().cost);
   if (refusal.ok() && !claim) {
-    if (loop_->Now() < waiters_.front().deadline) return false;
+    if (waited < kLongestWait) return false;
     refusal = ResourceExhaustedError(
         "etcdserver: no space left for more writes yet: a disk is nearly full; "
         "try again, and free space");

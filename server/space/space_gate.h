@@ -19,7 +19,8 @@ namespace strata::server {
 // Admits requests that add data, before they are proposed, while this member's
 // disk and those of a quorum have headroom. When the measured headroom is used
 // up, a request waits for the next measurement; it is refused if a disk turns
-// out to be full. Makes no system call.
+// out to be full. A request also waits, for at most half a second, while the
+// store asks for that (Store::write_delay). Makes no system call.
 //
 // Thread-safe. Shared, because tasks on the loop may outlive its owner.
 class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
@@ -37,8 +38,10 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   using Done = std::function<void(StatusOr<SpaceClaim>)>;
 
   // `loop` is the node's, and `member` its name. `measure` requests a new
-  // measurement without blocking; it is not called after Stop().
-  SpaceGate(Loop* loop, std::string member, std::function<void()> measure);
+  // measurement without blocking; it is not called after Stop(). `delay`
+  // returns the store's write_delay().
+  SpaceGate(Loop* loop, std::string member, std::function<void()> measure,
+            std::function<Duration()> delay);
 
   // --- requests ---
 
@@ -82,7 +85,7 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
 
   struct Waiter {
     int64_t cost = 0;
-    Time deadline = {};
+    Time since = {};
     Done done = nullptr;
   };
 
@@ -92,10 +95,12 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   // waiting.
   bool ResumeFirst();
   void Poll();
+  void PostPoll(Duration longest) REQUIRES(mutex_);
 
   Loop* const loop_;
   const std::string member_;
   const std::function<void()> measure_;
+  const std::function<Duration()> delay_;
 
   // Totals in bytes since the start.
   std::atomic<int64_t> claimed_{0};

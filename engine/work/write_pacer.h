@@ -1,0 +1,76 @@
+#ifndef STRATA_ENGINE_WORK_WRITE_PACER_H_
+#define STRATA_ENGINE_WORK_WRITE_PACER_H_
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <optional>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "engine/backend.h"
+#include "engine/keyspace/keyspace.h"
+
+namespace strata::engine {
+
+// Slows writers down while the work that frees space is behind, so that a
+// store's size follows what it keeps and not how fast it is written.
+//
+// A task that begins gives the writers an allowance: an eighth of the store's
+// size, plus half of what the task frees. It is assumed to take as long again
+// as it has taken so far, and the rest of the allowance is spread over that
+// time. So a steady writer loses nothing until it has used half, then slows
+// down gradually, and never stops.
+//
+// Thread-safe. Its mutex is a leaf, but Begin takes the keyspace's lock.
+class WritePacer {
+ public:
+  enum class Task { kCompaction, kMerge };
+
+  // The pointers must outlive this object.
+  WritePacer(const Loop* clock, const Backend* backend,
+             const Keyspace* keyspace)
+      : clock_(clock), backend_(backend), keyspace_(keyspace) {}
+
+  // Each does nothing if the task has begun, or has ended. A task must end
+  // while it waits for something that slower writers would not bring about.
+  void Begin(Task task);
+  void End(Task task);
+  void Freed(Task task, uint64_t bytes);
+  // Whether the writers have used half of the task's allowance.
+  bool IsBehind(Task task) const;
+  bool has_tasks() const { return has_tasks_.load(std::memory_order_relaxed); }
+
+  // Sets the bytes of all rows put so far. The apply thread.
+  void SetWritten(uint64_t bytes);
+  uint64_t written() const { return written_.load(std::memory_order_relaxed); }
+  // See Store::write_delay.
+  Duration Delay() const;
+
+ private:
+  struct Allowance {
+    Time began;
+    int64_t granted;  // bytes, at the beginning
+    int64_t left;     // may be negative
+    Time next_write;
+  };
+
+  const Loop* const clock_;
+  const Backend* const backend_;
+  const Keyspace* const keyspace_;
+
+  std::atomic<uint64_t> written_ = 0;
+  std::atomic<bool> has_tasks_ = false;  // written with mutex_ held
+
+  mutable Mutex mutex_;
+  std::array<std::optional<Allowance>, 2> tasks_ GUARDED_BY(mutex_);
+};
+
+// The bytes of a backend's current rows, without compression.
+inline uint64_t RowBytes(const BackendSizes& sizes) {
+  return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes;
+}
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_WORK_WRITE_PACER_H_
