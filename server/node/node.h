@@ -81,7 +81,7 @@ class Node {
   virtual void ReadIndex(std::function<void(const Status&)> done) = 0;
 
   // For a `physical` compaction: calls `done` once the space is freed.
-  // `revision` must have been compacted through Propose. Any thread.
+  // `revision` must have been compacted, perhaps before Open. Any thread.
   virtual void AwaitCompaction(Revision revision,
                                std::function<void(const Status&)> done) = 0;
   // The same for a caller that can stop waiting: after a failure, `done` is
