@@ -71,4 +71,8 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   return OutOfMemoryError(Code::kUnavailable);
 }
 
+StatusOr<EraseResult> Db::EraseCompacted(const EraseWatch& /*progress*/) {
+  return UnimplementedError("this Db does not implement EraseCompacted");
+}
+
 }  // namespace strata

@@ -175,7 +175,8 @@ class Backend {
 
   // A consistent copy of `view` as a bbolt-format file, written piece by piece
   // in file order; `sink` may fail, which ends the copy. A piece may be empty.
-  // From any thread. REQUIRES: `view` is one of this backend's.
+  // The copy has no byte that `view` does not show. From any thread.
+  // REQUIRES: `view` is one of this backend's.
   using Sink = std::function<Status(std::string_view piece)>;
   virtual Status WriteSnapshot(const View& view, const Sink& sink) = 0;
 
@@ -196,6 +197,12 @@ class Backend {
   // with EndShrink(). Writes may come between steps. From the thread of
   // Write(), and fails as that does.
   virtual StatusOr<ShrinkProgress> ShrinkStep(uint64_t max_bytes);
+  // Like ShrinkStep(), but once a step returns `done`, the files hold no part
+  // of a key table's row that was erased before the first step. A view that
+  // shows such a row blocks it.
+  virtual StatusOr<ShrinkProgress> PurgeStep(uint64_t max_bytes) {
+    return ShrinkStep(max_bytes);
+  }
   virtual void EndShrink() {}
 
   // The oldest first. From the thread of Write().

@@ -22,6 +22,7 @@
 #include "base/wire.h"
 #include "member/archive_methods.h"
 #include "member/console/console.h"
+#include "member/erase_method.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/archive_metrics.h"
@@ -146,7 +147,8 @@ std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
 Status ClientPorts::Start(const ServerOptions& options,
                           rpc::Listeners listeners) {
   server::Node* const node = parts_.node;
-  const std::vector<rpc::UnaryMethod> methods = Methods();
+  std::vector<rpc::UnaryMethod> methods = Methods();
+  methods.push_back(EraseMethod(node, options.archive));
   const std::vector<rpc::StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
   parts_.recorder->SetCalls(&calls_);

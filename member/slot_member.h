@@ -91,6 +91,14 @@ class SlotMember : public Member {
       });
     });
   }
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
+    return Forward([&](Db& db) {
+      return db.EraseCompacted([&](const EraseProgress& step) {
+        const embed::CallbackScope scope(this);
+        return progress == nullptr || progress(step);
+      });
+    });
+  }
   StatusOr<DbStats> GetStats() const override {
     return Forward([](Db& db) { return db.GetStats(); });
   }

@@ -124,6 +124,9 @@ class PrefixedDb : public Db, public AtOnce {
       std::function<bool(const ShrinkProgress&)> progress) override {
     return db_->Shrink(std::move(progress));
   }
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
+    return db_->EraseCompacted(progress);
+  }
   Status Refresh() override { return db_->Refresh(); }
   StatusOr<DbStats> GetStats() const override;
   StatusOr<Revision> CurrentRevision() const override {

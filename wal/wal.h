@@ -166,6 +166,13 @@ class Wal {
   // last covers, unless `keep` is 0.
   virtual Status ReleaseTo(LogIndex index, uint64_t keep) = 0;
 
+  // Asks the log to drop all records written so far. The next write begins a
+  // new segment, and ReleaseTo removes the older ones, whatever its arguments,
+  // once a snapshot covers an entry of the new one. Returns the argument for
+  // HasForgotten. Any thread may call these two.
+  virtual uint64_t Forget() { return 0; }
+  virtual bool HasForgotten(uint64_t /*request*/) const { return true; }
+
   // From now on the log gives up space when the disk runs low, and may use the
   // reserve of `space`, which outlives it. Call at most once.
   virtual void ShareDisk(LogSpace* space) = 0;

@@ -225,7 +225,28 @@ Status Writer::MakeRoom() {
   }
 }
 
+Status Writer::CutIfRequested() {
+  const uint64_t request = forget_requests_;
+  if (request == cut_request_) return Status::Ok();
+  if (!fresh_) {
+    if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
+    Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+    // The batch may still fit into this segment, and the next one tries again.
+    if (status.code() == Code::kResourceExhausted) return Status::Ok();
+    RETURN_IF_ERROR(status);
+  }
+  cut_request_ = request;
+  cut_sequence_ = segments_.back().name.sequence;
+  return Status::Ok();
+}
+
+bool Writer::MustForgetOldest() const {
+  return segments_.front().name.sequence < cut_sequence_ &&
+         segments_[1].name.first_index <= snapshot_index_;
+}
+
 Status Writer::TryMakeRoom() {
+  RETURN_IF_ERROR(CutIfRequested());
   const uint64_t limit = short_ ? ShortSegmentBytes() : options_.segment_bytes;
   if (end_ + pending_.size() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
@@ -460,13 +481,15 @@ void Writer::Reframe() {
 // Oldest first and one by one, so that a crash leaves no gap in the sequence.
 Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
   RETURN_IF_ERROR(dead_);
-  if (keep == 0) return Status::Ok();
   const bool low = IsLow();
-  if (low) {
+  if (keep == 0) {
+    keep = UINT64_MAX;
+  } else if (low) {
     index = std::max(index, snapshot_index_);
     keep = 1;
   }
-  while (segments_.size() > keep && segments_[1].name.first_index <= index) {
+  while ((segments_.size() > keep && segments_[1].name.first_index <= index) ||
+         MustForgetOldest()) {
     Segment& oldest = segments_.front();
     if (oldest.file == nullptr) {
       auto opened = env_->Open(oldest.path, OpenMode::kReadWrite);
@@ -480,6 +503,8 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
     if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));
     segments_.erase(segments_.begin());
   }
+  if (segments_.front().name.sequence >= cut_sequence_)
+    forgotten_ = cut_request_;
   ReportState();
   return Status::Ok();
 }

@@ -1,6 +1,7 @@
 #ifndef STRATA_WAL_WRITER_H_
 #define STRATA_WAL_WRITER_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -54,6 +55,10 @@ class Writer final : public Wal {
   Status Write() override;
   Status StartSegment() override;
   Status ReleaseTo(LogIndex index, uint64_t keep) override;
+  uint64_t Forget() override { return ++forget_requests_; }
+  bool HasForgotten(uint64_t request) const override {
+    return forgotten_ >= request;
+  }
   void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
   uint64_t TotalBytes() const override;
@@ -66,6 +71,8 @@ class Writer final : public Wal {
   Status Flush(bool sync);
   Status MakeRoom();
   Status TryMakeRoom();
+  Status CutIfRequested();
+  bool MustForgetOldest() const;
   Status GrowTail(uint64_t end);
   Status AllocateTail(uint64_t bytes);
   Status Die(const Status& status);
@@ -106,6 +113,10 @@ class Writer final : public Wal {
   const WalOptions options_;
   Logger* const logger_;
 
+  // Any thread. The numbers of the last Forget, and of the last one done.
+  std::atomic<uint64_t> forget_requests_ = 0;
+  std::atomic<uint64_t> forgotten_ = 0;
+
   // Owned by the log's thread.
   std::vector<Segment> segments_;   // the last one is written
   std::shared_ptr<ZeroFill> fill_;  // of the last one; null if none
@@ -123,6 +134,9 @@ class Writer final : public Wal {
   // On the last segment. Null if that is short, or the Env is not Posix().
   std::unique_ptr<AppendWindow> window_;
   uint64_t unsynced_writes_ = 0;
+  // The last Forget that has begun a segment, and that segment's sequence.
+  uint64_t cut_request_ = 0;
+  uint64_t cut_sequence_ = 0;
   Status dead_;
   Stats stats_;
   ZeroDemand zeros_;

@@ -9,6 +9,7 @@
 #include "client/refusals.h"
 #include "client/store/codec.h"
 #include "client/store/download.h"
+#include "client/store/erase.h"
 #include "client/store/renewals.h"
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
@@ -338,6 +339,11 @@ class RemoteDb : public Base {
   }
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override;
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
+    return client::EraseCluster(
+        core_->channel.get(),
+        core_->SettingsFor(options_, /*is_read=*/true).timeout, progress);
+  }
 
   StatusOr<DbStats> GetStats() const override {
     ASSIGN_OR_RETURN(DbStats stats, Db::GetStats());
@@ -511,23 +517,7 @@ StatusOr<std::vector<ClusterMember>> ClientImpl::Members() const {
   ASSIGN_OR_RETURN(
       const std::string answer,
       Wait("/etcdserverpb.Cluster/MemberList", "", /*is_read=*/true));
-  std::vector<ClusterMember> members;
-  wire::Reader reader(answer);
-  wire::Field field;
-  while (reader.Next(&field)) {
-    if (field.number != 2) continue;
-    ClusterMember& member = members.emplace_back();
-    wire::Reader fields(field.bytes);
-    wire::Field each;
-    while (fields.Next(&each)) {
-      if (each.number == 1) member.id = MemberId(each.varint);
-      if (each.number == 2) member.name = std::string(each.bytes);
-      if (each.number == 3) member.peer_urls.emplace_back(each.bytes);
-      if (each.number == 4) member.client_urls.emplace_back(each.bytes);
-      if (each.number == 5) member.is_learner = each.varint != 0;
-    }
-  }
-  return members;
+  return client::DecodeMembers(answer);
 }
 
 Status ClientImpl::SyncEndpoints() {

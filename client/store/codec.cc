@@ -264,6 +264,26 @@ std::string_view BytesIn(std::string_view message, uint32_t number) {
   return found;
 }
 
+std::vector<ClusterMember> DecodeMembers(std::string_view answer) {
+  std::vector<ClusterMember> members;
+  wire::Reader reader(answer);
+  wire::Field field;
+  while (reader.Next(&field)) {
+    if (field.number != 2) continue;
+    ClusterMember& member = members.emplace_back();
+    wire::Reader fields(field.bytes);
+    wire::Field each;
+    while (fields.Next(&each)) {
+      if (each.number == 1) member.id = MemberId(each.varint);
+      if (each.number == 2) member.name = std::string(each.bytes);
+      if (each.number == 3) member.peer_urls.emplace_back(each.bytes);
+      if (each.number == 4) member.client_urls.emplace_back(each.bytes);
+      if (each.number == 5) member.is_learner = each.varint != 0;
+    }
+  }
+  return members;
+}
+
 Revision RevisionIn(std::string_view answer) {
   return RevisionOf(BytesIn(answer, 1));
 }

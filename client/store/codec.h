@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/requests.h"
+#include "strata/cluster_member.h"
 
 // Converts the store's requests and results to and from etcd's messages
 // (proto/rpc.proto), without a protobuf library. Results point into the
@@ -32,6 +33,9 @@ int64_t NumberIn(std::string_view message, uint32_t field);
 // Returns the last occurrence of a message or string field; empty if it is
 // missing.
 std::string_view BytesIn(std::string_view message, uint32_t field);
+
+// The members in a MemberListResponse.
+std::vector<ClusterMember> DecodeMembers(std::string_view answer);
 
 // The revision in a response's header.
 Revision RevisionIn(std::string_view answer);

@@ -39,6 +39,7 @@ void AddCommands(Command* root) {
   AddStandby(root);
   AddAlarm(root);
   AddDefrag(root);
+  AddErase(root);
   AddDowngrade(root);
   AddAuth(root);
   AddUser(root);

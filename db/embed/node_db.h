@@ -100,6 +100,7 @@ class NodeDb : public Db {
   Status Snapshot(const std::string& path) override;
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override;
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override;
   Revision revision() const override;
   bool closed() const override { return calls_->closed(); }
   StatusOr<ArchiveStatus> GetArchiveStatus() const override;

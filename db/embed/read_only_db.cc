@@ -157,6 +157,10 @@ class ReadOnlyDb final : public Db {
       std::function<bool(const ShrinkProgress&)> /*progress*/) override {
     return Refuse("Shrink");
   }
+  StatusOr<EraseResult> EraseCompacted(
+      const EraseWatch& /*progress*/) override {
+    return Refuse("EraseCompacted");
+  }
 
  private:
   Status Refuse(const std::string& call) const {

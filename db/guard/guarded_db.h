@@ -104,6 +104,10 @@ class GuardedDb : public Base {
     return Run(CallKind::kWrite,
                [&](Db& db) { return db.Shrink(std::move(progress)); });
   }
+  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
+    return Run(CallKind::kWrite,
+               [&](Db& db) { return db.EraseCompacted(progress); });
+  }
   Status Refresh() override {
     return Run(CallKind::kRead, [](Db& db) { return db.Refresh(); });
   }

@@ -89,10 +89,11 @@ struct Database {
 // A LevelDB snapshot, shared by a view and its forks.
 class Pinned {
  public:
-  explicit Pinned(Database* database)
-      : database_(database), snapshot_(FaultDomain::Critical([&] {
-          return database->db->GetSnapshot();
-        })) {}
+  Pinned(Database* database, std::shared_ptr<const void> epoch)
+      : database_(database),
+        epoch_(std::move(epoch)),
+        snapshot_(FaultDomain::Critical(
+            [&] { return database->db->GetSnapshot(); })) {}
   ~Pinned() {
     if (!FaultDomain::CurrentIsBroken())
       database_->db->ReleaseSnapshot(snapshot_);
@@ -111,6 +112,7 @@ class Pinned {
 
  private:
   Database* const database_;
+  const std::shared_ptr<const void> epoch_;  // see LeveldbBackend::epoch_
   const leveldb::Snapshot* const snapshot_;
 };
 
@@ -202,8 +204,9 @@ class LeveldbBackend : public Backend {
   Status Start();
 
   StatusOr<std::shared_ptr<const View>> NewView() override {
+    const MutexLock lock(&mutex_);
     return std::make_shared<const LeveldbView>(
-        std::make_shared<const Pinned>(database_.get()));
+        std::make_shared<const Pinned>(database_.get(), epoch_));
   }
   Status Write(const Batch& batch) override;
   Status Sync() override;
@@ -215,7 +218,11 @@ class LeveldbBackend : public Backend {
     return btree::WriteImage(&view, kSnapshotPageSize, sink);
   }
   StatusOr<ShrinkProgress> ShrinkStep(uint64_t max_bytes) override;
-  void EndShrink() override { merged_.clear(); }
+  StatusOr<ShrinkProgress> PurgeStep(uint64_t max_bytes) override;
+  void EndShrink() override {
+    merged_.clear();
+    purge_ = Purge::kNone;
+  }
   BackendSizes Sizes() const override {
     const uint64_t files = database_->env.file_bytes();
     return {.file_bytes = files,
@@ -227,6 +234,9 @@ class LeveldbBackend : public Backend {
   // an erased row.
   using Changed = std::unordered_map<std::string_view, std::optional<uint64_t>>;
 
+  enum class Purge { kNone, kAwaitViews, kMerge };
+
+  Status RewriteEnds(const std::string& begin, const std::string& end);
   StatusOr<std::optional<std::string>> Read(std::string_view full_key);
   StatusOr<std::optional<uint64_t>> RowBytes(std::string_view full_key,
                                              const Changed& changed);
@@ -240,6 +250,10 @@ class LeveldbBackend : public Backend {
 
   const std::unique_ptr<Database> database_;
   std::atomic<uint64_t> live_bytes_{0};  // written by the writer
+  Mutex mutex_;
+  // Shared by the views made since the last purge began.
+  std::shared_ptr<const void> epoch_ GUARDED_BY(mutex_) =
+      std::make_shared<char>();
 
   // Used only by the writer:
   Status broken_;
@@ -252,6 +266,8 @@ class LeveldbBackend : public Backend {
   uint64_t scrubbed_bytes_ = 0;
   std::string
       merged_;  // the running shrink has merged the rows before this key
+  Purge purge_ = Purge::kNone;
+  std::vector<std::weak_ptr<const void>> old_epochs_;
 };
 
 // --- opening ---
@@ -423,6 +439,7 @@ StatusOr<ShrinkProgress> LeveldbBackend::ShrinkStep(uint64_t max_bytes) {
   const std::string from =
       std::exchange(merged_, done ? "" : rows->key().ToString());
   rows.reset();  // it pins the files
+  if (purge_ == Purge::kMerge) RETURN_IF_ERROR(RewriteEnds(from, merged_));
   const leveldb::Slice begin(from);
   const leveldb::Slice end(merged_);
   database_->db->CompactRange(&begin, done ? nullptr : &end);
@@ -433,6 +450,60 @@ StatusOr<ShrinkProgress> LeveldbBackend::ShrinkStep(uint64_t max_bytes) {
   return ShrinkProgress{.done = done,
                         .file_bytes = sizes.file_bytes,
                         .live_bytes = sizes.in_use_bytes};
+}
+
+// A merge keeps the erased rows that a view shows, so it waits for those views.
+StatusOr<ShrinkProgress> LeveldbBackend::PurgeStep(uint64_t max_bytes) {
+  if (database_->env.inline_work()) return ShrinkStep(max_bytes);
+  RETURN_IF_ERROR(broken_);
+  const BackendSizes sizes = Sizes();
+  ShrinkProgress progress = {.file_bytes = sizes.file_bytes,
+                             .live_bytes = sizes.in_use_bytes};
+  if (purge_ == Purge::kNone) {
+    purge_ = Purge::kAwaitViews;
+    const MutexLock lock(&mutex_);
+    old_epochs_.emplace_back(std::exchange(epoch_, std::make_shared<char>()));
+    return progress;
+  }
+  if (purge_ == Purge::kAwaitViews) {
+    std::erase_if(old_epochs_, [](const auto& old) { return old.expired(); });
+    if (!old_epochs_.empty()) {
+      progress.blocker = OldView();
+      return progress;
+    }
+    // Merges nothing, but moves the log's rows into a table file.
+    const leveldb::Slice after_all("\xff");
+    database_->db->CompactRange(&after_all, &after_all);
+    merged_.clear();
+    purge_ = Purge::kMerge;
+  }
+  ASSIGN_OR_RETURN(progress, ShrinkStep(max_bytes));
+  if (progress.done) EndShrink();
+  return progress;
+}
+
+// LevelDB rewrites a file of its last level only if a newer file overlaps it.
+// So this writes the rows at both ends of a range again. An empty `end` is
+// none.
+Status LeveldbBackend::RewriteEnds(const std::string& begin,
+                                   const std::string& end) {
+  leveldb::WriteBatch ends;
+  {
+    const std::unique_ptr<leveldb::Iterator> rows(
+        database_->db->NewIterator({}));
+    for (const std::string& key :
+         {std::max(begin, std::string(1, '\0')), end}) {
+      if (!key.empty()) rows->Seek(key);
+      if (key.empty() || !rows->Valid()) {
+        rows->SeekToLast();
+      } else if (key == begin && rows->key() != key) {
+        rows->Prev();  // it was erased since the last step
+      }
+      RETURN_IF_ERROR(FromLeveldb(rows->status()));
+      if (rows->Valid()) ends.Put(rows->key(), rows->value());
+    }
+  }
+  return Apply(&ends, /*sync=*/false);
 }
 
 // --- checking ---

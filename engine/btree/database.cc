@@ -37,6 +37,37 @@ uint64_t CountPages(const std::vector<DirtyRun>& dirty, uint32_t page_size) {
   return bytes / page_size;
 }
 
+bool HasErase(const std::vector<Change>& changes) {
+  return std::ranges::any_of(changes, &Change::erase);
+}
+
+// Sends the pages after the metas, with zeros for the free ones. `heads` marks
+// the first page of each run in use. Verifies those, so that damage does not
+// spread to the copy.
+Status CopyUsedPages(const PageSource& source, const std::vector<bool>& heads,
+                     const Backend::Sink& sink) {
+  const uint64_t high_water = source.high_water().value();
+  uint64_t used_end = 0;
+  std::string piece;
+  for (uint64_t id = 2; id < high_water; ++id) {
+    if (heads[id]) {
+      RETURN_IF_ERROR(source.Verify(PageId(id)));
+      used_end = id + source.header(PageId(id)).overflow + 1;
+    }
+    if (id >= used_end) {
+      piece.append(source.page_size(), '\0');
+    } else if (IsReadable(source.at(PageId(id)))) {
+      piece.append(source.at(PageId(id)), source.page_size());
+    } else {
+      return source.Damaged(PageId(id), kUnreadable);
+    }
+    if (piece.size() < kSnapshotPiece && id + 1 < high_water) continue;
+    RETURN_IF_ERROR(sink(piece));
+    piece.clear();
+  }
+  return Status::Ok();
+}
+
 class Database : public FileBackend {
  public:
   Database(std::unique_ptr<PageFile> file, const BtreeOptions& options,
@@ -73,11 +104,22 @@ class Database : public FileBackend {
   Status WriteSnapshot(const View& view, const Sink& sink) override;
   BackendSizes Sizes() const override;
   StatusOr<ShrinkProgress> ShrinkStep(uint64_t max_bytes) override;
+  StatusOr<ShrinkProgress> PurgeStep(uint64_t max_bytes) override;
   void EndShrink() override;
   std::vector<OldView> OldViews() const override;
 
  private:
   using Changes = std::function<Status(Transaction* tx)>;
+  // A purge shrinks the file, waits until no view shows an erased row, and then
+  // zeroes the free pages in ascending order. A page that is not free when its
+  // turn comes was in use at the start, or has been written since.
+  struct Purge {
+    enum class Phase { kShrink, kAwaitViews, kWipe };
+
+    TxId erased_by;
+    Phase phase = Phase::kShrink;
+    PageId next = {};
+  };
 
   bool CanSearchLater(const FoundMeta& found) const;
   StatusOr<std::vector<PageRun>> LoadFreelist(const PageSource& source,
@@ -97,6 +139,11 @@ class Database : public FileBackend {
   // Commits one transaction with `changes`. A failure is recorded permanently.
   Status Commit(const Changes& changes, bool shrink);
   Status TryCommit(const Changes& changes, bool shrink, bool* decided);
+  StatusOr<ShrinkProgress> ShrinkSome(uint64_t max_bytes);
+  // Returns true after the last page.
+  StatusOr<bool> WipeSome(uint64_t max_bytes);
+  // Records a failed write that was not part of a commit.
+  Status NoteWrite(Status status);
   Shrinker::File ShrinkFile() const;
   ShrinkProgress ProgressOfShrinking() const;
   // Truncates the pages that neither a meta nor a view uses.
@@ -132,6 +179,9 @@ class Database : public FileBackend {
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
   bool cut_pending_ = false;            // the last cut was partial
+  std::optional<Purge> purge_;
+  // No later commit has erased a row of the key table, or a dictionary.
+  TxId erased_by_;
 
   mutable Mutex mutex_;
   // The current state at the back, before it those that views pin.
@@ -142,6 +192,7 @@ class Database : public FileBackend {
 Status Database::Load() {
   ASSIGN_OR_RETURN(const FoundMeta found, file_->Load());
   const Meta& meta = found.meta;
+  erased_by_ = TxId(meta.tx);
   const ChecksumRule rule =
       found.mark ? ChecksumRule::kEverywhere : ChecksumRule::kIfThere;
   notes_ = std::make_shared<PageNotes>(2 * meta.high_water,
@@ -293,7 +344,12 @@ Status Database::WriteWith(const Batch& batch,
     }
     return Status::Ok();
   };
-  return Commit(apply, /*shrink=*/false);
+  RETURN_IF_ERROR(Commit(apply, /*shrink=*/false));
+  bool erases = HasErase(changes_[static_cast<int>(Table::kKey)]);
+  for (const BucketChanges& bucket : buckets)
+    erases |= HasErase(bucket.changes);
+  if (erases) erased_by_ = Current().id();
+  return Status::Ok();
 }
 
 Status Database::CheckWritable() const {
@@ -410,6 +466,53 @@ Status Database::Publish(const Meta& meta, const Mark& mark,
 // --- shrinking ---
 
 StatusOr<ShrinkProgress> Database::ShrinkStep(uint64_t max_bytes) {
+  ASSIGN_OR_RETURN(ShrinkProgress progress, ShrinkSome(max_bytes));
+  if (progress.done) EndShrink();
+  return progress;
+}
+
+StatusOr<ShrinkProgress> Database::PurgeStep(uint64_t max_bytes) {
+  RETURN_IF_ERROR(failed_);
+  if (!purge_) {
+    // A whole shrink makes enough commits to replace both metas.
+    shrinker_.reset();
+    purge_ = Purge{.erased_by = erased_by_};
+  }
+  if (purge_->phase == Purge::Phase::kShrink) {
+    ASSIGN_OR_RETURN(ShrinkProgress shrunk, ShrinkSome(max_bytes));
+    if (!shrunk.done) return shrunk;
+    purge_->phase = Purge::Phase::kAwaitViews;
+  }
+  ShrinkProgress progress = ProgressOfShrinking();
+  if (purge_->phase == Purge::Phase::kAwaitViews) {
+    failed_ = ReleasePages();
+    RETURN_IF_ERROR(failed_);
+    if (freelist_.HasPendingUpTo(purge_->erased_by)) {
+      const std::vector<OldView> views = OldViews();
+      progress.blocker = views.empty() ? OldView() : views.front();
+      return progress;
+    }
+    purge_->phase = Purge::Phase::kWipe;
+  }
+  ASSIGN_OR_RETURN(progress.done, WipeSome(max_bytes));
+  if (progress.done) EndShrink();
+  return progress;
+}
+
+StatusOr<bool> Database::WipeSome(uint64_t max_bytes) {
+  const Meta& meta = Current().meta();
+  std::vector<PageRun> free = freelist_.free_runs();
+  const uint64_t file_pages = file_->file_bytes() / meta.page_size;
+  free.push_back({PageId(meta.high_water), file_pages - meta.high_water});
+  const uint64_t pages = max_bytes / meta.page_size + 1;
+  const std::vector<PageRun> runs = RunsFrom(free, purge_->next, pages);
+  if (runs.empty()) return true;
+  RETURN_IF_ERROR(NoteWrite(file_->Wipe(runs)));
+  purge_->next = runs.back().end();
+  return purge_->next == PageId(file_pages);
+}
+
+StatusOr<ShrinkProgress> Database::ShrinkSome(uint64_t max_bytes) {
   RETURN_IF_ERROR(failed_);
   RETURN_IF_ERROR(CheckWritable());
   if (search_ != nullptr) {
@@ -443,7 +546,6 @@ StatusOr<ShrinkProgress> Database::ShrinkStep(uint64_t max_bytes) {
   RETURN_IF_ERROR(CutFile(step.touches.pages > 0 ? kWorthCutting : 1));
   ShrinkProgress progress = ProgressOfShrinking();
   progress.done = step.done;
-  if (step.done) EndShrink();
   if (step.blocked) {
     const std::vector<OldView> views = OldViews();
     if (!views.empty()) progress.blocker = views.front();
@@ -462,6 +564,7 @@ ShrinkProgress Database::ProgressOfShrinking() const {
 void Database::EndShrink() {
   shrink_written_ = 0;
   shrinker_.reset();
+  purge_.reset();
   freelist_.PreferLow(false);
 }
 
@@ -506,7 +609,10 @@ Status Database::CutFile(uint64_t least_bytes) {
   if (cut_pending_) {
     pages = (file_->file_bytes() - kLongestCut) / Current().meta().page_size;
   }
-  Status status = file_->Cut(pages);
+  return NoteWrite(file_->Cut(pages));
+}
+
+Status Database::NoteWrite(Status status) {
   disk_failed_ = !status.ok();
   if (!status.ok() && status.code() != Code::kResourceExhausted) {
     failed_ = status;
@@ -598,7 +704,6 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
   const Meta& meta = state.meta();
   Meta older = meta;
   --older.tx;
-  // Verify every page, so that damage does not spread to the copy.
   const PageSource source = state.verifying_source();
   Status fault;
   Checker checker(source, meta, CheckDepth::kBranches, [&](const Status& s) {
@@ -613,22 +718,7 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     const bool newest = static_cast<int>(meta.tx % 2) == slot;
     RETURN_IF_ERROR(sink(EncodeMeta(newest ? meta : older, slot, mark)));
   }
-  const uint64_t step = kSnapshotPiece / meta.page_size;
-  // Commits may reuse the free pages concurrently, and a sink reads a piece
-  // twice: for its checksum, and to write it. So the sink gets a copy.
-  std::string piece;
-  for (uint64_t id = 2; id < meta.high_water; id += step) {
-    const uint64_t end = std::min(id + step, meta.high_water);
-    for (uint64_t i = id; i < end; ++i) {
-      if (checker.heads()[i]) RETURN_IF_ERROR(source.Verify(PageId(i)));
-    }
-    if (!IsReadable(source.at(PageId(end - 1)))) {
-      return source.Damaged(PageId(end - 1), kUnreadable);
-    }
-    piece.assign(source.at(PageId(id)), (end - id) * meta.page_size);
-    RETURN_IF_ERROR(sink(piece));
-  }
-  return Status::Ok();
+  return CopyUsedPages(source, checker.heads(), sink);
 }
 
 BackendSizes Database::Sizes() const {

@@ -129,6 +129,19 @@ std::vector<PageRun> RunsWithout(const std::vector<bool>& pages) {
   return runs;
 }
 
+std::vector<PageRun> RunsFrom(const std::vector<PageRun>& runs, PageId from,
+                              uint64_t pages) {
+  std::vector<PageRun> part;
+  for (const PageRun& run : runs) {
+    const PageId first = std::max(run.first, from);
+    if (first >= run.end()) continue;
+    part.push_back({first, std::min<uint64_t>(run.end() - first, pages)});
+    pages -= part.back().count;
+    if (pages == 0) break;
+  }
+  return part;
+}
+
 bool Normalize(std::vector<PageRun>* runs) {
   return MergeRuns({}, std::move(*runs), runs);
 }

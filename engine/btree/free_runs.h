@@ -52,6 +52,10 @@ class FreeRuns {
 // The pages whose bit is not set.
 std::vector<PageRun> RunsWithout(const std::vector<bool>& pages);
 
+// The first `pages` pages of the sorted `runs` from the page `from` on.
+std::vector<PageRun> RunsFrom(const std::vector<PageRun>& runs, PageId from,
+                              uint64_t pages);
+
 // Sorts and joins neighbours. False if two runs overlap.
 bool Normalize(std::vector<PageRun>* runs);
 

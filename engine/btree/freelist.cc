@@ -95,6 +95,16 @@ uint64_t Freelist::WaitingFor(TxId state) const {
   return pages;
 }
 
+bool Freelist::HasPendingUpTo(TxId tx) const {
+  const auto has = [tx](const std::vector<Pending>& pages) {
+    return std::ranges::any_of(
+        pages, [tx](const Pending& page) { return page.freed <= tx; });
+  };
+  return has(freed_) || std::ranges::any_of(waiting_, [&](const auto& state) {
+           return has(state.second);
+         });
+}
+
 bool Freelist::All(std::vector<PageRun>* runs) const {
   std::vector<PageRun> pending;
   pending.reserve(freed_.size());

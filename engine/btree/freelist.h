@@ -59,6 +59,10 @@ class Freelist {
   TxId TakenBy(PageId first) const;
   // The number of pending pages whose newest visible state is `state`.
   uint64_t WaitingFor(TxId state) const;
+  // Whether a page that `tx` or an earlier transaction freed is still pending.
+  bool HasPendingUpTo(TxId tx) const;
+  // The writable pages, sorted.
+  std::vector<PageRun> free_runs() const { return free_->runs(); }
   // All ids, free and pending, sorted: after a crash all are free. False if an
   // id occurs twice.
   [[nodiscard]] bool All(std::vector<PageRun>* runs) const;

@@ -143,6 +143,19 @@ Status PageFile::Cut(uint64_t pages) {
   return Sync();
 }
 
+Status PageFile::Wipe(const std::vector<PageRun>& runs) {
+  std::string bytes;
+  for (const PageRun& run : runs) {
+    const uint64_t offset = run.first.value() * page_size_;
+    bytes.resize(run.count * page_size_);
+    RETURN_IF_ERROR(file_->ReadAt(offset, bytes.size(), bytes.data()));
+    if (bytes.find_first_not_of('\0') == std::string::npos) continue;
+    bytes.assign(bytes.size(), '\0');
+    RETURN_IF_ERROR(WritePages(offset, bytes));
+  }
+  return Sync();
+}
+
 Status PageFile::Grow(uint64_t bytes) {
   if (bytes > file_bytes_) {
     const uint64_t size = GrownSize(bytes);

@@ -51,6 +51,10 @@ class PageFile {
   // failure leaves the file unchanged.
   Status Cut(uint64_t pages);
 
+  // Overwrites free pages with zeros, unless they are zero already, and syncs.
+  // REQUIRES: a Commit has succeeded, and neither meta uses these pages
+  Status Wipe(const std::vector<PageRun>& runs);
+
   // The transactions whose states read-only opens use (pinned_backend.h).
   StatusOr<std::vector<uint64_t>> ReadMarks() const {
     return file_->ReadMarks();

@@ -295,6 +295,21 @@ void IndexKeeper::GiveUp(const Status& why) {
   FilesChanged();
 }
 
+StatusOr<uint64_t> IndexKeeper::MergeOldest(size_t count) {
+  jobs_.clear();
+  backoff_until_.reset();
+  PostStep(kPause);
+  Snapshot index = Look();
+  index.frozen.resize(std::min(count, index.frozen.size()));
+  if (index.frozen.empty()) return UnavailableError("the index was rebuilt");
+  RETURN_IF_ERROR(Begin(index, index.frozen.size(), /*paced=*/true));
+  return jobs_.back().merge->id();
+}
+
+bool IndexKeeper::IsWriting(uint64_t file_id) const {
+  return !jobs_.empty() && jobs_.front().merge->id() == file_id;
+}
+
 // --- files ---
 
 void IndexKeeper::NameFiles() {

@@ -51,6 +51,10 @@ class IndexKeeper {
   // Whether a compaction at `at` may begin to erase. If not, the caller must
   // ask again later.
   bool MayCompact(Revision at) REQUIRES(kWork);
+  // Abandons the running merges, and begins to merge the oldest `count` layers
+  // into a file. Returns the file's id. REQUIRES: count > 0
+  StatusOr<uint64_t> MergeOldest(size_t count) REQUIRES(kWork);
+  bool IsWriting(uint64_t file_id) const REQUIRES(kWork);
   // Ends the merges in the background, which Close would discard. Any thread.
   void StopMerging() { stopped_ = true; }
   // See IndexFileOptions::write_on_close.

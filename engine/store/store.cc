@@ -77,6 +77,8 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
                     state_.flusher(), options.index_file, logger),
+      purger_(&worker_, state_.keyspace(), state_.flusher(), &index_keeper_,
+              options.index_file),
       hash_(kHashBounds),
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
@@ -253,6 +255,7 @@ Status StoreImpl::Close() {
     worker_.StopAfter();
     state_.flusher()->Close(status);
     shrinker_.Close();
+    purger_.Close();
   }
   // The caller destroys what on_fatal and the other callbacks use.
   worker_.AwaitCallbacks();
@@ -266,6 +269,7 @@ void StoreImpl::Abandon() {
   worker_.StopAfter();
   state_.flusher()->Close(UnavailableError("the store was replaced"));
   shrinker_.Close();
+  purger_.Close();
 }
 
 }  // namespace strata::engine

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -169,14 +170,31 @@ class Store {
   virtual StatusOr<std::shared_ptr<const StoreImage>> Image() const = 0;
 
   // Shrinks the backend's file, in bounded steps on the flusher with pauses
-  // between them, while reads and writes continue. `progress`, which may be
-  // null, is called after each step; once it returns false the request is
-  // canceled (Canceled). `done` is called with the result, or with Aborted if a
-  // reader, which it names, has blocked all steps for 30 s. Both run on the
-  // flusher. Requests share their steps. Any thread.
+  // between them, while reads and writes continue. Afterwards the file holds no
+  // part of a change that a compaction had erased before the call. `progress`,
+  // which may be null, is called after each step; once it returns false the
+  // request is canceled (Canceled). `done` is called with the result, or with
+  // Aborted if a reader, which it names, has blocked all steps for 30 s. Both
+  // run on the flusher. Requests share their steps. Any thread.
   using ShrinkWatch = std::function<bool(const ShrinkProgress&)>;
   using ShrinkDone = std::function<void(const StatusOr<ShrinkProgress>&)>;
   virtual void Shrink(ShrinkWatch progress, ShrinkDone done) = 0;
+  // Like Shrink, but only makes the file shorter, which writes less.
+  virtual void ReleaseSpace(ShrinkDone done) {
+    Shrink(nullptr, std::move(done));
+  }
+  // Calls `done` on the flusher once the compactions so far have erased their
+  // changes from the backend; with Aborted if a reader has held them back for
+  // 30 s. Any thread.
+  virtual void AfterCompactions(const std::function<void(Status)>& done) {
+    done(UnimplementedError("this store cannot wait for compactions"));
+  }
+  // Rewrites the index files that may have changes which compactions have
+  // erased, and calls `done` on the flusher once those files are removed. Any
+  // thread.
+  virtual void PurgeIndex(const std::function<void(Status)>& done) {
+    done(UnimplementedError("this store cannot purge its index"));
+  }
   // Readers of states that were replaced at least `age` ago, as of the last
   // flush; the oldest first. Any thread.
   virtual std::vector<OldReader> OldReaders(Duration age) const = 0;

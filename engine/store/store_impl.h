@@ -15,6 +15,7 @@
 #include "engine/store/applied_state.h"
 #include "engine/store/index_keeper.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/purger.h"
 #include "engine/store/store.h"
 #include "engine/work/compactor.h"
 #include "engine/work/scrub.h"
@@ -118,6 +119,15 @@ class StoreImpl final : public Store {
   void Shrink(ShrinkWatch progress, ShrinkDone done) override {
     shrinker_.Shrink(std::move(progress), std::move(done));
   }
+  void ReleaseSpace(ShrinkDone done) override {
+    shrinker_.ReleaseSpace(std::move(done));
+  }
+  void AfterCompactions(const std::function<void(Status)>& done) override {
+    purger_.AfterCompactions(done);
+  }
+  void PurgeIndex(const std::function<void(Status)>& done) override {
+    purger_.PurgeIndex(done);
+  }
   std::vector<OldReader> OldReaders(Duration age) const override {
     return shrinker_.OldReaders(age);
   }
@@ -141,6 +151,7 @@ class StoreImpl final : public Store {
   Compactor compactor_;
   Scrub scrub_;
   IndexKeeper index_keeper_;
+  Purger purger_;
 
   std::atomic<uint64_t> txns_{0};  // written by the apply thread
   // Updated by any thread.

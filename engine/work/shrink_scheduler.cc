@@ -50,18 +50,17 @@ ShrinkScheduler::ShrinkScheduler(Worker* worker, Backend* backend,
       logger_(logger),
       durations_(kShrinkBounds) {}
 
-void ShrinkScheduler::Shrink(Watch progress, Done done) {
+void ShrinkScheduler::Add(Request request) {
   Status status = flusher_->broken();
   const MutexLock lock(&mutex_);
   if (closed_) status = UnavailableError("the store is closed");
   if (!status.ok()) {
-    worker_->loop()->Post([done = std::move(done), status] { done(status); });
+    worker_->loop()->Post(
+        [done = std::move(request.done), status] { done(status); });
     return;
   }
-  requests_.push_back(
-      std::make_shared<Request>(Request{.progress = std::move(progress),
-                                        .done = std::move(done),
-                                        .began = worker_->loop()->Now()}));
+  request.began = worker_->loop()->Now();
+  requests_.push_back(std::make_shared<Request>(std::move(request)));
   Post();
 }
 
@@ -89,7 +88,6 @@ void ShrinkScheduler::MaybeBegin() {
 }
 
 bool ShrinkScheduler::GoesOn() {
-  const bool broken = !flusher_->broken().ok();
   const MutexLock lock(&mutex_);
   posted_ = false;
   std::erase_if(requests_, [this](const auto& request) REQUIRES(kWork) {
@@ -99,19 +97,33 @@ bool ShrinkScheduler::GoesOn() {
     });
     return true;
   });
-  return !broken && (unasked_ || !requests_.empty());
+  return unasked_ || !requests_.empty();
+}
+
+bool ShrinkScheduler::Purges() {
+  if (purging_) return true;
+  const MutexLock lock(&mutex_);
+  for (const auto& request : requests_) {
+    purging_ |= std::exchange(request->needs_purge, false);
+  }
+  return purging_;
+}
+
+void ShrinkScheduler::EndSteps() {
+  backend_->EndShrink();
+  moved_at_.reset();
+  purging_ = false;
 }
 
 void ShrinkScheduler::Step() {
-  if (!GoesOn()) {
-    backend_->EndShrink();
-    moved_at_.reset();
-    return;
-  }
+  if (!GoesOn()) return EndSteps();
+  if (const Status broken = flusher_->broken(); !broken.ok())
+    return End(broken);
   const Time began = worker_->loop()->Now();
   if (!moved_at_) moved_at_ = began;
   const StatusOr<ShrinkProgress> step =
-      backend_->ShrinkStep(options_.step_bytes);
+      Purges() ? backend_->PurgeStep(options_.step_bytes)
+               : backend_->ShrinkStep(options_.step_bytes);
   const Status status = step.ok() ? flusher_->ShowBackend() : step.status();
   if (!status.ok()) return Fail(status);
   WatchReaders();
@@ -139,8 +151,10 @@ void ShrinkScheduler::Report(const ShrinkProgress& progress) {
   const MutexLock lock(&mutex_);
   for (const auto& request : requests_) {
     if (request->progress == nullptr) continue;
-    worker_->CallAfter([request, progress] {
-      if (!request->progress(progress)) request->called_off = true;
+    ShrinkProgress own = progress;
+    own.done &= !request->needs_purge;
+    worker_->CallAfter([request, own] {
+      if (!request->progress(own)) request->called_off = true;
     });
   }
 }
@@ -157,13 +171,17 @@ void ShrinkScheduler::End(const StatusOr<ShrinkProgress>& end) {
     logger_->Warn("failed to shrink the database file",
                   {{"error", result.status()}});
   }
-  backend_->EndShrink();
-  moved_at_.reset();
+  EndSteps();
   const MutexLock lock(&mutex_);
   unasked_ = false;
   next_unasked_ = worker_->loop()->Now() + kUnaskedPause;
   if (end.ok()) Bump(&written_bytes_, end->written_bytes);
   for (const auto& request : std::exchange(requests_, {})) {
+    if (request->needs_purge && result.ok()) {
+      requests_.push_back(request);
+      Post();
+      continue;
+    }
     durations_.AddSeconds(worker_->loop()->Now() - request->began);
     worker_->CallAfter([request, result] { request->done(result); });
   }

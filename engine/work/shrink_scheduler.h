@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "base/histogram.h"
@@ -21,8 +22,9 @@
 namespace strata::engine {
 
 // Makes the backend's file shorter, a step at a time: on request, or unasked
-// when much of it is free. Requests share the steps. And it watches the readers
-// of old states, which pin what could be freed.
+// when much of it is free. A user's request also purges the erased rows
+// (Backend::PurgeStep). Requests share the steps. And it watches the readers of
+// old states, which pin what could be freed.
 //
 // A crash ends a shrinking between two steps, each of which is a commit of the
 // backend; the next start begins one only if there is a reason again.
@@ -37,8 +39,13 @@ class ShrinkScheduler {
 
   // --- any thread ---
 
-  // See Store::Shrink and Store::OldReaders.
-  void Shrink(Watch progress, Done done);
+  // See Store::Shrink, Store::ReleaseSpace and Store::OldReaders.
+  void Shrink(Watch progress, Done done) {
+    Add({.progress = std::move(progress),
+         .done = std::move(done),
+         .needs_purge = true});
+  }
+  void ReleaseSpace(Done done) { Add({.done = std::move(done)}); }
   std::vector<OldReader> OldReaders(Duration age) const;
   void Count(StoreStats* stats) const;
 
@@ -57,6 +64,8 @@ class ShrinkScheduler {
   struct Request {
     Watch progress = nullptr;
     Done done = nullptr;
+    // Until a purge begins: one that is running may miss the latest erasures.
+    bool needs_purge = false;
     Time began = {};
     bool called_off = false;  // used only on the worker's loop
   };
@@ -68,10 +77,14 @@ class ShrinkScheduler {
   // shared_ptr: a request's callbacks run after it has left the list.
   using Requests = std::vector<std::shared_ptr<Request>>;
 
+  void Add(Request request);
   void Post(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
   // Removes canceled requests; returns whether any work is left.
   bool GoesOn() REQUIRES(kWork);
+  // Begins a purge if a request needs one; returns whether one is running.
+  bool Purges() REQUIRES(kWork);
+  void EndSteps() REQUIRES(kWork);
   void Fail(const Status& status) REQUIRES(kWork);
   void Report(const ShrinkProgress& progress) REQUIRES(kWork);
   void End(const StatusOr<ShrinkProgress>& end) REQUIRES(kWork);
@@ -83,6 +96,7 @@ class ShrinkScheduler {
   Logger* const logger_;
 
   std::optional<Time> moved_at_ GUARDED_BY(kWork);  // when a step was last made
+  bool purging_ GUARDED_BY(kWork) = false;
 
   mutable Mutex mutex_;
   bool unasked_ GUARDED_BY(mutex_) = false;  // an automatic shrink is running

@@ -492,6 +492,40 @@ const strata_error* strata_shrink(strata_db* db);
 // Moves a store that was opened with read_only=true to the latest revision.
 const strata_error* strata_refresh(strata_db* db);
 
+// --- Erasure. The structs have the fields of those in <strata/erase.h>. ---
+
+typedef struct strata_erase_progress {
+  const char* member;
+  const char* step;  // "compaction", "index", "database" or "log"
+  uint64_t written_bytes;
+  int blocked;
+} strata_erase_progress;
+
+typedef struct strata_remnant {
+  // "member", "reader", "files", "log", "archive" or "replication"
+  const char* kind;
+  const char* member;
+  const char* description;
+  int64_t until;
+} strata_remnant;
+
+typedef struct strata_erase_result {
+  int64_t revision;
+  int keeps_deleted_keys;
+  const strata_remnant* remnants;
+  size_t count;
+} strata_erase_result;
+
+// Returns 0 to cancel the call. It runs on the calling thread, and `progress`
+// is valid until it returns.
+typedef int (*strata_erase_watch)(void* context,
+                                  const strata_erase_progress* progress);
+// Removes compacted keys and values from all files. `watch` may be NULL.
+const strata_error* strata_erase_compacted(strata_db* db,
+                                           strata_erase_watch watch,
+                                           void* context,
+                                           const strata_erase_result** result);
+
 // --- Backups ---
 
 // The fields of strata::ArchiveStatus.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "strata/changes.h"
+#include "strata/erase.h"
 #include "strata/iterator.h"
 #include "strata/options.h"
 #include "strata/read_view.h"
@@ -225,7 +226,8 @@ class Db {
   // is called after each step, on another thread; false cancels the shrink
   // (Canceled). The Db also shrinks by itself if much of the file is free
   // (DbOptions::shrink). Unless a view or iterator is open, Shrink first waits
-  // up to 30 s for the last Compact to free its space.
+  // up to 30 s for the last Compact to free its space. The file then holds no
+  // key or value that a finished compaction has discarded.
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 
@@ -258,6 +260,17 @@ class Db {
   // (0: the current one) can be restored from the archive. Returns
   // DeadlineExceeded, with the archive's error, after `timeout`.
   virtual Status WaitArchived(Revision revision, Duration timeout);
+
+  // --- Erasure ---
+
+  // Removes the keys and values that were compacted before this call from every
+  // file of the data directory, while other calls continue. A Member erases its
+  // own directory, and a Client those of all members, one at a time. The result
+  // lists what was out of reach; see docs/security.md. A reader of old data is
+  // listed after 30 s. `progress` is called on the calling thread. Returns
+  // Unimplemented for etcd. After an error, or to reach more, call it again.
+  virtual StatusOr<EraseResult> EraseCompacted(
+      const EraseWatch& progress = nullptr);
 
  private:
   // Expires with this object, which tells the default views that it is gone. A

@@ -151,14 +151,25 @@ void MaintenanceService::HashKV(etcdserverpb::HashKVRequest* request,
 void MaintenanceService::Defragment(etcdserverpb::DefragmentRequest*,
                                     Reply reply) {
   logger_->Info("starting defragment");
-  node_->store()->Shrink(nullptr, [logger = logger_, reply = std::move(reply)](
-                                      const auto& progress) {
-    if (!progress.ok()) {
-      logger->Warn("failed to defragment", {{"error", progress.status()}});
-      return reply(progress.status());
+  const auto finish = [logger = logger_,
+                       reply = std::move(reply)](const strata::Status& status) {
+    if (!status.ok()) {
+      logger->Warn("failed to defragment", {{"error", status}});
+      return reply(status);
     }
     logger->Info("finished defragmenting directory");
     reply(etcdserverpb::DefragmentResponse().SerializeAsString());
+  };
+  // Success means that no compacted data is in the file. But a reader that
+  // holds back a compaction must not keep the other space from being freed.
+  engine::Store* const store = node_->store();
+  store->AfterCompactions([store, finish](const strata::Status& compacted) {
+    if (!compacted.ok() && compacted.code() != Code::kAborted) {
+      return finish(compacted);
+    }
+    store->Shrink(nullptr, [compacted, finish](const auto& progress) {
+      finish(progress.ok() ? compacted : progress.status());
+    });
   });
 }
 

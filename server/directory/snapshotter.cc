@@ -40,6 +40,7 @@ bool Snapshotter::IsDue() const {
   if (cluster_->snapshots_wanted() != taken_) {
     return world_.loop->Now() >= retry_at_;
   }
+  if (const LogIndex at = due_at_; last_ < at && at <= applied_) return true;
   return applied_ - last_ > snapshot_count_ ||
          (snapshot_bytes_ > 0 && bytes - last_bytes_ > snapshot_bytes_);
 }
@@ -120,7 +121,8 @@ Status Snapshotter::WriteFile(const Point& point) {
 void Snapshotter::Record(const std::shared_ptr<const Point>& point) {
   const uint64_t index = point->index.value();
   const uint64_t kept = point->withholds_log ? 0 : catch_up_entries_;
-  const LogIndex release(index > kept ? index - kept : 0);
+  const LogIndex release = std::max(LogIndex(index > kept ? index - kept : 0),
+                                    std::min(withheld_.load(), point->index));
   WalSnapshot record{.index = point->index, .term = point->term};
   if (level_.StoresConfState()) record.conf_state = point->conf_state;
   replicator_->SnapshotTaken(record, release, [this, point](Status status) {

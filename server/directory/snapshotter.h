@@ -1,6 +1,8 @@
 #ifndef STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_
 #define STRATA_SERVER_DIRECTORY_SNAPSHOTTER_H_
 
+#include <algorithm>
+#include <atomic>
 #include <memory>
 
 #include "base/mutex.h"
@@ -36,6 +38,13 @@ class Snapshotter {
   // applied since the last one. Bound to the node's loop.
   void TakeEarly() {
     if (applied_ > last_) TakeUnlessBusy();
+  }
+
+  // Makes a snapshot due once the entry `at` is applied. From then on, the log
+  // up to `withheld` is not sent to other members. Any thread.
+  void TakeAt(LogIndex at, LogIndex withheld) {
+    withheld_ = std::max(withheld, withheld_.load());
+    due_at_ = at;
   }
 
   // Reports that another member's snapshot was installed and its file exists.
@@ -96,6 +105,9 @@ class Snapshotter {
   uint64_t last_bytes_ = 0;  // log bytes written at that time
   uint64_t taken_ = 0;       // snapshots_wanted() satisfied so far
   Time retry_at_ = {};       // set when a snapshot fails
+
+  std::atomic<LogIndex> due_at_ = LogIndex();
+  std::atomic<LogIndex> withheld_ = LogIndex();
 
   Mutex mutex_;
   CondVar idle_;

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "engine/store/lease_table.h"
 #include "server/load/txn_reads.h"
+#include "server/node/erasure.h"
 #include "server/node/node_impl.h"
 #include "server/state/convert.h"
 
@@ -140,7 +141,9 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   machine_.AuthRestored();
+  Wal* const wal = dir.wal.get();
   RETURN_IF_ERROR(replicators_.Start(&dir));
+  if (dir.wal == nullptr) wal_ = wal;
   member_->space->Start(store_.store.get(), [this] {
     // With others, the log may not yet have the commit index that a snapshot
     // needs. The replicator then notifies the snapshotter later.
@@ -191,6 +194,17 @@ void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
         if (!status.ok()) return reply(status);
         proposals_.Propose(Term(), request, reply, sync);
       });
+}
+
+std::unique_ptr<Erasure> NodeImpl::NewErasure() {
+  return std::make_unique<Erasure>(Erasure::Deps{
+      .member = member_.get(),
+      .store = store_.store.get(),
+      .wal = wal_,
+      .snapshotter = workers_.snapshotter(),
+      .read_index = [this](const Erasure::Done& done) { ReadIndex(done); },
+      .log_entry =
+          [this](const Erasure::Done& done) { own_requests_.LogNoOp(done); }});
 }
 
 std::vector<AlarmRecord> NodeImpl::alarms() const {

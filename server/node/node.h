@@ -27,6 +27,7 @@
 
 namespace strata::server {
 
+class Erasure;       // server/node/erasure.h
 class RequestTimes;  // server/stats/request_times.h
 
 // Another member, as its leader knows it.
@@ -82,6 +83,10 @@ class Node {
   // For a `physical` compaction: calls `done` once the space is freed.
   // `revision` must have been compacted through Propose. Any thread.
   virtual void WaitCompacted(Revision revision, std::function<void()> done) = 0;
+
+  // Returns an erasure of what has been compacted, which its owner drives. Any
+  // thread.
+  virtual std::unique_ptr<Erasure> NewErasure() = 0;
 
   // --- leases; any thread ---
 

@@ -73,6 +73,7 @@ class NodeImpl final : public Node {
   void WaitCompacted(Revision revision, std::function<void()> done) override {
     compactions_.Wait(revision, std::move(done));
   }
+  std::unique_ptr<Erasure> NewErasure() override;
   LeaseId NewLeaseId() override {
     LeaseKeeper* const keeper = proposals_.replicator()->lease_keeper();
     if (keeper != nullptr) return keeper->NewLeaseId();
@@ -183,6 +184,7 @@ class NodeImpl final : public Node {
   MemberMachine machine_;
   Workers workers_;
   Replicators replicators_;
+  Wal* wal_ = nullptr;  // the replicator's; null if it has none
 };
 
 }  // namespace strata::server

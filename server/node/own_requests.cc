@@ -35,6 +35,12 @@ void OwnRequests::Compact(Revision revision, std::function<void(Status)> done) {
   consensus_->ProposeOwn(request, Term(), std::move(done));
 }
 
+void OwnRequests::LogNoOp(std::function<void(Status)> done) {
+  const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
+  request->mutable_alarm()->set_action(etcdserverpb::AlarmRequest::GET);
+  consensus_->ProposeOwn(request, Term(), std::move(done));
+}
+
 void OwnRequests::RaiseCorrupt(MemberId member) {
   if (!member_->level.NamesCorruptMember()) member = MemberId();
   if (alarms_->IsRaised({member, etcdserverpb::CORRUPT})) return;

@@ -31,6 +31,8 @@ class OwnRequests {
                         std::function<void(Status)> done);
   // Compacts up to `revision` if this member leads; NotLeader if not.
   void Compact(Revision revision, std::function<void(Status)> done);
+  // Logs an entry that changes nothing, on etcd too.
+  void LogNoOp(std::function<void(Status)> done);
   // Raises the CORRUPT alarm if it is not raised yet; 0: for no member.
   void RaiseCorrupt(MemberId member);
 

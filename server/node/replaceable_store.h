@@ -96,6 +96,15 @@ class ReplaceableStore final : public engine::Store {
   Status WriteSnapshot(const engine::Backend::Sink& sink) override;
   StatusOr<std::shared_ptr<const engine::StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override;
+  void ReleaseSpace(ShrinkDone done) override {
+    get()->ReleaseSpace(std::move(done));
+  }
+  void AfterCompactions(const std::function<void(Status)>& done) override {
+    get()->AfterCompactions(done);
+  }
+  void PurgeIndex(const std::function<void(Status)>& done) override {
+    get()->PurgeIndex(done);
+  }
   std::vector<engine::OldReader> OldReaders(Duration age) const override;
   Status Close() override { return get()->Close(); }
 

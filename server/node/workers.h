@@ -49,6 +49,9 @@ class Workers {
     if (snapshotter_ != nullptr) snapshotter_->TakeEarly();
   }
 
+  // Null if the member takes no raft snapshots. Any thread, after Start.
+  Snapshotter* snapshotter() const { return snapshotter_.get(); }
+
   // REQUIRES: MakeChecker was called. These block; not on a loop of the member.
   void StopChecker() { checker_->Stop(); }
   void StopCompactor() { compactor_.reset(); }

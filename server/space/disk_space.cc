@@ -252,7 +252,7 @@ bool DiskSpace::Shrink() {
   }
   unshrinkable_ = free;
   shrinking_ = true;
-  store->Shrink(nullptr, [weak = weak_from_this()](const auto&) {
+  store->ReleaseSpace([weak = weak_from_this()](const auto&) {
     if (const auto self = weak.lock()) self->shrinking_ = false;
   });
   return true;

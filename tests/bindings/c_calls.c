@@ -280,6 +280,10 @@ static void maintenance(strata_db* db) {
   strata_free(reader);
   OK(strata_compact(db, 3));
   OK(strata_shrink(db));
+  const strata_erase_result* erased = NULL;
+  OK(strata_erase_compacted(db, NULL, NULL, &erased));
+  EXPECT(erased->revision == 3 && erased->count == 0);
+  strata_free(erased);
   OK(strata_snapshot(db, test_path("backup")));
   EXPECT(access(test_path("backup"), R_OK) == 0);
   OK(strata_get_stats(db, &stats));

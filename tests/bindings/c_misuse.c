@@ -85,6 +85,8 @@ static void store_calls_fail(int code, strata_db* db) {
   FAILS(code, strata_compact(db, 1));
   FAILS(code, strata_snapshot(db, test_path("backup")));
   FAILS(code, strata_shrink(db));
+  const strata_erase_result* erased = NULL;
+  FAILS(code, strata_erase_compacted(db, NULL, NULL, &erased));
   FAILS(code, strata_refresh(db));
 }
 

@@ -12,6 +12,7 @@ import typing as _typing
 from . import _native
 from ._batch import Batch
 from ._db import Db
+from ._erase import EraseProgress, EraseResult, Remnant
 from ._iterators import Changes, Iterator, Watch
 from ._lease import Lease
 from ._member import Leadership, Member, MemberInfo
@@ -30,7 +31,7 @@ __commit__: str = _native.ffi.string(_native.lib.strata_source_commit()).decode(
 
 __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
-    "Leadership", "MemberInfo", "ArchiveStatus",
+    "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",

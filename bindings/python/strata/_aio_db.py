@@ -223,6 +223,7 @@ class Db(_Reader):
     compact = _coroutine(_db.Db.compact, _WRITE)
     snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
+    erase_compacted = _coroutine(_db.Db.erase_compacted, _MAINTAIN)
 
     def view(self, revision: int = 0) -> Opening[View]:
         """Returns the store at one revision, for several reads that must agree."""

@@ -9,6 +9,7 @@ from typing import Any, cast
 from . import _core, errors
 from ._batch import Batch
 from ._blocking import Runner, interruptibly
+from ._erase import EraseProgress, EraseResult, erase
 from ._iterators import Changes, Watch
 from ._keys import Scan, select
 from ._lease import Lease
@@ -215,6 +216,13 @@ class Db(_core.Db, Reader):
     def shrink(self) -> None:
         """Returns the free space in the database file to the file system."""
         interruptibly(lambda: check(lib.strata_shrink(self._handle)))
+
+    def erase_compacted(self, progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:
+        """Removes compacted keys and values from all files, and returns what was out of reach.
+
+        `progress` is called often, perhaps on another thread. If it raises an exception, so does this call.
+        """
+        return erase(self._handle, progress)
 
     def refresh(self) -> None:
         """Moves a store that was opened with read_only=True to the writer's latest revision."""

@@ -49,6 +49,11 @@ void Feed::Skip(LogIndex index) {
   Commit(position, index);
 }
 
+void Feed::Wipe(LogIndex index) {
+  Skip(index);
+  for (Word& word : ring_) word.store(0, std::memory_order_release);
+}
+
 // A killed publisher may have reserved and written more.
 void Feed::Reserve(uint64_t position) {
   if (position > reserved_) reserved_ = position;

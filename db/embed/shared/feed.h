@@ -35,6 +35,8 @@ class Feed {
   // Publishes all entries up to `index` without their data, by overtaking
   // every reader.
   void Skip(LogIndex index);
+  // Like Skip, and overwrites all earlier entries.
+  void Wipe(LogIndex index);
 
   uint64_t count() const { return count_; }
   End end() const;

@@ -40,20 +40,38 @@ std::optional<CallId> Mailbox::Claim(
     Caller self, const std::function<bool(Caller)>& is_gone) {
   for (const bool reclaims : {false, true}) {
     for (size_t i = 0; i < kSlots; ++i) {
-      Memory::Slot& slot = memory_->slots[i];
-      uint32_t word = slot.word;
-      const bool is_callers =
-          StateOf(word) == kClaimed || StateOf(word) == kAnswered;
-      const bool usable =
-          word == kFree || (reclaims && is_callers && is_gone(word / kStates));
-      if (usable &&
-          slot.word.compare_exchange_strong(word, self * kStates + kClaimed)) {
-        RemoveFiles(i);
-        return slot.call = (memory_->calls++ * kSlots + i) | CallId{1} << 63;
-      }
+      if (!ClaimSlot(i, self, reclaims ? &is_gone : nullptr)) continue;
+      return SlotOf(i).call = (memory_->calls++ * kSlots + i) | CallId{1} << 63;
     }
   }
   return std::nullopt;
+}
+
+bool Mailbox::ClaimSlot(size_t number, Caller self,
+                        const std::function<bool(Caller)>* is_gone) {
+  Memory::Slot& slot = memory_->slots[number];
+  uint32_t word = slot.word;
+  const bool is_callers =
+      StateOf(word) == kClaimed || StateOf(word) == kAnswered;
+  const bool usable = word == kFree || (is_gone != nullptr && is_callers &&
+                                        (*is_gone)(word / kStates));
+  if (!usable ||
+      !slot.word.compare_exchange_strong(word, self * kStates + kClaimed)) {
+    return false;
+  }
+  RemoveFiles(number);
+  return true;
+}
+
+bool Mailbox::Wipe(size_t number, Caller self,
+                   const std::function<bool(Caller)>& is_gone) {
+  if (!ClaimSlot(number, self, &is_gone)) return false;
+  memory_->requests[number].fill(0);
+  memory_->replies[number].fill(0);
+  // Free removes these, even if a crash has lost their envelopes.
+  SlotOf(number).request.size = SlotOf(number).reply.size = UINT64_MAX;
+  Free(number);
+  return true;
 }
 
 Status Mailbox::Post(CallId call, std::string_view request, LeaseId renews) {

@@ -86,6 +86,9 @@ class Mailbox {
   bool Withdraw(CallId call);
   // Ends the call, in any state.
   void Release(CallId call) noexcept;
+  // Overwrites the old messages in slot `number`. False if the slot is in use.
+  bool Wipe(size_t number, Caller self,
+            const std::function<bool(Caller)>& is_gone);
 
   // --- For the writer. Only one thread may take or requeue calls. ---
 
@@ -110,6 +113,9 @@ class Mailbox {
   Memory::Slot& SlotOf(CallId call) const {
     return memory_->slots[call % kSlots];
   }
+  // With `is_gone`, also takes the slot from a caller that is gone.
+  bool ClaimSlot(size_t number, Caller self,
+                 const std::function<bool(Caller)>* is_gone);
   std::string PathOf(const char* kind, CallId call) const;
   Status Store(const char* kind, CallId call, std::string_view message,
                std::span<char> space, Memory::Envelope* envelope) const;

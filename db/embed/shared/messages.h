@@ -17,7 +17,7 @@
 
 // The requests and replies in the mailbox. A message is its fields in order:
 // varints, and strings and vectors after their size. A change of them needs a
-// new kStateVersion.
+// new kStateVersion. A new method does not: an older writer refuses it.
 namespace strata::embed::shared {
 
 // The comments give the argument and the reply.
@@ -30,6 +30,7 @@ enum class Method {
   kArchiveStatus,  // ArchiveStatus
   kIsArchived,     // the revision; ArchiveStatus, with WaitArchived's error
   kShrink,         // ShrinkProgress
+  kErase,          // EraseResult
 };
 
 struct Request {
@@ -66,6 +67,12 @@ void Fields(auto& io, ArchiveStatus& m) {
 }
 void Fields(auto& io, ShrinkProgress& m) {
   io(m.done, m.file_bytes, m.live_bytes, m.written_bytes);
+}
+void Fields(auto& io, Remnant& m) {
+  io(m.kind, m.member, m.description, m.until);
+}
+void Fields(auto& io, EraseResult& m) {
+  io(m.revision, m.keeps_deleted_keys, m.remnants);
 }
 
 class Encoder {

@@ -36,6 +36,10 @@ class Participant {
       const Request& request,
       const std::function<Status(CallId)>& check = nullptr);
 
+  // Overwrites the messages of earlier calls, and syncs the state file. Returns
+  // false if a call has kept its slot for too long. Thread-safe.
+  StatusOr<bool> WipeMailbox(const std::function<Status()>& check);
+
   SharedMemory* memory() const { return memory_; }
 
  private:

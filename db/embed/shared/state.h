@@ -41,7 +41,8 @@ struct SharedMemory {
   EventCount writer_left;
   // Checksums of the options on which all processes must agree.
   std::array<std::atomic<uint32_t>, 8> options;
-  // The last step of a Shrink.
+  // The last step of a Shrink or an EraseCompacted. The latter has its
+  // EraseStep in `file_bytes`, and in `live_bytes` whether it is blocked.
   struct {
     std::atomic<CallId> call;
     std::atomic<uint64_t> file_bytes;

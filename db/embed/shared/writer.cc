@@ -108,6 +108,9 @@ void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
 
 void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
                      Term term) {
+  if (wipes_feed_ && wipes_feed_.exchange(false)) {
+    return memory_->feed.Wipe(index);
+  }
   const auto& message = server::LoggedMessage(request);
   if (message.ByteSizeLong() > Feed::kEntryBytesMax) {
     return memory_->feed.Skip(index);
@@ -159,6 +162,8 @@ Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
   if (request.method == Method::kWrite) return AddWrite(call, request, writes);
   if (request.method == Method::kShrink) {
     shrink_loop_->Post([this, call] { Shrink(call); });
+  } else if (request.method == Method::kErase) {
+    shrink_loop_->Post([this, call] { Erase(call); });
   } else {
     Answer(call, Query(request));
   }
@@ -231,6 +236,20 @@ void Writer::Shrink(CallId call) {
     return !mailbox_.IsAbandoned(call);
   });
   if (shrunk.ok() || !db_.closed()) Answer(call, EncodeReply(shrunk));
+}
+
+// An erasure logs an entry, so the feed is wiped before it ends.
+void Writer::Erase(CallId call) {
+  wipes_feed_ = true;
+  const auto erased = db_.EraseCompacted([&](const EraseProgress& step) {
+    memory_->shrink.file_bytes = static_cast<uint64_t>(step.step);
+    memory_->shrink.live_bytes = step.blocked ? 1 : 0;
+    memory_->shrink.written_bytes = step.written_bytes;
+    memory_->shrink.call = call;
+    if (step.blocked) memory_->feed.CountReaderWait();
+    return !mailbox_.IsAbandoned(call);
+  });
+  if (erased.ok() || !db_.closed()) Answer(call, EncodeReply(erased));
 }
 
 void Writer::Commit(std::vector<Write>* writes) {

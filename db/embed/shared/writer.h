@@ -59,6 +59,7 @@ class Writer final : private server::ApplyHook {
   StatusOr<int64_t> Renew(LeaseId id);
   StatusOr<ArchiveStatus> IsArchived(Revision revision);
   void Shrink(CallId call);  // on shrink_loop_
+  void Erase(CallId call);   // on shrink_loop_
   void Commit(std::vector<Write>* writes);
   void AwaitCalls(size_t count, Duration timeout);
 
@@ -67,7 +68,8 @@ class Writer final : private server::ApplyHook {
   SharedMemory* const memory_;
   Mailbox mailbox_;
   LeaseTimes lease_times_;
-  std::string entry_;  // reused by Publish
+  std::string entry_;                     // reused by Publish
+  std::atomic<bool> wipes_feed_ = false;  // in place of the next entry
   // The calls that were posted when the first of a group was answered.
   std::optional<size_t> waiting_after_sync_;
   LocalDb db_;

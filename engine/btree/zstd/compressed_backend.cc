@@ -4,6 +4,7 @@
 #include <bit>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -120,7 +121,11 @@ class CompressedBackend final : public Backend {
     RETURN_IF_ERROR(failed_);
     return file_->ShrinkStep(max_bytes);
   }
-  void EndShrink() override { file_->EndShrink(); }
+  StatusOr<ShrinkProgress> PurgeStep(uint64_t max_bytes) override;
+  void EndShrink() override {
+    recompress_from_.reset();
+    file_->EndShrink();
+  }
   std::vector<OldView> OldViews() const override { return file_->OldViews(); }
 
  private:
@@ -128,6 +133,9 @@ class CompressedBackend final : public Backend {
   Status TryWrite(const Batch& batch);
   Status UpgradeFormat();
   Status TrainIfDue(const std::vector<Change>& rows, uint64_t bytes);
+  Status Train(const std::vector<Change>& rows, uint64_t bytes);
+  Status RetireDictionaries();
+  Status RecompressSome(uint64_t max_bytes);
   // Adds `rows` to `stored` in their stored form, and updates `usage`.
   Status EncodeRows(const std::vector<Change>& rows, Batch* stored,
                     CompressionUsage* usage);
@@ -148,6 +156,11 @@ class CompressedBackend final : public Backend {
   RowDecompressor::Dictionaries dictionaries_;
   DictionaryId newest_;
   RowCompressor compressor_;
+  // A dictionary has pieces of the rows that it was trained on. So a purge
+  // retires all of them if a row may have been erased since the last one.
+  bool has_erased_ = true;
+  std::set<DictionaryId> retired_;
+  std::optional<std::string> recompress_from_;  // set during a purge
 
   mutable Mutex mutex_;
   // Always has the dictionaries that the rows of the newest state need.
@@ -207,13 +220,20 @@ Status CompressedBackend::TrainIfDue(const std::vector<Change>& rows,
     return Status::Ok();
   }
   trainings_ = due;
+  return Train(rows, bytes);
+}
+
+Status CompressedBackend::Train(const std::vector<Change>& rows,
+                                uint64_t bytes) {
   ASSIGN_OR_RETURN(const auto view, NewPlainView());
   const std::optional<std::string> dictionary =
       TrainBetterDictionary(SampleRows(rows, bytes, *view), &compressor_);
   if (!dictionary) return Status::Ok();
   auto loaded = RowDecompressor::LoadDictionary(*dictionary);
   if (loaded == nullptr) return Status::Ok();
-  const DictionaryId id{static_cast<uint64_t>(newest_) + 1};
+  const DictionaryId last =
+      dictionaries_.empty() ? newest_ : dictionaries_.rbegin()->first;
+  const DictionaryId id{static_cast<uint64_t>(last) + 1};
   const std::string key = DictionaryKey(id);
   const std::string value = DictionaryValue(*dictionary);
   const Change put = {.key = key, .value = value};
@@ -236,6 +256,7 @@ Status CompressedBackend::EncodeRows(const std::vector<Change>& rows,
     if (old) usage->Remove(*old);
     if (row.erase) {
       stored->Erase(Table::kKey, row.key);
+      has_erased_ = true;
       continue;
     }
     ASSIGN_OR_RETURN(const std::string_view value, Encode(row.value, &buffer));
@@ -278,9 +299,71 @@ Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
       stored, {{kDictionaryBucket, erased},
                {kUsageBucket, {{.key = kUsageKey, .value = totals}}}}));
   if (std::erase_if(dictionaries_, unused) > 0) PublishDictionaries();
+  std::erase_if(retired_, [&](auto id) { return !dictionaries_.contains(id); });
   usage_ = std::move(usage);
   const MutexLock lock(&mutex_);
   saved_bytes_ = usage_.saved_bytes;
+  return Status::Ok();
+}
+
+StatusOr<ShrinkProgress> CompressedBackend::PurgeStep(uint64_t max_bytes) {
+  RETURN_IF_ERROR(failed_);
+  if (!recompress_from_) {
+    RETURN_IF_ERROR(RetireDictionaries());
+    recompress_from_.emplace();
+  }
+  if (retired_.empty()) {
+    ASSIGN_OR_RETURN(ShrinkProgress progress, file_->PurgeStep(max_bytes));
+    if (progress.done) EndShrink();
+    return progress;
+  }
+  RETURN_IF_ERROR(RecompressSome(max_bytes));
+  const BackendSizes sizes = file_->Sizes();
+  return ShrinkProgress{.file_bytes = sizes.file_bytes,
+                        .live_bytes = sizes.in_use_bytes - sizes.pending_bytes};
+}
+
+Status CompressedBackend::RetireDictionaries() {
+  if (!has_erased_ || dictionaries_.empty()) return Status::Ok();
+  for (const auto& entry : dictionaries_) retired_.insert(entry.first);
+  newest_ = DictionaryId::kNone;
+  compressor_ = RowCompressor(newest_, {});
+  if (dictionaries_.size() < kMaxDictionaries) RETURN_IF_ERROR(Train({}, 0));
+  has_erased_ = false;
+  return Status::Ok();
+}
+
+// Rows stay compressed even if compression is off, so the file does not grow.
+Status CompressedBackend::RecompressSome(uint64_t max_bytes) {
+  ASSIGN_OR_RETURN(const auto file, file_->NewView());
+  ASSIGN_OR_RETURN(const auto view, NewPlainView());
+  const auto row = file->NewIterator(Table::kKey);
+  CompressionUsage usage = usage_;
+  Batch stored;
+  std::string plain_buffer;
+  std::string buffer;
+  row->Seek(recompress_from_.value_or(""));
+  for (uint64_t bytes = 0; row->Valid() && bytes <= max_bytes; row->Next()) {
+    bytes += row->key().size() + row->value().size();
+    if (!IsCompressedRow(row->value())) continue;
+    const auto parsed = ParseCompressedRow(row->value());
+    if (parsed && !retired_.contains(parsed->dictionary)) continue;
+    ASSIGN_OR_RETURN(const std::string_view plain,
+                     view->Plain(row->key(), row->value(), &plain_buffer));
+    ASSIGN_OR_RETURN(const auto value, compressor_.Compress(plain, &buffer));
+    bytes += plain.size();
+    usage.Remove(row->value());
+    usage.Add(value);
+    stored.Put(Table::kKey, row->key(), value);
+  }
+  RETURN_IF_ERROR(row->status());
+  const bool at_end = !row->Valid();
+  // The counts include damaged rows that have been erased.
+  if (at_end) {
+    for (const DictionaryId id : retired_) usage.rows.erase(id);
+  }
+  if (at_end || !stored.empty()) RETURN_IF_ERROR(Commit(stored, usage));
+  if (!at_end) recompress_from_ = row->key();
   return Status::Ok();
 }
 

@@ -1,0 +1,58 @@
+// The exported function for Db::EraseCompacted.
+#include <array>
+#include <memory>
+#include <vector>
+
+#include "bindings/c/store.h"
+
+namespace strata::c {
+namespace {
+
+// In the order of EraseStep and of Remnant::Kind.
+constexpr std::array kEraseSteps = {"compaction", "index", "database", "log"};
+constexpr std::array kRemnantKinds = {"member", "reader",  "files",
+                                      "log",    "archive", "replication"};
+
+struct EraseReport : Object {
+  EraseResult erased;
+  std::vector<strata_remnant> remnants;
+  strata_erase_result result = {};
+};
+
+StatusOr<const strata_erase_result*> EraseAndReport(Db* db,
+                                                    const EraseWatch& watch) {
+  const auto report = std::make_shared<EraseReport>();
+  ASSIGN_OR_RETURN(report->erased, db->EraseCompacted(watch));
+  for (const Remnant& remnant : report->erased.remnants) {
+    report->remnants.push_back(
+        {.kind = kRemnantKinds.at(static_cast<size_t>(remnant.kind)),
+         .member = remnant.member.c_str(),
+         .description = remnant.description.c_str(),
+         .until = remnant.until});
+  }
+  report->result = {
+      .revision = report->erased.revision.value(),
+      .keeps_deleted_keys = report->erased.keeps_deleted_keys ? 1 : 0,
+      .remnants = report->remnants.data(),
+      .count = report->remnants.size()};
+  return Publish(&report->result, report);
+}
+
+}  // namespace
+
+extern "C" const strata_error* strata_erase_compacted(
+    strata_db* db, strata_erase_watch watch, void* context,
+    const strata_erase_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) {
+    return EraseAndReport(store->db(), [&](const EraseProgress& now) {
+      const strata_erase_progress progress = {
+          .member = now.member.c_str(),
+          .step = kEraseSteps.at(static_cast<size_t>(now.step)),
+          .written_bytes = now.written_bytes,
+          .blocked = now.blocked ? 1 : 0};
+      return watch == nullptr || watch(context, &progress) != 0;
+    });
+  });
+}
+
+}  // namespace strata::c

@@ -1,0 +1,65 @@
+"""Db.erase_compacted: its progress and its result."""
+import dataclasses
+import datetime
+from collections.abc import Callable
+from typing import Any
+
+from ._blocking import interruptibly
+from ._native import ffi, lib, owned
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class EraseProgress:
+    member: str  # its name; set only after connect()
+    step: str  # "compaction", "index", "database" or "log"
+    written_bytes: int  # to the database file so far
+    blocked: bool  # it waits for a reader
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Remnant:
+    """A place that may still hold compacted keys or values."""
+
+    kind: str  # "member", "reader", "files", "log", "archive" or "replication"
+    member: str  # the name of the member, if it concerns one
+    description: str  # where the data is, and what removes it
+    until: datetime.datetime | None  # about when the data expires; None: not by itself
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class EraseResult:
+    revision: int  # the compacted revision; 0 if nothing has been compacted
+    keeps_deleted_keys: bool  # that revision itself deleted keys, which remain without their values
+    remnants: list[Remnant]
+
+
+def _text(pointer: Any) -> str:
+    text: str = ffi.string(pointer).decode(errors="replace")
+    return text
+
+
+def _remnant(c: Any) -> Remnant:
+    until = datetime.datetime.fromtimestamp(c.until, datetime.timezone.utc) if c.until else None
+    return Remnant(_text(c.kind), _text(c.member), _text(c.description), until)
+
+
+def erase(handle: Any, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
+    # Once it has an exception, of `progress` or of a signal handler, the call is canceled.
+    raised: list[BaseException] = []
+
+    def watch(_context: Any, c: Any) -> bool:
+        try:
+            if progress is not None and not raised:
+                progress(EraseProgress(_text(c.member), _text(c.step), c.written_bytes, bool(c.blocked)))
+        except BaseException as error:
+            raised.append(error)
+        return not raised
+
+    callback = ffi.callback("strata_erase_watch", watch)
+    try:
+        c = interruptibly(lambda: owned("strata_erase_result", lib.strata_erase_compacted, handle, callback, ffi.NULL))
+    except BaseException as error:
+        raised.append(error)
+    if raised:
+        raise raised[0]
+    return EraseResult(c.revision, bool(c.keeps_deleted_keys), [_remnant(c.remnants[i]) for i in range(c.count)])

@@ -1,0 +1,18 @@
+#ifndef STRATA_CLIENT_STORE_ERASE_H_
+#define STRATA_CLIENT_STORE_ERASE_H_
+
+#include "base/status.h"
+#include "client/channel.h"
+#include "strata/erase.h"
+
+namespace strata::client {
+
+// Db::EraseCompacted for all members of the channel's cluster, one at a time. A
+// member that fails becomes a remnant; if all fail, returns the first error.
+// `timeout` limits each of the many short calls. Blocks.
+StatusOr<EraseResult> EraseCluster(Channel* channel, Duration timeout,
+                                   const EraseWatch& progress);
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_STORE_ERASE_H_

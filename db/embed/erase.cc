@@ -1,0 +1,39 @@
+// NodeDb::EraseCompacted.
+#include <chrono>
+#include <memory>
+
+#include "db/embed/node_db.h"
+#include "server/node/erasure.h"
+
+namespace strata::embed {
+
+StatusOr<EraseResult> NodeDb::EraseCompacted(const EraseWatch& progress) {
+  constexpr auto kPoll = std::chrono::milliseconds(10);
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (InCallback()) return WouldDeadlock("EraseCompacted");
+  const std::unique_ptr<server::Erasure> erasure = node_->NewErasure();
+  Reply<bool> never;
+  for (;; never.WaitFor(kPoll)) {
+    if (calls_->closed()) return StoreClosedError();
+    ASSIGN_OR_RETURN(const bool done, FaultDomain::Critical([&] {
+                       return erasure->Poll(options_.archive);
+                     }));
+    const CallbackScope scope(this);
+    const bool wanted = progress == nullptr || progress(erasure->progress());
+    if (done) break;
+    if (!wanted) return Status(Code::kCanceled, "the erasure was canceled");
+  }
+  EraseResult result = erasure->result();
+  for (const auto& [id, member] : node_->membership().members) {
+    if (id == node_->member_id()) continue;
+    result.remnants.push_back(
+        {.kind = Remnant::Kind::kMember,
+         .member = member.name,
+         .description = "this call erases only the local directory; erase "
+                        "that member too, or run `stratactl erase`"});
+  }
+  return result;
+}
+
+}  // namespace strata::embed

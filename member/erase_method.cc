@@ -1,0 +1,80 @@
+#include "member/erase_method.h"
+
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/mutex.h"
+#include "rpc/api/erase_call.h"
+#include "server/node/erasure.h"
+
+namespace strata::member {
+namespace {
+
+// The erasures of clients, by ticket. Thread-safe.
+class ClientErasures {
+ public:
+  ClientErasures(server::Node* node, ArchiveOptions archive)
+      : node_(node), archive_(std::move(archive)) {}
+
+  StatusOr<std::string> Serve(const server::Credentials& credentials,
+                              std::string_view request) {
+    RETURN_IF_ERROR(node_->auth()->CheckRoot(credentials));
+    ASSIGN_OR_RETURN(rpc::EraseCall call, rpc::EraseCall::Decode(request));
+    if (call.member != node_->member_id()) {
+      return FailedPreconditionError("this is member " +
+                                     HexId(node_->member_id().value()) +
+                                     ", not " + HexId(call.member.value()));
+    }
+    const MutexLock lock(&mutex_);
+    if (!running_.contains(call.ticket)) call.ticket = Begin();
+    server::Erasure* const erasure = running_.at(call.ticket).get();
+    const StatusOr<bool> done = erasure->Poll(archive_);
+    call.progress = erasure->progress();
+    call.result.reset();
+    if (done.ok() && *done) call.result = erasure->result();
+    if (!done.ok() || *done) running_.erase(call.ticket);
+    RETURN_IF_ERROR(done.status());
+    return call.Encode();
+  }
+
+ private:
+  // Clients that have gone leave theirs behind. One that loses its erasure
+  // begins another.
+  static constexpr size_t kMaxRunning = 16;
+
+  // A ticket from before a restart may match another client's. That erasure
+  // began later, so it removes at least as much.
+  uint64_t Begin() REQUIRES(mutex_) {
+    if (running_.size() == kMaxRunning) running_.erase(running_.begin());
+    running_[++last_ticket_] = node_->NewErasure();
+    return last_ticket_;
+  }
+
+  server::Node* const node_;
+  const ArchiveOptions archive_;
+
+  Mutex mutex_;
+  uint64_t last_ticket_ GUARDED_BY(mutex_) = 0;
+  std::map<uint64_t, std::unique_ptr<server::Erasure>> running_
+      GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+rpc::UnaryMethod EraseMethod(server::Node* node,
+                             const ArchiveOptions& archive) {
+  // Shared, because the transports copy their methods.
+  const auto erasures = std::make_shared<ClientErasures>(node, archive);
+  const auto call = [erasures](const server::Credentials& credentials,
+                               std::string_view request,
+                               google::protobuf::Arena*,
+                               const rpc::Reply& reply) {
+    reply(erasures->Serve(credentials, request));
+  };
+  return {.path = rpc::kEraseMethod, .call = call};
+}
+
+}  // namespace strata::member

@@ -1,0 +1,15 @@
+#ifndef STRATA_MEMBER_ERASE_METHOD_H_
+#define STRATA_MEMBER_ERASE_METHOD_H_
+
+#include "rpc/api/unary.h"
+#include "server/node/node.h"
+#include "strata/archive_options.h"
+
+namespace strata::member {
+
+// The method of rpc/api/erase_call.h. `node` must outlive its calls.
+rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive);
+
+}  // namespace strata::member
+
+#endif  // STRATA_MEMBER_ERASE_METHOD_H_

@@ -1,0 +1,118 @@
+#include "server/node/leftovers.h"
+
+#include <algorithm>
+#include <functional>
+#include <string_view>
+
+#include "base/shortage.h"
+#include "server/directory/data_dir.h"
+
+namespace strata::server {
+namespace {
+
+enum class Verdict { kKeep, kRemove, kReport };
+using Judge =
+    std::function<Verdict(std::string_view name, const std::string& path)>;
+
+bool HasEntries(Env* env, const std::string& path) {
+  const auto names = env->List(path);
+  if (names.ok()) return !names->empty();
+  // Other errors mean that it is missing, or a regular file.
+  return IsShortage(names.status()) ||
+         names.status().code() == Code::kPermissionDenied;
+}
+
+Status Sweep(Env* env, const std::string& directory, const Judge& judge,
+             std::vector<std::string>* reported) {
+  if (!env->Exists(directory)) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto names, env->List(directory));
+  bool removed = false;
+  for (const std::string& name : names) {
+    const std::string path = JoinPath(directory, name);
+    const Verdict verdict = judge(name, path);
+    if (verdict == Verdict::kReport) reported->push_back(path);
+    if (verdict != Verdict::kRemove) continue;
+    RETURN_IF_ERROR(env->RemoveAll(path));
+    removed = true;
+  }
+  return removed ? env->SyncDir(directory) : Status::Ok();
+}
+
+// In member/snap, beside the database.
+Verdict JudgeSnapEntry(std::string_view name) {
+  // The log for a snapshot's receiver is empty while it has this name.
+  if (name == "db.tmp.log") return Verdict::kKeep;
+  // From an interrupted defragmentation or transfer, also of etcd.
+  if (name.starts_with("db.tmp") || name.starts_with("tmp")) {
+    return Verdict::kRemove;
+  }
+  // Raft snapshots have only the members.
+  for (const char* end : {".snap", ".snap.tmp", ".snap.broken"}) {
+    if (name.ends_with(end)) return Verdict::kKeep;
+  }
+  return Verdict::kReport;
+}
+
+// In place, because a process that is opening the store may have it mapped.
+Status OverwriteWithZeros(Env* env, const std::string& path) {
+  constexpr uint64_t kPieceBytes = 1 << 20;
+  if (!env->Exists(path)) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto file, env->Open(path, OpenMode::kReadWrite));
+  ASSIGN_OR_RETURN(const uint64_t size, file->Size());
+  for (uint64_t at = 0; at < size; at += kPieceBytes) {
+    const std::string zeros(std::min(kPieceBytes, size - at), '\0');
+    RETURN_IF_ERROR(file->WriteAt(at, zeros));
+  }
+  return file->Sync();
+}
+
+}  // namespace
+
+StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
+                                                   const NodeDeps& world) {
+  Env* const env = world.env;
+  const DataPaths paths(options);
+  const std::string processes = JoinPath(paths.member, "processes");
+  const std::string wal =
+      paths.wal.substr(0, paths.wal.find_last_not_of('/') + 1);
+  const bool has_log = world.replication == nullptr && world.source == nullptr;
+  std::vector<std::string> left;
+
+  const Judge in_member = [&](std::string_view, const std::string& path) {
+    if (path == paths.index && options.index_file.changes == 0) {
+      return Verdict::kRemove;
+    }
+    const bool used = path == paths.snap || path == paths.index ||
+                      path == processes ||
+                      (has_log && (wal + "/").starts_with(path + "/"));
+    return used || !HasEntries(env, path) ? Verdict::kKeep : Verdict::kReport;
+  };
+  const Judge in_snap = [&](std::string_view name, const std::string& path) {
+    return path == paths.database ? Verdict::kKeep : JudgeSnapEntry(name);
+  };
+  // Spare segments have no records. etcd keeps a log that it has repaired.
+  const Judge in_wal = [](std::string_view name, const std::string&) {
+    return name.ends_with(".broken") ? Verdict::kReport : Verdict::kKeep;
+  };
+  RETURN_IF_ERROR(Sweep(env, paths.member, in_member, &left));
+  RETURN_IF_ERROR(Sweep(env, paths.snap, in_snap, &left));
+  RETURN_IF_ERROR(Sweep(env, paths.wal, in_wal, &left));
+
+  // The processes of a shared store clear these files themselves.
+  if (world.apply_hook == nullptr) {
+    const Judge in_processes = [](std::string_view name, const std::string&) {
+      return name.starts_with("request-") || name.starts_with("reply-")
+                 ? Verdict::kRemove
+                 : Verdict::kKeep;
+    };
+    RETURN_IF_ERROR(Sweep(env, processes, in_processes, &left));
+    RETURN_IF_ERROR(OverwriteWithZeros(env, JoinPath(processes, "state")));
+  }
+
+  for (const std::string& path : {wal + ".set-aside", StandbyPath(options)}) {
+    if (HasEntries(env, path)) left.push_back(path);
+  }
+  return left;
+}
+
+}  // namespace strata::server

@@ -1,0 +1,21 @@
+#ifndef STRATA_SERVER_NODE_LEFTOVERS_H_
+#define STRATA_SERVER_NODE_LEFTOVERS_H_
+
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "server/options.h"
+
+namespace strata::server {
+
+// Clears the files that a running member does not use, and that may hold keys
+// or values: temporary copies of the database, and what the processes of a
+// shared store have exchanged. Returns the paths that it leaves, because they
+// were set aside for the operator or are unknown. Any thread.
+StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
+                                                   const NodeDeps& world);
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_NODE_LEFTOVERS_H_
