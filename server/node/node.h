@@ -28,6 +28,7 @@
 
 namespace strata::server {
 
+class Erasure;       // server/node/erasure.h
 class RequestTimes;  // server/stats/request_times.h
 
 // Another member, as its leader knows it.
@@ -94,6 +95,10 @@ class Node {
   // Fails those waits, which have no deadline, because the member is about to
   // stop. Any thread.
   virtual void AbandonWaits() = 0;
+
+  // Returns an erasure of what has been compacted, which its owner drives. Any
+  // thread.
+  virtual std::unique_ptr<Erasure> NewErasure() = 0;
 
   // --- leases; any thread ---
 

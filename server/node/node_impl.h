@@ -76,6 +76,7 @@ class NodeImpl final : public Node {
     compactions_.Wait(revision, std::move(done));
   }
   void AbandonWaits() override { compactions_.GiveUp(errors::Stopped()); }
+  std::unique_ptr<Erasure> NewErasure() override;
   LeaseId NewLeaseId() override {
     LeaseKeeper* const keeper = proposals_.replicator()->lease_keeper();
     if (keeper != nullptr) return keeper->NewLeaseId();
@@ -187,6 +188,7 @@ class NodeImpl final : public Node {
   MemberMachine machine_;
   Workers workers_;
   Replicators replicators_;
+  Wal* wal_ = nullptr;  // the replicator's; null if it has none
 };
 
 }  // namespace strata::server
