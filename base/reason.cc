@@ -39,6 +39,7 @@ constexpr ReasonRow kReasons[] = {
     {Reason::kAccessDenied, "access_denied"},
     {Reason::kColdObject, "cold_object"},
     {Reason::kLaterCommits, "later_commits"},
+    {Reason::kArchiveKeyMissing, "archive_key_missing"},
     {Reason::kCompacted, "compacted", Code::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},
     {Reason::kFutureRevision, "future_revision", Code::kOutOfRange,

@@ -52,6 +52,14 @@ const std::string& Empty() {
   return kEmpty.value;
 }
 
+// EAGAIN is how pthread_create reports a lack of threads or address space.
+bool IsShortageCode(const std::error_code& code) {
+  return code == std::errc::resource_unavailable_try_again ||
+         code == std::errc::not_enough_memory ||
+         code == std::errc::too_many_files_open ||
+         code == std::errc::too_many_files_open_in_system;
+}
+
 }  // namespace
 
 struct Status::Text {
@@ -180,42 +188,54 @@ Status UnavailableError(std::string message) {
   return Status(Code::kUnavailable, std::move(message));
 }
 Status DataLossError(std::string message) {
-  return Status(Code::kDataLoss, std::move(message));
+  return Status(Code::kDataLoss, std::move(message), Reason::kDamaged);
 }
 
-namespace {
+bool IsDamage(const Status& status) {
+  return status.reason() == Reason::kDamaged ||
+         status.reason() == Reason::kLogSegmentMissing ||
+         status.reason() == Reason::kLogContradicted;
+}
 
-Code CodeOfErrno(int error_number) {
-  switch (error_number) {
-    case ENOSPC:
-    case EDQUOT:
-      return Code::kResourceExhausted;
-    case ENOENT:
-      return Code::kNotFound;
-    case EEXIST:
-      return Code::kAlreadyExists;
-    case EACCES:
-    case EPERM:
-      return Code::kPermissionDenied;
-    case EIO:
-      return Code::kDataLoss;
-    default:
-      return Code::kUnknown;
+Status AsWriteError(Status status) {
+  if (IsDamage(status)) return status.WithReason(Reason::kNone);
+  return status;
+}
+
+Status AsFinalWriteError(Status status) {
+  if (status.code() != Code::kResourceExhausted) {
+    return AsWriteError(std::move(status));
   }
+  return Status(Code::kUnknown, status.message(), status.reason())
+      .WithHint(status.hint());
 }
-
-}  // namespace
 
 Status ErrnoError(std::string_view what, int error_number) {
   char buffer[128];
   // GNU's strerror_r: the text may or may not be in the buffer.
   const char* text = strerror_r(error_number, buffer, sizeof buffer);
   std::string message = std::string(what) + ": " + std::string(text);
-  if (error_number == EMFILE || error_number == ENFILE ||
-      error_number == ENOMEM) {
-    return ShortageError(std::move(message));
+  switch (error_number) {
+    case EMFILE:
+    case ENFILE:
+    case ENOMEM:
+      return ShortageError(std::move(message));
+    case ENOSPC:
+    case EDQUOT:
+      return {Code::kResourceExhausted, std::move(message), Reason::kDiskFull};
+    case ENOENT:
+      return NotFoundError(std::move(message));
+    case EEXIST:
+      return {Code::kAlreadyExists, std::move(message)};
+    case EACCES:
+    case EPERM:
+      return {Code::kPermissionDenied, std::move(message),
+              Reason::kAccessDenied};
+    case EIO:
+      return DataLossError(std::move(message));
+    default:
+      return {Code::kUnknown, std::move(message)};
   }
-  return Status(CodeOfErrno(error_number), std::move(message));
 }
 
 Status OutOfMemoryError(Code code) {
@@ -240,7 +260,9 @@ Status ExceptionError(const std::exception& exception) noexcept {
     return OutOfMemoryError();
   }
   return Contain([&] {
-    return dynamic_cast<const std::system_error*>(&exception) != nullptr
+    const auto* const error =
+        dynamic_cast<const std::system_error*>(&exception);
+    return error != nullptr && IsShortageCode(error->code())
                ? ShortageError(exception.what())
                : InternalError(exception.what());
   });

@@ -5,7 +5,12 @@
 #include <cerrno>
 #include <memory>
 #include <sstream>
+#include <stdexcept>
+#include <system_error>
+#include <utility>
 #include <vector>
+
+#include "base/shortage.h"
 
 namespace strata {
 namespace {
@@ -72,6 +77,33 @@ TEST(Status, Errno) {
   EXPECT_EQ(Code::kPermissionDenied, ErrnoError("", EACCES).code());
   EXPECT_EQ(Code::kDataLoss, ErrnoError("", EIO).code());
   EXPECT_EQ(Code::kUnknown, ErrnoError("", EBADF).code());
+}
+
+TEST(Status, OnlyWrongOrUnreadableBytesAreDamage) {
+  EXPECT_TRUE(IsDamage(DataLossError("crc mismatch").WithContext("file")));
+  EXPECT_TRUE(IsDamage(ErrnoError("read", EIO)));
+  EXPECT_FALSE(IsDamage(AsWriteError(ErrnoError("write", EIO))));
+  EXPECT_FALSE(
+      IsDamage(DataLossError("v9").WithReason(Reason::kUnsupportedFormat)));
+  for (const auto& [error, reason] : {std::pair(ENOSPC, Reason::kDiskFull),
+                                      std::pair(EDQUOT, Reason::kDiskFull),
+                                      std::pair(EACCES, Reason::kAccessDenied),
+                                      std::pair(ENOMEM, Reason::kShortage)}) {
+    const Status failed = AsFinalWriteError(ErrnoError("sync", error));
+    EXPECT_EQ(failed.reason(), reason);
+    EXPECT_NE(failed.code(), Code::kResourceExhausted);
+    EXPECT_FALSE(IsDamage(failed));
+  }
+}
+
+TEST(Status, OnlySomeExceptionsAreShortages) {
+  const auto of = [](int error) {
+    return ExceptionError(std::system_error(error, std::generic_category()));
+  };
+  EXPECT_TRUE(IsShortage(of(EAGAIN)));
+  EXPECT_TRUE(IsShortage(of(EMFILE)));
+  EXPECT_FALSE(IsShortage(of(EPIPE)));
+  EXPECT_FALSE(IsShortage(ExceptionError(std::runtime_error("other"))));
 }
 
 StatusOr<int> Half(int n) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/status.h"
 #include "cmd/daemon/check_config.h"
 #include "cmd/daemon/flags/command_line.h"
 #include "cmd/daemon/flags/logger.h"
@@ -98,7 +99,7 @@ int Run(const strata::daemon::StratadOptions& options) {
   }
   if (strata::server::IsMemberRemoved(status)) return EndRemoved(log);
   log->Error("cannot serve; exiting", {{"error", status}});
-  if (status.code() == strata::Code::kDataLoss) {
+  if (strata::IsDamage(status)) {
     log->Info(
         "to see how to recover, run `stratautl db advice --data-dir DIR`");
   }

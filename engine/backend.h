@@ -164,9 +164,6 @@ class Backend {
   // CheckBatch() is refused and changes nothing, not even later writes.
   virtual Status Write(const Batch& batch) = 0;
   virtual Status Sync() = 0;
-  // Whether this error of a write came from damaged data that it had to read,
-  // and not from writing to the disk.
-  virtual bool IsDamage(const Status& /*error*/) const { return false; }
 
   // Walks everything and reports each fault found (as text naming the place) to
   // `report`. Not OK only if the walk itself could not be done.

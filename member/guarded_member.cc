@@ -112,13 +112,17 @@ class GuardedMember final : public api::GuardedDb<Member> {
 // the one that is calling.
 void RedirectLeadership(GuardedMember* member, MemberOptions* options) {
   if (options->on_leadership == nullptr) return;
-  options->on_leadership = [member, report = std::move(options->on_leadership)](
+  options->on_leadership = [member, logger = options->db.logger,
+                            report = std::move(options->on_leadership)](
                                Member&, const Leadership& now) {
     for (;; SleepFor(std::chrono::milliseconds(1))) {
       const FaultDomain::Effect effect;
       if (effect.refused()) return;
-      if (member->guard()->domain() == FaultDomain::Current())
-        return report(*member, now);
+      if (member->guard()->domain() != FaultDomain::Current()) continue;
+      const Status ran =
+          FaultDomain::RunCallback([&] { report(*member, now); });
+      if (!ran.ok()) logger->Error("on_leadership failed", {{"error", ran}});
+      return;
     }
   };
 }
@@ -136,8 +140,6 @@ StatusOr<std::unique_ptr<Member>> StartGuarded(std::string directory,
   storage.directory_mode = options.db.directory_mode;
   ASSIGN_OR_RETURN(const auto pinned, embed::PinStore(&directory, &storage));
   server.env = options.db.env = storage.env;
-  if (options.db.on_fatal == nullptr)
-    options.db.on_fatal = [](const Status&) {};
 
   const auto self = std::make_shared<GuardedMember*>();
   const auto start =

@@ -14,7 +14,7 @@ namespace {
 // For a member without the option: names it in the hint of an error that it
 // would heal.
 Status SuggestRejoin(const Status& failure) {
-  if (!server::rejoin::IsDamage(failure)) return failure;
+  if (!IsDamage(failure)) return failure;
   const std::string& hint = failure.hint();
   return failure.WithHint(
       hint + (hint.empty() ? "" : "; ") +

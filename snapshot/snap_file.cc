@@ -149,7 +149,12 @@ StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
         snapshot->term == parsed->term) {
       return std::optional<RaftSnapshot>(*std::move(snapshot));
     }
-    if (IsShortage(snapshot.status())) return snapshot.status();
+    // A file that is too large, or was just removed, is of no use either.
+    const Code code = snapshot.status().code();
+    if (!IsDamage(snapshot.status()) && code != Code::kOutOfRange &&
+        code != Code::kNotFound) {
+      RETURN_IF_ERROR(snapshot.status());
+    }
     damaged->push_back(
         {.path = path,
          .error = snapshot.ok()

@@ -153,6 +153,15 @@ TEST_F(SnapFileTest, EveryDamagedByteIsFoundAndThePreviousUsed) {
   }
 }
 
+TEST_F(SnapFileTest, AFileThatCannotBeOpenedIsNotDamaged) {
+  Write(2, 11);
+  const std::string path =
+      JoinPath(directory_, "0000000000000002-0000000000000016.snap");
+  ASSERT_TRUE(env_->MakeDirs(path).ok());
+  EXPECT_FALSE(LoadNewestSnapFile(env_, directory_, Any, &damaged_).ok());
+  EXPECT_TRUE(damaged_.empty());
+}
+
 TEST_F(SnapFileTest, KeepsTheNewest) {
   for (uint64_t i = 1; i <= 5; ++i) Write(1, i);
   ASSERT_TRUE(RemoveOldSnapFiles(env_, directory_, 2).ok());

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
 #include <memory>
 #include <string>
 
@@ -184,15 +185,77 @@ TEST_F(FaultTest, ASegmentThatCannotBeFilledIsNotUsed) {
   Reopen();
 }
 
-TEST_F(FaultTest, NoSpaceAfterRoomWasMadeIsTheEnd) {
+// As on a copy-on-write file system, after `bytes` of the write.
+DiskFault NoSpaceFor(DiskOperation operation, uint64_t bytes = 0) {
+  return {.operation = operation,
+          .bytes = bytes,
+          .status = ErrnoError("injected", ENOSPC)};
+}
+
+TEST_F(FaultTest, NoSpaceForAnOverwriteLeavesNothingOfTheBatch) {
   Create();
-  env_.Inject({.operation = DiskOperation::kWrite,
-               .bytes = 700,
-               .status = ErrnoError("injected", 28)});
+  // Nothing, a part of the entry, and all of it.
+  for (const uint64_t bytes : {0, 700, 6000}) {
+    env_.Inject(NoSpaceFor(DiskOperation::kWrite, bytes));
+    EXPECT_EQ(Append(5000).code(), Code::kResourceExhausted);
+    for (uint64_t seed = 0; seed < 5; ++seed) {
+      const auto disk = env_.AfterPowerLoss(PowerLoss::Random(seed));
+      WalContent content;
+      ASSERT_TRUE(Wal::Open(disk.get(), kDirectory, WalSnapshot{}, LogIndex(),
+                            options_, Logger::Null(), &content)
+                      .ok());
+      EXPECT_TRUE(ledger_.synced.Matches(WalSnapshot{}, content));
+    }
+    EXPECT_EQ(Append(10), Status::Ok());
+    Reopen();
+  }
+}
+
+TEST_F(FaultTest, NoSpaceForALaterPartRemovesTheSyncedOnes) {
+  options_.max_batch_bytes = 4096;
+  Create();
+  for (uint64_t i = 1; i <= 3; ++i)
+    ledger_.Append(wal_.get(), MakeEntry(i, std::string(3000, 'x')));
+  DiskFault fault = NoSpaceFor(DiskOperation::kWrite);
+  fault.skip = 2;
+  env_.Inject(fault);
+  EXPECT_EQ(wal_->Sync().code(), Code::kResourceExhausted);
+  ledger_.pending.clear();
+  Reopen();
+}
+
+TEST_F(FaultTest, ATornRecordThatCannotBeCutYetIsCutBeforeTheNextWrite) {
+  Create();
+  for (const bool rotates : {false, true}) {
+    env_.Inject(NoSpaceFor(DiskOperation::kWrite, 700));
+    DiskFault cut = NoSpaceFor(DiskOperation::kResize);
+    cut.count = 2;
+    env_.Inject(cut);
+    EXPECT_EQ(Append(5000).code(), Code::kResourceExhausted);
+    EXPECT_EQ((rotates ? wal_->StartSegment() : Append(10)).code(),
+              Code::kResourceExhausted);
+    EXPECT_EQ(Append(10), Status::Ok());
+    Reopen();
+  }
+}
+
+// ResourceExhausted would promise that no open finds the entry.
+TEST_F(FaultTest, AWholeRecordThatCannotBeCutIsTheEnd) {
+  Create();
+  env_.Inject(NoSpaceFor(DiskOperation::kWrite, 6000));
+  env_.Inject(NoSpaceFor(DiskOperation::kResize));
   const Status status = Append(5000);
   EXPECT_EQ(status.code(), Code::kUnknown) << status;
   EXPECT_EQ(Append(1), status);
-  Reopen();  // the part that was written is torn
+}
+
+TEST_F(FaultTest, ASyncThatFindsNoSpaceIsTheEndButNoDamage) {
+  Create();
+  env_.Inject(NoSpaceFor(DiskOperation::kSync));
+  const Status status = Append(5000);
+  EXPECT_EQ(status.code(), Code::kUnknown) << status;
+  EXPECT_EQ(status.reason(), Reason::kDiskFull);
+  EXPECT_EQ(Append(1), status);
 }
 
 // A failure to release unused space does not fail the write.

@@ -192,9 +192,9 @@ StatusOr<uint64_t> JudgeTail(const WalReader& reader,
                              uint64_t records_in_segment,
                              uint64_t max_batch_bytes) {
   constexpr uint64_t kHeaderRecords = 2;  // crc, metadata
-  const bool may_be_torn =
-      reader.in_last_segment() && records_in_segment >= kHeaderRecords &&
-      (reader.status().ok() || reader.status().code() == Code::kDataLoss);
+  const bool may_be_torn = reader.in_last_segment() &&
+                           records_in_segment >= kHeaderRecords &&
+                           (reader.status().ok() || IsDamage(reader.status()));
   if (!may_be_torn) {
     return reader.status().ok()
                ? DataLossError(Place(reader) +

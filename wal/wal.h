@@ -89,8 +89,8 @@ struct WalContent {
 // Bound to one thread; the background loop prepares and frees segments. Append
 // only buffers; Sync makes all buffered records durable with one write and one
 // fdatasync (group commit). After a failed Sync, every call returns the same
-// error. The exception is a full disk (ResourceExhausted), which is detected
-// before anything is written: all records appended since the last Sync are
+// error. The exception is a full disk (ResourceExhausted) that refuses an
+// allocation or a write: all records appended since the last Sync or Write are
 // dropped, and the log stays usable.
 //
 // Open distinguishes a torn tail from damage (see wal/format.md). Damage

@@ -158,7 +158,7 @@ Status Writer::Sync() {
   RETURN_IF_ERROR(dead_);
   if (!pending_.empty()) return Put(/*sync=*/true);
   if (unsynced_ == 0) return Status::Ok();
-  return SyncWhole();
+  return SyncTail();
 }
 
 Status Writer::Write() {
@@ -200,13 +200,48 @@ void Writer::ClearBuffers() {
 }
 
 // Reserves space for the whole batch before writing. A full disk or a resource
-// shortage at that stage leaves the log unchanged; any other error is fatal to
-// this Writer.
+// shortage leaves the log's records unchanged; any other error is fatal to this
+// Writer.
 Status Writer::Flush(bool sync) {
-  Status status = MakeRoom();
-  if (status.code() == Code::kResourceExhausted) return status;
-  if (status.ok()) status = WriteBatch(pending_, sync);
-  return status.ok() ? status : Die(status);
+  Status status = CutTornBytes();
+  if (status.ok()) status = MakeRoom();
+  if (status.ok()) {
+    const uint64_t begin = end_;
+    status = WriteBatch(pending_, sync);
+    if (status.code() == Code::kResourceExhausted) {
+      return Retract(begin, status);
+    }
+  }
+  if (status.ok() || status.code() == Code::kResourceExhausted) return status;
+  return Die(status);
+}
+
+// Removes what a failed write of pending_ has left from `begin` on, so that no
+// open finds a refused record. That may itself need space. It can wait only if
+// no record is complete: an open then sees a torn tail.
+Status Writer::Retract(uint64_t begin, const Status& refusal) {
+  std::string first(ParseFrame(pending_, 0).bytes, '\0');
+  if (!tail()->ReadAt(begin, first.size(), first.data()).ok()) {
+    return Die(refusal);
+  }
+  end_ = begin;
+  torn_ = first.find_first_not_of('\0') != std::string::npos;
+  const Status cut = CutTornBytes();
+  const bool can_wait =
+      cut.code() == Code::kResourceExhausted && !pending_.starts_with(first);
+  return cut.ok() || can_wait ? refusal : Die(cut);
+}
+
+// The cut must be durable before the next write. Otherwise a power loss could
+// mix the sectors of both batches, which would look like damage.
+Status Writer::CutTornBytes() {
+  if (!torn_) return Status::Ok();
+  window_.reset();
+  if (fill_ != nullptr) std::exchange(fill_, nullptr)->Stop();
+  RETURN_IF_ERROR(tail()->Resize(end_));
+  allocated_ = end_;
+  torn_ = false;
+  return SyncTail();
 }
 
 Status Writer::MakeRoom() {
@@ -229,7 +264,7 @@ Status Writer::TryMakeRoom() {
   const uint64_t limit = short_ ? ShortSegmentBytes() : options_.segment_bytes;
   if (end_ + pending_.size() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
-    if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
+    if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
     RETURN_IF_ERROR(Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kFull));
   }
   const uint64_t end = end_ + pending_.size();
@@ -278,12 +313,8 @@ Status Writer::AllocateTail(uint64_t bytes) {
   return status;
 }
 
-// A full disk that is detected this late must not look retryable.
 Status Writer::Die(const Status& status) {
-  dead_ = status.code() == Code::kResourceExhausted
-              ? Status(Code::kUnknown, status.message(), status.reason())
-                    .WithHint(status.hint())
-              : status;
+  dead_ = AsFinalWriteError(status);
   return dead_;
 }
 
@@ -315,13 +346,13 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   // written twice.
   uint64_t head = 2 * kSectorBytes - end_ % kSectorBytes;
   if (part.size() > std::max(head, options_.max_batch_bytes)) {
-    RETURN_IF_ERROR(tail()->WriteAt(end_, part.substr(0, head)));
+    RETURN_IF_ERROR(WriteTail(end_, part.substr(0, head)));
     RETURN_IF_ERROR(SyncTail());
   } else {
     head = 0;
   }
   if (sync || !TryStore(part)) {
-    RETURN_IF_ERROR(tail()->WriteAt(end_ + head, part.substr(head)));
+    RETURN_IF_ERROR(WriteTail(end_ + head, part.substr(head)));
   }
   ++unsynced_writes_;
   unsynced_ += part.size();
@@ -343,14 +374,22 @@ bool Writer::TryStore(std::string_view part) {
   return out != nullptr && TryAccess([&part, out] { StoreRecords(part, out); });
 }
 
-// A failed sync is fatal, even if the cause is a full disk.
-Status Writer::SyncWhole() {
-  const Status status = SyncTail();
-  return status.ok() ? status : Die(status);
+// A copy-on-write file system may need space for bytes that are allocated.
+Status Writer::WriteTail(uint64_t offset, std::string_view bytes) {
+  for (;;) {
+    Status status = tail()->WriteAt(offset, bytes);
+    if (status.code() != Code::kResourceExhausted || IsShortage(status) ||
+        space_ == nullptr || !space_->FreeForLog(bytes.size())) {
+      return status;
+    }
+  }
 }
 
+// A failed sync is fatal, even if the cause is a full disk.
 Status Writer::SyncTail() {
-  if (options_.fsync) RETURN_IF_ERROR(tail()->Sync());
+  if (options_.fsync) {
+    if (Status status = tail()->Sync(); !status.ok()) return Die(status);
+  }
   unsynced_ = 0;
   unsynced_writes_ = 0;
   if (window_ != nullptr) window_->Synced(end_);
@@ -365,7 +404,10 @@ Status Writer::SyncDirectory() {
 
 Status Writer::StartSegment() {
   RETURN_IF_ERROR(Sync());
-  Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+  Status status = CutTornBytes();
+  if (status.ok()) {
+    status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+  }
   if (status.ok() || status.code() == Code::kResourceExhausted) return status;
   return Die(status);
 }

@@ -64,6 +64,8 @@ class Writer final : public Wal {
 
   Status Put(bool sync);
   Status Flush(bool sync);
+  Status Retract(uint64_t begin, const Status& refusal);
+  Status CutTornBytes();
   Status MakeRoom();
   Status TryMakeRoom();
   Status GrowTail(uint64_t end);
@@ -72,7 +74,7 @@ class Writer final : public Wal {
   Status WriteBatch(std::string_view batch, bool sync);
   Status WritePart(std::string_view part, bool sync);
   bool TryStore(std::string_view part);
-  Status SyncWhole();
+  Status WriteTail(uint64_t offset, std::string_view bytes);
   Status SyncTail();
   Status SyncDirectory();
   void DropPending();
@@ -113,6 +115,7 @@ class Writer final : public Wal {
   uint64_t allocated_ = 0;          // of the last one
   bool fresh_ = false;              // the last one has only its header
   bool short_ = false;              // the last one is not preallocated
+  bool torn_ = false;               // a failed write left bytes after end_
   LogSpace* space_ = nullptr;       // see ShareDisk
   LogIndex snapshot_index_;         // of the last AppendSnapshot
   uint64_t unsynced_ = 0;           // bytes before end_

@@ -65,9 +65,15 @@ StatusOr<LogIndex> NearLastSegment(ObjectStore* store, TimelineId id,
 
 }  // namespace
 
+bool IsLockedObject(const Status& status) {
+  return status.reason() == Reason::kArchiveKeyMissing ||
+         status.reason() == Reason::kUnsupportedFormat ||
+         status.reason() == Reason::kColdObject;
+}
+
 bool IsBadObject(const Status& status) {
-  return status.code() == Code::kNotFound || status.code() == Code::kDataLoss ||
-         status.code() == Code::kFailedPrecondition;
+  return status.code() == Code::kNotFound || IsDamage(status) ||
+         IsLockedObject(status);
 }
 
 uint64_t Archive::RandomId() const {

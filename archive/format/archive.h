@@ -24,7 +24,11 @@ namespace strata::archive {
 // Names in one List request.
 inline constexpr size_t kListPage = 1000;
 
-// Whether an error of Archive is about the object, so that a retry cannot help.
+// Whether an error of Archive is about an object that may be intact, but needs
+// another key, a later release, or a restore from its storage class.
+bool IsLockedObject(const Status& status);
+// Whether it is about an object that is locked, missing or damaged, so that a
+// retry cannot help. A store that refuses a request says nothing about that.
 bool IsBadObject(const Status& status);
 
 // Reads and writes the objects of an archive (format.md): compressed, encrypted

@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #include <cstddef>
 #include <memory>
@@ -71,13 +72,15 @@ Status MissingKey(uint64_t id, const Keys& keys) {
   const std::string what = "is encrypted with the key of id " + HexId(id);
   if (keys.all().empty()) {
     return FailedPreconditionError(what +
-                                   "; pass that key with --archive-key-file");
+                                   "; pass that key with --archive-key-file")
+        .WithReason(Reason::kArchiveKeyMissing);
   }
   std::string ids;
   for (const Key& key : keys.all()) ids += " " + HexId(key.id);
   return FailedPreconditionError(what + ", which is not in the key file " +
                                  keys.path() + " (it has" + ids +
-                                 "); add that key to the file");
+                                 "); add that key to the file")
+      .WithReason(Reason::kArchiveKeyMissing);
 }
 
 // Checks what needs no key. Returns the offset after the name.
@@ -97,9 +100,10 @@ StatusOr<size_t> CheckHeader(std::string_view name, std::string_view object) {
   if (object[kVersionAt] != kFormatVersion ||
       (object[kCipherAt] != kNoCipher && object[kCipherAt] != kAes256Gcm)) {
     return FailedPreconditionError(
-        "has a later format (version " +
-        std::to_string(static_cast<uint8_t>(object[kVersionAt])) +
-        "); use a newer release of Strata");
+               "has a later format (version " +
+               std::to_string(static_cast<uint8_t>(object[kVersionAt])) +
+               "); use a newer release of Strata")
+        .WithReason(Reason::kUnsupportedFormat);
   }
   const size_t name_bytes = LoadLittle16(object.data() + kNameSizeAt);
   const std::string_view written =
@@ -133,10 +137,10 @@ StatusOr<std::string> Decompress(std::string_view frame) {
   const uint64_t size = ZSTD_getFrameContentSize(frame.data(), frame.size());
   if (size <= kMaxContentBytes) {
     std::string content(size, '\0');
-    if (ZSTD_decompress(content.data(), size, frame.data(), frame.size()) ==
-        size) {
-      return content;
-    }
+    const size_t result =
+        ZSTD_decompress(content.data(), size, frame.data(), frame.size());
+    if (result == size) return content;
+    CheckAllocation(ZSTD_getErrorCode(result) != ZSTD_error_memory_allocation);
   }
   return DataLossError("is damaged: its content cannot be decompressed");
 }
@@ -182,9 +186,11 @@ StatusOr<std::string> Unseal(std::string_view name, std::string object,
   // Otherwise anyone who can write to the archive could forge objects.
   if (!keys.reads_plain()) {
     return FailedPreconditionError(
-        "is not encrypted; if it was written before encryption was turned on, "
-        "add the line \"unencrypted\" at the end of the key file " +
-        keys.path());
+               "is not encrypted; if it was written before encryption was "
+               "turned on, "
+               "add the line \"unencrypted\" at the end of the key file " +
+               keys.path())
+        .WithReason(Reason::kArchiveKeyMissing);
   }
   return Decompress(std::string_view(object).substr(after_name));
 }

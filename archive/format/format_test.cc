@@ -158,6 +158,31 @@ class FormatTest : public ::testing::Test {
   Cursor cursor_{&archive_, {.timeline = kId, .after = At(1)}};
 };
 
+TEST_F(FormatTest, AColdBaseHidesOnlyItsOwnPoints) {
+  const Manifest old = Base(1);
+  Upload(2, 3);
+  Base(3);
+  Upload(4, 5);
+  bucket_.Inject({.call = StoreCall::kGet,
+                  .name_part = old.name.ToString(),
+                  .status = FailedPreconditionError("cold").WithReason(
+                      Reason::kColdObject)});
+  const Survey survey = Surveyed();
+  ASSERT_EQ(survey.ranges.size(), 1U);
+  EXPECT_EQ(survey.ranges[0].first, At(3));
+  EXPECT_EQ(survey.ranges[0].last, At(5));
+  ASSERT_EQ(survey.problems.size(), 1U);
+  EXPECT_FALSE(IsDamage(survey.problems[0]));
+}
+
+TEST_F(FormatTest, ARefusedRequestSaysNothingAboutTheObject) {
+  Base(1);
+  bucket_.Inject({.call = StoreCall::kGet,
+                  .status = FailedPreconditionError("the clock is wrong")});
+  EXPECT_FALSE(IsBadObject(archive_.GetHead(kId).status()));
+  EXPECT_FALSE(ReadTimeline(archive_, kId).ok());
+}
+
 TEST_F(FormatTest, RotatesKeys) {
   const auto with = [&](const std::string& text) {
     return Archive(store_.get(), KeysOf(text));

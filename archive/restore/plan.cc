@@ -58,9 +58,9 @@ Status NoBase(const Archive& archive, const TimelineInfo& timeline) {
                            PositionText(timeline.bases.front().position));
   }
   const Status lost = timeline.CheckEnd(archive);
-  return Status(lost.ok() ? Code::kNotFound : lost.code(),
-                (lost.ok() ? url + " has no base" : lost.message()) +
-                    "; no point of this timeline can be restored");
+  const Status why = lost.ok() ? NotFoundError(url + " has no base") : lost;
+  return why.WithMessage(why.message() +
+                         "; no point of this timeline can be restored");
 }
 
 // A base may have its time from another member's clock, so the segments decide.

@@ -81,10 +81,10 @@ StatusOr<std::unique_ptr<Replayer>> ReplayPlan(const Archive& archive,
     return replayer;
   }
   if (bad_bases.empty()) return InvalidArgumentError("the plan has no base");
-  return Status(bad_bases[0].code(),
-                bad_bases[0].message() +
-                    "; there is no usable older base, so no point up to " +
-                    PositionText(plan.end) + " can be restored");
+  return bad_bases[0].WithMessage(
+      bad_bases[0].message() +
+      "; there is no usable older base, so no point up to " +
+      PositionText(plan.end) + " can be restored");
 }
 
 }  // namespace strata::archive

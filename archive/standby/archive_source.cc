@@ -264,7 +264,7 @@ Status ArchiveSource::FetchDatabase(LogIndex after, const std::string& path) {
     if (fetched.code() == Code::kNotFound) {
       fetched = DataLossError(fetched.message());
     }
-    if (fetched.code() != Code::kDataLoss) return fetched;
+    if (!IsDamage(fetched)) return fetched;
     options_.logger->Error("cannot use a base", {{"error", fetched}});
     if (newest_error.ok()) newest_error = fetched;
   }

@@ -153,8 +153,10 @@ Status FileStore::Explain(const std::string& verb, std::string_view name,
                           status.code() == Code::kOutOfRange ||
                           (status.code() == Code::kResourceExhausted &&
                            verb == "write" && !IsShortage(status));
-  return Status(keeps_code ? status.code() : Code::kUnavailable,
-                "cannot " + verb + " " + UrlOf(name) + ": " + status.message());
+  const std::string what = "cannot " + verb + " " + UrlOf(name);
+  // An I/O error of a network file system may pass, so it is not damage.
+  return keeps_code ? status.WithContext(what)
+                    : UnavailableError(what + ": " + status.message());
 }
 
 Status FileStore::Write(const std::string& name, std::string_view bytes) {

@@ -34,7 +34,8 @@ class ObjectStore {
   // Durable when it returns. Readers see all of the object or none of it. An
   // object of the same name is replaced.
   virtual Status Put(const std::string& name, std::string_view bytes) = 0;
-  // NotFound if there is no such object.
+  // NotFound if there is no such object; Reason::kColdObject if its storage
+  // class does not allow reading it now.
   virtual StatusOr<std::string> Get(const std::string& name) = 0;
   // The first `limit` objects, in byte order of their names, that are below
   // `folder` (empty, or ending in "/") at any depth and sort after `after`.

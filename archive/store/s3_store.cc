@@ -65,10 +65,12 @@ class S3Store : public ObjectStore {
   Status Explain(const std::string& verb, std::string_view name,
                  const Status& status) const {
     if (status.ok()) return status;
-    const bool refused = status.code() == Code::kUnauthenticated;
-    return Status(
-        refused ? Code::kPermissionDenied : status.code(),
-        "cannot " + verb + " " + UrlOf(name) + ": " + status.message());
+    Status error = status.WithContext("cannot " + verb + " " + UrlOf(name));
+    if (error.code() != Code::kUnauthenticated &&
+        error.code() != Code::kPermissionDenied) {
+      return error;
+    }
+    return {Code::kPermissionDenied, error.message(), Reason::kAccessDenied};
   }
 
   Status ReadPages(s3::ListQuery query, size_t limit,

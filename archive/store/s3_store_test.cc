@@ -185,6 +185,27 @@ TEST_F(S3StoreTest, ExplainsLastingFailuresWithoutRetriesOrSecrets) {
   }
 }
 
+TEST_F(S3StoreTest, TellsAColdObjectFromADeniedOne) {
+  const Status cold = Open({Error(403, "InvalidObjectState",
+                                  "<StorageClass>GLACIER</StorageClass>")})
+                          ->Get("x")
+                          .status();
+  EXPECT_EQ(cold.reason(), Reason::kColdObject);
+  EXPECT_THAT(cold.message(), HasSubstr("the storage class GLACIER"));
+  EXPECT_THAT(cold.message(), Not(HasSubstr("s3:GetObject")));
+  EXPECT_EQ(Open({Error(403, "AccessDenied")})->Get("x").status().reason(),
+            Reason::kAccessDenied);
+}
+
+TEST_F(S3StoreTest, AListingThatTimedOutGetsMoreTime) {
+  retry_ = {.attempts = 2, .first_backoff = 1ms, .timeout = 500ms};
+  const auto store = Open({kSilence});
+  const auto other = NewThreadedLoop("other");
+  // A second timeout would end the call before this.
+  other->After(2500ms, [&] { store->Cancel(); });
+  EXPECT_EQ(store->List("", "", 1).status().code(), Code::kCanceled);
+}
+
 TEST_F(S3StoreTest, SendsIfNoneMatchWhileThePolicyDemandsIt) {
   const auto store = Open({Error(403, "AccessDenied"), kStored, kStored,
                            Error(412, "PreconditionFailed"), kStored});

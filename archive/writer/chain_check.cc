@@ -67,8 +67,9 @@ Status ChainCheck::Step(const TimelineEnd& end) {
   }
   if (!end.restorable() || !problem_.ok()) return Status::Ok();
   Status found = CheckChain(*end.base, end.position().index);
+  if (found.reason() == Reason::kColdObject) return found;
   // During a rotation, another member may have a key that this one lacks.
-  if (found.code() == Code::kFailedPrecondition) return Status::Ok();
+  if (IsLockedObject(found)) return Status::Ok();
   if (!IsBadObject(found)) return found;
   problem_ = DataLossError(
       "the latest changes may not be restorable until a new base is "

@@ -47,8 +47,7 @@ class ArchivedDigests {
     if (!name) return Status::Ok();
     StatusOr<Segment> segment = archive_->GetSegment(*name);
     if (segment.ok()) entries_ = std::move(segment->entries);
-    return segment.status().code() == Code::kDataLoss ? Status::Ok()
-                                                      : segment.status();
+    return IsDamage(segment.status()) ? Status::Ok() : segment.status();
   }
 
   const Archive* const archive_;

@@ -90,11 +90,11 @@ StatusOr<bool> Retention::IsUsable(const BaseName& base, bool read) {
     ASSIGN_OR_RETURN(const Manifest manifest, archive_->GetManifest(base));
     status = ReadBase(*archive_, manifest,
                       [](std::string_view) { return Status::Ok(); });
-    if (status.ok() || status.code() == Code::kDataLoss) {
+    if (status.ok() || IsDamage(status)) {
       intact_[base.upload] = status.ok();
     }
   }
-  if (status.code() == Code::kDataLoss || status.code() == Code::kNotFound) {
+  if (IsDamage(status) || status.code() == Code::kNotFound) {
     return false;
   }
   RETURN_IF_ERROR(status);

@@ -27,10 +27,9 @@ StatusOr<bool> TimelineFinder::List() {
     const auto known = records_.find(id);
     StatusOr<Timeline> record =
         known != records_.end() ? known->second : archive_->GetTimeline(id);
-    const Code code = record.status().code();
-    if (code == Code::kFailedPrecondition) {
+    if (IsLockedObject(record.status())) {
       unreadable_[id] = record.status();
-    } else if (code != Code::kNotFound && code != Code::kDataLoss) {
+    } else if (!IsBadObject(record.status())) {
       RETURN_IF_ERROR(record.status());
       highest_number_ = std::max(highest_number_, record->number);
       records[id] = *std::move(record);

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <mutex>
 #include <new>
+#include <string>
 #include <utility>
 
 #include "base/host/descriptors.h"
@@ -25,7 +26,7 @@ std::atomic<std::new_handler> programs_new_handler = nullptr;
 std::atomic<std::terminate_handler> programs_terminate_handler = nullptr;
 
 // This thread's share of its domain's effects_.
-[[gnu::tls_model("initial-exec")]] thread_local int own_effects = 0;
+thread_local int own_effects = 0;
 
 }  // namespace
 
@@ -80,6 +81,28 @@ bool FaultDomain::IsInside() const {
     if (scope->domain_ == this) return true;
   }
   return false;
+}
+
+bool FaultDomain::IsInsideAny() {
+  for (const Scope* scope = scope_; scope != nullptr; scope = scope->outer_) {
+    if (scope->domain_ != nullptr) return true;
+  }
+  return false;
+}
+
+Status FaultDomain::CallbackError() {
+  // The unwinding of a canceled thread is no C++ exception, and must continue.
+  if (std::current_exception() == nullptr) throw;
+  return Contain([]() -> Status {
+    constexpr char kThrew[] = "a callback threw an exception";
+    try {
+      throw;
+    } catch (const std::exception& exception) {
+      return {Code::kUnknown, std::string(kThrew) + ": " + exception.what()};
+    } catch (...) {
+      return {Code::kUnknown, kThrew};
+    }
+  });
 }
 
 void FaultDomain::CountCallsWith(std::function<bool()> busy) {

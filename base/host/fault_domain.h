@@ -32,14 +32,15 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
   };
 
   // Makes a domain current. Inside a scope of the same domain, the more patient
-  // of the two roles holds.
+  // of the two roles holds, even if a callback is between them.
   class Scope {
    public:
     Scope(FaultDomain* domain, Role role)
         : domain_(domain), outer_(scope_), role_(role) {
-      if (outer_ != nullptr && outer_->domain_ == domain &&
-          outer_->role_ > role) {
-        role_ = outer_->role_;
+      const Scope* outer = outer_;
+      while (outer != nullptr && outer->is_callback_) outer = outer->outer_;
+      if (outer != nullptr && outer->domain_ == domain && outer->role_ > role) {
+        role_ = outer->role_;
       }
       scope_ = this;
     }
@@ -55,6 +56,7 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
     Scope* const outer_;
     Role role_;
     bool retried_ = false;
+    bool is_callback_ = false;
   };
 
   // Counts a call of the program. The domain's destructor waits for it.
@@ -123,6 +125,23 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
   }
   // Whether the caller is one of its threads, or in one of its calls.
   bool IsInside() const;
+  // The same for any domain. Unlike Current(), both see through a callback.
+  static bool IsInsideAny();
+
+  // Runs the program's code outside all domains, so that its allocations fail
+  // as they do elsewhere in the program. Returns what it throws as an error,
+  // which has no effect on the domain.
+  template <typename Body>
+  static Status RunCallback(const Body& body) {
+    Scope outside(nullptr, Role::kCall);
+    outside.is_callback_ = true;
+    try {
+      body();
+      return Status::Ok();
+    } catch (...) {
+      return CallbackError();
+    }
+  }
 
   // Runs code that an exception would leave inconsistent. One that passes
   // through breaks the domain.
@@ -190,6 +209,7 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
   bool remote() const { return remote_; }
 
  private:
+  static Status CallbackError();  // for the current exception
   static void InstallHandlers();
   static void OnAllocationFailure();
   static void OnTerminate();
@@ -202,9 +222,7 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
   void HaltLoops();
   void AwaitStop(bool with_calls);
 
-  // Initial-exec, because other models allocate on a thread's first access.
-  [[gnu::tls_model("initial-exec")]] static inline thread_local Scope* scope_ =
-      nullptr;
+  static inline thread_local Scope* scope_ = nullptr;
 
   // Read by every call, and rarely written.
   const uint64_t forks_;

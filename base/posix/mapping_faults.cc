@@ -35,8 +35,9 @@ using Slot = MappingGuard::Slot;
 std::atomic<Slot*> slots = nullptr;
 struct sigaction previous_action;
 size_t page_bytes = 0;
-// Set while this thread is in Probe().
-[[gnu::tls_model("initial-exec")]] thread_local sigjmp_buf* probe = nullptr;
+// Set while this thread is in Probe(). A thread's first access may allocate, so
+// the handler reads it only after a fault in one of the library's mappings.
+thread_local sigjmp_buf* probe = nullptr;
 
 const Slot* SlotOf(uintptr_t address) {
   for (const Slot* slot = slots; slot != nullptr; slot = slot->next) {

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +20,7 @@
 
 #include "base/host/descriptors.h"
 #include "base/host/fault_domain.h"
+#include "base/posix/owner.h"
 #include "base/posix/posix_file.h"
 
 namespace strata {
@@ -50,12 +52,17 @@ bool IsDirectory(Location at) {
   return fstatat(at.directory, at.name, &info, 0) == 0 && S_ISDIR(info.st_mode);
 }
 
+std::string WithoutFinalSlash(const std::string& path) {
+  return path.substr(0, path.find_last_not_of('/') + 1);
+}
+
 class PosixEnv final : public DirectoryEnv {
  public:
-  // `root` has no final slash.
+  // `root` and `stores` have no final slash.
   explicit PosixEnv(FileModes modes = {},
-                    std::optional<std::string> root = std::nullopt)
-      : modes_(modes), root_(std::move(root)) {}
+                    std::optional<std::string> root = std::nullopt,
+                    std::vector<std::string> stores = {})
+      : modes_(modes), root_(std::move(root)), stores_(std::move(stores)) {}
   ~PosixEnv() override { CloseDescriptor(descriptor_); }
 
   int descriptor() const override { return descriptor_; }
@@ -82,10 +89,12 @@ class PosixEnv final : public DirectoryEnv {
   StatusOr<Location> Locate(const std::string& path);
   int OpenAt(Location at, int flags, InChild in_child = InChild::kUsable) const;
   int OpenFile(Location at, int flags) const;
+  bool InheritsOwner(const std::string& path) const;
   bool IsOnRootDevice(Location at) const;
 
   const FileModes modes_;
   const std::optional<std::string> root_;
+  const std::vector<std::string> stores_;   // if there is no root_
   std::atomic<int> descriptor_ = kMissing;  // of root_
   bool shares_whole_ = false;
 };
@@ -127,13 +136,17 @@ int PosixEnv::OpenFile(Location at, int flags) const {
       root_.has_value() || FaultDomain::Current() != nullptr
           ? InChild::kPlaceholder
           : InChild::kUsable;
-  if ((flags & O_CREAT) != 0 && modes_.file != FileModes().file) {
-    const int created = OpenAt(at, flags | O_EXCL, in_child);
-    // This fails only on a file system without modes.
-    if (created >= 0) fchmod(created, modes_.file);
-    if (created >= 0 || errno != EEXIST) return created;
-  }
   return OpenAt(at, flags, in_child);
+}
+
+bool PosixEnv::InheritsOwner(const std::string& path) const {
+  const auto contains = [&path](const std::string& store) {
+    return path.size() > store.size() + 1 && path.starts_with(store) &&
+           path[store.size()] == '/';
+  };
+  return (root_.has_value() ? contains(*root_)
+                            : std::ranges::any_of(stores_, contains)) &&
+         geteuid() == 0;
 }
 
 StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
@@ -142,9 +155,22 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
   if (mode == OpenMode::kReadOnly && IsDirectory(at)) {
     return ErrnoError("open " + path, EISDIR);
   }
-  const int descriptor = OpenFile(at, OpenFlags(mode));
+  const int flags = OpenFlags(mode);
+  const bool may_create = (flags & O_CREAT) != 0;
+  const bool sets_mode = may_create && modes_.file != FileModes().file;
+  const bool sets_owner = may_create && InheritsOwner(path);
+  // Only O_EXCL tells whether the file is new.
+  const int exclusive = sets_mode || sets_owner ? O_EXCL : 0;
+  int descriptor = OpenFile(at, flags | exclusive);
+  const bool created = descriptor >= 0;
+  if (!created && exclusive != 0 && errno == EEXIST) {
+    descriptor = OpenFile(at, flags);
+  }
+  // This fails only on a file system without modes.
+  if (created && sets_mode) fchmod(descriptor, modes_.file);
   if (descriptor < 0) return ErrnoError("open " + path, errno);
   try {
+    if (created && sets_owner) InheritOwner(at.directory, at.name);
     return NewPosixFile(path, descriptor, shares_whole_);
   } catch (const std::bad_alloc&) {
     CloseDescriptor(descriptor);
@@ -154,8 +180,10 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
 
 bool PosixEnv::Exists(const std::string& path) {
   const StatusOr<Location> at = Locate(path);
-  if (!at.ok()) return access(path.c_str(), F_OK) == 0;
-  return faccessat(at->directory, at->name, F_OK, 0) == 0;
+  // Not faccessat, which needs a system call that old seccomp filters deny.
+  struct stat info;
+  if (!at.ok()) return stat(path.c_str(), &info) == 0;
+  return fstatat(at->directory, at->name, &info, 0) == 0;
 }
 
 StatusOr<std::vector<std::string>> PosixEnv::List(const std::string& path) {
@@ -191,12 +219,16 @@ Status PosixEnv::MakeDirs(const std::string& path) {
   if (mkdirat(at.directory, at.name, modes_.directory) != 0) {
     // Another process may have been faster; its directory will do.
     const int error = errno;
-    if (!IsDirectory(at)) return ErrnoError("mkdir " + path, error);
-  } else if (modes_.directory != FileModes().directory &&
-             fstatat(at.directory, at.name, &info, 0) == 0) {
-    // This fails only on a file system without modes.
-    std::ignore = fchmodat(at.directory, at.name,
-                           modes_.directory | (info.st_mode & S_ISGID), 0);
+    if (!IsDirectory(at))
+      return AsWriteError(ErrnoError("mkdir " + path, error));
+  } else {
+    if (modes_.directory != FileModes().directory &&
+        fstatat(at.directory, at.name, &info, 0) == 0) {
+      // This fails only on a file system without modes.
+      std::ignore = fchmodat(at.directory, at.name,
+                             modes_.directory | (info.st_mode & S_ISGID), 0);
+    }
+    if (InheritsOwner(path)) InheritOwner(at.directory, at.name);
   }
   Status synced = SyncDir(parent);
   // The next attempt would assume that an existing directory is durable.
@@ -213,7 +245,7 @@ Status PosixEnv::Rename(const std::string& from, const std::string& to) {
       0) {
     return Status::Ok();
   }
-  return ErrnoError("rename " + from + " to " + to, errno);
+  return AsWriteError(ErrnoError("rename " + from + " to " + to, errno));
 }
 
 Status PosixEnv::Remove(const std::string& path) {
@@ -224,7 +256,7 @@ Status PosixEnv::Remove(const std::string& path) {
       (errno == EISDIR && unlinkat(at.directory, at.name, AT_REMOVEDIR) == 0)) {
     return Status::Ok();
   }
-  return ErrnoError("remove " + path, errno);
+  return AsWriteError(ErrnoError("remove " + path, errno));
 }
 
 Status PosixEnv::RemoveAll(const std::string& path) {
@@ -265,7 +297,8 @@ Status PosixEnv::SyncDir(const std::string& path) {
     error = fsync(descriptor) == 0 ? 0 : errno;
   } while (error == EINTR);
   close(descriptor);
-  return error == 0 ? Status::Ok() : ErrnoError("sync " + path, error);
+  return error == 0 ? Status::Ok()
+                    : AsWriteError(ErrnoError("sync " + path, error));
 }
 
 StatusOr<uint64_t> PosixEnv::FreeBytes(const std::string& path) {
@@ -305,14 +338,41 @@ std::unique_ptr<Env> NewPosixEnv(FileModes modes) {
   return std::make_unique<PosixEnv>(modes);
 }
 
+std::unique_ptr<Env> NewStoreEnv(const std::vector<std::string>& directories) {
+  std::vector<std::string> stores;
+  for (const std::string& directory : directories) {
+    if (!directory.empty()) stores.push_back(WithoutFinalSlash(directory));
+  }
+  return std::make_unique<PosixEnv>(FileModes(), std::nullopt,
+                                    std::move(stores));
+}
+
 StatusOr<std::unique_ptr<DirectoryEnv>> PinDirectory(const std::string& path,
                                                      FileModes modes,
                                                      bool create) {
-  auto env = std::make_unique<PosixEnv>(
-      modes, path.substr(0, path.find_last_not_of('/') + 1));
+  auto env = std::make_unique<PosixEnv>(modes, WithoutFinalSlash(path));
   if (create) RETURN_IF_ERROR(env->MakeDirs(path));
   RETURN_IF_ERROR(env->PinIfExists());
   return env;
+}
+
+std::string_view NetworkFileSystemName(uint32_t type) {
+  switch (type) {
+    case 0x6969:
+      return "NFS";
+    case 0x517b:
+    case 0xfe534d42:
+    case 0xff534d42:
+      return "SMB";
+    default:
+      return "";
+  }
+}
+
+std::string_view NetworkFileSystemOf(const Env* env, const std::string& path) {
+  struct statfs info = {};
+  if (!IsPosixEnv(env) || statfs(path.c_str(), &info) != 0) return "";
+  return NetworkFileSystemName(static_cast<uint32_t>(info.f_type));
 }
 
 // By its table of virtual functions, as in PosixDescriptor.

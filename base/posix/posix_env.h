@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/env.h"
 
@@ -18,7 +20,11 @@ struct FileModes {
 // Like Env::Posix(), with other modes.
 std::unique_ptr<Env> NewPosixEnv(FileModes modes);
 
-// Like Env::Posix(), but paths at or below one directory are resolved from a
+// Like Env::Posix(), but what root creates below one of a store's `directories`
+// gets the owner of its parent (InheritOwner). Empty names are ignored.
+std::unique_ptr<Env> NewStoreEnv(const std::vector<std::string>& directories);
+
+// Like NewStoreEnv, but paths at or below one directory are resolved from a
 // descriptor of it. So they keep their meaning if the directory is renamed, or
 // a link to it changes. A forked child inherits none of its files, but may open
 // its own.
@@ -39,6 +45,11 @@ class DirectoryEnv : public Env {
 StatusOr<std::unique_ptr<DirectoryEnv>> PinDirectory(const std::string& path,
                                                      FileModes modes,
                                                      bool create);
+
+// "NFS" or "SMB" if `path` is on such a file system; otherwise empty.
+std::string_view NetworkFileSystemOf(const Env* env, const std::string& path);
+// The same for a type of statfs(2).
+std::string_view NetworkFileSystemName(uint32_t type);
 
 // Whether `env` is Env::Posix(), or comes from this file.
 bool IsPosixEnv(const Env* env);

@@ -19,6 +19,7 @@
 #include "base/posix/madvise.h"
 #include "base/posix/mapping_faults.h"
 #include "base/posix/posix_lock.h"
+#include "base/shortage.h"
 
 namespace strata {
 
@@ -30,6 +31,7 @@ class PosixMapping : public Mapping {
                bool zero_on_fault)
       : data_(data),
         size_(size),
+        path_(path),
         guard_(std::in_place, data, size, path, zero_on_fault) {}
   ~PosixMapping() override {
     guard_.reset();
@@ -49,9 +51,27 @@ class PosixMapping : public Mapping {
     }
   }
 
+  // Linux charges the whole range to the limit, even beyond the file's end.
+  Status LockFirst(size_t bytes) const override {
+    const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+    const size_t end = std::min(size_, (bytes + page - 1) / page * page);
+    if (end < size_) munlock(data_ + end, size_ - end);
+    if (end == 0 || mlock2(data_, end, MLOCK_ONFAULT) == 0) return Status::Ok();
+    const int error = errno;
+    Status failure = ErrnoError(
+        "lock " + std::to_string(end) + " bytes of " + path_ + " in memory",
+        error);
+    if (error != ENOMEM && error != EPERM && error != EAGAIN) return failure;
+    return ShortageError(failure.message())
+        .WithHint(
+            "raise the limit on locked memory (ulimit -l, or systemd's "
+            "LimitMEMLOCK), or turn mlock off");
+  }
+
  private:
   char* const data_;
   const size_t size_;
+  const std::string path_;
   std::optional<MappingGuard> guard_;
 };
 
@@ -163,7 +183,8 @@ Status PosixFile::WriteAt(uint64_t offset, std::string_view data) {
                static_cast<off_t>(offset + done));
     if (n < 0 && errno == EINTR) continue;
     if (n <= 0) {
-      return ErrnoError(What("write", offset + done), n < 0 ? errno : ENOSPC);
+      return AsWriteError(
+          ErrnoError(What("write", offset + done), n < 0 ? errno : ENOSPC));
     }
     done += static_cast<size_t>(n);
   }
@@ -174,7 +195,8 @@ Status PosixFile::Resize(uint64_t size) {
   const FaultDomain::Effect effect;
   if (effect.refused()) return AbandonedError();
   while (ftruncate(descriptor_, static_cast<off_t>(size)) != 0) {
-    if (errno != EINTR) return ErrnoError(What("resize", size), errno);
+    if (errno != EINTR)
+      return AsWriteError(ErrnoError(What("resize", size), errno));
   }
   return Status::Ok();
 }
@@ -185,7 +207,8 @@ Status PosixFile::Allocate(uint64_t size) {
   if (size == 0) return Status::Ok();
   while (fallocate(descriptor_, 0, 0, static_cast<off_t>(size)) != 0) {
     if (errno == EOPNOTSUPP) return AppendZeros(size);
-    if (errno != EINTR) return ErrnoError(What("allocate", size), errno);
+    if (errno != EINTR)
+      return AsWriteError(ErrnoError(What("allocate", size), errno));
   }
   return Status::Ok();
 }
@@ -206,7 +229,7 @@ Status PosixFile::Sync() {
   const FaultDomain::Effect effect;
   if (effect.refused()) return AbandonedError();
   while (fdatasync(descriptor_) != 0) {
-    if (errno != EINTR) return ErrnoError(What("sync"), errno);
+    if (errno != EINTR) return AsWriteError(ErrnoError(What("sync"), errno));
   }
   return Status::Ok();
 }
@@ -239,12 +262,9 @@ StatusOr<std::unique_ptr<Mapping>> PosixFile::Map(size_t size,
   if (options.random && madvise(data, size, MADV_RANDOM) != 0) {
     return ErrnoError(What("madvise"), errno);
   }
-  // Pages beyond the end of the file are locked once the file has them.
-  if (options.lock && mlock2(data, size, MLOCK_ONFAULT) != 0) {
-    return ErrnoError(What("mlock", size), errno);
-  }
   if (options.populate || options.lock) {
     ASSIGN_OR_RETURN(const uint64_t end, Size());
+    if (options.lock) RETURN_IF_ERROR(mapping->LockFirst(end));
     RETURN_IF_ERROR(Populate(path_, data, std::min<uint64_t>(size, end)));
   }
   return mapping;

@@ -1,7 +1,12 @@
 #include "base/posix/shared_file.h"
 
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -26,12 +31,31 @@ struct flock NumberedLock(int16_t type, uint32_t lock, off_t length) {
   return range;
 }
 
+// Old seccomp filters answer faccessat2 with EPERM, and libc then does not fall
+// back to the older system call.
+bool MayWriteTo(int directory) {
+  return faccessat(directory, ".", W_OK, AT_EACCESS) == 0 ||
+         (errno == EPERM && syscall(SYS_faccessat, directory, ".", W_OK) == 0);
+}
+
+// On a full Btrfs, a store into a mapping raises SIGBUS unless the file is
+// overwritten in place. Only an empty file accepts that flag.
+void TurnOffCopyOnWrite(int descriptor) {
+  struct statfs info = {};
+  int flags = 0;
+  if (fstatfs(descriptor, &info) == 0 && info.f_type == BTRFS_SUPER_MAGIC &&
+      ioctl(descriptor, FS_IOC_GETFLAGS, &flags) == 0) {
+    flags |= FS_NOCOW_FL;
+    ioctl(descriptor, FS_IOC_SETFLAGS, &flags);
+  }
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<SharedFile>> SharedFile::Open(DirectoryEnv* env,
                                                        const std::string& path,
                                                        OpenMode mode) {
-  if (faccessat(env->descriptor(), ".", W_OK, AT_EACCESS) != 0) {
+  if (!MayWriteTo(env->descriptor())) {
     return ErrnoError("write to the store of " + path, errno);
   }
   ASSIGN_OR_RETURN(std::unique_ptr<File> file, env->Open(path, mode));
@@ -51,6 +75,7 @@ SharedFile::~SharedFile() {
 StatusOr<void*> SharedFile::Map(size_t size) {
   // Otherwise Allocate might write zeros where another process already works.
   ASSIGN_OR_RETURN(const uint64_t found, file_->Size());
+  if (found == 0) TurnOffCopyOnWrite(descriptor_);
   if (found < size) RETURN_IF_ERROR(file_->Resize(size));
   RETURN_IF_ERROR(file_->Allocate(size));
   void* const memory = MapFile(descriptor_, size, PROT_READ | PROT_WRITE, 0);

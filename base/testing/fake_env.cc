@@ -247,7 +247,8 @@ FakeEnv::Verdict FakeEnv::TakeFault(const DiskAccess& access) {
       continue;
     }
     --fault.count;
-    return Verdict{.status = fault.status,
+    const bool reads = access.operation == DiskOperation::kRead;
+    return Verdict{.status = reads ? fault.status : AsWriteError(fault.status),
                    .acts = access.operation == DiskOperation::kWrite,
                    .is_fault = true,
                    .bytes_max = fault.bytes};

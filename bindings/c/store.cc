@@ -34,8 +34,6 @@ const strata_error* strata_open(const char* directory,
   return Create(db, [&]() -> StatusOr<strata_db*> {
     RETURN_IF_ERROR(CheckLocation("directory", directory));
     ASSIGN_OR_RETURN(DbOptions parsed, ParseDbOptions(options));
-    // Without a callback the store would abort. Later writes return the error.
-    parsed.on_fatal = [](const Status&) {};
     ASSIGN_OR_RETURN(auto opened, Db::Open(directory, parsed));
     return static_cast<strata_db*>(RegisterHandle(
         std::make_shared<Store>(std::move(opened), parsed.shared)));

@@ -23,7 +23,11 @@ class PendingCallbacks {
   };
   template <typename T>
   struct Typed final : Callback {
-    void Fail(Status error) override { done(std::move(error)); }
+    void Fail(Status error) override { Finish(std::move(error)); }
+    // There is no caller that could receive an exception.
+    void Finish(StatusOr<T> result) {
+      FaultDomain::RunCallback([&] { done(std::move(result)); }).IgnoreError();
+    }
     Client::Done<T> done;
   };
 
@@ -43,7 +47,7 @@ class PendingCallbacks {
     const auto node = callbacks_.extract(id);
     lock.Unlock();
     if (node.empty()) return;
-    static_cast<Typed<T>&>(*node.mapped()).done(std::move(result));
+    static_cast<Typed<T>&>(*node.mapped()).Finish(std::move(result));
   }
   void FailAll(const FaultDomain& domain) {
     MutexLock lock(&mutex_);
@@ -146,6 +150,11 @@ class GuardedClient final : public api::GuardedDb<Client> {
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request, std::function<void()> on_ready) override {
     return Run(CallKind::kRead, [&](Client& db) {
+      if (on_ready != nullptr) {
+        on_ready = [notify = std::move(on_ready)] {
+          FaultDomain::RunCallback(notify).IgnoreError();
+        };
+      }
       return api::GuardWatch(db.Watch(request, std::move(on_ready)));
     });
   }

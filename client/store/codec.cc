@@ -66,7 +66,7 @@ std::string EncodeOp(const Op& op, bool serializable) {
 }
 
 Status NoMessage() {
-  return DataLossError("cannot decode the member's response");
+  return Status(Code::kDataLoss, "cannot decode the member's response");
 }
 
 // Calls `take(field)` for each field of a message.

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/posix/posix_env.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/feature_gates.h"
 #include "cmd/daemon/notify.h"
@@ -36,6 +37,9 @@ Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<void(const Status&)>& on_fatal) {
   LogStart(options, logger);
   member::ServerOptions server_options = options;
+  const std::unique_ptr<Env> env =
+      NewStoreEnv({options.node.data_dir, options.node.wal_dir});
+  server_options.env = env.get();
   server_options.features = FeatureGatesOf(options);
   RETURN_IF_ERROR(CheckReplication(options));
   if (!options.replication_url.empty()) {

@@ -95,6 +95,16 @@ line::Outcome ListArchive(const Context& context, ArchiveSession* session) {
                {"timeline", "first_revision", "last_revision", "from", "to",
                 "bases", "segments", "size", "verified", "parent"},
                std::move(rows));
+  // A lifecycle rule is the operator's choice.
+  const auto is_cold = [](const Status& problem) {
+    return problem.reason() == Reason::kColdObject;
+  };
+  if (const auto cold = std::ranges::find_if(problems, is_cold);
+      cold != problems.end()) {
+    session->Warn("points that need cold objects are not listed: " +
+                  cold->message());
+  }
+  std::erase_if(problems, is_cold);
   return session->ReportProblems(problems);
 }
 

@@ -8,6 +8,7 @@
 #include "archive/restore/restore.h"
 #include "base/bytes.h"
 #include "base/env.h"
+#include "base/posix/owner.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/text/point_in_time.h"
@@ -291,7 +292,12 @@ class ArchiveRestore {
     origin_.position = restored.position;
     member_ = restored.member;
     session_.HideProgress();
-    *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms);
+    *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms)
+                  << RootOwnerNote(context_.env,
+                                   options_.snapshot.empty()
+                                       ? member_.data_dir
+                                       : options_.snapshot,
+                                   options_.member.wal_dir);
     if (!options_.keep_revision) Reserve();
     return Status::Ok();
   }

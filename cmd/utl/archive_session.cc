@@ -89,8 +89,11 @@ Status ArchiveSession::ReportProblems(const std::vector<Status>& problems) {
     *context_.err << "problem: " << text << "\n";
     ++count;
   }
-  return DataLossError(archive().UrlOf("") + " has " + std::to_string(count) +
-                       (count == 1 ? " problem" : " problems"));
+  std::string summary = archive().UrlOf("") + " has " + std::to_string(count) +
+                        (count == 1 ? " problem" : " problems");
+  return std::ranges::all_of(problems, archive::IsLockedObject)
+             ? FailedPreconditionError(std::move(summary))
+             : DataLossError(std::move(summary));
 }
 
 }  // namespace strata::utl

@@ -145,7 +145,7 @@ line::Outcome VerifyArchive(const Context& context,
   if (problems.empty() && !options.read_only && timelines.back() == &newest) {
     RETURN_IF_ERROR(RecordVerification(*session, result));
   }
-  if (old_record.code() == Code::kDataLoss) problems.push_back(old_record);
+  if (IsDamage(old_record)) problems.push_back(old_record);
   return session->ReportProblems(problems);
 }
 

@@ -144,7 +144,7 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
   // Whether the log reaches the applied index is checked below, for each state
   // of the db file.
   auto checked = CheckLog(context, log.directory, LogIndex());
-  if (checked.status().code() == Code::kDataLoss) {
+  if (IsDamage(checked.status())) {
     log.faults.push_back(checked.status().message());
     return LogReport();
   }
@@ -192,7 +192,7 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
   const Status start = TrialStart(context.env, data_dir, facts->log.directory);
   facts->starts = start.ok();
   // Other errors are about flags and membership, and are not damage.
-  if (start.code() == Code::kDataLoss || start.code() == Code::kNotFound) {
+  if (IsDamage(start) || start.code() == Code::kNotFound) {
     facts->start_fault = start.message();
   }
   return Status::Ok();

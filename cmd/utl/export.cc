@@ -80,7 +80,6 @@ Status ExportStore(const Context& context, const ExportOptions& given,
   DbOptions options;
   options.btree.fsync = false;
   options.env = context.env;
-  options.on_fatal = [](const Status&) {};  // the calls return it
   options.replication = std::make_shared<ReadOnlyLog>(transfer);
   options.replication_timeout = given.transfer.postgres.timeout;
   ASSIGN_OR_RETURN(const auto db,

@@ -76,7 +76,7 @@ Status LookAtBytes(const Context& context, const std::string& directory,
 void LookAtRequests(const std::string& directory, LogReport* report) {
   for (const raft::Entry& entry : report->entries) {
     const auto command = server::DecodeCommand(entry);
-    if (command.status().code() == Code::kDataLoss) {
+    if (IsDamage(command.status())) {
       report->faults.push_back(command.status().WithContext(directory));
     }
   }
@@ -102,7 +102,7 @@ StatusOr<LogReport> CheckLog(const Context& context,
                              const std::string& directory, LogIndex applied) {
   LogReport report;
   const Status walked = LookAtBytes(context, directory, &report);
-  if (walked.code() == Code::kDataLoss) {
+  if (IsDamage(walked)) {
     report.faults.push_back(walked);
   } else {
     RETURN_IF_ERROR(walked);
@@ -116,7 +116,7 @@ StatusOr<LogReport> CheckLog(const Context& context,
   auto image = wal::ReadLog(std::move(segments), *start, applied,
                             WalOptions{}.max_batch_bytes);
   if (!image.ok()) {
-    if (image.status().code() != Code::kDataLoss) return image.status();
+    if (!IsDamage(image.status())) return image.status();
     report.faults.push_back(image.status());
     return report;
   }

@@ -112,7 +112,7 @@ StatusOr<size_t> RunWalk::Walk(std::vector<wal::Segment> segments,
     if (!enter() || !ShowRecord(reader)) return names_.size();
   }
   if (!enter()) return names_.size();
-  if (!reader.status().ok() && reader.status().code() != Code::kDataLoss) {
+  if (!reader.status().ok() && !IsDamage(reader.status())) {
     return reader.status();
   }
   ShowEnd(reader);

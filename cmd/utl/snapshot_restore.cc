@@ -1,6 +1,7 @@
 #include "cmd/utl/snapshot_restore.h"
 
 #include "base/bytes.h"
+#include "base/posix/owner.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/output.h"
 
@@ -20,7 +21,9 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
   ASSIGN_OR_RETURN(
       const server::RestoredMember made,
       server::RestoreSnapshot(context.env, options.restore, Logger::Null()));
-  *context.err << server::ClearedAlarmsNote(made.cleared_alarms);
+  *context.err << server::ClearedAlarmsNote(made.cleared_alarms)
+               << RootOwnerNote(context.env, made.data_dir,
+                                options.restore.wal_dir);
   PrintFields(context, {{"data_dir", made.data_dir},
                         {"name", options.restore.name},
                         {"member_id", HexId(made.member.value())},

@@ -14,7 +14,7 @@ StatusOr<LogIndex> AppliedBeside(const Context& context,
   const std::string path = DatabaseIn(data_dir);
   if (data_dir.empty() || !context.env->Exists(path)) return LogIndex();
   const auto reader = DbReader::Open(context, path);
-  if (reader.status().code() == Code::kDataLoss) {
+  if (IsDamage(reader.status())) {
     *context.err << "cannot read the db file's applied index: "
                  << reader.status().message() << "\n";
     return LogIndex();

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
 #include "base/posix/memory_env.h"
 #include "base/posix/stderr_logger.h"
 #include "base/random.h"
@@ -66,9 +65,8 @@ Status LocalDb::CheckLocalCopy() const {
 
 // The log and the backend may each report a failure.
 void LocalDb::OnFatal(const Status& status) {
-  CHECK(options().on_fatal != nullptr) << status.ToString();
   Fail(status);
-  if (failed_.exchange(true)) return;
+  if (failed_.exchange(true) || options().on_fatal == nullptr) return;
   const CallbackScope scope(this);
   options().on_fatal(status);
 }

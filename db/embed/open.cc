@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "base/check.h"
 #include "db/embed/directory.h"
 #include "db/embed/local_db.h"
 #include "db/embed/open_shared.h"
@@ -44,14 +43,14 @@ DbOptions GuardedOptions(DbOptions options,
   options.logger = opening.logger;
   if (opening.again)
     options.create_if_missing = options.error_if_exists = false;
-  options.on_fatal = [domain = FaultDomain::Current(),
+  options.on_fatal = [domain = FaultDomain::Current(), logger = options.logger,
                       on_fatal =
                           std::move(options.on_fatal)](const Status& error) {
     if (IsShortage(error)) return domain->Fail(error);
     const FaultDomain::Effect effect(domain);
-    if (effect.refused()) return;
-    CHECK(on_fatal != nullptr) << error.ToString();
-    on_fatal(error);
+    if (effect.refused() || on_fatal == nullptr) return;
+    const Status ran = FaultDomain::RunCallback([&] { on_fatal(error); });
+    if (!ran.ok()) logger->Error("on_fatal failed", {{"error", ran}});
   };
   return options;
 }

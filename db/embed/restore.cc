@@ -13,6 +13,7 @@
 #include "archive/writer/service.h"
 #include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
+#include "base/posix/owner.h"
 #include "base/posix/stderr_logger.h"
 #include "db/embed/db_options.h"
 #include "db/embed/directory.h"
@@ -218,6 +219,11 @@ StatusOr<Revision> RestoreInDomain(const std::string& source,
     OrStderr(options.logger)->Warn(warning, {{"restoring", node.data_dir}});
   }
   if (!status.ok()) return status;
+  if (std::string note = RootOwnerNote(options.env, node.data_dir);
+      !note.empty()) {
+    note.pop_back();  // the line feed
+    options.logger->Info(note);
+  }
   return restore->revision();
 }
 

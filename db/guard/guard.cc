@@ -8,7 +8,8 @@
 namespace strata::api {
 namespace {
 
-// The program may destroy its logger while abandoned threads still run.
+// The program may destroy its logger while abandoned threads still run. If the
+// logger throws, the line is lost.
 class DomainLogger final : public Logger {
  public:
   DomainLogger(FaultDomain* domain, Logger* logger)
@@ -16,12 +17,20 @@ class DomainLogger final : public Logger {
 
   bool Enabled(LogLevel level) const override {
     const FaultDomain::Effect effect(domain_);
-    return !effect.refused() && logger_->Enabled(level);
+    bool enabled = false;
+    if (effect.refused()) return false;
+    FaultDomain::RunCallback([&] {
+      enabled = logger_->Enabled(level);
+    }).IgnoreError();
+    return enabled;
   }
   void Log(LogLevel level, std::string_view message,
            std::initializer_list<LogField> fields) override {
     const FaultDomain::Effect effect(domain_);
-    if (!effect.refused()) logger_->Log(level, message, fields);
+    if (effect.refused()) return;
+    FaultDomain::RunCallback([&] {
+      logger_->Log(level, message, fields);
+    }).IgnoreError();
   }
 
  private:
@@ -30,6 +39,28 @@ class DomainLogger final : public Logger {
 };
 
 }  // namespace
+
+StatusOr<ShrinkProgress> GuardShrink(
+    Db* db, std::function<bool(const ShrinkProgress&)> progress) {
+  if (progress == nullptr) return db->Shrink();
+  // Shared, because a shortage may leave the store's thread behind.
+  struct Thrown {
+    Mutex mutex;
+    Status error GUARDED_BY(mutex);
+  };
+  const auto thrown = std::make_shared<Thrown>();
+  auto result = db->Shrink([thrown, progress = std::move(progress)](
+                               const ShrinkProgress& step) {
+    bool proceed = false;
+    Status error = FaultDomain::RunCallback([&] { proceed = progress(step); });
+    const MutexLock lock(&thrown->mutex);
+    if (!error.ok()) thrown->error = std::move(error);
+    return proceed;
+  });
+  const MutexLock lock(&thrown->mutex);
+  RETURN_IF_ERROR(thrown->error);
+  return result;
+}
 
 Guard::Guard(Options options)
     : options_(std::make_shared<Options>(std::move(options))) {}
@@ -43,7 +74,8 @@ void Guard::DestroyInstance() NO_THREAD_SAFETY_ANALYSIS {
   // A Client may be destroyed in its own callback.
   if (last->IsInside()) {
     if (last->broken()) Leak(instance_);
-    return;
+    const FaultDomain::Scope scope(last, FaultDomain::Role::kCall);
+    return instance_.reset();
   }
   Close().IgnoreError();
   if (last->broken()) return Abandon(instance_);
@@ -112,8 +144,7 @@ Status Guard::Reopen() {
   if (seen->inherited()) return InheritedError();
   if (!seen->failed()) return Status::Ok();
   // A callback may be what the thread that holds the mutex is waiting for.
-  if (!options_->may_reopen || FaultDomain::Current() != nullptr)
-    return seen->error();
+  if (!options_->may_reopen || FaultDomain::IsInsideAny()) return seen->error();
   const MutexLock lock(&mutex_);
   if (domain() != seen) return Status::Ok();
   // The directory stays locked until there is a chance to open it again.
@@ -121,8 +152,13 @@ Status Guard::Reopen() {
   return Contain([&]() NO_THREAD_SAFETY_ANALYSIS {
     {
       const FaultDomain::Scope callback(domain(), FaultDomain::Role::kCall);
-      options_->logger->Warn("reopening after a shortage",
-                             {{"error", seen->error()}});
+      const Status cause = seen->error();
+      FaultDomain::RunCallback([&] {
+        options_->logger->Warn(IsShortage(cause)
+                                   ? "reopening after a shortage"
+                                   : "reopening after an exception",
+                               {{"error", cause}});
+      }).IgnoreError();
     }
     CloseInstance().IgnoreError();
     return OpenInstance();

@@ -80,6 +80,11 @@ class Guard {
   Status close_status_ GUARDED_BY(mutex_);
 };
 
+// Db::Shrink, with `progress` outside the domain. If that throws, the shrink is
+// canceled, and the exception is its error.
+StatusOr<ShrinkProgress> GuardShrink(
+    Db* db, std::function<bool(const ShrinkProgress&)> progress);
+
 }  // namespace strata::api
 
 #endif  // STRATA_DB_GUARD_GUARD_H_

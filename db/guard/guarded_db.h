@@ -102,7 +102,7 @@ class GuardedDb : public Base {
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override {
     return Run(CallKind::kWrite,
-               [&](Db& db) { return db.Shrink(std::move(progress)); });
+               [&](Db& db) { return GuardShrink(&db, std::move(progress)); });
   }
   Status Refresh() override {
     return Run(CallKind::kRead, [](Db& db) { return db.Refresh(); });

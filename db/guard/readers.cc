@@ -93,7 +93,8 @@ class ReadyCall {
   }
   void Run() {
     const MutexLock lock(&mutex_);
-    if (function_ != nullptr) std::exchange(function_, nullptr)();
+    if (function_ == nullptr) return;
+    FaultDomain::RunCallback(std::exchange(function_, nullptr)).IgnoreError();
   }
 
  private:

@@ -45,7 +45,7 @@ leveldb::Status ToLeveldb(const Status& status) {
   if (status.code() == Code::kNotFound) {
     return leveldb::Status::NotFound(status.message());
   }
-  if (status.code() == Code::kDataLoss) {
+  if (IsDamage(status)) {
     return leveldb::Status::Corruption(status.message());
   }
   // LevelDB has no code for a shortage, and passes this unused one through.
@@ -348,7 +348,7 @@ strata::Status LeveldbEnv::failure() const {
 strata::Status LeveldbEnv::Fail(const strata::Status& status) {
   const MutexLock lock(&mutex_);
   if (!failure_.ok()) return failure_;
-  failure_ = status;
+  failure_ = AsWriteError(status);
   if (status.code() == Code::kResourceExhausted) {
     failure_ =
         UnavailableError(status.message() +

@@ -396,6 +396,7 @@ TEST_F(FailingDiskTest, AFailedOperationIsFinal) {
       env_.ClearFaults();
       if (status.ok()) continue;
       EXPECT_EQ(status.code(), Code::kDataLoss);
+      EXPECT_FALSE(IsDamage(status));
       EXPECT_EQ(Put("later"), status);
       EXPECT_EQ(backend_->Sync(), status);
       EXPECT_FALSE(Has(key));
@@ -412,8 +413,28 @@ TEST_F(FailingDiskTest, AFailedOperationIsFinal) {
 TEST_F(FailingDiskTest, ASyncThatFindsNoSpaceIsFinal) {
   env_.Inject({.operation = DiskOperation::kSync,
                .status = ResourceExhaustedError("no space")});
-  EXPECT_EQ(Put("a").code(), Code::kDataLoss);
-  EXPECT_EQ(Put("b").code(), Code::kDataLoss);
+  const Status status = Put("a");
+  EXPECT_EQ(status.code(), Code::kUnknown);
+  EXPECT_FALSE(IsDamage(status));
+  EXPECT_EQ(Put("b"), status);
+}
+
+// A copy-on-write file system may refuse any write, also that of the meta.
+TEST_F(FailingDiskTest, AnOverwriteThatFindsNoSpaceIsWaitedOut) {
+  for (uint64_t skip = 0;; ++skip) {
+    const std::string key = "k" + std::to_string(skip);
+    env_.Inject({.operation = DiskOperation::kWrite,
+                 .skip = skip,
+                 .status = ResourceExhaustedError("no space")});
+    const Status status = Put(key);
+    env_.ClearFaults();
+    if (status.ok()) break;
+    ASSERT_EQ(status.code(), Code::kResourceExhausted) << status;
+    EXPECT_TRUE(Put("later").ok());
+    Reopen();
+    EXPECT_FALSE(Has(key));
+    ExpectSound();
+  }
 }
 
 TEST_F(FailingDiskTest, ASecondOpenIsTurnedAway) {

@@ -63,9 +63,6 @@ class Database : public FileBackend {
     return WriteWith(batch, buckets);
   }
   Status Sync() override { return failed_; }
-  bool IsDamage(const Status& error) const override {
-    return error.code() == Code::kDataLoss && !disk_failed_;
-  }
   Status Check(const std::function<void(const std::string&)>& report) override;
   StatusOr<ScrubProgress> ScrubStep(
       uint64_t max_bytes,
@@ -128,7 +125,6 @@ class Database : public FileBackend {
   Scrubber scrubber_;
   std::shared_ptr<PageNotes> notes_;
   Status failed_;                       // the error that ended all writing
-  bool disk_failed_ = false;            // in the last write to the file
   std::unique_ptr<Shrinker> shrinker_;  // while shrinking
   uint64_t shrink_written_ = 0;         // pages, since it began
   bool cut_pending_ = false;            // the last cut was partial
@@ -304,6 +300,10 @@ Status Database::CheckWritable() const {
 Status Database::Commit(const Changes& changes, bool shrink) {
   bool decided = true;
   Status status = TryCommit(changes, shrink, &decided);
+  if (const Status locked = file_->TakeLockFailure(); !locked.ok()) {
+    logger_->Warn("cannot keep the whole database in memory",
+                  {{"error", locked}});
+  }
   if (!status.ok() && (!decided || status.code() != Code::kResourceExhausted)) {
     failed_ = status;
   }
@@ -359,11 +359,9 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
     ASSIGN_OR_RETURN(bool changed, tx.Finish());
     if (!changed) return Status::Ok();
     const Mark mark = MarkAfter(tx);
-    disk_failed_ = true;
-    RETURN_IF_ERROR(file_->Commit(
+    RETURN_IF_ERROR(AsWriteError(file_->Commit(
         tx.meta(), all_checksums ? std::optional(mark) : std::nullopt,
-        tx.dirty(), decided));
-    disk_failed_ = false;
+        tx.dirty(), decided)));
     *decided = false;
     MakeNotes(tx.meta().high_water);
     scrubber_.Commit(tx, notes_.get());
@@ -506,8 +504,7 @@ Status Database::CutFile(uint64_t least_bytes) {
   if (cut_pending_) {
     pages = (file_->file_bytes() - kLongestCut) / Current().meta().page_size;
   }
-  Status status = file_->Cut(pages);
-  disk_failed_ = !status.ok();
+  Status status = AsWriteError(file_->Cut(pages));
   if (!status.ok() && status.code() != Code::kResourceExhausted) {
     failed_ = status;
   }

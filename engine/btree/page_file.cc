@@ -1,7 +1,5 @@
 #include "engine/btree/page_file.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <bit>
 #include <utility>
@@ -26,23 +24,14 @@ constexpr size_t kCopiedBytes = 64 << 10;
 constexpr uint64_t kWritebackBytes = 4 << 20;
 // Under `ulimit -v`, most of the address space is left to the program.
 constexpr uint64_t kAddressSpaceShare = 64;
+// Also on a system with larger pages, where those would multiply the bytes that
+// a small commit writes.
+constexpr uint32_t kDefaultPageSize = 4096;
 
 uint64_t GrownSize(uint64_t bytes) {
   const uint64_t step =
       std::clamp(std::bit_floor(bytes / 8), kSmallestFile, kGrowthStep);
   return (bytes + step - 1) / step * step;
-}
-
-// After a failed sync the file's state is unknown, so even a full disk is a
-// permanent error.
-Status Final(Status status) {
-  if (status.code() != Code::kResourceExhausted) return status;
-  return Status(Code::kDataLoss, status.message(), status.reason());
-}
-
-uint32_t PageSizeFor(const BtreeOptions& options) {
-  if (options.page_size != 0) return options.page_size;
-  return static_cast<uint32_t>(sysconf(_SC_PAGESIZE));
 }
 
 Status WriteNew(Env* env, const std::string& path, uint32_t page_size) {
@@ -77,7 +66,8 @@ StatusOr<std::unique_ptr<PageFile>> PageFile::Open(
 
 Status PageFile::Create(Env* env, const std::string& path,
                         const BtreeOptions& options) {
-  const uint32_t page_size = PageSizeFor(options);
+  const uint32_t page_size =
+      options.page_size != 0 ? options.page_size : kDefaultPageSize;
   if (!std::has_single_bit(page_size) || page_size < kMinPageSize ||
       page_size > kMaxPageSize) {
     return InvalidArgumentError("invalid page size " +
@@ -127,7 +117,11 @@ Status PageFile::Commit(const Meta& meta, const std::optional<Mark>& mark,
   RETURN_IF_ERROR(WriteRuns(dirty, meta.page_size));
   *decided = false;
   RETURN_IF_ERROR(Sync());
-  RETURN_IF_ERROR(Final(WriteMeta(meta, mark)));
+  if (Status written = WriteMeta(meta, mark); !written.ok()) {
+    // A copy-on-write file system needs space even to overwrite the meta.
+    *decided = written.code() == Code::kResourceExhausted && HasSameMetas();
+    return *decided ? written : AsFinalWriteError(std::move(written));
+  }
   RETURN_IF_ERROR(Sync());
   slot_ = 1 - slot_;
   pages_ = {meta.high_water, pages_[0]};
@@ -140,6 +134,7 @@ Status PageFile::Cut(uint64_t pages) {
   RETURN_IF_ERROR(RewriteNewestMeta());
   RETURN_IF_ERROR(file_->Resize(bytes));
   file_bytes_ = bytes;
+  LockInMemory();
   return Sync();
 }
 
@@ -149,8 +144,23 @@ Status PageFile::Grow(uint64_t bytes) {
     RETURN_IF_ERROR(file_->Resize(size));
     file_bytes_ = size;
     RETURN_IF_ERROR(Sync());
+    if (bytes <= mapping_->size()) LockInMemory();
   }
-  return bytes > mapping_->size() ? Map(bytes) : Status::Ok();
+  if (bytes <= mapping_->size()) return Status::Ok();
+  // The limit on locked memory would count the file once for each mapping.
+  if (options_.mlock) mapping_->LockFirst(0).IgnoreError();
+  Status mapped = Map(bytes);
+  LockInMemory();
+  return mapped;
+}
+
+// A file that outgrows the limit is only slower, so writes continue.
+void PageFile::LockInMemory() {
+  if (!options_.mlock) return;
+  const Status locked = mapping_->LockFirst(file_bytes_);
+  if (std::exchange(all_locked_, locked.ok()) && !locked.ok()) {
+    lock_failure_ = locked;
+  }
 }
 
 Status PageFile::Map(uint64_t bytes) {
@@ -164,11 +174,14 @@ Status PageFile::Map(uint64_t bytes) {
   const bool populate = options_.mmap_populate == MmapPopulate::kOn ||
                         (options_.mmap_populate == MmapPopulate::kAuto &&
                          file_bytes_ <= FreeMemoryBytes() / 2);
-  const MapOptions options = {
+  MapOptions options = {
       .populate = populate, .lock = options_.mlock, .random = false};
   auto mapped = file_->Map(size, options);
-  if (IsShortage(mapped.status()) && !options_.mlock)
+  if (IsShortage(mapped.status())) {
+    // Only an open fails for the limit on locked memory.
+    options.lock = options.lock && mapping_ == nullptr;
     mapped = file_->Map(least, options);
+  }
   ASSIGN_OR_RETURN(mapping_, std::move(mapped));
   return Status::Ok();
 }
@@ -212,6 +225,12 @@ Status PageFile::WriteMeta(const Meta& meta, const std::optional<Mark>& mark) {
                         EncodeMeta(meta, slot, mark));
 }
 
+// Whether a failed WriteMeta has left the older meta in its slot.
+bool PageFile::HasSameMetas() const {
+  const auto found = ReadMetas(*file_, file_bytes_, /*accept_one=*/false);
+  return found.ok() && found->slot == slot_;
+}
+
 // The meta that an open finds may be only in the kernel's cache: its writer was
 // killed before the sync, or the sync failed. The disk then has the meta
 // before, whose pages count as free. A sync alone would not help, because Linux
@@ -230,7 +249,7 @@ Status PageFile::RewriteNewestMeta() {
 Status PageFile::Sync() {
   if (!options_.fsync) return Status::Ok();
   cached_bytes_ = 0;
-  return Final(file_->Sync());
+  return AsFinalWriteError(file_->Sync());
 }
 
 }  // namespace strata::engine::btree

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/env.h"
@@ -51,6 +52,9 @@ class PageFile {
   // failure leaves the file unchanged.
   Status Cut(uint64_t pages);
 
+  // With options.mlock: an error, once, if the file has outgrown the limit.
+  Status TakeLockFailure() { return std::exchange(lock_failure_, {}); }
+
   // The transactions whose states read-only opens use (pinned_backend.h).
   StatusOr<std::vector<uint64_t>> ReadMarks() const {
     return file_->ReadMarks();
@@ -67,9 +71,11 @@ class PageFile {
 
   Status Grow(uint64_t bytes);
   Status Map(uint64_t bytes);
+  void LockInMemory();
   Status WriteRuns(const std::vector<DirtyRun>& dirty, uint32_t page_size);
   Status WritePages(uint64_t offset, std::string_view pages);
   Status WriteMeta(const Meta& meta, const std::optional<Mark>& mark);
+  bool HasSameMetas() const;
   Status RewriteNewestMeta();
   Status Sync();
 
@@ -83,6 +89,8 @@ class PageFile {
   std::array<uint64_t, 2> pages_ = {};
   uint32_t page_size_ = 0;
   std::shared_ptr<const Mapping> mapping_;
+  bool all_locked_ = true;  // see LockInMemory
+  Status lock_failure_;
   std::string together_;  // the buffer of one write; reused
 };
 

@@ -28,8 +28,7 @@ class DamageRecovery {
     for (int attempt = 1;; ++attempt) {
       const uint64_t before = rebuilds();
       auto result = operation();
-      if (result.ok() || StatusOf(result).code() != Code::kDataLoss)
-          [[likely]] {
+      if (result.ok() || !IsDamage(StatusOf(result))) [[likely]] {
         return result;
       }
       RETURN_IF_ERROR(Recover(StatusOf(result), before, wait, attempt));

@@ -77,7 +77,7 @@ Revision AppliedState::EndChanges() {
 }
 
 Status AppliedState::Fail(Status error) {
-  if (error.code() != Code::kDataLoss) {
+  if (!IsDamage(error)) {
     EndChanges();
     return error;
   }

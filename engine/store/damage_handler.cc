@@ -104,7 +104,7 @@ bool DamageHandler::NoteIndexDamage() {
 }
 
 void DamageHandler::ReportBackend(const Status& error) const {
-  if (error.code() != Code::kDataLoss) return;
+  if (!IsDamage(error)) return;
   if (abandoned_ || options_.on_damage == nullptr) return;
   options_.on_damage(error, /*halted=*/false);
 }

@@ -52,7 +52,7 @@ Status WatchEvent::FindPrev(const Store& store) const {
   if (!tombstone_ && now.create_revision == now.mod_revision)
     return Status::Ok();
   auto before = store.ReadBefore(key(), revision(), /*held=*/live_);
-  if (before.status().code() == Code::kDataLoss) return before.status();
+  if (IsDamage(before.status())) return before.status();
   if (before.ok() && before->has_value()) prev_ = std::move(**before);
   return Status::Ok();
 }

@@ -216,7 +216,7 @@ bool MemtableFlusher::Survives(const Status& status) {
   logger_->Error("the backend failed permanently and accepts no more writes",
                  {{"error", status}});
   NotifyWaiters(UINT64_MAX, status);
-  if (options_.on_damage != nullptr && backend_->IsDamage(status)) {
+  if (options_.on_damage != nullptr && IsDamage(status)) {
     worker_->CallAfter([on_damage = options_.on_damage, status] {
       on_damage(status, /*halted=*/true);
     });

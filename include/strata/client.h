@@ -63,7 +63,7 @@ class Client : public Db {
   // Receives the result of an asynchronous call. Called once, on the client's
   // thread, possibly before that call returns. It must not block: a blocking
   // call made from it returns FailedPrecondition. If null, the result is
-  // dropped.
+  // dropped. An exception from it, or from a watch's `on_ready`, is ignored.
   template <typename T>
   using Done = std::function<void(StatusOr<T>)>;
 

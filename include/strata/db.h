@@ -109,7 +109,8 @@ inline constexpr int kUpdateAttemptsMax = 1000;
 // blocked write returns an error if the disk fails or is full, or on Close.
 //
 // A call from a callback (on_fatal, Shrink's progress) that would wait for that
-// callback, such as Close or Shrink, returns FailedPrecondition.
+// callback, such as Close or Shrink, returns FailedPrecondition. A callback may
+// allocate and throw like the program's other code; the store is not affected.
 //
 // A shortage of memory, descriptors or threads is an error for that call. In a
 // forked child, an inherited Db returns FailedPrecondition. See docs/host.md.
@@ -223,9 +224,10 @@ class Db {
   // Shrinks the database file while other calls continue, and returns the final
   // sizes; Aborted if a long read (a Snapshot) blocked it for 30 s. `progress`
   // is called after each step, on another thread; false cancels the shrink
-  // (Canceled). The Db also shrinks by itself if much of the file is free
-  // (DbOptions::shrink). Unless a view or iterator is open, Shrink first waits
-  // up to 30 s for the last Compact to free its space.
+  // (Canceled), and so does an exception (Unknown, with its text). The Db also
+  // shrinks by itself if much of the file is free (DbOptions::shrink). Unless a
+  // view or iterator is open, Shrink first waits up to 30 s for the last
+  // Compact to free its space.
   virtual StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress = nullptr) = 0;
 

@@ -33,11 +33,14 @@ class Mapping {
   // A hint that these bytes will be read soon: starts read-ahead and returns
   // immediately.
   virtual void Prefetch(size_t /*offset*/, size_t /*bytes*/) const {}
+  // Keeps the first `bytes` in memory once they are read (mlock), and releases
+  // the rest. For a mapping with MapOptions::lock whose file changes its size.
+  virtual Status LockFirst(size_t /*bytes*/) const { return Status::Ok(); }
 };
 
 struct MapOptions {
   bool populate = false;  // read the whole range in before returning
-  bool lock = false;      // keep it in memory (mlock)
+  bool lock = false;      // keep the file's bytes in memory (mlock)
   bool random = true;     // no read-ahead: pages are used one by one
   // Unreadable pages read as zeros. For a reader that verifies every byte.
   bool zero_on_fault = false;
@@ -60,7 +63,8 @@ class File {
   virtual Status Resize(uint64_t size) = 0;
 
   // Allocates blocks for [0, size), so that later writes inside that range do
-  // not run out of space. The length becomes at least `size`.
+  // not run out of space, unless the file system copies on write. The length
+  // becomes at least `size`.
   virtual Status Allocate(uint64_t size) = 0;
 
   // Makes content and length durable (fdatasync).

@@ -35,7 +35,8 @@ struct LogField {
 };
 
 // Receives log lines. An implementation must be thread-safe, and should block
-// on nothing but its output.
+// on nothing but its output. If it throws while a Db, Member or Client logs,
+// the line is lost.
 class Logger {
  public:
   virtual ~Logger() = default;

@@ -92,7 +92,8 @@ struct MemberOptions {
   // Called after leadership() has changed; changes in quick succession may be
   // reported as one. Calls come one at a time, on a thread of their own, and
   // never after Close has returned. The callback may use the Member, but must
-  // not destroy it, and Close returns FailedPrecondition there.
+  // not destroy it, and Close returns FailedPrecondition there. If it throws,
+  // that is logged.
   std::function<void(Member&, const Leadership&)> on_leadership = nullptr;
 
   // Storage, limits, compaction, local_reads, the logger and on_fatal. The name

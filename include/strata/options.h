@@ -72,9 +72,9 @@ struct DbOptions {
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
   // Called once if the disk fails in a way that leaves it unknown which writes
-  // are durable. Every later write returns the same error. If null, the process
-  // aborts, unless the Db is a Member. It may run on any thread, and must not
-  // destroy the Db.
+  // are durable. With or without it, every later write returns the same error
+  // until the store is reopened. It may run on any thread, and must not destroy
+  // the Db. If it throws, that is logged.
   std::function<void(const Status&)> on_fatal = nullptr;
 
   // A write that would take the live data past this is refused with

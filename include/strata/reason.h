@@ -23,7 +23,7 @@ enum class Reason {
   kShortage = 2,
   // Another process, or another Db, has the directory open.
   kLockHeld = 3,
-  // The disk of the member that responded is nearly full.
+  // A disk is full, or that of the member that responded is nearly full.
   kDiskFull = 4,
   // A file has a format that this version cannot read.
   kUnsupportedFormat = 5,
@@ -61,6 +61,8 @@ enum class Reason {
   kColdObject = 21,
   // A recovery would give up commits that a running member has.
   kLaterCommits = 22,
+  // The key file has no key for an archived object, or forbids plain objects.
+  kArchiveKeyMissing = 23,
 
   // The errors of etcd's API, with etcd's codes and messages. A Client reports
   // them for etcd's servers too.

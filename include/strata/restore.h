@@ -49,6 +49,7 @@ struct RestoreBackupOptions {
 // The store appears complete and durable, or not at all. Returns AlreadyExists
 // unless `directory` is missing or empty, NotFound if the source holds no
 // backup, OutOfRange if the archive lacks the point, and DataLoss for damage.
+// The files belong to the caller's user, even if that is root.
 StatusOr<Revision> RestoreBackup(const std::string& source,
                                  const std::string& directory,
                                  const RestoreBackupOptions& options = {});

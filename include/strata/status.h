@@ -111,11 +111,12 @@ Status OutOfRangeError(std::string message);
 Status UnimplementedError(std::string message);
 Status InternalError(std::string message);
 Status UnavailableError(std::string message);
-Status DataLossError(std::string message);
+Status DataLossError(std::string message);  // with Reason::kDamaged
 
 // "open /data/x: No space left on device"; ENOSPC, EDQUOT, EMFILE, ENFILE and
 // ENOMEM give kResourceExhausted, ENOENT kNotFound, EEXIST kAlreadyExists,
-// EACCES and EPERM kPermissionDenied, EIO kDataLoss, others kUnknown.
+// EACCES and EPERM kPermissionDenied, EIO kDataLoss, others kUnknown. The
+// reason tells a full disk from a shortage.
 Status ErrnoError(std::string_view what, int error_number);
 
 namespace internal {

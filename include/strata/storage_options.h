@@ -31,7 +31,7 @@ enum class MmapPopulate {
 };
 
 struct BtreeOptions {
-  // 0: an existing file's page size, or the system's for a new file.
+  // 0: an existing file's page size, or 4096 for a new file.
   uint32_t page_size = 0;
   FreelistType freelist_type = FreelistType::kMap;
   // If false, the freelist is not stored (etcd's default on Linux), and free
@@ -42,7 +42,8 @@ struct BtreeOptions {
   // remapping. Uses no memory. Less is taken under `ulimit -v`.
   uint64_t initial_mmap_bytes = uint64_t{10} << 30;
   MmapPopulate mmap_populate = MmapPopulate::kOff;
-  // Locks the file's pages in memory. Opening fails above RLIMIT_MEMLOCK.
+  // Locks the file's pages in memory. Opening fails if the file is larger
+  // than RLIMIT_MEMLOCK; one that outgrows it later is logged as a warning.
   bool mlock = false;
   // How full to leave pages when the last page splits, 0.1 to 1. Revisions only
   // increase, so only the last page needs free space. etcd uses 0.9.

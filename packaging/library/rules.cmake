@@ -120,7 +120,7 @@ endfunction()
 # bindings/c/BUILD.bazel explains the linker's options.
 function(_strata_c_library)
   set(exports "${PROJECT_SOURCE_DIR}/bindings/c/exports.lds")
-  add_library(strata_c SHARED EXCLUDE_FROM_ALL ${ARGN})
+  add_library(strata_c SHARED EXCLUDE_FROM_ALL ${ARGN} bindings/c/optional_static_tls.cc)
   set_target_properties(strata_c PROPERTIES OUTPUT_NAME strata-c SOVERSION 1 LINK_DEPENDS "${exports}")
   target_link_options(strata_c PRIVATE "LINKER:--version-script=${exports}"
     LINKER:--exclude-libs,ALL,-z,nodelete,--gc-sections,-Bsymbolic,--as-needed)

@@ -229,7 +229,8 @@ Status OpenAtKnownSnapshot(const NodeOptions& options, const NodeDeps& world,
   auto log =
       Wal::Open(world.env, paths.wal, {dir->snapshot_index, dir->snapshot_term},
                 dir->applied, wal, world.logger, content);
-  if (!log.ok() && !damaged.empty()) {
+  if (!damaged.empty() &&
+      (IsDamage(log.status()) || log.status().code() == Code::kNotFound)) {
     // Nothing was changed: the member can start once the file is repaired.
     return DataLossError(damaged.front().error.message() +
                          "; without it: " + log.status().message() +

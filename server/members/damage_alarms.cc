@@ -40,8 +40,8 @@ void DamageAlarms::Clear() {
 
 Status DamageAlarms::HaltedError(Code code) const {
   const MutexLock lock(&mutex_);
-  return Status(code,
-                "this member's database is damaged: " + damage_.message());
+  return Status(code, "this member's database is damaged: " + damage_.message(),
+                Reason::kDamaged);
 }
 
 Status DamageAlarms::damage() const {

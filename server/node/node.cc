@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/posix/posix_env.h"
 #include "engine/store/lease_table.h"
 #include "server/load/txn_reads.h"
 #include "server/node/node_impl.h"
@@ -53,6 +54,17 @@ StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
   if (request.has_txn()) return ApplyResult(std::move(result));
   return ApplyResult(
       std::get<DeleteRangeResult>(std::move(result.responses.front())));
+}
+
+void WarnOfNetworkFileSystem(const DataPaths& paths, const NodeDeps& world) {
+  for (const std::string& path : {paths.member, paths.wal}) {
+    const std::string_view kind = NetworkFileSystemOf(world.env, path);
+    if (kind.empty()) continue;
+    return world.logger->Warn(
+        "the store is on a network file system, whose locks and syncs may not "
+        "protect it; move it to a local one",
+        {{"path", path}, {"file-system", kind}});
+  }
 }
 
 // Brings the directory's whole log into its database.
@@ -122,6 +134,7 @@ StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
   ASSIGN_OR_RETURN(DataDir dir, Replicators::OpenDir(options, world, [&] {
                      return FlushStandalone(options, given);
                    }));
+  WarnOfNetworkFileSystem(paths, given);
   space->reserve()->SetDataBytes(dir.backend->Sizes().in_use_bytes);
   dir.wal->ShareDisk(space->reserve());
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,

@@ -64,15 +64,6 @@ Status DeleteOldSets(Env* env, const std::string& root, uint64_t newest) {
 
 }  // namespace
 
-// The B+tree reports a file format of another version as DataLoss too. The log
-// reports NotFound if no usable snapshot covers the segments that it has
-// purged.
-bool IsDamage(const Status& failure) {
-  if (failure.reason() == Reason::kLogSegmentMissing) return true;
-  return failure.code() == Code::kDataLoss &&
-         failure.reason() != Reason::kUnsupportedFormat;
-}
-
 StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,
                            const std::string& last_wal_dir) {
   const DataPaths paths(options);

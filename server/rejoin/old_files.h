@@ -15,10 +15,6 @@ namespace strata::server::rejoin {
 
 inline constexpr uint64_t kMaxSetsAside = 2;
 
-// Whether `failure` of a node means that its files are damaged or missing, as
-// opposed to a wrong flag, missing permissions, a full disk or a newer format.
-bool IsDamage(const Status& failure);
-
 enum class Contents { kNothing, kRemains, kLog };  // kRemains: data, but no log
 
 // Fails if a directory cannot be read, or if the log seems to be missing only

@@ -59,7 +59,7 @@ Status Recovery::Start(Done done) {
       ReadLogOwner(context_->deps.env, DataPaths(context_->options).wal);
   if (owner.ok()) {
     owner_ = *owner;
-  } else if (owner.status().code() != Code::kDataLoss) {
+  } else if (!IsDamage(owner.status())) {
     return owner.status();
   }
   done_ = std::move(done);

@@ -176,7 +176,8 @@ Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
     logger_->Warn("rejected writes: the WAL disk is full",
                   {{"error", synced}, {"requests", requests}});
     return ResourceExhaustedError("etcdserver: no space left for the log: " +
-                                  synced.message());
+                                  synced.message())
+        .WithReason(Reason::kDiskFull);
   }
   failed_ = synced;
   state_machine_->Fail(synced);

@@ -138,7 +138,7 @@ void RaftShell::Step(raft::Message message) {
   preference_.Receive(message);
   const MemberId from = message.from;
   const Status status = raft_.Step(std::move(message));
-  if (status.code() == Code::kDataLoss) return Fail(status);
+  if (IsDamage(status)) return Fail(status);
   if (!status.ok()) {
     world_.logger->Debug("dropped an invalid raft message",
                          {{"from", HexId(from.value())}, {"error", status}});

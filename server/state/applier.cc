@@ -36,7 +36,7 @@ StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
 StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
                                             LogIndex index, Term term) {
   StatusOr<PlainWrite::Result> result = WriteTo(store_, write);
-  if (!result.ok() && result.status().code() == Code::kDataLoss) {
+  if (!result.ok() && IsDamage(result.status())) {
     damage_ = result.status();
   }
   store_->EndEntry(index, term);
@@ -60,7 +60,7 @@ StatusOr<ApplyResult> Applier::Admit(
   RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
   if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
   StatusOr<ApplyResult> result = Dispatch(request, index, waiter);
-  if (result.status().code() == Code::kDataLoss) damage_ = result.status();
+  if (IsDamage(result.status())) damage_ = result.status();
   return result;
 }
 

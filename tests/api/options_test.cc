@@ -122,14 +122,16 @@ TEST_F(EmbeddedTest, ADamagedValueEndsIteratorsWithAnError) {
   EXPECT_EQ(db->Changes().status().code(), Code::kDataLoss);
 }
 
-TEST_F(EmbeddedTest, AFatalDiskErrorAbortsWithoutOnFatal) {
-  testing::FLAGS_gtest_death_test_style = "threadsafe";
-  const auto db = Open().value();
-  const auto put_on_a_failing_disk = [&] {
-    env_.Inject({.operation = DiskOperation::kSync, .count = 1000});
-    db->Put("a", "1").status().IgnoreError();
-  };
-  EXPECT_DEATH(put_on_a_failing_disk(), "injected");
+TEST_F(EmbeddedTest, AFailedSyncEndsWritesEvenWithoutOnFatal) {
+  {
+    const auto db = Open().value();
+    env_.Inject({.operation = DiskOperation::kSync, .path_part = ".wal"});
+    const Status failed = db->Put("a", "1").status();
+    EXPECT_EQ(failed.code(), Code::kDataLoss);
+    EXPECT_EQ(failed.reason(), Reason::kNone);
+    EXPECT_EQ(db->Put("b", "2").status(), failed);
+  }
+  EXPECT_TRUE(Open().value()->Put("b", "2").ok());
 }
 
 }  // namespace

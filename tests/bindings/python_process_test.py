@@ -208,6 +208,12 @@ class LibraryTest(stores.Case):
         self.assertIn("[libstrata-c.so.1]", dynamic)
         self.assertNotRegex(dynamic, "protobuf|leveldb|snappy|nghttp2|cares|zstd|grpc")
 
+    def test_it_asks_for_static_tls_but_loads_without(self) -> None:
+        self.assertNotIn("STATIC_TLS", self.read("readelf", "--dynamic"))
+        relocations = self.read("readelf", "--relocs", "--wide")
+        self.assertNotRegex(relocations, "R_X86_64_TPOFF64|R_AARCH64_TLS_TPREL")
+        self.assertIn("TLSDESC", relocations)
+
 
 if __name__ == "__main__":
     stores.main()

@@ -131,6 +131,23 @@ TEST_F(RejoinTest, ErrorsThatAreNoDamageChangeNothing) {
   EXPECT_FALSE(member.env()->Exists("data/member/set-aside"));
 }
 
+TEST_F(RejoinTest, AFailedSyncIsNoDamage) {
+  Found(3);
+  Member& member = Follower();
+  for (const int error : {ENOSPC, EIO}) {
+    member.env()->Inject({.operation = DiskOperation::kSync,
+                          .path_part = "snap/db",
+                          .status = ErrnoError("injected", error)});
+    ASSERT_EQ(cluster_->Put(cluster_->Leader(), "key", kValue), Status::Ok());
+    Pass(5);
+    EXPECT_FALSE(member.running());
+    ASSERT_TRUE(member.Start().ok());
+    ASSERT_TRUE(Heals());
+  }
+  EXPECT_TRUE(member->membership().removed.empty());
+  EXPECT_FALSE(member.env()->Exists("data/member/set-aside"));
+}
+
 TEST_F(RejoinTest, AWaitingMemberLocksItsDirectory) {
   Create(3);
   ASSERT_TRUE(At(0).Start().ok());

@@ -181,8 +181,14 @@ Status Bucket::Send(UnsignedRequest request, std::string_view body,
   request.body_sha256 = Sha256Hex(body);
   const Time last_start = client_->Now() + parts_.retry.give_up_after;
   Duration backoff = parts_.retry.first_backoff;
+  const bool lists = request.query.contains("list-type");
+  Duration extra_time = Duration::zero();
   for (int attempt = 1;; ++attempt, backoff *= 2) {
-    auto response = Attempt(request, body, max_response_bytes);
+    const Time began = client_->Now();
+    auto response = Attempt(request, body, max_response_bytes, extra_time);
+    if (lists && client_->Now() - began >= parts_.retry.timeout) {
+      extra_time = parts_.retry.slow_listing;
+    }
     Status status = response.ok() ? accept(*response) : response.status();
     if (status.code() != Code::kUnavailable ||
         attempt >= parts_.retry.attempts ||
@@ -195,15 +201,19 @@ Status Bucket::Send(UnsignedRequest request, std::string_view body,
 
 StatusOr<rpc::HttpResponse> Bucket::Attempt(const UnsignedRequest& request,
                                             std::string_view body,
-                                            uint64_t max_response_bytes) {
+                                            uint64_t max_response_bytes,
+                                            Duration extra_time) {
   CredentialSource& source = *parts_.credentials;
-  const Transport transport = std::bind_front(&Bucket::Transfer, this);
+  const Transport transport = [this](rpc::FetchRequest fetch) {
+    return Transfer(std::move(fetch), Duration::zero());
+  };
   for (bool renewed = false;; renewed = true) {
     ASSIGN_OR_RETURN(const Credentials credentials,
                      source.Current(parts_.clock->WallNow(), transport));
     rpc::FetchRequest fetch = Signed(request, body, credentials);
     fetch.max_response_bytes = max_response_bytes;
-    ASSIGN_OR_RETURN(rpc::HttpResponse response, Transfer(std::move(fetch)));
+    ASSIGN_OR_RETURN(rpc::HttpResponse response,
+                     Transfer(std::move(fetch), extra_time));
     if (IsSuccess(response)) return response;
     if (renewed || !IsUnknownSession(response) ||
         !source.Discard(credentials)) {
@@ -230,18 +240,20 @@ rpc::FetchRequest Bucket::Signed(const UnsignedRequest& request,
           .host = request.host};
 }
 
-StatusOr<rpc::HttpResponse> Bucket::Transfer(rpc::FetchRequest request) {
+StatusOr<rpc::HttpResponse> Bucket::Transfer(rpc::FetchRequest request,
+                                             Duration extra_time) {
   const std::string url = request.url;
   const uint64_t sent = request.body.size();
   request.headers.emplace_back("User-Agent", "strata");
   request.connect_timeout = parts_.retry.timeout;
-  request.idle_timeout = TimeFor(std::min(sent, kSocketBufferBytes));
+  request.idle_timeout =
+      TimeFor(std::min(sent, kSocketBufferBytes)) + extra_time;
   const auto receiver =
       std::make_shared<Receiver>(this, request.max_response_bytes);
   const MutexLock lock(&mutex_);
   if (canceled_) return Status(Code::kCanceled, "canceled");
   // The client's own timeouts say which step stalled, so they get a head start.
-  const Time start = client_->Now() + parts_.retry.timeout;
+  const Time start = client_->Now() + parts_.retry.timeout + extra_time;
   const auto fetch = client_->Start(std::move(request), receiver);
   while (!receiver->outcome.has_value()) {
     const Time deadline = start + TimeFor(sent + receiver->received);

@@ -31,6 +31,9 @@ struct RetryPolicy {
   // An attempt may take this long, plus the time for its bytes at this rate.
   Duration timeout = std::chrono::seconds(10);
   uint64_t min_bytes_per_second = 32 << 10;
+  // A server needs long to list over many delete markers. So after a listing
+  // has timed out, its later attempts wait this much longer.
+  Duration slow_listing = std::chrono::minutes(3);
 };
 
 struct BucketParts {
@@ -82,12 +85,14 @@ class Bucket {
               uint64_t max_response_bytes, const Accept& accept);
   StatusOr<rpc::HttpResponse> Attempt(const UnsignedRequest& request,
                                       std::string_view body,
-                                      uint64_t max_response_bytes);
+                                      uint64_t max_response_bytes,
+                                      Duration extra_time);
   rpc::FetchRequest Signed(const UnsignedRequest& request,
                            std::string_view body,
                            const Credentials& credentials) const;
   // Waits for the response; Unavailable if the transfer fails or is too slow.
-  StatusOr<rpc::HttpResponse> Transfer(rpc::FetchRequest request);
+  StatusOr<rpc::HttpResponse> Transfer(rpc::FetchRequest request,
+                                       Duration extra_time);
   Duration TimeFor(uint64_t bytes) const;
   void BackOff(Duration most);
 

@@ -13,6 +13,8 @@
 namespace strata::archive::s3 {
 namespace {
 
+constexpr std::string_view kColdCode = "InvalidObjectState";
+
 Status InvalidListing(const std::string& why) {
   return UnavailableError("the server's listing " + why +
                           "; check that the endpoint is an S3 server");
@@ -42,6 +44,14 @@ std::string EncryptionAdvice(const std::string& method) {
          "require --archive-s3-sse or a certain --archive-s3-sse-kms-key-id";
 }
 
+std::string ColdAdvice(const rpc::HttpResponse& response) {
+  const std::string name = ElementText(response.body, "StorageClass");
+  return "the object is in " +
+         (name.empty() ? "a storage class such as GLACIER or DEEP_ARCHIVE"
+                       : "the storage class " + name) +
+         "; make it readable with `aws s3api restore-object`";
+}
+
 // The error's code, and what to do about it, if anything.
 std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
                                       const std::string& code,
@@ -54,6 +64,9 @@ std::pair<Code, std::string> Diagnose(const rpc::HttpResponse& response,
             "raise the bucket's quota, or shorten the archive's retention"};
   }
   if (IsTransient(response)) return {Code::kUnavailable, ""};
+  if (code == kColdCode) {
+    return {Code::kFailedPrecondition, ColdAdvice(response)};
+  }
   if (status == 412) return {Code::kAlreadyExists, ""};
   if (Lower(code).starts_with("kms")) {
     return {
@@ -179,7 +192,8 @@ Status ExplainFailure(const rpc::HttpResponse& response,
   return Status(error,
                 context.address.url + " returned " +
                     WithoutSecrets(said, context.credentials) +
-                    (advice.empty() ? "" : ": " + Printable(advice, 800)));
+                    (advice.empty() ? "" : ": " + Printable(advice, 800)),
+                code == kColdCode ? Reason::kColdObject : Reason::kNone);
 }
 
 }  // namespace strata::archive::s3

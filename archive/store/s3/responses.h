@@ -53,7 +53,8 @@ struct RequestContext {
 // server says that the key is missing, Unauthenticated for refused
 // credentials, PermissionDenied for a forbidden request, AlreadyExists for a
 // failed If-None-Match, ResourceExhausted for a full bucket, and otherwise
-// FailedPrecondition.
+// FailedPrecondition, with Reason::kColdObject for a storage class that must be
+// restored first.
 Status ExplainFailure(const rpc::HttpResponse& response,
                       const RequestContext& context);
 

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/logger.h"
+#include "base/posix/owner.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/utl/snapshot_restore.h"
 #include "cmd/utl/utl.h"
@@ -55,7 +56,8 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
                << ": member " << HexId(made.member.value()) << " of cluster "
                << HexId(made.cluster.value()) << ", revision "
                << made.revision.value() << "\n"
-               << server::ClearedAlarmsNote(made.cleared_alarms);
+               << server::ClearedAlarmsNote(made.cleared_alarms)
+               << RootOwnerNote(context.env, made.data_dir, options->wal_dir);
   return {};
 }
 

@@ -44,7 +44,7 @@ void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
              "need not scan for free pages.");
   WithByteUnits(AddChecked("backend-page-size", btree, "0",
                            "Strata only: page size of a new database file in "
-                           "bytes (0: the system's).",
+                           "bytes (0: 4096).",
                            TakePageSize, flags));
   AddChecked("backend-fill-percent", btree, "100",
              "Strata only: percentage to which pages are filled when they "

@@ -31,7 +31,7 @@ class GuardPerProcess {
     Process* const process = Own();
     if (process->guard.domain() != nullptr) return &process->guard;
     // A callback may be what the holder of the mutex is waiting for.
-    if (FaultDomain::Current() != nullptr) {
+    if (FaultDomain::IsInsideAny()) {
       if (!process->mutex.TryLock()) return WouldDeadlock("Open");
       process->mutex.Unlock();
     }

@@ -175,7 +175,8 @@ StatusOr<FoundMeta> ReadMetas(const File& file, uint64_t file_bytes,
     const bool unsupported =
         meta.magic == kMagic && meta.version != kVersion && !meta.compressed();
     return Bad(file, pair.offsets[slot], pair.faults[slot])
-        .WithReason(unsupported ? Reason::kUnsupportedFormat : Reason::kNone);
+        .WithReason(unsupported ? Reason::kUnsupportedFormat
+                                : Reason::kDamaged);
   }
   return FoundMeta{pair.metas[newest], newest, pair.marks[newest]};
 }

@@ -51,14 +51,12 @@ StatusOr<RowDecompressor::Dictionaries> ReadDictionaries(
     const bool valid = record.key().size() == sizeof(DictionaryId) &&
                        dictionaries.size() < kMaxDictionaries &&
                        value == DictionaryValue(bytes);
-    auto loaded = valid ? RowDecompressor::LoadDictionary(bytes) : nullptr;
-    if (loaded == nullptr) {
-      return ErrorAt(source, value,
-                     DataLossError("a compression dictionary is damaged"));
-    }
+    auto loaded = valid ? RowDecompressor::LoadDictionary(bytes)
+                        : DataLossError("a compression dictionary is damaged");
+    if (!loaded.ok()) return ErrorAt(source, value, loaded.status());
     catalog->newest = DictionaryId{LoadBig64(record.key().data())};
     catalog->newest_dictionary = std::move(bytes);
-    dictionaries[catalog->newest] = std::move(loaded);
+    dictionaries[catalog->newest] = *std::move(loaded);
   }
   RETURN_IF_ERROR(record.status());
   return dictionaries;

@@ -3,6 +3,7 @@
 #include <zdict.h>
 
 #include <algorithm>
+#include <cerrno>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -27,7 +28,8 @@ bool SavesEnough(size_t before, size_t after) {
 }
 
 Status ZstdOutOfMemory() {
-  return Status(Code::kResourceExhausted, "zstd cannot allocate memory");
+  return Status(Code::kResourceExhausted, "zstd cannot allocate memory",
+                Reason::kOutOfMemory);
 }
 
 // Compressing all rows together shows about what a dictionary could achieve, in
@@ -99,10 +101,17 @@ StatusOr<std::string_view> RowCompressor::Compress(std::string_view plain,
   return row;
 }
 
-std::shared_ptr<ZSTD_DDict> RowDecompressor::LoadDictionary(
+StatusOr<std::shared_ptr<ZSTD_DDict>> RowDecompressor::LoadDictionary(
     std::string_view bytes) {
-  if (bytes.size() > kMaxDictionaryBytes) return nullptr;
-  return {ZSTD_createDDict(bytes.data(), bytes.size()), ZstdDeleter()};
+  if (bytes.size() <= kMaxDictionaryBytes) {
+    // zstd returns null both for invalid bytes and if malloc fails.
+    errno = 0;
+    if (ZSTD_DDict* const made = ZSTD_createDDict(bytes.data(), bytes.size())) {
+      return std::shared_ptr<ZSTD_DDict>(made, ZstdDeleter());
+    }
+    if (errno == ENOMEM) return ZstdOutOfMemory();
+  }
+  return DataLossError("a compression dictionary is damaged");
 }
 
 Status RowDecompressor::Decompress(std::string_view stored,

@@ -66,8 +66,9 @@ class RowDecompressor {
   // The views of different states share the dictionaries that they all have.
   using Dictionaries = std::map<DictionaryId, std::shared_ptr<ZSTD_DDict>>;
 
-  // Copies `bytes`. Returns null if they are not a dictionary.
-  static std::shared_ptr<ZSTD_DDict> LoadDictionary(std::string_view bytes);
+  // Copies `bytes`. DataLoss if they are not a dictionary.
+  static StatusOr<std::shared_ptr<ZSTD_DDict>> LoadDictionary(
+      std::string_view bytes);
 
   explicit RowDecompressor(Dictionaries dictionaries)
       : dictionaries_(std::move(dictionaries)) {}

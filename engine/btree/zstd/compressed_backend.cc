@@ -95,13 +95,10 @@ class CompressedBackend final : public Backend {
     RETURN_IF_ERROR(failed_);
     RETURN_IF_ERROR(CheckBatch(batch));
     Status status = batch.empty() ? file_->Write(batch) : TryWrite(batch);
-    if (status.code() == Code::kDataLoss) failed_ = status;
+    if (IsDamage(status)) failed_ = status;
     return status;
   }
   Status Sync() override { return failed_.ok() ? file_->Sync() : failed_; }
-  bool IsDamage(const Status& error) const override {
-    return file_->IsDamage(error);
-  }
   Status Check(const Report& report) override;
   Status WriteSnapshot(const View& view, const Sink& sink) override {
     return WritePlainImage(dynamic_cast<const PlainView&>(view), sink);
@@ -212,13 +209,13 @@ Status CompressedBackend::TrainIfDue(const std::vector<Change>& rows,
       TrainBetterDictionary(SampleRows(rows, bytes, *view), &compressor_);
   if (!dictionary) return Status::Ok();
   auto loaded = RowDecompressor::LoadDictionary(*dictionary);
-  if (loaded == nullptr) return Status::Ok();
+  if (!loaded.ok()) return Status::Ok();
   const DictionaryId id{static_cast<uint64_t>(newest_) + 1};
   const std::string key = DictionaryKey(id);
   const std::string value = DictionaryValue(*dictionary);
   const Change put = {.key = key, .value = value};
   RETURN_IF_ERROR(file_->WriteCompressed({}, {{kDictionaryBucket, {put}}}));
-  dictionaries_[id] = std::move(loaded);
+  dictionaries_[id] = *std::move(loaded);
   PublishDictionaries();
   newest_ = id;
   compressor_ = RowCompressor(id, *dictionary);

@@ -98,8 +98,7 @@ void StandbyReplicator::Read() {
 }
 
 void StandbyReplicator::OnRead(StatusOr<EntrySource::Batch> batch) {
-  const Code code = batch.status().code();
-  if (code == Code::kOutOfRange || code == Code::kDataLoss) {
+  if (batch.status().code() == Code::kOutOfRange || IsDamage(batch.status())) {
     return Fetch(batch.status());
   }
   if (!batch.ok()) return Retry(batch.status(), kErrorPause);
