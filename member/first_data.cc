@@ -6,17 +6,19 @@
 #include <utility>
 #include <vector>
 
+#include "archive/restore/plan.h"
 #include "archive/restore/restore.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "base/strings.h"
-#include "member/staged_restore.h"
+#include "server/rejoin/record.h"
 #include "server/rejoin/recovery.h"
 
 namespace strata::member {
 namespace {
 
 using FoundingAction = server::rejoin::Founding::Action;
+using server::StartPlan;
 
 constexpr Duration kArchivePollPeriod = std::chrono::seconds(3);
 constexpr Duration kFirstDataPoll = std::chrono::milliseconds(20);
@@ -70,28 +72,50 @@ void LogClearedAlarms(const std::vector<std::string>& alarms, Logger* logger) {
   logger->Warn(std::string(Trimmed(server::ClearedAlarmsNote(alarms))));
 }
 
-Status ArchiveHasDataError(const std::string& url) {
-  return Status(
-      Code::kAlreadyExists,
-      "refusing to found an empty cluster: the archive " + url +
-          " has data. To restore it, set --archive-bootstrap=restore (in a "
-          "program: restore_from_archive), or stop the members, empty their "
-          "directories and run `stratautl archive restore " +
-          url +
-          "` (docs/operate.md#recovery). To start without that data, use "
-          "another archive, or set --archive-bootstrap=ignore "
-          "(ignore_archived_data)");
-}
-
-Status SourceMayBeOutdatedError(const std::string& url) {
-  return Status(Code::kAlreadyExists,
-                "the --restore-* flags may be outdated: the archive " + url +
-                    " may have later data. To restore its latest state, "
-                    "replace them with --archive-bootstrap=restore. To restore "
-                    "what they name, set --archive-bootstrap=ignore");
+// This member as a cluster of one, which its listed peers may join.
+StatusOr<server::RestoreOptions> SoleMember(Env* env,
+                                            const server::NodeOptions& node) {
+  server::rejoin::Orders orders;
+  ASSIGN_OR_RETURN(orders.invited, server::rejoin::ListedPeers(node));
+  std::vector<std::string> pairs = node.initial_advertise_peer_urls;
+  for (std::string& url : pairs) url.insert(0, node.name + "=");
+  return server::RestoreOptions{
+      .name = node.name,
+      .data_dir = node.data_dir,
+      .wal_dir = node.wal_dir,
+      .initial_cluster = JoinCommas(pairs),
+      .initial_cluster_token = node.initial_cluster_token,
+      .initial_advertise_peer_urls = node.initial_advertise_peer_urls,
+      // The terms begin again, which clients such as Patroni accept only from a
+      // cluster with another ID.
+      .cluster_salt = Random::SeedFromSystem() | 1,
+      .in_place = true,
+      .add_files = [env, orders](const std::string& data_dir) {
+        return WriteOrders(env, data_dir, orders);
+      }};
 }
 
 }  // namespace
+
+StatusOr<server::StartFacts::Flags> FirstDataFlags(
+    const ServerOptions& options, const server::NodeOptions& node) {
+  const ArchiveBootstrap bootstrap = options.archive_bootstrap;
+  server::StartFacts::Flags flags{
+      .name = node.name,
+      .recover_from = options.recover_from,
+      .archive =
+          bootstrap == ArchiveBootstrap::kIgnore ? "" : options.archive.url,
+      .restore_archive = bootstrap == ArchiveBootstrap::kRestore,
+      .restore_flags = options.restore.any(),
+      .restorer = node.name};
+  // Other members start on their data whatever the list says.
+  if (!flags.restore_archive && !flags.restore_flags) return flags;
+  ASSIGN_OR_RETURN(const auto peers, server::rejoin::ListedPeers(node));
+  for (const auto& peer : peers) {
+    flags.restorer = std::min(flags.restorer, peer.name);
+  }
+  return flags;
+}
 
 FirstData::FirstData(ServerOptions options, Logger* logger)
     : options_(std::move(options)), logger_(logger) {}
@@ -99,13 +123,14 @@ FirstData::FirstData(ServerOptions options, Logger* logger)
 StatusOr<std::unique_ptr<FirstData>> FirstData::New(
     ServerOptions options, const server::NodeOptions& node, Logger* logger) {
   options.node = node;
-  if (options.archive_bootstrap == ArchiveBootstrap::kIgnore)
-    options.archive.url.clear();
-  if (options.archive.url.empty() && !options.restore.any() &&
-      options.recover_from.empty()) {
+  ASSIGN_OR_RETURN(const auto flags, FirstDataFlags(options, node));
+  options.archive.url = flags.archive;
+  if (flags.archive.empty() && !flags.restore_flags &&
+      flags.recover_from.empty()) {
     return std::unique_ptr<FirstData>();
   }
   std::unique_ptr<FirstData> first(new FirstData(options, logger));
+  first->facts_.flags = flags;
   for (const auto& [url, opened] :
        {std::pair(options.archive.url, &first->own_),
         std::pair(options.restore.archive, &first->given_)}) {
@@ -142,103 +167,97 @@ void FirstData::Cancel() {
 }
 
 void FirstData::Check(std::function<void(StatusOr<Founding>)> done) {
-  loop_->Post([this, done = std::move(done)] {
-    StatusOr<Founding> founding = Decide();
-    const Code code = founding.status().code();
-    if (code == Code::kAlreadyExists || code == Code::kUnavailable) {
-      return done(Founding{FoundingAction::kWait, founding.status().message()});
-    }
-    done(std::move(founding));
-  });
+  loop_->Post([this, done = std::move(done)] { done(CheckNow()); });
 }
 
-Status FirstData::Prepare(const std::function<bool(Duration)>& pause) {
+StatusOr<FirstData::Founding> FirstData::CheckNow() {
+  if (const auto cause = std::exchange(chosen_, std::nullopt)) {
+    RETURN_IF_ERROR(Restore(*cause));
+    return Founding{FoundingAction::kRestored};
+  }
+  facts_.flags.auto_rejoin = facts_.all_empty = true;
+  ASSIGN_OR_RETURN(const StartPlan plan, Plan());
+  if (plan.action == StartPlan::Action::kFound) return Founding();
+  // The peers may have founded a cluster and archived it since the last poll,
+  // so they are polled once more before a restore.
+  if (plan.action == StartPlan::Action::kRestore) chosen_ = plan.cause;
+  return Founding{FoundingAction::kWait, plan.status.message()};
+}
+
+Status FirstData::Prepare(const std::function<bool(Duration)>& pause,
+                          std::function<bool()> peer_runs) {
+  peer_runs_ = std::move(peer_runs);
   const auto promise = std::make_shared<std::promise<Status>>();
   std::future<Status> result = promise->get_future();
-  loop_->Post([this, promise] {
-    const Status decided = Decide().status();
-    promise->set_value(chosen_ ? Decide().status() : decided);
-  });
+  loop_->Post([this, promise] { promise->set_value(PrepareNow()); });
   if (options_.restore.any() ||
       options_.archive_bootstrap == ArchiveBootstrap::kRestore) {
     while (result.wait_for(Duration::zero()) != std::future_status::ready) {
       if (pause(kFirstDataPoll))
         return Status(Code::kCanceled, "stopped during the restore");
     }
-    return result.get();
+  } else if (result.wait_for(kArchivePatience) != std::future_status::ready) {
+    Cancel();
   }
-  if (result.wait_for(kArchivePatience) != std::future_status::ready) Cancel();
-  Status status = result.get();
-  if (status.code() != Code::kUnavailable) return status;
-  logger_->Warn(
-      "starting empty, although the archive cannot be read and may have data",
-      {{"url", options_.archive.url}});
+  return result.get();
+}
+
+Status FirstData::PrepareNow() {
+  ASSIGN_OR_RETURN(const StartPlan plan, Plan());
+  if (plan.action == StartPlan::Action::kRestore) return Restore(plan.cause);
+  if (plan.action != StartPlan::Action::kFound) return plan.status;
+  if (!plan.status.ok()) logger_->Warn(plan.status.message());
   return Status::Ok();
 }
 
-StatusOr<FirstData::Founding> FirstData::Decide() {
-  if (std::exchange(chosen_, false)) {
-    const RestoreSource& source = *source_;
-    const std::string from = source.snapshot + source.archive;
-    logger_->Info("the cluster has no data; restoring", {{"from", from}});
-    const Status restored = RestoreInPlace(
-        options_.env, options_.node, [&](const server::RestoreOptions& member) {
-          return source.archive.empty() ? RestoreSnapshot(member)
-                                        : RestoreArchive(source, member);
-        });
-    if (restored.ok()) return Founding{FoundingAction::kRestored};
-    // DataLoss would suggest that this member's directory is damaged.
-    return FailedPreconditionError("cannot restore " + from + ": " +
-                                   restored.message());
-  }
-  if (loop_->Now() >= choose_at_) {
-    source_ = ChooseSource();
-    choose_at_ = loop_->Now() + kArchivePollPeriod;
-  }
-  RETURN_IF_ERROR(source_.status());
-  if (!source_->any()) {
-    if (options_.recover_from.empty()) return Founding();
-    return UnavailableError(
-        "--recover-from is set, but all members are empty; give " +
-        options_.recover_from +
-        " its data, or remove the flag to found an empty cluster");
-  }
-  ASSIGN_OR_RETURN(const auto peers,
-                   server::rejoin::ListedPeers(options_.node));
-  std::string first = options_.node.name;
-  for (const auto& peer : peers) first = std::min(first, peer.name);
-  if (first != options_.node.name) {
-    return UnavailableError("member " + first +
-                            " has yet to restore the cluster; see its log");
-  }
-  // The peers may have founded a cluster and archived it since the last poll.
-  chosen_ = true;
-  return Founding{FoundingAction::kWait};
+StatusOr<StartPlan> FirstData::Plan() {
+  if (loop_->Now() >= inspect_at_) facts_.archive.reset();
+  StartPlan plan = server::DecideStart(facts_);
+  if (plan.cause != StartPlan::Cause::kNeedsArchive) return plan;
+  ASSIGN_OR_RETURN(facts_.archive, InspectArchive());
+  inspect_at_ = loop_->Now() + kArchivePollPeriod;
+  return server::DecideStart(facts_);
 }
 
-StatusOr<RestoreSource> FirstData::ChooseSource() {
-  if (!own_) return options_.restore;
+StatusOr<server::StartFacts::Archive> FirstData::InspectArchive() const {
+  using Found = server::StartFacts::Archive;
   const StatusOr<bool> has_data = HasData(own_->archive);
-  if (!has_data.ok()) {
-    return UnavailableError(
-        "cannot tell whether the archive has data to restore: " +
-        has_data.status().message() +
-        "; make it readable, or set --archive-bootstrap=ignore");
-  }
-  if (!*has_data) return options_.restore;
+  if (!has_data.ok() || !*has_data) return Found{.error = has_data.status()};
+  Found found{.has_data = true};
   if (given_ && given_->archive.UrlOf("") == own_->archive.UrlOf("")) {
-    ASSIGN_OR_RETURN(
-        const bool outdated,
-        WasRestoredBefore(own_->archive, options_.restore, loop_->WallNow()));
-    if (!outdated) return options_.restore;
+    const StatusOr<bool> outdated =
+        WasRestoredBefore(own_->archive, options_.restore, loop_->WallNow());
+    if (outdated.status().code() == Code::kUnavailable) {
+      return Found{.error = outdated.status()};
+    }
+    RETURN_IF_ERROR(outdated.status());
+    found.is_named = !*outdated;
   }
-  if (options_.restore.any()) {
-    return SourceMayBeOutdatedError(options_.archive.url);
-  }
-  if (options_.archive_bootstrap != ArchiveBootstrap::kRestore) {
-    return ArchiveHasDataError(options_.archive.url);
-  }
-  return RestoreSource{.archive = options_.archive.url};
+  // After the archive: a peer that has written it was running before.
+  found.peer_runs = peer_runs_ != nullptr && peer_runs_();
+  return found;
+}
+
+Status FirstData::Restore(StartPlan::Cause cause) const {
+  const RestoreSource source =
+      cause == StartPlan::Cause::kOwnArchive
+          ? RestoreSource{.archive = options_.archive.url}
+          : options_.restore;
+  const std::string from = source.snapshot + source.archive;
+  logger_->Info("the cluster has no data; restoring", {{"from", from}});
+  ASSIGN_OR_RETURN(const server::RestoreOptions member,
+                   SoleMember(options_.env, options_.node));
+  const Status restored = source.archive.empty()
+                              ? RestoreSnapshot(member)
+                              : RestoreArchive(source, member);
+  if (restored.ok()) return Status::Ok();
+  // DataLoss would suggest that this member's directory is damaged.
+  return FailedPreconditionError(
+      "cannot restore " + from + ": " + restored.message() +
+      (restored.reason() == Reason::kTimelineRequired
+           ? ". For stratad, that is --restore-archive=" + from +
+                 " --restore-timeline=ID"
+           : ""));
 }
 
 Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
@@ -260,25 +279,15 @@ Status FirstData::RestoreSnapshot(server::RestoreOptions member) const {
 
 Status FirstData::RestoreArchive(const RestoreSource& source,
                                  const server::RestoreOptions& member) const {
-  if (source.to_time.value_or(0) > loop_->WallNow()) {
-    return InvalidArgumentError(
-        "--restore-to-time is in the future; check the time zone");
-  }
   const archive::Archive& from =
       (source.archive == options_.archive.url ? own_ : given_)->archive;
-  ASSIGN_OR_RETURN(const archive::Catalog catalog, archive::ReadCatalog(from));
-  ASSIGN_OR_RETURN(
-      const archive::RestorePlan plan,
-      archive::PlanRestore(from, catalog, TargetOf(source, loop_->WallNow())));
-  for (const std::string& warning : plan.warnings) logger_->Warn(warning);
-  const Revision highest = catalog.HighestRevision();
-  Revision revision = source.new_revision ? Revision(*source.new_revision)
-                                          : archive::RevisionBeyond(highest);
-  if (revision <= highest) {
-    return InvalidArgumentError("--restore-new-revision must be above " +
-                                std::to_string(highest.value()));
-  }
-  if (source.keep_revision) revision = Revision();
+  const int64_t now = loop_->WallNow();
+  archive::RestoreRequest request{.target = TargetOf(source, now),
+                                  .time_option = "--restore-to-time",
+                                  .now = now,
+                                  .member = member};
+  if (source.new_revision) request.new_revision.emplace(*source.new_revision);
+  if (source.keep_revision) request.new_revision.emplace();
   const archive::ReplayOptions replay{
       .env = options_.env,
       .progress =
@@ -288,23 +297,13 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
           },
       .warn =
           [this](const Status& status) { logger_->Warn(status.message()); }};
-  ASSIGN_OR_RETURN(
-      const archive::Restored restored,
-      archive::RestoreDataDir(from, plan, revision, member, replay));
+  ASSIGN_OR_RETURN(const archive::Restored restored,
+                   archive::RestoreArchive(from, request, replay));
   LogClearedAlarms(restored.cleared_alarms, logger_);
   logger_->Info("restored the archive",
-                {{"timeline", archive::TimelineText(plan.timeline)},
+                {{"timeline", archive::TimelineText(restored.timeline)},
                  {"point", archive::PositionText(restored.position)},
                  {"revision", restored.revision.value()}});
-  if (source.keep_revision) return Status::Ok();
-  // Read access must be enough for a restore.
-  if (const Status put = from.PutReservation({.revision = revision});
-      !put.ok()) {
-    logger_->Warn(
-        "cannot record the new revision in the archive; give a later restore "
-        "from it a higher one",
-        {{"error", put}});
-  }
   return Status::Ok();
 }
 

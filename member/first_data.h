@@ -8,20 +8,24 @@
 #include <string>
 
 #include "archive/restore/open.h"
-#include "archive/restore/plan.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
 #include "member/options.h"
 #include "server/directory/restore.h"
+#include "server/directory/start_plan.h"
 #include "server/rejoin/founding.h"
 
 namespace strata::member {
 
-// Chooses a new cluster's initial data, on a thread of its own: from its own
-// archive, from the --restore-* flags, or none. Only the member whose name
-// sorts first restores, as a cluster of one that the others join, so members
-// never have to agree on a point of a backup.
+// The flags that decide a new cluster's first data, for a member whose `node`
+// replaces options.node.
+StatusOr<server::StartFacts::Flags> FirstDataFlags(
+    const ServerOptions& options, const server::NodeOptions& node);
+
+// Gives a new cluster the initial data that server::DecideStart chooses, on a
+// thread of its own: from its own archive, from the --restore-* flags, or none.
+// A restore makes a cluster of one, which the others join.
 class FirstData {
  public:
   using Founding = server::rejoin::Founding;
@@ -36,17 +40,21 @@ class FirstData {
   void Check(std::function<void(StatusOr<Founding>)> done);
 
   // For a member without that flag, which fails instead of waiting for an
-  // operator. Blocks; `pause` says when to give up.
-  Status Prepare(const std::function<bool(Duration)>& pause);
+  // operator: AlreadyExists if the archive has data. Blocks; `pause` says when
+  // to give up. `peer_runs` may block, and is called on another thread.
+  Status Prepare(const std::function<bool(Duration)>& pause,
+                 std::function<bool()> peer_runs = nullptr);
 
  private:
   FirstData(ServerOptions options, Logger* logger);
 
   void Cancel();
   // The rest runs on loop_.
-  StatusOr<Founding> Decide();
-  // Returns no source for an empty cluster, and AlreadyExists for a refusal.
-  StatusOr<RestoreSource> ChooseSource();
+  StatusOr<Founding> CheckNow();
+  Status PrepareNow();
+  StatusOr<server::StartPlan> Plan();
+  StatusOr<server::StartFacts::Archive> InspectArchive() const;
+  Status Restore(server::StartPlan::Cause cause) const;
   Status RestoreSnapshot(server::RestoreOptions member) const;
   Status RestoreArchive(const RestoreSource& source,
                         const server::RestoreOptions& member) const;
@@ -57,9 +65,10 @@ class FirstData {
   std::optional<archive::OpenedArchive> own_;    // --archive-url
   std::optional<archive::OpenedArchive> given_;  // --restore-archive
   // Bound to loop_.
-  StatusOr<RestoreSource> source_ = RestoreSource();
-  bool chosen_ = false;  // the next check restores source_
-  Time choose_at_ = {};
+  server::StartFacts facts_;
+  std::function<bool()> peer_runs_;
+  Time inspect_at_ = {};  // facts_.archive is outdated from then on
+  std::optional<server::StartPlan::Cause> chosen_;  // the next check restores
   const std::unique_ptr<Loop> loop_ = NewThreadedLoop("first-data");
 };
 

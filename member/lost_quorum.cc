@@ -68,6 +68,14 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
       .lost_quorum = LostQuorumText(deps),
       .damage = node.CheckDamage().message(),
       .auto_rejoin = deps.options->node.auto_rejoin};
+  survivor.peer_urls = deps.options->node.initial_advertise_peer_urls;
+  survivor.recovery_id = deps.options->recovery_id;
+  if (deps.archived != nullptr) {
+    const StatusOr<Revision> archived = deps.archived();
+    survivor.archive_error = archived.status().message();
+    if (archived.ok())
+      survivor.archived_revision = static_cast<uint64_t>(archived->value());
+  }
   const snapshot::Membership membership = node.membership();
   for (const auto& [id, member] : membership.members) {
     survivor.members.push_back(member);

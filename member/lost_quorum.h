@@ -24,6 +24,8 @@ struct QuorumDeps {
   Logger* logger = nullptr;
   // Restarts the member with other options. Must not block.
   std::function<void(ServerOptions)> restart = nullptr;
+  // archive::Service::NewestRevision; null without an archive.
+  std::function<StatusOr<Revision>()> archived = nullptr;
 };
 
 // Warns twice a minute while the quorum is lost, until `loop` is destroyed.

@@ -242,6 +242,9 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   server.archive = db.archive;
   server.recover_from = options.recover_from;
   server.recovery_id = options.recovery_id;
+  server.recovery_discard_later_commits =
+      options.recovery_discard_later_commits;
+  server.recovery_skip_revisions = options.recovery_skip_revisions;
   if (options.restore_from_archive) {
     RETURN_IF_ERROR(Require(!options.ignore_archived_data,
                             "ignore_archived_data",

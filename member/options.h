@@ -104,6 +104,8 @@ struct ServerOptions {
   // The member that becomes a cluster of one, once for each id.
   std::string recover_from = {};
   std::string recovery_id = {};
+  bool recovery_discard_later_commits = false;  // of the other members
+  bool recovery_skip_revisions = false;
   // If set, the server is an instance of a shared log, and has no peers. Each
   // call returns a new plug-in object for that log.
   std::function<std::shared_ptr<Replication>()> replication = nullptr;

@@ -172,6 +172,9 @@ StatusOr<ServerOptions> WithOrder(ServerOptions options,
   server::NodeOptions& node = options.node;
   options.recover_from = order.from;
   options.recovery_id = order.id;
+  // The command has compared the logs, and the operator has confirmed it.
+  options.recovery_discard_later_commits = true;
+  options.recovery_skip_revisions = order.skip_revisions;
   options.bootstrap = {};
   node.auto_rejoin = true;
   node.force_new_cluster = false;

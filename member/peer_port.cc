@@ -11,6 +11,7 @@
 #include "rpc/members/member_routes.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
+#include "server/layout.h"
 #include "server/rejoin/recovery.h"
 #include "wal/reader.h"
 #include "wal/wal.h"
@@ -118,9 +119,10 @@ StatusOr<std::unique_ptr<PeerPort>> PeerPort::Prepare(
     const std::function<Status(PeerPort*)>& rejoin) {
   PortTls flags = options.peer_tls;
   const auto open_tls = [&] {
-    return OpenPeerTls(flags, options.tls, options.peer_urls,
-                       JoinPath(options.node.data_dir, "fixtures/peer"),
-                       Env::Posix(), node_loop->WallNow(), logger);
+    return OpenPeerTls(
+        flags, options.tls, options.peer_urls,
+        server::layout::FixturesOf(options.node.data_dir, "peer"), Env::Posix(),
+        node_loop->WallNow(), logger);
   };
   // Load TLS first, so that a member with unusable files is never announced.
   ASSIGN_OR_RETURN(std::unique_ptr<rpc::TlsContext> tls, open_tls());

@@ -7,11 +7,13 @@
 #include <vector>
 
 #include "archive/format/records.h"
+#include "archive/restore/plan.h"
 #include "archive/writer/service.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/posix/cpu_quota.h"
 #include "base/random.h"
+#include "base/strings.h"
 #include "member/client_ports.h"
 #include "member/console/recorder.h"
 #include "member/console/report_routes.h"
@@ -23,25 +25,30 @@
 #include "member/readiness.h"
 #include "member/rejoin.h"
 #include "member/rejoin_driver.h"
-#include "member/staged_restore.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
 #include "rpc/services.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
+#include "server/directory/restore.h"
+#include "server/directory/staging.h"
+#include "server/directory/start_plan.h"
+#include "server/layout.h"
 
 namespace strata::member {
 namespace {
 
 // Calls that have not ended this long after Stop are cut off.
 constexpr Duration kGrace = std::chrono::seconds(10);
+// In election timeouts: an ordinary start finds its leader sooner.
+constexpr int kMoveWarningTimeouts = 4;
 
 // Runs before the data directory is opened, so a bad TLS file changes nothing.
 StatusOr<std::unique_ptr<rpc::TlsContext>> OpenClientTls(
     const ServerOptions& options, int64_t wall_now, Logger* logger) {
   return OpenTls(options.client_tls, options.tls, AllClientUrls(options),
-                 JoinPath(options.node.data_dir, "fixtures/client"),
+                 server::layout::FixturesOf(options.node.data_dir, "client"),
                  Env::Posix(), wall_now, logger);
 }
 
@@ -87,6 +94,49 @@ void WarnIfRestoredAlone(const ServerOptions& options, const server::Node& node,
       {{"initial-cluster", options.node.initial_cluster}});
 }
 
+// Only without a leader, because the flag may be outdated in a healthy cluster.
+void WarnIfMoved(const server::NodeOptions& options, const server::Node& node,
+                 Logger* logger) {
+  if (node.replication().leader != MemberId()) return;
+  const snapshot::Membership membership = node.membership();
+  const auto self = membership.members.find(node.member_id());
+  if (self == membership.members.end() ||
+      server::rejoin::ShareUrl(self->second.peer_urls,
+                               options.initial_advertise_peer_urls)) {
+    return;
+  }
+  logger->Warn(
+      "this member has no leader, and its peer URL differs from the member "
+      "list, which the others dial. If only this member has moved, run "
+      "`stratactl member update`. If most have, start all with --recover-from "
+      "and --recovery-id; `stratactl cluster recover --dry-run` shows which "
+      "one to name",
+      {{"peer-urls", JoinCommas(options.initial_advertise_peer_urls)},
+       {"in-member-list", JoinCommas(self->second.peer_urls)}});
+}
+
+// Forces the new cluster with a node that serves nobody, because the revision
+// can move only after the whole log is applied. Takes the forcing out of
+// `node`.
+Status ForceAndSkipRevisions(server::NodeOptions* node,
+                             server::NodeDeps world) {
+  world.after_flush = nullptr;
+  world.random_seed = Random::SeedFromSystem();
+  ASSIGN_OR_RETURN(auto forced, server::Node::Open(*node, world));
+  const snapshot::Membership membership = forced->membership();
+  const Revision last = forced->store()->revision();
+  RETURN_IF_ERROR(forced->Stop());
+  forced.reset();
+  node->force_new_cluster = node->recovering = false;
+  const Revision next = archive::RevisionBeyond(last);
+  world.background = nullptr;
+  RETURN_IF_ERROR(server::SkipRevisions(*node, world, membership, next));
+  world.logger->Warn(
+      "skipped revisions; all earlier ones are compacted",
+      {{"last-revision", last.value()}, {"revision", next.value()}});
+  return Status::Ok();
+}
+
 std::unique_ptr<Loop> NewCompactor(BackendKind backend) {
   return backend == BackendKind::kLevelDb ? NewThreadedLoop("compactor")
                                           : nullptr;
@@ -126,7 +176,7 @@ class RunningServer final : public Server {
 
  private:
   StatusOr<server::NodeOptions> Prepare(rpc::Listeners* listeners);
-  Status PrepareFirstData(const server::NodeOptions& node);
+  Status PrepareWithoutRejoin(server::NodeOptions* node);
   Status PreparePeers(server::NodeOptions* node, rpc::Listeners* listeners);
   Status OpenDirectory(server::NodeOptions node, rpc::Listeners* listeners);
   void StartRecorder();
@@ -209,42 +259,64 @@ Status RunningServer::Open() {
 StatusOr<server::NodeOptions> RunningServer::Prepare(
     rpc::Listeners* listeners) {
   server::NodeOptions node = options_.node;
-  RETURN_IF_ERROR(FinishRestore(options_.env, node));
+  RETURN_IF_ERROR(
+      server::FinishInstall(options_.env, node.data_dir, node.wal_dir));
   ASSIGN_OR_RETURN(const NewOrders orders, FindNewOrders(options_, logger_));
   node.force_new_cluster = orders.force;
   if (options_.serve_peers) {
     if (orders.recover) {
       link_->start.recover_from = options_.recover_from;
       link_->start.recovery_id = options_.recovery_id;
+      link_->start.discard_later_commits =
+          options_.recovery_discard_later_commits;
+      link_->start.skips_revisions = options_.recovery_skip_revisions;
     }
     RETURN_IF_ERROR(PreparePeers(&node, listeners));
   }
-  if (!rejoin_) RETURN_IF_ERROR(PrepareFirstData(node));
+  if (!rejoin_) RETURN_IF_ERROR(PrepareWithoutRejoin(&node));
   return node;
 }
 
-Status RunningServer::PrepareFirstData(const server::NodeOptions& node) {
-  const server::DataPaths paths(node);
-  if (node.join || !options_.standby.url.empty() ||
-      options_.replication != nullptr || Wal::Exists(options_.env, paths.wal) ||
-      options_.env->Exists(paths.database)) {
+Status RunningServer::PrepareWithoutRejoin(server::NodeOptions* node) {
+  using Action = server::StartPlan::Action;
+  server::StartFacts facts;
+  ASSIGN_OR_RETURN(facts.flags, FirstDataFlags(options_, *node));
+  facts.flags.join_existing = node->join.has_value();
+  facts.flags.has_source =
+      !options_.standby.url.empty() || options_.replication != nullptr;
+  facts.flags.force = node->force_new_cluster;
+  const server::DataPaths paths(*node);
+  if (Wal::Exists(options_.env, paths.wal)) {
+    facts.disk.contents = server::Contents::kLog;
+  } else if (options_.env->Exists(paths.database)) {
+    facts.disk.contents = server::Contents::kRemains;
+  }
+  const server::StartPlan plan = server::DecideStart(facts);
+  node->force_new_cluster = plan.action == Action::kForce;
+  if (node->force_new_cluster) logger_->Warn(plan.status.message());
+  if (plan.action == Action::kRefuse) return plan.status;
+  if (plan.action != Action::kWait && plan.action != Action::kRestore) {
     return Status::Ok();
   }
-  ASSIGN_OR_RETURN(const auto first, FirstData::New(options_, node, logger_));
-  if (first == nullptr) return Status::Ok();
-  Status status = first->Prepare(hooks_.pause);
+  // It has to read an archive or a snapshot first.
+  ASSIGN_OR_RETURN(const auto first, FirstData::New(options_, *node, logger_));
+  Status status = first->Prepare(hooks_.pause, [this, node] {
+    return peers_ != nullptr && peers_->ListedPeerRuns(*node);
+  });
   if (status.code() != Code::kAlreadyExists) return status;
-  // A founder that starts late finds what the others have archived.
-  if (peers_ != nullptr && peers_->ListedPeerRuns(node)) return Status::Ok();
   return FailedPreconditionError(status.message());
 }
 
 QuorumDeps RunningServer::Quorum() const {
-  return {.options = &options_,
-          .node = node_.get(),
-          .transport = peers_->transport(),
-          .logger = logger_,
-          .restart = link_->restart};
+  QuorumDeps deps = {.options = &options_,
+                     .node = node_.get(),
+                     .transport = peers_->transport(),
+                     .logger = logger_,
+                     .restart = link_->restart};
+  if (archive_ != nullptr) {
+    deps.archived = [this] { return archive_->NewestRevision(); };
+  }
+  return deps;
 }
 
 Status RunningServer::PreparePeers(server::NodeOptions* node,
@@ -282,10 +354,13 @@ Status RunningServer::OpenDirectory(server::NodeOptions node,
                             .logger = logger_,
                             .after_flush = hooks_.after_flush,
                             .on_fatal = hooks_.on_fatal};
+  world.random_seed = Random::SeedFromSystem();
+  if (node.recovering && options_.recovery_skip_revisions) {
+    RETURN_IF_ERROR(ForceAndSkipRevisions(&node, world));
+  }
   logins_ = AddLoginThreads(&world);
   if (peers_ != nullptr) peers_->AddTo(&world);
   if (archive_ != nullptr) world.observer = archive_->observer();
-  world.random_seed = Random::SeedFromSystem();
   if (hooks_.extension != nullptr) hooks_.extension->Configure(&node, &world);
   if (options_.replication != nullptr) {
     log_opener_.emplace(&options_, &hooks_, tls_.get());
@@ -317,6 +392,10 @@ Status RunningServer::ServePeers() {
       rejoin_ ? rejoin_->Attach(peers_.get(), node_.get(), hasher_.get())
               : rpc::peer::RejoinDisabledRoute(node_.get()));
   WatchQuorum(Quorum(), claims_.get());
+  claims_->After(kMoveWarningTimeouts * options_.node.election_timeout,
+                 [this, node = node_.get()] {
+                   WarnIfMoved(options_.node, *node, logger_);
+                 });
   return peers_->Serve(options_.peer_urls, node_.get(), hasher_.get(),
                        std::move(routes));
 }

@@ -5,12 +5,17 @@
 
 #include "archive/format/envelope.h"
 #include "base/wire.h"
+#include "server/layout.h"
 
 namespace strata::archive {
 namespace {
 
-constexpr char kOriginFile[] = "member/archive-origin";
 constexpr uint64_t kMaxOriginBytes = 4096;
+
+// Relative to the data directory. It is also the name in the envelope.
+std::string OriginFile() {
+  return JoinPath(server::layout::kMember, server::layout::kArchiveOrigin);
+}
 
 // The fields of each record, numbered from 1 in this order. The order is a
 // stored format: only append.
@@ -153,11 +158,11 @@ Status DecodeRecord(std::string_view bytes, Verified* record) {
 
 StatusOr<std::optional<Origin>> ReadOrigin(Env* env,
                                            const std::string& data_dir) {
-  const std::string path = JoinPath(data_dir, kOriginFile);
+  const std::string path = JoinPath(data_dir, OriginFile());
   if (!env->Exists(path)) return std::optional<Origin>();
   ASSIGN_OR_RETURN(const std::string file,
                    ReadFile(env, path, kMaxOriginBytes));
-  const StatusOr<std::string> content = Unseal(kOriginFile, file, Keys());
+  const StatusOr<std::string> content = Unseal(OriginFile(), file, Keys());
   Origin origin;
   const Status read =
       content.ok() ? DecodeRecord(*content, &origin) : content.status();
@@ -168,8 +173,8 @@ StatusOr<std::optional<Origin>> ReadOrigin(Env* env,
 Status WriteOrigin(Env* env, const std::string& data_dir,
                    const Origin& origin) {
   return WriteFileAtomically(
-      env, JoinPath(data_dir, kOriginFile),
-      Seal(kOriginFile, EncodeRecord(origin), /*key=*/nullptr, Nonce()));
+      env, JoinPath(data_dir, OriginFile()),
+      Seal(OriginFile(), EncodeRecord(origin), /*key=*/nullptr, Nonce()));
 }
 
 }  // namespace strata::archive

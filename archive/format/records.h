@@ -23,7 +23,7 @@ struct Origin {
   Revision new_revision = {};
   // The cluster that a restore made; 0 if it was no restore.
   ClusterId cluster = {};
-  // The timeline's last entry that the restore knew of; 0: unknown.
+  // The timeline's last entry that a restore or a recovery knew of; 0: unknown.
   LogIndex end = {};
 
   friend bool operator==(const Origin&, const Origin&) = default;
@@ -45,6 +45,8 @@ struct Timeline {
 
   // Only a restore or a promotion records its parent's time.
   bool restored() const { return parent.position.time != 0; }
+  // An operator has given up the parent's entries up to its `end`.
+  bool recovered() const { return forced && parent.end != LogIndex(); }
 };
 
 // Identifies a log up to one entry (server/history). 0 is unknown.

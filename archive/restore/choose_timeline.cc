@@ -36,7 +36,10 @@ bool Succeeds(const TimelineInfo& child, const TimelineInfo& parent) {
   // Members that stop one after another hold elections that the first misses.
   const Revision fork = record.parent.position.revision;
   const bool has_all_keys = fork != Revision() && fork == parent.End().revision;
-  if (!record.restored() && !(record.forced && has_all_keys)) return false;
+  if (!record.restored() && !record.recovered() &&
+      !(record.forced && has_all_keys)) {
+    return false;
+  }
   if (record.parent.end == LogIndex()) {
     return parent.End().time <= record.created;
   }
@@ -97,6 +100,7 @@ std::string OriginText(const TimelineInfo& timeline) {
   if (record.parent.timeline != TimelineId()) {
     const Position& fork = record.parent.position;
     text = record.forced ? "forced to a new cluster" : "branched";
+    if (record.recovered()) text = "recovered";
     if (record.restored()) text = "restored or promoted";
     text += " from " + TimelineText(record.parent.timeline);
     if (fork.revision != Revision()) {

@@ -7,20 +7,17 @@
 #include <vector>
 
 #include "archive/restore/replay.h"
-#include "archive/restore/scratch_dir.h"
 #include "base/bytes.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "server/directory/identity.h"
+#include "server/layout.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::archive {
 namespace {
 
-std::string WithoutLastSlashes(std::string path) {
-  while (path.size() > 1 && path.back() == '/') path.pop_back();
-  return path;
-}
+constexpr int64_t kClockSkewNanos = int64_t{60} * 1'000'000'000;
 
 // 0 for a single member, which gets the id that `snapshot restore` gives it.
 uint64_t ClusterSalt(size_t members, const Origin& origin) {
@@ -41,7 +38,8 @@ struct Database {
 };
 
 StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
-                                Revision new_revision, const ScratchDir& dir,
+                                Revision new_revision,
+                                const server::ScratchDir& dir,
                                 const ReplayOptions& options) {
   ASSIGN_OR_RETURN(const std::unique_ptr<Replayer> replayer,
                    ReplayPlan(archive, plan, dir.Path("store"), options));
@@ -52,9 +50,9 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
   }
   RETURN_IF_ERROR(options.Report({"writing the result", 0, 1}));
   RETURN_IF_ERROR(replayer->Close());
-  Database database{
-      .path = replayer->database(),
-      .restored = {position, std::max(new_revision, position.revision)}};
+  Database database{.path = replayer->database(),
+                    .restored = {plan.timeline, position,
+                                 std::max(new_revision, position.revision)}};
   ASSIGN_OR_RETURN(database.backend,
                    engine::OpenBtreeBackend(options.env, database.path,
                                             kScratchBtree, Logger::Null()));
@@ -70,46 +68,17 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
   return database;
 }
 
-// Moves the content of `from` into `to`, which is created if needed.
-Status MoveContent(Env* env, const std::string& from, const std::string& to) {
-  if (!env->Exists(to)) {
-    RETURN_IF_ERROR(env->Rename(from, to));
-    return env->SyncDir(DirName(to));
-  }
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(from));
-  for (const std::string& name : names) {
-    RETURN_IF_ERROR(env->Rename(JoinPath(from, name), JoinPath(to, name)));
-  }
-  return env->SyncDir(to);
-}
-
-// Builds the directories in `dir`, and renames them. A separate log comes last,
-// as no server starts on a database without one.
-StatusOr<server::RestoredMember> Install(server::RestoreOptions member,
-                                         const Origin& origin,
-                                         const ScratchDir& dir,
-                                         const ReplayOptions& options) {
-  Env* const env = options.env;
-  const std::string data_dir = std::exchange(member.data_dir, dir.Path("data"));
-  const std::string wal_dir = WithoutLastSlashes(member.wal_dir);
-  std::unique_ptr<ScratchDir> wal_scratch;
-  if (wal_dir.starts_with(data_dir + "/")) {
-    member.wal_dir = member.data_dir + wal_dir.substr(data_dir.size());
-  } else if (!wal_dir.empty()) {
-    ASSIGN_OR_RETURN(wal_scratch,
-                     ScratchDir::At(env, wal_dir + server::kRestoringName));
-    member.wal_dir = wal_scratch->Path("wal");
-  }
-  ASSIGN_OR_RETURN(server::RestoredMember made,
-                   server::RestoreSnapshot(env, member, Logger::Null()));
-  RETURN_IF_ERROR(WriteOrigin(env, member.data_dir, origin));
-  RETURN_IF_ERROR(options.Report({"writing the result", 1, 1}));
-  RETURN_IF_ERROR(MoveContent(env, member.data_dir, data_dir));
-  if (wal_scratch != nullptr) {
-    RETURN_IF_ERROR(MoveContent(env, member.wal_dir, wal_dir));
-  }
-  made.data_dir = data_dir;
-  return made;
+// Read access must be enough for a restore.
+void Reserve(const Archive& archive, const Reservation& reservation,
+             const ReplayOptions& options) {
+  if (reservation.revision == Revision()) return;
+  const Status put = archive.PutReservation(reservation);
+  if (put.ok()) return;
+  options.Warn(put.WithMessage(
+      "cannot record the new revision in the archive: " + put.message() +
+      "; until the new cluster has archived, give any other restore a new "
+      "revision well above " +
+      std::to_string(reservation.revision.value())));
 }
 
 }  // namespace
@@ -123,44 +92,86 @@ StatusOr<ClusterId> RestoredClusterId(const server::RestoreOptions& member,
                                    ClusterSalt(members.size(), origin));
 }
 
+Status CheckRestoreTime(const Catalog& catalog, int64_t time, int64_t now,
+                        const std::string& option,
+                        const ReplayOptions& options) {
+  int64_t latest = now;
+  for (const TimelineInfo& timeline : catalog.timelines) {
+    latest = std::max(latest, timeline.End().time);
+  }
+  if (time > latest && time - latest > kClockSkewNanos) {
+    return InvalidArgumentError(option + " " + TimeText(time) +
+                                " is in the future; check the time zone");
+  }
+  if (latest - kClockSkewNanos > now) {
+    options.Warn(FailedPreconditionError(
+        "the archive ends at " + TimeText(latest) +
+        ", which is in the future; a clock is wrong, so the state may be that "
+        "of another time"));
+  }
+  return Status::Ok();
+}
+
+StatusOr<Restored> RestoreArchive(const Archive& archive,
+                                  const RestoreRequest& request,
+                                  const ReplayOptions& options) {
+  ASSIGN_OR_RETURN(const Catalog catalog, ReadCatalog(archive));
+  if (request.target.time) {
+    RETURN_IF_ERROR(CheckRestoreTime(catalog, *request.target.time, request.now,
+                                     request.time_option, options));
+  }
+  ASSIGN_OR_RETURN(const RestorePlan plan,
+                   PlanRestore(archive, catalog, request.target));
+  for (const std::string& warning : plan.warnings) {
+    options.Warn(FailedPreconditionError(warning));
+  }
+  const Revision highest = catalog.HighestRevision();
+  const Revision next = request.new_revision.value_or(RevisionBeyond(highest));
+  if (next != Revision() && next <= highest) {
+    return InvalidArgumentError("the new revision must be above " +
+                                std::to_string(highest.value()) +
+                                ", the highest revision in the archive");
+  }
+  return RestoreDataDir(archive, plan, next, request.member, options);
+}
+
 StatusOr<Restored> RestoreDataDir(const Archive& archive,
                                   const RestorePlan& plan,
                                   Revision new_revision,
                                   const server::RestoreOptions& member,
                                   const ReplayOptions& options) {
   Env* const env = options.env;
-  ASSIGN_OR_RETURN(const server::RestoredMember checked,
-                   server::CheckRestoreOptions(env, member));
   ASSIGN_OR_RETURN(const auto members,
                    server::ParseInitialCluster(member.initial_cluster,
                                                member.initial_cluster_token));
-  const std::string data_dir = WithoutLastSlashes(checked.data_dir);
-  // An existing directory may be a mount point, which no rename can cross.
+  ASSIGN_OR_RETURN(const std::unique_ptr<server::Staging> staging,
+                   server::BeginRestore(env, member));
   ASSIGN_OR_RETURN(
-      const std::unique_ptr<ScratchDir> dir,
-      ScratchDir::At(env, data_dir + (env->Exists(data_dir) ? "/" : "") +
-                              server::kRestoringName));
-  ASSIGN_OR_RETURN(Database database,
-                   MakeDatabase(archive, plan, new_revision, *dir, options));
+      Database database,
+      MakeDatabase(archive, plan, new_revision, staging->scratch(), options));
   database.backend.reset();
   Restored restored = database.restored;
   Origin origin{plan.timeline, restored.position, new_revision};
-  const uint64_t salt = ClusterSalt(members.size(), origin);
-  origin.cluster = server::RestoredClusterId(members, salt);
+  server::RestoreOptions staged = member;
+  staged.snapshot = database.path;
+  staged.move_snapshot = true;
+  if (staged.cluster_salt == 0) {
+    staged.cluster_salt = ClusterSalt(members.size(), origin);
+  }
+  ASSIGN_OR_RETURN(restored.member, server::StageSnapshot(env, staged, *staging,
+                                                          Logger::Null()));
+  origin.cluster = restored.member.cluster;
   origin.end = plan.timeline_end;
-  ASSIGN_OR_RETURN(
-      restored.member,
-      Install(
-          {.snapshot = database.path,
-           .name = member.name,
-           .data_dir = data_dir,
-           .wal_dir = member.wal_dir,
-           .initial_cluster = member.initial_cluster,
-           .initial_cluster_token = member.initial_cluster_token,
-           .initial_advertise_peer_urls = member.initial_advertise_peer_urls,
-           .move_snapshot = true,
-           .cluster_salt = salt},
-          origin, *dir, options));
+  RETURN_IF_ERROR(WriteOrigin(env, staging->data_dir(), origin));
+  RETURN_IF_ERROR(options.Report({"writing the result", 1, 1}));
+  RETURN_IF_ERROR(staging->Install());
+  // The other members recognize their revision by the cluster's flags.
+  Reservation reservation{.revision = new_revision};
+  if (members.size() > 1) {
+    ASSIGN_OR_RETURN(reservation.cluster, RestoredClusterId(member, {}));
+    reservation.member = restored.member.member;
+  }
+  Reserve(archive, reservation, options);
   return restored;
 }
 
@@ -171,8 +182,9 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
                                        const ReplayOptions& options) {
   Env* const env = options.env;
   if (env->Exists(path)) return FailedPreconditionError(path + " exists");
-  ASSIGN_OR_RETURN(const std::unique_ptr<ScratchDir> dir,
-                   ScratchDir::At(env, path + server::kRestoringName));
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<server::ScratchDir> dir,
+      server::ScratchDir::At(env, path + server::layout::kRestoring));
   ASSIGN_OR_RETURN(const Database database,
                    MakeDatabase(archive, plan, new_revision, *dir, options));
   ASSIGN_OR_RETURN(const auto view, database.backend->NewView());
@@ -189,6 +201,7 @@ StatusOr<Restored> RestoreSnapshotFile(const Archive& archive,
       }));
   RETURN_IF_ERROR(env->Rename(dir->Path("snapshot"), path));
   RETURN_IF_ERROR(env->SyncDir(DirName(path)));
+  Reserve(archive, {.revision = new_revision}, options);
   return database.restored;
 }
 

@@ -1,6 +1,8 @@
 #ifndef STRATA_ARCHIVE_RESTORE_RESTORE_H_
 #define STRATA_ARCHIVE_RESTORE_RESTORE_H_
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,18 +17,41 @@
 // the next attempt removes if the process was killed.
 //
 // Unless `new_revision` is 0, the store moves to that revision, and all earlier
-// ones are marked compacted.
+// ones are marked compacted. It is recorded in the archive, so that no other
+// restore takes it. If that fails, ReplayOptions::warn gets the error.
 namespace strata::archive {
 
 struct Restored {
+  TimelineId timeline = {};
   Position position = {};                        // in the archive
   Revision revision = {};                        // of the result
   server::RestoredMember member = {};            // if that is a data directory
   std::vector<std::string> cleared_alarms = {};  // see server::ClearAlarms
 };
 
-// Makes the data directory of one member of a new cluster. Of `member`, only
-// the directories and the cluster's flags are used.
+struct RestoreRequest {
+  Target target = {};
+  std::string time_option = {};  // what the user calls Target::time
+  int64_t now = 0;               // nanoseconds since 1970
+  // Unset: beyond any in the archive. 0: the revision and history are kept.
+  std::optional<Revision> new_revision = std::nullopt;
+  server::RestoreOptions member = {};
+};
+
+// The whole restore of a cluster of one: checks the request, plans it, and
+// calls RestoreDataDir. ReplayOptions::warn also gets the plan's warnings.
+StatusOr<Restored> RestoreArchive(const Archive& archive,
+                                  const RestoreRequest& request,
+                                  const ReplayOptions& options);
+
+// InvalidArgument, naming `option`, if `time` is later than both `now` and the
+// end of the archive. Warns if the archive ends in the future.
+Status CheckRestoreTime(const Catalog& catalog, int64_t time, int64_t now,
+                        const std::string& option,
+                        const ReplayOptions& options);
+
+// Makes the data directory of one member of a new cluster. The fields of
+// `member` that describe a snapshot or a revision must not be set.
 StatusOr<Restored> RestoreDataDir(const Archive& archive,
                                   const RestorePlan& plan,
                                   Revision new_revision,

@@ -1,7 +1,6 @@
 #include "archive/restore/scratch_store.h"
 
 #include "archive/restore/replay.h"
-#include "archive/restore/scratch_dir.h"
 
 namespace strata::archive {
 
@@ -12,8 +11,8 @@ StatusOr<std::unique_ptr<ScratchStore>> ScratchStore::Open(
     const Archive& archive, const RestorePlan& plan, const std::string& parent,
     const ReplayOptions& options) {
   std::unique_ptr<ScratchStore> scratch(new ScratchStore());
-  ASSIGN_OR_RETURN(scratch->dir_,
-                   ScratchDir::Below(options.env, parent, archive.RandomId()));
+  ASSIGN_OR_RETURN(scratch->dir_, server::ScratchDir::Below(
+                                      options.env, parent, archive.RandomId()));
   ASSIGN_OR_RETURN(
       scratch->replayer_,
       ReplayPlan(archive, plan, scratch->dir_->Path("store"), options));

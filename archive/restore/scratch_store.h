@@ -9,11 +9,11 @@
 #include "archive/restore/replay_options.h"
 #include "base/status.h"
 #include "engine/store/store.h"
+#include "server/directory/scratch_dir.h"
 
 namespace strata::archive {
 
-class Replayer;    // archive/restore/replayer.h
-class ScratchDir;  // archive/restore/scratch_dir.h
+class Replayer;  // archive/restore/replayer.h
 
 // The store as it was at one point of an archive, with its keys, leases and
 // users, in a temporary directory that the destructor removes. If the process
@@ -34,7 +34,7 @@ class ScratchStore {
  private:
   ScratchStore();
 
-  std::unique_ptr<ScratchDir> dir_;
+  std::unique_ptr<server::ScratchDir> dir_;
   std::unique_ptr<Replayer> replayer_;
 };
 

@@ -11,7 +11,7 @@
 #include "archive/restore/compare.h"
 #include "archive/restore/plan.h"
 #include "archive/restore/replayer.h"
-#include "archive/restore/scratch_dir.h"
+#include "server/directory/scratch_dir.h"
 
 namespace strata::archive {
 namespace {
@@ -21,7 +21,7 @@ constexpr size_t kMaxReported = 100;
 class Verifier {
  public:
   Verifier(const Archive* archive, const TimelineInfo* timeline,
-           const ScratchDir* dir, const ReplayOptions* options)
+           const server::ScratchDir* dir, const ReplayOptions* options)
       : archive_(*archive),
         timeline_(*timeline),
         dir_(*dir),
@@ -193,7 +193,7 @@ class Verifier {
 
   const Archive& archive_;
   const TimelineInfo& timeline_;
-  const ScratchDir& dir_;
+  const server::ScratchDir& dir_;
   const ReplayOptions& options_;
   Verification result_;
   size_t next_base_ = 0;
@@ -207,9 +207,9 @@ StatusOr<Verification> VerifyTimeline(const Archive& archive,
                                       const TimelineInfo& timeline,
                                       const std::string& scratch_parent,
                                       const ReplayOptions& options) {
-  ASSIGN_OR_RETURN(
-      const std::unique_ptr<ScratchDir> dir,
-      ScratchDir::Below(options.env, scratch_parent, archive.RandomId()));
+  ASSIGN_OR_RETURN(const std::unique_ptr<server::ScratchDir> dir,
+                   server::ScratchDir::Below(options.env, scratch_parent,
+                                             archive.RandomId()));
   for (TimelineInfo current = timeline;;) {
     ASSIGN_OR_RETURN(Verification result,
                      Verifier(&archive, &current, dir.get(), &options).Run());

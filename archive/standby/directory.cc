@@ -14,6 +14,7 @@
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
 #include "server/directory/restore.h"
+#include "server/layout.h"
 #include "server/replication/incoming_snapshot.h"
 #include "server/replication/standby/standby_dir.h"
 
@@ -137,8 +138,8 @@ StandbyDirectory::StandbyDirectory(Env* env, server::NodeOptions member,
       member_(std::move(member)),
       logger_(logger),
       home_(server::StandbyPath(member_)),
-      snap_(JoinPath(home_, "member/snap")),
-      staging_(JoinPath(home_, "restored")) {}
+      snap_(server::layout::InMember(home_, server::layout::kSnap)),
+      staging_(JoinPath(home_, server::layout::kRestored)) {}
 
 StatusOr<StandbyState> StandbyDirectory::ReadState(
     Env* env, const server::NodeOptions& member) {
@@ -295,12 +296,13 @@ Status StandbyDirectory::Restore() {
 }
 
 Status StandbyDirectory::MoveIntoPlace() {
-  const std::string from = JoinPath(staging_, "member");
+  const std::string from = JoinPath(staging_, server::layout::kMember);
   const std::string to = server::DataPaths(member_).member;
   if (env_->Exists(from)) {
     if (env_->Exists(to)) RETURN_IF_ERROR(env_->Remove(to));  // the guard
-    RETURN_IF_ERROR(env_->Rename(from, to));
+    RETURN_IF_ERROR(server::MoveEntries(env_, from, to));
   }
+  // The rename may precede a crash of the process.
   RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));
   RETURN_IF_ERROR(env_->SyncDir(staging_));
   StandbyState next = state_;

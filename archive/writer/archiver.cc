@@ -42,6 +42,7 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
                 .env = deps_.env,
                 .data_dir = deps_.data_dir,
                 .force_new_cluster = deps_.force_new_cluster,
+                .recovering = deps_.recovering,
                 .takeover_delay = takeover_delay_,
                 .loop = deps_.loop,
                 .logger = deps_.logger,
@@ -482,6 +483,9 @@ void Archiver::PublishErrors() {
 
 void Archiver::Publish() {
   PublishErrors();
+  current_.newest = locator_.timeline() == nullptr
+                        ? Revision()
+                        : locator_.timeline()->end().position().revision;
   const TimelineWriter* const timeline =
       locator_.tentative() ? nullptr : locator_.timeline();
   const bool restorable = timeline != nullptr && timeline->end().restorable() &&

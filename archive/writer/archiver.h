@@ -41,6 +41,7 @@ class Archiver {
     std::string data_dir = {};
     std::string wal_dir = {};
     bool force_new_cluster = false;
+    bool recovering = false;  // see NodeOptions
     Logger* logger = nullptr;
     uint64_t random_seed = 0;
     std::function<void()> on_progress = nullptr;  // on `loop`; may be null
@@ -49,7 +50,9 @@ class Archiver {
   struct Progress {
     server::ArchiveStats stats = {};
     LogIndex restorable = {};  // the newest entry that can be restored
-    uint64_t served = 0;       // the last Hurry whose step has ended
+    // At the end of its timeline, which may be ahead of it; 0: not known.
+    Revision newest = {};
+    uint64_t served = 0;  // the last Hurry whose step has ended
     // No base and no new timeline is about to be written by this member.
     bool settled = false;
     bool uploads_fail = false;

@@ -18,7 +18,7 @@ std::string EncodeBookmark(const Bookmark& bookmark) {
        {kBookmarkVersion, bookmark.cluster.value(), bookmark.member.value(),
         bookmark.timeline.value(), bookmark.proven.value(),
         static_cast<uint64_t>(bookmark.compacted.value()),
-        static_cast<uint64_t>(bookmark.forced)}) {
+        uint64_t{bookmark.forced} + uint64_t{bookmark.recovered}}) {
     AppendLittle64(&bytes, number);
   }
   AppendLittle64(&bytes, crc32c::Value(bytes));
@@ -41,7 +41,8 @@ StatusOr<Bookmark> ReadBookmark(Env* env, const std::string& path) {
         .timeline = TimelineId(number(3)),
         .proven = LogIndex(number(4)),
         .compacted = Revision(static_cast<int64_t>(number(5))),
-        .forced = number(6) != 0};
+        .forced = number(6) != 0,
+        .recovered = number(6) == 2};
     if (EncodeBookmark(bookmark) == bytes) return bookmark;
   }
   return DataLossError(path + " offset 0: wrong size, version or checksum");

@@ -10,8 +10,6 @@
 
 namespace strata::archive {
 
-inline constexpr char kBookmarkFile[] = "member/archive-bookmark";
-
 // What a data directory remembers about its archive, for when its log no longer
 // overlaps with it. README.md has the format.
 struct Bookmark {
@@ -25,6 +23,7 @@ struct Bookmark {
   Revision compacted = {};
   // A new cluster was forced, and has not begun its timeline yet.
   bool forced = false;
+  bool recovered = false;  // with `forced`: by a recovery
 
   friend bool operator==(const Bookmark&, const Bookmark&) = default;
 };

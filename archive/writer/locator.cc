@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "server/layout.h"
+
 namespace strata::archive {
 namespace {
 
@@ -12,9 +14,11 @@ constexpr Duration kBookmarkPeriod = std::chrono::seconds(10);
 
 Locator::Locator(Deps deps, LogIndex opened)
     : deps_(std::move(deps)),
-      path_(JoinPath(deps_.data_dir, kBookmarkFile)),
+      path_(server::layout::InMember(deps_.data_dir,
+                                     server::layout::kArchiveBookmark)),
       finder_(deps_.archive, deps_.history, deps_.source),
-      forced_(deps_.force_new_cluster) {
+      forced_(deps_.force_new_cluster),
+      recovered_(deps_.recovering) {
   const StatusOr<Bookmark> read = ReadBookmark(deps_.env, path_);
   if (!read.ok()) {
     deps_.logger->Warn("ignoring the archive's bookmark",
@@ -30,6 +34,7 @@ Locator::Locator(Deps deps, LogIndex opened)
   last_ = {.id = saved_.timeline,
            .proven = saved_.proven <= opened ? saved_.proven : LogIndex()};
   forced_ = forced_ || saved_.forced;
+  recovered_ = recovered_ || saved_.recovered;
   edited_ = deps_.source->compact_revision() > saved_.compacted;
 }
 
@@ -39,7 +44,7 @@ void Locator::Join(std::unique_ptr<TimelineWriter> timeline,
   timeline_ = std::move(timeline);
   const Timeline& record = timeline_->record();
   last_ = {.id = record.id, .proven = timeline_->proven(), .in_use = true};
-  forced_ = about_to_begin_ = false;
+  forced_ = recovered_ = about_to_begin_ = false;
   RestartWaiting();
   deps_.logger->Info(message, {{"url", deps_.archive->UrlOf("")},
                                {"timeline", TimelineText(record.id)},
@@ -130,6 +135,13 @@ Status Locator::FindOrBegin() {
   }
   if (found.unchanged) return Refresh(/*thorough=*/true);
   if (found.timeline != nullptr) {
+    // A member that returns after a recovery must not add the writes that were
+    // given up, or a restore would find two histories.
+    if (finder_.WasGivenUp(found.timeline->record().id) &&
+        !std::exchange(caught_up_, false)) {
+      if (!detached_) CatchUp();
+      return Status::Ok();
+    }
     finder_.Withdraw();
     Join(std::move(found.timeline), "continuing a timeline of the archive");
     return Status::Ok();
@@ -185,20 +197,52 @@ Status Locator::BeginIfDue(bool undecided) {
     return Status::Ok();
   }
   RETURN_IF_ERROR(deps_.source->CheckIntact());
+  return Begin(restored ? origin : std::nullopt, cloned);
+}
+
+// A recovery gives up all that its cluster has archived so far. Any other
+// forcing leaves it open which of the two histories is right.
+StatusOr<Origin> Locator::FindParent() const {
+  TimelineFinder::Last from = last_;
+  if (recovered_) {
+    const TimelineId newest = finder_.NewestAfter(last_.id);
+    if (newest != last_.id) from = {.id = newest};
+  }
+  if (from.id == TimelineId()) return Origin();
+  ASSIGN_OR_RETURN(Origin parent, finder_.ForkFrom(from));
+  if (!forced_) return parent;
+  ASSIGN_OR_RETURN(const TimelineEnd end,
+                   ReadEnd(*deps_.archive, from.id, std::nullopt));
+  if (recovered_) parent.end = end.position().index;
+  if (end.position().index > parent.position.index &&
+      end.position().revision > parent.position.revision) {
+    deps_.logger->Warn(
+        "the archive may have later writes than the member from which the "
+        "cluster continues. They stay in the old timeline until it expires; to "
+        "get them, restore it with --timeline",
+        {{"timeline", TimelineText(from.id)},
+         {"archived-revision", end.position().revision.value()}});
+  }
+  return parent;
+}
+
+Status Locator::Begin(const std::optional<Origin>& restored, bool cloned) {
   Origin parent;
   std::string reason = "no timeline has this store's history";
   if (restored) {
-    parent = *origin;
+    parent = *restored;
     reason = "restore or promotion";
-  } else if (has_archived() && !cloned) {
-    ASSIGN_OR_RETURN(parent, finder_.ForkFrom(last_));
-    reason = "the store's history may differ from its last timeline";
+  } else if (!cloned) {
+    ASSIGN_OR_RETURN(parent, FindParent());
+    if (has_archived()) {
+      reason = "the store's history may differ from its last timeline";
+    }
   }
   const bool forced =
       (forced_ && !cloned) ||
       (deps_.source->identity().forced && finder_.Has(last_.id) &&
        finder_.HasBranchedFrom(finder_.Get(last_.id)));
-  if (forced) reason = "forced new cluster";
+  if (forced) reason = recovered_ ? "recovery" : "forced new cluster";
   ASSIGN_OR_RETURN(
       std::unique_ptr<TimelineWriter> begun,
       finder_.Begin(parent, reason, forced, deps_.loop->WallNow()));
@@ -209,18 +253,27 @@ Status Locator::BeginIfDue(bool undecided) {
     return Status::Ok();
   }
   ++timelines_begun_;
-  if (finder_.HasSeveral() && !finder_.Has(parent.timeline)) {
-    deps_.logger->Warn(
-        "the archive already has a timeline that this store is not known to "
-        "continue. If this member has lost its data, stop it, find the old "
-        "timeline with `stratautl archive list`, and restore it with "
-        "--timeline. If another cluster uses this URL, give each its own. "
-        "After a snapshot restore or a rejoin, this is expected",
-        {{"url", deps_.archive->UrlOf("")},
-         {"new-timeline", TimelineText(begun->record().id)}});
-  }
+  WarnIfUnrelated(begun->record(), cloned);
   Join(std::move(begun), "began a new timeline of the archive: " + reason);
   return Status::Ok();
+}
+
+void Locator::WarnIfUnrelated(const Timeline& begun, bool cloned) const {
+  if (!finder_.HasSeveral() || finder_.Has(begun.parent.timeline)) return;
+  deps_.logger->Warn(
+      cloned
+          ? "this cluster was recovered at other addresses, and may be a copy, "
+            "so its timeline does not replace the original's. While the "
+            "archive has both, a restore needs --timeline, and "
+            "--archive-bootstrap=restore fails. Give this cluster a new "
+            "--archive-url"
+          : "the archive already has a timeline that this store is not known "
+            "to continue. If this member has lost its data, stop it, find the "
+            "old timeline with `stratautl archive list`, and restore it with "
+            "--timeline. If another cluster uses this URL, give each its own. "
+            "After a snapshot restore or a rejoin, this is expected",
+      {{"url", deps_.archive->UrlOf("")},
+       {"new-timeline", TimelineText(begun.id)}});
 }
 
 // A power loss may take the entries that the backend does not have.
@@ -234,7 +287,8 @@ Bookmark Locator::CurrentBookmark() const {
           .timeline = last_.id,
           .proven = std::min(proven, source.flushed()),
           .compacted = edited_ ? saved_.compacted : source.compact_revision(),
-          .forced = forced_};
+          .forced = forced_,
+          .recovered = recovered_};
 }
 
 void Locator::SaveBookmark(bool now) {

@@ -33,6 +33,7 @@ class Locator {
     Env* env = nullptr;
     std::string data_dir = {};
     bool force_new_cluster = false;
+    bool recovering = false;  // see NodeOptions
     // How long another member may need to write the archive.
     Duration takeover_delay = {};
     Loop* loop = nullptr;
@@ -80,6 +81,9 @@ class Locator {
   Status CheckNotReplaced();
   StatusOr<std::optional<Origin>> FindOrigin() const;
   Status BeginIfDue(bool undecided);
+  Status Begin(const std::optional<Origin>& restored, bool cloned);
+  StatusOr<Origin> FindParent() const;
+  void WarnIfUnrelated(const Timeline& begun, bool cloned) const;
   Bookmark CurrentBookmark() const;
 
   const Deps deps_;
@@ -89,6 +93,7 @@ class Locator {
   TimelineFinder::Last
       last_;  // its `proven` is stale while there is a timeline
   bool forced_ = false;
+  bool recovered_ = false;  // with forced_: by a recovery
   bool edited_ = false;
   bool detached_ = false;
   bool tentative_ = false;

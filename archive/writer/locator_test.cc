@@ -192,6 +192,36 @@ TEST_F(LocatorTest, AForcedClusterIsRememberedUntilItsTimelineBegins) {
   EXPECT_EQ(Ranges(), "1-5 | 5-5");
 }
 
+TEST_F(LocatorTest, ARecoveryReplacesItsTimelineAlsoIfAnOldMemberReturns) {
+  SimMember& survivor = StartAlone();
+  survivor.Stop();
+  SimLog old = log;
+  Write(&old);  // in no archive
+  log.resize(3);
+  survivor.SetLog(&log, 3);
+  survivor.forced = survivor.recovering = true;
+  survivor.SetCutOff(true);
+  survivor.Start();
+  Pass(1s);
+  survivor.Kill();
+  survivor.forced = survivor.recovering = false;
+  survivor.SetCutOff(false);
+  survivor.Start();
+  Load(1);
+  ExpectRestorableWithoutAChoice();
+
+  SimMember& returning = AddAlone(&old);
+  returning.partitioned = true;
+  returning.Start();
+  Pass(30s);
+  ExpectRestorableWithoutAChoice();
+  // With a quorum it is a second cluster, whose writes must not be hidden.
+  returning.partitioned = false;
+  Pass(70s);
+  EXPECT_EQ(PlanRestore(reader, *ReadCatalog(reader), {}).status().reason(),
+            Reason::kTimelineRequired);
+}
+
 TEST_F(LocatorTest, AMissingKeyIsAnErrorAndBeginsNothing) {
   SimMember& member = AddAlone();
   member.keys = *Keys::Parse(std::string(64, 'a'), "old");

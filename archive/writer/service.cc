@@ -135,9 +135,18 @@ void Service::Start(server::Node* node) {
                      .data_dir = node_.data_dir,
                      .wal_dir = server::DataPaths(node_).wal,
                      .force_new_cluster = node_.force_new_cluster,
+                     .recovering = node_.recovering,
                      .logger = logger_,
                      .random_seed = segments_.archive->RandomId(),
                      .on_progress = [this] { progressed_.NotifyAll(); }});
+}
+
+StatusOr<Revision> Service::NewestRevision() const {
+  const Archiver::Progress progress = archiver_->progress();
+  if (progress.stats.failing) return progress.stats.error;
+  if (progress.newest != Revision()) return progress.newest;
+  return NotFoundError("the member has not found its timeline in " +
+                       options_.url);
 }
 
 // A missed notification costs only one poll.

@@ -36,7 +36,8 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
 //
 //   New, Node::Open with observer(), Start, ..., Drain, Node::Stop, Stop
 //
-// Stats, RequestBase and Wait are thread-safe, and may be called from Start on.
+// Stats, NewestRevision, RequestBase and Wait are thread-safe, and may be
+// called from Start on.
 class Service {
  public:
   // Returns null without a URL. Checks the options, reads the key file, and
@@ -57,6 +58,9 @@ class Service {
   void Stop();
 
   server::ArchiveStats Stats() const { return archiver_->progress().stats; }
+  // The last revision in the member's timeline, as of its last look. It needs
+  // no quorum, and may be ahead of the member.
+  StatusOr<Revision> NewestRevision() const;
   StatusOr<BaseCall> RequestBase(uint64_t ticket) {
     return archiver_->RequestBase(ticket);
   }

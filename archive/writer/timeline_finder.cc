@@ -178,6 +178,22 @@ StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
   return std::string();
 }
 
+TimelineId TimelineFinder::NewestAfter(TimelineId id) const {
+  for (const Timeline* record : NewestFirst()) {
+    if (record->id == beginning_ || withdrawn_.contains(record->id)) continue;
+    if (id == TimelineId() || SameCluster(*record).contains(id)) {
+      return record->id;
+    }
+  }
+  return id;
+}
+
+bool TimelineFinder::WasGivenUp(TimelineId id) const {
+  return std::ranges::any_of(records_, [id](const auto& each) {
+    return each.second.recovered() && each.second.parent.timeline == id;
+  });
+}
+
 bool TimelineFinder::HasAnyOfCluster() const {
   return std::ranges::any_of(records_, [&](const auto& each) {
     return each.first != beginning_ && each.second.cluster == cluster_;

@@ -58,6 +58,10 @@ class TimelineFinder {
   // What has replaced the cluster that writes `own`, for people; empty:
   // nothing.
   StatusOr<std::string> ReplacementOf(const Timeline& own) const;
+  // The cluster's newest timeline that continues `id`, or else `id`. Any
+  // continues the id 0.
+  TimelineId NewestAfter(TimelineId id) const;
+  bool WasGivenUp(TimelineId id) const;  // by a recovery
   bool HasAnyOfCluster() const;
   bool HasChildOf(const Origin& origin) const;
   bool Has(TimelineId id) const { return records_.contains(id); }

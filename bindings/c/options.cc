@@ -345,7 +345,10 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
       {"peer_key_file", &member.peer_tls.key_file},
       {"peers", &member.peers},
       {"recover_from", &member.recover_from},
+      {"recovery_discard_later_commits",
+       &member.recovery_discard_later_commits},
       {"recovery_id", &member.recovery_id},
+      {"recovery_skip_revisions", &member.recovery_skip_revisions},
       {"restore_from_archive", &member.restore_from_archive},
       {"snapshot_count", &member.snapshot_count},
   });

@@ -165,21 +165,9 @@ class ArchiveRestore {
     if (!flags_.Given("to-time")) return target;
     const auto time = text::ParsePointInTime(options_.to_time, began_);
     RETURN_IF_ERROR(time.status().WithContext("--to-time"));
-    constexpr int64_t kClockSkewNanos = int64_t{60} * 1'000'000'000;
-    int64_t latest = began_;
-    for (const archive::TimelineInfo& timeline : session_.catalog().timelines) {
-      latest = std::max(latest, timeline.End().time);
-    }
-    if (time->nanos - kClockSkewNanos > latest) {
-      return InvalidArgumentError("--to-time " +
-                                  archive::TimeText(time->nanos) +
-                                  " is in the future; check the time zone");
-    }
-    if (latest - kClockSkewNanos > began_) {
-      session_.Warn("the archive ends at " + archive::TimeText(latest) +
-                    ", which is in the future; a clock is wrong, so the state "
-                    "may be that of another time");
-    }
+    RETURN_IF_ERROR(archive::CheckRestoreTime(session_.catalog(), time->nanos,
+                                              began_, "--to-time",
+                                              session_.replay_options()));
     target.time = time->nanos;
     is_relative_ = time->relative;
     return target;
@@ -292,20 +280,7 @@ class ArchiveRestore {
     member_ = restored.member;
     session_.HideProgress();
     *context_.err << server::ClearedAlarmsNote(restored.cleared_alarms);
-    if (!options_.keep_revision) Reserve();
     return Status::Ok();
-  }
-
-  // Read access must be enough for a restore.
-  void Reserve() {
-    reservation_.revision = origin_.new_revision;
-    const Status put = session_.archive().PutReservation(reservation_);
-    if (put.ok()) return;
-    session_.Warn(
-        "cannot record the new revision in the archive: " + put.message() +
-        "; until the new cluster has archived, give any other restore a "
-        "--new-revision well above " +
-        std::to_string(origin_.new_revision.value()));
   }
 
   void Print() const {

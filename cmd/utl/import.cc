@@ -5,12 +5,12 @@
 #include <utility>
 
 #include "archive/format/records.h"
-#include "archive/writer/bookmark.h"
 #include "archive/writer/source.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/live_store.h"
 #include "cmd/utl/target.h"
 #include "cmd/utl/transfer.h"
+#include "server/layout.h"
 
 namespace strata::utl {
 namespace {
@@ -64,7 +64,8 @@ Status CopyDirectory(const Context& context, const ImportOptions& options,
 StatusOr<server::TableRows> OriginRecord(Env* env,
                                          const std::string& data_dir) {
   ASSIGN_OR_RETURN(const auto origin, archive::ReadOrigin(env, data_dir));
-  if (!origin || env->Exists(JoinPath(data_dir, archive::kBookmarkFile))) {
+  if (!origin || env->Exists(server::layout::InMember(
+                     data_dir, server::layout::kArchiveBookmark))) {
     return server::TableRows();
   }
   return server::TableRows{

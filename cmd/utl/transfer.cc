@@ -64,8 +64,8 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   RETURN_IF_ERROR(transfer.stop_.status());
   transfer.log_ = line::NewPostgresLog(options.url, options.postgres);
   ASSIGN_OR_RETURN(transfer.scratch_,
-                   archive::ScratchDir::Below(context.env, options.scratch_dir,
-                                              Random::SeedFromSystem()));
+                   server::ScratchDir::Below(context.env, options.scratch_dir,
+                                             Random::SeedFromSystem()));
   const ctl::Interrupts interrupts([&transfer] {
     transfer.interrupted_ = true;
     transfer.stop_.Set();

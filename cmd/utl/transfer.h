@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 
-#include "archive/restore/scratch_dir.h"
 #include "base/status.h"
 #include "cmd/line/outcome.h"
 #include "cmd/utl/command.h"
@@ -17,6 +16,7 @@
 #include "cmd/utl/progress.h"
 #include "plugins/postgres/system.h"
 #include "server/directory/restore.h"
+#include "server/directory/scratch_dir.h"
 #include "server/replication/seed/seed.h"
 #include "strata/postgres.h"
 #include "strata/replication.h"
@@ -61,7 +61,7 @@ class Transfer {
 
   const Context& context_;
   std::shared_ptr<Replication> log_;
-  std::unique_ptr<archive::ScratchDir> scratch_;
+  std::unique_ptr<server::ScratchDir> scratch_;
   std::optional<Progress> progress_;
   postgres::Event stop_;
   std::atomic<bool> interrupted_ = false;

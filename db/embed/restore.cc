@@ -9,7 +9,6 @@
 
 #include "archive/restore/plan.h"
 #include "archive/restore/restore.h"
-#include "archive/restore/scratch_dir.h"
 #include "archive/writer/service.h"
 #include "base/host/threads.h"
 #include "base/loop/lazy_loop.h"
@@ -24,8 +23,6 @@
 
 namespace strata::embed {
 namespace {
-
-constexpr Duration kRestoreClockSkew = std::chrono::minutes(1);
 
 bool IsArchiveUrl(const std::string& source) {
   return source.find("://") != std::string::npos;
@@ -108,23 +105,14 @@ class BackupRestore {
           "such as file:///directory");
     }
     ASSIGN_OR_RETURN(const Revision revision, RevisionOfSnapshot(env_, path));
-    // Inside the directory, which may be a mount point.
-    ASSIGN_OR_RETURN(
-        const auto scratch,
-        archive::ScratchDir::At(
-            env_, JoinPath(member_.data_dir, server::kRestoringName)));
     server::RestoreOptions member = member_;
     member.snapshot = path;
-    member.data_dir = scratch->Path("data");
     if (!options_.keep_revision.value_or(true)) {
       member.new_revision = archive::RevisionBeyond(revision);
     }
     ASSIGN_OR_RETURN(const server::RestoredMember made,
                      server::RestoreSnapshot(env_, member, Logger::Null()));
     WarnOfAlarms(made.cleared_alarms);
-    RETURN_IF_ERROR(env_->Rename(JoinPath(member.data_dir, "member"),
-                                 JoinPath(member_.data_dir, "member")));
-    RETURN_IF_ERROR(env_->SyncDir(member_.data_dir));
     return revision;
   }
 
@@ -134,50 +122,24 @@ class BackupRestore {
     ASSIGN_OR_RETURN(const auto store,
                      archive::OpenStoreByDriver(url, options_.s3, env_,
                                                 clock_.get(), Logger::Null()));
-    const archive::Archive source(store.get(), std::move(keys));
-    ASSIGN_OR_RETURN(const archive::Catalog catalog,
-                     archive::ReadCatalog(source));
-    ASSIGN_OR_RETURN(const archive::Target target, TargetIn(catalog));
-    ASSIGN_OR_RETURN(const archive::RestorePlan plan,
-                     archive::PlanRestore(source, catalog, target));
-    for (const std::string& warning : plan.warnings) Warn(warning);
-    const bool keep = options_.keep_revision.value_or(false);
-    const Revision next =
-        keep ? Revision() : archive::RevisionBeyond(catalog.HighestRevision());
-    const archive::ReplayOptions replay = {
-        .env = env_,
-        .warn = [this](const Status& error) { Warn(error.message()); }};
+    archive::RestoreRequest request{.target = {.revision = options_.to_revision,
+                                               .timeline = options_.timeline},
+                                    .time_option = "to_time",
+                                    .now = clock_->WallNow(),
+                                    .member = member_};
+    if (options_.to_time) {
+      request.target.time =
+          Duration(options_.to_time->time_since_epoch()).count();
+    }
+    if (options_.keep_revision.value_or(false)) request.new_revision.emplace();
     ASSIGN_OR_RETURN(
         const archive::Restored restored,
-        archive::RestoreDataDir(source, plan, next, member_, replay));
+        archive::RestoreArchive(
+            archive::Archive(store.get(), std::move(keys)), request,
+            {.env = env_,
+             .warn = [this](const Status& error) { Warn(error.message()); }}));
     WarnOfAlarms(restored.cleared_alarms);
-    // Read access must be enough for a restore.
-    const Status reserved =
-        keep ? Status::Ok() : source.PutReservation({.revision = next});
-    if (!reserved.ok()) {
-      Warn(
-          "cannot record the new revision in the archive, so another restore "
-          "may get the same one: " +
-          reserved.message());
-    }
     return restored.position.revision;
-  }
-
-  StatusOr<archive::Target> TargetIn(const archive::Catalog& catalog) const {
-    archive::Target target{.revision = options_.to_revision,
-                           .timeline = options_.timeline};
-    if (!options_.to_time) return target;
-    const int64_t time = Duration(options_.to_time->time_since_epoch()).count();
-    int64_t latest = clock_->WallNow();
-    for (const archive::TimelineInfo& timeline : catalog.timelines) {
-      latest = std::max(latest, timeline.End().time);
-    }
-    if (time > latest + kRestoreClockSkew.count()) {
-      return InvalidArgumentError("to_time " + archive::TimeText(time) +
-                                  " is in the future; check the time zone");
-    }
-    target.time = time;
-    return target;
   }
 
   void Warn(const std::string& warning) { warnings_.push_back(warning); }

@@ -103,7 +103,8 @@ struct MemberOptions {
   // After a permanent loss of the majority, or on copied directories: the
   // member with this name becomes a cluster of one, at its URL in `peers`, and
   // the others rejoin it. Acts once for each `recovery_id`, such as the date.
-  // Set both, and auto_rejoin, on all members.
+  // Set both, and auto_rejoin, on all members. The named member waits, and
+  // WaitReady says why, if another has later writes.
   std::string recover_from = {};
   std::string recovery_id = {};
   // Members do not create an empty cluster if db.archive has data. With the
@@ -111,6 +112,11 @@ struct MemberOptions {
   // with the second they start empty anyway.
   bool restore_from_archive = false;
   bool ignore_archived_data = false;
+  // With recover_from: gives up the later writes of other members.
+  bool recovery_discard_later_commits = false;
+  // With recover_from: moves the revision a billion ahead, so that those of
+  // lost writes are not used again. This compacts the whole history.
+  bool recovery_skip_revisions = false;
 };
 
 // Thread-safe. The contract of Db applies, and in addition:

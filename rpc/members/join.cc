@@ -214,8 +214,10 @@ Status CheckNotStartedBefore(HttpClient* client, const JoinRequest& request) {
       return FailedPreconditionError("member " + HexId(self->id.value()) +
                                      " has already been bootstrapped")
           .WithHint(
-              "its data directory was lost; remove the member and add it "
-              "again, or give all members --auto-rejoin");
+              "its data directory was lost. If the others have a quorum, "
+              "remove the member and add it again, or give all members "
+              "--auto-rejoin. If not, first run `stratactl cluster recover` "
+              "on them");
     }
   }
   return Status::Ok();

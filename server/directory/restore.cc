@@ -13,6 +13,7 @@
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
+#include "server/layout.h"
 #include "snapshot/db_snapshot.h"
 #include "snapshot/snap_file.h"
 #include "wal/wal.h"
@@ -62,11 +63,11 @@ std::string DataDirOf(const RestoreOptions& options) {
 
 Status CheckIsNew(Env* env, const RestoreOptions& options,
                   const std::string& data_dir) {
+  if (options.in_place) return Status::Ok();
   if (env->Exists(data_dir)) {
     const auto names = env->List(data_dir);
-    // A new ext4 volume has lost+found.
     const auto is_data = [](const auto& name) {
-      return name != "lost+found" && name != kRestoringName;
+      return name != layout::kLostAndFound && name != layout::kRestoring;
     };
     if (!names.ok() || std::ranges::any_of(*names, is_data)) {
       return FailedPreconditionError("data-dir " + Quoted(data_dir) +
@@ -219,6 +220,28 @@ Status WriteLog(Env* env, const DataPaths& paths, const NewMember& made,
   return wal->Sync();
 }
 
+// Takes a raft snapshot at the last entry that the database has applied.
+Status SnapshotAtApplied(Env* env, const DataPaths& paths,
+                         const snapshot::Membership& membership, DataDir* dir) {
+  if (dir->applied == dir->snapshot_index) return Status::Ok();
+  const auto entry =
+      std::ranges::find(dir->entries, dir->applied, &raft::Entry::index);
+  if (entry == dir->entries.end()) {
+    return FailedPreconditionError(paths.wal + " lacks the last applied entry");
+  }
+  snapshot::RaftSnapshot snapshot{.index = entry->index, .term = entry->term};
+  snapshot.conf_state.voters = {dir->member};
+  snapshot.data = snapshot::EncodeV2Store(membership, snapshot.index);
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(env, paths.snap, snapshot));
+  raft::HardState state = dir->hard_state;
+  state.commit = std::max(state.commit, snapshot.index);
+  dir->wal->AppendHardState(state);
+  WalSnapshot record{.index = snapshot.index, .term = snapshot.term};
+  if (dir->level.StoresConfState()) record.conf_state = snapshot.conf_state;
+  dir->wal->AppendSnapshot(record);
+  return dir->wal->Sync();
+}
+
 }  // namespace
 
 // The table is in the order of revisions, so this is a binary search.
@@ -270,6 +293,24 @@ void BumpRevision(Revision revision, engine::Batch* batch) {
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
 }
 
+// The log does not lead to the new revision, so a raft snapshot must keep it
+// from being sent to a new member.
+Status SkipRevisions(const NodeOptions& options, const NodeDeps& world,
+                     const snapshot::Membership& membership,
+                     Revision revision) {
+  ASSIGN_OR_RETURN(DataDir dir, OpenDataDir(options, world));
+  if (!dir.alone) {
+    return FailedPreconditionError("only a cluster of one can skip revisions");
+  }
+  RETURN_IF_ERROR(
+      SnapshotAtApplied(world.env, DataPaths(options), membership, &dir));
+  engine::Batch batch;
+  batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
+  BumpRevision(revision, &batch);
+  RETURN_IF_ERROR(dir.backend->Write(batch));
+  return dir.backend->Sync();
+}
+
 ClusterId RestoredClusterId(const std::vector<snapshot::MemberRecord>& members,
                             uint64_t salt) {
   std::vector<MemberId> ids;
@@ -288,44 +329,53 @@ StatusOr<RestoredMember> CheckRestoreOptions(Env* env,
       .data_dir = data_dir, .member = made.self.id, .cluster = made.cluster};
 }
 
-StatusOr<RestoredMember> RestoreSnapshot(Env* env,
-                                         const RestoreOptions& options,
-                                         Logger* logger) {
-  ASSIGN_OR_RETURN(const NewMember made, Describe(options));
-  NodeOptions node;
-  node.data_dir = DataDirOf(options);
-  node.wal_dir = options.wal_dir;
-  const DataPaths paths(node);
-  RETURN_IF_ERROR(CheckIsNew(env, options, node.data_dir));
-  if (!env->Exists(options.snapshot)) {
+StatusOr<std::unique_ptr<Staging>> BeginRestore(Env* env,
+                                                const RestoreOptions& options) {
+  ASSIGN_OR_RETURN(const RestoredMember checked,
+                   CheckRestoreOptions(env, options));
+  if (!options.snapshot.empty() && !env->Exists(options.snapshot)) {
     return NotFoundError("open " + options.snapshot +
                          ": no such file or directory");
   }
-  const bool is_new = !env->Exists(node.data_dir);
+  return Staging::Begin(env, checked.data_dir, options.wal_dir);
+}
+
+StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
+                                       const Staging& staging, Logger* logger) {
+  ASSIGN_OR_RETURN(const NewMember made, Describe(options));
+  NodeOptions node;
+  node.data_dir = staging.data_dir();
+  node.wal_dir = staging.wal_dir();
+  const DataPaths paths(node);
   RETURN_IF_ERROR(env->MakeDirs(paths.snap));
+  RETURN_IF_ERROR(options.move_snapshot
+                      ? MoveDatabase(env, options.snapshot, paths.database)
+                      : CopyDatabase(env, options, paths.database));
   const FirstLog log = MakeFirstLog(made.members);
-  Status made_db = options.move_snapshot
-                       ? MoveDatabase(env, options.snapshot, paths.database)
-                       : CopyDatabase(env, options, paths.database);
-  StatusOr<Revision> newest = Revision(0);
-  std::vector<std::string> alarms;
-  if (made_db.ok()) {
-    newest = Rewrite(env, options, paths.database, made, log, logger, &alarms);
-    made_db = newest.status();
-  }
-  if (!made_db.ok()) {
-    // Everything removed here was created by this call. Report the first error.
-    env->RemoveAll(is_new ? node.data_dir : paths.member).IgnoreError();
-    return made_db;
-  }
+  RestoredMember restored{.data_dir = DataDirOf(options),
+                          .member = made.self.id,
+                          .cluster = made.cluster};
+  ASSIGN_OR_RETURN(restored.revision,
+                   Rewrite(env, options, paths.database, made, log, logger,
+                           &restored.cleared_alarms));
   RETURN_IF_ERROR(env->SyncDir(paths.snap));
   RETURN_IF_ERROR(
       WriteLog(env, paths, made, log, options.wal_segment_bytes, logger));
-  return RestoredMember{.data_dir = node.data_dir,
-                        .member = made.self.id,
-                        .cluster = made.cluster,
-                        .revision = *newest,
-                        .cleared_alarms = std::move(alarms)};
+  if (options.add_files != nullptr) {
+    RETURN_IF_ERROR(options.add_files(node.data_dir));
+  }
+  return restored;
+}
+
+StatusOr<RestoredMember> RestoreSnapshot(Env* env,
+                                         const RestoreOptions& options,
+                                         Logger* logger) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<Staging> staging,
+                   BeginRestore(env, options));
+  ASSIGN_OR_RETURN(RestoredMember restored,
+                   StageSnapshot(env, options, *staging, logger));
+  RETURN_IF_ERROR(staging->Install());
+  return restored;
 }
 
 }  // namespace strata::server

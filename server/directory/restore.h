@@ -2,6 +2,8 @@
 #define STRATA_SERVER_DIRECTORY_RESTORE_H_
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -11,13 +13,11 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/backend.h"
+#include "server/directory/staging.h"
+#include "server/options.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::server {
-
-// A restore from an archive works in a directory with this name or suffix. A
-// data directory that has nothing else counts as empty.
-inline constexpr char kRestoringName[] = ".restoring";
 
 // The arguments of `etcdutl snapshot restore`.
 struct RestoreOptions {
@@ -48,6 +48,11 @@ struct RestoreOptions {
   // different values then refuse each other.
   uint64_t cluster_salt = 0;
   uint64_t wal_segment_bytes = limits::kLogSegmentBytes;
+  // The directory is that of a starting member. It has no log and no database,
+  // but may have other entries, such as its certificates.
+  bool in_place = false;
+  // Adds durable files to the staged data directory, before it is installed.
+  std::function<Status(const std::string& data_dir)> add_files = nullptr;
 };
 
 struct RestoredMember {
@@ -64,11 +69,17 @@ struct RestoredMember {
 // from the same file. Errors use etcd's wording.
 //
 // Every page of the snapshot is checked. A directory that is not empty is left
-// alone. The log is written last, so a server will not start on an interrupted
-// restore.
+// alone. The result appears whole or not at all (staging.h).
 StatusOr<RestoredMember> RestoreSnapshot(Env* env,
                                          const RestoreOptions& options,
                                          Logger* logger);
+
+// The first steps of RestoreSnapshot, for a caller that makes the database in
+// the staging's scratch directory. It then calls Staging::Install.
+StatusOr<std::unique_ptr<Staging>> BeginRestore(Env* env,
+                                                const RestoreOptions& options);
+StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
+                                       const Staging& staging, Logger* logger);
 
 // The checks of RestoreSnapshot that do not need the snapshot. Changes nothing,
 // and leaves the result's revision at 0.
@@ -93,6 +104,12 @@ std::string ClearedAlarmsNote(const std::vector<std::string>& alarms);
 // Adds the changes that move a database to `revision`, which must be above its
 // own, and mark all earlier revisions compacted.
 void BumpRevision(Revision revision, engine::Batch* batch);
+
+// Does that to the directory of a cluster of one, which keeps its identity.
+// `membership` is that of its node, which must have stopped cleanly. After a
+// crash the revision is the old or the new one.
+Status SkipRevisions(const NodeOptions& options, const NodeDeps& world,
+                     const snapshot::Membership& membership, Revision revision);
 
 }  // namespace strata::server
 

@@ -2,14 +2,15 @@
 
 #include <chrono>
 
-#include "server/directory/data_dir.h"
+#include "server/layout.h"
 
 namespace strata::server::rejoin {
 
 Context::Context(const NodeOptions& node_options, const Deps& given)
     : options(node_options),
       deps(given),
-      record(given.env, JoinPath(DataPaths(node_options).member, "rejoin")),
+      record(given.env,
+             layout::InMember(node_options.data_dir, layout::kRejoin)),
       random(given.random_seed) {}
 
 Record Context::Damaged(const Status& damage) {

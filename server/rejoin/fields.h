@@ -44,6 +44,10 @@ class FieldWriter {
     for (const T& value : values) list.push_back(ToJson(value));
     return list;
   }
+  template <typename T>
+  static Json ToJson(const std::optional<T>& value) {
+    return value ? ToJson(value->ToNumbers()) : Json::array();
+  }
 
   Json json_ = Json::object();
 };
@@ -103,6 +107,13 @@ class FieldReader {
     for (const Json& item : json) {
       if (!Read(item, &values->emplace_back())) return false;
     }
+    return true;
+  }
+  template <typename T>
+  static bool Read(const Json& json, std::optional<T>* value) {
+    std::vector<uint64_t> numbers;
+    if (!Read(json, &numbers)) return false;
+    *value = T::FromNumbers(numbers);
     return true;
   }
 

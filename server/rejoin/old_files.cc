@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "server/directory/data_dir.h"
+#include "server/layout.h"
 #include "wal/wal.h"
 
 namespace strata::server::rejoin {
@@ -19,13 +20,12 @@ StatusOr<std::vector<std::string>> ListIfPresent(Env* env,
 }
 
 std::string DataRoot(const NodeOptions& options) {
-  return JoinPath(DataPaths(options).member, "set-aside");
+  return layout::InMember(options.data_dir, layout::kSetAside);
 }
 
 std::string LogRoot(const NodeOptions& options) {
   if (options.wal_dir.empty()) return DataRoot(options);
-  return options.wal_dir.substr(0, options.wal_dir.find_last_not_of('/') + 1) +
-         ".set-aside";
+  return layout::NextToLog(options.wal_dir, layout::kSetAside);
 }
 
 // The numbers of the sets below `root`. Other names are ignored.
@@ -85,7 +85,7 @@ StatusOr<Contents> Inspect(Env* env, const NodeOptions& options,
   ASSIGN_OR_RETURN(const auto data_files, ListIfPresent(env, paths.snap));
   if (Wal::Exists(env, paths.wal)) return Contents::kLog;
   for (const std::string& other :
-       {JoinPath(paths.member, "wal"), last_wal_dir}) {
+       {JoinPath(paths.member, layout::kWal), last_wal_dir}) {
     if (other.empty() || !Wal::Exists(env, other)) continue;
     return FailedPreconditionError("there is no log in " + paths.wal +
                                    ", but one in " + other +
@@ -119,9 +119,11 @@ Status SetAside(Env* env, const NodeOptions& options, uint64_t set) {
   // Delete first, because the disk may be nearly full.
   RETURN_IF_ERROR(DeleteOldSets(env, DataRoot(options), set));
   RETURN_IF_ERROR(DeleteOldSets(env, LogRoot(options), set));
-  RETURN_IF_ERROR(MoveInto(env, paths.wal, LogRoot(options), set, "wal"));
-  RETURN_IF_ERROR(MoveInto(env, paths.snap, DataRoot(options), set, "snap"));
-  return MoveInto(env, paths.index, DataRoot(options), set, "index");
+  RETURN_IF_ERROR(
+      MoveInto(env, paths.wal, LogRoot(options), set, layout::kWal));
+  RETURN_IF_ERROR(
+      MoveInto(env, paths.snap, DataRoot(options), set, layout::kSnap));
+  return MoveInto(env, paths.index, DataRoot(options), set, layout::kIndex);
 }
 
 }  // namespace strata::server::rejoin

@@ -6,6 +6,7 @@
 
 #include "base/env.h"
 #include "base/status.h"
+#include "server/directory/start_plan.h"
 #include "server/options.h"
 
 // The files that a member had before it rejoined. They move to
@@ -18,8 +19,6 @@ inline constexpr uint64_t kMaxSetsAside = 2;
 // Whether `failure` of a node means that its files are damaged or missing, as
 // opposed to a wrong flag, missing permissions, a full disk or a newer format.
 bool IsDamage(const Status& failure);
-
-enum class Contents { kNothing, kRemains, kLog };  // kRemains: data, but no log
 
 // Fails if a directory cannot be read, or if the log seems to be missing only
 // because --wal-dir is wrong. `last_wal_dir` is empty if it is not known.

@@ -18,6 +18,8 @@ void StateFields(Visitor& field, T* state) {
   field("founders", &state->founders);
   field("level", &state->level);
   field("recoveryIDs", &state->recovery_ids);
+  field("log", &state->log);
+  field("movedLog", &state->moved_log);
 }
 
 template <typename Visitor, typename T>

@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "server/directory/log_summary.h"
 #include "server/options.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
@@ -32,6 +33,8 @@ struct PeerState {
   std::string name = {};
   uint64_t nonce = 0;      // of a member that runs no node; see Record::nonce
   ClusterId cluster = {};  // for kEmpty, the cluster that it would found
+  // Of a member that runs, or waits for a recovery.
+  std::optional<LogSummary> log = {};
   // The rest is set for kRunning.
   MemberId id = {};
   MemberId leader = {};
@@ -39,6 +42,8 @@ struct PeerState {
   std::vector<uint64_t> founders = {};  // see Record::founders
   std::optional<Level> level = {};
   std::vector<std::string> recovery_ids = {};  // see Orders
+  // Record::recovered_log, if that recovery has changed the member's URLs.
+  std::optional<LogSummary> moved_log = {};
 };
 
 // A request to the leader for a new id. Repeating it is harmless.

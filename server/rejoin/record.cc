@@ -2,13 +2,13 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "server/layout.h"
 #include "server/rejoin/fields.h"
 
 namespace strata::server::rejoin {
 namespace {
 
 constexpr uint64_t kMaxRecordBytes = 1 << 20;
-constexpr char kOrdersFile[] = "member/recovery";
 
 template <typename Visitor, typename T>
 void RecordFields(Visitor& field, T* record) {
@@ -26,6 +26,7 @@ void RecordFields(Visitor& field, T* record) {
   AdmissionFields(field, &record->admission);
   field("setAside", &record->set_aside);
   field("walDir", &record->wal_dir);
+  field("recoveredLog", &record->recovered_log);
 }
 
 template <typename Visitor, typename T>
@@ -79,7 +80,7 @@ Status RecordFile::Save(const Record& record) {
 }
 
 StatusOr<Orders> ReadOrders(Env* env, const std::string& data_dir) {
-  const std::string path = JoinPath(data_dir, kOrdersFile);
+  const std::string path = layout::InMember(data_dir, layout::kOrders);
   const StatusOr<std::string> text = ReadFile(env, path, kMaxRecordBytes);
   if (text.status().code() == Code::kNotFound) return Orders();
   RETURN_IF_ERROR(text.status());
@@ -99,7 +100,7 @@ Status WriteOrders(Env* env, const std::string& data_dir,
                    const Orders& orders) {
   FieldWriter writer;
   OrdersFields(writer, &orders);
-  return WriteFileAtomically(env, JoinPath(data_dir, kOrdersFile),
+  return WriteFileAtomically(env, layout::InMember(data_dir, layout::kOrders),
                              WithChecksum(writer.Text()));
 }
 

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REJOIN_RECORD_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,6 +51,9 @@ struct Record {
   Admission admission = {};
   uint64_t set_aside = 0;    // the set that old files are moving to; 0: none
   std::string wal_dir = {};  // as of the last start
+  // The log with which this member has recovered the cluster, unless the
+  // operator gave up any later commits.
+  std::optional<LogSummary> recovered_log = {};
 
   bool joining() const { return !admission.cluster.members.empty(); }
 };

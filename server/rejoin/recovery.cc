@@ -2,27 +2,15 @@
 
 #include <algorithm>
 
-#include "base/bytes.h"
-#include "base/strings.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
-#include "wal/reader.h"
 
 namespace strata::server::rejoin {
 namespace {
 
-StatusOr<LogOwner> ReadLogOwner(Env* env, const std::string& directory) {
-  ASSIGN_OR_RETURN(const auto names, wal::ListSegments(env, directory));
-  ASSIGN_OR_RETURN(auto segments, wal::OpenSegments(env, directory, names,
-                                                    OpenMode::kReadOnly));
-  wal::WalReader reader(std::move(segments));
-  while (reader.Next()) {
-    if (reader.record().type == wal::RecordType::kMetadata) {
-      return DecodeLogOwner(reader.record().data);
-    }
-  }
-  return DataLossError(directory + " has no metadata record");
-}
+// How many election timeouts the named member waits for a silent peer. Members
+// that are started together do not listen at the same moment.
+constexpr int kSilentPeerTimeouts = 10;
 
 // Whether most of the voters that `peer` knows are among those that run.
 bool MostVotersRun(const PeerState& peer, const Answers& answers) {
@@ -54,68 +42,66 @@ StatusOr<std::vector<snapshot::MemberRecord>> ListedPeers(
 
 Status Recovery::Start(Done done) {
   ASSIGN_OR_RETURN(const auto listed, ListedPeers(context_->options));
-  for (const auto& peer : listed) peers_.push_back(peer.peer_urls);
-  const auto owner =
-      ReadLogOwner(context_->deps.env, DataPaths(context_->options).wal);
-  if (owner.ok()) {
-    owner_ = *owner;
-  } else if (owner.status().code() != Code::kDataLoss) {
-    return owner.status();
+  facts_.peers.emplace();
+  for (const auto& peer : listed) {
+    facts_.peers->push_back({.name = peer.name});
+    urls_.push_back(peer.peer_urls);
+  }
+  const StatusOr<LogSummary> own =
+      ReadLogSummary(context_->deps.env, DataPaths(context_->options).wal);
+  if (own.ok()) {
+    facts_.disk.log = *own;
+    context_->deps.logger->Info("--recover-from: comparing this member's log",
+                                {{"last-entry", PointText(own->last)},
+                                 {"last-write", PointText(own->write)}});
+  } else if (own.status().code() != Code::kDataLoss) {
+    return own.status();
   }
   done_ = std::move(done);
+  patient_until_ =
+      context_->deps.loop->Now() + context_->Timeouts(kSilentPeerTimeouts);
   Poll();
   return Status::Ok();
 }
 
 void Recovery::Poll() {
-  Survey(context_->deps.network, strand_, peers_,
+  facts_.peers_had_time = context_->deps.loop->Now() >= patient_until_;
+  Survey(context_->deps.network, strand_, urls_,
          [this](const Answers& answers) {
-           const StatusOr<Verdict> verdict = Judge(answers);
-           if (verdict.ok()) return done_(*verdict);
-           context_->LogWait(verdict.status().message());
+           Note(answers);
+           const StartPlan plan = DecideStart(facts_);
+           if (plan.action != StartPlan::Action::kWait) return done_(plan);
+           context_->LogWait(plan.status.message());
            strand_.After(context_->Timeouts(1) / 2, [this] { Poll(); });
          });
+}
+
+void Recovery::Note(const Answers& answers) {
+  for (size_t i = 0; i < answers.size(); ++i) {
+    StartFacts::Peer& peer = (*facts_.peers)[i];
+    // Stopping a peer, as to change its flags, does not give its writes up.
+    peer = {.name = peer.name, .log = peer.log};
+    if (!answers[i].ok()) continue;
+    const PeerState& state = *answers[i];
+    peer.responds = true;
+    peer.log = state.log;
+    if (state.condition != PeerState::Condition::kRunning) continue;
+    peer.cluster = state.cluster;
+    peer.leads = state.id == state.leader;
+    peer.used_recovery_id = std::ranges::count(state.recovery_ids, id_) > 0;
+    peer.has_this_member = HasThisMember(state);
+    peer.may_elect = MostVotersRun(state, answers);
+    peer.moved_log = state.moved_log;
+  }
 }
 
 // The id is not enough: all members may have a copy of the same volume.
 bool Recovery::HasThisMember(const PeerState& peer) const {
   return std::ranges::any_of(peer.members, [&](const auto& member) {
-    return owner_ && member.id == owner_->member &&
+    return log() && member.id == log()->member &&
            ShareUrl(member.peer_urls,
                     context_->options.initial_advertise_peer_urls);
   });
-}
-
-StatusOr<Recovery::Verdict> Recovery::Judge(const Answers& answers) const {
-  const bool named = from_ == context_->options.name;
-  bool start = false;
-  bool electing = false;
-  for (size_t i = 0; i < answers.size(); ++i) {
-    if (!Is(answers[i], PeerState::Condition::kRunning)) continue;
-    const PeerState& peer = *answers[i];
-    if (owner_ && peer.cluster != owner_->cluster) {
-      return UnavailableError(
-          "--recover-from: the peer at " + JoinCommas(peers_[i]) +
-          " belongs to cluster " + HexId(peer.cluster.value()) +
-          ", but this directory to " + HexId(owner_->cluster.value()) +
-          "; correct --initial-cluster, or empty the wrong directory");
-    }
-    const bool leads = peer.id == peer.leader;
-    const bool used = std::ranges::count(peer.recovery_ids, id_) > 0;
-    if (leads && used && !HasThisMember(peer)) return Verdict::kReplace;
-    start |= leads || (used && HasThisMember(peer));
-    electing |= used || MostVotersRun(peer, answers);
-  }
-  if (start) return Verdict::kStart;
-  if (!named) {
-    return UnavailableError("--recover-from: member " + from_ +
-                            " has not recovered the cluster yet; start it on "
-                            "its data, with the same --recovery-id");
-  }
-  if (!electing) return Verdict::kForce;
-  return UnavailableError(
-      "--recover-from: the other members may yet elect a leader; stop them, or "
-      "give all members a new --recovery-id");
 }
 
 }  // namespace strata::server::rejoin

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "server/directory/first_log.h"
+#include "server/directory/start_plan.h"
 #include "server/rejoin/context.h"
 #include "server/rejoin/strand.h"
 #include "server/rejoin/survey.h"
@@ -19,40 +19,37 @@ namespace strata::server::rejoin {
 StatusOr<std::vector<snapshot::MemberRecord>> ListedPeers(
     const NodeOptions& options);
 
-// Decides what an unused --recovery-id means for a member that has a log. It
-// asks only the listed peers, because the stored ones may be the cluster that
-// this directory was copied from. Bound to the context's loop.
+// Gathers the facts for an unused --recovery-id, until DecideStart no longer
+// waits. It asks only the listed peers, because the stored ones may be the
+// cluster that this directory was copied from. Bound to the context's loop.
 class Recovery {
  public:
-  enum class Verdict {
-    kStart,    // the cluster needs no recovery, or already has this member
-    kForce,    // this member becomes a cluster of one
-    kReplace,  // another one has; this member rejoins it
-  };
-  using Done = std::function<void(Verdict)>;
+  using Done = std::function<void(const StartPlan&)>;
 
-  Recovery(Context* context, std::string from, std::string id)
+  Recovery(Context* context, StartFacts facts, std::string id)
       : context_(context),
-        from_(std::move(from)),
+        facts_(std::move(facts)),
         id_(std::move(id)),
         strand_(context->deps.loop) {}
 
-  // Call once. Waits for the named member without limit. Returns an error,
-  // without calling `done`, if the flags are wrong.
+  // Call once. Waits without limit. Returns an error, without calling `done`,
+  // if the flags are wrong or the log cannot be read.
   Status Start(Done done);
+
+  // This member's; unset if it is damaged.
+  const std::optional<LogSummary>& log() const { return facts_.disk.log; }
 
  private:
   void Poll();
-  // Unavailable, with the reason, while the member has to wait.
-  StatusOr<Verdict> Judge(const Answers& answers) const;
+  void Note(const Answers& answers);
   bool HasThisMember(const PeerState& peer) const;
 
   Context* const context_;
-  const std::string from_;
+  StartFacts facts_;
   const std::string id_;
   Done done_;
-  std::vector<Urls> peers_;
-  std::optional<LogOwner> owner_;  // unset if the log is unreadable
+  std::vector<Urls> urls_;  // of facts_.peers
+  Time patient_until_ = {};
   Strand strand_;
 };
 

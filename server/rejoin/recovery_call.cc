@@ -17,6 +17,7 @@ void RequestFields(Visitor& field, T* request) {
   field("token", &request->token);
   field("member", &request->member);
   field("lastIndex", &request->last_index);
+  field("skipRevisions", &request->skip_revisions);
 }
 
 template <typename Visitor, typename T>
@@ -35,6 +36,10 @@ void SurvivorFields(Visitor& field, T* survivor) {
   field("damage", &survivor->damage);
   field("token", &survivor->token);
   field("autoRejoin", &survivor->auto_rejoin);
+  field("peerURLs", &survivor->peer_urls);
+  field("recoveryID", &survivor->recovery_id);
+  field("archivedRevision", &survivor->archived_revision);
+  field("archiveError", &survivor->archive_error);
 }
 
 }  // namespace

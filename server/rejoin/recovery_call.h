@@ -33,6 +33,7 @@ struct RecoverRequest {
   std::string token = {};
   MemberId member = {};
   uint64_t last_index = 0;
+  bool skip_revisions = false;  // as --recovery-skip-revisions
 };
 
 // The response: the member's state before the request took effect.
@@ -51,6 +52,11 @@ struct Survivor {
   std::string damage = {};
   std::string token = {};  // only for root
   bool auto_rejoin = false;
+  // As in its flags. Empty for a release that cannot skip revisions.
+  std::vector<std::string> peer_urls = {};
+  std::string recovery_id = {};    // with which its node was started
+  uint64_t archived_revision = 0;  // 0: it has no archive, or `archive_error`
+  std::string archive_error = {};
 };
 
 std::string Encode(const RecoverRequest& request);

@@ -2,9 +2,11 @@
 
 #include <utility>
 
+#include "base/check.h"
 #include "base/shortage.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
+#include "server/layout.h"
 #include "server/rejoin/admissions.h"
 #include "server/rejoin/applicant.h"
 #include "server/rejoin/monitor.h"
@@ -15,6 +17,8 @@
 namespace strata::server::rejoin {
 namespace {
 
+using Action = StartPlan::Action;
+using Cause = StartPlan::Cause;
 using Phase = Record::Phase;
 
 // A damaged member that could still run returns to its old files if it is not
@@ -29,53 +33,103 @@ Rejoin::Rejoin(const NodeOptions& options, const Deps& deps)
 Rejoin::~Rejoin() = default;
 
 void Rejoin::Prepare(const Start& start, const Prepared& done) {
-  if (Status loaded = LoadRecord(); !loaded.ok()) return done(loaded);
-  if (start.recovery_id.empty() || !start.failure.ok() ||
-      context_.record.get().phase == Phase::kChosen ||
-      !Wal::Exists(context_.deps.env, DataPaths(context_.options).wal)) {
-    return FindId(start, done);
-  }
+  const StatusOr<StartFacts> facts = GatherFacts(start);
+  if (!facts.ok()) return done(facts.status());
+  const auto execute = [this, start, contents = facts->disk.contents,
+                        done](const StartPlan& plan) {
+    Execute(start, contents, plan, done);
+  };
+  const StartPlan plan = DecideStart(*facts);
+  if (plan.cause != Cause::kNeedsPeers) return execute(plan);
   context_.deps.progress->set_rejoining(true);
-  recovery_ = std::make_unique<Recovery>(&context_, start.recover_from,
-                                         start.recovery_id);
-  const Status started =
-      recovery_->Start([this, start, done](Recovery::Verdict verdict) {
-        Recover(start, verdict, done);
-      });
-  if (!started.ok()) done(started);
+  recovery_ = std::make_unique<Recovery>(&context_, *facts, start.recovery_id);
+  if (Status started = recovery_->Start(execute); !started.ok()) done(started);
 }
 
-void Rejoin::Recover(const Start& start, Recovery::Verdict verdict,
-                     const Prepared& done) {
-  if (verdict == Recovery::Verdict::kStart) {
-    context_.deps.logger->Warn(
-        "--recover-from has no effect, because the cluster needs no recovery",
-        {{"recovery-id", start.recovery_id}});
-    return FindId(start, done);
+StatusOr<StartFacts> Rejoin::GatherFacts(const Start& start) {
+  RETURN_IF_ERROR(LoadRecord());
+  if (IsSuperseded(start.failure))
+    RETURN_IF_ERROR(MarkSuperseded(start.former));
+  const NodeOptions& options = context_.options;
+  const Record& record = context_.record.get();
+  const bool damaged = record.phase == Phase::kDamaged && !record.superseded;
+  StartFacts facts{
+      .flags = {.name = options.name,
+                .auto_rejoin = true,
+                .join_existing = !start.may_found,
+                .force = options.force_new_cluster,
+                .recover_from = start.recover_from,
+                .new_recovery_id = !start.recovery_id.empty(),
+                .discard_later_commits = start.discard_later_commits},
+      .disk = {.failure = start.failure,
+               .had_id = record.phase > Phase::kEmpty,
+               .has_new_id = record.phase == Phase::kChosen,
+               .replacement_agreed = record.agreed,
+               .forgetful = record.forgetful,
+               .superseded = record.superseded,
+               .damage = damaged ? record.damage : ""}};
+  // The files may be half set aside then.
+  if (facts.disk.has_new_id) return facts;
+  ASSIGN_OR_RETURN(facts.disk.contents,
+                   Inspect(context_.deps.env, options, record.wal_dir));
+  return facts;
+}
+
+void Rejoin::Execute(const Start& start, Contents contents,
+                     const StartPlan& plan, const Prepared& done) {
+  if (plan.cause == Cause::kNamedIsDamaged) {
+    return done(plan.status.WithMessage(
+        plan.status.message() + "; name another, or delete " +
+        context_.record.path() + " to use its data anyway"));
   }
-  if (verdict == Recovery::Verdict::kReplace) {
-    const Status marked = MarkSuperseded(start.former);
-    return marked.ok() ? FindId(start, done) : done(marked);
+  if (plan.action == Action::kRefuse) return done(plan.status);
+  if (!plan.status.ok()) context_.deps.logger->Warn(plan.status.message());
+  if (plan.action == Action::kForce) return done(Force(start, plan));
+  if (plan.cause == Cause::kHasNewId) return done(Finish());
+  if (plan.action == Action::kOpen) {
+    const Status kept = KeepData();
+    return kept.ok() ? done(Finish()) : done(kept);
   }
-  if (const Record& record = context_.record.get();
-      record.phase == Phase::kDamaged && !record.superseded) {
-    return done(FailedPreconditionError(
-        "--recover-from names a damaged member (" + record.damage +
-        "); name another, or delete " + context_.record.path() +
-        " to use its data anyway"));
-  }
+  // Founding and restoring are decided once the Applicant has asked the peers.
+  CHECK(plan.action == Action::kJoin);
+  const Status saved = GiveUpId(start, contents, plan.cause);
+  return saved.ok() ? FindId(start, contents, done) : done(saved);
+}
+
+StatusOr<NodeOptions> Rejoin::Force(const Start& start, const StartPlan& plan) {
   NodeOptions options = context_.options;
-  const Status saved = context_.record.Save(
-      {.phase = Phase::kStarted, .wal_dir = options.wal_dir});
-  if (!saved.ok()) return done(saved);
-  options.force_new_cluster = options.recovering = true;
-  done(options);
+  Record record{.phase = Phase::kStarted, .wal_dir = options.wal_dir};
+  if (plan.cause == Cause::kRecovery) {
+    options.force_new_cluster = options.recovering = true;
+    if (!start.discard_later_commits) record.recovered_log = recovery_->log();
+    if (!plan.status.ok() && !start.skips_revisions) {
+      context_.deps.logger->Warn(
+          "the revisions of lost writes are used again, so restart clients "
+          "that watch or cache. A recovery with --recovery-skip-revisions "
+          "skips them instead, which compacts the whole history");
+    }
+  }
+  RETURN_IF_ERROR(context_.record.Save(record));
+  return options;
 }
 
-void Rejoin::FindId(const Start& start, const Prepared& done) {
-  const StatusOr<bool> needs_id = Assess(start);
-  if (!needs_id.ok()) return done(needs_id.status());
-  if (!*needs_id) return done(Finish());
+Status Rejoin::GiveUpId(const Start& start, Contents contents, Cause cause) {
+  if (cause == Cause::kEmpty) {
+    context_.deps.logger->Info(
+        "auto-rejoin: the data directory is empty; looking for the cluster");
+    if (context_.record.get().phase == Phase::kEmpty) return Status::Ok();
+    return context_.record.Save(
+        {.phase = Phase::kEmpty, .nonce = context_.NewNonce()});
+  }
+  if (cause == Cause::kSuperseded)
+    RETURN_IF_ERROR(MarkSuperseded(start.former));
+  if (contents == Contents::kLog) return MarkDamaged(start.failure);
+  return MarkDamaged(DataLossError(
+      "the log in " + DataPaths(context_.options).wal + " is missing"));
+}
+
+void Rejoin::FindId(const Start& start, Contents contents,
+                    const Prepared& done) {
   context_.deps.progress->set_rejoining(true);
   const Record& record = context_.record.get();
   if (start.recover_from == context_.options.name) {
@@ -85,9 +139,7 @@ void Rejoin::FindId(const Start& start, const Prepared& done) {
   }
   Applicant::Options options{.may_found = start.may_found,
                              .check_founding = start.check_founding};
-  const auto contents =
-      Inspect(context_.deps.env, context_.options, record.wal_dir);
-  if (contents.ok() && *contents == Contents::kLog && !record.forgetful &&
+  if (contents == Contents::kLog && !record.forgetful &&
       (start.failure.ok() || (start.was_running && IsDamage(start.failure)))) {
     options.deadline =
         context_.deps.loop->Now() + context_.Timeouts(kFallbackTimeouts);
@@ -108,7 +160,8 @@ void Rejoin::FindId(const Start& start, const Prepared& done) {
 // Two processes that read the same nonce would get the same id.
 Status Rejoin::LockRecord() {
   Env* const env = context_.deps.env;
-  const std::string path = context_.record.path() + ".lock";
+  const std::string path =
+      layout::InMember(context_.options.data_dir, layout::kRejoinLock);
   RETURN_IF_ERROR(env->MakeDirs(DirName(path)));
   ASSIGN_OR_RETURN(lock_, env->Open(path, OpenMode::kCreate));
   return lock_->Lock();
@@ -121,42 +174,6 @@ Status Rejoin::LoadRecord() {
     RETURN_IF_ERROR(locked);
   }
   return context_.record.Load(context_.deps.logger);
-}
-
-StatusOr<bool> Rejoin::Assess(const Start& start) {
-  if (IsSuperseded(start.failure))
-    RETURN_IF_ERROR(MarkSuperseded(start.former));
-  const Record& record = context_.record.get();
-  if (IsMemberRemoved(start.failure) && !record.agreed) return start.failure;
-  if (record.phase == Phase::kChosen) return false;
-  ASSIGN_OR_RETURN(
-      const Contents contents,
-      Inspect(context_.deps.env, context_.options, record.wal_dir));
-  if (contents == Contents::kLog && context_.options.force_new_cluster) {
-    RETURN_IF_ERROR(start.failure);
-    RETURN_IF_ERROR(context_.record.Save(
-        {.phase = Phase::kStarted, .wal_dir = context_.options.wal_dir}));
-    return false;
-  }
-  if (contents == Contents::kNothing && record.phase <= Phase::kEmpty) {
-    context_.deps.logger->Info(
-        "auto-rejoin: the data directory is empty; looking for the cluster");
-    if (record.phase == Phase::kEmpty) return true;
-    RETURN_IF_ERROR(context_.record.Save(
-        {.phase = Phase::kEmpty, .nonce = context_.NewNonce()}));
-    return true;
-  }
-  Status damage = start.failure;
-  if (contents != Contents::kLog) {
-    damage = DataLossError("the log in " + DataPaths(context_.options).wal +
-                           " is missing");
-  }
-  if (damage.ok() && !record.agreed && !record.forgetful) {
-    RETURN_IF_ERROR(KeepData());
-    return false;
-  }
-  RETURN_IF_ERROR(MarkDamaged(damage));
-  return true;
 }
 
 // The old id is already removed, and must not vote with the other old members.
@@ -281,12 +298,17 @@ void Rejoin::Describe(std::function<void(const PeerState&)> reply) {
   strand_.Post([this, reply = std::move(reply)] {
     if (applicant_ != nullptr) return reply(applicant_->Describe());
     if (node_ == nullptr) {
-      return reply({.condition = PeerState::Condition::kWaiting});
+      return reply(
+          {.condition = PeerState::Condition::kWaiting,
+           .log = recovery_ != nullptr ? recovery_->log() : std::nullopt});
     }
     PeerState state = DescribeNode(*node_);
     state.nonce = context_.record.get().nonce;
     state.founders = context_.record.get().founders;
     state.recovery_ids = context_.orders.recovery_ids;
+    if (node_->history().lineage.origin == Origin::kCloned) {
+      state.moved_log = context_.record.get().recovered_log;
+    }
     reply(state);
   });
 }
@@ -312,12 +334,24 @@ bool MayHeal(const Status& failure) {
 }
 
 PeerState DescribeNode(const Node& node) {
+  const ReplicatorStatus status = node.replication();
+  const snapshot::Membership membership = node.membership();
+  // A node does not track which of its entries are writes.
+  const LogSummary::Point last = {
+      status.leader == MemberId() ? status.last_term : status.term,
+      status.last_index};
+  LogSummary log{.cluster = node.cluster_id(),
+                 .member = node.member_id(),
+                 .last = last,
+                 .write = last,
+                 .commit = status.committed};
   PeerState state{.condition = PeerState::Condition::kRunning,
                   .cluster = node.cluster_id(),
+                  .log = std::move(log),
                   .id = node.member_id(),
-                  .leader = node.replication().leader,
+                  .leader = status.leader,
                   .level = node.level()};
-  for (const auto& [id, member] : node.membership().members) {
+  for (const auto& [id, member] : membership.members) {
     state.members.push_back(member);
   }
   return state;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/status.h"
+#include "server/directory/start_plan.h"
 #include "server/node/node.h"
 #include "server/options.h"
 #include "server/rejoin/context.h"
@@ -30,6 +31,8 @@ struct Start {
   // --recover-from and --recovery-id; empty if this directory has used the id.
   std::string recover_from = {};
   std::string recovery_id = {};
+  bool discard_later_commits = false;
+  bool skips_revisions = false;  // the caller does so after a recovery
   FoundingCheck check_founding = nullptr;
 };
 
@@ -64,11 +67,14 @@ class Rejoin {
   void Dialed(const Urls& urls);
 
  private:
-  void Recover(const Start& start, Recovery::Verdict verdict,
+  StatusOr<StartFacts> GatherFacts(const Start& start);
+  void Execute(const Start& start, Contents contents, const StartPlan& plan,
                const Prepared& done);
-  void FindId(const Start& start, const Prepared& done);
-  // Updates the record. Returns whether the member needs a new id.
-  StatusOr<bool> Assess(const Start& start);
+  StatusOr<NodeOptions> Force(const Start& start, const StartPlan& plan);
+  // Updates the record of a member that needs a new id.
+  Status GiveUpId(const Start& start, Contents contents,
+                  StartPlan::Cause cause);
+  void FindId(const Start& start, Contents contents, const Prepared& done);
   Status LockRecord();
   Status LoadRecord();
   Status MarkSuperseded(const PeerState& former);

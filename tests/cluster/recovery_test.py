@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import unittest
+import urllib.request
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
@@ -19,6 +20,7 @@ STRATAD, STRATACTL = map(os.path.abspath, sys.argv[1:3])
 PATIENCE_S = 90
 QUICK = ["--heartbeat-interval=30", "--election-timeout=300"]
 REJOIN = "--auto-rejoin"
+DISCARD = "--recovery-discard-later-commits"
 ROOT = "--user=root:secret"
 
 
@@ -41,6 +43,23 @@ def must(member: Member, *arguments: str) -> str:
 
 def value(member: Member, key: str, *flags: str) -> str:
     return must(member, "get", key, "--print-value-only", *flags)
+
+
+def header(member: Member) -> dict:
+    return json.loads(must(member, "get", "key", "-w", "json"))["header"]
+
+
+def revision(member: Member) -> int:
+    return header(member)["revision"]
+
+
+def archived(member: Member) -> None:
+    wanted = revision(member)
+
+    def done() -> bool:
+        with urllib.request.urlopen(f"http://{member.endpoint}/metrics", timeout=PATIENCE_S) as page:
+            return float(re.findall(r"(?m)^strata_archive_revision (\S+)", page.read().decode())[0]) >= wanted
+    member.wait("archives", done, PATIENCE_S)
 
 
 def logs(member: Member, text: str) -> None:
@@ -125,7 +144,8 @@ class RecoveryTest(unittest.TestCase):
 
         for flags, answer, refusal in (([], "y", "pass --user"), (["--user=root:wrong"], "y", "authentication failed"),
                                        (["--user=reader:secret"], "y", "permission denied"),
-                                       ([ROOT], "", "not confirmed"), ([ROOT, "--member=m0"], "n", "WILL be lost"),
+                                       ([ROOT], "", "not confirmed"), ([ROOT, "--member=m0"], "y", "m1 has a later log"),
+                                       ([ROOT, "--member=m0", "--discard-later-commits"], "n", "WILL be lost"),
                                        ([ROOT, "--member=m3"], "y", "not a survivor")):
             done = ctl(behind, "cluster", "recover", *flags, answer=answer)
             self.assertIn(refusal, done.stdout)
@@ -167,8 +187,81 @@ class RecoveryTest(unittest.TestCase):
         follower, leader = sorted(members, key=lambda member: member.must_status()["leader"] == member.id())
         follower.kill()
         self.assertNotEqual(ctl(leader, "put", "key", "last", "--command-timeout=3s").returncode, 0)
-        launch([leader], REJOIN, f"--recover-from={leader.name}", "--recovery-id=1")
+        launch([leader], REJOIN, f"--recover-from={leader.name}", "--recovery-id=1", DISCARD)
         self.check_one_cluster([leader], "last")
+
+    def moved_after_a_write_that_m0_missed(self) -> list[Member]:
+        old = self.started(3)
+        old[0].stop()
+        must(old[1], "put", "key", "last")
+        self.assertEqual(value(old[2], "key"), "last")
+        moved = self.unstarted(3, REJOIN)
+        for before, after in zip(old, moved):
+            before.kill()
+            shutil.copytree(before.data_dir, after.data_dir, dirs_exist_ok=True)
+        return moved
+
+    def test_new_addresses_lose_no_write(self) -> None:
+        members = self.moved_after_a_write_that_m0_missed()
+        launch(members)
+        for member in members:
+            logs(member, "peer URL differs from the member list")
+        done = run(STRATACTL, "--endpoints=" + ",".join(member.endpoint for member in members), "cluster", "recover")
+        self.assertRegex(done.stdout, f"(?s)m0 has the peer URL {members[0].peer_url}.*--recover-from m[12], which")
+
+        for member in members:
+            member.kill()
+        launch(members[1:], "--recover-from=m0", "--recovery-id=move")
+        for member in members[1:]:
+            logs(member, "m0 has not recovered the cluster yet")
+        launch(members[:1], "--recover-from=m0", "--recovery-id=move")
+        logs(members[0], "has later writes than m0")
+        launch(members, "--recover-from=m1")
+        self.check_one_cluster(members, "last")
+
+    def test_a_moved_member_that_starts_late_keeps_its_later_writes(self) -> None:
+        members = self.moved_after_a_write_that_m0_missed()
+        flags = "--recover-from=m0", "--recovery-id=move"
+        launch(members[:1], *flags, "--recovery-skip-revisions")
+        self.check_one_cluster(members[:1], "first")
+        self.assertIn("compacted", ctl(members[0], "get", "key", "--rev=2").stdout)
+        launch(members[1:], *flags)
+        logs(members[1], "member m1 has later writes than m0 had")
+        self.assertFalse((members[1].data_dir / "member/set-aside").exists())
+        launch(members[1:], DISCARD)
+        self.check_one_cluster(members, "first")
+        self.assertGreater(min(map(revision, members)), 10**9)
+
+    def test_the_archive_is_restored_after_a_recovery_that_lost_a_write(self) -> None:
+        survivor, returning, lost = members = self.started(3, REJOIN, *self.archiving, "--archive-bootstrap=restore")
+        archived(survivor)
+        survivor.stop()
+        must(returning, "put", "key", "lost")
+        archived(returning)
+        returning.kill()
+        wipe(lost)
+        launch([survivor])
+        survivor.wait("the warning", lambda: "Warning: the archive has revision" in
+                      ctl(survivor, "cluster", "recover", "--dry-run").stdout, PATIENCE_S)
+        done = ctl(survivor, "cluster", "recover", answer="y\ny\n")
+        self.assertEqual(done.returncode, 0, done.stdout + survivor.log_tail())
+        self.assertIn("compact the whole history?", done.stdout)
+        logs(survivor, "the archive may have later writes")
+
+        # These must not get the old revisions from a replay of the survivor's log.
+        launch([survivor])
+        launch([returning, lost])
+        self.check_one_cluster(members, "first")
+        self.assertGreater(min(map(revision, members)), 10**9)
+        ids = set()
+        for state in "second", "third":
+            must(survivor, "put", "key", state)
+            archived(survivor)
+            wipe(*members)
+            launch(members)
+            self.check_one_cluster(members, state)
+            ids.add(header(survivor)["cluster_id"])
+        self.assertEqual(len(ids), 2)
 
     def test_force_new_cluster_acts_once(self) -> None:
         forced, emptied, old = members = self.started(3)

@@ -66,6 +66,7 @@ class ChartTest(unittest.TestCase):
                                 *(({"extraArgs": [flag]}, "extraArgs cannot have " + flag) for flag in (
                                     "--force-new-cluster", "--force-new-cluster=1", "--auto-rejoin=false", "--name=a",
                                     "--initial-cluster=a", "--recover-from=a", "--restore-snapshot=a")),
+                                ({"extraEnv": [{"name": "ETCD_FORCE_NEW_CLUSTER"}]}, "extraEnv cannot have"),
                                 ({**EVERYTHING, **NO_TLS}, "auth.enabled needs TLS")):
             with self.subTest(values):
                 done = helm("template", "strata", CHART, values={**NO_TLS, **values})
@@ -185,8 +186,19 @@ class ChartTest(unittest.TestCase):
                  ["--restore-archive=file:///a", "--restore-to-time=1h ago", "--restore-keep-revision"]),
                 ({"snapshot": {**SNAPSHOT["snapshot"], "skipHashCheck": True}},
                  ["--restore-snapshot=/mnt/snapshot/a b/etcd.db", "--restore-skip-hash-check"]),
-                (RECOVERY, ["--recover-from=strata-1", "--recovery-id=20260301"])):
+                (RECOVERY, ["--recover-from=strata-1", "--recovery-id=20260301"]),
+                ({"recovery": {**RECOVERY["recovery"], "discardLaterCommits": True, "skipRevisions": True}},
+                 ["--recovery-discard-later-commits", "--recovery-skip-revisions"])):
             self.assertEqual(flags, self.member_flags(values)[-len(flags):])
+
+    def test_extra_variables_and_volumes_reach_the_members(self) -> None:
+        variable = {"name": "AWS_ENDPOINT_URL_STS", "value": "https://sts.example"}
+        volume, mount = {"name": "jwt", "secret": {"secretName": "jwt"}}, {"name": "jwt", "mountPath": "/etc/jwt"}
+        values = {**NO_TLS, "extraEnv": [variable], "extraVolumes": [volume], "extraVolumeMounts": [mount]}
+        pod = self.render(values)["StatefulSet/strata"]["spec"]["template"]["spec"]
+        self.assertEqual([volume], pod["volumes"])
+        self.assertIn(variable, pod["containers"][0]["env"])
+        self.assertIn(mount, pod["containers"][0]["volumeMounts"])
 
     def test_only_members_can_touch_their_volumes(self) -> None:
         for values in (ARCHIVE, SNAPSHOT, RECOVERY):

@@ -158,6 +158,7 @@ void SimMember::Start() {
                               .data_dir = "data",
                               .wal_dir = "wal",
                               .force_new_cluster = forced,
+                              .recovering = recovering,
                               .logger = Logger::Null(),
                               .random_seed = random_.Next()});
 }

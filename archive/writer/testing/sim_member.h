@@ -58,6 +58,7 @@ class SimMember final : public Source {
   bool leads = false;
   bool alone = false;
   bool forced = false;
+  bool recovering = false;
   bool partitioned = false;    // from its cluster
   bool has_checksums = false;  // false: as among etcd members
   HistoryIdentity history;

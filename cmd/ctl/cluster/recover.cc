@@ -3,9 +3,11 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -25,6 +27,8 @@ struct RecoverOptions {
   std::string member = {};
   bool dry_run = false;
   bool yes = false;
+  bool discard_later_commits = false;
+  bool skip_revisions = false;
   Duration wait = std::chrono::minutes(5);
 };
 
@@ -60,7 +64,7 @@ VoterCount CountVoters(const Survivors& survivors, const Survivor& chosen) {
   return count;
 }
 
-Status CheckQuorumIsLost(const Survivors& survivors) {
+Status CheckNoLeader(const Survivors& survivors) {
   for (const Survivor& survivor : survivors) {
     if (survivor.leader == MemberId()) continue;
     return FailedPreconditionError(
@@ -68,12 +72,65 @@ Status CheckQuorumIsLost(const Survivors& survivors) {
         " has a leader, so the cluster has a quorum and needs no recovery. If "
         "members have only just failed, try again in a few seconds");
   }
+  return Status::Ok();
+}
+
+// A line for each survivor that is not where the others dial it.
+std::string DescribeMoves(const Survivors& survivors) {
+  std::string text;
+  for (const Survivor& survivor : survivors) {
+    const auto self = std::ranges::find(survivor.members, survivor.id,
+                                        &snapshot::MemberRecord::id);
+    if (self == survivor.members.end() || survivor.peer_urls.empty() ||
+        std::ranges::find_first_of(survivor.peer_urls, self->peer_urls) !=
+            survivor.peer_urls.end()) {
+      continue;
+    }
+    text += survivor.name + " has the peer URL " +
+            JoinCommas(survivor.peer_urls) + ", but the member list says " +
+            JoinCommas(self->peer_urls) + ".\n";
+  }
+  return text;
+}
+
+Status CheckQuorumIsLost(const Survivors& survivors) {
   const VoterCount voters = CountVoters(survivors, survivors.front());
   if (voters.fit <= voters.all / 2) return Status::Ok();
+  const std::string quorum = std::to_string(voters.fit) + " of " +
+                             std::to_string(voters.all) +
+                             " voters run, which is a quorum. ";
+  if (DescribeMoves(survivors).empty()) {
+    return FailedPreconditionError(
+        quorum +
+        "If they elect no leader, check their logs and the network between "
+        "them, or stop those that you give up");
+  }
   return FailedPreconditionError(
-      std::to_string(voters.fit) + " of " + std::to_string(voters.all) +
-      " voters run, which is a quorum. If they elect no leader, check their "
-      "logs and the network between them, or stop those that you give up");
+      quorum +
+      "If their addresses have changed, start all members with the new URLs in "
+      "--initial-cluster, --auto-rejoin, a new --recovery-id and "
+      "--recover-from " +
+      survivors.front().name + ", which has the latest log");
+}
+
+bool HasLaterLog(const Survivor& other, const Survivor& own) {
+  return std::tie(other.last_term, other.last_index) >
+         std::tie(own.last_term, own.last_index);
+}
+
+Status CheckNothingIsDiscarded(const Survivors& survivors,
+                               const Survivor& chosen) {
+  const Survivor& first = survivors.front();
+  if (!HasLaterLog(first, chosen)) return Status::Ok();
+  const std::string unfit = WhyUnfit(first);
+  return Status(Code::kFailedPrecondition,
+                "refusing to recover: " + first.name +
+                    " has a later log than " + chosen.name +
+                    ", and may have acknowledged writes that it lacks. " +
+                    (unfit.empty() ? "Pass --member " + first.name + ", or give"
+                                   : "It is " + unfit + "; give") +
+                    " those writes up with --discard-later-commits",
+                Reason::kLaterCommits);
 }
 
 // The best survivor, or the one that the user has named.
@@ -114,35 +171,56 @@ void PrintSurvivors(const Survivors& survivors, std::ostream& out) {
                    rows, TableStyle::kUnwrapped);
 }
 
+// A survivor that was down for long may not know the archive's newest timeline,
+// so all of them are consulted.
+void WarnOfArchive(const Survivors& survivors, const Survivor& chosen,
+                   std::ostream& err) {
+  uint64_t archived = 0;
+  std::string error;
+  for (const Survivor& survivor : survivors) {
+    archived = std::max(archived, survivor.archived_revision);
+    if (error.empty()) error = survivor.archive_error;
+  }
+  if (archived > chosen.revision) {
+    err << "Warning: the archive has revision " << archived << ", and "
+        << chosen.name << " only " << chosen.revision
+        << ". To keep the later writes, restore the archive instead.\n";
+  } else if (archived == 0 && !error.empty()) {
+    err << "Warning: cannot tell whether the archive has later writes ("
+        << error << "); check with `stratautl archive list`.\n";
+  }
+}
+
 void PrintConsequences(const Survivors& survivors, const Survivor& chosen,
-                       std::ostream& out) {
+                       bool skip_revisions, std::ostream& out) {
   out << chosen.name << " becomes a cluster of one, with its log up to entry "
       << chosen.last_index << ".\n"
       << "Writes after revision " << chosen.revision
       << " may be lost, even if they were acknowledged.\n";
   const Survivor& first = survivors.front();
-  if (first.last_term != chosen.last_term ||
-      first.last_index != chosen.last_index) {
+  if (HasLaterLog(first, chosen)) {
     out << first.name << " has later log entries, up to " << first.last_index
         << ", which WILL be lost.\n";
   }
-  out << "Their revisions are then used again, so restart clients that watch "
-         "or cache.\n"
-         "Make sure that the missing members are down, and not merely cut "
+  out << (skip_revisions
+              ? "The revision moves a billion ahead, which compacts the whole "
+                "history.\n"
+              : "Their revisions are then used again, so restart clients that "
+                "watch or cache.\n"
+                "--skip-revisions avoids that as a restore does, but compacts "
+                "the whole history.\n")
+      << "Make sure that the missing members are down, and not merely cut "
          "off.\n"
          "The other survivors set their files aside and rejoin.\n"
       << std::flush;
 }
 
-Status ConfirmRecovery(Context& context, const Survivor& chosen) {
-  *context.err << "Recover the cluster from " << chosen.name << "? [y/N] "
-               << std::flush;
+bool AskYesOrNo(Context& context, const std::string& question) {
+  *context.err << question << " [y/N] " << std::flush;
   std::string answer;
   if (!std::getline(*context.in, answer)) *context.err << "\n";
   answer = Lower(Trimmed(answer));
-  if (answer == "y" || answer == "yes") return Status::Ok();
-  return FailedPreconditionError(
-      "not confirmed, so nothing was changed; --yes skips the question");
+  return answer == "y" || answer == "yes";
 }
 
 // The members that any survivor knows, as for --initial-cluster.
@@ -174,12 +252,8 @@ StatusOr<std::string> ListOfMembers(const Survivors& survivors) {
 
 // The chosen member is last: by then the others have left the old cluster.
 Status OrderRecovery(Context& context, const Survivors& survivors,
-                     const Survivor& chosen) {
-  std::array<char, 8> random = {};
-  Random::FillFromSystem(random);
-  server::rejoin::RecoverRequest order{.id = HexId(LoadBig64(random.data())),
-                                       .from = chosen.name,
-                                       .token = chosen.token};
+                     const Survivor& chosen,
+                     server::rejoin::RecoverRequest order) {
   ASSIGN_OR_RETURN(order.initial_cluster, ListOfMembers(survivors));
   std::vector<std::string> waiting;
   const auto send = [&](const Survivor& survivor) {
@@ -204,7 +278,8 @@ Status OrderRecovery(Context& context, const Survivors& survivors,
 
 // Waits until `chosen` leads, and all survivors are its members.
 Status AwaitRecovery(Context& context, const Survivors& survivors,
-                     const Survivor& chosen, Duration wait) {
+                     const Survivor& chosen, const std::string& id,
+                     Duration wait) {
   std::string late = chosen.name;
   for (const Patience patience(wait); patience.Pause();) {
     const StatusOr<Survivor> now = CallRecover(context, chosen.endpoint);
@@ -212,12 +287,15 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
       return now.status().WithContext(
           "the recovery continues, but cannot be followed");
     }
-    if (!now.ok() || now->leader == MemberId()) continue;
-    if (now->history == chosen.history) {
-      return FailedPreconditionError("nothing was changed, because " +
-                                     chosen.name +
-                                     " found a leader when it restarted");
+    if (!now.ok()) continue;
+    // It has no leader itself if the peers that have one refuse it.
+    const bool restarted = now->recovery_id == id || now->leader != MemberId();
+    if (restarted && now->history == chosen.history) {
+      return FailedPreconditionError(
+          "nothing was changed, because " + chosen.name +
+          " found a leader when it restarted; see its log");
     }
+    if (now->leader == MemberId()) continue;
     const auto missing =
         std::ranges::find_if(survivors, [&](const Survivor& survivor) {
           return std::ranges::none_of(now->members, [&](const auto& member) {
@@ -231,17 +309,53 @@ Status AwaitRecovery(Context& context, const Survivors& survivors,
                           " is not back within --wait; see its log");
 }
 
+// Nothing in a dry run.
+StatusOr<std::optional<server::rejoin::RecoverRequest>> ConfirmRecovery(
+    Context& context, const RecoverOptions& options, const Survivor& chosen) {
+  using Order = std::optional<server::rejoin::RecoverRequest>;
+  const bool can_skip = !chosen.peer_urls.empty();
+  if (options.skip_revisions && !can_skip) {
+    return FailedPreconditionError(chosen.name +
+                                   " runs a release without --skip-revisions");
+  }
+  if (options.dry_run) return Order();
+  if (!options.yes &&
+      !AskYesOrNo(context, "Recover the cluster from " + chosen.name + "?")) {
+    return FailedPreconditionError(
+        "not confirmed, so nothing was changed; --yes skips the question");
+  }
+  const bool skip =
+      options.skip_revisions ||
+      (can_skip && !options.yes &&
+       AskYesOrNo(context, "Skip revisions, and compact the whole history?"));
+  std::array<char, 8> random = {};
+  Random::FillFromSystem(random);
+  return Order(
+      server::rejoin::RecoverRequest{.id = HexId(LoadBig64(random.data())),
+                                     .from = chosen.name,
+                                     .token = chosen.token,
+                                     .skip_revisions = skip});
+}
+
 Status RecoverCluster(Context& context, const RecoverOptions& options) {
   ASSIGN_OR_RETURN(const Survivors survivors, FindSurvivors(context));
-  RETURN_IF_ERROR(CheckQuorumIsLost(survivors));
+  RETURN_IF_ERROR(CheckNoLeader(survivors));
   PrintSurvivors(survivors, *context.out);
+  *context.out << DescribeMoves(survivors) << std::flush;
+  RETURN_IF_ERROR(CheckQuorumIsLost(survivors));
   ASSIGN_OR_RETURN(const Survivor* const chosen,
                    ChooseSurvivor(survivors, options.member));
-  PrintConsequences(survivors, *chosen, *context.out);
-  if (options.dry_run) return Status::Ok();
-  if (!options.yes) RETURN_IF_ERROR(ConfirmRecovery(context, *chosen));
-  RETURN_IF_ERROR(OrderRecovery(context, survivors, *chosen));
-  RETURN_IF_ERROR(AwaitRecovery(context, survivors, *chosen, options.wait));
+  if (!options.discard_later_commits) {
+    RETURN_IF_ERROR(CheckNothingIsDiscarded(survivors, *chosen));
+  }
+  PrintConsequences(survivors, *chosen, options.skip_revisions, *context.out);
+  WarnOfArchive(survivors, *chosen, *context.err);
+  ASSIGN_OR_RETURN(const auto order,
+                   ConfirmRecovery(context, options, *chosen));
+  if (!order) return Status::Ok();
+  RETURN_IF_ERROR(OrderRecovery(context, survivors, *chosen, *order));
+  RETURN_IF_ERROR(
+      AwaitRecovery(context, survivors, *chosen, order->id, options.wait));
   *context.out
       << "The cluster is recovered from " << chosen->name
       << ". Missing members rejoin when they run with --auto-rejoin.\n";
@@ -262,6 +376,11 @@ void AddCluster(Command* root) {
           ->Add("recover", "Continues from the best survivor of a lost quorum");
   recover->flags.Add("member", &options->member,
                      "Continue from this member instead of the best");
+  recover->flags.Add("discard-later-commits", &options->discard_later_commits,
+                     "Continue even if another survivor has a later log");
+  recover->flags.Add(
+      "skip-revisions", &options->skip_revisions,
+      "Move the revision a billion ahead; this compacts the whole history");
   recover->flags.Add("dry-run", &options->dry_run,
                      "Show the survivors, and change nothing");
   recover->flags.Add("yes,y", &options->yes, "Do not ask for confirmation");

@@ -50,6 +50,14 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
   flags->Add("recovery-id", &options->recovery_id,
              "A new word for each recovery, such as the date. --recover-from "
              "acts once for each.");
+  flags->Add("recovery-discard-later-commits",
+             &options->recovery_discard_later_commits,
+             "Recover even if another member has later writes than the one in "
+             "--recover-from, and lose them. Without it, that member waits.");
+  flags->Add("recovery-skip-revisions", &options->recovery_skip_revisions,
+             "Let --recover-from move the revision a billion ahead, as a "
+             "restore does, so that clients that watch or cache read again. "
+             "This compacts the whole history.");
   flags->AddCustom(
       "archive-bootstrap", "refuse",
       "What a new cluster does if --archive-url already has data: refuse to "

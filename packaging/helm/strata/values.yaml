@@ -16,6 +16,11 @@ image:
 # More flags for stratad, such as --auto-compaction-retention=1h or --etcd-level=3.6. Flags that
 # could split the cluster, such as --force-new-cluster, are refused.
 extraArgs: []
+# More variables, volumes and mounts for the members, as in a pod. For example, a Secret with JWT
+# keys that a flag in extraArgs names.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 tls:
   # Where the certificates come from. A cluster cannot change to or from none.
@@ -124,6 +129,11 @@ recovery:
   member: ""
   # Any word, such as today's date. Each takes effect once.
   id: ""
+  # The pod waits if another pod's volume has later writes. This gives them up.
+  discardLaterCommits: false
+  # Moves the revision ahead, so that clients that watch read everything again. This compacts the
+  # whole history.
+  skipRevisions: false
 
 # Whether to run the Job that replaces outdated pods while there is no quorum. It needs a Role.
 #   auto    in an upgrade that finds no majority of the pods ready

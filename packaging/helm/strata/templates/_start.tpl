@@ -76,7 +76,10 @@ and `volumes`, and the `url` of an archive that they read. */}}
   {{- end -}}
   {{- $id := required "recovery.member needs recovery.id, a word that no earlier recovery of these volumes has used" $recovery.id -}}
   {{- if not (kindIs "string" $id) }}{{ $id = int64 $id }}{{ end -}}
-  {{- $_ := set $start "args" (list (print "--recover-from=" $recovery.member) (print "--recovery-id=" $id)) -}}
+  {{- $args := list (print "--recover-from=" $recovery.member) (print "--recovery-id=" $id) -}}
+  {{- if $recovery.discardLaterCommits }}{{ $args = append $args "--recovery-discard-later-commits" }}{{ end -}}
+  {{- if $recovery.skipRevisions }}{{ $args = append $args "--recovery-skip-revisions" }}{{ end -}}
+  {{- $_ := set $start "args" $args -}}
 {{- else if $restores -}}
   {{- if .Release.IsInstall }}{{ include "strata.refuseOldVolumes" . }}{{ end -}}
   {{- if $snapshot.path -}}
@@ -94,10 +97,10 @@ and `volumes`, and the `url` of an archive that they read. */}}
 {{- toJson $start -}}
 {{- end }}
 
-{{/* Fails for a flag that could split the cluster if every pod has it. */}}
+{{/* Fails for a flag, or its variable, that could split the cluster if every pod has it. */}}
 {{- define "strata.checkExtraArgs" -}}
 {{- $advice := dict
-      "force-new-cluster|recover-from|recovery-id" "to recover a lost quorum, set recovery.member and recovery.id"
+      "force-new-cluster|recover-from|recovery-.*" "to recover a lost quorum, set recovery.member and recovery.id"
       "restore-.*" "set archive.restore or snapshot"
       "archive-bootstrap" "set archive.bootstrap"
       "auto-rejoin" "without it, pods with empty volumes found a second cluster"
@@ -109,6 +112,13 @@ and `volumes`, and the `url` of an archive that they read. */}}
   {{- range $flags, $why := $advice -}}
     {{- if and (not $harmless) (regexMatch (printf "^--(%s)([=\\s]|$)" $flags) $arg) -}}
       {{- fail (printf "extraArgs cannot have %s, which could split or replace the cluster: %s" $arg $why) -}}
+    {{- end -}}
+  {{- end -}}
+{{- end -}}
+{{- range $variable := .Values.extraEnv -}}
+  {{- range $flags, $why := $advice -}}
+    {{- if regexMatch (printf "^etcd-(%s)$" $flags) ($variable.name | lower | replace "_" "-") -}}
+      {{- fail (printf "extraEnv cannot have %s, which could split or replace the cluster: %s" $variable.name $why) -}}
     {{- end -}}
   {{- end -}}
 {{- end -}}

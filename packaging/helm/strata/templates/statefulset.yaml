@@ -9,7 +9,7 @@
 {{- $start := include "strata.start" . | fromJson }}
 {{- $access := include "strata.archiveAccess" (list . $archive.url $start.url) | fromJson }}
 {{- $postgres := include "strata.postgresAccess" . | fromJson }}
-{{- $volumes := concat $postgres.volumes $access.volumes $start.volumes }}
+{{- $volumes := concat $postgres.volumes $access.volumes $start.volumes (.Values.extraVolumes | default list) }}
 {{- include "strata.checkExtraArgs" . }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
 {{- if and $raft (dig "spec" "replicas" 0 $installed) }}
@@ -117,6 +117,9 @@ spec:
             {{- if $tls }}
             {{- include "strata.clientVariables" . | nindent 12 }}
             {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
           ports:
             - {name: client, containerPort: 2379}
             {{- if $raft }}
@@ -153,7 +156,7 @@ spec:
             - {name: member, mountPath: /etc/strata/member, readOnly: true}
             - {name: client, mountPath: /etc/strata/client, readOnly: true}
             {{- end }}
-            {{- range concat $postgres.mounts $access.mounts $start.mounts }}
+            {{- range concat $postgres.mounts $access.mounts $start.mounts (.Values.extraVolumeMounts | default list) }}
             - {{ toJson . }}
             {{- end }}
       {{- if or $tls $volumes }}

@@ -1,25 +1,25 @@
-#include "archive/restore/scratch_dir.h"
+#include "server/directory/scratch_dir.h"
 
 #include <algorithm>
 #include <vector>
 
 #include "base/bytes.h"
 
-namespace strata::archive {
+namespace strata::server {
 namespace {
 
 constexpr char kScratchPrefix[] = "strata-scratch-";
 constexpr char kLockName[] = "strata-scratch.lock";
 
-// Removes the lock file last, so that a kill in between leaves a directory that
-// is still recognized.
+// Removes the lock file last, so that a crash in between leaves a directory
+// that is still recognized.
 Status RemoveContent(Env* env, const std::string& path) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, env->List(path));
   for (const std::string& name : names) {
     if (name != kLockName)
       RETURN_IF_ERROR(env->RemoveAll(JoinPath(path, name)));
   }
-  return Status::Ok();
+  return env->SyncDir(path);
 }
 
 }  // namespace
@@ -38,7 +38,7 @@ StatusOr<std::unique_ptr<ScratchDir>> ScratchDir::At(Env* env,
     return FailedPreconditionError("another restore is using " + path + ": " +
                                    locked.message());
   }
-  RETURN_IF_ERROR(RemoveContent(env, path));
+  RETURN_IF_ERROR(RemoveContent(env, path));  // makes the lock file durable
   return std::unique_ptr<ScratchDir>(
       new ScratchDir(env, path, std::move(lock)));
 }
@@ -61,4 +61,4 @@ ScratchDir::~ScratchDir() {
   if (RemoveContent(env_, path_).ok()) env_->RemoveAll(path_).IgnoreError();
 }
 
-}  // namespace strata::archive
+}  // namespace strata::server

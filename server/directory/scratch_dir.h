@@ -1,5 +1,5 @@
-#ifndef STRATA_ARCHIVE_RESTORE_SCRATCH_DIR_H_
-#define STRATA_ARCHIVE_RESTORE_SCRATCH_DIR_H_
+#ifndef STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_
+#define STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_
 
 #include <cstdint>
 #include <memory>
@@ -9,7 +9,7 @@
 #include "base/env.h"
 #include "base/status.h"
 
-namespace strata::archive {
+namespace strata::server {
 
 // An empty directory for work in progress, which the destructor removes. It is
 // locked, so that one that a killed process left behind can be recognized.
@@ -40,6 +40,6 @@ class ScratchDir {
   const std::unique_ptr<File> lock_;
 };
 
-}  // namespace strata::archive
+}  // namespace strata::server
 
-#endif  // STRATA_ARCHIVE_RESTORE_SCRATCH_DIR_H_
+#endif  // STRATA_SERVER_DIRECTORY_SCRATCH_DIR_H_
