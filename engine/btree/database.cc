@@ -505,7 +505,7 @@ StatusOr<bool> Database::WipeSome(uint64_t max_bytes) {
   const uint64_t pages = max_bytes / meta.page_size + 1;
   const std::vector<PageRun> runs = RunsFrom(free, purge_->next, pages);
   if (runs.empty()) return true;
-  RETURN_IF_ERROR(NoteWrite(file_->Wipe(runs)));
+  RETURN_IF_ERROR(NoteWrite(AsWriteError(file_->Wipe(runs))));
   purge_->next = runs.back().end();
   return purge_->next == PageId(file_pages);
 }
