@@ -5,12 +5,14 @@
 
 #include "base/status.h"
 #include "cmd/daemon/flags/command_line.h"
+#include "strata/logger.h"
 #include "strata/replication.h"
 
 namespace strata::daemon {
 
 // A plug-in object for --replication-url, which must be set.
-std::shared_ptr<Replication> NewReplication(const StratadOptions& options);
+std::shared_ptr<Replication> NewReplication(const StratadOptions& options,
+                                            Logger* logger);
 
 // Fails if no database could accept the --replication-* flags. Does not
 // connect.

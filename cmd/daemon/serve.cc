@@ -39,7 +39,9 @@ Status Serve(const StratadOptions& options, Logger* logger,
   server_options.features = FeatureGatesOf(options);
   RETURN_IF_ERROR(CheckReplication(options));
   if (!options.replication_url.empty()) {
-    server_options.replication = [&options] { return NewReplication(options); };
+    server_options.replication = [&options, logger] {
+      return NewReplication(options, logger);
+    };
   }
   const auto notify = [&] {
     if (const Status sent = NotifyReady(options.notify_socket); !sent.ok()) {

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "plugins/postgres/plugin.h"
+
 namespace strata::line {
 namespace {
 
@@ -51,8 +53,10 @@ class FlagNamingLog final : public Replication {
 }  // namespace
 
 std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
-                                            const PostgresOptions& options) {
-  return std::make_shared<FlagNamingLog>(NewPostgresReplication(url, options));
+                                            const PostgresOptions& options,
+                                            Logger* logger) {
+  return std::make_shared<FlagNamingLog>(
+      postgres::NewPlugin(url, options, logger));
 }
 
 Status WithReplicationFlags(const Status& status) {

@@ -5,15 +5,18 @@
 #include <string>
 
 #include "base/status.h"
+#include "strata/logger.h"
 #include "strata/postgres.h"
 #include "strata/replication.h"
 
 // The PostgreSQL plug-in for programs with the --replication-* flags.
 namespace strata::line {
 
-// NewPostgresReplication, with errors that name the flags.
+// NewPostgresReplication, with errors that name the flags. `logger` may be
+// null.
 std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
-                                            const PostgresOptions& options);
+                                            const PostgresOptions& options,
+                                            Logger* logger = nullptr);
 
 // The same error, with each of the library's replication options replaced by
 // its flag.

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "plugins/postgres/errors.h"
+#include "plugins/postgres/conninfo.h"
 
 namespace strata::utl {
 namespace {
@@ -28,7 +28,9 @@ constexpr char kBeginReading[] =
     "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; "
     "SET LOCAL statement_timeout = 0; "
     "SET LOCAL idle_in_transaction_session_timeout = 0; "
-    "SET LOCAL row_security = off";
+    "SET LOCAL row_security = off; "
+    "SELECT set_config('transaction_timeout', '0', true) "
+    "WHERE current_setting('transaction_timeout', true) IS NOT NULL";
 
 // Older releases have narrower types.
 constexpr char kSelectColumns[] = R"(

@@ -10,7 +10,7 @@
 #include "cmd/line/postgres_log.h"
 #include "cmd/utl/target.h"
 #include "engine/backends/btree_backend.h"
-#include "plugins/postgres/errors.h"
+#include "plugins/postgres/conninfo.h"
 
 namespace strata::utl {
 namespace {

@@ -25,16 +25,23 @@ std::string_view ErrorField(const PGresult* result, int field) {
   return text == nullptr ? "" : text;
 }
 
-void KeepFirstWarning(void* warning, const PGresult* notice) {
-  auto* const kept = static_cast<std::string*>(warning);
-  if (kept->empty() &&
-      ErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED) == "WARNING") {
-    *kept = "WARNING: ";
-    *kept += ErrorField(notice, PG_DIAG_MESSAGE_PRIMARY);
+}  // namespace
+
+// The warning for a cancelled wait has no SQLSTATE of its own. If a pooler has
+// dropped the function's name, any warning may be that one.
+void Connection::OnNotice(void* connection, const PGresult* notice) {
+  auto* const self = static_cast<Connection*>(connection);
+  const auto severity = ErrorField(notice, PG_DIAG_SEVERITY_NONLOCALIZED);
+  const auto function = ErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
+  const std::string text =
+      std::string(severity) + ": " +
+      std::string(ErrorField(notice, PG_DIAG_MESSAGE_PRIMARY));
+  if (severity == "FATAL") self->farewell_ = text;
+  if (severity == "WARNING" &&
+      (function == "SyncRepWaitForLSN" || function.empty())) {
+    self->unconfirmed_ = text;
   }
 }
-
-}  // namespace
 
 Connection::Connection(std::string conninfo, Duration timeout, Primary* primary,
                        const Event* stop)
@@ -66,7 +73,8 @@ Status Connection::Open() {
                           dialer_.Dial(primary_->order(), timeout_, *stop_));
   handle_ = std::move(winner.handle);
   address_ = winner.address;
-  PQsetNoticeReceiver(handle_.get(), KeepFirstWarning, &warning_);
+  PQsetNoticeReceiver(handle_.get(), OnNotice, this);
+  farewell_.clear();
   return PQsetnonblocking(handle_.get(), 1) == 0 ? Status::Ok() : Lost();
 }
 
@@ -122,7 +130,7 @@ Status Connection::RunScript(const std::string& sql) {
 
 Status Connection::BeginStatement() {
   sqlstate_.clear();
-  warning_.clear();
+  unconfirmed_.clear();
   if (stop_->IsSet()) return StoppedError();
   if (handle_ == nullptr) return UnavailableError("connection lost");
   return Status::Ok();
@@ -142,10 +150,11 @@ StatusOr<Rows> Connection::Finish(int sent) {
     if (PQresultStatus(rows.get()) == PGRES_FATAL_ERROR && error.ok()) {
       // Only the primary message: the details may quote users' data.
       sqlstate_ = ErrorField(rows.get(), PG_DIAG_SQLSTATE);
-      error = StatementError(
-          sqlstate_, sqlstate_.empty()
-                         ? PQresultErrorMessage(rows.get())
-                         : ErrorField(rows.get(), PG_DIAG_MESSAGE_PRIMARY));
+      error =
+          sqlstate_.empty()
+              ? LostError(PQresultErrorMessage(rows.get()))
+              : StatementError(sqlstate_,
+                               ErrorField(rows.get(), PG_DIAG_MESSAGE_PRIMARY));
     }
     last = std::move(rows);
   }
@@ -195,8 +204,14 @@ Status Connection::AwaitResult() {
   }
 }
 
+Status Connection::LostError(std::string_view message) const {
+  return StatementError("", farewell_.empty() ? message : farewell_);
+}
+
 Status Connection::Lost() {
-  Status error = StatementError("", PQerrorMessage(handle_.get()));
+  // libpq may have received the server's last message without parsing it.
+  PQisBusy(handle_.get());
+  Status error = LostError(PQerrorMessage(handle_.get()));
   Abandon();
   return error;
 }

@@ -56,15 +56,19 @@ class Connection {
 
   // The server's code for the last error; empty if it did not come from there.
   const std::string& sqlstate() const { return sqlstate_; }
-  // The server's first warning during the last statement, or empty.
-  const std::string& warning() const { return warning_; }
+  // The server's warning that the last statement has committed without the
+  // synchronous standbys, or empty.
+  const std::string& unconfirmed() const { return unconfirmed_; }
 
  private:
+  static void OnNotice(void* connection, const PGresult* notice);
+
   bool DrainInput();
   Status BeginStatement();
   // `sent` is the result of a PQsend function.
   StatusOr<Rows> Finish(int sent);
   Status AwaitResult();
+  Status LostError(std::string_view message) const;
   Status Lost();
 
   Dialer dialer_;
@@ -78,7 +82,8 @@ class Connection {
   bool prepares_ = false;
   std::map<std::string, std::string> prepared_;  // names by SQL text
   std::string sqlstate_;
-  std::string warning_;
+  std::string unconfirmed_;
+  std::string farewell_;  // why the server ended the session between statements
 };
 
 }  // namespace strata::postgres

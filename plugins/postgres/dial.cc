@@ -8,13 +8,12 @@
 #include <string_view>
 #include <vector>
 
+#include "plugins/postgres/conninfo.h"
 #include "plugins/postgres/errors.h"
 #include "plugins/postgres/values.h"
 
 namespace strata::postgres {
 namespace {
-
-using Keywords = std::map<std::string, std::string>;
 
 // How long an address is tried alone, and how soon one that refused is tried
 // again while others are silent: a standby may be promoted meanwhile.
@@ -22,18 +21,9 @@ constexpr Duration kHeadStart = std::chrono::milliseconds(250);
 constexpr Duration kHeadStartOfKnown = std::chrono::seconds(1);
 constexpr Duration kRetryPause = std::chrono::milliseconds(500);
 
-// Takes ownership of `options`.
-Keywords ToKeywords(PQconninfoOption* options) {
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> owned(
-      options, PQconninfoFree);
-  Keywords keywords;
-  for (; options != nullptr && options->keyword != nullptr; ++options) {
-    if (options->val != nullptr) keywords[options->keyword] = options->val;
-  }
-  return keywords;
-}
-
-Handle StartConnecting(const Keywords& settings) {
+// Calls PQconnectStartParams or PQpingParams.
+template <typename Function>
+auto CallWith(const Keywords& settings, Function function) {
   std::vector<const char*> keywords, values;
   for (const auto& [keyword, value] : settings) {
     keywords.push_back(keyword.c_str());
@@ -41,31 +31,32 @@ Handle StartConnecting(const Keywords& settings) {
   }
   keywords.push_back(nullptr);
   values.push_back(nullptr);
-  return {
-      PQconnectStartParams(keywords.data(), values.data(), /*expand_dbname=*/0),
-      PQfinish};
+  return function(keywords.data(), values.data(), /*expand_dbname=*/0);
 }
 
-std::vector<std::string> SplitAtCommas(std::string_view list) {
-  std::vector<std::string> items(1);
-  for (const char c : list) {
-    if (c == ',') {
-      items.emplace_back();
-    } else {
-      items.back() += c;
-    }
-  }
-  return items;
+Handle StartConnecting(const Keywords& settings) {
+  return {CallWith(settings, PQconnectStartParams), PQfinish};
+}
+
+// libpq checks the settings first, and then opens no socket for port 0.
+bool AreInvalid(Keywords settings) {
+  settings["port"] = "0";
+  return CallWith(settings, PQpingParams) == PQPING_NO_ATTEMPT;
+}
+
+Status FailureOf(const PGconn* handle) {
+  return LoginError(PQerrorMessage(handle),
+                    PQconnectionNeedsPassword(handle) != 0);
 }
 
 // The hosts may also come from the environment or a service file. libpq merges
 // those, and then refuses the invalid setting before it opens a socket.
 std::vector<Address> ListHosts(Keywords given) {
   given["target_session_attrs"] = "invalid";
-  Keywords merged = ToKeywords(PQconninfo(StartConnecting(given).get()));
-  const auto names = SplitAtCommas(merged["host"]);
-  const auto numbers = SplitAtCommas(merged["hostaddr"]);
-  const auto ports = SplitAtCommas(merged["port"]);
+  Keywords merged = KeywordsOf(StartConnecting(given).get());
+  const auto names = SplitAt(merged["host"], ',');
+  const auto numbers = SplitAt(merged["hostaddr"], ',');
+  const auto ports = SplitAt(merged["port"], ',');
   const size_t count = std::max(names.size(), numbers.size());
   const auto fits = [count](const std::vector<std::string>& items) {
     return items.size() == count || items == std::vector<std::string>{""};
@@ -119,7 +110,7 @@ struct Candidate {
   bool awaits_room = false;  // in the socket, rather than a response
   bool is_logged_in = false;
   std::string refusal = {};  // by the check that follows the login
-  std::string error = {};    // of the last attempt that has ended
+  Status error = {};         // of the last attempt that has ended
 };
 
 }  // namespace
@@ -140,7 +131,7 @@ class Dialer::Search {
   // These return whether the candidate has won.
   bool Continue(Position at);
   bool Check(Position at);
-  void Fail(Position at, std::string error);
+  void Fail(Position at, Status error);
   void ScheduleNext(Position at, Duration delay);
   Status Failure() const;
 
@@ -154,8 +145,7 @@ class Dialer::Search {
 Dialer::Search::Search(Dialer* dialer, const DialOrder& order, Duration timeout)
     : dialer_(dialer),
       known_(order.known),
-      settings_(
-          ToKeywords(PQconninfoParse(dialer->conninfo_.c_str(), nullptr))),
+      settings_(ParseConnectionString(dialer->conninfo_)),
       timeout_(ConnectTimeout(settings_).value_or(timeout)) {
   const std::vector<Address> hosts = ListHosts(settings_);
   if (known_) candidates_.push_back({.address = *known_});
@@ -197,10 +187,9 @@ StatusOr<Dialer::Winner> Dialer::Search::Run(const Event& stop) {
       }
       if (!watched[i].is_ready && HasPassed(at->due)) {
         const std::string server = at->address.ToString();
-        Fail(at, (ConnectTimeout(settings_)
-                      ? SilenceError(server, timeout_, "connect_timeout")
-                      : SilenceError(server, timeout_))
-                     .message());
+        Fail(at, ConnectTimeout(settings_)
+                     ? SilenceError(server, timeout_, "connect_timeout")
+                     : SilenceError(server, timeout_));
       }
     }
   }
@@ -215,7 +204,7 @@ void Dialer::Search::Start(Position at) {
   auto& lookup = dialer_->lookups_[at->address.host];
   if (lookup == nullptr) {
     auto started = NameLookup::Start(at->address.host);
-    if (!started.ok()) return Fail(at, started.status().message());
+    if (!started.ok()) return Fail(at, started.status());
     lookup = *std::move(started);
   }
   at->lookup = lookup;
@@ -225,7 +214,7 @@ void Dialer::Search::Resolved(Position at) {
   const auto lookup = std::exchange(at->lookup, nullptr);
   dialer_->lookups_.erase(at->address.host);
   const StatusOr<std::vector<std::string>> numbers = lookup->result();
-  if (!numbers.ok()) return Fail(at, numbers.status().message());
+  if (!numbers.ok()) return Fail(at, numbers.status());
   const auto following = std::next(at);
   for (const std::string& number : *numbers) {
     Address address = at->address;
@@ -246,8 +235,12 @@ void Dialer::Search::Connect(Position at) {
   settings_["port"] = at->address.port;
   at->handle = StartConnecting(settings_);
   if (PQstatus(at->handle.get()) == CONNECTION_BAD) {
-    return Fail(at, PQerrorMessage(at->handle.get()));
+    const Status error = FailureOf(at->handle.get());
+    if (!AreInvalid(settings_)) return Fail(at, error);
+    return Fail(at, InvalidArgumentError(error.message() +
+                                         "; correct the connection string"));
   }
+  PQsetErrorVerbosity(at->handle.get(), PQERRORS_VERBOSE);
   // libpq would print the server's notices.
   PQsetNoticeReceiver(
       at->handle.get(), [](void*, const PGresult*) {}, nullptr);
@@ -267,10 +260,11 @@ bool Dialer::Search::Continue(Position at) {
   const PostgresPollingStatusType state = PQconnectPoll(handle);
   at->awaits_room = state == PGRES_POLLING_WRITING;
   at->is_logged_in = state == PGRES_POLLING_OK;
+  if (at->is_logged_in) PQsetErrorVerbosity(handle, PQERRORS_DEFAULT);
   if (state == PGRES_POLLING_FAILED ||
       (at->is_logged_in &&
        PQsendQuery(handle, "SHOW transaction_read_only") == 0)) {
-    Fail(at, PQerrorMessage(handle));
+    Fail(at, FailureOf(handle));
   }
   return false;
 }
@@ -287,22 +281,27 @@ bool Dialer::Search::Check(Position at) {
       break;
     }
     if (!at->refusal.empty() || rows.Bytes(0, 0) == "off") continue;
-    at->refusal = rows.size() > 0 ? "session is read-only"
-                                  : PQresultErrorMessage(rows.get());
+    at->refusal = rows.size() > 0
+                      ? "session is read-only; name the primary in the "
+                        "connection string; a standby is never used"
+                      : PQresultErrorMessage(rows.get());
   }
   if (is_open && at->refusal.empty()) return false;
-  Fail(at, at->address.ToString() + ": " +
-               (at->refusal.empty() ? PQerrorMessage(handle) : at->refusal));
+  Fail(at,
+       LoginError(at->refusal.empty() ? PQerrorMessage(handle) : at->refusal,
+                  /*needs_password=*/false)
+           .WithContext(at->address.ToString()));
   return false;
 }
 
-void Dialer::Search::Fail(Position at, std::string error) {
+void Dialer::Search::Fail(Position at, Status error) {
   const Address& address = at->address;
   // Given a number, libpq does not name the host.
-  if (error.find(address.host) == std::string::npos) {
-    error = address.host + ": " + error;
+  const std::string text = error.message();
+  if (text.find(address.host) == std::string::npos) {
+    error = error.WithContext(address.host);
   }
-  const bool may_pass = ConnectError(error).code() == Code::kUnavailable;
+  const bool may_pass = error.code() == Code::kUnavailable;
   at->due = may_pass ? DeadlineAfter(kRetryPause) : Deadline::max();
   at->lookup = nullptr;
   at->handle = nullptr;
@@ -312,7 +311,7 @@ void Dialer::Search::Fail(Position at, std::string error) {
 
 // Brings the first attempt of the candidate after `at` forward.
 void Dialer::Search::ScheduleNext(Position at, Duration delay) {
-  if (++at == candidates_.end() || at->is_active() || !at->error.empty()) {
+  if (++at == candidates_.end() || at->is_active() || !at->error.ok()) {
     return;
   }
   at->due = std::min(at->due, DeadlineAfter(delay));
@@ -320,14 +319,17 @@ void Dialer::Search::ScheduleNext(Position at, Duration delay) {
 
 // OK while a candidate has not failed.
 Status Dialer::Search::Failure() const {
+  Code code = Code::kUnavailable;
   std::string errors;
   for (const Candidate& candidate : candidates_) {
-    if (candidate.error.empty()) return Status::Ok();
-    if (errors.find(candidate.error) == std::string::npos) {
-      errors += candidate.error + "\n";
+    if (candidate.error.ok()) return Status::Ok();
+    if (code == Code::kUnavailable) code = candidate.error.code();
+    const std::string text = candidate.error.message();
+    if (errors.find(text) == std::string::npos) {
+      errors += (errors.empty() ? "" : "; ") + text;
     }
   }
-  return ConnectError(errors);
+  return Status(code, errors);
 }
 
 std::string Address::ToString() const {
@@ -339,7 +341,12 @@ std::string Address::ToString() const {
 StatusOr<Dialer::Winner> Dialer::Dial(const DialOrder& order, Duration timeout,
                                       const Event& stop) {
   if (stop.IsSet()) return StoppedError();
-  return Search(this, order, timeout).Run(stop);
+  StatusOr<Winner> winner = Search(this, order, timeout).Run(stop);
+  if (winner.ok() || stop.IsSet() || !MayMisplacePassword(conninfo_))
+    return winner;
+  return winner.status().WithMessage(
+      "cannot connect, and the reason may quote a part of the password; "
+      "percent-encode each @ and / in the URI's password and database");
 }
 
 }  // namespace strata::postgres

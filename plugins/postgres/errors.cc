@@ -1,10 +1,8 @@
 #include "plugins/postgres/errors.h"
 
 #include <chrono>
-#include <memory>
 
-#include "plugins/postgres/libpq.h"
-#include "plugins/postgres/libpq_api.h"
+#include "plugins/postgres/conninfo.h"
 
 namespace strata::postgres {
 namespace {
@@ -15,6 +13,7 @@ struct Advice {
   std::string_view text;
 };
 
+constexpr std::string_view kInvalidPassword = "28P01";
 constexpr std::string_view kCheckLogin =
     "check the user and password in the connection string";
 
@@ -22,31 +21,21 @@ constexpr std::string_view kCheckPooler =
     "a connection pooler that could not be detected shares this session with "
     "other clients; put it in session mode, or connect directly";
 
-// By a part of the message; the first match counts.
-constexpr Advice kConnectAdvice[] = {
-    {"authentication failed", Code::kUnauthenticated, kCheckLogin},
-    {"no password supplied", Code::kUnauthenticated, kCheckLogin},
-    {"FATAL: role \"", Code::kUnauthenticated, kCheckLogin},
-    {"pg_hba.conf", Code::kUnauthenticated,
-     "allow this host and user in the server's pg_hba.conf"},
-    {"permission denied for database", Code::kPermissionDenied,
+// By the SQLSTATE.
+constexpr Advice kLoginAdvice[] = {
+    {kInvalidPassword, Code::kUnauthenticated, kCheckLogin},
+    {"28000", Code::kUnauthenticated,
+     "check the user and password in the connection string, and that the "
+     "server's pg_hba.conf allows this host and user"},
+    {"42501", Code::kPermissionDenied,
      "grant CONNECT on the database to this role"},
-    {"not currently accepting", Code::kUnavailable,
+    {"55000", Code::kUnavailable,
      "the instance continues when the database allows connections again"},
-    {"FATAL: database \"", Code::kFailedPrecondition,
+    {"3D000", Code::kFailedPrecondition,
      "create the database, or correct dbname in the connection string"},
-    {"session is read-only", Code::kUnavailable,
-     "name the primary in the connection string; a standby is never used"},
-    {"too many", Code::kUnavailable,
-     "raise the connection limit; an instance uses up to 7 connections"},
-    {"reserved for", Code::kUnavailable,
-     "raise max_connections; an instance uses up to 7 connections"},
-    {"invalid port number", Code::kInvalidArgument,
-     "correct the connection string"},
-    {"invalid integer value", Code::kInvalidArgument,
-     "correct the connection string"},
-    {"invalid sslmode", Code::kInvalidArgument,
-     "correct the connection string"},
+    {"53300", Code::kUnavailable,
+     "raise max_connections or the connection limit; an instance uses up to 7 "
+     "connections"},
 };
 
 // By a prefix of the SQLSTATE.
@@ -69,10 +58,6 @@ constexpr Advice kStatementAdvice[] = {
     {"XX001", Code::kDataLoss, "repair or restore the database"},
 };
 
-bool Contains(std::string_view text, std::string_view part) {
-  return text.find(part) != std::string_view::npos;
-}
-
 std::string OneLine(std::string_view message) {
   std::string line;
   bool gap = false;
@@ -89,51 +74,41 @@ Status WithAdvice(const std::string& message, const Advice& advice) {
   return Status(advice.code, message + "; " + std::string(advice.text));
 }
 
-// Whether an @ or / in a URI's password would end it early.
-bool IsAmbiguousUri(std::string_view text) {
-  if (!text.starts_with("postgres://") && !text.starts_with("postgresql://")) {
-    return false;
-  }
-  text.remove_prefix(text.find("://") + 3);
-  const size_t last_at = text.rfind('@');
-  return last_at != std::string_view::npos &&
-         text.find_first_of("@/") != last_at;
+// A verbose error begins with "SEVERITY:  SQLSTATE: ". Removes that code from
+// `line`, and returns it.
+std::string TakeSqlstate(std::string* line) {
+  const size_t colon = line->find(":  ");
+  if (colon == std::string::npos) return "";
+  const size_t start = colon + 3;
+  const size_t end =
+      line->find_first_not_of("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ", start);
+  if (end != start + 5 || line->compare(end, 2, ": ") != 0) return "";
+  std::string sqlstate = line->substr(start, 5);
+  line->erase(start, 7);
+  return sqlstate;
+}
+
+// A verbose error ends with a line such as "LOCATION:  Function, file.c:12".
+bool IsSourceLocation(std::string_view line) {
+  return line.substr(0, line.find_last_not_of("0123456789") + 1)
+      .ends_with(".c:");
 }
 
 }  // namespace
 
-Status CheckConnectionString(const std::string& connection) {
-  STRATA_RETURN_IF_ERROR(LoadLibpq());
-  // libpq's own message is not used, because it quotes the string.
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> options(
-      PQconninfoParse(connection.c_str(), nullptr), PQconninfoFree);
-  if (options == nullptr || IsAmbiguousUri(connection) ||
-      connection.find('\0') != std::string::npos) {
-    return InvalidArgumentError(
-        "the connection string is malformed; write \"host=H dbname=D user=U\" "
-        "with special values in single quotes, or \"postgresql://U@H/D\" with "
-        "special characters percent-encoded");
+Status LoginError(std::string_view verbose, bool needs_password) {
+  std::string message;
+  std::string sqlstate(needs_password ? kInvalidPassword : "");
+  for (std::string& line : SplitAt(verbose, '\n')) {
+    if (IsSourceLocation(line)) continue;
+    // There is one error for each attempt, such as with and without TLS.
+    if (std::string code = TakeSqlstate(&line); !code.empty()) sqlstate = code;
+    message += line + " ";
   }
-  for (const PQconninfoOption* option = options.get();
-       option->keyword != nullptr; ++option) {
-    // In "user= password=x", the user is "password=x".
-    if (option->val != nullptr && !Contains(option->keyword, "password") &&
-        Contains(option->val, "password=")) {
-      return InvalidArgumentError(
-          "the connection string's " + std::string(option->keyword) +
-          " includes the password; check for an empty value or a missing "
-          "space");
-    }
+  for (const Advice& advice : kLoginAdvice) {
+    if (sqlstate == advice.pattern) return WithAdvice(OneLine(message), advice);
   }
-  return Status::Ok();
-}
-
-Status ConnectError(std::string_view message) {
-  const std::string line = OneLine(message);
-  for (const Advice& advice : kConnectAdvice) {
-    if (Contains(line, advice.pattern)) return WithAdvice(line, advice);
-  }
-  return UnavailableError(line);
+  return UnavailableError(OneLine(message));
 }
 
 Status StatementError(std::string_view sqlstate, std::string_view message) {

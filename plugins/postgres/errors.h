@@ -17,13 +17,10 @@ inline constexpr std::string_view kUndefinedTable = "42P01";
 inline constexpr std::string_view kUndefinedFunction = "42883";
 inline constexpr std::string_view kUndefinedColumn = "42703";
 
-// Refuses a connection string that is malformed, or that libpq would split so
-// that a part of the password appears in its errors. Never quotes the string.
-Status CheckConnectionString(const std::string& connection);
-
-// libpq reports no SQLSTATE for a failed login, so the code is chosen by the
-// English message. Any other message is Unavailable.
-Status ConnectError(std::string_view message);
+// `verbose` is libpq's message with PQERRORS_VERBOSE, which is the only place
+// where it reports the SQLSTATE of a failed login. Without one, and unless the
+// server asked for a password and there was none, the error is Unavailable.
+Status LoginError(std::string_view verbose, bool needs_password);
 
 // `sqlstate` is empty if the connection failed.
 Status StatementError(std::string_view sqlstate, std::string_view message);

@@ -200,6 +200,18 @@ TEST_F(FaultsTest, ACommitThatWaitsBlocksNoOtherLogAndNoNotify) {
   EXPECT_EQ(waiting.get(), Status::Ok());
 }
 
+TEST_F(FaultsTest, AnotherWarningIsNoCancelledWait) {
+  AddSynchronousStandby();
+  server_.Sql(
+      "ALTER ROLE postgres SET session_preload_libraries = auto_explain; "
+      "ALTER ROLE postgres SET auto_explain.log_min_duration = 0; "
+      "ALTER ROLE postgres SET auto_explain.log_level = warning");
+  const Plugin log = Connect();
+  EXPECT_EQ(Append(log, {"a"}), Status::Ok());
+  EXPECT_EQ(Store(log, 1, "state"), Status::Ok());
+  EXPECT_THAT(ReadAll(Connect()), ElementsAre("a"));
+}
+
 TEST_F(FaultsTest, SilentHostsCostNoTimeoutAndAreNamed) {
   server_.Do("silence");
   // Waiting for one of them would exceed the limit of the test.

@@ -28,6 +28,7 @@
   X(PQbackendPID, 1) \
   X(PQclear, 1) \
   X(PQcmdTuples, 1) \
+  X(PQconnectionNeedsPassword, 1) \
   X(PQconnectPoll, 1) \
   X(PQconnectStartParams, 3) \
   X(PQconninfo, 1) \
@@ -43,6 +44,7 @@
   X(PQgetvalue, 3) \
   X(PQisBusy, 1) \
   X(PQntuples, 1) \
+  X(PQpingParams, 3) \
   X(PQresultErrorField, 2) \
   X(PQresultErrorMessage, 1) \
   X(PQresultStatus, 1) \
@@ -50,6 +52,7 @@
   X(PQsendQuery, 2) \
   X(PQsendQueryParams, 8) \
   X(PQsendQueryPrepared, 7) \
+  X(PQsetErrorVerbosity, 2) \
   X(PQsetnonblocking, 2) \
   X(PQsetNoticeReceiver, 3) \
   X(PQsocket, 1) \

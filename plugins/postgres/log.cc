@@ -78,8 +78,9 @@ Status Log::Append(std::span<const std::string_view> entries) {
       appender_.has_write_function() ? sql_.append : sql_.append_and_notify,
       {array});
   STRATA_RETURN_IF_ERROR(rows.status());
-  if (rows->Number(0, kBatchNeedsProof) != 0 && !appender_.warning().empty()) {
-    return UnconfirmedError(appender_.warning());
+  if (rows->Number(0, kBatchNeedsProof) != 0 &&
+      !appender_.unconfirmed().empty()) {
+    return UnconfirmedError(appender_.unconfirmed());
   }
   if (rows->IsNull(0, kPrevious)) {
     Announce(kIndexMax);
@@ -136,7 +137,8 @@ StatusOr<Rows> Log::Prove(Session* session, uint64_t marked_index) {
   STRATA_ASSIGN_OR_RETURN(
       Rows rows,
       RunOnPrimary(session, sql_.prove, {EncodeBigint(marked_index)}));
-  if (!session->warning().empty()) return UnconfirmedError(session->warning());
+  if (!session->unconfirmed().empty())
+    return UnconfirmedError(session->unconfirmed());
   Proved(rows.Number(0, kLastOfLog), start);
   return rows;
 }

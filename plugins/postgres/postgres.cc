@@ -12,6 +12,7 @@
 #include "plugins/postgres/errors.h"
 #include "plugins/postgres/exit.h"
 #include "plugins/postgres/log.h"
+#include "plugins/postgres/plugin.h"
 #include "plugins/postgres/session.h"
 #include "plugins/postgres/snapshots.h"
 
@@ -24,8 +25,8 @@ namespace {
 class PostgresReplication final : public Replication, public Disconnectable {
  public:
   PostgresReplication(const std::string& connection,
-                      const PostgresOptions& options)
-      : database_(connection, options) {}
+                      const PostgresOptions& options, Logger* logger)
+      : database_(connection, options, logger) {}
 
   Status Append(std::span<const std::string_view> entries) override {
     const std::shared_lock call(calls_);
@@ -154,14 +155,21 @@ class PostgresReplication final : public Replication, public Disconnectable {
 };
 
 }  // namespace
+
+std::shared_ptr<Replication> NewPlugin(const std::string& connection,
+                                       const PostgresOptions& options,
+                                       Logger* logger) {
+  auto plugin =
+      std::make_shared<PostgresReplication>(connection, options, logger);
+  DisconnectAtExit(plugin);
+  return plugin;
+}
+
 }  // namespace postgres
 
 std::shared_ptr<Replication> NewPostgresReplication(
     const std::string& connection, const PostgresOptions& options) {
-  auto plugin =
-      std::make_shared<postgres::PostgresReplication>(connection, options);
-  postgres::DisconnectAtExit(plugin);
-  return plugin;
+  return postgres::NewPlugin(connection, options, nullptr);
 }
 
 }  // namespace strata

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "plugins/postgres/errors.h"
 #include "tests/harness/plugin_calls.h"
 #include "tests/harness/postgres_server.h"
 
@@ -67,7 +68,7 @@ TEST_F(PostgresTest, TablesAreAsDocumented) {
   ASSERT_EQ(Store(log, 2, "\1\2\3"), Status::Ok());
   ASSERT_EQ(log->Trim(UINT64_MAX), Status::Ok());
   ASSERT_TRUE(log->IsLeader().value());
-  EXPECT_EQ(Sql("SELECT * FROM @_meta"), "1");
+  EXPECT_EQ(Sql("SELECT * FROM @_meta"), "1|t");
   EXPECT_EQ(Sql("SELECT log_index, appended_at < now(), entry FROM @_log"),
             "3|t|\\x63");
   EXPECT_EQ(Sql("SELECT log_index, upload > 0, chunk, is_last, bytes "
@@ -407,15 +408,102 @@ TEST_F(PostgresTest, AcceptsUrisAndNeverQuotesAMalformedString) {
     return NewPostgresReplication(connection, options_)->LastIndex().status();
   };
   EXPECT_EQ(status("postgresql://postgres:a%40b@" + address), Status::Ok());
+  server_->Sql("CREATE ROLE \"a@b\" LOGIN SUPERUSER PASSWORD 'cloud'");
+  EXPECT_EQ(
+      status("postgresql://" + address + "/postgres?user=a@b&password=cloud"),
+      Status::Ok());
+  EXPECT_EQ(status(server_->conninfo() + " options=-capp.password=x"),
+            Status::Ok());
+  // Valid, but the database's name may be the rest of a password.
+  const Status doubtful =
+      status("postgresql://postgres:my@" + address + "/s3cr3t@" + address);
+  EXPECT_EQ(doubtful.code(), Code::kFailedPrecondition);
+  EXPECT_THAT(doubtful.ToString(), Not(HasSubstr("s3cr3t")));
   for (const std::string& connection :
        {server_->conninfo() + " password=my s3cr3t",
+        server_->conninfo() + " password=my s3cr3t=x",
+        "postgresql://" + address + "/?password=my&s3cr3t=x",
         server_->conninfo() + " user= password=s3cr3t",
         "postgresql://app:s3cr3t%zz@" + address,
         "postgresql://app:my@s3cr3t@" + address,
-        "postgresql://" + address + "/s3cr3t@" + address}) {
+        "postgresql://app:s3cr3t/x@" + address}) {
     EXPECT_EQ(status(connection).code(), Code::kInvalidArgument) << connection;
     EXPECT_THAT(status(connection).ToString(), Not(HasSubstr("s3cr3t")));
   }
+}
+
+TEST_F(PostgresTest, NamesAParameterThatLibpqRefuses) {
+  for (const std::string name :
+       {"search_path", "sslmode", "gssencmode", "port", "keepalives_idle"}) {
+    for (const std::string start :
+         {"host=127.0.0.1 port=1 ", "postgresql://a:b@127.0.0.1:1/c?"}) {
+      EXPECT_THAT(
+          NewPostgresReplication(start + name + "=x")->LastIndex().status(),
+          IsError(Code::kInvalidArgument, name));
+    }
+  }
+}
+
+TEST(LoginErrorTest, DecidesByTheSqlstateInAnyLanguage) {
+  EXPECT_THAT(
+      postgres::LoginError(
+          "Verbindung zum Server fehlgeschlagen: FATAL:  3D000: Datenbank "
+          "existiert nicht\nORT:  InitPostgres, postinit.c:948\n",
+          false),
+      IsError(Code::kFailedPrecondition,
+              "FATAL: Datenbank existiert nicht; create the database"));
+  EXPECT_EQ(
+      postgres::LoginError("FATAL:  57P03: database \"a\" is starting\n", false)
+          .code(),
+      Code::kUnavailable);
+}
+
+TEST_F(PostgresTest, UsesANewStoreOnlyFromTheFirstSchema) {
+  ASSERT_EQ(Append(Connect(), {"production"}), Status::Ok());
+  Sql("CREATE SCHEMA staging");
+  const std::string both = "options=-csearch_path=staging,public";
+  EXPECT_THAT(
+      Append(Connect(both), {"staging"}),
+      IsError(Code::kFailedPrecondition,
+              "schema staging, but the log's tables are in the schema public"));
+  ASSERT_EQ(Append(Connect("options=-csearch_path=staging"), {"staging"}),
+            Status::Ok());
+  EXPECT_THAT(ReadAll(Connect(both)), ElementsAre("staging"));
+  EXPECT_THAT(ReadAll(Connect()), ElementsAre("production"));
+}
+
+TEST_F(PostgresTest, ATransferOutlastsTheTimeLimitsOfTheRole) {
+  if (Sql("SELECT current_setting('transaction_timeout', true)").empty()) {
+    return;  // newest_postgres_test has this setting
+  }
+  ASSERT_EQ(Append(Connect(), {"a"}), Status::Ok());
+  const Plugin log = Connect("options=-ctransaction_timeout=1s");
+  const auto slowly = [&](std::string_view) {
+    Sql("SELECT pg_sleep(1.1)");
+    return Status::Ok();
+  };
+  const auto write = [&](const Replication::Sink& sink) {
+    STRATA_RETURN_IF_ERROR(slowly(""));
+    return sink("state");
+  };
+  // On a busy machine the limit may end a login.
+  EXPECT_TRUE(Eventually([&] { return log->StoreSnapshot(1, write).ok(); }));
+  EXPECT_TRUE(Eventually([&] { return log->FetchSnapshot(slowly).ok(); }));
+}
+
+TEST_F(PostgresTest, SaysWhyTheServerEndedATransfer) {
+  const Plugin log = Connect("application_name=ended");
+  ASSERT_EQ(Append(Connect(), {"a"}), Status::Ok());
+  const auto write = [&](const Replication::Sink&) {
+    const std::string sessions =
+        " FROM pg_stat_activity WHERE application_name = 'ended'";
+    Sql("SELECT pg_terminate_backend(pid)" + sessions);
+    EXPECT_TRUE(
+        Eventually([&] { return Sql("SELECT pid" + sessions).empty(); }));
+    return Status::Ok();
+  };
+  EXPECT_THAT(log->StoreSnapshot(1, write),
+              IsError(Code::kUnavailable, "administrator command"));
 }
 
 TEST_F(PostgresTest, RefusesInvalidOptions) {

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <string_view>
 
+#include "plugins/postgres/conninfo.h"
 #include "plugins/postgres/errors.h"
 
 namespace strata::postgres {
@@ -35,10 +36,12 @@ Status CheckDatabase(const Database& database) {
 
 }  // namespace
 
-Database::Database(const std::string& connection, const PostgresOptions& given)
+Database::Database(const std::string& connection, const PostgresOptions& given,
+                   Logger* log)
     : conninfo(connection),
       options(given),
       sql(given),
+      logger(log),
       validity(CheckDatabase(*this)) {}
 
 Session::Session(Database* database)
@@ -173,7 +176,37 @@ Status Session::EnsureTables() {
         ", but this version of Strata supports only format " +
         std::to_string(kFormat) + "; use the version that created it");
   }
-  database_->found_tables = true;
+  return database_->found_tables ? Status::Ok() : CheckSchema();
+}
+
+// Creating tables in the first schema would be no safer than refusing: that
+// schema may be new, and the instance would then begin an empty store.
+Status Session::CheckSchema() {
+  STRATA_ASSIGN_OR_RETURN(const Rows rows,
+                          connection_.Run(database_->sql.locate));
+  const std::string schema(rows.Bytes(0, 0));
+  const std::string first(rows.Bytes(0, 1));
+  if (schema != first && rows.Number(0, 2) != 0) {
+    return FailedPreconditionError(
+        "the search_path begins with the schema " + first +
+        ", but the log's tables are in the schema " + schema +
+        ". To use that store, put " + schema +
+        " first. For a separate store, remove " + schema +
+        " from the search_path, or choose another PostgresOptions::name");
+  }
+  Logger* const logger = database_->logger;
+  if (database_->found_tables.exchange(true) || logger == nullptr) {
+    return Status::Ok();
+  }
+  if (schema == first) {
+    logger->Info("found the tables of the replication log",
+                 {{"schema", schema}});
+  } else {
+    logger->Warn(
+        "using a store that is not in the first schema of the search_path; "
+        "put its schema first, or remove that for a separate store",
+        {{"schema", schema}, {"first-schema", first}});
+  }
   return Status::Ok();
 }
 

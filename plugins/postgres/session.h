@@ -9,6 +9,7 @@
 #include "plugins/postgres/statements.h"
 #include "plugins/postgres/system.h"
 #include "plugins/postgres/values.h"
+#include "strata/logger.h"
 #include "strata/postgres.h"
 #include "strata/status.h"
 
@@ -16,11 +17,13 @@ namespace strata::postgres {
 
 // What the sessions of one instance share. Thread-safe.
 struct Database {
-  Database(const std::string& connection, const PostgresOptions& given);
+  Database(const std::string& connection, const PostgresOptions& given,
+           Logger* log);
 
   const std::string conninfo;
   const PostgresOptions options;
   const Statements sql;
+  Logger* const logger;  // may be null
   Event stop;
   // No statement is run unless this is OK.
   const Status validity;
@@ -55,8 +58,8 @@ class Session {
   // Whether Statements::append may be used. REQUIRES: connected
   bool has_write_function() const { return has_write_function_; }
   const std::string& sqlstate() const { return sqlstate_; }  // of Run
-  // The server's warning at the last commit, or empty.
-  const std::string& warning() const { return connection_.warning(); }
+  // See Connection::unconfirmed.
+  const std::string& unconfirmed() const { return connection_.unconfirmed(); }
 
   // Rolls back an open transaction.
   void Close() { connection_.Close(); }
@@ -67,6 +70,7 @@ class Session {
   StatusOr<Rows> RunOnce(const std::string& sql, Parameters parameters);
   Status SetUp();
   Status EnsureTables();
+  Status CheckSchema();
   Status Upgrade();
 
   Database* const database_;

@@ -79,7 +79,8 @@ Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
       write([&](std::string_view piece) { return chunks.Write(piece); }));
   STRATA_RETURN_IF_ERROR(chunks.Finish());
   STRATA_RETURN_IF_ERROR(session->Continue("COMMIT").status());
-  if (!session->warning().empty()) return UnconfirmedError(session->warning());
+  if (!session->unconfirmed().empty())
+    return UnconfirmedError(session->unconfirmed());
   // The snapshot is stored. The next one deletes whatever is left here.
   DeleteInSteps(session, sql.delete_some_old_chunks).IgnoreError();
   return Status::Ok();

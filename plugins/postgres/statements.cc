@@ -21,6 +21,8 @@ SELECT ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::bigint)
 constexpr std::string_view kConfigureSession = R"(
 SET default_transaction_isolation = 'read committed';
 SET statement_timeout = 0;
+SELECT set_config('transaction_timeout', '0', false)
+ WHERE current_setting('transaction_timeout', true) IS NOT NULL;
 SET lock_timeout = '1s';
 SET client_min_messages = warning;
 SELECT set_config('synchronous_commit', {commit_level}, false);
@@ -55,14 +57,22 @@ END)";
 constexpr std::string_view kHasStandbys =
     "current_setting('synchronous_standby_names') <> ''";
 
+// A transfer takes as long as it needs, but must not stall. PostgreSQL 17 has
+// added transaction_timeout.
+constexpr std::string_view kTransferLimits = R"(
+SET LOCAL statement_timeout = 0;
+SET LOCAL idle_in_transaction_session_timeout = '60s';
+SELECT set_config('transaction_timeout', '0', true)
+ WHERE current_setting('transaction_timeout', true) IS NOT NULL)";
+
 constexpr std::string_view kBeginUpload = R"(
 BEGIN ISOLATION LEVEL READ COMMITTED;
-SET LOCAL idle_in_transaction_session_timeout = '60s';
+{transfer_limits};
 SELECT {durably})";
 
 constexpr std::string_view kBeginDownload = R"(
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
-SET LOCAL idle_in_transaction_session_timeout = '60s')";
+{transfer_limits})";
 
 constexpr std::string_view kLast = R"(
 coalesce((SELECT max(log_index) FROM "{name}_log"),
@@ -100,7 +110,9 @@ END $$)";
 // NAME_append is for instances of an earlier release, which rely on NOTIFY.
 constexpr std::string_view kCreateTables = R"(
 SET LOCAL lock_timeout = '1s';
-CREATE TABLE "{name}_meta" (format integer NOT NULL);
+CREATE TABLE "{name}_meta" (
+  format integer NOT NULL,
+  first_schema_only boolean NOT NULL DEFAULT true);
 ALTER TABLE "{name}_meta" REPLICA IDENTITY FULL;
 INSERT INTO "{name}_meta" VALUES ({format});
 CREATE TABLE "{name}_log" (
@@ -136,6 +148,13 @@ BEGIN
 END $$;
 {create_write})";
 
+constexpr std::string_view kLocate = R"(
+SELECT nspname::text, current_schema()::text,
+       EXISTS (SELECT FROM pg_attribute
+                WHERE attrelid = c.oid AND attname = 'first_schema_only')
+  FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+ WHERE c.oid = '"{name}_meta"'::regclass)";
+
 constexpr std::string_view kUpgradeState = R"(
 SELECT coalesce(has_function_privilege(
          to_regprocedure('"{name}_write"(bytea[])'), 'EXECUTE'), false),
@@ -144,10 +163,12 @@ SELECT coalesce(has_function_privilege(
  WHERE oid IN ('"{name}_meta"'::regclass, '"{name}_leader"'::regclass))";
 
 // Other instances queue behind an ALTER TABLE, so it waits only briefly. An
-// upgrade that a failover loses is repeated.
+// upgrade that a failover loses is repeated. New objects go next to the tables.
 constexpr std::string_view kBeginUpgrade = R"(
 SET LOCAL lock_timeout = '200ms';
-SET LOCAL synchronous_commit = local;)";
+SET LOCAL synchronous_commit = local;
+SELECT set_config('search_path', relnamespace::regnamespace::text, true)
+  FROM pg_class WHERE oid = '"{name}_meta"'::regclass;)";
 
 constexpr std::string_view kAppend = R"(
 SELECT previous, previous_at, now(), {has_standbys}
@@ -240,6 +261,7 @@ std::string Expand(std::string_view text, const PostgresOptions& options) {
   const std::pair<std::string_view, std::string> replacements[] = {
       {"{create_write}", std::string(kCreateWrite)},
       {"{begin_upgrade}", std::string(kBeginUpgrade)},
+      {"{transfer_limits}", std::string(kTransferLimits)},
       {"{head}", std::string(kHead)},
       {"{durably}", std::string(kDurably)},
       {"{commit_level}", std::string(kCommitLevel)},
@@ -278,6 +300,7 @@ Statements::Statements(const PostgresOptions& options)
       end_stalled_sessions(Expand(kEndStalledSessions, options)),
       create_tables(Expand(kCreateTables, options)),
       format(Expand(R"(SELECT format FROM "{name}_meta")", options)),
+      locate(Expand(kLocate, options)),
       upgrade_state(Expand(kUpgradeState, options)),
       create_write(Expand("{begin_upgrade} {create_write}", options)),
       set_identities{SetIdentity("leader", options),

@@ -25,6 +25,9 @@ struct Statements {
 
   std::string create_tables;  // a script
   std::string format;         // -> format
+  // -> the schema of the tables, the first schema of the search_path, whether
+  // the two must be equal
+  std::string locate;
   // -> whether the log has its write function, whether it has its replica
   // identities, whether this role owns it
   std::string upgrade_state;
@@ -39,7 +42,7 @@ struct Statements {
   // index -> the last index, appended_at of the given index, whether there are
   // synchronous standbys, whether the server is read-only
   std::string head;
-  // The same. If it commits without a warning, the standbys have the last
+  // The same. If its wait is not cancelled, the standbys have the last
   // index.
   std::string prove;
   // index, after, max_bytes -> the same four, index, appended_at, entry. If

@@ -20,7 +20,8 @@ from typing import Optional
 
 from server import ServerError, free_port, scratch
 
-BIN = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=pathlib.Path("/usr/bin/initdb")).parent
+_INSTALLED = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin/initdb"), default=pathlib.Path("/usr/bin/initdb"))
+BIN = pathlib.Path(os.environ.get("STRATA_POSTGRES_BIN", _INSTALLED.parent))
 # The superuser needs no password; every other role does.
 _HBA = "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n"
 # The protocol message that commits a statement.

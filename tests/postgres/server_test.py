@@ -389,6 +389,13 @@ class Outages(Case):
         a.log_name += "2"
         self.assertIn("not a copy of this replication log", self.exits(a))
 
+    def test_a_released_store_in_a_later_schema(self):
+        self.start().put("key", "value")
+        DATABASE.sql(f"CREATE SCHEMA staging; ALTER TABLE {self.log_name}_meta DROP first_schema_only")
+        b = self.start("b", url=url_of(DATABASE) + "&options=-csearch_path%3Dstaging,public")
+        self.assertEqual(b.get("key"), encoded("value"))
+        self.assertRegex(b.log(), "not in the first schema.*public.*staging")
+
     def test_another_level(self):
         self.start()
         self.assertIn("--etcd-level is 3.4", self.exits(self.new("b", level="3.4")))
