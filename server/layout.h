@@ -23,6 +23,7 @@ inline constexpr char kSnap[] = "snap";    // the database, and raft snapshots
 inline constexpr char kIndex[] = "index";  // derived from the database
 // Exists if the directory is a copy of a plug-in's log.
 inline constexpr char kSharedLog[] = "shared-log";
+inline constexpr char kQuorum[] = "quorum";  // server/members/quorum_witness.h
 inline constexpr char kReserve[] = "reserve";      // server/space/
 inline constexpr char kRetention[] = "retention";  // db/embed/auto_compaction.h
 inline constexpr char kProcesses[] = "processes";  // db/embed/shared/

@@ -167,9 +167,7 @@ StatusOr<LogSummary> ReadLogSummary(Env* env, const std::string& directory) {
   LogSummarizer summarizer;
   while (reader.Next() && summarizer.Add(reader.record()).ok()) {
   }
-  if (reader.status().code() != Code::kDataLoss) {
-    RETURN_IF_ERROR(reader.status());
-  }
+  if (!IsDamage(reader.status())) RETURN_IF_ERROR(reader.status());
   LogSummary summary = summarizer.Finish();
   if (summary.member != MemberId()) return summary;
   return DataLossError(directory + " has no metadata record");

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "server/layout.h"
 #include "server/space/disk_space.h"
 #include "server/state/command.h"
 
@@ -18,7 +19,7 @@ constexpr uint64_t kMaxQuorumRecordBytes = 64 << 10;
 constexpr int kElectionTimeouts = 3;
 
 std::string QuorumPath(const NodeOptions& options) {
-  return JoinPath(DataPaths(options).member, "quorum");
+  return layout::InMember(options.data_dir, layout::kQuorum);
 }
 
 // Members revoke leases and compact by themselves, so those do not count.

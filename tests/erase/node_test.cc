@@ -39,8 +39,8 @@ class NodeErasureTest : public testing::Test {
     node_.RunFor(std::chrono::seconds(6));
   }
   void Compact() {
-    CHECK_OK(node_.Propose(
-        requests::Compact(node_->store()->revision().value())));
+    CHECK_OK(
+        node_.Propose(requests::Compact(node_->store()->revision().value())));
   }
   void FillAndCompact() {
     PutAll(kPassword);
