@@ -264,7 +264,7 @@ Status Writer::CutIfRequested() {
   const uint64_t request = forget_requests_;
   if (request == cut_request_) return Status::Ok();
   if (!fresh_) {
-    if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
+    if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
     Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
     // The batch may still fit into this segment, and the next one tries again.
     if (status.code() == Code::kResourceExhausted) return Status::Ok();

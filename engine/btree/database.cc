@@ -611,7 +611,6 @@ Status Database::CutFile(uint64_t least_bytes) {
 }
 
 Status Database::NoteWrite(Status status) {
-  disk_failed_ = !status.ok();
   if (!status.ok() && status.code() != Code::kResourceExhausted) {
     failed_ = status;
   }
