@@ -59,7 +59,8 @@ void RaftRoutes::Meet(const HttpRequest& request) {
 
 // A peer that is refused retries several times a second.
 void RaftRoutes::Warn(std::string_view message, const PeerIdentity& self,
-                      const HttpRequest& request) {
+                      const HttpRequest& request, LogLevel level) {
+  if (!logger_->Enabled(level)) return;
   const MutexLock lock(&mutex_);
   RareLog& log = warnings_.try_emplace(message, kWarnInterval).first->second;
   uint64_t suppressed = 0;
@@ -68,13 +69,13 @@ void RaftRoutes::Warn(std::string_view message, const PeerIdentity& self,
     const std::string* const value = request.Find(name);
     return value == nullptr ? "" : *value;
   };
-  logger_->Warn(message,
-                {{"local-member-id", HexId(self.member.value())},
-                 {"local-member-cluster-id", HexId(self.cluster.value())},
-                 {"remote-peer-id", header("X-Server-From")},
-                 {"remote-peer-cluster-id", header("X-Etcd-Cluster-ID")},
-                 {"remote-addr", request.peer},
-                 {"suppressed", suppressed}});
+  logger_->Log(level, message,
+               {{"local-member-id", HexId(self.member.value())},
+                {"local-member-cluster-id", HexId(self.cluster.value())},
+                {"remote-peer-id", header("X-Server-From")},
+                {"remote-peer-cluster-id", header("X-Etcd-Cluster-ID")},
+                {"remote-addr", request.peer},
+                {"suppressed", suppressed}});
 }
 
 std::optional<HttpResponse> RaftRoutes::Check(const PeerIdentity& self,
@@ -144,7 +145,9 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
   const auto peer = host_->FindPeer(MemberId(*from));
   if (peer == nullptr || peer->stranger()) {
     Meet(request);
-    Warn("failed to find remote peer in cluster", *self, request);
+    // Usual while a member starts or is added. The caller warns if it lasts.
+    Warn("failed to find remote peer in cluster", *self, request,
+         LogLevel::kInfo);
     return ReplyNow(sink,
                     Refusal(*self, request, 404, "error sender not found"));
   }

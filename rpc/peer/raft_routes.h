@@ -69,7 +69,7 @@ class RaftRoutes {
                        int status, std::string_view text) const;
   // `message` is a literal, with etcd's text because scripts wait for it.
   void Warn(std::string_view message, const PeerIdentity& self,
-            const HttpRequest& request);
+            const HttpRequest& request, LogLevel level = LogLevel::kWarn);
 
   Host* const host_;
   const ReceiverGate* const gate_;

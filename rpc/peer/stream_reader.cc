@@ -117,10 +117,11 @@ void StreamReader::LogEnd(const Status& status) {
   if (status_ == kTryLater && back_off_ < kMaxBackOff) return;
   const Time now = options_.client->Now();
   if (!failing_since_) failing_since_ = now;
-  const bool may_pass =
-      status_ == 0
-          ? status.reason() != Reason::kTlsMismatch
-          : status_ == 200 || status_ == kUnknownSender || status_ == kTryLater;
+  // A peer that stops may close a connection as a TLS mismatch would.
+  mismatches_ = status.reason() == Reason::kTlsMismatch ? mismatches_ + 1 : 0;
+  const bool mismatch = mismatches_ > 2;
+  const bool may_pass = (status_ == 0 && !mismatch) || status_ == 200 ||
+                        status_ == kUnknownSender || status_ == kTryLater;
   const LogLevel level = may_pass && now - *failing_since_ < kLastingFailure
                              ? LogLevel::kInfo
                              : LogLevel::kWarn;

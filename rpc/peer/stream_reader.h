@@ -76,6 +76,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool was_working_ = false;  // since the last dial
   bool was_there_ = false;    // since it was last gone
   size_t refused_ = 0;        // consecutive refused connections
+  size_t mismatches_ = 0;     // consecutive failures of TLS
   Duration back_off_ = {};
   uint64_t dials_ = 0;
   Status verdict_;   // of the handshake, on the response

@@ -158,11 +158,12 @@ class IdentityTest(unittest.TestCase):
     def test_a_member_with_other_keys_is_told_so(self) -> None:
         member = self.some.follower()
         member.become(server.ETCD)
+        member.put("other", "etcd")
         member.stop()
         database = member.data_dir / "member/snap/db"
         database.write_bytes(database.read_bytes().replace(b"first", b"wrong"))
         member.binary = STRATAD
-        self.expect_refusal(member, "different key hashes at revision 2")
+        self.expect_refusal(member, "different key hashes at revision 3")
 
     def test_etcd_runs_on_a_volume_in_between(self) -> None:
         member = self.some.follower()

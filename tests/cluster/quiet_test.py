@@ -11,7 +11,8 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 import cluster
 
 STRATAD = os.path.abspath(sys.argv.pop(1))
-FLAGS = ["--auto-compaction-retention=1s", "--snapshot-count=10", "--warning-apply-duration=1h"]
+FLAGS = ["--auto-compaction-retention=1s", "--snapshot-count=10", "--warning-apply-duration=1h",
+         "--warning-unary-request-duration=1h"]
 # True reports of a busy test machine.
 OF_THE_MACHINE = ("the disk is slow", "disk space is low", "slow fdatasync")
 
@@ -30,6 +31,8 @@ class QuietTest(unittest.TestCase):
 
     def exercise(self, flags: list[str]) -> None:
         with cluster.Cluster([STRATAD] * 3, flags=FLAGS + flags, level="3.6") as some:
+            founding = [line for member in some.members for line in warnings(member)]
+            self.assertEqual([line for line in founding if "a first start needs every listed peer" not in line], [])
             for member in some.members:
                 self.compact(some)
                 member.stop()
@@ -42,7 +45,7 @@ class QuietTest(unittest.TestCase):
                 member.stop()
             cluster.start_all(some.members)
             self.compact(some)
-            self.assertEqual([line for member in some.members for line in warnings(member)], [])
+            self.assertEqual([line for member in some.members for line in warnings(member)], founding)
 
     def test_restarts_elections_and_compactions(self) -> None:
         self.exercise([])

@@ -270,6 +270,11 @@ TEST_F(IdentityTest, AnOriginalWhoseCopyHasStoodInMustBeReplaced) {
   ASSERT_TRUE(site_.cluster().Put(copy, "key", "").ok());
   site_.RunFor(seconds(1));
   copy->Kill();
+  // The leader that the copy has answered would notice the loss by itself.
+  Member* const successor = Follower();
+  site_.Leader()->node()->MoveLeader((*successor)->member_id(),
+                                     [](const Status&) {});
+  site_.RunFor(seconds(1));
   EXPECT_THAT(AwaitStop(hosts_[2]).hint(),
               HasSubstr("has voted or acknowledged"));
 }

@@ -44,6 +44,8 @@ class Operator {
       if (!site_.ok()) break;
       Take(kActions[random_.Below(std::size(kActions))]);
     }
+    if (site_.ok()) Work();
+    site_.RunFor(Seconds(3));  // all know that the last new voter has its vote
     if (site_.ok()) Take(kMistakes[random_.Below(std::size(kMistakes))]);
     Outcome outcome = site_.Finish();
     outcome.operator_actions = counts_;
@@ -268,7 +270,7 @@ class Operator {
     StartAll(Others());
     const auto written = [this] {
       Member* const leader = site_.Leader();
-      return leader != nullptr && site_.cluster().Put(leader, "x", "").ok();
+      return leader != nullptr && site_.cluster().Put(leader, "since", "").ok();
     };
     site_.RunUntil(written, Seconds(30));
     KeepTheOthers();
