@@ -20,6 +20,7 @@
 #include "cmd/proxy/grpc_proxy.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
+#include "server/layout.h"
 
 namespace strata::daemon {
 namespace {
@@ -238,10 +239,11 @@ Status ServeGrpcProxy(GrpcProxyFlags* flags, const ProxyProcess& process,
   RETURN_IF_ERROR(CompleteTls(flags->shared_tls, &flags->tls));
   ASSIGN_OR_RETURN(const std::vector<ListenUrl> urls, ListenUrls(*flags));
   const auto clock = NewThreadedLoop("clock");
-  ASSIGN_OR_RETURN(const std::unique_ptr<rpc::TlsContext> tls,
-                   member::OpenTls(flags->tls, flags->shared_tls, urls,
-                                   JoinPath(flags->data_dir, "fixtures/proxy"),
-                                   Env::Posix(), clock->WallNow(), logger));
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<rpc::TlsContext> tls,
+      member::OpenTls(flags->tls, flags->shared_tls, urls,
+                      server::layout::FixturesOf(flags->data_dir, "proxy"),
+                      Env::Posix(), clock->WallNow(), logger));
   ASSIGN_OR_RETURN(
       const std::unique_ptr<rpc::TlsContext> member_tls,
       rpc::TlsContext::Make(client::ToTlsOptions(options->cluster.tls),

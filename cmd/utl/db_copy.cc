@@ -13,6 +13,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/image.h"
 #include "engine/btree/zstd/catalog.h"
+#include "server/layout.h"
 
 namespace strata::utl {
 namespace {
@@ -231,7 +232,8 @@ Status RewriteFile(const Context& context, const CopyArguments& options) {
   const Compression compression =
       options.compression == "zstd" ? Compression::kZstd : Compression::kNone;
   // Only the index of an uncompressed store has copies of small values.
-  const std::string index = JoinPath(options.target.data_dir, "member/index");
+  const std::string index =
+      server::layout::InMember(options.target.data_dir, server::layout::kIndex);
   ASSIGN_OR_RETURN(const Sizes sizes,
                    CopyInPlace(context, path, compression, index));
   PrintFields(context, {{"file", path},

@@ -25,7 +25,7 @@ StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
   std::string data_dir = DataDirOf(context.env, target);
   if (data_dir.empty()) {
     data_dir = DirName(DirName(DirName(path)));
-    if (!("/" + path).ends_with("/member/snap/db")) {
+    if (!("/" + path).ends_with(DatabaseIn("/"))) {
       return InvalidArgumentError(
           "cannot find the log of " + path +
           "; specify its data directory with --data-dir");

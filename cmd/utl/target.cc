@@ -1,6 +1,7 @@
 #include "cmd/utl/target.h"
 
 #include "engine/backends/backend_dir.h"
+#include "server/layout.h"
 
 namespace strata::utl {
 namespace {
@@ -45,11 +46,11 @@ std::string DatabaseIn(const std::string& data_dir) {
 }
 
 std::string SnapIn(const std::string& data_dir) {
-  return JoinPath(data_dir, "member/snap");
+  return server::layout::InMember(data_dir, server::layout::kSnap);
 }
 
 std::string WalIn(const std::string& data_dir) {
-  return JoinPath(data_dir, "member/wal");
+  return server::layout::InMember(data_dir, server::layout::kWal);
 }
 
 std::string DataDirOf(Env* env, const Target& target) {

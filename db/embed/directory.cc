@@ -9,6 +9,7 @@
 #include "base/loop/timer_queue.h"
 #include "db/embed/db_options.h"
 #include "server/directory/data_dir.h"
+#include "server/layout.h"
 
 namespace strata::embed {
 namespace {
@@ -123,7 +124,7 @@ Status OpenWhenFree(const std::string& directory, const DbOptions& options,
 
 Status ExcludeOtherCreators(Env* env, const std::string& directory,
                             const std::function<Status()>& try_open) {
-  const std::string path = JoinPath(directory, "strata-creating.lock");
+  const std::string path = JoinPath(directory, server::layout::kCreationLock);
   if (env->Exists(PathsOf(directory).snap) && !env->Exists(path))
     return try_open();
   // The open explains better why a directory cannot be used.

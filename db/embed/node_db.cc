@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "archive/writer/service.h"
+#include "server/layout.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -18,13 +19,14 @@ void NodeDb::Attach(const Deps& deps) {
   gate_.Open(node_->store());
   const AutoCompactionOptions& keep = options_.auto_compaction;
   if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
-  AutoCompaction::Deps parts = {.db = this,
-                                .node = node_,
-                                .node_loop = loop_,
-                                .env = deps.env,
-                                .path = JoinPath(deps.member_dir, "retention"),
-                                .logger = options_.logger,
-                                .quota_bytes = options_.quota_bytes};
+  AutoCompaction::Deps parts = {
+      .db = this,
+      .node = node_,
+      .node_loop = loop_,
+      .env = deps.env,
+      .path = JoinPath(deps.member_dir, server::layout::kRetention),
+      .logger = options_.logger,
+      .quota_bytes = options_.quota_bytes};
   if (deps.replicated) {
     parts.propose_replicated = [this](const auto& request) {
       return ProposeReplicated(request, std::nullopt).status();

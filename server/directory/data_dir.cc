@@ -13,6 +13,7 @@
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
 #include "server/directory/stored_cluster.h"
+#include "server/layout.h"
 #include "server/replication/incoming_snapshot.h"
 
 namespace strata::server {
@@ -424,21 +425,22 @@ StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
 }
 
 DataPaths::DataPaths(const NodeOptions& options)
-    : member(JoinPath(options.data_dir, "member")),
-      wal(options.wal_dir.empty() ? JoinPath(member, "wal") : options.wal_dir),
-      snap(JoinPath(member, "snap")),
+    : member(JoinPath(options.data_dir, layout::kMember)),
+      wal(options.wal_dir.empty() ? JoinPath(member, layout::kWal)
+                                  : options.wal_dir),
+      snap(JoinPath(member, layout::kSnap)),
       database(engine::BackendPath(snap, options.backend == BackendKind::kMem
                                              ? BackendKind::kBtree
                                              : options.backend)),
-      index(JoinPath(member, "index")),
-      shared(JoinPath(member, "shared-log")) {}
+      index(JoinPath(member, layout::kIndex)),
+      shared(JoinPath(member, layout::kSharedLog)) {}
 
 std::string StandbyPath(const NodeOptions& options) {
-  return JoinPath(options.data_dir, "standby");
+  return JoinPath(options.data_dir, layout::kStandby);
 }
 
 Status CheckNotStandby(Env* env, const NodeOptions& options) {
-  if (!env->Exists(JoinPath(StandbyPath(options), "member/snap")) ||
+  if (!env->Exists(layout::InMember(StandbyPath(options), layout::kSnap)) ||
       env->Exists(DataPaths(options).snap)) {
     return Status::Ok();
   }

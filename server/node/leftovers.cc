@@ -6,6 +6,7 @@
 
 #include "base/shortage.h"
 #include "server/directory/data_dir.h"
+#include "server/layout.h"
 
 namespace strata::server {
 namespace {
@@ -72,9 +73,8 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
                                                    const NodeDeps& world) {
   Env* const env = world.env;
   const DataPaths paths(options);
-  const std::string processes = JoinPath(paths.member, "processes");
-  const std::string wal =
-      paths.wal.substr(0, paths.wal.find_last_not_of('/') + 1);
+  const std::string processes = JoinPath(paths.member, layout::kProcesses);
+  const std::string wal = layout::WithoutLastSlashes(paths.wal);
   const bool has_log = world.replication == nullptr && world.source == nullptr;
   std::vector<std::string> left;
 
@@ -109,7 +109,8 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
     RETURN_IF_ERROR(OverwriteWithZeros(env, JoinPath(processes, "state")));
   }
 
-  for (const std::string& path : {wal + ".set-aside", StandbyPath(options)}) {
+  for (const std::string& path :
+       {layout::NextToLog(wal, layout::kSetAside), StandbyPath(options)}) {
     if (HasEntries(env, path)) left.push_back(path);
   }
   return left;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "server/layout.h"
+
 namespace strata::server {
 namespace {
 
@@ -14,7 +16,7 @@ constexpr int64_t kUnusableUnits = 8;
 
 DiskReserve::DiskReserve(Options options)
     : options_(std::move(options)),
-      path_(JoinPath(options_.directory, "reserve")) {
+      path_(JoinPath(options_.directory, layout::kReserve)) {
   auto file = options_.env->Open(path_, OpenMode::kReadWrite);
   if (!file.ok()) return;
   file_ = *std::move(file);

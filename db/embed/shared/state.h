@@ -11,6 +11,7 @@
 #include "base/posix/futex.h"
 #include "db/embed/shared/feed.h"
 #include "db/embed/shared/mailbox.h"
+#include "server/layout.h"
 
 // The file through which the processes of a store work together.
 namespace strata::embed::shared {
@@ -58,7 +59,7 @@ static_assert(sizeof(SharedMemory) == 6'299'904, "change kStateVersion too");
 
 struct SharedPaths {
   explicit SharedPaths(const std::string& directory)
-      : folder(JoinPath(directory, "member/processes")),
+      : folder(server::layout::InMember(directory, server::layout::kProcesses)),
         state(JoinPath(folder, "state")),
         leases(JoinPath(folder, "leases")) {}
 
