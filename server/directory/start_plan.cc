@@ -215,7 +215,7 @@ StartPlan PlanWithArchivedData(const StartFacts& facts) {
                  "(in a program: restore_from_archive), or stop the members, "
                  "empty their directories and run `stratautl archive restore " +
                  flags.archive +
-                 "` (docs/operate.md#recovery). To start without that data, "
+                 "` (docs/recovery.md). To start without that data, "
                  "use another archive, or set --archive-bootstrap=ignore "
                  "(ignore_archived_data)"));
 }

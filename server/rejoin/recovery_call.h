@@ -18,7 +18,7 @@ inline constexpr char kRecoverMethod[] = "/strata.Cluster/Recover";
 
 inline constexpr char kLostQuorumAdvice[] =
     "Start the missing members. If a majority is permanently lost, run "
-    "`stratactl cluster recover` (docs/operate.md#recovery)";
+    "`stratactl cluster recover` (docs/recovery.md)";
 
 struct RecoverRequest {
   // A login needs a quorum, so the member checks these itself.

@@ -144,7 +144,8 @@ class RecoveryTest(unittest.TestCase):
 
         for flags, answer, refusal in (([], "y", "pass --user"), (["--user=root:wrong"], "y", "authentication failed"),
                                        (["--user=reader:secret"], "y", "permission denied"),
-                                       ([ROOT], "", "not confirmed"), ([ROOT, "--member=m0"], "y", "m1 has a later log"),
+                                       ([ROOT], "", "not confirmed"),
+                                       ([ROOT, "--member=m0"], "y", "m1 has a later log"),
                                        ([ROOT, "--member=m0", "--discard-later-commits"], "n", "WILL be lost"),
                                        ([ROOT, "--member=m3"], "y", "not a survivor")):
             done = ctl(behind, "cluster", "recover", *flags, answer=answer)

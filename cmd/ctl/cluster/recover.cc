@@ -150,7 +150,7 @@ StatusOr<const Survivor*> ChooseSurvivor(const Survivors& survivors,
   return FailedPreconditionError(
       name.empty()
           ? "every survivor is damaged or has no data yet; restore a backup "
-            "(docs/operate.md#recovery)"
+            "(docs/recovery.md)"
           : "--member " + name + " is not a survivor with intact data");
 }
 

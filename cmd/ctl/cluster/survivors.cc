@@ -65,7 +65,7 @@ StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
       return FailedPreconditionError(
           endpoints[i] +
           " runs etcd, an older Strata, or has no peer port; stop it, or use "
-          "--force-new-cluster (docs/operate.md#recovery)");
+          "--force-new-cluster (docs/recovery.md)");
     }
     if (!survivor.ok()) {
       *context.err << "Warning: no response from " << endpoints[i] << " ("
@@ -86,7 +86,7 @@ StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
     return UnavailableError(
         "no member responds; start those that still have their data, with "
         "their usual flags. If there is none, restore a backup "
-        "(docs/operate.md#recovery)");
+        "(docs/recovery.md)");
   }
   // As in an election, a later term beats a longer log.
   std::ranges::sort(found, [](const Survivor& a, const Survivor& b) {
