@@ -78,6 +78,7 @@ class MemberMachine final : public ReplicatedMachine {
   void InstallSnapshot(const raft::Snapshot& snapshot,
                        std::function<void(const Status&)> done) override;
   void LeaderChanged(const raft::SoftState& now) override {
+    slow_log_.LeaderChanged();
     duties_.LeaderChanged(now);
   }
   void Removed() override { peers_->RemoveSelf(); }

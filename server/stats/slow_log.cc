@@ -63,14 +63,17 @@ void SlowLog::CallTook(Duration took, std::string_view method,
                        uint64_t request_bytes, uint64_t response_bytes,
                        const Status& status) {
   uint64_t left_out = 0;
-  if (!logger_->Enabled(LogLevel::kWarn) || !Take(&left_out)) return;
-  logger_->Warn("request stats",
-                {{"time spent", DurationText(took)},
-                 {"response type", method},
-                 {"request size", request_bytes},
-                 {"response size", response_bytes},
-                 {"error", status.ok() ? "" : status.message()},
-                 {"lines-left-out", left_out}});
+  const LogLevel level = leader_changed_.load() >= Now() - took
+                             ? LogLevel::kInfo
+                             : LogLevel::kWarn;
+  if (!logger_->Enabled(level) || !Take(&left_out)) return;
+  logger_->Log(level, "request stats",
+               {{"time spent", DurationText(took)},
+                {"response type", method},
+                {"request size", request_bytes},
+                {"response size", response_bytes},
+                {"error", status.ok() ? "" : status.message()},
+                {"lines-left-out", left_out}});
 }
 
 }  // namespace strata::server

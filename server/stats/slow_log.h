@@ -42,9 +42,12 @@ class SlowLog {
   // Logs a request's total time and the time of each step.
   void RequestTook(Duration took, const std::vector<Step>& steps,
                    const std::function<std::string()>& describe);
-  // Logs a slow call to a service, as etcd's "request stats".
+  // Logs a slow call to a service, as etcd's "request stats". It is no warning
+  // if the leader has changed during the call, which explains the delay.
   void CallTook(Duration took, std::string_view method, uint64_t request_bytes,
                 uint64_t response_bytes, const Status& status);
+
+  void LeaderChanged() { leader_changed_ = Now(); }
 
   uint64_t slow_applies() const {
     return slow_applies_.load(std::memory_order_relaxed);
@@ -59,6 +62,7 @@ class SlowLog {
   Loop* const clock_;
   Logger* const logger_;
   std::atomic<uint64_t> slow_applies_{0};
+  std::atomic<Time> leader_changed_ = Time::min();
   Mutex mutex_;
   Time second_ GUARDED_BY(mutex_) = {};  // start of the second in said_
   int said_ GUARDED_BY(mutex_) = 0;

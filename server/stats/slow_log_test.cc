@@ -35,6 +35,19 @@ TEST(SlowLogTest, SaysWhatTookLong) {
   EXPECT_EQ(log.slow_applies(), 1U);
 }
 
+TEST(SlowLogTest, ACallThatWaitedForAnElectionIsNoWarning) {
+  SimWorld world;
+  const auto loop = world.NewLoop("loop");
+  RecordingLogger warnings(LogLevel::kWarn);
+  SlowLog log(milliseconds(100), loop.get(), &warnings);
+  log.LeaderChanged();
+  world.RunFor(milliseconds(500));
+  log.CallTook(milliseconds(600), "/a", 0, 0, Status::Ok());
+  EXPECT_EQ(warnings.Count(), 0);
+  log.CallTook(milliseconds(400), "/a", 0, 0, Status::Ok());
+  EXPECT_EQ(warnings.Count(), 1);
+}
+
 TEST(SlowLogTest, TenLinesASecond) {
   SimWorld world;
   const auto loop = world.NewLoop("loop");
