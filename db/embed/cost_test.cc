@@ -270,7 +270,6 @@ TEST(CostTest, NoCallCostsMoreInALargerStore) {
   constexpr int64_t kSlack = kLargeStore / 32;
   for (const auto& [call, cost] : large) {
     EXPECT_LE(cost, 2 * small.at(call) + kSlack) << call;
-    std::printf("%6ld %6ld %s\n", small.at(call), cost, call.c_str());
   }
   EXPECT_GT(large.at("Range of a page, after the load, now"), 10);
 }
