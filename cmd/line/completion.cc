@@ -215,8 +215,9 @@ std::string PowerShellCompletion(const Command& root) {
 void AddCompletion(Command* root, const std::string& group) {
   Command* const completion = root->Add(
       "completion <shell>", "Prints a shell completion script", group);
-  completion->notes =
-      "Example\n  source <(" + root->name() + " completion bash)";
+  completion->notes = "Example\n  " + root->name() +
+                      " completion bash > /etc/bash_completion.d/" +
+                      root->name();
   const auto add = [&](const std::string& shell, auto script,
                        const std::string& before, const std::string& after) {
     Command* const command =

@@ -129,6 +129,7 @@ TEST_F(UtlTest, EachHelpHasAnExample) {
       {"replication", "import"},
       {"replication", "import-kine"},
       {"replication", "export"},
+      {"completion"},
       {"version"}};
   for (std::vector<std::string> command : commands) {
     std::string line = "stratautl";

@@ -116,6 +116,23 @@ class MachineTest(unittest.TestCase):
             self.assertEqual("k\nv\n", member.must("get", "k"))
         self.assertTrue((volume / "lost+found").is_dir())
 
+    @unittest.skipUnless(os.geteuid() == 0, "needs root")
+    def test_root_does_not_lock_out_the_service(self) -> None:
+        volume = self.folder / "owned"
+        code, said = finish(utl("snapshot", "restore", self.snapshot, "--data-dir", volume))
+        self.assertEqual(0, code, said)
+        self.assertIn(f"chown -R USER: {volume}", said)
+        if subprocess.run(["chown", "-R", "65534", volume], check=False).returncode != 0:
+            self.skipTest("needs a second user")
+        before = set(volume.rglob("*"))
+        with Server(STRATAD, volume, flags=["--snapshot-count=2"]) as member:
+            for number in range(5):
+                member.put(str(number), "v")
+            member.stop()
+        after = set(volume.rglob("*"))
+        self.assertTrue(after - before)
+        self.assertEqual([], [path for path in after if path.stat().st_uid != 65534])
+
     def test_readers_share_a_snapshot(self):
         alone = finish(utl("snapshot", "status", self.snapshot))
         self.assertEqual(0, alone[0])
