@@ -52,6 +52,10 @@ class PageFile {
   // failure leaves the file unchanged.
   Status Cut(uint64_t pages);
 
+  // Overwrites free pages with zeros, unless they are zero already, and syncs.
+  // REQUIRES: a Commit has succeeded, and neither meta uses these pages
+  Status Wipe(const std::vector<PageRun>& runs);
+
   // With options.mlock: an error, once, if the file has outgrown the limit.
   Status TakeLockFailure() { return std::exchange(lock_failure_, {}); }
 

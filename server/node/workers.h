@@ -32,6 +32,7 @@ class Workers {
                [requests](MemberId wrong) { requests->RaiseCorrupt(wrong); }) {}
 
   HistoryGuard* guard() { return &guard_; }
+  const HistoryGuard* guard() const { return &guard_; }
 
   // REQUIRES: `proposals` is started. `snapshot_index` is the index of the last
   // raft snapshot. `applied` notifies the snapshotter of applied entries; the
@@ -48,6 +49,9 @@ class Workers {
   void TakeSnapshot() {
     if (snapshotter_ != nullptr) snapshotter_->TakeEarly();
   }
+
+  // Null if the member takes no raft snapshots. Any thread, after Start.
+  Snapshotter* snapshotter() const { return snapshotter_.get(); }
 
   // REQUIRES: MakeChecker was called. These block; not on a loop of the member.
   void StopChecker() { checker_->Stop(); }
