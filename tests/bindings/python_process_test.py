@@ -208,10 +208,10 @@ class LibraryTest(stores.Case):
         self.assertIn("[libstrata-c.so.1]", dynamic)
         self.assertNotRegex(dynamic, "protobuf|leveldb|snappy|nghttp2|cares|zstd|grpc")
 
-    def test_it_asks_for_static_tls_but_loads_without(self) -> None:
-        self.assertNotIn("STATIC_TLS", self.read("readelf", "--dynamic"))
+    def test_only_debians_protobuf_needs_static_tls(self) -> None:
         relocations = self.read("readelf", "--relocs", "--wide")
-        self.assertNotRegex(relocations, "R_X86_64_TPOFF64|R_AARCH64_TLS_TPREL")
+        needed = re.findall(r"(?:R_X86_64_TPOFF64|R_AARCH64_TLS_TPREL\w*) .*", relocations)
+        self.assertEqual([], [line for line in needed if not re.search("protobuf|__once_call", line)])
         self.assertIn("TLSDESC", relocations)
 
 
