@@ -122,7 +122,7 @@ class MachineTest(unittest.TestCase):
         code, said = finish(utl("snapshot", "restore", self.snapshot, "--data-dir", volume))
         self.assertEqual(0, code, said)
         self.assertIn(f"chown -R USER: {volume}", said)
-        if subprocess.run(["chown", "-R", "65534", volume], check=False).returncode != 0:
+        if subprocess.run(["chown", "-Rf", "65534", volume], check=False).returncode != 0:
             self.skipTest("needs a second user")
         before = set(volume.rglob("*"))
         with Server(STRATAD, volume, flags=["--snapshot-count=2"]) as member:
