@@ -138,7 +138,7 @@ TEST_F(RejoinTest, AFailedSyncIsNoDamage) {
     member.env()->Inject({.operation = DiskOperation::kSync,
                           .path_part = "snap/db",
                           .status = ErrnoError("injected", error)});
-    ASSERT_EQ(cluster_->Put(cluster_->Leader(), "key", kValue), Status::Ok());
+    ASSERT_TRUE(cluster_->Put(cluster_->Leader(), "key", kValue).ok());
     Pass(5);
     EXPECT_FALSE(member.running());
     ASSERT_TRUE(member.Start().ok());
