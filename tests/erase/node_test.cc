@@ -167,13 +167,16 @@ TEST_P(ErasureCrashTest, APowerLossAtAnyPointLosesNothing) {
   Open();
   for (uint64_t operations = 1;; operations += 3) {
     FillAndCompact();
-    env_.PowerOffAt(env_.operations() + operations);
+    env_.PowerOffAt(operations);
     const bool finished = Erase().ok();
     node_.Kill();
     env_.Crash(PowerLoss::Random(operations));
     Open();
     ExpectErases();
-    if (finished || HasFailure()) break;
+    if (HasFailure()) break;
+    if (!finished) continue;
+    EXPECT_GT(operations, 20u);
+    break;
   }
 }
 

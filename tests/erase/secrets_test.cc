@@ -30,6 +30,7 @@ class SecretsTest : public testing::Test {
     options_.env = &env_;
     options_.btree.initial_mmap_bytes = 0;
     options_.shrink.free_fraction = 1;
+    options_.max_txn_ops = 10000;
     db_ = Db::Open("/store", options_).value();
   }
 
