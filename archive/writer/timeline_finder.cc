@@ -27,10 +27,9 @@ StatusOr<bool> TimelineFinder::List() {
     const auto known = records_.find(id);
     StatusOr<Timeline> record =
         known != records_.end() ? known->second : archive_->GetTimeline(id);
-    const Code code = record.status().code();
-    if (code == Code::kFailedPrecondition) {
+    if (IsLockedObject(record.status())) {
       unreadable_[id] = record.status();
-    } else if (code != Code::kNotFound && code != Code::kDataLoss) {
+    } else if (!IsBadObject(record.status())) {
       RETURN_IF_ERROR(record.status());
       highest_number_ = std::max(highest_number_, record->number);
       records[id] = *std::move(record);
@@ -176,6 +175,22 @@ StatusOr<std::string> TimelineFinder::ReplacementOf(const Timeline& own) const {
     return archive_->UrlOf(PromotionName(id)) + " (promotion of a standby)";
   }
   return std::string();
+}
+
+TimelineId TimelineFinder::NewestAfter(TimelineId id) const {
+  for (const Timeline* record : NewestFirst()) {
+    if (record->id == beginning_ || withdrawn_.contains(record->id)) continue;
+    if (id == TimelineId() || SameCluster(*record).contains(id)) {
+      return record->id;
+    }
+  }
+  return id;
+}
+
+bool TimelineFinder::WasGivenUp(TimelineId id) const {
+  return std::ranges::any_of(records_, [id](const auto& each) {
+    return each.second.recovered() && each.second.parent.timeline == id;
+  });
 }
 
 bool TimelineFinder::HasAnyOfCluster() const {
