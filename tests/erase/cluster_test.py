@@ -69,7 +69,7 @@ class EraseTest(stores.Case):
         down.start()
         # A new member must not get the old entries from the leader's memory.
         learner = members.add(stores.STRATAD)
-        members.check_equal()
+        learner.wait("has caught up", lambda: learner.must_status()["header"]["revision"] == client.revision())
         self.assertEqual([], find(learner.data_dir))
         names = set()
         result = client.erase_compacted(lambda now: names.add(now.member))
@@ -77,6 +77,7 @@ class EraseTest(stores.Case):
         self.assertEqual({member.name for member in members.members}, names)
         self.assertEqual([], [path for member in members.members for path in find(member.data_dir)])
 
+        members.remove(learner)
         # etcd starts from the shortened log too.
         down.become(shutil.which("etcd"))
         client.put(b"after", b"v")
@@ -128,6 +129,7 @@ class EraseTest(stores.Case):
             self.assertEqual(b"new", db.get(b"2").value)
 
     def test_the_archive_is_reported(self):
+        (self.folder / "archive").mkdir()
         with strata.open(self.folder / "db", archive_url=f"file://{self.folder}/archive") as db:
             write_and_compact(db)
             remnant, = db.erase_compacted().remnants
