@@ -89,8 +89,8 @@ struct WalContent {
 // Bound to one thread; the background loop prepares and frees segments. Append
 // only buffers; Sync makes all buffered records durable with one write and one
 // fdatasync (group commit). After a failed Sync, every call returns the same
-// error. The exception is a full disk (ResourceExhausted), which is detected
-// before anything is written: all records appended since the last Sync are
+// error. The exception is a full disk (ResourceExhausted) that refuses an
+// allocation or a write: all records appended since the last Sync or Write are
 // dropped, and the log stays usable.
 //
 // Open distinguishes a torn tail from damage (see wal/format.md). Damage
@@ -165,6 +165,13 @@ class Wal {
   // While disk space is low, removes all segments that the snapshot appended
   // last covers, unless `keep` is 0.
   virtual Status ReleaseTo(LogIndex index, uint64_t keep) = 0;
+
+  // Asks the log to drop all records written so far. The next write begins a
+  // new segment, and ReleaseTo removes the older ones, whatever its arguments,
+  // once a snapshot covers an entry of the new one. Returns the argument for
+  // HasForgotten. Any thread may call these two.
+  virtual uint64_t Forget() { return 0; }
+  virtual bool HasForgotten(uint64_t /*request*/) const { return true; }
 
   // From now on the log gives up space when the disk runs low, and may use the
   // reserve of `space`, which outlives it. Call at most once.

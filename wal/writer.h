@@ -1,6 +1,7 @@
 #ifndef STRATA_WAL_WRITER_H_
 #define STRATA_WAL_WRITER_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <span>
@@ -54,6 +55,10 @@ class Writer final : public Wal {
   Status Write() override;
   Status StartSegment() override;
   Status ReleaseTo(LogIndex index, uint64_t keep) override;
+  uint64_t Forget() override { return ++forget_requests_; }
+  bool HasForgotten(uint64_t request) const override {
+    return forgotten_ >= request;
+  }
   void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
   uint64_t TotalBytes() const override;
@@ -64,15 +69,19 @@ class Writer final : public Wal {
 
   Status Put(bool sync);
   Status Flush(bool sync);
+  Status Retract(uint64_t begin, const Status& refusal);
+  Status CutTornBytes();
   Status MakeRoom();
   Status TryMakeRoom();
+  Status CutIfRequested();
+  bool MustForgetOldest() const;
   Status GrowTail(uint64_t end);
   Status AllocateTail(uint64_t bytes);
   Status Die(const Status& status);
   Status WriteBatch(std::string_view batch, bool sync);
   Status WritePart(std::string_view part, bool sync);
   bool TryStore(std::string_view part);
-  Status SyncWhole();
+  Status WriteTail(uint64_t offset, std::string_view bytes);
   Status SyncTail();
   Status SyncDirectory();
   void DropPending();
@@ -106,6 +115,10 @@ class Writer final : public Wal {
   const WalOptions options_;
   Logger* const logger_;
 
+  // Any thread. The numbers of the last Forget, and of the last one done.
+  std::atomic<uint64_t> forget_requests_ = 0;
+  std::atomic<uint64_t> forgotten_ = 0;
+
   // Owned by the log's thread.
   std::vector<Segment> segments_;   // the last one is written
   std::shared_ptr<ZeroFill> fill_;  // of the last one; null if none
@@ -113,6 +126,7 @@ class Writer final : public Wal {
   uint64_t allocated_ = 0;          // of the last one
   bool fresh_ = false;              // the last one has only its header
   bool short_ = false;              // the last one is not preallocated
+  bool torn_ = false;               // a failed write left bytes after end_
   LogSpace* space_ = nullptr;       // see ShareDisk
   LogIndex snapshot_index_;         // of the last AppendSnapshot
   uint64_t unsynced_ = 0;           // bytes before end_
@@ -123,6 +137,9 @@ class Writer final : public Wal {
   // On the last segment. Null if that is short, or the Env is not Posix().
   std::unique_ptr<AppendWindow> window_;
   uint64_t unsynced_writes_ = 0;
+  // The last Forget that has begun a segment, and that segment's sequence.
+  uint64_t cut_request_ = 0;
+  uint64_t cut_sequence_ = 0;
   Status dead_;
   Stats stats_;
   ZeroDemand zeros_;

@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -44,8 +45,8 @@ class StoreImage {
 // after some log entry (applied()), and replaying the log restores the rest.
 class Store {
  public:
-  // Reads the index from the backend, and resumes a compaction that a crash
-  // interrupted. `logger` must outlive the store.
+  // Reads the index from the backend, and resumes a compaction that is
+  // unfinished. `logger` must outlive the store.
   static StatusOr<std::unique_ptr<Store>> Open(std::unique_ptr<Backend> backend,
                                                const StoreOptions& options,
                                                Logger* logger);
@@ -80,6 +81,11 @@ class Store {
   virtual LogIndex flushed() const = 0;
   // Bytes of changes not yet in the backend.
   virtual uint64_t memtable_bytes() const = 0;
+  // Whether a compaction or a merge of index files is freeing space.
+  virtual bool reclaiming() const { return false; }
+  // How long new puts should be held back, so that they do not outrun that
+  // work. Usually zero. It may end early, so ask again while waiting.
+  virtual Duration write_delay() const { return Duration::zero(); }
   virtual BackendSizes Sizes() const = 0;
   // The scrub's findings; each fault is logged too, with file and offset.
   virtual ScrubStats scrub_stats() const = 0;
@@ -139,6 +145,9 @@ class Store {
   // freed in bounded steps on the flusher. `done`, which may be null, is called
   // there when the compaction is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
+  // Calls `done` as Compact does, when all compactions so far have finished,
+  // including one that Open has resumed; immediately if there is none.
+  virtual void AfterCompactions(const std::function<void()>& done) { done(); }
   // Fails, in etcd's order, for a missing id, too long a TTL, or an id in use.
   virtual Status GrantLease(const LeaseRecord& lease) = 0;
   // Deletes the lease and, in key order and under one revision, its keys.
@@ -169,14 +178,31 @@ class Store {
   virtual StatusOr<std::shared_ptr<const StoreImage>> Image() const = 0;
 
   // Shrinks the backend's file, in bounded steps on the flusher with pauses
-  // between them, while reads and writes continue. `progress`, which may be
-  // null, is called after each step; once it returns false the request is
-  // canceled (Canceled). `done` is called with the result, or with Aborted if a
-  // reader, which it names, has blocked all steps for 30 s. Both run on the
-  // flusher. Requests share their steps. Any thread.
+  // between them, while reads and writes continue. Afterwards the file holds no
+  // part of a change that a compaction had erased before the call. `progress`,
+  // which may be null, is called after each step; once it returns false the
+  // request is canceled (Canceled). `done` is called with the result, or with
+  // Aborted if a reader, which it names, has blocked all steps for 30 s. Both
+  // run on the flusher. Requests share their steps. Any thread.
   using ShrinkWatch = std::function<bool(const ShrinkProgress&)>;
   using ShrinkDone = std::function<void(const StatusOr<ShrinkProgress>&)>;
   virtual void Shrink(ShrinkWatch progress, ShrinkDone done) = 0;
+  // Like Shrink, but only makes the file shorter, which writes less.
+  virtual void ReleaseSpace(ShrinkDone done) {
+    Shrink(nullptr, std::move(done));
+  }
+  // Calls `done` on the flusher once the compactions so far have erased their
+  // changes from the backend; with Aborted if a reader has held them back for
+  // 30 s. Any thread.
+  virtual void AfterCompactions(const std::function<void(Status)>& done) {
+    done(UnimplementedError("this store cannot wait for compactions"));
+  }
+  // Rewrites the index files that may have changes which compactions have
+  // erased, and calls `done` on the flusher once those files are removed. Any
+  // thread.
+  virtual void PurgeIndex(const std::function<void(Status)>& done) {
+    done(UnimplementedError("this store cannot purge its index"));
+  }
   // Readers of states that were replaced at least `age` ago, as of the last
   // flush; the oldest first. Any thread.
   virtual std::vector<OldReader> OldReaders(Duration age) const = 0;
