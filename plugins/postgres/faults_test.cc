@@ -212,6 +212,18 @@ TEST_F(FaultsTest, AnotherWarningIsNoCancelledWait) {
   EXPECT_THAT(ReadAll(Connect()), ElementsAre("a"));
 }
 
+TEST_F(FaultsTest, IsLeaderReportsAFailoverOnceButNoRestart) {
+  const Plugin log = Connect({port_, AddSynchronousStandby()});
+  ASSERT_TRUE(log->IsLeader().value());
+  server_.Do("restart");
+  ASSERT_TRUE(log->IsLeader().value());
+  server_.Do("stop");
+  server_.Do("standby promote");
+  EXPECT_THAT(log->IsLeader().status(),
+              IsError(Code::kDataLoss, "failed over"));
+  EXPECT_TRUE(log->IsLeader().value());
+}
+
 TEST_F(FaultsTest, SilentHostsCostNoTimeoutAndAreNamed) {
   server_.Do("silence");
   // Waiting for one of them would exceed the limit of the test.

@@ -64,14 +64,18 @@ Log::Log(Database* database)
       pace_(kReadBytesMax) {}
 
 Status Log::Append(std::span<const std::string_view> entries) {
-  STRATA_RETURN_IF_ERROR(delivered().status());
+  STRATA_ASSIGN_OR_RETURN(const Expected expected, delivered());
   const std::string array = EncodeByteaArray(entries);
   if (array.size() > kAppendBytesMax) {
     return InvalidArgumentError("a batch of " + std::to_string(array.size()) +
                                 " bytes exceeds the limit of 1 GB");
   }
-  if (!appender_.has_write_function()) {
-    STRATA_RETURN_IF_ERROR(appender_.Connect());
+  // The entries may refer to others, which a new primary may lack.
+  if (!appender_.IsConnected()) {
+    if (Status same = Head(&appender_, expected).status(); !same.ok()) {
+      appender_.Close();
+      return same;
+    }
   }
   const Deadline start = Now();
   const StatusOr<Rows> rows = appender_.Run(
@@ -107,12 +111,17 @@ Status Log::Append(std::span<const std::string_view> entries) {
   return Status::Ok();
 }
 
-StatusOr<uint64_t> Log::LastIndex(Session* session) {
-  STRATA_ASSIGN_OR_RETURN(const Mark expected, delivered());
+StatusOr<Rows> Log::Head(Session* session, const Expected& expected) {
   STRATA_ASSIGN_OR_RETURN(
       Rows rows,
       RunOnPrimary(session, sql_.head, {EncodeBigint(expected.index)}));
   STRATA_RETURN_IF_ERROR(Verify(expected, rows));
+  return rows;
+}
+
+StatusOr<uint64_t> Log::LastIndex(Session* session) {
+  STRATA_ASSIGN_OR_RETURN(const Expected expected, delivered());
+  STRATA_ASSIGN_OR_RETURN(Rows rows, Head(session, expected));
   if (rows.Number(0, kLastOfLog) > expected.index) {
     Announce(rows.Number(0, kLastOfLog));
   }
@@ -159,19 +168,22 @@ void Log::Announce(uint64_t last) {
   grown_.Set();
 }
 
-StatusOr<Log::Mark> Log::delivered() {
+StatusOr<Log::Expected> Log::delivered() {
   const std::lock_guard lock(mutex_);
   if (!loss_.ok()) return loss_;
-  return delivered_;
+  return Expected{delivered_, rewinds_};
 }
 
-Status Log::Verify(const Mark& expected, const Rows& rows) {
+Status Log::Verify(const Expected& expected, const Rows& rows) {
   const bool replaced = !rows.IsNull(0, kMarkedAt) &&
                         rows.Number(0, kMarkedAt) != expected.appended_at;
   if (!replaced && rows.Number(0, kLastOfLog) >= expected.index) {
     return Status::Ok();
   }
   const std::lock_guard lock(mutex_);
+  if (expected.rewinds != rewinds_) {
+    return UnavailableError("the database has failed over during the call");
+  }
   loss_ = DataLossError(
       "the database has lost committed entry " +
       std::to_string(expected.index) +
@@ -183,6 +195,26 @@ Status Log::Verify(const Mark& expected, const Rows& rows) {
 }
 
 StatusOr<Log::Entries> Log::Read(uint64_t after, uint64_t max_bytes,
+                                 Duration wait) {
+  if (reported_loss_) Rewind(after);
+  StatusOr<Entries> entries = Poll(after, max_bytes, wait);
+  reported_loss_ = entries.status().code() == Code::kDataLoss;
+  return entries;
+}
+
+void Log::Rewind(uint64_t after) {
+  const std::lock_guard lock(mutex_);
+  if (loss_.ok() || after >= delivered_.index) return;
+  loss_ = Status::Ok();
+  ++rewinds_;
+  delivered_ = {};
+  announced_ = proved_ = 0;
+  proved_at_ = Now();  // no proof from the old primary counts
+  own_.clear();
+  recent_ = {};
+}
+
+StatusOr<Log::Entries> Log::Poll(uint64_t after, uint64_t max_bytes,
                                  Duration wait) {
   STRATA_RETURN_IF_ERROR(grown_.status());
   if (database_->stop.IsSet()) return StoppedError();
@@ -244,7 +276,7 @@ Deadline Log::NextPoll() const {
 }
 
 StatusOr<Log::Entries> Log::Query(uint64_t after, uint64_t max_bytes) {
-  STRATA_ASSIGN_OR_RETURN(const Mark expected, delivered());
+  STRATA_ASSIGN_OR_RETURN(const Expected expected, delivered());
   {
     const std::lock_guard lock(mutex_);
     announced_ = 0;

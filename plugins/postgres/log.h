@@ -42,6 +42,10 @@ class Log {
     uint64_t index = 0;
     uint64_t appended_at = 0;
   };
+  // The mark that a statement is to find.
+  struct Expected : Mark {
+    uint64_t rewinds = 0;  // so far
+  };
   // What an Append has committed. Read returns it without a query.
   struct OwnBatch {
     Mark previous;
@@ -50,10 +54,12 @@ class Log {
     Entries entries;
   };
 
-  // Returns DataLoss, permanently, once Verify has failed.
-  StatusOr<Mark> delivered();
+  // Returns DataLoss from a failure of Verify until Rewind.
+  StatusOr<Expected> delivered();
+  // Runs Statements::head, and verifies its row.
+  StatusOr<Rows> Head(Session* session, const Expected& expected);
   // `rows` begins with the columns of Statements::head.
-  Status Verify(const Mark& expected, const Rows& rows);
+  Status Verify(const Expected& expected, const Rows& rows);
   // Runs Statements::prove, and returns its row.
   StatusOr<Rows> Prove(Session* session, uint64_t marked_index);
   // Records a proof by a transaction that began at `start`.
@@ -62,6 +68,10 @@ class Log {
   void Announce(uint64_t last);
 
   // Used only by Read.
+  // Ends a loss if the caller continues before the lost entry. It then has to
+  // check by itself that the database has the entries up to `after`.
+  void Rewind(uint64_t after);
+  StatusOr<Entries> Poll(uint64_t after, uint64_t max_bytes, Duration wait);
   std::optional<Entries> Recall(uint64_t after, uint64_t max_bytes);
   std::optional<Entries> TakeOwn(uint64_t after, uint64_t max_bytes);
   bool IsQueryDue(uint64_t after);
@@ -79,6 +89,7 @@ class Log {
   // Used only by Read.
   Session reader_;
   Pace pace_;
+  bool reported_loss_ = false;
   Deadline polled_at_;  // when the end of the log was last seen
   Deadline active_at_;  // when an entry was last delivered
   // The last entries of the two latest deliveries. The store reads them again
@@ -90,6 +101,7 @@ class Log {
   // database still has it, which it may not after an asynchronous failover.
   Mark delivered_;
   Status loss_;
+  uint64_t rewinds_ = 0;
   uint64_t announced_ = 0;  // the last index, as the latest statement saw it
   uint64_t proved_ = 0;
   Deadline proved_at_;

@@ -124,7 +124,24 @@ class PostgresReplication final : public Replication, public Disconnectable {
       elector_.Close();  // a new session repairs the tables
     }
     STRATA_RETURN_IF_ERROR(claim.status());
-    return leads_ = claim->changed_any();
+    leads_ = claim->Number(0, 0) != 0;
+    STRATA_RETURN_IF_ERROR(CheckNoFailover(claim->Number(0, 1)));
+    return leads_;
+  }
+
+  // Fails once for each promotion. Behind a pooler, no connection need break.
+  Status CheckNoFailover(uint64_t server_start) {
+    if (server_start == server_start_) return Status::Ok();
+    const StatusOr<Rows> rows = elector_.Run(sql().timeline);
+    if (elector_.sqlstate().empty()) STRATA_RETURN_IF_ERROR(rows.status());
+    // If the server hides its timeline, any restart may be a failover.
+    const uint64_t timeline = rows.ok() ? rows->Number(0, 0) : 0;
+    const bool same =
+        std::exchange(timeline_, timeline) == timeline && rows.ok();
+    if (std::exchange(server_start_, server_start) == 0 || same)
+      return Status::Ok();
+    return DataLossError(
+        "the database has failed over, and may have lost its last commits");
   }
 
   Status Named(const Status& status) const {
@@ -152,6 +169,8 @@ class PostgresReplication final : public Replication, public Disconnectable {
   std::string instance_id_;
   bool leads_ = false;
   Deadline next_repair_;
+  uint64_t server_start_ = 0;
+  uint64_t timeline_ = 0;
 };
 
 }  // namespace

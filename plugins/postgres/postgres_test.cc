@@ -340,6 +340,10 @@ TEST_F(PostgresTest, ReportsCommitsThatTheDatabaseLost) {
   EXPECT_THAT(Append(early, {"x"}), lost);
   ASSERT_EQ(Append(Connect(), {"c", "d"}), Status::Ok());
   EXPECT_THAT(late->Read(2, 1, 0s).status(), lost);
+  EXPECT_THAT(late->Read(2, 1, 0s).status(), lost);
+  // A caller that can do without the entry continues before it.
+  EXPECT_THAT(ReadAll(late, 1), ElementsAre("c", "d"));
+  EXPECT_EQ(Append(late, {"e"}), Status::Ok());
 }
 
 TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {

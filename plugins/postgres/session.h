@@ -39,6 +39,7 @@ class Session {
  public:
   explicit Session(Database* database);
 
+  bool IsConnected() { return connection_.CheckOpen(); }
   // Connects, unless the session is connected to the present primary.
   Status Connect();
   // Connects, and runs a statement in a transaction of its own.

@@ -221,11 +221,14 @@ DELETE FROM "{name}_log" WHERE {durably} AND log_index <= least(
 
 // The lease also ends if the clock is set back to before its renewal.
 constexpr std::string_view kClaimLeadership = R"(
+WITH claim AS (
 UPDATE "{name}_leader"
    SET instance = $1, renewed_at = clock_timestamp(),
        expires_at = clock_timestamp() + interval '{leader_ttl_ms} ms'
  WHERE {durably} AND (instance = $1
-    OR clock_timestamp() NOT BETWEEN renewed_at AND expires_at))";
+    OR clock_timestamp() NOT BETWEEN renewed_at AND expires_at)
+RETURNING true)
+SELECT EXISTS (SELECT FROM claim), pg_postmaster_start_time())";
 
 constexpr std::string_view kReleaseLeadership = R"(
 UPDATE "{name}_leader" SET instance = NULL, expires_at = '-infinity'

@@ -51,7 +51,7 @@ struct Statements {
   std::string trim_some;  // index
 
   std::string new_instance_id;     // -> id
-  std::string claim_leadership;    // id
+  std::string claim_leadership;    // id -> whether it leads, the server's start
   std::string release_leadership;  // id
 
   std::string begin_upload;     // a script

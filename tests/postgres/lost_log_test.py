@@ -1,4 +1,4 @@
-"""A stratad whose database has lost committed entries serves nothing from its copy, and says why.
+"""A stratad whose database has lost committed data serves nothing from its copy, and says why.
 
 lost_log_test.py STRATAD
 """
@@ -23,6 +23,24 @@ UNAVAILABLE = 14
 
 
 class LostLog(unittest.TestCase):
+    def test_a_failover_that_loses_no_data(self):
+        primary = self.enterContext(Postgres())
+        standby = self.enterContext(Postgres(standby_of=primary))
+        a = self.enterContext(Instance(STRATAD, url_of(primary, standby), "strata"))
+        lease = a.ask("lease/grant", {"TTL": 600})["ID"]
+        a.put("key", "kept")
+        position = primary.sql("SELECT pg_current_wal_flush_lsn()")
+        a.wait("the standby", lambda: standby.sql(f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t")
+        standby.stop()
+        a.ask("lease/keepalive", {"ID": lease})
+        primary.kill()
+        standby.start()
+        standby.promote()
+        a.wait("a restart of the leases", lambda: standby.sql("SELECT 1 FROM strata_log WHERE get_byte(entry, 5) = 8"))
+        a.wait_ready()
+        self.assertEqual(a.get("key"), encoded("kept"))
+        self.assertIn("changed no data", a.log())
+
     def test_an_asynchronous_failover(self):
         primary = self.enterContext(Postgres())
         standby = self.enterContext(Postgres(standby_of=primary))

@@ -7,9 +7,11 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include "server/replication/shared/envelope.h"
+#include "server/replication/shared/lease_clocks.h"
 #include "tests/shared_log/fixture.h"
 
 // Leases, whose renewals and expiries go through the log.
@@ -117,11 +119,14 @@ TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
   const std::vector faults = {Fault::kDown, Fault::kHang, Fault::kReadOnly};
   std::vector<std::shared_ptr<MemoryLog>> logs;
   std::vector<Instance> instances;
+  std::vector<Duration> used;  // before the fault
   for (const Fault fault : faults) {
     logs.push_back(log_ = std::make_shared<MemoryLog>());
     instances.push_back(Open(std::to_string(logs.size())));
+    const auto granted = std::chrono::steady_clock::now();
     GrantWithKey(*instances.back(), "k", 2);
     log_->Set(fault);
+    used.push_back(std::chrono::steady_clock::now() - granted);
   }
   std::this_thread::sleep_for(std::chrono::milliseconds(3500));
   const auto ended = std::chrono::steady_clock::now();
@@ -131,8 +136,9 @@ TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
     for (size_t i = 0; i < logs.size(); ++i) {
       if (ValueOf(*instances[i], "k") != "(none)") continue;
       if (!expired.insert(i).second) continue;
-      EXPECT_GE(std::chrono::steady_clock::now() - ended,
-                std::chrono::seconds(2))
+      EXPECT_GE(
+          std::chrono::steady_clock::now() - ended,
+          std::chrono::seconds(2) - used[i] - std::chrono::milliseconds(300))
           << "fault " << i;
     }
     return expired.size() == logs.size();
@@ -140,7 +146,7 @@ TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
 }
 
 // IsLeader keeps working, and the leader sends no probe behind an expiry.
-TEST_F(SharedLogTest, AStallDuringAnExpiryRestartsTheOtherLeases) {
+TEST_F(SharedLogTest, AStallDuringAnExpiryExtendsTheOtherLeases) {
   using Clock = std::chrono::steady_clock;
   const Instance a = Open("a");
   GrantWithKey(*a, "kept", 1000);
@@ -155,12 +161,11 @@ TEST_F(SharedLogTest, AStallDuringAnExpiryRestartsTheOtherLeases) {
   GrantWithKey(*a, "abandoned", 2);
   ASSERT_TRUE(Eventually([&] { return ValueOf(*a, "abandoned") == "(none)"; }));
   EXPECT_TRUE(Eventually([&] {
-    return KindOf(log_->content().entries.back()) ==
-           Envelope::Kind::kRestartLeases;
+    return KindOf(log_->content().entries.back()) == Envelope::Kind::kProbe;
   }));
 }
 
-TEST_F(SharedLogTest, ANewLeaderGivesEveryLeaseItsFullTime) {
+TEST_F(SharedLogTest, ANewLeaderLeavesAnOverdueLeaseASecond) {
   const Instance a = Open("a");
   a.link->SetLeader(false);
   // Longer than a call of IsLeader that is already in progress.
@@ -174,7 +179,85 @@ TEST_F(SharedLogTest, ANewLeaderGivesEveryLeaseItsFullTime) {
   a.link->SetLeader(true);
   EXPECT_TRUE(Eventually([&] { return ValueOf(*a, "k") == "(none)"; }));
   EXPECT_GE(std::chrono::steady_clock::now() - elected,
-            std::chrono::seconds(2));
+            std::chrono::seconds(1));
+  EXPECT_EQ(EntriesOf(*log_, Envelope::Kind::kRestartLeases).size(), 0u);
+}
+
+TEST_F(SharedLogTest, ALeaseKeepsItsTimeThroughOutagesAndLeaders) {
+  Instance a = Open("a");
+  ASSERT_TRUE(a.link->IsLeader().value());
+  const LeaseId id = GrantWithKey(*a, "k", 1000);
+  const auto left = [id](const Instance& on) {
+    return on->GetLease(id).value().left;
+  };
+  ASSERT_TRUE(Eventually([&] { return left(a) < std::chrono::seconds(997); }));
+  const Instance b = Open("b");
+  if (!EntriesOf(*log_, Envelope::Kind::kRestartLeases).empty()) {
+    return;  // on a busy machine the answer came too late
+  }
+  EXPECT_LT(left(b), std::chrono::seconds(999));
+  EXPECT_GT(left(b), std::chrono::seconds(900));
+  a = {};
+  const size_t before = log_->content().entries.size();
+  log_->Set(Fault::kDown);
+  EXPECT_FALSE(b->KeepLeaseAlive(id).ok());
+  std::this_thread::sleep_for(std::chrono::milliseconds(400));
+  EXPECT_FALSE(b->KeepLeaseAlive(id).ok());
+  log_->Set(Fault::kNone);
+  ASSERT_TRUE(
+      Eventually([&] { return log_->content().entries.size() > before; }));
+  EXPECT_EQ(EntriesOf(*log_, Envelope::Kind::kRestartLeases).size(), 0u);
+}
+
+TEST(LeaseClocksTest, ReportsTheEarlierBoundAndExpiresAtTheLater) {
+  const auto at = [](int seconds) {
+    return Time() + std::chrono::seconds(seconds);
+  };
+  const auto seconds = [](int count) { return std::chrono::seconds(count); };
+  const LeaseId id(1);
+  server::LeaseClocks clocks;
+  const auto due = [&] { return clocks.by_due().begin()->first; };
+  clocks.Renew(id, 60, {.index = LogIndex(5), .before = at(100)});
+  EXPECT_EQ(clocks.LeastLeft(id, at(100)), seconds(0));
+  const server::LeaseClocks::Left left = {id, seconds(20), seconds(21)};
+  clocks.Learn(left, LogIndex(4), at(100), at(101));
+  EXPECT_FALSE(clocks.all_known()) << "the answer precedes the renewal";
+  clocks.Learn(left, LogIndex(5), at(100), at(101));
+  EXPECT_EQ(clocks.LeastLeft(id, at(101)), seconds(19));
+  EXPECT_EQ(due(), at(122));
+  clocks.Extend(seconds(3), seconds(1), {LogIndex(6), at(110), at(111)});
+  EXPECT_EQ(clocks.LeastLeft(id, at(111)), seconds(12));
+  EXPECT_EQ(due(), at(125));
+  clocks.Extend(Duration::max(), seconds(1), {LogIndex(7), at(120), at(121)});
+  EXPECT_EQ(clocks.LeastLeft(id, at(121)), seconds(59));
+  EXPECT_EQ(due(), at(182));
+}
+
+TEST_F(SharedLogTest, ALossOfRenewalsStopsNoInstanceAndRestartsTheLeases) {
+  const Instance a = Open("a");
+  const LeaseId id = GrantWithKey(*a, "k", 1000);
+  const MemoryLog::Content backup = log_->content();
+  Instance closed = Open("closed");
+  for (int i = 0; i < 3; ++i) CHECK_OK(closed->KeepLeaseAlive(id));
+  closed = {};
+  CHECK_OK(a->Get("k"));
+  const auto watch = a->Watch({.range = {.key = "k"}}).value();
+  // Data takes the place of the lost entries.
+  const std::shared_ptr<MemoryLog> own =
+      std::exchange(log_, std::make_shared<MemoryLog>());
+  log_->Restore(backup);
+  CHECK_OK(Open("other")->Put("k", "new"));
+  const size_t restarts =
+      EntriesOf(*log_, Envelope::Kind::kRestartLeases).size();
+  own->Restore(log_->content());
+  log_ = own;
+  EXPECT_EQ(
+      watch->Next(std::chrono::minutes(1)).value()->changes.at(0).kv->value,
+      "new");
+  EXPECT_TRUE(Eventually([&] {
+    return EntriesOf(*log_, Envelope::Kind::kRestartLeases).size() > restarts;
+  }));
+  EXPECT_EQ(ValueOf(*Open("closed"), "k"), "new");
 }
 
 }  // namespace

@@ -33,7 +33,8 @@ constexpr std::string_view kNoRestore =
     "restore the backup into a directory with stratautl, and start one "
     "instance on it with an empty database";
 constexpr std::string_view kNoCheckpoints =
-    "every instance tracks every lease, through the database";
+    "leases keep their remaining time through changes of the leader without "
+    "them";
 
 constexpr Inapplicable kInapplicable[] = {
     {"listen-peer-urls", kNoPeers},

@@ -86,7 +86,7 @@ void Appender::Send() {
       [this, first](const Status& appended) {
         if (!appended.ok()) {
           context_->Report("cannot append to the replication log", appended);
-          ++context_->interruptions;
+          context_->Interrupt(context_->written_at);
           while (sent_.lower_bound(first) != sent_.end()) {
             GiveUp(sent_.lower_bound(first), appended);
           }
@@ -131,7 +131,7 @@ void Appender::Fail(const Status& why, bool all) {
 void Appender::Expire() {
   const Time now = context_->loop->Now();
   while (!sent_.empty() && sent_.begin()->second.deadline <= now) {
-    ++context_->interruptions;
+    context_->Interrupt(context_->written_at);
     GiveUp(sent_.begin(), context_->TimeoutError());
   }
   while (!queue_.empty() && queue_.front().deadline <= now) {

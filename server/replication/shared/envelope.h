@@ -29,6 +29,8 @@ struct Envelope {
   bool has_request() const {
     return kind >= Kind::kRequest && kind <= Kind::kExpire;
   }
+  // Whether the entry leaves everything that a client can read as it is.
+  bool is_quiet() const { return kind >= Kind::kRenew; }
 
   Kind kind = Kind::kRequest;
   // Whether the writer's previous entry was in the same call of Append.
@@ -37,7 +39,7 @@ struct Envelope {
   uint64_t sequence = 0;  // 1, 2, 3... for each writer
   LeaseId lease = {};
   LogIndex basis = {};
-  std::string announcement = {};  // the payload of a kProbe; see Roster
+  std::string announcement = {};  // the payload of a kProbe
 };
 
 std::string EncodeEnvelope(const Envelope& header, std::string_view payload);

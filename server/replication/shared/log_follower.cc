@@ -1,5 +1,6 @@
 #include "server/replication/shared/log_follower.h"
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <future>
@@ -58,7 +59,7 @@ void LogFollower::Poll(CallThread* idle) {
                 if (waits && outcome.entries.empty()) {
                   retry_at_ = now + kShortestWait;
                 }
-                OnRead(/*verified=*/!healthy, std::move(outcome));
+                OnRead(/*verified=*/!healthy, now, std::move(outcome));
               });
 }
 
@@ -77,20 +78,21 @@ void LogFollower::Stop() {
   if (timer_) context_->loop->Cancel(*timer_);
 }
 
-void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
+void LogFollower::OnRead(bool verified, Time began, ReadOutcome outcome) {
   if (!verified && !context_->trouble.ok()) return Poll();
   for (ReadEntry& entry : outcome.entries) {
     if (const Status applied = Apply(&entry); !applied.ok()) {
       return Failed(applied, kStuckPause);
     }
   }
-  const Code code = outcome.status.code();
-  if (code == Code::kOutOfRange) return Fetch();
-  if (code != Code::kOk) {
-    return Failed(outcome.status,
-                  code == Code::kUnavailable ? kOutagePause : kStuckPause);
-  }
+  if (!outcome.status.ok()) return OnError(outcome.status);
+  if (outcome.entries.empty()) context_->CaughtUpTo(began);
   context_->ClearTrouble();
+  if (!std::exchange(loss_, Status::Ok()).ok()) {
+    context_->logger->Warn(
+        "continuing after a loss of entries that changed no data",
+        {{"index", context_->applied.load()}});
+  }
   if (std::exchange(reported_, false)) {
     context_->logger->Info("the replication log is available again");
   }
@@ -106,6 +108,61 @@ void LogFollower::OnRead(bool verified, ReadOutcome outcome) {
   appender_->Send();
 }
 
+void LogFollower::OnError(const Status& error) {
+  const Code code = error.code();
+  if (code == Code::kOutOfRange) return Fetch();
+  if (code != Code::kDataLoss && code != Code::kFailedPrecondition) {
+    return Failed(error,
+                  code == Code::kUnavailable ? kOutagePause : kStuckPause);
+  }
+  // An error that returns after the same entry is not about a loss of it.
+  const std::pair last(context_->state.last_writer(),
+                       context_->state.last_sequence());
+  if (held_.empty() || std::exchange(rewound_from_, last) == last) {
+    return Failed(loss_.code() == Code::kDataLoss ? loss_ : error, kStuckPause);
+  }
+  DropHeld();
+  loss_ = error;
+  ++context_->failovers;
+  context_->SetTrouble(RewindingError());
+  Poll();
+}
+
+void LogFollower::DropHeld() {
+  if (stored_) context_->state = *stored_;
+  stored_.reset();
+  held_.clear();
+  context_->caught_up_to.reset();
+}
+
+Status LogFollower::Release(size_t keep) {
+  const SharedDeps& deps = context_->deps;
+  for (; held_.size() > keep && !deps.machine->IsHalted(); held_.pop_front()) {
+    const ReadEntry& next = held_.front();
+    RETURN_IF_ERROR(
+        stored_->Admit(next.header, next.bytes, deps.store).status());
+    PassToMachine(next.entry, nullptr);
+  }
+  if (held_.empty()) stored_.reset();
+  return Status::Ok();
+}
+
+// An observer gets the log's bytes, which are the same on every instance.
+void LogFollower::PassToMachine(const raft::Entry& entry, Proposal* proposal) {
+  const SharedDeps& deps = context_->deps;
+  const CommittedEntry committed = {.index = entry.index,
+                                    .term = kSharedTerm,
+                                    .entry = &entry,
+                                    .proposal = proposal};
+  deps.machine->Apply({&committed, 1});
+  // A machine that has halted since Admit skips the entry, and an open entry
+  // would abort Close. The store of a halted machine flushes nothing more.
+  if (deps.machine->IsHalted() && deps.store->applied() < entry.index) {
+    deps.store->EndEntry(entry.index, kSharedTerm);
+  }
+  context_->applied = entry.index.value();
+}
+
 Status LogFollower::Apply(ReadEntry* read) {
   using Verdict = LogState::Verdict;
   const SharedDeps& deps = context_->deps;
@@ -115,34 +172,37 @@ Status LogFollower::Apply(ReadEntry* read) {
                          SharedEntryName(index) +
                          " cannot be applied; open an empty directory");
   };
+  const bool hold = read->header.is_quiet() && deps.world->observer == nullptr;
+  RETURN_IF_ERROR(Release(hold ? kMaxHeldEntries - 1 : 0));
   if (deps.machine->IsHalted()) return halted();
-  ASSIGN_OR_RETURN(
-      const Verdict verdict,
-      context_->state.Admit(read->header, read->bytes, deps.store));
+  LogState& state = context_->state;
+  if (hold && !stored_) stored_ = state;
+  ASSIGN_OR_RETURN(const Verdict verdict,
+                   hold ? state.Preview(read->header, read->bytes, *deps.store)
+                        : state.Admit(read->header, read->bytes, deps.store));
+  ++context_->entries_read;
   const std::unique_ptr<Proposal> proposal = appender_->Take(read->header);
   // The reply waits until the clocks of the leases know of the entry.
   StatusOr<ApplyResult> result = ApplyResult();
   std::function<void(StatusOr<ApplyResult>)> reply;
   if (proposal != nullptr) {
+    context_->CaughtUpTo(proposal->batch_began);
     proposal->logged = context_->loop->Now();
     reply = std::exchange(proposal->reply, [&](StatusOr<ApplyResult> applied) {
       result = std::move(applied);
     });
   }
-  // An observer gets the log's bytes, which are the same on every instance.
-  CommittedEntry entry = {
-      .index = index, .term = kSharedTerm, .entry = &read->entry};
-  if (verdict == Verdict::kApply && proposal && proposal->request != nullptr) {
-    entry.proposal = proposal.get();
-  }
+  context_->written_at =
+      std::max(context_->written_at, context_->caught_up_to.value_or(Time()));
   if (verdict != Verdict::kApply) read->entry.data.clear();
-  deps.machine->Apply({&entry, 1});
-  // A machine that has halted since Admit skips the entry, and an open entry
-  // would abort Close. The store of a halted machine flushes nothing more.
-  if (deps.machine->IsHalted() && deps.store->applied() < index) {
-    deps.store->EndEntry(index, kSharedTerm);
+  if (hold) {
+    held_.push_back(*read);
+    std::string().swap(held_.back().header.announcement);
+  } else {
+    const bool has_request =
+        verdict == Verdict::kApply && proposal && proposal->request != nullptr;
+    PassToMachine(read->entry, has_request ? proposal.get() : nullptr);
   }
-  context_->applied = index.value();
   if (verdict == Verdict::kApply) leases_->Applied(read->header);
   if (verdict == Verdict::kApply && context_->on_applied != nullptr) {
     context_->on_applied(read->header);
@@ -163,7 +223,8 @@ void LogFollower::Fetch() {
         "this instance is behind the trimmed replication log, and is loading "
         "its snapshot");
   }
-  ++context_->interruptions;
+  context_->Interrupt(context_->reached_at);
+  DropHeld();
   thread_.Run(
       [context = context_, mine = context_->state]() -> StatusOr<LogState> {
         const NodeDeps& world = *context->deps.world;
@@ -213,7 +274,7 @@ void LogFollower::Install(const LogState& state) {
           installing_ = false;
           context_->state = state;
           context_->applied = state.index().value();
-          leases_->RestartClocks();
+          leases_->Load();
           Poll();
         } else {
           // The old store is abandoned, so nothing can be applied any more.
@@ -226,7 +287,7 @@ void LogFollower::Install(const LogState& state) {
 
 void LogFollower::Failed(const Status& why, Duration pause) {
   context_->SetTrouble(why);
-  ++context_->interruptions;
+  context_->Interrupt(context_->reached_at);
   retry_at_ = context_->loop->Now() + pause;
   if (context_->Report("cannot follow the replication log; retrying", why)) {
     reported_ = true;

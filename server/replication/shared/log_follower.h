@@ -1,8 +1,11 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
 #define STRATA_SERVER_REPLICATION_SHARED_LOG_FOLLOWER_H_
 
+#include <cstddef>
+#include <deque>
 #include <future>
 #include <optional>
+#include <utility>
 
 #include "base/status.h"
 #include "server/replication/shared/appender.h"
@@ -16,6 +19,12 @@ namespace strata::server {
 // Keeps the store up to date: reads the log and applies it, or installs the
 // log's snapshot if the next entry was trimmed. Sets SharedContext::trouble,
 // and retries after every error. Bound to the loop.
+//
+// A quiet entry takes effect in memory, and reaches the store only before the
+// next entry that is not quiet. So if a failover loses only quiet entries, the
+// store is still a copy of the log, and the follower reads on from there. An
+// archive must get every entry when the other instances' archivers do, so with
+// an observer no entry is held back.
 class LogFollower {
  public:
   LogFollower(SharedContext* context, Appender* appender, ReadBarrier* barrier,
@@ -36,9 +45,18 @@ class LogFollower {
   void Join();
 
  private:
-  void OnRead(bool verified, ReadOutcome outcome);
+  // Bounds the memory, and the delay of the next write.
+  static constexpr size_t kMaxHeldEntries = 8192;
+
+  void OnRead(bool verified, Time began, ReadOutcome outcome);
+  void OnError(const Status& error);
   void PollAfter(Duration delay);
   Status Apply(ReadEntry* read);
+  // Passes held entries to the store until `keep` are left.
+  Status Release(size_t keep);
+  void PassToMachine(const raft::Entry& entry, Proposal* proposal);
+  // Returns to the store's last entry.
+  void DropHeld();
   void Fetch();
   void OnFetched(const StatusOr<LogState>& fetched);
   void Install(const LogState& state);
@@ -48,6 +66,13 @@ class LogFollower {
   Appender* const appender_;
   ReadBarrier* const barrier_;
   SharedLeases* const leases_;
+
+  std::deque<ReadEntry> held_;
+  std::optional<LogState> stored_;  // the store's, while entries are held
+  // The writer and the sequence of the last entry before the latest rewind, and
+  // its cause until a read succeeds.
+  std::pair<uint64_t, uint64_t> rewound_from_;
+  Status loss_;
 
   bool reading_ = false;
   Time applied_own_at_ = {};

@@ -69,6 +69,12 @@ Status WrongLogError(const std::string& why) {
       "purpose, open an empty directory");
 }
 
+Status RewindingError() {
+  return UnavailableError(
+      "the replication log has lost its last entries; checking whether they "
+      "changed data");
+}
+
 LogState LogState::Begin(uint64_t writer) {
   LogState state;
   state.log_id_ = state.last_writer_ = writer;
@@ -158,6 +164,27 @@ StatusOr<LogState::Verdict> LogState::Admit(const Envelope& header,
                                             uint64_t bytes,
                                             engine::Store* store) {
   ASSIGN_OR_RETURN(const Verdict verdict, Judge(header, *store));
+  const std::optional<uint64_t> forgotten = Advance(header, bytes, verdict);
+  store->PutRecord(Table::kMeta, WriterKey(header.writer),
+                   EncodeWriter(writers_.at(header.writer)));
+  if (forgotten) {
+    store->EraseRecord(Table::kMeta, WriterKey(*forgotten));
+    store->PutRecord(Table::kMeta, kSummaryKey, EncodeSummary());
+  }
+  if (verdict == Verdict::kApply) Record(header, store);
+  return verdict;
+}
+
+StatusOr<LogState::Verdict> LogState::Preview(const Envelope& header,
+                                              uint64_t bytes,
+                                              const engine::Store& store) {
+  ASSIGN_OR_RETURN(const Verdict verdict, Judge(header, store));
+  Advance(header, bytes, verdict);
+  return verdict;
+}
+
+std::optional<uint64_t> LogState::Advance(const Envelope& header,
+                                          uint64_t bytes, Verdict verdict) {
   ++index_;
   last_writer_ = header.writer;
   log_bytes_ += bytes;
@@ -166,14 +193,21 @@ StatusOr<LogState::Verdict> LogState::Admit(const Envelope& header,
             .last = header.sequence,
             .index = index_,
             .log_bytes = log_bytes_};
-  store->PutRecord(Table::kMeta, WriterKey(header.writer),
-                   EncodeWriter(writer));
-  if (writers_.size() > kMaxWriters) ForgetOldestWriter(store);
-  if (verdict == Verdict::kApply) Record(header, store);
-  return verdict;
+  if (verdict == Verdict::kApply) {
+    if (header.kind == Envelope::Kind::kRestartLeases) restart_index_ = index_;
+    if (header.kind == Envelope::Kind::kSnapshotStored) {
+      snapshot_index_ = std::max(snapshot_index_, header.basis);
+      snapshot_at_ = log_bytes_;
+    }
+  }
+  if (writers_.size() <= kMaxWriters) return std::nullopt;
+  const auto oldest = std::ranges::min_element(
+      writers_, {}, [](const auto& one) { return one.second.index; });
+  forgotten_index_ = oldest->second.index;
+  return writers_.extract(oldest).key();
 }
 
-void LogState::Record(const Envelope& header, engine::Store* store) {
+void LogState::Record(const Envelope& header, engine::Store* store) const {
   using Kind = Envelope::Kind;
   switch (header.kind) {
     case Kind::kGrant:
@@ -189,24 +223,11 @@ void LogState::Record(const Envelope& header, engine::Store* store) {
     case Kind::kExpire:
       return store->EraseRecord(Table::kMeta, RenewalKey(header.lease));
     case Kind::kRestartLeases:
-      restart_index_ = index_;
-      return store->PutRecord(Table::kMeta, kSummaryKey, EncodeSummary());
     case Kind::kSnapshotStored:
-      snapshot_index_ = std::max(snapshot_index_, header.basis);
-      snapshot_at_ = log_bytes_;
       return store->PutRecord(Table::kMeta, kSummaryKey, EncodeSummary());
     default:
       return;
   }
-}
-
-void LogState::ForgetOldestWriter(engine::Store* store) {
-  const auto oldest = std::ranges::min_element(
-      writers_, {}, [](const auto& writer) { return writer.second.index; });
-  forgotten_index_ = oldest->second.index;
-  store->EraseRecord(Table::kMeta, WriterKey(oldest->first));
-  store->PutRecord(Table::kMeta, kSummaryKey, EncodeSummary());
-  writers_.erase(oldest);
 }
 
 // Each entry is appended once, so a log that was restored to an earlier point

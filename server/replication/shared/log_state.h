@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "base/status.h"
@@ -20,6 +21,8 @@ inline constexpr Term kSharedTerm = Term(1);
 
 // The error for a directory that is not a copy of the log it was opened with.
 Status WrongLogError(const std::string& why);
+// The error until an instance knows whether lost entries have changed data.
+Status RewindingError();
 
 // What a store records about the shared log that it copies, in its meta table
 // (format.md). It depends on the log alone, so every instance reaches the same
@@ -48,6 +51,9 @@ class LogState {
   // `store`; the caller must end the store's entry. An error changes nothing.
   StatusOr<Verdict> Admit(const Envelope& header, uint64_t bytes,
                           engine::Store* store);
+  // The same without the writes. REQUIRES: header.is_quiet()
+  StatusOr<Verdict> Preview(const Envelope& header, uint64_t bytes,
+                            const engine::Store& store);
 
   // WrongLogError unless `earlier` was a state of the same log.
   Status CheckFollows(const LogState& earlier) const;
@@ -72,8 +78,10 @@ class LogState {
 
   StatusOr<Verdict> Judge(const Envelope& header,
                           const engine::Store& store) const;
-  void Record(const Envelope& header, engine::Store* store);
-  void ForgetOldestWriter(engine::Store* store);
+  // Returns the writer that it has forgotten, if any.
+  std::optional<uint64_t> Advance(const Envelope& header, uint64_t bytes,
+                                  Verdict verdict);
+  void Record(const Envelope& header, engine::Store* store) const;
   std::string EncodeSummary() const;
   static std::string EncodeWriter(const Writer& writer);
 

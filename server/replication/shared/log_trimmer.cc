@@ -25,13 +25,14 @@ bool LogTrimmer::IsDue() const {
       context_->loop->Now() < retry_at_) {
     return false;
   }
+  const uint64_t applied = context_->applied;
+  const uint64_t covered = context_->state.snapshot_index().value();
+  if (applied <= covered) return false;
   const SharedDeps& deps = context_->deps;
   const engine::BackendSizes sizes = deps.store->Sizes();
   // Servers announce themselves, so even an idle log gains many small entries.
   const bool many = deps.options->announce &&
-                    context_->state.index().value() -
-                            context_->state.snapshot_index().value() >=
-                        deps.options->snapshot_count;
+                    applied - covered >= deps.options->snapshot_count;
   return context_->state.bytes_since_snapshot() >=
          std::max(many ? 1 : deps.options->snapshot_bytes,
                   (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare);

@@ -27,13 +27,14 @@ void ReadBarrier::Ask() {
   asked_.swap(next_);
   thread_.Run(
       [log = &context_->log] { return log->LastIndex(); },
-      [this, before = context_->state.index()](const StatusOr<uint64_t>& last) {
-        Confirm(before, last);
+      [this, read = context_->state.index(),
+       applied = LogIndex(context_->applied)](const StatusOr<uint64_t>& last) {
+        Confirm(read, applied, last);
         Ask();
       });
 }
 
-void ReadBarrier::Confirm(LogIndex applied_before,
+void ReadBarrier::Confirm(LogIndex read_before, LogIndex applied_before,
                           const StatusOr<uint64_t>& last) {
   Status status = last.status();
   if (last.ok() && LogIndex(*last) < applied_before) {
@@ -41,6 +42,12 @@ void ReadBarrier::Confirm(LogIndex applied_before,
                            ", and the directory has entry " +
                            std::to_string(applied_before.value()));
     context_->SetTrouble(status);
+  } else if (last.ok() && LogIndex(*last) < read_before) {
+    status = RewindingError();
+    if (context_->trouble.ok()) context_->SetTrouble(status);
+  } else if (status.code() == Code::kDataLoss && !context_->stuck() &&
+             (read_before > applied_before || !context_->trouble.ok())) {
+    status = UnavailableError(status.message());  // the follower decides
   }
   if (!status.ok()) {
     context_->Report("cannot confirm a read with the replication log", status);

@@ -40,7 +40,8 @@ class ReadBarrier {
   using Reads = std::deque<Read>;  // in the order of their deadlines
 
   void Ask();
-  void Confirm(LogIndex applied_before, const StatusOr<uint64_t>& last);
+  void Confirm(LogIndex read_before, LogIndex applied_before,
+               const StatusOr<uint64_t>& last);
   void AnswerFirst(Reads* reads, const Status& status);
 
   SharedContext* const context_;

@@ -1,11 +1,13 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
 #define STRATA_SERVER_REPLICATION_SHARED_SHARED_CONTEXT_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -61,7 +63,9 @@ class SharedContext {
         logger(deps.world->logger),
         log(deps.world->replication),
         state(std::move(loaded)),
-        applied(state.index().value()) {}
+        applied(state.index().value()),
+        reached_at(loop->Now()),
+        written_at(reached_at) {}
 
   // Posts `task` to the loop, where it runs before `stopped` is set. False
   // after Close. Any thread.
@@ -115,6 +119,16 @@ class SharedContext {
   void ClearTrouble();
   // The trouble, if it says that the log is lost (lost_log.h). Any thread.
   Status lost() const;
+  // Clients may have been unable to renew leases from `since` until now.
+  void Interrupt(Time since) {
+    interruption = Interval{
+        .from = interruption ? std::min(interruption->from, since) : since,
+        .until = loop->Now()};
+  }
+  // Every entry that was committed before `time` has been read.
+  void CaughtUpTo(Time time) {
+    caught_up_to = std::max(caught_up_to.value_or(time), time);
+  }
   // Logs an error of the plug-in, unless one was just logged with the same
   // `message`, which must be a literal. Returns whether it did.
   bool Report(std::string_view message, const Status& error);
@@ -125,14 +139,27 @@ class SharedContext {
   Logger* const logger;
   GuardedLog log;
 
+  // After the last entry that has been read.
   LogState state;
-  std::atomic<uint64_t> applied;      // state.index(), for any thread
-  std::atomic<bool> leading = false;  // any thread reads
+  // The store's last entry; any later ones are quiet (LogFollower). Any thread.
+  std::atomic<uint64_t> applied;
+  std::atomic<uint64_t> entries_read = 0;  // any thread
+  std::atomic<bool> leading = false;       // any thread reads
   // OK while the log is readable, and known to be the one that the store
   // copies. Otherwise nothing is appended, and no read is confirmed.
   Status trouble = UnavailableError("the replication log has not responded");
-  // Counts the times at which clients may have been unable to renew leases.
-  uint64_t interruptions = 1;
+  std::optional<Time> caught_up_to;  // empty while old entries are replayed
+  // When the log was last known to respond, and to take writes.
+  Time reached_at;
+  Time written_at;
+  struct Interval {
+    Time from;
+    Time until;
+  };
+  // Covers the interruptions for which the leases have not been extended.
+  std::optional<Interval> interruption;
+  // Counts the times at which the log may have lost renewals.
+  uint64_t failovers = 0;
   bool stopped = false;
   // If set, is called for each entry that has taken effect.
   std::function<void(const Envelope&)> on_applied;

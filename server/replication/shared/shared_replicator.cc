@@ -18,6 +18,7 @@ namespace {
 
 constexpr Duration kTickInterval = std::chrono::milliseconds(50);
 constexpr Duration kLeaderPollInterval = std::chrono::milliseconds(250);
+constexpr Duration kConfirmInterval = std::chrono::milliseconds(1500);
 // How long Stop waits for a snapshot that makes no progress, and for IsLeader.
 constexpr Duration kDrainTimeout = std::chrono::seconds(3);
 constexpr Duration kPollTimeout = std::chrono::milliseconds(250);
@@ -64,7 +65,8 @@ SharedReplicator::SharedReplicator(SharedDeps deps, LogState state)
 }
 
 void SharedReplicator::Start() {
-  leases_.RestartClocks();
+  confirmed_at_ = context_.loop->Now();
+  leases_.Load();
   // So that even an idle store's archive has an entry, by which the other
   // instances recognize it while its first base is still being uploaded.
   if (context_.deps.world->observer != nullptr) {
@@ -75,16 +77,17 @@ void SharedReplicator::Start() {
 
 Status SharedReplicator::CatchUp() {
   const auto progress = [this] {
-    return context_.applied + context_.log.fetched_bytes();
+    return context_.entries_read + context_.log.fetched_bytes();
   };
   Status status;
   for (int round = 0; round < kCatchUpRounds; ++round) {
     const uint64_t before = progress();
     const Time deadline = context_.Deadline();
     const auto read = std::make_shared<std::promise<Status>>();
-    barrier_.Add([read](const Status& result) { read->set_value(result); });
+    Confirm([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
     if (roster_ && status.ok()) roster_->AwaitListed();
+    if (status.ok()) leases_.AwaitKnown();
     // A server waits for its password to be corrected.
     if (roster_ && status.code() == Code::kUnauthenticated) break;
     if (status.code() != Code::kUnavailable) return status;
@@ -93,6 +96,24 @@ Status SharedReplicator::CatchUp() {
   context_.logger->Warn("opened a local copy that may be out of date",
                         {{"error", status}});
   return Status::Ok();
+}
+
+void SharedReplicator::Confirm(std::function<void(const Status&)> done) {
+  barrier_.Add([this, asked = context_.loop->Now(),
+                done = std::move(done)](const Status& status) {
+    if (status.ok()) context_.CaughtUpTo(asked);
+    done(status);
+  });
+}
+
+// While other instances keep writing, no read comes back empty.
+void SharedReplicator::ConfirmIfBusy() {
+  const Time now = context_.loop->Now();
+  const Time known =
+      std::max(confirmed_at_, context_.caught_up_to.value_or(Time()));
+  if (!context_.trouble.ok() || now - known < kConfirmInterval) return;
+  confirmed_at_ = now;
+  Confirm([](const Status&) {});
 }
 
 void SharedReplicator::Propose(std::unique_ptr<Proposal> proposal) {
@@ -137,6 +158,7 @@ void SharedReplicator::Tick() {
   appender_.Expire();
   barrier_.Fail(context_.TimeoutError(), context_.loop->Now());
   follower_.Poll();
+  ConfirmIfBusy();
   if (!draining_) PollLeader();
   leases_.Tick();
   if (!draining_) trimmer_.Tick();
@@ -146,14 +168,15 @@ void SharedReplicator::Tick() {
 // An instance that cannot follow the log must not keep others from leading.
 void SharedReplicator::PollLeader() {
   const Time now = context_.loop->Now();
-  if (leader_thread_.busy() || now < next_leader_poll_) return;
+  if (leader_thread_.busy()) return;
+  if (now < next_leader_poll_ && !leases_.awaits_poll()) return;
   if (!context_.trouble.ok() || !context_.CanApply()) {
-    return leases_.Polled(false);
+    return leases_.SetLeading(false);
   }
   next_leader_poll_ = now + kLeaderPollInterval;
   leader_thread_.Run([log = &context_.log] { return log->IsLeader(); },
-                     [this](const StatusOr<bool>& leader) {
-                       leases_.Polled(leader);
+                     [this, now](const StatusOr<bool>& leader) {
+                       leases_.Polled(leader, now);
                        if (roster_) roster_->LeaderPolled();
                      });
 }

@@ -72,6 +72,9 @@ class SharedReplicator final : public Replicator {
     Time progressed_at = {};
   };
 
+  // A read barrier that advances SharedContext::caught_up_to. Any thread.
+  void Confirm(std::function<void(const Status&)> done);
+  void ConfirmIfBusy();
   void Drain(Draining state);
   void Tick();
   void PollLeader();
@@ -86,6 +89,7 @@ class SharedReplicator final : public Replicator {
   std::optional<Roster> roster_;  // with NodeOptions::announce
   CallThread leader_thread_;
   Time next_leader_poll_ = {};
+  Time confirmed_at_ = {};
   bool draining_ = false;
   Lifetime lifetime_;  // ended by Stop; guards the timer
 };
