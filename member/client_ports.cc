@@ -23,6 +23,7 @@
 #include "member/archive_methods.h"
 #include "member/console/console.h"
 #include "member/erase_method.h"
+#include "member/log_opener.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/archive_metrics.h"
@@ -277,6 +278,7 @@ std::string ClientPorts::MetricsPage() const {
                            .features = features_,
                            .handling_times = handling_times_}) +
          rpc::RejoinMetricsText(parts_.rejoin) +
+         LogOpener::MetricsText(parts_.log_opener) +
          (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
          rpc::ArchiveMetricsText(parts_.archive != nullptr
                                      ? parts_.archive->Stats()

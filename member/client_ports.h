@@ -34,6 +34,8 @@
 
 namespace strata::member {
 
+class LogOpener;
+
 // Everything that clients connect to: the gRPC and HTTP servers, and the
 // listeners in front of them.
 class ClientPorts {
@@ -55,6 +57,7 @@ class ClientPorts {
     const server::rejoin::Progress* rejoin = nullptr;  // with --auto-rejoin
     archive::Service* archive = nullptr;               // null: none
     const ServerExtension* extension = nullptr;        // may be null
+    const LogOpener* log_opener = nullptr;             // null: no shared log
     std::vector<rpc::UnaryMethod> more_methods = {};
   };
 

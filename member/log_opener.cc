@@ -7,7 +7,9 @@
 
 #include "member/client_ports.h"
 #include "member/first_data.h"
+#include "rpc/monitor/metric_families.h"
 #include "server/directory/data_dir.h"
+#include "server/log_services.h"
 #include "strata/replication.h"
 
 namespace strata::member {
@@ -155,6 +157,29 @@ Status LogOpener::ServeWaitingPorts() {
       },
       [] { return kWaitingMetrics; });
   return ports_->Listen(AllClientUrls(*options_), grpc, tls_, hooks_->logger);
+}
+
+std::string LogOpener::MetricsText(const LogOpener* opener) {
+  const auto* const services = dynamic_cast<const server::LogServices*>(
+      opener == nullptr ? nullptr : opener->plugin_.get());
+  const auto usage =
+      services == nullptr ? server::LogServices::Usage() : services->usage();
+  rpc::Families out;
+  out.Gauge("strata_replication_log_bytes",
+            "Size of the log's table in PostgreSQL, with its dead rows.",
+            usage.log_bytes);
+  out.Gauge(
+      "strata_replication_snapshot_age_seconds",
+      "Age of the snapshot in PostgreSQL, or of the log if there is none.",
+      usage.snapshot_age / std::chrono::seconds(1));
+  out.Gauge("strata_replication_snapshot_bytes",
+            "Size of the snapshots' tables in PostgreSQL.",
+            usage.snapshot_bytes);
+  out.Counter("strata_replication_snapshot_failures_total",
+              "Number of times that this instance could not store a snapshot "
+              "or trim the log.",
+              usage.snapshot_failures);
+  return out.Text();
 }
 
 Status LogOpener::failure() const {

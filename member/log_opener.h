@@ -38,6 +38,9 @@ class LogOpener {
                                                const server::NodeDeps& world,
                                                rpc::Listeners* listeners);
 
+  // The log's metrics, which are 0 if `opener` is null. Any thread, after Open.
+  static std::string MetricsText(const LogOpener* opener);
+
  private:
   using Opened = StatusOr<std::unique_ptr<server::Node>>;
 

@@ -437,6 +437,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
   if (rejoin_) parts.rejoin = link_->progress;
   parts.archive = archive_.get();
   parts.extension = hooks_.extension;
+  if (log_opener_) parts.log_opener = &*log_opener_;
   if (peers != nullptr) {
     parts.peers = [peers] { return peers->Stats(); };
     parts.more_methods.push_back(RecoverMethod(Quorum()));

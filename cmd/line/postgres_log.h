@@ -12,7 +12,8 @@
 // The PostgreSQL plug-in for programs with the --replication-* flags.
 namespace strata::line {
 
-// NewPostgresReplication, with errors that name the flags. `logger` may be
+// NewPostgresReplication, with errors that name the flags, and with
+// server::LogServices. `logger` may be
 // null.
 std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
                                             const PostgresOptions& options,

@@ -282,7 +282,7 @@ TEST_F(FaultsTest, LeavesNothingInTheSessionsOfAPooler) {
             "");
 }
 
-TEST_F(FaultsTest, WorksWithAPublicationAndRepairsItsTables) {
+TEST_F(FaultsTest, WorksWithAPublication) {
   server_.Sql("CREATE PUBLICATION everything FOR ALL TABLES");
   const Plugin log = Connect();
   ASSERT_EQ(Append(log, {"a"}), Status::Ok());
@@ -290,10 +290,7 @@ TEST_F(FaultsTest, WorksWithAPublicationAndRepairsItsTables) {
   EXPECT_EQ(Store(log, 1, ""), Status::Ok());
   EXPECT_EQ(Store(log, 1, ""), Status::Ok());
   EXPECT_EQ(log->Trim(1), Status::Ok());
-  server_.Sql("ALTER TABLE strata_leader REPLICA IDENTITY DEFAULT");
-  EXPECT_THAT(log->IsLeader().status(),
-              IsError(Code::kFailedPrecondition, "REPLICA IDENTITY FULL"));
-  EXPECT_TRUE(log->IsLeader().value());
+  EXPECT_EQ(server_.Sql("SELECT count(*) FROM pg_publication_tables"), "4");
 }
 
 TEST_F(FaultsTest, UpgradesReleasedTablesUnderTheirInstances) {

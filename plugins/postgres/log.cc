@@ -64,19 +64,29 @@ Log::Log(Database* database)
       pace_(kReadBytesMax) {}
 
 Status Log::Append(std::span<const std::string_view> entries) {
-  STRATA_ASSIGN_OR_RETURN(const Expected expected, delivered());
   const std::string array = EncodeByteaArray(entries);
   if (array.size() > kAppendBytesMax) {
     return InvalidArgumentError("a batch of " + std::to_string(array.size()) +
                                 " bytes exceeds the limit of 1 GB");
   }
-  // The entries may refer to others, which a new primary may lack.
+  return WithAppender([&](Session*) { return Write(entries, array); });
+}
+
+Status Log::WithAppender(const std::function<Status(Session*)>& work) {
+  const std::lock_guard lock(appender_mutex_);
+  STRATA_ASSIGN_OR_RETURN(const Expected expected, delivered());
+  // New entries may refer to others, which a new primary may lack.
   if (!appender_.IsConnected()) {
     if (Status same = Head(&appender_, expected).status(); !same.ok()) {
       appender_.Close();
       return same;
     }
   }
+  return work(&appender_);
+}
+
+Status Log::Write(std::span<const std::string_view> entries,
+                  const std::string& array) {
   const Deadline start = Now();
   const StatusOr<Rows> rows = appender_.Run(
       appender_.has_write_function() ? sql_.append : sql_.append_and_notify,

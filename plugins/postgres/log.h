@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <mutex>
 #include <optional>
 #include <span>
@@ -32,6 +33,9 @@ class Log {
   StatusOr<uint64_t> LastIndex() { return LastIndex(&barrier_); }
   // The same on the caller's session. Thread-safe.
   StatusOr<uint64_t> LastIndex(Session* session);
+  // Runs `work` on the session of Append, which waits meanwhile, once that is
+  // connected to a database with the delivered entries. Thread-safe.
+  Status WithAppender(const std::function<Status(Session*)>& work);
   // Closes the connections. REQUIRES: no call is in progress.
   void Close();
 
@@ -56,6 +60,8 @@ class Log {
 
   // Returns DataLoss from a failure of Verify until Rewind.
   StatusOr<Expected> delivered();
+  Status Write(std::span<const std::string_view> entries,
+               const std::string& array);
   // Runs Statements::head, and verifies its row.
   StatusOr<Rows> Head(Session* session, const Expected& expected);
   // `rows` begins with the columns of Statements::head.
@@ -82,7 +88,8 @@ class Log {
 
   Database* const database_;
   const Statements& sql_;
-  Session appender_;
+  std::mutex appender_mutex_;
+  Session appender_;  // guarded by appender_mutex_
   Session barrier_;
   Event grown_;
 

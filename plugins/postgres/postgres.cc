@@ -13,6 +13,7 @@
 #include "plugins/postgres/exit.h"
 #include "plugins/postgres/log.h"
 #include "plugins/postgres/plugin.h"
+#include "plugins/postgres/presence.h"
 #include "plugins/postgres/session.h"
 #include "plugins/postgres/snapshots.h"
 
@@ -22,7 +23,7 @@ namespace {
 
 // Each method has its own session, because they are called concurrently. Those
 // for snapshots are rarely used, and are closed after each call.
-class PostgresReplication final : public Replication, public Disconnectable {
+class PostgresReplication final : public Plugin, public Disconnectable {
  public:
   PostgresReplication(const std::string& connection,
                       const PostgresOptions& options, Logger* logger)
@@ -44,7 +45,7 @@ class PostgresReplication final : public Replication, public Disconnectable {
     return Named(log_.LastIndex());
   }
 
-  StatusOr<bool> IsLeader() override { return Named(ClaimLeadership()); }
+  StatusOr<bool> IsLeader() override { return Named(presence_.IsLeader()); }
 
   Status StoreSnapshot(uint64_t index, const SnapshotWriter& write) override {
     const std::shared_lock call(calls_);
@@ -67,13 +68,35 @@ class PostgresReplication final : public Replication, public Disconnectable {
     return Named(status);
   }
 
+  StatusOr<std::vector<Announcement>> Announce(
+      std::string_view bytes) override {
+    const std::shared_lock call(calls_);
+    std::vector<Announcement> others;
+    STRATA_RETURN_IF_ERROR(Named(log_.WithAppender([&](Session* session) {
+      STRATA_ASSIGN_OR_RETURN(others, presence_.Announce(session, bytes));
+      return Status::Ok();
+    })));
+    return others;
+  }
+
+  StatusOr<Usage> Measure() override {
+    const std::shared_lock call(calls_);
+    Usage usage;
+    STRATA_RETURN_IF_ERROR(Named(log_.WithAppender([&](Session* session) {
+      if (presence_.leads())
+        STRATA_RETURN_IF_ERROR(DropReplacedSnapshots(sql(), session));
+      STRATA_ASSIGN_OR_RETURN(const Rows rows, session->Run(sql().usage));
+      usage = {.log_bytes = rows.Number(0, 0),
+               .snapshot_bytes = rows.Number(0, 1),
+               .snapshot_age = std::chrono::seconds(rows.Number(0, 2))};
+      return Status::Ok();
+    })));
+    return usage;
+  }
+
   void Stop() override {
     database_.stop.Set();
-    // The next instance need not wait for the lease to end.
-    const std::lock_guard lock(elector_mutex_);
-    if (std::exchange(leads_, false)) {
-      elector_.RunAfterStop(sql().release_leadership, {instance_id_});
-    }
+    presence_.Leave();
   }
 
   // A stopped plug-in makes no new connection.
@@ -87,8 +110,6 @@ class PostgresReplication final : public Replication, public Disconnectable {
     }
     if (!alone) return;
     log_.Close();  // the sessions for snapshots are closed between calls
-    const std::lock_guard lock(elector_mutex_);
-    elector_.Close();
   }
 
  private:
@@ -110,40 +131,6 @@ class PostgresReplication final : public Replication, public Disconnectable {
     return index;
   }
 
-  StatusOr<bool> ClaimLeadership() {
-    const std::lock_guard lock(elector_mutex_);
-    if (instance_id_.empty()) {
-      STRATA_ASSIGN_OR_RETURN(const Rows id,
-                              elector_.Run(sql().new_instance_id));
-      instance_id_ = id.Bytes(0, 0);
-    }
-    const StatusOr<Rows> claim =
-        elector_.Run(sql().claim_leadership, {instance_id_});
-    if (elector_.sqlstate() == kNoReplicaIdentity && HasPassed(next_repair_)) {
-      next_repair_ = DeadlineAfter(database_.options.timeout);
-      elector_.Close();  // a new session repairs the tables
-    }
-    STRATA_RETURN_IF_ERROR(claim.status());
-    leads_ = claim->Number(0, 0) != 0;
-    STRATA_RETURN_IF_ERROR(CheckNoFailover(claim->Number(0, 1)));
-    return leads_;
-  }
-
-  // Fails once for each promotion. Behind a pooler, no connection need break.
-  Status CheckNoFailover(uint64_t server_start) {
-    if (server_start == server_start_) return Status::Ok();
-    const StatusOr<Rows> rows = elector_.Run(sql().timeline);
-    if (elector_.sqlstate().empty()) STRATA_RETURN_IF_ERROR(rows.status());
-    // If the server hides its timeline, any restart may be a failover.
-    const uint64_t timeline = rows.ok() ? rows->Number(0, 0) : 0;
-    const bool same =
-        std::exchange(timeline_, timeline) == timeline && rows.ok();
-    if (std::exchange(server_start_, server_start) == 0 || same)
-      return Status::Ok();
-    return DataLossError(
-        "the database has failed over, and may have lost its last commits");
-  }
-
   Status Named(const Status& status) const {
     if (status.ok()) return status;
     // An invalid name may be a misplaced connection string.
@@ -163,21 +150,14 @@ class PostgresReplication final : public Replication, public Disconnectable {
   Session uploader_{&database_};
   Session downloader_{&database_};
   Session trimmer_{&database_};
-
-  std::mutex elector_mutex_;  // guards the rest
-  Session elector_{&database_};
-  std::string instance_id_;
-  bool leads_ = false;
-  Deadline next_repair_;
-  uint64_t server_start_ = 0;
-  uint64_t timeline_ = 0;
+  Presence presence_{&database_};
 };
 
 }  // namespace
 
-std::shared_ptr<Replication> NewPlugin(const std::string& connection,
-                                       const PostgresOptions& options,
-                                       Logger* logger) {
+std::shared_ptr<Plugin> NewPlugin(const std::string& connection,
+                                  const PostgresOptions& options,
+                                  Logger* logger) {
   auto plugin =
       std::make_shared<PostgresReplication>(connection, options, logger);
   DisconnectAtExit(plugin);

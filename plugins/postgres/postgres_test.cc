@@ -74,10 +74,10 @@ TEST_F(PostgresTest, TablesAreAsDocumented) {
   EXPECT_EQ(Sql("SELECT log_index, upload > 0, chunk, is_last, bytes "
                 "FROM @_snapshot"),
             "2|t|0|t|\\x010203");
-  EXPECT_EQ(Sql("SELECT instance IS NULL, "
+  EXPECT_EQ(Sql("SELECT announcement IS NULL, "
                 "round(extract(epoch FROM expires_at - renewed_at)) "
-                "FROM @_leader"),
-            "f|3");
+                "FROM @_alive"),
+            "t|3");
 }
 
 TEST_F(PostgresTest, LogsWithOtherNamesAreIndependent) {
@@ -313,6 +313,51 @@ TEST_F(PostgresTest, ACutConnectionLeavesNoPartOfASnapshot) {
   EXPECT_EQ(log->FetchSnapshot(Discard).status().code(), Code::kNotFound);
 }
 
+TEST_F(PostgresTest, AFailedOrReplacedSnapshotFreesItsSpaceWithoutVacuum) {
+  const auto megabytes = [&] {
+    return Sql(
+        "SELECT div(sum(pg_total_relation_size(oid)), 1 << 20) FROM pg_class "
+        "WHERE relkind = 'r' AND starts_with(relname, '@_snapshot')");
+  };
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a"}), Status::Ok());
+  const std::string large(3 << 20, 'x');
+  const auto fail = [&](const Replication::Sink& sink) {
+    STRATA_RETURN_IF_ERROR(sink(large));
+    return UnavailableError("the writer has failed");
+  };
+  Sql("CREATE ROLE backup; GRANT SELECT ON @_snapshot TO backup");
+  // With a publication, the chunks stay in one table.
+  for (const bool published : {false, true}) {
+    if (published) Sql("CREATE PUBLICATION @ FOR TABLE ONLY @_snapshot");
+    EXPECT_FALSE(log->StoreSnapshot(1, fail).ok());
+    EXPECT_EQ(megabytes(), "0");
+    ASSERT_EQ(Store(log, 1, large), Status::Ok());
+    EXPECT_EQ(Sql("SELECT DISTINCT tableoid = '@_snapshot'::regclass, "
+                  "has_table_privilege('backup', tableoid, 'SELECT') FROM "
+                  "@_snapshot"),
+              published ? "t|t" : "f|t");
+    EXPECT_EQ(megabytes(), "3");
+    if (published) Sql("DROP PUBLICATION @");
+    ASSERT_EQ(Store(log, 1, "small"), Status::Ok());
+    EXPECT_EQ(megabytes(), "0");
+  }
+}
+
+TEST_F(PostgresTest, AnEarlierReleaseReplacesASnapshotAndTakesTheLead) {
+  options_.leader_ttl = 1h;
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a", "b"}), Status::Ok());
+  ASSERT_EQ(Store(log, 1, "old"), Status::Ok());
+  ASSERT_TRUE(log->IsLeader().value());
+  Sql("INSERT INTO @_snapshot VALUES (2, txid_current(), 0, true, 'new'); "
+      "DELETE FROM @_snapshot WHERE ctid = ANY (ARRAY("
+      "SELECT ctid FROM @_snapshot WHERE log_index < 2)); "
+      "UPDATE @_leader SET expires_at = 'infinity'");
+  EXPECT_EQ(Sql("SELECT log_index FROM @_snapshot"), "2");
+  EXPECT_FALSE(log->IsLeader().value());
+}
+
 TEST_F(PostgresTest, LeadershipPassesOnWhenTheLeaseEnds) {
   options_.leader_ttl = 1h;
   const Plugin first = Connect();
@@ -323,7 +368,7 @@ TEST_F(PostgresTest, LeadershipPassesOnWhenTheLeaseEnds) {
   EXPECT_FALSE(second->IsLeader().value());
   EXPECT_TRUE(first->IsLeader().value());
   // As if the database's clock had been set back.
-  Sql("UPDATE @_leader SET renewed_at = renewed_at + '30 min'");
+  Sql("UPDATE @_alive SET renewed_at = renewed_at + '30 min'");
   EXPECT_TRUE(second->IsLeader().value());
   // The second is still connected, but no longer calls.
   EXPECT_TRUE(Eventually([&] { return first->IsLeader().value(); }));
@@ -351,6 +396,7 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
   ASSERT_EQ(Append(log, {"a", "b", "c"}), Status::Ok());
   ASSERT_EQ(Store(log, 1, std::string(1 << 20, 'x')), Status::Ok());
   Sql("DELETE FROM @_log WHERE log_index = 2; "
+      "SET session_replication_role = replica; "  // no trigger runs
       "DELETE FROM @_snapshot WHERE is_last");
   const Plugin reader = Connect();  // the writer remembers its batch
   EXPECT_THAT(ReadAll(reader), ElementsAre("a"));
@@ -358,7 +404,7 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
               IsError(Code::kDataLoss, "entry 2 was deleted"));
   EXPECT_THAT(log->FetchSnapshot(Discard).status(),
               IsError(Code::kDataLoss, "lacks chunk"));
-  Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader");
+  Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader CASCADE");
   const auto dropped = IsError(Code::kFailedPrecondition, "dropped");
   EXPECT_THAT(Append(log, {"d"}), dropped);
   EXPECT_THAT(log->LastIndex().status(), dropped);  // on a new connection

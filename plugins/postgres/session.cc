@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <string_view>
+#include <vector>
 
 #include "plugins/postgres/conninfo.h"
 #include "plugins/postgres/errors.h"
@@ -64,7 +65,8 @@ StatusOr<Rows> Session::Run(const std::string& sql, Parameters parameters) {
   while (true) {
     StatusOr<Rows> rows = RunOnce(sql, parameters);
     // A failover behind a pooler may have lost the upgrade.
-    if (sqlstate_ == kUndefinedFunction) connection_.Close();
+    if (sqlstate_ == kUndefinedFunction || sqlstate_ == kUndefinedTable)
+      connection_.Close();
     // The server has rolled such a statement back, so it is safe to repeat.
     if (sqlstate_ != kLockNotAvailable) return rows;
     connection_.Run(database_->sql.end_stalled_sessions).status().IgnoreError();
@@ -92,9 +94,16 @@ StatusOr<Rows> Session::RunOnce(const std::string& sql, Parameters parameters) {
   return rows;
 }
 
-Status Session::Begin(const std::string& script) {
+Status Session::RunScript(const std::string& script) {
   STRATA_RETURN_IF_ERROR(Connect());
   return connection_.RunScript(script);
+}
+
+Status Session::ContinueSilently(const std::string& sql) {
+  connection_.SetLimits(std::chrono::minutes(10), &database_->stop);
+  Status status = connection_.RunScript(sql);
+  connection_.SetLimits(database_->options.timeout, &database_->stop);
+  return status;
 }
 
 void Session::RunAfterStop(const std::string& sql, Parameters parameters) {
@@ -130,19 +139,22 @@ Status Session::SetUp() {
 Status Session::Upgrade() {
   const Statements& sql = database_->sql;
   STRATA_ASSIGN_OR_RETURN(Rows state, connection_.Run(sql.upgrade_state));
-  const bool has_function = state.Number(0, 0) != 0;
-  const bool has_identities = state.Number(0, 1) != 0;
-  const bool is_owner = state.Number(0, 2) != 0;
-  if (is_owner && !(has_function && has_identities)) {
-    if (!has_function) connection_.RunScript(sql.create_write).IgnoreError();
-    if (!has_identities) {
-      for (const std::string& script : sql.set_identities) {
-        connection_.RunScript(script).IgnoreError();
-      }
-    }
+  enum { kHasFunction, kHasIdentities, kIsOwner, kMayUseAlive, kHasTrigger };
+  std::vector<std::string> scripts;
+  if (state.Number(0, kHasFunction) == 0) scripts.push_back(sql.create_write);
+  if (state.IsNull(0, kMayUseAlive)) scripts.push_back(sql.create_alive);
+  if (state.Number(0, kHasTrigger) == 0) scripts.push_back(sql.create_keep);
+  if (state.Number(0, kHasIdentities) == 0) {
+    scripts.insert(scripts.end(), sql.set_identities.begin(),
+                   sql.set_identities.end());
+  }
+  if (state.Number(0, kIsOwner) != 0 && !scripts.empty()) {
+    for (const std::string& script : scripts)
+      connection_.RunScript(script).IgnoreError();
     STRATA_ASSIGN_OR_RETURN(state, connection_.Run(sql.upgrade_state));
   }
-  has_write_function_ = state.Number(0, 0) != 0;
+  has_write_function_ = state.Number(0, kHasFunction) != 0;
+  has_alive_table_ = state.Number(0, kMayUseAlive) != 0;
   return Status::Ok();
 }
 

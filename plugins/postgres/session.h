@@ -45,12 +45,17 @@ class Session {
   // Connects, and runs a statement in a transaction of its own.
   StatusOr<Rows> Run(const std::string& sql, Parameters parameters = {});
 
-  // Connects, and runs a script that begins a transaction.
-  Status Begin(const std::string& script);
+  // Connects, and runs a script, which may leave a transaction open.
+  Status RunScript(const std::string& script);
   // Runs a statement on the present connection, and fails if that is lost.
   StatusOr<Rows> Continue(const std::string& sql, Parameters parameters = {}) {
     return connection_.Run(sql, parameters);
   }
+  Status ContinueScript(const std::string& sql) {
+    return connection_.RunScript(sql);
+  }
+  // The same for a script that sends nothing for a long time.
+  Status ContinueSilently(const std::string& sql);
 
   // Runs a statement if the session is connected, although the instance has
   // stopped, and then closes. Waits only a moment for the outcome.
@@ -58,6 +63,8 @@ class Session {
 
   // Whether Statements::append may be used. REQUIRES: connected
   bool has_write_function() const { return has_write_function_; }
+  // The same for the statements on NAME_alive.
+  bool has_alive_table() const { return has_alive_table_; }
   const std::string& sqlstate() const { return sqlstate_; }  // of Run
   // See Connection::unconfirmed.
   const std::string& unconfirmed() const { return connection_.unconfirmed(); }
@@ -80,6 +87,7 @@ class Session {
   // Behind a pooler, with another default than READ COMMITTED.
   bool needs_begin_ = false;
   bool has_write_function_ = false;
+  bool has_alive_table_ = false;
 };
 
 }  // namespace strata::postgres

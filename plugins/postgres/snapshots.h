@@ -18,6 +18,8 @@ using SnapshotWriter = std::function<Status(const Replication::Sink&)>;
 // REQUIRES: entry `index` is committed
 Status UploadSnapshot(const Statements& sql, Session* session, uint64_t index,
                       const SnapshotWriter& write);
+// Leaves those that are being read.
+Status DropReplacedSnapshots(const Statements& sql, Session* session);
 StatusOr<uint64_t> DownloadSnapshot(const Statements& sql, Session* session,
                                     const Replication::Sink& sink);
 // Never deletes an entry that the newest snapshot does not cover.

@@ -70,8 +70,10 @@ BEGIN ISOLATION LEVEL READ COMMITTED;
 {transfer_limits};
 SELECT {durably})";
 
+// The lock comes before the first query, whose rows a DROP TABLE must not take.
 constexpr std::string_view kBeginDownload = R"(
 BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
+LOCK TABLE "{name}_snapshot" IN ACCESS SHARE MODE;
 {transfer_limits})";
 
 constexpr std::string_view kLast = R"(
@@ -106,6 +108,54 @@ BEGIN
         FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
   END IF;
 END $$)";
+
+// Gives the new table `target` the owner and the privileges of `source`.
+constexpr std::string_view kCopyRights = R"(
+  FOR statement IN
+    SELECT format('ALTER TABLE %s OWNER TO %s', target, relowner::regrole)
+      FROM pg_class WHERE oid = source
+    UNION ALL
+    SELECT format('GRANT %s ON %s TO %s', privilege_type, target,
+             CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END)
+      FROM pg_class, aclexplode(relacl) WHERE oid = source
+  LOOP
+    EXECUTE statement;
+  END LOOP;)";
+
+// Unlogged, so that it reaches no standby and no publication.
+constexpr std::string_view kCreateAlive = R"(
+DO $$
+DECLARE
+  source regclass := '"{name}_leader"';
+  target text := '"{name}_alive"';
+  statement text;
+BEGIN
+  CREATE UNLOGGED TABLE IF NOT EXISTS "{name}_alive" (
+    expires_at timestamptz,
+    instance uuid,
+    renewed_at timestamptz NOT NULL,
+    announcement bytea,
+    PRIMARY KEY (expires_at, instance));
+  {copy_rights}
+END $$)";
+
+// Earlier releases delete old chunks by ctid, which is unique only in one
+// table. They would also delete chunks of the newest snapshot.
+constexpr std::string_view kCreateKeep = R"(
+CREATE OR REPLACE FUNCTION "{name}_keep"() RETURNS trigger
+LANGUAGE plpgsql AS $$
+BEGIN
+  IF (OLD.log_index, OLD.upload) < ({newest_snapshot}) THEN
+    RETURN OLD;
+  END IF;
+  RETURN NULL;
+END $$;
+CREATE TRIGGER keep BEFORE DELETE ON "{name}_snapshot"
+  FOR EACH ROW EXECUTE FUNCTION "{name}_keep"())";
+
+constexpr std::string_view kHasKeep = R"(
+EXISTS (SELECT FROM pg_trigger
+         WHERE tgrelid = '"{name}_snapshot"'::regclass AND tgname = 'keep'))";
 
 // NAME_append is for instances of an earlier release, which rely on NOTIFY.
 constexpr std::string_view kCreateTables = R"(
@@ -146,7 +196,9 @@ BEGIN
       FROM unnest(entries) WITH ORDINALITY AS batch (e, n);
   NOTIFY "{name}";
 END $$;
-{create_write})";
+{create_write};
+{create_alive};
+{create_keep})";
 
 constexpr std::string_view kLocate = R"(
 SELECT nspname::text, current_schema()::text,
@@ -158,7 +210,10 @@ SELECT nspname::text, current_schema()::text,
 constexpr std::string_view kUpgradeState = R"(
 SELECT coalesce(has_function_privilege(
          to_regprocedure('"{name}_write"(bytea[])'), 'EXECUTE'), false),
-       bool_and(relreplident <> 'd'), bool_and(pg_has_role(relowner, 'USAGE'))
+       bool_and(relreplident <> 'd'), bool_and(pg_has_role(relowner, 'USAGE')),
+       (SELECT bool_and(has_table_privilege(to_regclass('"{name}_alive"'), p))
+          FROM unnest('{SELECT, INSERT, UPDATE, DELETE}'::text[]) AS p),
+       {has_keep}
   FROM pg_class
  WHERE oid IN ('"{name}_meta"'::regclass, '"{name}_leader"'::regclass))";
 
@@ -219,7 +274,49 @@ DELETE FROM "{name}_log" WHERE {durably} AND log_index <= least(
   $1, (SELECT coalesce(max(log_index), 0) FROM "{name}_snapshot"),
   (SELECT min(log_index) + 511 FROM "{name}_log")))";
 
-// The lease also ends if the clock is set back to before its renewal.
+// A lease also ends if the clock is set back to before its renewal. The index
+// skips the expired rows, even if a long transaction keeps them from vacuum.
+constexpr std::string_view kFindLeader = R"(
+SELECT (SELECT instance FROM "{name}_alive"
+         WHERE expires_at > now() AND renewed_at <= clock_timestamp()
+           AND announcement IS NULL
+         ORDER BY instance LIMIT 1),
+       pg_postmaster_start_time(),
+       EXISTS (SELECT FROM "{name}_leader"
+                WHERE clock_timestamp() BETWEEN renewed_at AND expires_at))";
+
+constexpr std::string_view kDeletePrevious = R"(
+previous AS (DELETE FROM "{name}_alive" WHERE instance = $1 AND expires_at = $2))";
+
+constexpr std::string_view kLead = R"(
+WITH {delete_previous}
+INSERT INTO "{name}_alive"
+VALUES (now() + interval '{leader_ttl_ms} ms', $1, now(), NULL)
+RETURNING expires_at)";
+
+// It takes the lock of an append, so it succeeds only when an append would.
+constexpr std::string_view kAnnounce = R"(
+WITH {delete_previous}, own AS (
+  INSERT INTO "{name}_alive"
+  SELECT now() + interval '5s', $1, now(), $3::bytea
+    FROM (SELECT FROM "{name}_meta" WHERE {durably} FOR UPDATE) AS meta
+  RETURNING expires_at)
+SELECT own.expires_at, {has_standbys}, other.announcement,
+       (1e6 * greatest(0, extract(epoch FROM now() - other.renewed_at)))::bigint
+  FROM own LEFT JOIN "{name}_alive" AS other
+    ON other.expires_at > now() AND other.announcement IS NOT NULL
+   AND other.instance <> $1 AND other.renewed_at <= clock_timestamp()
+ LIMIT 1024)";
+
+constexpr std::string_view kLeave = R"(
+DELETE FROM "{name}_alive" WHERE instance = $1 AND expires_at > now())";
+
+constexpr std::string_view kDeleteExpired = R"(
+DELETE FROM "{name}_alive" WHERE (expires_at, instance) IN (
+  SELECT expires_at, instance FROM "{name}_alive" WHERE expires_at < now()
+     FOR UPDATE SKIP LOCKED))";
+
+// For tables without NAME_alive.
 constexpr std::string_view kClaimLeadership = R"(
 WITH claim AS (
 UPDATE "{name}_leader"
@@ -239,8 +336,52 @@ constexpr std::string_view kNewestSnapshot = R"(
 SELECT log_index, upload FROM "{name}_snapshot"
  ORDER BY log_index DESC, upload DESC LIMIT 1)";
 
-constexpr std::string_view kInsertChunk = R"(
-INSERT INTO "{name}_snapshot" VALUES ($1, txid_current(), $2, $3, $4))";
+constexpr std::string_view kUploadTable = R"(
+(SELECT format('%s.%I', relnamespace::regnamespace,
+               '{name}_snapshot_' || txid_current())
+   FROM pg_class WHERE oid = '"{name}_snapshot"'::regclass))";
+
+// A rollback frees the files of a table that its transaction has created. The
+// subscribers of a publication would not have that table.
+constexpr std::string_view kCreateUpload = R"(
+LOCK TABLE ONLY "{name}_snapshot" IN ROW EXCLUSIVE MODE;
+DO $$
+DECLARE
+  source regclass := '"{name}_snapshot"';
+  target text := {upload_table};
+  statement text;
+BEGIN
+  PERFORM set_config('default_tablespace', coalesce(
+      (SELECT spcname FROM pg_tablespace t WHERE t.oid = reltablespace), ''), true)
+     FROM pg_class
+    WHERE oid = source AND pg_has_role(relowner, 'USAGE') AND {has_keep}
+      AND NOT EXISTS (SELECT FROM pg_publication_tables
+                       WHERE tablename = '{name}_snapshot'
+                         AND quote_ident(schemaname) =
+                             relnamespace::regnamespace::text);
+  IF NOT FOUND THEN
+    RETURN;
+  END IF;
+  EXECUTE format(
+    'CREATE TABLE %s (LIKE %s INCLUDING INDEXES INCLUDING STORAGE)',
+    target, source);
+  EXECUTE format('CREATE TRIGGER keep BEFORE DELETE ON %s FOR EACH ROW '
+                 'EXECUTE FUNCTION "{name}_keep"()', target);
+  {copy_rights}
+EXCEPTION WHEN insufficient_privilege THEN
+  RETURN;
+END $$)";
+
+// An autovacuum of the parent gives way after deadlock_timeout, a second.
+constexpr std::string_view kCommitUpload = R"(
+SET LOCAL lock_timeout = '3s';
+DO $$
+BEGIN
+  IF to_regclass({upload_table}) IS NOT NULL THEN
+    EXECUTE format('ALTER TABLE %s INHERIT "{name}_snapshot"', {upload_table});
+  END IF;
+END $$;
+COMMIT)";
 
 constexpr std::string_view kSelectChunk = R"(
 SELECT is_last, octet_length(bytes),
@@ -248,11 +389,39 @@ SELECT is_last, octet_length(bytes),
   FROM "{name}_snapshot"
  WHERE log_index = $1 AND upload = $2 AND chunk = $3)";
 
+constexpr std::string_view kListReplaced = R"(
+SELECT c.oid::regclass::text FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
+ WHERE inhparent = '"{name}_snapshot"'::regclass
+   AND pg_has_role(relowner, 'USAGE')
+   AND relname ~ '^{name}_snapshot_[0-9]+$'
+   AND c.oid <> (SELECT tableoid FROM "{name}_snapshot"
+                  ORDER BY log_index DESC, upload DESC LIMIT 1))";
+
+// Every query of the log queues behind this, so it waits only briefly.
+constexpr std::string_view kDropTable = R"(
+SET LOCAL lock_timeout = '100ms';
+SET LOCAL synchronous_commit = local;
+DROP TABLE IF EXISTS {table})";
+
+// The tables that this role can drop are left for that.
 constexpr std::string_view kDeleteSomeOldChunks = R"(
-DELETE FROM "{name}_snapshot" WHERE {durably} AND ctid = ANY (ARRAY(
-  SELECT ctid FROM "{name}_snapshot"
+DELETE FROM "{name}_snapshot"
+ WHERE {durably} AND (log_index, upload, chunk) IN (
+  SELECT log_index, upload, chunk FROM "{name}_snapshot"
    WHERE (log_index, upload) < ({newest_snapshot})
-   LIMIT 16 FOR UPDATE SKIP LOCKED)))";
+     AND tableoid::regclass::text NOT IN ({list_replaced})
+   LIMIT 16 FOR UPDATE SKIP LOCKED))";
+
+// Without a snapshot, the age is that of the log.
+constexpr std::string_view kUsage = R"(
+SELECT pg_total_relation_size('"{name}_log"'),
+       pg_total_relation_size('"{name}_snapshot"') + (
+         SELECT coalesce(sum(pg_total_relation_size(inhrelid)), 0)::bigint
+           FROM pg_inherits WHERE inhparent = '"{name}_snapshot"'::regclass),
+       (SELECT greatest(0, extract(epoch FROM now() - appended_at))::bigint
+          FROM "{name}_log" WHERE log_index >= (
+            SELECT coalesce(max(log_index), 0) FROM "{name}_snapshot")
+         ORDER BY log_index LIMIT 1))";
 
 std::string Milliseconds(Duration duration) {
   return std::to_string(duration / std::chrono::milliseconds(1));
@@ -263,6 +432,13 @@ std::string Expand(std::string_view text, const PostgresOptions& options) {
   // A replacement may contain the placeholders that follow it.
   const std::pair<std::string_view, std::string> replacements[] = {
       {"{create_write}", std::string(kCreateWrite)},
+      {"{create_alive}", std::string(kCreateAlive)},
+      {"{create_keep}", std::string(kCreateKeep)},
+      {"{copy_rights}", std::string(kCopyRights)},
+      {"{has_keep}", std::string(kHasKeep)},
+      {"{delete_previous}", std::string(kDeletePrevious)},
+      {"{upload_table}", std::string(kUploadTable)},
+      {"{list_replaced}", std::string(kListReplaced)},
       {"{begin_upgrade}", std::string(kBeginUpgrade)},
       {"{transfer_limits}", std::string(kTransferLimits)},
       {"{head}", std::string(kHead)},
@@ -306,6 +482,8 @@ Statements::Statements(const PostgresOptions& options)
       locate(Expand(kLocate, options)),
       upgrade_state(Expand(kUpgradeState, options)),
       create_write(Expand("{begin_upgrade} {create_write}", options)),
+      create_alive(Expand("{begin_upgrade} {create_alive}", options)),
+      create_keep(Expand("{begin_upgrade} {create_keep}", options)),
       set_identities{SetIdentity("leader", options),
                      SetIdentity("meta", options)},
       append(Expand(kAppend, options)),
@@ -315,13 +493,33 @@ Statements::Statements(const PostgresOptions& options)
       read(Expand(kRead, options)),
       trim_some(Expand(kTrimSome, options)),
       new_instance_id(Expand("SELECT gen_random_uuid()", options)),
+      find_leader(Expand(kFindLeader, options)),
+      lead(Expand(kLead, options)),
+      announce(Expand(kAnnounce, options)),
+      leave(Expand(kLeave, options)),
+      delete_expired(Expand(kDeleteExpired, options)),
       claim_leadership(Expand(kClaimLeadership, options)),
       release_leadership(Expand(kReleaseLeadership, options)),
       begin_upload(Expand(kBeginUpload, options)),
       begin_download(Expand(kBeginDownload, options)),
       newest_snapshot(Expand(kNewestSnapshot, options)),
-      insert_chunk(Expand(kInsertChunk, options)),
+      create_upload(Expand(kCreateUpload, options)),
+      upload_table(Expand("SELECT to_regclass({upload_table})::text", options)),
+      insert_chunk(
+          Expand("INSERT INTO {table} VALUES ($1, txid_current(), $2, $3, $4)",
+                 options)),
+      commit_upload(Expand(kCommitUpload, options)),
       select_chunk(Expand(kSelectChunk, options)),
-      delete_some_old_chunks(Expand(kDeleteSomeOldChunks, options)) {}
+      list_replaced(Expand(kListReplaced, options)),
+      drop_table(Expand(kDropTable, options)),
+      delete_some_old_chunks(Expand(kDeleteSomeOldChunks, options)),
+      snapshot_table("\"" + options.name + "_snapshot\""),
+      vacuum(Expand("VACUUM (SKIP_LOCKED) " + snapshot_table, options)),
+      usage(Expand(kUsage, options)) {}
+
+std::string ForTable(std::string sql, std::string_view table) {
+  constexpr std::string_view kPlaceholder = "{table}";
+  return sql.replace(sql.find(kPlaceholder), kPlaceholder.size(), table);
+}
 
 }  // namespace strata::postgres

@@ -365,6 +365,26 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: b}
             exp_annotations: {summary: The standby b of strata does not keep up with its archive.}
 
+  - name: one snapshot in PostgreSQL fails, and later all do
+    interval: 5m
+    input_series:
+      - {series: 'strata_replication_snapshot_failures_total{job="strata", instance="a"}', values: '0x2 1x9 2+1x30'}
+      - {series: 'strata_replication_snapshot_bytes{job="strata", instance="a"}', values: '1000000000x43'}
+      - {series: 'strata_replication_log_bytes{job="strata", instance="a"}', values: '2000000000x19 9000000000x23'}
+    alert_rule_test:
+      - {eval_time: 35m, alertname: StrataSnapshotFailing, exp_alerts: []}
+      - eval_time: 100m
+        alertname: StrataSnapshotFailing
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: 'strata cannot store snapshots in PostgreSQL, so its log keeps growing.'}
+      - {eval_time: 90m, alertname: StrataLogTooLarge, exp_alerts: []}
+      - eval_time: 170m
+        alertname: StrataLogTooLarge
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata}
+            exp_annotations: {summary: The log of strata in PostgreSQL is much larger than its snapshot.}
+
   - name: a certificate enters its last three weeks and is renewed, another expires
     interval: 1m
     input_series:

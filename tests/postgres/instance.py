@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import os
 import shutil
 import subprocess
 
@@ -30,6 +31,18 @@ def holding(url, statement):
             yield lambda: psql.communicate("COMMIT;\n")
         finally:
             psql.kill()
+
+
+def announce_as_released(database, log_name):
+    """Appends the announcement of a Strata 1.0 named "old", which is then listed for seven seconds."""
+    body = bytes([1, 9, 0]) + os.urandom(8) + bytes([1, 0, 0]) + b"\x08\x07\x12\x03old\x20\x00"
+    checksum = 0xffffffff
+    for byte in body:
+        checksum ^= byte
+        for _ in range(8):
+            checksum = checksum >> 1 ^ (0x82f63b78 if checksum & 1 else 0)
+    entry = (checksum ^ 0xffffffff).to_bytes(4, "little") + body
+    database.sql(f"SELECT {log_name}_append(ARRAY['\\x{entry.hex()}'::bytea])")
 
 
 class Instance(server.Server):

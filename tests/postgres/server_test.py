@@ -19,7 +19,7 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
 import cluster
 import server
 from gateway import encoded
-from instance import PATIENCE_S, Instance, url_of
+from instance import PATIENCE_S, Instance, announce_as_released, holding, url_of
 from postgres import BIN, Postgres, Relay
 
 STRATAD, EXAMPLE = sys.argv[1:3]
@@ -218,6 +218,35 @@ class Instances(Case):
         self.assertEqual(c.get("end"), encoded("reached"))
         b.wait("three members", lambda: b.names() == ["a", "b", "c"])
 
+    def test_space_follows_the_store_and_is_reported(self):
+        a = self.start(flags=["--snapshot-bytes=1000000"])
+
+        def metric(name):
+            return float(a.http("/metrics")[1].partition(f"\nstrata_replication_{name} ")[2].split()[0])
+        commit = self.enterContext(holding(a.url, f"LOCK {self.log_name}_snapshot IN SHARE MODE"))
+        for number in range(6):
+            a.put(f"key{number}", "x" * 1_000_000)
+        a.wait("a failed snapshot", lambda: metric("snapshot_failures_total") > 0)
+        commit()
+        a.wait("a snapshot", lambda: metric("snapshot_bytes") > 6e6 and metric("log_bytes") > 6e6)
+        deleted = a.ask("kv/deleterange", {"key": encoded("key"), "range_end": encoded("kez")})
+        a.ask("kv/compaction", {"revision": deleted["header"]["revision"]})
+        a.wait("a small snapshot", lambda: metric("snapshot_bytes") < 1e6)
+
+    def test_an_idle_store_appends_only_for_an_earlier_release(self):
+        a, b = self.start("a"), self.start("b")
+        b.wait("a leader", lambda: b.names() == ["a", "b"] and b.status()["leader"] == a.status()["header"]["member_id"])
+
+        def last():
+            return int(DATABASE.sql(f"SELECT max(log_index) FROM {self.log_name}_log"))
+        before, then = last(), DATABASE.sql("SELECT now()")
+        b.wait("both have announced themselves twice", lambda: DATABASE.sql(
+            f"SELECT count(announcement) FROM {self.log_name}_alive "
+            f"WHERE renewed_at > '{then}'::timestamptz + '2s'") == "2")
+        self.assertEqual(last(), before)
+        announce_as_released(DATABASE, self.log_name)
+        b.wait("announcements in the log", lambda: last() >= before + 3)
+
     def test_a_log_of_small_entries_is_trimmed(self):
         a = self.start(flags=["--snapshot-count=50"])
 
@@ -356,7 +385,8 @@ class Outages(Case):
         a.process.send_signal(signal.SIGCONT)
         self.check_unready(a, "empty directory")
         self.assertEqual(a.http("/v3/kv/range", {"key": encoded("key"), "serializable": True})[0], 503)
-        self.assertEqual((b.get("refused"), b.names()), (None, ["b"]))
+        self.assertIsNone(b.get("refused"))
+        b.wait("a is dropped", lambda: b.names() == ["b"])
         a.stop()
         self.assertIn("empty directory", self.exits(a).splitlines()[-1])
         shutil.rmtree(a.data_dir)
@@ -369,7 +399,7 @@ class Outages(Case):
         a.put("key", "value")
         tables = DATABASE.sql(f"SELECT tablename FROM pg_tables WHERE starts_with(tablename, '{self.log_name}_')")
         for table in tables.split():
-            DATABASE.sql(f"DROP TABLE {table}")
+            DATABASE.sql(f"DROP TABLE IF EXISTS {table} CASCADE")
         self.check_unready(a, "dropped")
         a.stop()
         self.assertIn("not a copy of this replication log", self.exits(a))

@@ -192,6 +192,21 @@ groups:
         annotations:
           summary: 'The standby {{ $labels.instance }} of {{ $labels.job }} does not keep up with its archive.'
 
+      - alert: StrataSnapshotFailing
+        expr: sum by (job) (increase(strata_replication_snapshot_failures_total[30m])) > 1.5
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} cannot store snapshots in PostgreSQL, so its log keeps growing.'
+
+      - alert: StrataLogTooLarge
+        expr: |
+          max by (job) (strata_replication_log_bytes)
+            > 3 * max by (job) (strata_replication_snapshot_bytes) + 4 * 1024 ^ 3
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The log of {{ $labels.job }} in PostgreSQL is much larger than its snapshot.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8

@@ -14,11 +14,24 @@ namespace {
 
 // A snapshot waits for this share of the database in the log, which bounds the
 // bytes that snapshots write for each byte appended.
-constexpr uint64_t kDatabaseShare = 4;
-constexpr Duration kSnapshotPause = std::chrono::seconds(5);
+constexpr uint64_t kDatabaseShare = 2;
+constexpr uint64_t kLeastShrinkage = 4 << 20;
+// An attempt may fill the database's disk for a moment, so the pause doubles.
+constexpr Duration kShortestSnapshotPause = std::chrono::seconds(5);
+constexpr Duration kLongestSnapshotPause = std::chrono::minutes(10);
 constexpr Duration kClosePoll = std::chrono::milliseconds(50);
 
 }  // namespace
+
+uint64_t LogTrimmer::StoreBytes() const {
+  const engine::BackendSizes sizes = context_->deps.store->Sizes();
+  return sizes.in_use_bytes + sizes.saved_bytes;
+}
+
+bool LogTrimmer::HasShrunk() const {
+  const uint64_t bytes = StoreBytes();
+  return measured_bytes_ >= bytes + std::max(bytes, kLeastShrinkage);
+}
 
 bool LogTrimmer::IsDue() const {
   if (running_ || !context_->trouble.ok() ||
@@ -27,24 +40,33 @@ bool LogTrimmer::IsDue() const {
   }
   const uint64_t applied = context_->applied;
   const uint64_t covered = context_->state.snapshot_index().value();
+  if (HasShrunk()) return true;
   if (applied <= covered) return false;
   const SharedDeps& deps = context_->deps;
-  const engine::BackendSizes sizes = deps.store->Sizes();
-  // Servers announce themselves, so even an idle log gains many small entries.
   const bool many = deps.options->announce &&
                     applied - covered >= deps.options->snapshot_count;
   return context_->state.bytes_since_snapshot() >=
          std::max(many ? 1 : deps.options->snapshot_bytes,
-                  (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare);
+                  StoreBytes() / kDatabaseShare);
 }
 
 void LogTrimmer::Tick() {
+  if (context_->state.snapshot_index() > measured_) {
+    measured_ = context_->state.snapshot_index();
+    measured_bytes_ = StoreBytes();
+  } else if (measured_ == LogIndex()) {
+    // The seed or the log has held that much.
+    measured_bytes_ = std::max(measured_bytes_, StoreBytes());
+  }
   if (!context_->leading || !IsDue()) return;
   running_ = true;
   thread_.Run([this] { return Store(); },
-              [this](const StatusOr<LogIndex>& stored) {
+              [this, bytes = StoreBytes(),
+               shrunk = HasShrunk()](const StatusOr<LogIndex>& stored) {
                 if (!stored.ok()) return Finish(stored.status());
-                Report(*stored);
+                measured_ = *stored;
+                measured_bytes_ = bytes;
+                Report(*stored, /*keeps_margin=*/!shrunk);
               });
 }
 
@@ -72,11 +94,13 @@ StatusOr<LogIndex> LogTrimmer::Store() const {
 }
 
 // The entry at the earlier snapshot stays, as instances verify it.
-void LogTrimmer::Report(LogIndex stored) {
+void LogTrimmer::Report(LogIndex stored, bool keeps_margin) {
   context_->logger->Info("stored a snapshot in the replication log",
                          {{"index", stored.value()}});
   const uint64_t keep =
-      std::min(context_->state.snapshot_index(), stored).value();
+      (keeps_margin ? std::min(context_->state.snapshot_index(), stored)
+                    : stored)
+          .value();
   appender_->Add(
       {.kind = Envelope::Kind::kSnapshotStored, .basis = stored},
       [this, keep](const Status& reported) {
@@ -89,11 +113,14 @@ void LogTrimmer::Report(LogIndex stored) {
 
 void LogTrimmer::Finish(const Status& status) {
   running_ = false;
+  if (status.ok()) pause_ = Duration::zero();
   if (status.ok() || context_->stopped) return;
-  retry_at_ = context_->loop->Now() + kSnapshotPause;
+  pause_ =
+      std::clamp(2 * pause_, kShortestSnapshotPause, kLongestSnapshotPause);
+  retry_at_ = context_->loop->Now() + pause_;
   context_->logger->Warn(
       "cannot store a snapshot and trim the replication log; will retry",
-      {{"error", status}});
+      {{"error", status}, {"pause-seconds", pause_ / std::chrono::seconds(1)}});
 }
 
 }  // namespace strata::server

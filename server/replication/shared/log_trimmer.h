@@ -9,8 +9,9 @@ namespace strata::server {
 
 // Keeps the shared log short. When it has grown enough, the leader stores a
 // snapshot, reports that in an entry, and trims the log up to the snapshot
-// before. The entries in between are the margin for instances that lag. Bound
-// to the loop.
+// before. The entries in between are the margin for instances that lag. It also
+// replaces a snapshot that is much larger than the store has become, and then
+// keeps no margin. Bound to the loop.
 class LogTrimmer {
  public:
   LogTrimmer(SharedContext* context, Appender* appender)
@@ -25,14 +26,20 @@ class LogTrimmer {
   void Join() { thread_.Join(); }
 
  private:
+  uint64_t StoreBytes() const;
+  bool HasShrunk() const;
   StatusOr<LogIndex> Store() const;  // on the thread
-  void Report(LogIndex stored);
+  void Report(LogIndex stored, bool keeps_margin);
   void Finish(const Status& status);
 
   SharedContext* const context_;
   Appender* const appender_;
   bool running_ = false;
   Time retry_at_ = {};
+  Duration pause_ = {};  // after the last attempt
+  // The newest snapshot, and about how large the store was then.
+  LogIndex measured_;
+  uint64_t measured_bytes_ = 0;
   CallThread thread_;
 };
 

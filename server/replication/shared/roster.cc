@@ -1,5 +1,6 @@
 #include "server/replication/shared/roster.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <future>
@@ -28,6 +29,7 @@ constexpr uint32_t kInstanceFlagsField = 4;
 constexpr uint64_t kInstanceLeads = 1;
 constexpr uint64_t kInstanceStarts = 2;
 constexpr uint64_t kInstanceStops = 4;
+constexpr uint64_t kInstanceUsesServices = 8;
 
 bool DecodeAnnouncement(std::string_view bytes, snapshot::MemberRecord* record,
                         uint64_t* flags) {
@@ -55,7 +57,11 @@ Roster::Roster(SharedContext* context, Appender* appender)
     : context_(context),
       appender_(appender),
       self_(context->deps.self),
-      trouble_(context->trouble) {
+      services_(dynamic_cast<LogServices*>(context->deps.world->replication)),
+      started_(context->loop->Now()),
+      trouble_(context->trouble),
+      thread_(context, "strata-announce") {
+  if (services_ == nullptr) repeats_ = false;
   context_->on_applied = [this](const Envelope& header) { Applied(header); };
 }
 
@@ -65,13 +71,31 @@ void Roster::LeaderPolled() {
 }
 
 void Roster::Tick() {
-  const bool due = context_->loop->Now() >= next_announcement_ ||
-                   (failure_.ok() && announced_leading_ != context_->leading);
-  if (due && polled_ && !in_flight_ && !left_ && context_->trouble.ok()) {
-    Announce();
+  const Time now = context_->loop->Now();
+  if (polled_ && !left_ && context_->trouble.ok()) {
+    if (services_ != nullptr && !thread_.busy() && now >= next_repetition_) {
+      Repeat();
+    }
+    const bool due = (now >= next_announcement_ &&
+                      (wanted_ || !AllHave(kInstanceUsesServices))) ||
+                     (failure_.ok() && announced_leading_ != context_->leading);
+    if (due && repeats_.has_value() && !in_flight_) Announce();
   }
   DropSilent();
   Publish();
+}
+
+uint64_t Roster::Flags() const {
+  return (context_->leading ? kInstanceLeads : 0) |
+         (repeats_.value_or(false) ? kInstanceUsesServices : 0);
+}
+
+bool Roster::AllHave(uint64_t flag) const {
+  const MutexLock lock(&mutex_);
+  return (Flags() & flag) != 0 &&
+         std::ranges::all_of(instances_, [&](const auto& one) {
+           return one.first == self_ || (one.second.flags & flag) != 0;
+         });
 }
 
 std::string Roster::Encode(uint64_t flags) const {
@@ -90,8 +114,8 @@ void Roster::Announce() {
   in_flight_ = true;
   announced_leading_ = context_->leading;
   next_announcement_ = context_->loop->Now() + kAnnounceInterval;
-  const uint64_t flags = (announced_leading_ ? kInstanceLeads : 0) |
-                         (listed_ ? 0 : kInstanceStarts);
+  wanted_ = false;
+  const uint64_t flags = Flags() | (listed_ ? 0 : kInstanceStarts);
   appender_->Add(
       {.kind = Envelope::Kind::kProbe, .announcement = Encode(flags)},
       [this](const Status& status) {
@@ -99,8 +123,45 @@ void Roster::Announce() {
         // A full queue says nothing about the log.
         if (status.reason() != Reason::kTooManyRequests) failure_ = status;
         if (status.ok()) return Publish();
+        wanted_ = true;
         next_announcement_ = context_->loop->Now() + kAnnounceRetry;
       });
+}
+
+void Roster::Repeat() {
+  const Time began = context_->loop->Now();
+  next_repetition_ = began + kAnnounceInterval;
+  thread_.Run(
+      [this, bytes = Encode(Flags() | kInstanceUsesServices)] {
+        return services_->Announce(bytes);
+      },
+      [this, began](const auto& others) { Repeated(began, others); });
+}
+
+void Roster::Repeated(
+    Time began,
+    const StatusOr<std::vector<LogServices::Announcement>>& others) {
+  repetition_failure_ = Status::Ok();
+  if (others.status().code() == Code::kUnimplemented) {
+    repeats_ = false;
+  } else if (!others.ok()) {
+    // Only the follower decides that the log is lost.
+    repetition_failure_ = UnavailableError(others.status().message());
+    context_->Report("cannot write to the replication log", others.status());
+    context_->Interrupt(context_->written_at);
+    next_repetition_ = context_->loop->Now() + kAnnounceRetry;
+  } else {
+    repeats_ = true;
+    repeated_at_ = context_->loop->Now();
+    context_->written_at = std::max(context_->written_at, began);
+    for (const LogServices::Announcement& other : *others) {
+      Instance instance = {.record = {}, .heard = began - other.age};
+      if (DecodeAnnouncement(other.bytes, &instance.record, &instance.flags)) {
+        Heard(std::move(instance));
+      }
+    }
+  }
+  Tick();
 }
 
 void Roster::Applied(const Envelope& header) {
@@ -116,36 +177,48 @@ void Roster::Applied(const Envelope& header) {
     return;
   }
   // Entries before this instance's first may be of any age.
-  if (!listed_) return;
-  if (record.id != self_) return Heard(std::move(record), flags);
-  if (std::exchange(warned_of_twin_, true)) return;
-  context_->logger->Warn(
-      "another instance has this member ID, so the member list shows only one "
-      "of them; do not copy data directories, and restart one with an empty "
-      "directory",
-      {{"member-id", HexId(self_.value())}, {"other-name", record.name}});
-}
-
-void Roster::Heard(snapshot::MemberRecord record, uint64_t flags) {
-  const MemberId id = record.id;
+  const bool has_just_stopped =
+      (flags & kInstanceStops) != 0 && context_->caught_up_to;
+  if (!listed_ && !has_just_stopped) return;
   const Time now = context_->loop->Now();
-  if (other_leader_ == id) other_leader_ = MemberId();
-  {
-    const MutexLock lock(&mutex_);
-    const bool known = instances_.contains(id);
-    if ((flags & kInstanceStops) != 0) {
-      instances_.erase(id);
-    } else if (known || instances_.size() < kMaxListedInstances) {
-      if ((flags & kInstanceLeads) != 0) other_leader_ = id;
-      instances_[id] = {std::move(record), now};
-    }
-  }
+  Heard({std::move(record), now, flags});
   if ((flags & kInstanceStarts) != 0) next_announcement_ = now;
   Tick();
 }
 
+// A repetition may be older than what the log has said since.
+void Roster::Heard(Instance instance) {
+  const MemberId id = instance.record.id;
+  const bool stops = (instance.flags & kInstanceStops) != 0;
+  if (id == self_) {
+    if (stops || instance.heard < started_) return;
+    if (std::exchange(warned_of_twin_, true)) return;
+    return context_->logger->Warn(
+        "another instance has this member ID, so the member list shows only "
+        "one of them; do not copy data directories, and restart one with an "
+        "empty directory",
+        {{"member-id", HexId(self_.value())},
+         {"other-name", instance.record.name}});
+  }
+  const auto stopped = stopped_.find(id);
+  if (stopped != stopped_.end() && stopped->second > instance.heard) return;
+  const MutexLock lock(&mutex_);
+  const auto known = instances_.find(id);
+  if (known != instances_.end() && known->second.heard > instance.heard) return;
+  if (other_leader_ == id) other_leader_ = MemberId();
+  if (stops) {
+    instances_.erase(id);
+    if (stopped_.size() < kMaxListedInstances) stopped_[id] = instance.heard;
+  } else if (known != instances_.end() ||
+             instances_.size() < kMaxListedInstances) {
+    if ((instance.flags & kInstanceLeads) != 0) other_leader_ = id;
+    instances_[id] = std::move(instance);
+  }
+}
+
 void Roster::DropSilent() {
   const Time oldest = context_->loop->Now() - kAnnouncementLifetime;
+  std::erase_if(stopped_, [&](const auto& one) { return one.second < oldest; });
   const MutexLock lock(&mutex_);
   std::erase_if(instances_, [&](const auto& instance) {
     return instance.first != self_ && instance.second.heard < oldest;
@@ -156,8 +229,13 @@ void Roster::DropSilent() {
 Status Roster::Trouble() const {
   RETURN_IF_ERROR(context_->trouble);
   RETURN_IF_ERROR(failure_);
+  RETURN_IF_ERROR(repetition_failure_);
+  // A repetition does not show that this instance keeps up with the log.
+  const Time confirmed =
+      std::max(confirmed_at_,
+               std::min(repeated_at_, context_->caught_up_to.value_or(Time())));
   const bool fresh =
-      context_->loop->Now() - confirmed_at_ <=
+      context_->loop->Now() - confirmed <=
       kAnnounceInterval + context_->deps.options->replication_timeout;
   return listed_ && fresh ? Status::Ok() : NotAnnounced();
 }

@@ -4,11 +4,13 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/mutex.h"
 #include "base/status.h"
+#include "server/log_services.h"
 #include "server/replication/replicator.h"
 #include "server/replication/shared/appender.h"
 #include "server/replication/shared/envelope.h"
@@ -17,10 +19,11 @@
 
 namespace strata::server {
 
-// The servers that run on a shared log, and their leader. Each one appends an
-// announcement every few seconds, as the payload of a probe (format.md), which
-// other instances ignore. Nothing is stored: an instance that starts asks the
-// others to announce themselves, and one that falls silent is dropped.
+// The servers that run on a shared log, and their leader. Each one announces
+// itself every few seconds, and one that falls silent is dropped. A start, a
+// stop and a change of the leader are announced in the log, as the payload of a
+// probe (format.md). The repetitions go through LogServices instead, so that an
+// idle log stays as it is, unless a listed server cannot read them there.
 //
 // Its own announcements also show a server whether the log takes writes. If it
 // does not, the server reports no leader, as a raft member without a quorum
@@ -43,6 +46,8 @@ class Roster {
   // this instance is listed, and the second takes it off the others' lists.
   void AwaitListed();
   void Leave();
+  // REQUIRES: the context has stopped.
+  void Join() { thread_.Join(); }
 
   // Any thread.
   std::vector<snapshot::MemberRecord> List() const;
@@ -52,12 +57,18 @@ class Roster {
   struct Instance {
     snapshot::MemberRecord record;
     Time heard;
+    uint64_t flags = 0;
   };
 
   std::string Encode(uint64_t flags) const;
+  uint64_t Flags() const;
+  bool AllHave(uint64_t flag) const;
   void Announce();
+  void Repeat();
+  void Repeated(Time began,
+                const StatusOr<std::vector<LogServices::Announcement>>& others);
   void Applied(const Envelope& header);
-  void Heard(snapshot::MemberRecord record, uint64_t flags);
+  void Heard(Instance instance);
   void DropSilent();
   Status Trouble() const;
   void Publish();
@@ -65,13 +76,21 @@ class Roster {
   SharedContext* const context_;
   Appender* const appender_;
   const MemberId self_;
+  LogServices* const services_;  // may be null
+  const Time started_;
 
   bool polled_ = false;
   bool in_flight_ = false;
   bool left_ = false;
   bool announced_leading_ = false;
   bool warned_of_twin_ = false;
+  bool wanted_ = true;           // an announcement in the log
+  std::optional<bool> repeats_;  // whether `services_` works; empty until known
   Time next_announcement_ = {};
+  Time next_repetition_ = {};
+  Time repeated_at_ = {};
+  Status repetition_failure_;
+  std::map<MemberId, Time> stopped_;  // recently; when that was heard
   Time confirmed_at_ = {};  // when an own announcement was last applied
   Status failure_;          // of the last announcement
   MemberId other_leader_;   // the last other instance that claimed to lead
@@ -83,6 +102,7 @@ class Roster {
   CondVar published_;
   std::map<MemberId, Instance> instances_ GUARDED_BY(mutex_);
   Status trouble_ GUARDED_BY(mutex_);
+  CallThread thread_;
 };
 
 }  // namespace strata::server

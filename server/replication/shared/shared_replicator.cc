@@ -231,6 +231,7 @@ void SharedReplicator::Stop() {
   follower_.Join();
   trimmer_.Join();
   leader_thread_.Join();
+  if (roster_) roster_->Join();
   // What the threads have posted to the loop runs before this does.
   RunAndWait(context_.loop, [] {});
 }
