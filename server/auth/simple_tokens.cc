@@ -1,9 +1,12 @@
 #include "server/auth/simple_tokens.h"
 
+#include <openssl/sha.h>
+
 #include <algorithm>
 #include <array>
 #include <iterator>
 
+#include "base/bytes.h"
 #include "base/numbers.h"
 
 namespace strata::server {
@@ -26,8 +29,25 @@ std::optional<Parts> Split(std::string_view token) {
   return Parts{.secret = token.substr(0, dot), .number = *number};
 }
 
-std::string_view WithoutDate(std::string_view secret) {
-  return secret.substr(0, secret.find('.'));
+// A login's secret is LETTERS, LETTERS.DATE or .HASH.NONCE.DATE. No token
+// begins with a dot, so a hash never passes for one, not even in an earlier
+// release.
+bool IsHashed(std::string_view secret) { return secret.starts_with('.'); }
+
+// LETTERS or .HASH
+std::string_view FirstPart(std::string_view secret) {
+  return secret.substr(0, secret.find('.', 1));
+}
+
+std::string Sha256Of(std::string_view bytes) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  SHA256(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(),
+         reinterpret_cast<unsigned char*>(digest.data()));
+  return digest;
+}
+
+std::string HashOf(std::string_view letters) {
+  return "." + ToHex(Sha256Of(letters));
 }
 
 }  // namespace
@@ -41,6 +61,9 @@ std::chrono::seconds SimpleTokens::UnixTime() const {
 
 // A later login counts as new, so that clocks that differ do no lasting harm.
 Duration SimpleTokens::AgeOf(std::string_view secret) const {
+  if (IsHashed(secret)) {
+    secret.remove_prefix(std::min(FirstPart(secret).size() + 1, secret.size()));
+  }
   const auto parts = Split(secret);
   if (!dating_since_ || !parts ||
       parts->number >= static_cast<uint64_t>(dating_since_->count())) {
@@ -56,7 +79,8 @@ std::optional<Caller> SimpleTokens::Find(std::string_view token,
   if (!parts) return std::nullopt;
   const MutexLock lock(&mutex_);
   DropOld(kMaxTokens);
-  const auto found = by_secret_.find(parts->secret);
+  auto found = by_secret_.find(parts->secret);
+  if (found == by_secret_.end()) found = by_secret_.find(HashOf(parts->secret));
   if (found == by_secret_.end()) return std::nullopt;
   // Replayed logins may be out of order, so DropOld can miss one.
   const Time now = clock_->Now();
@@ -74,7 +98,7 @@ bool SimpleTokens::IsAhead(std::string_view token, LogIndex applied) const {
 }
 
 // Uses rejection sampling, so that all letters are equally likely.
-std::string SimpleTokens::NewSecret() {
+std::string SimpleTokens::RandomLetters() {
   constexpr size_t kFairBytes = 256 / kLetters.size() * kLetters.size();
   std::string secret;
   while (secret.size() < kSecretLetters) {
@@ -86,6 +110,25 @@ std::string SimpleTokens::NewSecret() {
       secret += kLetters[value % kLetters.size()];
     }
   }
+  return secret;
+}
+
+std::string SimpleTokens::LettersFor(std::string_view nonce) {
+  const MutexLock lock(&mutex_);
+  if (key_.empty()) key_ = RandomLetters() + RandomLetters();
+  const std::string digest = Sha256Of(key_ + std::string(nonce));
+  std::string letters;
+  for (size_t i = 0; i < kSecretLetters; ++i) {
+    const size_t high = static_cast<unsigned char>(digest[2 * i]);
+    const size_t low = static_cast<unsigned char>(digest[2 * i + 1]);
+    letters += kLetters[(high * 256 + low) % kLetters.size()];
+  }
+  return letters;
+}
+
+std::string SimpleTokens::NewSecret() {
+  std::string secret = RandomLetters();
+  if (hashes_) secret = HashOf(LettersFor(secret)) + "." + secret;
   if (dating_since_) secret += "." + std::to_string(UnixTime().count());
   return secret;
 }
@@ -93,7 +136,7 @@ std::string SimpleTokens::NewSecret() {
 void SimpleTokens::Add(std::string_view secret, const std::string& user) {
   const Duration age = AgeOf(secret);
   if (age > ttl_) return;
-  secret = WithoutDate(secret);
+  secret = FirstPart(secret);
   const MutexLock lock(&mutex_);
   DropOld(kMaxTokens - 1);
   if (by_secret_.contains(secret)) return;
@@ -104,7 +147,10 @@ void SimpleTokens::Add(std::string_view secret, const std::string& user) {
 StatusOr<std::string> SimpleTokens::Issue(std::string_view secret,
                                           LogIndex entry, const Caller&) {
   const LogIndex named = level_.TokensNameTheirEntry() ? entry : entry - 1;
-  return std::string(WithoutDate(secret)) + "." + std::to_string(named.value());
+  std::string letters(FirstPart(secret));
+  if (IsHashed(secret))
+    letters = LettersFor(FirstPart(secret.substr(letters.size() + 1)));
+  return letters + "." + std::to_string(named.value());
 }
 
 void SimpleTokens::Forget(std::string_view user) {

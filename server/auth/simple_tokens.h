@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
 #define STRATA_SERVER_AUTH_SIMPLE_TOKENS_H_
 
+#include <atomic>
 #include <chrono>
 #include <list>
 #include <optional>
@@ -32,6 +33,11 @@ class SimpleTokens final : public Tokens {
   // no part of the token, and a login from before this call keeps only the rest
   // of its time. Call before any other method.
   void DateLogins();
+  // For a log that others can read. While on, NewSecret returns only a hash,
+  // and the means for this object to restore the token in Issue. Earlier
+  // releases know no token for such a login. REQUIRES: DateLogins has been
+  // called
+  void HashLogins(bool on) { hashes_ = on; }
 
   std::optional<Caller> Find(std::string_view token,
                              uint64_t revision) override;
@@ -53,6 +59,9 @@ class SimpleTokens final : public Tokens {
     Time used = {};
   };
 
+  std::string RandomLetters();
+  // The letters of the token for a hashed login.
+  std::string LettersFor(std::string_view nonce);
   std::chrono::seconds UnixTime() const;
   // How long ago a login from before DateLogins was; 0 for any other.
   Duration AgeOf(std::string_view secret) const;
@@ -64,10 +73,12 @@ class SimpleTokens final : public Tokens {
   const Loop* const clock_;
   const SecretSource secrets_;
   std::optional<std::chrono::seconds> dating_since_;
+  std::atomic<bool> hashes_ = false;
 
   Mutex mutex_;
+  std::string key_ GUARDED_BY(mutex_);  // of LettersFor; empty until then
   std::list<Token> tokens_ GUARDED_BY(mutex_);  // most recently used first
-  // By secret; the keys point into the list.
+  // By secret, or by its hash; the keys point into the list.
   std::unordered_map<std::string_view, std::list<Token>::iterator> by_secret_
       GUARDED_BY(mutex_);
 };

@@ -54,6 +54,23 @@ TEST_F(SimpleTokensTest, SaysWhenAMemberWillKnowIt) {
   EXPECT_FALSE(tokens_.IsAhead("abc.17", LogIndex(18)));
 }
 
+TEST_F(SimpleTokensTest, AHashedLoginDoesNotRevealItsToken) {
+  tokens_.DateLogins();
+  tokens_.HashLogins(true);
+  const std::string logged = tokens_.NewSecret();
+  const std::string token = *tokens_.Issue(logged, LogIndex(18), {});
+  EXPECT_EQ(token.substr(16), ".17");
+  EXPECT_EQ(logged.find(token.substr(0, 16)), std::string::npos);
+  SimpleTokens other(Level::V3_5(), seconds(10), clock_.get(), nullptr);
+  other.Add(logged, "ann");
+  EXPECT_EQ(other.Find(token, 1)->user, "ann");
+  for (size_t start = 0; start < logged.size(); ++start) {
+    const std::string part =
+        logged.substr(start, logged.find('.', start + 1) - start);
+    EXPECT_FALSE(other.Find(part + ".17", 1).has_value()) << part;
+  }
+}
+
 TEST_F(SimpleTokensTest, AReplayedLoginKeepsOnlyTheRestOfItsTime) {
   tokens_.DateLogins();
   const std::string expired = tokens_.NewSecret();

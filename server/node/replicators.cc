@@ -10,6 +10,7 @@
 
 #include "base/loop/combining_loop.h"
 #include "engine/store/lease_table.h"
+#include "server/auth/simple_tokens.h"
 #include "server/directory/opening.h"
 #include "server/errors.h"
 #include "server/members/event_log.h"
@@ -206,6 +207,11 @@ Status Replicators::StartShared(DataDir* dir) {
            .set_leader_duties =
                [member = member_](bool on) {
                  member->reign = on ? kSharedTerm.value() : 0;
+               },
+           .set_hashed_logins =
+               [tokens = dynamic_cast<SimpleTokens*>(parts_.auth->tokens())](
+                   bool on) {
+                 if (tokens != nullptr) tokens->HashLogins(on);
                },
            .wake_watchers =
                [machine = parts_.machine] { machine->WakeWatchers(); }}));

@@ -115,6 +115,15 @@ class Instances(Case):
                                       f"WHERE position('{SECRET}' in entry) > 0"), "0")
         token = a.ask("auth/authenticate", {"name": "root", "password": SECRET})["token"]
 
+        def is_logged(text):
+            return DATABASE.sql(f"SELECT 1 FROM {self.log_name}_log WHERE position('{text[:16]}' in entry) > 0")
+        self.assertFalse(is_logged(token))
+
+        def logs_in_for_an_earlier_release():
+            announce_as_released(DATABASE, self.log_name)
+            return is_logged(a.ask("auth/authenticate", {"name": "root", "password": SECRET})["token"])
+        a.wait("a token that the other can use", logs_in_for_an_earlier_release)
+
         def call(instance, path, body):
             status, text = instance.http("/v3/" + path, body, token)
             self.assertEqual(status, 200, text)

@@ -30,6 +30,7 @@ constexpr uint64_t kInstanceLeads = 1;
 constexpr uint64_t kInstanceStarts = 2;
 constexpr uint64_t kInstanceStops = 4;
 constexpr uint64_t kInstanceUsesServices = 8;
+constexpr uint64_t kInstanceHashesLogins = 16;
 
 bool DecodeAnnouncement(std::string_view bytes, snapshot::MemberRecord* record,
                         uint64_t* flags) {
@@ -62,6 +63,7 @@ Roster::Roster(SharedContext* context, Appender* appender)
       trouble_(context->trouble),
       thread_(context, "strata-announce") {
   if (services_ == nullptr) repeats_ = false;
+  context_->deps.set_hashed_logins(true);
   context_->on_applied = [this](const Envelope& header) { Applied(header); };
 }
 
@@ -82,11 +84,12 @@ void Roster::Tick() {
     if (due && repeats_.has_value() && !in_flight_) Announce();
   }
   DropSilent();
+  context_->deps.set_hashed_logins(AllHave(kInstanceHashesLogins));
   Publish();
 }
 
 uint64_t Roster::Flags() const {
-  return (context_->leading ? kInstanceLeads : 0) |
+  return kInstanceHashesLogins | (context_->leading ? kInstanceLeads : 0) |
          (repeats_.value_or(false) ? kInstanceUsesServices : 0);
 }
 
