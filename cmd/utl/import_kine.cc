@@ -4,6 +4,7 @@
 #include <string>
 #include <thread>
 
+#include "base/bytes.h"
 #include "base/logger.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/kine_table.h"
@@ -22,13 +23,43 @@ struct ImportKineOptions {
   std::string url = {};
   // A Kubernetes API server writes at least every ten seconds.
   Duration quiet_period = std::chrono::seconds(15);
+  std::string from_prefix = "/registry";
+  std::string to_prefix = {};  // empty: the keys stay as they are
   TransferOptions transfer = {};
 };
 
+// Visits the keys, with those in the folder `from` moved to the folder `to`.
+Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
+                       const KineTable::Visitor& visit) {
+  if (to.empty()) return table->ForEachKey(visit);
+  for (std::string* folder : {&from, &to}) {
+    if (!folder->ends_with('/')) *folder += '/';
+  }
+  bool found = false;
+  RETURN_IF_ERROR(table->ForEachKey([&](KeyValue kv) {
+    if (!kv.key.starts_with(from)) {
+      if (!kv.key.starts_with(to)) return visit(kv);
+      return FailedPreconditionError(
+          "kine's key " + Printable(kv.key) +
+          " is under --to-prefix already, where a moved key could replace it; "
+          "choose another prefix");
+    }
+    found = true;
+    const std::string key = to + std::string(kv.key.substr(from.size()));
+    kv.key = key;
+    return visit(kv);
+  }));
+  if (found) return Status::Ok();
+  return FailedPreconditionError(
+      "kine has no key under " + Printable(from) +
+      "; set --from-prefix to the API server's --etcd-prefix");
+}
+
 // Writes the keys and their leases to a new database, and returns the number of
 // keys.
-StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table, const std::string& path,
-                            Transfer* transfer) {
+StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table,
+                            const ImportKineOptions& options,
+                            const std::string& path, Transfer* transfer) {
   ASSIGN_OR_RETURN(const auto database,
                    engine::OpenBtreeBackend(
                        env, path, {.initial_mmap_bytes = 0, .fsync = false},
@@ -37,7 +68,7 @@ StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table, const std::string& path,
   uint64_t keys = 0;
   uint64_t bytes = 0;
   uint64_t written = 0;
-  RETURN_IF_ERROR(table->ForEachKey([&](const KeyValue& kv) {
+  const auto add = [&](const KeyValue& kv) {
     const engine::RevisionKey at({.main = kv.mod_revision}, false);
     const std::string record = engine::EncodeKeyValue(kv);
     batch.Put(engine::Table::kKey, at.view(), record);
@@ -53,19 +84,21 @@ StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table, const std::string& path,
     batch.Clear();
     written = bytes;
     return transfer->Report("reading kine's table", bytes, 0);
-  }));
+  };
+  RETURN_IF_ERROR(
+      ForEachMovedKey(table, options.from_prefix, options.to_prefix, add));
   RETURN_IF_ERROR(database->Write(batch));
   return keys;
 }
 
 Status ImportKine(const Context& context, const ImportKineOptions& options,
                   Transfer* transfer) {
-  KineTable table(options.url, transfer->stop());
-  RETURN_IF_ERROR(table.Open());
+  ASSIGN_OR_RETURN(const auto table,
+                   KineTable::Open(options.url, transfer->stop()));
   const auto until = postgres::DeadlineAfter(options.quiet_period);
   while (!postgres::HasPassed(until)) {
     RETURN_IF_ERROR(transfer->Report("checking that kine has stopped", 0, 0));
-    RETURN_IF_ERROR(table.CheckUnused());
+    RETURN_IF_ERROR(table->CheckUnused());
     std::this_thread::sleep_for(kKinePollInterval);
   }
   // Without the history, a watch from any of kine's revisions must fail, and
@@ -73,12 +106,13 @@ Status ImportKine(const Context& context, const ImportKineOptions& options,
   const server::RestoreOptions source = {
       .snapshot = transfer->ScratchPath("db"),
       .move_snapshot = true,
-      .new_revision = table.revision() + 1};
-  ASSIGN_OR_RETURN(const uint64_t keys,
-                   CopyKeys(context.env, &table, source.snapshot, transfer));
-  return transfer->Import(source,
-                          {.confirm = [&table] { return table.CheckUnused(); }},
-                          {{"keys", keys}});
+      .new_revision = table->revision() + 1};
+  ASSIGN_OR_RETURN(
+      const uint64_t keys,
+      CopyKeys(context.env, table.get(), options, source.snapshot, transfer));
+  return transfer->Import(
+      source, {.confirm = [&table] { return table->CheckUnused(); }},
+      {{"keys", keys}});
 }
 
 line::Outcome RunImportKine(const Context& context,
@@ -95,14 +129,19 @@ line::Outcome RunImportKine(const Context& context,
 void AddReplicationImportKine(Command* replication) {
   auto options = std::make_shared<ImportKineOptions>();
   Command* command = replication->Add(
-      "import-kine", "Seed an empty database from kine's table in PostgreSQL");
+      "import-kine", "Seed an empty database from kine's table");
   command->positionals
       .Add("KINE_URL", &options->url,
-           "kine's database, as in k3s's --datastore-endpoint")
+           "kine's database, as in k3s's --datastore-endpoint, or its SQLite "
+           "file")
       ->required = true;
   Transfer::AddFlags(&options->transfer, command);
   command->flags.Add("quiet-period", &options->quiet_period,
                      "How long the table must be unused before it is read");
+  command->flags.Add("to-prefix", &options->to_prefix,
+                     "Put the keys under this prefix instead of --from-prefix");
+  command->flags.Add("from-prefix", &options->from_prefix,
+                     "The prefix that --to-prefix replaces");
   command->notes =
       "Stop every k3s server and kine first. Writes to Strata's database,\n"
       "which may be kine's, and does not change kine's table. Keys, values,\n"

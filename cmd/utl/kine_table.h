@@ -3,13 +3,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
 #include "base/types.h"
-#include "plugins/postgres/connection.h"
-#include "plugins/postgres/primary.h"
 #include "plugins/postgres/system.h"
 #include "strata/requests.h"
 
@@ -27,48 +28,69 @@ class KineTable {
  public:
   using Visitor = std::function<Status(const KeyValue&)>;
 
-  // Calls fail once `stop` is set.
-  KineTable(const std::string& url, const postgres::Event* stop);
+  // `endpoint` is k3s's --datastore-endpoint, or the path of an SQLite file.
+  // Notes the table's state. FailedPrecondition if the table is missing or is
+  // not kine's. Calls that wait fail once `stop` is set.
+  static StatusOr<std::unique_ptr<KineTable>> Open(const std::string& endpoint,
+                                                   const postgres::Event* stop);
+  virtual ~KineTable() = default;
 
-  // Connects, and notes the table's state. FailedPrecondition if the table is
-  // missing or is not kine's.
-  Status Open();
   // The highest revision that kine may have given out, as of Open.
   Revision revision() const { return opened_.revision; }
 
   // FailedPrecondition if the table has changed since Open, a transaction is
-  // changing it, or a kine has queried it since.
+  // changing it, or a kine uses it.
   Status CheckUnused();
 
   // Visits the keys as kine's clients see them, in the order of their
   // mod_revision. Holds a few megabytes at a time, or one larger value.
   Status ForEachKey(const Visitor& visit);
 
- private:
+ protected:
+  static constexpr std::string_view kCompactRow = "compact_rev_key";
+
   struct State {
     Revision revision = {};
     int64_t compacted = 0;
 
     friend bool operator==(const State&, const State&) = default;
   };
+  struct Row {
+    int64_t id = 0;
+    std::string_view name = {};
+    std::string_view value = {};
+    int64_t created = 0;
+    int64_t create_revision = 0;
+    int64_t lease = 0;
+    bool is_valid = false;  // kine may have written it
+  };
+  using RowVisitor = std::function<Status(const Row&)>;
+  // The types by the columns' names; empty if the database does not enforce
+  // one.
+  using Columns = std::map<std::string, std::string>;
 
-  StatusOr<postgres::Rows> Query(const std::string& sql,
-                                 postgres::Parameters parameters = {});
-  // Runs `work` in a read-only transaction that sees one state.
-  Status InTransaction(const std::function<Status()>& work);
-  Status CheckColumns();
-  StatusOr<State> ReadState();
-  Status CheckNoSessions();
-  Status VisitCurrentRows(const Visitor& visit);
-  Status VisitRows(const std::string& ids, const Visitor& visit);
+  static Status NotKineError(const std::string& why);
+  static Status InUseError(const std::string& why);
+  static Status CheckColumns(const Columns& columns);
+  // From the highest id, and the prev_revision of kCompactRow.
+  static StatusOr<State> StateOf(int64_t highest_id,
+                                 std::optional<int64_t> compacted);
 
-  const std::string url_;
-  const postgres::Event* const stop_;
-  postgres::Primary primary_;
-  postgres::Connection connection_;
+  // Connects, and checks the columns.
+  virtual Status Connect() = 0;
+  virtual StatusOr<State> ReadState() = 0;
+  virtual Status CheckNoSessions() = 0;
+  // The last row of each name, unless it is a deletion, in the order of the
+  // ids.
+  virtual Status ForEachCurrentRow(const RowVisitor& visit) = 0;
+
+ private:
   State opened_;
-  std::string opened_at_;  // by the database's clock
 };
+
+std::unique_ptr<KineTable> NewPostgresKineTable(const std::string& url,
+                                                const postgres::Event* stop);
+std::unique_ptr<KineTable> NewSqliteKineTable(const std::string& path);
 
 }  // namespace strata::utl
 

@@ -1,5 +1,6 @@
 """`stratautl replication`, and the archive of a store in PostgreSQL: migrate_test.py STRATAD STRATAUTL"""
 import base64
+import contextlib
 import hashlib
 import itertools
 import json
@@ -8,6 +9,7 @@ import pathlib
 import resource
 import shutil
 import signal
+import sqlite3
 import subprocess
 import sys
 import unittest
@@ -300,6 +302,42 @@ class Kine(Case):
             # This watch would miss the last deletion.
             self.assertIn(b"compacted", instance.ctl("watch", "/deleted", f"--rev={last}").stderr)
 
+    def test_the_endpoint_is_read_as_kine_does(self):
+        self.database.sql("CREATE DATABASE kubernetes")
+        KineTable(lambda text: self.database.sql(
+            f'CREATE SCHEMA IF NOT EXISTS "k 3"; SET search_path = "k 3"; {text}', "kubernetes"))
+        for database in ("Kubernetes", ""):
+            url = url_of(self.database, database=database) + "&default_query_exec_mode=exec&search_path=%22k+3%22"
+            self.assertEqual(self.succeeds("import-kine", url, "--quiet-period=0s")["keys"], 1)
+        self.fails("no_such_setting", "import-kine", url + "&no_such_setting=1")
+        self.fails("must begin with", "import-kine", "mysql://app:secret@tcp(127.0.0.1:1)/app")
+
+    def test_an_sqlite_file_moves_under_another_prefix(self):
+        (self.folder / "db").mkdir()
+        path = self.folder / "db/state 100%.db"
+        with contextlib.closing(sqlite3.connect(path)) as kine:
+            kine.executescript("""
+                PRAGMA journal_mode = WAL;
+                CREATE TABLE kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name INTEGER, created INTEGER, deleted INTEGER,
+                  create_revision INTEGER, prev_revision INTEGER, lease INTEGER, value BLOB, old_value BLOB);
+                INSERT INTO kine VALUES (1, 'compact_rev_key', 1, 0, 0, 0, 0, x'', NULL),
+                  (2, '/registry/pod', 1, 0, 0, 0, 0, x'31', NULL), (3, '/registry/pod', 0, 0, 2, 2, 600, x'00ff', x'31'),
+                  (4, '/bootstrap/1', 1, 0, 0, 0, 0, NULL, NULL), (5, '/registry/gone', 1, 0, 0, 0, 0, x'31', NULL),
+                  (6, '/registry/gone', 0, 1, 5, 5, 0, NULL, x'31')""")
+            self.fails("another process has", "import-kine", path)
+            subprocess.run(["cp", "-r", path.parent, self.folder / "killed"], check=True)  # its rows are in the WAL
+        before = files_of(path.parent)
+        self.fails("has no key under /other/", "import-kine", path, "--quiet-period=0s", "--to-prefix=/a",
+                   "--from-prefix=/other")
+        self.fails("under --to-prefix already", "import-kine", path, "--quiet-period=0s", "--to-prefix=/bootstrap")
+        self.fails("not a database", "import-kine", STRATAUTL)
+        for source in (f"sqlite://{path}?_journal=WAL&cache=shared", self.folder / "killed" / path.name):
+            result = self.succeeds("import-kine", source, "--quiet-period=0s", "--to-prefix=/tenant")
+            self.assertEqual((result["keys"], result["revision"], result["leases"]), (2, 7, 1))
+        self.assertEqual(files_of(path.parent), before)
+        self.assertEqual(harness.live_keys(self.instance().ask("kv/range", EVERYTHING)), {
+            encoded("/tenant/pod"): (encoded(b"\0\xff"), 2, 3, 2, 600), encoded("/bootstrap/1"): ("", 4, 4, 1, 0)})
+
     def test_other_tables_are_refused(self):
         self.fails("has no table kine", *self.arguments())
         for change, why in (("ALTER TABLE kine DROP lease", "no column lease"),
@@ -330,6 +368,10 @@ class Kine(Case):
         poller.stdin.close()
         self.fails("polls or writes it", *self.arguments("1h"))
         self.assertEqual(self.tables(), ["kine"])
+        # For another cluster's table, that kine does not count.
+        self.new_schema()
+        KineTable(self.sql)
+        self.succeeds(*self.arguments("2s"))
 
     def test_a_write_during_the_upload_fails_the_import(self):
         # A small store has only its last chunk, which is sent with the commit.
