@@ -39,7 +39,7 @@ class Replicators {
   // All outlive this object.
   struct Parts {
     engine::Store* store = nullptr;
-    const Auth* auth = nullptr;
+    Auth* auth = nullptr;
     MemberMachine* machine = nullptr;
     Proposals* proposals = nullptr;
     Publisher* publisher = nullptr;
