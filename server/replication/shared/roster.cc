@@ -63,6 +63,7 @@ Roster::Roster(SharedContext* context, Appender* appender)
       trouble_(context->trouble),
       thread_(context, "strata-announce") {
   if (services_ == nullptr) repeats_ = false;
+  context_->may_have_peers = true;
   context_->deps.set_hashed_logins(true);
   context_->on_applied = [this](const Envelope& header) { Applied(header); };
 }
@@ -84,6 +85,7 @@ void Roster::Tick() {
     if (due && repeats_.has_value() && !in_flight_) Announce();
   }
   DropSilent();
+  context_->may_have_peers = !repeats_.has_value() || HasPeers();
   context_->deps.set_hashed_logins(AllHave(kInstanceHashesLogins));
   Publish();
 }
@@ -91,6 +93,11 @@ void Roster::Tick() {
 uint64_t Roster::Flags() const {
   return kInstanceHashesLogins | (context_->leading ? kInstanceLeads : 0) |
          (repeats_.value_or(false) ? kInstanceUsesServices : 0);
+}
+
+bool Roster::HasPeers() const {
+  const MutexLock lock(&mutex_);
+  return instances_.size() > instances_.count(self_);
 }
 
 bool Roster::AllHave(uint64_t flag) const {

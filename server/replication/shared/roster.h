@@ -62,6 +62,7 @@ class Roster {
 
   std::string Encode(uint64_t flags) const;
   uint64_t Flags() const;
+  bool HasPeers() const;
   bool AllHave(uint64_t flag) const;
   void Announce();
   void Repeat();

@@ -163,6 +163,8 @@ class SharedContext {
   // Counts the times at which the log may have lost renewals.
   uint64_t failovers = 0;
   bool stopped = false;
+  // Whether another server runs, or that is not known yet.
+  bool may_have_peers = false;
   // If set, is called for each entry that has taken effect.
   std::function<void(const Envelope&)> on_applied;
   // Says that the log has entries to apply. `idle` may be null, or a thread

@@ -246,9 +246,10 @@ void SharedLeases::Tick() {
   const bool known = clocks_.all_known();
   lock.Unlock();
   if (known) asked_.reset();
+  const bool is_alone = context_->leading && !context_->may_have_peers;
+  const bool is_unanswered = asked_ && now - asked_->at > kAnswerTimeout;
   if (restarted_for_ != context_->failovers ||
-      (!known &&
-       (context_->leading || (asked_ && now - asked_->at > kAnswerTimeout)))) {
+      (!known && (is_alone || is_unanswered))) {
     return Restart();
   }
   if (!known) return Ask();

@@ -23,7 +23,8 @@ namespace strata::server {
 // Leases on a shared log. Renewals are entries, so every instance tracks every
 // lease, and a new leader continues with the time that is left. An instance
 // that has loaded or replayed a lease asks the others for that time. If it
-// leads, or none replies, it gives every lease its full time.
+// leads and knows of no other, or none replies, it gives every lease its full
+// time.
 //
 // The leader expires a lease by an entry that is void if a renewal precedes it
 // (LogState), so a second or a paused leader does no harm. No lease expires
