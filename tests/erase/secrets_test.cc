@@ -80,6 +80,19 @@ class SecretsTest : public testing::Test {
     CHECK_OK(db_->Compact(db_->Put("last", model_["last"] = "v")->revision));
   }
 
+  // Leaves the secret in free pages that a shrink neither fills nor cuts off.
+  void FreeAFewPages() {
+    Open();
+    std::string secrets;
+    while (secrets.size() < 200000) secrets += kSecret;
+    CHECK_OK(db_->Put("a", model_["a"] = secrets));
+    for (const char* key : {"b", "c", "d", "e"}) {
+      CHECK_OK(db_->Put(key, model_[key] = std::string(1 << 20, '.')));
+    }
+    Open();
+    ReplaceSecretsAndCompact();
+  }
+
   // Writes between the steps.
   EraseResult Erase() {
     return db_
@@ -173,11 +186,17 @@ TEST_P(EachStoreTest, ShrinkClearsTheDatabase) {
   ExpectModel();
 }
 
+TEST_F(SecretsTest, FreePagesThatAreTooFewToShrinkAreWiped) {
+  FreeAFewPages();
+  CHECK_OK(db_->EraseCompacted());
+  EXPECT_EQ(Find(), Paths());
+  ExpectModel();
+}
+
 TEST_F(SecretsTest, AShrinkThatDoesNotWipeIsFound) {
   const planted::Scope bug("btree/free_pages_not_wiped");
-  Fill();
-  ReplaceSecretsAndCompact();
-  Erase();
+  FreeAFewPages();
+  CHECK_OK(db_->EraseCompacted());
   EXPECT_EQ(Find(), Paths{kDatabase});
 }
 
