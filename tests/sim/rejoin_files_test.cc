@@ -139,8 +139,9 @@ TEST_F(RejoinTest, AFailedSyncIsNoDamage) {
                           .path_part = "snap/db",
                           .status = ErrnoError("injected", error)});
     ASSERT_TRUE(cluster_->Put(cluster_->Leader(), "key", kValue).ok());
+    ASSERT_TRUE(Await([&] { return !member.fatal().ok(); }));
     Pass(5);
-    EXPECT_FALSE(member.running());
+    member.Kill();
     ASSERT_TRUE(member.Start().ok());
     ASSERT_TRUE(Heals());
   }
