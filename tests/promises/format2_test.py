@@ -1,6 +1,7 @@
-"""A directory that release 822b301 or d6c9c407 wrote opens whole: format2_test.py STRATAD ARCHIVE
+"""A directory that release 822b301, d6c9c407 or 1.0.0 wrote opens whole: format2_test.py STRATAD ARCHIVE
 
-It has level 3.7, auth, an index file of version 1 or 2, and a log that ends in a kill -9.
+It has level 3.7, auth, an index file of that release, and a log that ends in a kill -9.
+That of 1.0.0 also has a forced lineage, and the files of --auto-rejoin.
 The archive is laid out as for format1_test.py.
 """
 import json

@@ -227,8 +227,11 @@ TEST_F(RejoinTest, MembersRejoinAndJoinOneAtATime) {
   cluster_->AddEmpty();
   ASSERT_TRUE(cluster_->StartAll().ok());
   ASSERT_TRUE(heals_in_turn(3));
-  Empty(At(0));
-  Empty(At(1));
+  for (Member* const member : {&At(0), &At(1)}) {
+    // So that the first has not caught up when the second asks.
+    member->SetDiskDelay(std::chrono::milliseconds(400), Duration::zero());
+    Empty(*member);
+  }
   ASSERT_TRUE(heals_in_turn(4));
   EXPECT_TRUE(WasRefused(At(0), "at a time") || WasRefused(At(1), "at a time"));
 }
