@@ -23,13 +23,13 @@ namespace strata {
 // automatic compaction. If both are set, a revision is kept as long as either
 // one requires it. Neither may be negative.
 //
-// More may be kept for a while: a compaction visits every key, so it waits
+// More may be kept for a while: a compaction may visit every key, so it waits
 // until there is one revision to discard for every ten keys, until the data has
-// grown by half, or for five minutes. It also runs before the quota refuses a
-// write. Close() applies the same rule and waits up to five seconds for the
-// space to be freed, so a program that runs only briefly is compacted too,
-// provided that it closes the store. Close() does neither in a Member or with
-// `replication`. A ReadView or Iterator stays readable.
+// grown by an eighth, or for five minutes. It also runs a second after Open,
+// before the quota refuses a write, and in Close(), which spends up to a second
+// on freeing the space. So a program that runs only briefly is compacted too.
+// Close() begins no compaction in a Member or with `replication`. A ReadView or
+// Iterator stays readable.
 struct AutoCompactionOptions {
   // Keeps every revision that was current within this time, by the system
   // clock. Time counts while the store is closed. The history from before this
