@@ -244,7 +244,8 @@ class Instances(Case):
 
     def test_an_idle_store_appends_only_for_an_earlier_release(self):
         a, b = self.start("a"), self.start("b")
-        b.wait("a leader", lambda: b.names() == ["a", "b"] and b.status()["leader"] == a.status()["header"]["member_id"])
+        b.wait("a leader", lambda: b.names() == ["a", "b"] and (a.leads() or b.leads()))
+        b.wait("it is announced", lambda: a.status()["leader"] == b.status()["leader"])
 
         def last():
             return int(DATABASE.sql(f"SELECT max(log_index) FROM {self.log_name}_log"))

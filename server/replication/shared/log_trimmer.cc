@@ -25,7 +25,8 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(50);
 
 uint64_t LogTrimmer::StoreBytes() const {
   const engine::BackendSizes sizes = context_->deps.store->Sizes();
-  return sizes.in_use_bytes + sizes.saved_bytes;
+  // Freed pages stay pending until a later commit, which an idle store lacks.
+  return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes;
 }
 
 bool LogTrimmer::HasShrunk() const {
