@@ -321,7 +321,8 @@ class Kine(Case):
                 CREATE TABLE kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name INTEGER, created INTEGER, deleted INTEGER,
                   create_revision INTEGER, prev_revision INTEGER, lease INTEGER, value BLOB, old_value BLOB);
                 INSERT INTO kine VALUES (1, 'compact_rev_key', 1, 0, 0, 0, 0, x'', NULL),
-                  (2, '/registry/pod', 1, 0, 0, 0, 0, x'31', NULL), (3, '/registry/pod', 0, 0, 2, 2, 600, x'00ff', x'31'),
+                  (2, '/registry/pod', 1, 0, 0, 0, 0, x'31', NULL),
+                  (3, '/registry/pod', 0, 0, 2, 2, 600, x'00ff', x'31'),
                   (4, '/bootstrap/1', 1, 0, 0, 0, 0, NULL, NULL), (5, '/registry/gone', 1, 0, 0, 0, 0, x'31', NULL),
                   (6, '/registry/gone', 0, 1, 5, 5, 0, NULL, x'31')""")
             self.fails("another process has", "import-kine", path)
