@@ -239,7 +239,8 @@ class Instances(Case):
         commit()
         a.wait("a snapshot", lambda: metric("snapshot_bytes") > 6e6 and metric("log_bytes") > 6e6)
         deleted = a.ask("kv/deleterange", {"key": encoded("key"), "range_end": encoded("kez")})
-        a.ask("kv/compaction", {"revision": deleted["header"]["revision"]})
+        a.ask("kv/compaction", {"revision": deleted["header"]["revision"], "physical": True})
+        a.ask("maintenance/defragment", {})
         a.wait("a small snapshot", lambda: metric("snapshot_bytes") < 1e6)
 
     def test_an_idle_store_appends_only_for_an_earlier_release(self):

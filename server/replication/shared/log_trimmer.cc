@@ -23,10 +23,10 @@ constexpr Duration kClosePoll = std::chrono::milliseconds(50);
 
 }  // namespace
 
+// A snapshot has the free pages too, until the file shrinks.
 uint64_t LogTrimmer::StoreBytes() const {
   const engine::BackendSizes sizes = context_->deps.store->Sizes();
-  // Freed pages stay pending until a later commit, which an idle store lacks.
-  return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes;
+  return sizes.file_bytes + sizes.saved_bytes;
 }
 
 bool LogTrimmer::HasShrunk() const {
@@ -44,11 +44,12 @@ bool LogTrimmer::IsDue() const {
   if (HasShrunk()) return true;
   if (applied <= covered) return false;
   const SharedDeps& deps = context_->deps;
+  const engine::BackendSizes sizes = deps.store->Sizes();
   const bool many = deps.options->announce &&
                     applied - covered >= deps.options->snapshot_count;
   return context_->state.bytes_since_snapshot() >=
          std::max(many ? 1 : deps.options->snapshot_bytes,
-                  StoreBytes() / kDatabaseShare);
+                  (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare);
 }
 
 void LogTrimmer::Tick() {
