@@ -174,7 +174,7 @@ Status Erasure::Finish(const ArchiveOptions& archive) {
   progress_.step = EraseStep::kLog;
   progress_.blocked = false;
   ASSIGN_OR_RETURN(const std::vector<std::string> paths,
-                   RemoveLeftovers(options, world));
+                   RemoveLeftovers(options, world, deps_.wal != nullptr));
   for (const std::string& path : paths) {
     remnants.push_back(
         {.kind = Remnant::Kind::kFiles,
@@ -191,7 +191,8 @@ Status Erasure::Finish(const ArchiveOptions& archive) {
   if (!archive.url.empty()) {
     remnants.push_back(ArchiveRemnant(archive, world.loop->WallNow()));
   }
-  if (world.replication != nullptr) {
+  // A standby's log is the archive.
+  if (deps_.wal == nullptr && world.source == nullptr) {
     remnants.push_back(
         {.kind = Remnant::Kind::kReplication,
          .description =

@@ -70,12 +70,12 @@ Status OverwriteWithZeros(Env* env, const std::string& path) {
 }  // namespace
 
 StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
-                                                   const NodeDeps& world) {
+                                                   const NodeDeps& world,
+                                                   bool has_log) {
   Env* const env = world.env;
   const DataPaths paths(options);
   const std::string processes = JoinPath(paths.member, layout::kProcesses);
   const std::string wal = layout::WithoutLastSlashes(paths.wal);
-  const bool has_log = world.replication == nullptr && world.source == nullptr;
   std::vector<std::string> left;
 
   const Judge in_member = [&](std::string_view, const std::string& path) {
