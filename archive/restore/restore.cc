@@ -76,8 +76,8 @@ void Reserve(const Archive& archive, const Reservation& reservation,
   if (put.ok()) return;
   options.Warn(put.WithMessage(
       "cannot record the new revision in the archive: " + put.message() +
-      "; until the new cluster has archived, give any other restore a new "
-      "revision well above " +
+      "; until the new cluster has archived, give any other restore a higher "
+      "one, as with a --new-revision well above " +
       std::to_string(reservation.revision.value())));
 }
 

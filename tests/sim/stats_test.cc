@@ -71,7 +71,8 @@ TEST_F(StatsTest, WhatNobodyDecides) {
   EXPECT_FALSE(cluster_.Put(alone, "a", "c").ok());
   EXPECT_FALSE(cluster_.Get(alone, "a").ok());
   EXPECT_EQ((*alone)->stats().proposals_failed, 1u);
-  EXPECT_EQ((*alone)->stats().reads_timed_out, 1u);
+  // The other is its own check for a quorum, after the peers went missing.
+  EXPECT_EQ((*alone)->stats().reads_timed_out, 2u);
   for (const auto& value : alone->node()->request_times()->Proposed()) {
     if (value.kind != "Put") continue;
     uint64_t count = 0;
