@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kSummaryNumbers = 7;  // without `removed`
 
 // An unknown kind of request counts as a write.
-bool IsClientWrite(const Command& command) {
+bool MayBeWrite(const Command& command) {
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&command);
   return request != nullptr && !request->has_v2() && !request->has_range() &&
@@ -81,7 +81,7 @@ class LogSummarizer {
     if (change != nullptr &&
         change->type == raft::ConfChangeType::kRemoveNode) {
       undecided_.push_back({summary_.last, change->node});
-    } else if (IsClientWrite(command_)) {
+    } else if (MayBeWrite(command_)) {
       undecided_.push_back({summary_.last});
     }
     Commit(summary_.commit);
