@@ -138,7 +138,7 @@ TEST_F(ClusterTest, AMemberWithALostDirectoryRejoins) {
   EXPECT_EQ(Text(at(2)->Get("k")), "v");
 }
 
-TEST_F(ClusterTest, AWatchContinuesWhileItsMemberRejoins) {
+TEST_F(ClusterTest, AFailedSyncIsNoReasonToRejoin) {
   FakeEnv disk;
   options_[2].db.env = &disk;
   options_[2].db.btree.initial_mmap_bytes = 1 << 20;
@@ -151,12 +151,12 @@ TEST_F(ClusterTest, AWatchContinuesWhileItsMemberRejoins) {
   EXPECT_EQ(NextKeys(watch.get(), 1), "k1 ");
   disk.Inject({.operation = DiskOperation::kSync, .path_part = ".wal"});
   MustPut(at(0), "k2", "v");
-  EXPECT_TRUE(Eventually([&] { return at(2)->id() != old_id; }));
-  MustPut(at(0), "k3", "v");
-  EXPECT_EQ(NextKeys(watch.get(), 2), "k2 k3 ");
+  EXPECT_THAT(NextKeys(watch.get(), 1), testing::HasSubstr("DataLoss: sync"));
+  members_[2].reset();
+  Start(2);
   Ready(2);
-  MustPut(at(2), "k4", "v");
-  EXPECT_EQ(NextKeys(watch.get(), 1), "k4 ");
+  EXPECT_EQ(at(2)->id(), old_id);
+  EXPECT_EQ(Text(at(2)->Get("k2")), "v");
   members_[2].reset();
 }
 
