@@ -128,7 +128,7 @@ TEST_F(NarrowReadsTest, ACompareFindsTheOneKeyThatHasChanged) {
 TEST_F(NarrowReadsTest, ChangesOfSomeKeysAreThoseOfAScan) {
   Put(0, kKeys);
   int narrowed = 0;
-  for (int round = 0; round < 100; ++round) {
+  for (int round = 0; round < 200; ++round) {
     Change(15);
     if (round % 30 == 29) bed_.Compact(400);
     std::vector<KeyRange> ranges = {AnyRange(100)};
