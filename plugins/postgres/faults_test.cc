@@ -293,6 +293,20 @@ TEST_F(FaultsTest, WorksWithAPublication) {
   EXPECT_EQ(server_.Sql("SELECT count(*) FROM pg_publication_tables"), "4");
 }
 
+TEST_F(FaultsTest, ReleasedStoresInOneSearchPathHaveALeaderEach) {
+  CreateReleasedTables();
+  server_.Sql("ALTER SCHEMA public RENAME TO staging; CREATE SCHEMA public");
+  CreateReleasedTables();
+  const auto connect = [&](const std::string& path) -> Plugin {
+    return NewPostgresReplication(
+        server_.conninfo() + " options=-csearch_path=" + path,
+        {.timeout = 60s, .leader_ttl = 1h});
+  };
+  const Plugin production = connect("public");
+  EXPECT_TRUE(production->IsLeader().value());
+  EXPECT_TRUE(connect("staging,public")->IsLeader().value());
+}
+
 TEST_F(FaultsTest, UpgradesReleasedTablesUnderTheirInstances) {
   CreateReleasedTables();
   server_.Sql(

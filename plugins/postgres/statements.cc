@@ -207,12 +207,16 @@ SELECT nspname::text, current_schema()::text,
   FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
  WHERE c.oid = '"{name}_meta"'::regclass)";
 
+// Another store, later in the search_path, may have been upgraded already.
 constexpr std::string_view kUpgradeState = R"(
 SELECT coalesce(has_function_privilege(
          to_regprocedure('"{name}_write"(bytea[])'), 'EXECUTE'), false),
        bool_and(relreplident <> 'd'), bool_and(pg_has_role(relowner, 'USAGE')),
-       (SELECT bool_and(has_table_privilege(to_regclass('"{name}_alive"'), p))
-          FROM unnest('{SELECT, INSERT, UPDATE, DELETE}'::text[]) AS p),
+       (SELECT bool_and(has_table_privilege(alive.oid, p))
+          FROM pg_class meta JOIN pg_class alive USING (relnamespace),
+               unnest('{SELECT, INSERT, UPDATE, DELETE}'::text[]) AS p
+         WHERE meta.oid = '"{name}_meta"'::regclass
+           AND alive.relname = '{name}_alive'),
        {has_keep}
   FROM pg_class
  WHERE oid IN ('"{name}_meta"'::regclass, '"{name}_leader"'::regclass))";
@@ -389,13 +393,18 @@ SELECT is_last, octet_length(bytes),
   FROM "{name}_snapshot"
  WHERE log_index = $1 AND upload = $2 AND chunk = $3)";
 
+// A table that is attached while this runs is in pg_inherits, but its rows are
+// not in the query's plan. So only older rows, or an empty file, count.
 constexpr std::string_view kListReplaced = R"(
 SELECT c.oid::regclass::text FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
  WHERE inhparent = '"{name}_snapshot"'::regclass
    AND pg_has_role(relowner, 'USAGE')
    AND relname ~ '^{name}_snapshot_[0-9]+$'
-   AND c.oid <> (SELECT tableoid FROM "{name}_snapshot"
-                  ORDER BY log_index DESC, upload DESC LIMIT 1))";
+   AND (pg_relation_size(c.oid) = 0 OR c.oid IN (
+         SELECT tableoid FROM "{name}_snapshot"
+          WHERE (log_index, upload) < (
+            SELECT log_index, upload FROM "{name}_snapshot"
+             ORDER BY log_index DESC, upload DESC LIMIT 1))))";
 
 // Every query of the log queues behind this, so it waits only briefly.
 constexpr std::string_view kDropTable = R"(

@@ -145,6 +145,23 @@ TEST_F(SharedLogTest, NoLeaseExpiresBecauseOfAnOutage) {
   }));
 }
 
+TEST_F(SharedLogTest, ALeaderThatStartsAfterAnOutageLearnsOfIt) {
+  const Instance a = Open("a");
+  a.link->SetLeader(false);
+  const auto granted = std::chrono::steady_clock::now();
+  GrantWithKey(*a, "k", 4);
+  log_->Set(Fault::kDown);
+  const Duration used = std::chrono::steady_clock::now() - granted;
+  std::this_thread::sleep_for(std::chrono::seconds(4));
+  const auto ended = std::chrono::steady_clock::now();
+  log_->Set(Fault::kNone);
+  const Instance b = Open("b");
+  b.link->SetLeader(true);
+  EXPECT_TRUE(Eventually([&] { return ValueOf(*b, "k") == "(none)"; }));
+  EXPECT_GE(std::chrono::steady_clock::now() - ended,
+            std::chrono::milliseconds(3500) - used);
+}
+
 // IsLeader keeps working, and the leader sends no probe behind an expiry.
 TEST_F(SharedLogTest, AStallDuringAnExpiryExtendsTheOtherLeases) {
   using Clock = std::chrono::steady_clock;

@@ -125,6 +125,8 @@ void LogFollower::OnError(const Status& error) {
   loss_ = error;
   ++context_->failovers;
   context_->SetTrouble(RewindingError());
+  // A queued expiry names an index that other entries are about to get.
+  appender_->Fail(RewindingError(), /*all=*/false);
   Poll();
 }
 

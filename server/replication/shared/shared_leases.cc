@@ -253,8 +253,10 @@ void SharedLeases::Tick() {
     return Restart();
   }
   if (!known) return Ask();
-  if (heard_ && (context_->leading || now - heard_->at > kAnswerDelay))
-    return Answer();
+  if (heard_ && (context_->leading || now - heard_->at > kAnswerDelay)) {
+    // The asker may lead now, and not know how long the log was down.
+    return interruption && !context_->leading ? Extend(due) : Answer();
+  }
   if (!InContact() || probed_) return;
   if (interruption) return Extend(due);
   if (due <= now || (due <= now + kProbeAhead && next_attempt_ <= now)) Probe();
