@@ -413,6 +413,10 @@ StatusOr<uint64_t> IndexKeeper::MergeOldest(size_t count) {
   jobs_.clear();
   backoff_until_.reset();
   PostStep(kPause);
+  if (count == 0) {
+    FilesChanged();
+    return uint64_t{0};
+  }
   Snapshot index = Look();
   index.frozen.resize(std::min(count, index.frozen.size()));
   if (index.frozen.empty()) return UnavailableError("the index was rebuilt");

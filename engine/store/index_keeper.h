@@ -58,7 +58,7 @@ class IndexKeeper {
   // ask again later.
   bool MayCompact(Revision at) REQUIRES(kWork);
   // Abandons the running merges, and begins to merge the oldest `count` layers
-  // into a file. Returns the file's id. REQUIRES: count > 0
+  // into a file. Returns the file's id, or 0 if `count` is 0.
   StatusOr<uint64_t> MergeOldest(size_t count) REQUIRES(kWork);
   bool IsWriting(uint64_t file_id) const REQUIRES(kWork);
   // Ends the merges in the background, which Close would discard. Any thread.

@@ -183,9 +183,10 @@ Status Purger::BeginMerge(Request* request) {
     }
   }
   request->phase = Request::Phase::kRemove;
-  if (*count == 0) return Status::Ok();
+  if (*count == 0 && request->stale.empty()) return Status::Ok();
+  // Also with nothing to merge: a running merge's output is among the stale.
   ASSIGN_OR_RETURN(request->output, keeper_->MergeOldest(*count));
-  request->phase = Request::Phase::kMerge;
+  if (*count > 0) request->phase = Request::Phase::kMerge;
   return Status::Ok();
 }
 

@@ -58,6 +58,10 @@ Status PeerGate::CheckForcings() {
   for (const auto& [id, process] : processes_) {
     if (!HasLeftBehind(process)) continue;
     const uint64_t lineage = process.greeting.history.lineage.id;
+    // To force the stray member again gives up none of this side's members.
+    const uint64_t parent = process.greeting.history.lineage.parent;
+    if (parent != 0 && parent == witness_->disproved())
+      witness_->Disprove(lineage);
     // This member may have been down, while a majority continued without it.
     for (const auto& [other, peer] : processes_) {
       if (peer.relation == Relation::kSame &&

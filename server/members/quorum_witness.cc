@@ -15,6 +15,8 @@ namespace strata::server {
 namespace {
 
 constexpr uint64_t kMaxQuorumRecordBytes = 64 << 10;
+// How often a complete cluster notes a write.
+constexpr uint64_t kCompleteWriteMillis = 10'000;
 // In election timeouts: an election with a split vote is shorter.
 constexpr int kElectionTimeouts = 3;
 
@@ -84,10 +86,11 @@ bool QuorumWitness::HasStalled(Time now) const {
 // counts once it is logged. But after a pause its sockets deliver old messages.
 void QuorumWitness::Observe(const raft::Output& output) {
   if (output.soft_state) raft_ = *output.soft_state;
-  if (!peer_absent_) return;
   const bool leads = raft_.role == raft::RoleName::kLeader;
   const auto& entries = leads ? output.committed : output.entries;
   if (entries.empty()) return;
+  if (!peer_absent_ && WallMillis() < record_.wrote + kCompleteWriteMillis)
+    return;
   const Time now = member_->world.loop->Now();
   const bool stale =
       HasStalled(now) ||

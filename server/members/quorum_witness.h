@@ -22,9 +22,9 @@ namespace strata::server {
 //
 // The forced member may be unreachable until after this one has restarted, so
 // the evidence is collected in advance and stored. A member that is being
-// forced does not follow its leader, so that is needed only while a peer is
-// absent; a complete cluster writes nothing. The file lags by up to an election
-// timeout. Bound to the member's loop.
+// forced does not follow its leader, so while a peer is absent the file lags by
+// at most an election timeout. Otherwise only a copy can be forced, and the
+// file follows the writes loosely. Bound to the member's loop.
 class QuorumWitness {
  public:
   // `member` outlives this object.

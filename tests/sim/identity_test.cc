@@ -207,13 +207,25 @@ TEST_F(IdentityTest, AMajorityThatKeptItsLeaderNeverYields) {
   }
 }
 
-TEST_F(IdentityTest, ALaterForcingIsJudgedByItself) {
+TEST_F(IdentityTest, ASecondForcingDoesNotCancelTheEvidence) {
   Force(hosts_[0]);
   site_.RunFor(seconds(10));
   hosts_[1]->Kill();
   hosts_[2]->Kill();
   Force(hosts_[0]);
-  EXPECT_TRUE(server::IsSuperseded(AwaitStop(hosts_[2])));
+  EXPECT_EQ(AwaitStop(hosts_[2]), Status::Ok());
+}
+
+TEST_F(IdentityTest, WritesCountIfACopyWasForcedBesideTheWholeCluster) {
+  Member* const copy = CopyOf(hosts_[0]);
+  Force(copy);
+  copy->Kill();
+  site_.RunFor(seconds(15));
+  StartAndWrite();
+  for (Member* const host : hosts_) host->Kill();
+  hosts_[0]->ReplaceDisk(*copy->CopyDisk());
+  ASSERT_TRUE(hosts_[0]->Start().ok());
+  EXPECT_EQ(AwaitStop(hosts_[2]), Status::Ok());
 }
 
 // The parameter says whether a client writes to the majority.
