@@ -85,7 +85,10 @@ bool QuorumWitness::HasStalled(Time now) const {
 // A follower may never learn that an entry was committed, so for it the entry
 // counts once it is logged. But after a pause its sockets deliver old messages.
 void QuorumWitness::Observe(const raft::Output& output) {
-  if (output.soft_state) raft_ = *output.soft_state;
+  if (output.soft_state) {
+    raft_ = *output.soft_state;
+    if (raft_.leader != MemberId()) NoteLeader();
+  }
   const bool leads = raft_.role == raft::RoleName::kLeader;
   const auto& entries = leads ? output.committed : output.entries;
   if (entries.empty()) return;
@@ -103,20 +106,25 @@ void QuorumWitness::Observe(const raft::Output& output) {
 void QuorumWitness::Tick(MemberId leader, LogIndex last_index,
                          bool peer_absent) {
   const Time now = member_->world.loop->Now();
-  const Duration timeout = member_->options.election_timeout;
   if (HasStalled(now)) resumed_ = now;
   last_tick_ = now;
   peer_absent_ = peer_absent;
   if (leader != MemberId()) {
-    if (!leader_seen_ || now - *leader_seen_ > kElectionTimeouts * timeout) {
-      span_begin_ = WallMillis();
-      unsaved_ |= peer_absent;
-    }
-    leader_seen_ = now;
+    NoteLeader();
     if (peer_absent && !confirming_ && now >= next_confirmation_)
       ConfirmQuorum();
   }
   if (unsaved_ || *disk_ == Disk::kFailed) Save(last_index);
+}
+
+void QuorumWitness::NoteLeader() {
+  const Time now = member_->world.loop->Now();
+  const Duration gap = kElectionTimeouts * member_->options.election_timeout;
+  if (!leader_seen_ || now - *leader_seen_ > gap) {
+    span_begin_ = WallMillis();
+    unsaved_ |= peer_absent_;
+  }
+  leader_seen_ = now;
 }
 
 // A member believes in its leader for a while after the quorum is gone. Only a

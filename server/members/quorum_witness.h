@@ -47,6 +47,7 @@ class QuorumWitness {
  private:
   uint64_t WallMillis() const;
   bool HasStalled(Time now) const;
+  void NoteLeader();
   void ConfirmQuorum();
   void Confirmed(QuorumRecord::Span span);
   void Save(LogIndex last_index);
