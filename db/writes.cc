@@ -71,6 +71,7 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   return OutOfMemoryError(Code::kUnavailable);
 }
 
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<EraseResult> Db::EraseCompacted(const EraseWatch& /*progress*/) {
   return UnimplementedError("this Db does not implement EraseCompacted");
 }

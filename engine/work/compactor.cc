@@ -310,9 +310,9 @@ size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed,
   uint64_t rows = 0;
   {
     const ReaderLock lock(&keyspace_->lock);
-    const KeyIndex& index = keyspace_->index;
-    rows = Total(index.frozen()).changes + index.delta().summary().changes;
-    rows -= std::min(rows, index.swept().garbage);
+    rows = Total(keyspace_->index.frozen()).changes +
+           keyspace_->index.delta().summary().changes;
+    rows -= std::min(rows, keyspace_->index.swept().garbage);
   }
   const uint64_t bytes = RowBytes(backend_->Sizes());
   const uint64_t row_bytes = bytes / (rows + 1) + 1;

@@ -57,7 +57,7 @@ std::vector<std::string> ListParameters(std::string_view connection) {
 std::string FindUnknownParameter(std::string_view connection) {
   bool in_secret = false;
   for (const std::string& parameter : ListParameters(connection)) {
-    const std::string name = parameter.substr(0, parameter.find('='));
+    std::string name = parameter.substr(0, parameter.find('='));
     const bool is_name =
         !name.empty() && name.size() < parameter.size() &&
         name.find_first_not_of(

@@ -70,7 +70,8 @@ TEST_F(SharedLogTest, ShortLivedProgramsTrimTheLog) {
     CHECK_OK(Open("a", options)->Put("k", std::string(20'000, 'v')));
   }
   const MemoryLog::Content content = log_->content();
-  EXPECT_GT(content.trimmed, content.entries.size() / 2);
+  // The store doubles between snapshots, and the log keeps two such intervals.
+  EXPECT_GT(content.trimmed, content.entries.size() / 4);
 }
 
 }  // namespace
