@@ -85,12 +85,13 @@ class DrainTest(Case):
         self.drain_and_prune(server.ETCD_3_5)
 
     def test_a_member_without_its_vote_does_not_count(self):
-        # The leader grants votes once per election timeout.
-        with cluster.Cluster([STRATAD], flags=["--election-timeout=50000"], level="3.5") as members:
+        # The leader grants votes once per heartbeat.
+        flags = ["--election-timeout=50000", "--heartbeat-interval=10000"]
+        with cluster.Cluster([STRATAD], flags=flags, level="3.5") as members:
             first = members.members[0]
             second = members.add(STRATAD, learner=False)
             second.wait("the reason", lambda: "m1: it has not received its vote yet" in
-                        ctl(first, "member", "drain", "--check").stdout)
+                        ctl(first, "member", "drain", "--check").stdout, 60)
 
     def test_a_member_with_a_full_disk_does_not_count(self):
         unshare = ["unshare", "--user", "--map-root-user", "--mount"]
