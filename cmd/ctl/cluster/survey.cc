@@ -40,8 +40,9 @@ Probe ProbeOf(const std::string& endpoint,
   return probe;
 }
 
-void StartProbe(client::Channel* channel, const client::CallSettings& settings,
-                const ProbeInbox& inbox) {
+void ProbeByReading(client::Channel* channel,
+                    const client::CallSettings& settings,
+                    const ProbeInbox& inbox) {
   const auto finish = [=](const StatusOr<std::string>& response) {
     inbox->Push(ProbeOf(settings.endpoint, response));
   };
@@ -71,6 +72,19 @@ std::string ProblemIn(const Probe& probe) {
     }
   }
   return "";
+}
+
+// A new voter holds reads until it votes, so only its status can say why.
+void StartProbe(client::Channel* channel, const client::CallSettings& settings,
+                const ProbeInbox& inbox) {
+  channel->Call("/etcdserverpb.Maintenance/Status", "", settings,
+                [=](const StatusOr<std::string>& response) {
+                  Probe probe = ProbeOf(settings.endpoint, response);
+                  if (!response.ok() || probe.extension.awaits_vote) {
+                    return inbox->Push(std::move(probe));
+                  }
+                  ProbeByReading(channel, settings, inbox);
+                });
 }
 
 // `probes` has one for each of the member's client URLs.
