@@ -158,7 +158,7 @@ Status Writer::Sync() {
   RETURN_IF_ERROR(dead_);
   if (!pending_.empty()) return Put(/*sync=*/true);
   if (unsynced_ == 0) return Status::Ok();
-  return SyncWhole();
+  return SyncTail();
 }
 
 Status Writer::Write() {
@@ -200,13 +200,48 @@ void Writer::ClearBuffers() {
 }
 
 // Reserves space for the whole batch before writing. A full disk or a resource
-// shortage at that stage leaves the log unchanged; any other error is fatal to
-// this Writer.
+// shortage leaves the log's records unchanged; any other error is fatal to this
+// Writer.
 Status Writer::Flush(bool sync) {
-  Status status = MakeRoom();
-  if (status.code() == Code::kResourceExhausted) return status;
-  if (status.ok()) status = WriteBatch(pending_, sync);
-  return status.ok() ? status : Die(status);
+  Status status = CutTornBytes();
+  if (status.ok()) status = MakeRoom();
+  if (status.ok()) {
+    const uint64_t begin = end_;
+    status = WriteBatch(pending_, sync);
+    if (status.code() == Code::kResourceExhausted) {
+      return Retract(begin, status);
+    }
+  }
+  if (status.ok() || status.code() == Code::kResourceExhausted) return status;
+  return Die(status);
+}
+
+// Removes what a failed write of pending_ has left from `begin` on, so that no
+// open finds a refused record. That may itself need space. It can wait only if
+// no record is complete: an open then sees a torn tail.
+Status Writer::Retract(uint64_t begin, const Status& refusal) {
+  std::string first(ParseFrame(pending_, 0).bytes, '\0');
+  if (!tail()->ReadAt(begin, first.size(), first.data()).ok()) {
+    return Die(refusal);
+  }
+  end_ = begin;
+  torn_ = first.find_first_not_of('\0') != std::string::npos;
+  const Status cut = CutTornBytes();
+  const bool can_wait =
+      cut.code() == Code::kResourceExhausted && !pending_.starts_with(first);
+  return cut.ok() || can_wait ? refusal : Die(cut);
+}
+
+// The cut must be durable before the next write. Otherwise a power loss could
+// mix the sectors of both batches, which would look like damage.
+Status Writer::CutTornBytes() {
+  if (!torn_) return Status::Ok();
+  window_.reset();
+  if (fill_ != nullptr) std::exchange(fill_, nullptr)->Stop();
+  RETURN_IF_ERROR(tail()->Resize(end_));
+  allocated_ = end_;
+  torn_ = false;
+  return SyncTail();
 }
 
 Status Writer::MakeRoom() {
@@ -225,11 +260,32 @@ Status Writer::MakeRoom() {
   }
 }
 
+Status Writer::CutIfRequested() {
+  const uint64_t request = forget_requests_;
+  if (request == cut_request_) return Status::Ok();
+  if (!fresh_) {
+    if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
+    Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+    // The batch may still fit into this segment, and the next one tries again.
+    if (status.code() == Code::kResourceExhausted) return Status::Ok();
+    RETURN_IF_ERROR(status);
+  }
+  cut_request_ = request;
+  cut_sequence_ = segments_.back().name.sequence;
+  return Status::Ok();
+}
+
+bool Writer::MustForgetOldest() const {
+  return segments_.front().name.sequence < cut_sequence_ &&
+         segments_[1].name.first_index <= snapshot_index_;
+}
+
 Status Writer::TryMakeRoom() {
+  RETURN_IF_ERROR(CutIfRequested());
   const uint64_t limit = short_ ? ShortSegmentBytes() : options_.segment_bytes;
   if (end_ + pending_.size() > limit && !fresh_) {
     // Only the last segment may have a torn tail.
-    if (unsynced_ > 0) RETURN_IF_ERROR(SyncWhole());
+    if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
     RETURN_IF_ERROR(Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kFull));
   }
   const uint64_t end = end_ + pending_.size();
@@ -278,12 +334,8 @@ Status Writer::AllocateTail(uint64_t bytes) {
   return status;
 }
 
-// A full disk that is detected this late must not look retryable.
 Status Writer::Die(const Status& status) {
-  dead_ = status.code() == Code::kResourceExhausted
-              ? Status(Code::kUnknown, status.message(), status.reason())
-                    .WithHint(status.hint())
-              : status;
+  dead_ = AsFinalWriteError(status);
   return dead_;
 }
 
@@ -315,13 +367,13 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   // written twice.
   uint64_t head = 2 * kSectorBytes - end_ % kSectorBytes;
   if (part.size() > std::max(head, options_.max_batch_bytes)) {
-    RETURN_IF_ERROR(tail()->WriteAt(end_, part.substr(0, head)));
+    RETURN_IF_ERROR(WriteTail(end_, part.substr(0, head)));
     RETURN_IF_ERROR(SyncTail());
   } else {
     head = 0;
   }
   if (sync || !TryStore(part)) {
-    RETURN_IF_ERROR(tail()->WriteAt(end_ + head, part.substr(head)));
+    RETURN_IF_ERROR(WriteTail(end_ + head, part.substr(head)));
   }
   ++unsynced_writes_;
   unsynced_ += part.size();
@@ -343,14 +395,22 @@ bool Writer::TryStore(std::string_view part) {
   return out != nullptr && TryAccess([&part, out] { StoreRecords(part, out); });
 }
 
-// A failed sync is fatal, even if the cause is a full disk.
-Status Writer::SyncWhole() {
-  const Status status = SyncTail();
-  return status.ok() ? status : Die(status);
+// A copy-on-write file system may need space for bytes that are allocated.
+Status Writer::WriteTail(uint64_t offset, std::string_view bytes) {
+  for (;;) {
+    Status status = tail()->WriteAt(offset, bytes);
+    if (status.code() != Code::kResourceExhausted || IsShortage(status) ||
+        space_ == nullptr || !space_->FreeForLog(bytes.size())) {
+      return status;
+    }
+  }
 }
 
+// A failed sync is fatal, even if the cause is a full disk.
 Status Writer::SyncTail() {
-  if (options_.fsync) RETURN_IF_ERROR(tail()->Sync());
+  if (options_.fsync) {
+    if (Status status = tail()->Sync(); !status.ok()) return Die(status);
+  }
   unsynced_ = 0;
   unsynced_writes_ = 0;
   if (window_ != nullptr) window_->Synced(end_);
@@ -365,7 +425,10 @@ Status Writer::SyncDirectory() {
 
 Status Writer::StartSegment() {
   RETURN_IF_ERROR(Sync());
-  Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+  Status status = CutTornBytes();
+  if (status.ok()) {
+    status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
+  }
   if (status.ok() || status.code() == Code::kResourceExhausted) return status;
   return Die(status);
 }
@@ -460,13 +523,15 @@ void Writer::Reframe() {
 // Oldest first and one by one, so that a crash leaves no gap in the sequence.
 Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
   RETURN_IF_ERROR(dead_);
-  if (keep == 0) return Status::Ok();
   const bool low = IsLow();
-  if (low) {
+  if (keep == 0) {
+    keep = UINT64_MAX;
+  } else if (low) {
     index = std::max(index, snapshot_index_);
     keep = 1;
   }
-  while (segments_.size() > keep && segments_[1].name.first_index <= index) {
+  while ((segments_.size() > keep && segments_[1].name.first_index <= index) ||
+         MustForgetOldest()) {
     Segment& oldest = segments_.front();
     if (oldest.file == nullptr) {
       auto opened = env_->Open(oldest.path, OpenMode::kReadWrite);
@@ -480,6 +545,8 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
     if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));
     segments_.erase(segments_.begin());
   }
+  if (segments_.front().name.sequence >= cut_sequence_)
+    forgotten_ = cut_request_;
   ReportState();
   return Status::Ok();
 }

@@ -10,7 +10,7 @@
 #include "cmd/line/postgres_log.h"
 #include "cmd/utl/target.h"
 #include "engine/backends/btree_backend.h"
-#include "plugins/postgres/errors.h"
+#include "plugins/postgres/conninfo.h"
 
 namespace strata::utl {
 namespace {
@@ -64,8 +64,8 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   RETURN_IF_ERROR(transfer.stop_.status());
   transfer.log_ = line::NewPostgresLog(options.url, options.postgres);
   ASSIGN_OR_RETURN(transfer.scratch_,
-                   archive::ScratchDir::Below(context.env, options.scratch_dir,
-                                              Random::SeedFromSystem()));
+                   server::ScratchDir::Below(context.env, options.scratch_dir,
+                                             Random::SeedFromSystem()));
   const ctl::Interrupts interrupts([&transfer] {
     transfer.interrupted_ = true;
     transfer.stop_.Set();

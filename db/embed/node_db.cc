@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "archive/writer/service.h"
+#include "server/layout.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -18,14 +19,14 @@ void NodeDb::Attach(const Deps& deps) {
   gate_.Open(node_->store());
   const AutoCompactionOptions& keep = options_.auto_compaction;
   if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
-  AutoCompaction::Deps parts = {.db = this,
-                                .node = node_,
-                                .node_loop = loop_,
-                                .compacting = &compacting_,
-                                .env = deps.env,
-                                .path = JoinPath(deps.member_dir, "retention"),
-                                .logger = options_.logger,
-                                .quota_bytes = options_.quota_bytes};
+  AutoCompaction::Deps parts = {
+      .db = this,
+      .node = node_,
+      .node_loop = loop_,
+      .env = deps.env,
+      .path = JoinPath(deps.member_dir, server::layout::kRetention),
+      .logger = options_.logger,
+      .quota_bytes = options_.quota_bytes};
   if (deps.replicated) {
     parts.propose_replicated = [this](const auto& request) {
       return ProposeReplicated(request, std::nullopt).status();
@@ -126,9 +127,7 @@ std::shared_ptr<Reply<bool>> NodeDb::WhenCompacted(Revision revision) {
 void NodeDb::AwaitCompaction() {
   constexpr auto kPoll = std::chrono::milliseconds(10);
   constexpr auto kPatience = std::chrono::seconds(30);
-  const Revision at(compacting_.load());
-  if (at == Revision()) return;
-  const auto freed = WhenCompacted(at);
+  const auto freed = WhenCompacted(node_->store()->compact_revision());
   for (auto polls = kPatience / kPoll; polls > 0; --polls) {
     if (calls_->closed() || !pins_->empty()) return;
     if (freed->WaitFor(kPoll)) return;

@@ -23,13 +23,13 @@ namespace strata {
 // automatic compaction. If both are set, a revision is kept as long as either
 // one requires it. Neither may be negative.
 //
-// More may be kept for a while: a compaction visits every key, so it waits
+// More may be kept for a while: a compaction may visit every key, so it waits
 // until there is one revision to discard for every ten keys, until the data has
-// grown by half, or for five minutes. It also runs before the quota refuses a
-// write. Close() applies the same rule and waits up to five seconds for the
-// space to be freed, so a program that runs only briefly is compacted too,
-// provided that it closes the store. Close() does neither in a Member or with
-// `replication`. A ReadView or Iterator stays readable.
+// grown by an eighth, or for five minutes. It also runs a second after Open,
+// before the quota refuses a write, and in Close(), which spends up to a second
+// on freeing the space. So a program that runs only briefly is compacted too.
+// Close() begins no compaction in a Member or with `replication`. A ReadView or
+// Iterator stays readable.
 struct AutoCompactionOptions {
   // Keeps every revision that was current within this time, by the system
   // clock. Time counts while the store is closed. The history from before this
@@ -72,9 +72,9 @@ struct DbOptions {
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
   // Called once if the disk fails in a way that leaves it unknown which writes
-  // are durable. Every later write returns the same error. If null, the process
-  // aborts, unless the Db is a Member. It may run on any thread, and must not
-  // destroy the Db.
+  // are durable. With or without it, every later write returns the same error
+  // until the store is reopened. It may run on any thread, and must not destroy
+  // the Db. If it throws, that is logged.
   std::function<void(const Status&)> on_fatal = nullptr;
 
   // A write that would take the live data past this is refused with

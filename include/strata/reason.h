@@ -23,7 +23,7 @@ enum class Reason {
   kShortage = 2,
   // Another process, or another Db, has the directory open.
   kLockHeld = 3,
-  // The disk of the member that responded is nearly full.
+  // A disk is full, or that of the member that responded is nearly full.
   kDiskFull = 4,
   // A file has a format that this version cannot read.
   kUnsupportedFormat = 5,
@@ -53,6 +53,16 @@ enum class Reason {
   kTlsMismatch = 17,
   // A plug-in's log no longer has what this instance applied.
   kSharedLogLost = 18,
+  // Stored bytes are wrong or unreadable. The message names the file.
+  kDamaged = 19,
+  // The system or an object store denied access to a file or an object.
+  kAccessDenied = 20,
+  // An archived object is in a storage class that must be restored first.
+  kColdObject = 21,
+  // A recovery would give up commits that a running member has.
+  kLaterCommits = 22,
+  // The key file has no key for an archived object, or forbids plain objects.
+  kArchiveKeyMissing = 23,
 
   // The errors of etcd's API, with etcd's codes and messages. A Client reports
   // them for etcd's servers too.

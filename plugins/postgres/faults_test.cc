@@ -200,6 +200,30 @@ TEST_F(FaultsTest, ACommitThatWaitsBlocksNoOtherLogAndNoNotify) {
   EXPECT_EQ(waiting.get(), Status::Ok());
 }
 
+TEST_F(FaultsTest, AnotherWarningIsNoCancelledWait) {
+  AddSynchronousStandby();
+  server_.Sql(
+      "ALTER ROLE postgres SET session_preload_libraries = auto_explain; "
+      "ALTER ROLE postgres SET auto_explain.log_min_duration = 0; "
+      "ALTER ROLE postgres SET auto_explain.log_level = warning");
+  const Plugin log = Connect();
+  EXPECT_EQ(Append(log, {"a"}), Status::Ok());
+  EXPECT_EQ(Store(log, 1, "state"), Status::Ok());
+  EXPECT_THAT(ReadAll(Connect()), ElementsAre("a"));
+}
+
+TEST_F(FaultsTest, IsLeaderReportsAFailoverOnceButNoRestart) {
+  const Plugin log = Connect({port_, AddSynchronousStandby()});
+  ASSERT_TRUE(log->IsLeader().value());
+  server_.Do("restart");
+  ASSERT_TRUE(log->IsLeader().value());
+  server_.Do("stop");
+  server_.Do("standby promote");
+  EXPECT_THAT(log->IsLeader().status(),
+              IsError(Code::kDataLoss, "failed over"));
+  EXPECT_TRUE(log->IsLeader().value());
+}
+
 TEST_F(FaultsTest, SilentHostsCostNoTimeoutAndAreNamed) {
   server_.Do("silence");
   // Waiting for one of them would exceed the limit of the test.
@@ -258,7 +282,7 @@ TEST_F(FaultsTest, LeavesNothingInTheSessionsOfAPooler) {
             "");
 }
 
-TEST_F(FaultsTest, WorksWithAPublicationAndRepairsItsTables) {
+TEST_F(FaultsTest, WorksWithAPublication) {
   server_.Sql("CREATE PUBLICATION everything FOR ALL TABLES");
   const Plugin log = Connect();
   ASSERT_EQ(Append(log, {"a"}), Status::Ok());
@@ -266,10 +290,21 @@ TEST_F(FaultsTest, WorksWithAPublicationAndRepairsItsTables) {
   EXPECT_EQ(Store(log, 1, ""), Status::Ok());
   EXPECT_EQ(Store(log, 1, ""), Status::Ok());
   EXPECT_EQ(log->Trim(1), Status::Ok());
-  server_.Sql("ALTER TABLE strata_leader REPLICA IDENTITY DEFAULT");
-  EXPECT_THAT(log->IsLeader().status(),
-              IsError(Code::kFailedPrecondition, "REPLICA IDENTITY FULL"));
-  EXPECT_TRUE(log->IsLeader().value());
+  EXPECT_EQ(server_.Sql("SELECT count(*) FROM pg_publication_tables"), "4");
+}
+
+TEST_F(FaultsTest, ReleasedStoresInOneSearchPathHaveALeaderEach) {
+  CreateReleasedTables();
+  server_.Sql("ALTER SCHEMA public RENAME TO staging; CREATE SCHEMA public");
+  CreateReleasedTables();
+  const auto connect = [&](const std::string& path) -> Plugin {
+    return NewPostgresReplication(
+        server_.conninfo() + " options=-csearch_path=" + path,
+        {.timeout = 60s, .leader_ttl = 1h});
+  };
+  const Plugin production = connect("public");
+  EXPECT_TRUE(production->IsLeader().value());
+  EXPECT_TRUE(connect("staging,public")->IsLeader().value());
 }
 
 TEST_F(FaultsTest, UpgradesReleasedTablesUnderTheirInstances) {

@@ -19,6 +19,7 @@
 #include <string_view>
 #include <vector>
 
+#include "plugins/postgres/errors.h"
 #include "tests/harness/plugin_calls.h"
 #include "tests/harness/postgres_server.h"
 
@@ -67,16 +68,16 @@ TEST_F(PostgresTest, TablesAreAsDocumented) {
   ASSERT_EQ(Store(log, 2, "\1\2\3"), Status::Ok());
   ASSERT_EQ(log->Trim(UINT64_MAX), Status::Ok());
   ASSERT_TRUE(log->IsLeader().value());
-  EXPECT_EQ(Sql("SELECT * FROM @_meta"), "1");
+  EXPECT_EQ(Sql("SELECT * FROM @_meta"), "1|t");
   EXPECT_EQ(Sql("SELECT log_index, appended_at < now(), entry FROM @_log"),
             "3|t|\\x63");
   EXPECT_EQ(Sql("SELECT log_index, upload > 0, chunk, is_last, bytes "
                 "FROM @_snapshot"),
             "2|t|0|t|\\x010203");
-  EXPECT_EQ(Sql("SELECT instance IS NULL, "
+  EXPECT_EQ(Sql("SELECT announcement IS NULL, "
                 "round(extract(epoch FROM expires_at - renewed_at)) "
-                "FROM @_leader"),
-            "f|3");
+                "FROM @_alive"),
+            "t|3");
 }
 
 TEST_F(PostgresTest, LogsWithOtherNamesAreIndependent) {
@@ -312,6 +313,51 @@ TEST_F(PostgresTest, ACutConnectionLeavesNoPartOfASnapshot) {
   EXPECT_EQ(log->FetchSnapshot(Discard).status().code(), Code::kNotFound);
 }
 
+TEST_F(PostgresTest, AFailedOrReplacedSnapshotFreesItsSpaceWithoutVacuum) {
+  const auto megabytes = [&] {
+    return Sql(
+        "SELECT div(sum(pg_total_relation_size(oid)), 1 << 20) FROM pg_class "
+        "WHERE relkind = 'r' AND starts_with(relname, '@_snapshot')");
+  };
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a"}), Status::Ok());
+  const std::string large(3 << 20, 'x');
+  const auto fail = [&](const Replication::Sink& sink) {
+    STRATA_RETURN_IF_ERROR(sink(large));
+    return UnavailableError("the writer has failed");
+  };
+  Sql("CREATE ROLE backup; GRANT SELECT ON @_snapshot TO backup");
+  // With a publication, the chunks stay in one table.
+  for (const bool published : {false, true}) {
+    if (published) Sql("CREATE PUBLICATION @ FOR TABLE ONLY @_snapshot");
+    EXPECT_FALSE(log->StoreSnapshot(1, fail).ok());
+    EXPECT_EQ(megabytes(), "0");
+    ASSERT_EQ(Store(log, 1, large), Status::Ok());
+    EXPECT_EQ(Sql("SELECT DISTINCT tableoid = '@_snapshot'::regclass, "
+                  "has_table_privilege('backup', tableoid, 'SELECT') FROM "
+                  "@_snapshot"),
+              published ? "t|t" : "f|t");
+    EXPECT_EQ(megabytes(), "3");
+    if (published) Sql("DROP PUBLICATION @");
+    ASSERT_EQ(Store(log, 1, "small"), Status::Ok());
+    EXPECT_EQ(megabytes(), "0");
+  }
+}
+
+TEST_F(PostgresTest, AnEarlierReleaseReplacesASnapshotAndTakesTheLead) {
+  options_.leader_ttl = 1h;
+  const Plugin log = Connect();
+  ASSERT_EQ(Append(log, {"a", "b"}), Status::Ok());
+  ASSERT_EQ(Store(log, 1, "old"), Status::Ok());
+  ASSERT_TRUE(log->IsLeader().value());
+  Sql("INSERT INTO @_snapshot VALUES (2, txid_current(), 0, true, 'new'); "
+      "DELETE FROM @_snapshot WHERE ctid = ANY (ARRAY("
+      "SELECT ctid FROM @_snapshot WHERE log_index < 2)); "
+      "UPDATE @_leader SET expires_at = 'infinity'");
+  EXPECT_EQ(Sql("SELECT log_index FROM @_snapshot"), "2");
+  EXPECT_FALSE(log->IsLeader().value());
+}
+
 TEST_F(PostgresTest, LeadershipPassesOnWhenTheLeaseEnds) {
   options_.leader_ttl = 1h;
   const Plugin first = Connect();
@@ -322,7 +368,7 @@ TEST_F(PostgresTest, LeadershipPassesOnWhenTheLeaseEnds) {
   EXPECT_FALSE(second->IsLeader().value());
   EXPECT_TRUE(first->IsLeader().value());
   // As if the database's clock had been set back.
-  Sql("UPDATE @_leader SET renewed_at = renewed_at + '30 min'");
+  Sql("UPDATE @_alive SET renewed_at = renewed_at + '30 min'");
   EXPECT_TRUE(second->IsLeader().value());
   // The second is still connected, but no longer calls.
   EXPECT_TRUE(Eventually([&] { return first->IsLeader().value(); }));
@@ -339,6 +385,10 @@ TEST_F(PostgresTest, ReportsCommitsThatTheDatabaseLost) {
   EXPECT_THAT(Append(early, {"x"}), lost);
   ASSERT_EQ(Append(Connect(), {"c", "d"}), Status::Ok());
   EXPECT_THAT(late->Read(2, 1, 0s).status(), lost);
+  EXPECT_THAT(late->Read(2, 1, 0s).status(), lost);
+  // A caller that can do without the entry continues before it.
+  EXPECT_THAT(ReadAll(late, 1), ElementsAre("c", "d"));
+  EXPECT_EQ(Append(late, {"e"}), Status::Ok());
 }
 
 TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
@@ -346,6 +396,7 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
   ASSERT_EQ(Append(log, {"a", "b", "c"}), Status::Ok());
   ASSERT_EQ(Store(log, 1, std::string(1 << 20, 'x')), Status::Ok());
   Sql("DELETE FROM @_log WHERE log_index = 2; "
+      "SET session_replication_role = replica; "  // no trigger runs
       "DELETE FROM @_snapshot WHERE is_last");
   const Plugin reader = Connect();  // the writer remembers its batch
   EXPECT_THAT(ReadAll(reader), ElementsAre("a"));
@@ -353,7 +404,7 @@ TEST_F(PostgresTest, ReportsDeletedRowsAndDroppedTables) {
               IsError(Code::kDataLoss, "entry 2 was deleted"));
   EXPECT_THAT(log->FetchSnapshot(Discard).status(),
               IsError(Code::kDataLoss, "lacks chunk"));
-  Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader");
+  Sql("DROP TABLE @_meta, @_log, @_snapshot, @_leader CASCADE");
   const auto dropped = IsError(Code::kFailedPrecondition, "dropped");
   EXPECT_THAT(Append(log, {"d"}), dropped);
   EXPECT_THAT(log->LastIndex().status(), dropped);  // on a new connection
@@ -407,15 +458,102 @@ TEST_F(PostgresTest, AcceptsUrisAndNeverQuotesAMalformedString) {
     return NewPostgresReplication(connection, options_)->LastIndex().status();
   };
   EXPECT_EQ(status("postgresql://postgres:a%40b@" + address), Status::Ok());
+  server_->Sql("CREATE ROLE \"a@b\" LOGIN SUPERUSER PASSWORD 'cloud'");
+  EXPECT_EQ(
+      status("postgresql://" + address + "/postgres?user=a@b&password=cloud"),
+      Status::Ok());
+  EXPECT_EQ(status(server_->conninfo() + " options=-capp.password=x"),
+            Status::Ok());
+  // Valid, but the database's name may be the rest of a password.
+  const Status doubtful =
+      status("postgresql://postgres:my@" + address + "/s3cr3t@" + address);
+  EXPECT_EQ(doubtful.code(), Code::kFailedPrecondition);
+  EXPECT_THAT(doubtful.ToString(), Not(HasSubstr("s3cr3t")));
   for (const std::string& connection :
        {server_->conninfo() + " password=my s3cr3t",
+        server_->conninfo() + " password=my s3cr3t=x",
+        "postgresql://" + address + "/?password=my&s3cr3t=x",
         server_->conninfo() + " user= password=s3cr3t",
         "postgresql://app:s3cr3t%zz@" + address,
         "postgresql://app:my@s3cr3t@" + address,
-        "postgresql://" + address + "/s3cr3t@" + address}) {
+        "postgresql://app:s3cr3t/x@" + address}) {
     EXPECT_EQ(status(connection).code(), Code::kInvalidArgument) << connection;
     EXPECT_THAT(status(connection).ToString(), Not(HasSubstr("s3cr3t")));
   }
+}
+
+TEST_F(PostgresTest, NamesAParameterThatLibpqRefuses) {
+  for (const std::string name :
+       {"search_path", "sslmode", "gssencmode", "port", "keepalives_idle"}) {
+    for (const std::string start :
+         {"host=127.0.0.1 port=1 ", "postgresql://a:b@127.0.0.1:1/c?"}) {
+      EXPECT_THAT(
+          NewPostgresReplication(start + name + "=x")->LastIndex().status(),
+          IsError(Code::kInvalidArgument, name));
+    }
+  }
+}
+
+TEST(LoginErrorTest, DecidesByTheSqlstateInAnyLanguage) {
+  EXPECT_THAT(
+      postgres::LoginError(
+          "Verbindung zum Server fehlgeschlagen: FATAL:  3D000: Datenbank "
+          "existiert nicht\nORT:  InitPostgres, postinit.c:948\n",
+          false),
+      IsError(Code::kFailedPrecondition,
+              "FATAL: Datenbank existiert nicht; create the database"));
+  EXPECT_EQ(
+      postgres::LoginError("FATAL:  57P03: database \"a\" is starting\n", false)
+          .code(),
+      Code::kUnavailable);
+}
+
+TEST_F(PostgresTest, UsesANewStoreOnlyFromTheFirstSchema) {
+  ASSERT_EQ(Append(Connect(), {"production"}), Status::Ok());
+  Sql("CREATE SCHEMA staging");
+  const std::string both = "options=-csearch_path=staging,public";
+  EXPECT_THAT(
+      Append(Connect(both), {"staging"}),
+      IsError(Code::kFailedPrecondition,
+              "schema staging, but the log's tables are in the schema public"));
+  ASSERT_EQ(Append(Connect("options=-csearch_path=staging"), {"staging"}),
+            Status::Ok());
+  EXPECT_THAT(ReadAll(Connect(both)), ElementsAre("staging"));
+  EXPECT_THAT(ReadAll(Connect()), ElementsAre("production"));
+}
+
+TEST_F(PostgresTest, ATransferOutlastsTheTimeLimitsOfTheRole) {
+  if (Sql("SELECT current_setting('transaction_timeout', true)").empty()) {
+    return;  // newest_postgres_test has this setting
+  }
+  ASSERT_EQ(Append(Connect(), {"a"}), Status::Ok());
+  const Plugin log = Connect("options=-ctransaction_timeout=1s");
+  const auto slowly = [&](std::string_view) {
+    Sql("SELECT pg_sleep(1.1)");
+    return Status::Ok();
+  };
+  const auto write = [&](const Replication::Sink& sink) {
+    STRATA_RETURN_IF_ERROR(slowly(""));
+    return sink("state");
+  };
+  // On a busy machine the limit may end a login.
+  EXPECT_TRUE(Eventually([&] { return log->StoreSnapshot(1, write).ok(); }));
+  EXPECT_TRUE(Eventually([&] { return log->FetchSnapshot(slowly).ok(); }));
+}
+
+TEST_F(PostgresTest, SaysWhyTheServerEndedATransfer) {
+  const Plugin log = Connect("application_name=ended");
+  ASSERT_EQ(Append(Connect(), {"a"}), Status::Ok());
+  const auto write = [&](const Replication::Sink&) {
+    const std::string sessions =
+        " FROM pg_stat_activity WHERE application_name = 'ended'";
+    Sql("SELECT pg_terminate_backend(pid)" + sessions);
+    EXPECT_TRUE(
+        Eventually([&] { return Sql("SELECT pid" + sessions).empty(); }));
+    return Status::Ok();
+  };
+  EXPECT_THAT(log->StoreSnapshot(1, write),
+              IsError(Code::kUnavailable, "administrator command"));
 }
 
 TEST_F(PostgresTest, RefusesInvalidOptions) {

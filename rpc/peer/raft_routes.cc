@@ -59,7 +59,8 @@ void RaftRoutes::Meet(const HttpRequest& request) {
 
 // A peer that is refused retries several times a second.
 void RaftRoutes::Warn(std::string_view message, const PeerIdentity& self,
-                      const HttpRequest& request) {
+                      const HttpRequest& request, LogLevel level) {
+  if (!logger_->Enabled(level)) return;
   const MutexLock lock(&mutex_);
   RareLog& log = warnings_.try_emplace(message, kWarnInterval).first->second;
   uint64_t suppressed = 0;
@@ -68,13 +69,13 @@ void RaftRoutes::Warn(std::string_view message, const PeerIdentity& self,
     const std::string* const value = request.Find(name);
     return value == nullptr ? "" : *value;
   };
-  logger_->Warn(message,
-                {{"local-member-id", HexId(self.member.value())},
-                 {"local-member-cluster-id", HexId(self.cluster.value())},
-                 {"remote-peer-id", header("X-Server-From")},
-                 {"remote-peer-cluster-id", header("X-Etcd-Cluster-ID")},
-                 {"remote-addr", request.peer},
-                 {"suppressed", suppressed}});
+  logger_->Log(level, message,
+               {{"local-member-id", HexId(self.member.value())},
+                {"local-member-cluster-id", HexId(self.cluster.value())},
+                {"remote-peer-id", header("X-Server-From")},
+                {"remote-peer-cluster-id", header("X-Etcd-Cluster-ID")},
+                {"remote-addr", request.peer},
+                {"suppressed", suppressed}});
 }
 
 std::optional<HttpResponse> RaftRoutes::Check(const PeerIdentity& self,
@@ -96,10 +97,13 @@ std::optional<HttpResponse> RaftRoutes::CheckCaller(
     const PeerIdentity& self, const HttpRequest& request) {
   const MemberId from = CallerOf(request);
   const Status verdict = greeter_->Called(from, request);
-  if (verdict.ok()) return std::nullopt;
+  const auto peer = host_->FindPeer(from);
+  if (verdict.ok()) {
+    if (peer != nullptr) peer->NoteCall();
+    return std::nullopt;
+  }
   const bool unverified = verdict.code() == Code::kUnauthenticated;
-  if (const auto peer = unverified ? host_->FindPeer(from) : nullptr)
-    peer->Redial();
+  if (unverified && peer != nullptr) peer->Redial();
   const bool transient = unverified || verdict.code() == Code::kUnavailable;
   return Refusal(self, request, transient ? 503 : 412, verdict.message());
 }
@@ -141,7 +145,9 @@ RaftRoutes::Handler RaftRoutes::OpenStream(const HttpRequest& request,
   const auto peer = host_->FindPeer(MemberId(*from));
   if (peer == nullptr || peer->stranger()) {
     Meet(request);
-    Warn("failed to find remote peer in cluster", *self, request);
+    // Usual while a member starts or is added. The caller warns if it lasts.
+    Warn("failed to find remote peer in cluster", *self, request,
+         LogLevel::kInfo);
     return ReplyNow(sink,
                     Refusal(*self, request, 404, "error sender not found"));
   }
@@ -231,12 +237,14 @@ HttpResponse RaftRoutes::TakeMessage(const HttpRequest& request,
   return DoneResponse(*self);
 }
 
-HttpResponse RaftRoutes::Probe(const HttpRequest& request) const {
+HttpResponse RaftRoutes::Probe(const HttpRequest& request) {
   const auto self = host_->Self();
   if (!self.has_value()) return NotReady();
   if (request.method != "GET") {
     return TextResponse(*self, 405, "Method Not Allowed");
   }
+  // A peer that this member cannot dial adds its headers, as a sign of life.
+  if (!CheckRequest(*self, request, "GET")) CheckCaller(*self, request);
   // The caller uses "Now" only to compute the clock difference.
   return {
       .status = 200,

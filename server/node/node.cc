@@ -8,8 +8,10 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/posix/posix_env.h"
 #include "engine/store/lease_table.h"
 #include "server/load/txn_reads.h"
+#include "server/node/erasure.h"
 #include "server/node/node_impl.h"
 #include "server/state/convert.h"
 
@@ -53,6 +55,17 @@ StatusOr<ApplyResult> Complete(const etcdserverpb::InternalRaftRequest& request,
   if (request.has_txn()) return ApplyResult(std::move(result));
   return ApplyResult(
       std::get<DeleteRangeResult>(std::move(result.responses.front())));
+}
+
+void WarnOfNetworkFileSystem(const DataPaths& paths, const NodeDeps& world) {
+  for (const std::string& path : {paths.member, paths.wal}) {
+    const std::string_view kind = NetworkFileSystemOf(world.env, path);
+    if (kind.empty()) continue;
+    return world.logger->Warn(
+        "the store is on a network file system, whose locks and syncs may not "
+        "protect it; move it to a local one",
+        {{"path", path}, {"file-system", kind}});
+  }
 }
 
 // Brings the directory's whole log into its database.
@@ -122,6 +135,7 @@ StatusOr<std::unique_ptr<Node>> Node::Open(const NodeOptions& options,
   ASSIGN_OR_RETURN(DataDir dir, Replicators::OpenDir(options, world, [&] {
                      return FlushStandalone(options, given);
                    }));
+  WarnOfNetworkFileSystem(paths, given);
   space->reserve()->SetDataBytes(dir.backend->Sizes().in_use_bytes);
   dir.wal->ShareDisk(space->reserve());
   ASSIGN_OR_RETURN(std::unique_ptr<Auth> auth,
@@ -140,7 +154,12 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   machine_.AuthRestored();
+  store_.store->AfterCompactions([this, at = store_.store->compact_revision()] {
+    compactions_.Finished(at);
+  });
+  Wal* const wal = dir.wal.get();
   RETURN_IF_ERROR(replicators_.Start(&dir));
+  if (dir.wal == nullptr) wal_ = wal;
   member_->space->Start(store_.store.get(), [this] {
     // With others, the log may not yet have the commit index that a snapshot
     // needs. The replicator then notifies the snapshotter later.
@@ -191,6 +210,17 @@ void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
         if (!status.ok()) return reply(status);
         proposals_.Propose(Term(), request, reply, sync);
       });
+}
+
+std::unique_ptr<Erasure> NodeImpl::NewErasure() {
+  return std::make_unique<Erasure>(Erasure::Deps{
+      .member = member_.get(),
+      .store = store_.store.get(),
+      .wal = wal_,
+      .snapshotter = workers_.snapshotter(),
+      .read_index = [this](const Erasure::Done& done) { ReadIndex(done); },
+      .log_entry =
+          [this](const Erasure::Done& done) { own_requests_.LogNoOp(done); }});
 }
 
 std::vector<AlarmRecord> NodeImpl::alarms() const {

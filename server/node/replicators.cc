@@ -10,6 +10,7 @@
 
 #include "base/loop/combining_loop.h"
 #include "engine/store/lease_table.h"
+#include "server/auth/simple_tokens.h"
 #include "server/directory/opening.h"
 #include "server/errors.h"
 #include "server/members/event_log.h"
@@ -82,7 +83,7 @@ Status Replicators::Start(DataDir* dir) {
     member_->history.Enable();
   }
   RETURN_IF_ERROR(parts_.machine->applied()->LoadHistory(*dir));
-  parts_.workers->guard()->Start(dir->alone);
+  parts_.workers->guard()->Start(*dir);
   return dir->alone ? StartAlone(dir) : StartMember(dir);
 }
 
@@ -121,7 +122,8 @@ Status Replicators::StartAlone(DataDir* dir) {
   Opening opening(member_->options, *dir, member_->cluster.membership(),
                   parts_.proposals->ids());
   opening.SetMark(member_->history.NewMark(opening.term(), dir->last_index + 1,
-                                           ForkOf(member_->options, *dir)));
+                                           ForkOf(member_->options, *dir),
+                                           member_->world.loop->WallNow()));
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   if (member_->options.force_new_cluster && opening.entries().empty()) {
@@ -205,6 +207,11 @@ Status Replicators::StartShared(DataDir* dir) {
            .set_leader_duties =
                [member = member_](bool on) {
                  member->reign = on ? kSharedTerm.value() : 0;
+               },
+           .set_hashed_logins =
+               [tokens = dynamic_cast<SimpleTokens*>(parts_.auth->tokens())](
+                   bool on) {
+                 if (tokens != nullptr) tokens->HashLogins(on);
                },
            .wake_watchers =
                [machine = parts_.machine] { machine->WakeWatchers(); }}));

@@ -18,7 +18,7 @@ inline constexpr char kRecoverMethod[] = "/strata.Cluster/Recover";
 
 inline constexpr char kLostQuorumAdvice[] =
     "Start the missing members. If a majority is permanently lost, run "
-    "`stratactl cluster recover` (docs/operate.md#recovery)";
+    "`stratactl cluster recover` (docs/recovery.md)";
 
 struct RecoverRequest {
   // A login needs a quorum, so the member checks these itself.
@@ -33,6 +33,7 @@ struct RecoverRequest {
   std::string token = {};
   MemberId member = {};
   uint64_t last_index = 0;
+  bool skip_revisions = false;  // as --recovery-skip-revisions
 };
 
 // The response: the member's state before the request took effect.
@@ -48,9 +49,15 @@ struct Survivor {
   std::vector<snapshot::MemberRecord> members = {};
   std::vector<MemberId> connected = {};
   std::string lost_quorum = {};  // for people; empty if it may have one
+  bool refused = false;  // that text names a refusal by members that run
   std::string damage = {};
   std::string token = {};  // only for root
   bool auto_rejoin = false;
+  // As in its flags. Empty for a release that cannot skip revisions.
+  std::vector<std::string> peer_urls = {};
+  std::string recovery_id = {};    // with which its node was started
+  uint64_t archived_revision = 0;  // 0: it has no archive, or `archive_error`
+  std::string archive_error = {};
 };
 
 std::string Encode(const RecoverRequest& request);

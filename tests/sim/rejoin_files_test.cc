@@ -131,6 +131,24 @@ TEST_F(RejoinTest, ErrorsThatAreNoDamageChangeNothing) {
   EXPECT_FALSE(member.env()->Exists("data/member/set-aside"));
 }
 
+TEST_F(RejoinTest, AFailedSyncIsNoDamage) {
+  Found(3);
+  Member& member = Follower();
+  for (const int error : {ENOSPC, EIO}) {
+    member.env()->Inject({.operation = DiskOperation::kSync,
+                          .path_part = "snap/db",
+                          .status = ErrnoError("injected", error)});
+    ASSERT_TRUE(cluster_->Put(cluster_->Leader(), "key", kValue).ok());
+    ASSERT_TRUE(Await([&] { return !member.fatal().ok(); }));
+    Pass(5);
+    member.Kill();
+    ASSERT_TRUE(member.Start().ok());
+    ASSERT_TRUE(Heals());
+  }
+  EXPECT_TRUE(member->membership().removed.empty());
+  EXPECT_FALSE(member.env()->Exists("data/member/set-aside"));
+}
+
 TEST_F(RejoinTest, AWaitingMemberLocksItsDirectory) {
   Create(3);
   ASSERT_TRUE(At(0).Start().ok());

@@ -11,6 +11,7 @@
 #include "base/posix/futex.h"
 #include "db/embed/shared/feed.h"
 #include "db/embed/shared/mailbox.h"
+#include "server/layout.h"
 
 // The file through which the processes of a store work together.
 namespace strata::embed::shared {
@@ -41,7 +42,8 @@ struct SharedMemory {
   EventCount writer_left;
   // Checksums of the options on which all processes must agree.
   std::array<std::atomic<uint32_t>, 8> options;
-  // The last step of a Shrink.
+  // The last step of a Shrink or an EraseCompacted. The latter has its
+  // EraseStep in `file_bytes`, and in `live_bytes` whether it is blocked.
   struct {
     std::atomic<CallId> call;
     std::atomic<uint64_t> file_bytes;
@@ -57,7 +59,7 @@ static_assert(sizeof(SharedMemory) == 6'299'904, "change kStateVersion too");
 
 struct SharedPaths {
   explicit SharedPaths(const std::string& directory)
-      : folder(JoinPath(directory, "member/processes")),
+      : folder(server::layout::InMember(directory, server::layout::kProcesses)),
         state(JoinPath(folder, "state")),
         leases(JoinPath(folder, "leases")) {}
 
