@@ -149,7 +149,7 @@ StatusOr<std::optional<RaftSnapshot>> LoadNewestSnapFile(
         snapshot->term == parsed->term) {
       return std::optional<RaftSnapshot>(*std::move(snapshot));
     }
-    // A file that is too large, or was just removed, is of no use either.
+    // A file that is too large, or was just removed, is unusable too.
     const Code code = snapshot.status().code();
     if (!IsDamage(snapshot.status()) && code != Code::kOutOfRange &&
         code != Code::kNotFound) {
