@@ -41,6 +41,8 @@ ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate("abcd", 1)}
 EVENT = re.compile(r"<!-- test: (.*) -->")
 LOCAL = "127.0.0.1:2379"
 QUOTA = 24 << 20
+# A page may replace a member twice, and the leader leaves 30 election timeouts between the two.
+PATIENCE_SECONDS = 90
 
 
 def said(expected: list[str], printed: str) -> bool:
@@ -115,7 +117,7 @@ class World:
         if command.startswith("export "):
             self.variables.update(word.split("=", 1) for word in shlex.split(self.here(command))[1:])
             return ""
-        deadline = time.monotonic() + (30 if re.search(r"\b(etcd|strata)ctl |^curl ", command) else 0)
+        deadline = time.monotonic() + (PATIENCE_SECONDS if re.search(r"\b(etcd|strata)ctl |^curl ", command) else 0)
         while True:
             code, printed = self.shell(command)
             fails = any(line.startswith("Error: ") for line in expected)
