@@ -28,6 +28,7 @@
 
 namespace strata::server {
 
+class CallerLedger;  // server/callers/ledger.h
 class Erasure;       // server/node/erasure.h
 class RequestTimes;  // server/stats/request_times.h
 
@@ -197,6 +198,7 @@ class Node {
   // Callers report slow reads here; the node reports other slow requests.
   virtual SlowLog* slow_log() = 0;
   virtual RequestTimes* request_times() = 0;
+  virtual CallerLedger* callers() = 0;  // the usage and limits of clients
 
   // Must be called before a node whose loops run is destroyed. Finishes what
   // was proposed, writes the memtable to the backend, closes files.

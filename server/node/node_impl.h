@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/callers/ledger.h"
 #include "server/directory/data_dir.h"
 #include "server/errors.h"
 #include "server/members/cluster_version.h"
@@ -160,6 +161,7 @@ class NodeImpl final : public Node {
   RequestTimes* request_times() override {
     return &member_->counters.request_times;
   }
+  CallerLedger* callers() override { return &callers_; }
   Status Stop() override;
 
  private:
@@ -172,6 +174,7 @@ class NodeImpl final : public Node {
   // call the other parts.
   const std::unique_ptr<MemberContext> member_;
   const std::unique_ptr<Auth> auth_;
+  CallerLedger callers_{member_->world.loop};
   Alarms alarms_;
   CompactionWaiters compactions_;
   const MemberStore store_;

@@ -47,7 +47,7 @@ FOLDERS = {
     "snapshot": ["snapshot"],
     "db": ["db", "db/guard"],
     "recipes": ["recipes"],
-    "server": ["server", "server/stats", "server/auth", "server/load",
+    "server": ["server", "server/stats", "server/auth", "server/callers", "server/load",
                "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
