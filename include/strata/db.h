@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "strata/changes.h"
+#include "strata/diff.h"
 #include "strata/erase.h"
 #include "strata/iterator.h"
 #include "strata/options.h"
@@ -273,6 +274,14 @@ class Db {
   // Unimplemented for etcd. After an error, or to reach more, call it again.
   virtual StatusOr<EraseResult> EraseCompacted(
       const EraseWatch& progress = nullptr);
+
+  // --- Differences ---
+
+  // Lists the keys that differ between two revisions. The cost follows the
+  // number of changes between them or the number of keys in the range,
+  // whichever is smaller. The default, and a Client of etcd, read the range at
+  // both revisions. Errors are reported by DiffIterator::status().
+  virtual DiffIterator Diff(const DiffOptions& options) const;
 
  private:
   // Expires with this object, which tells the default views that it is gone. A

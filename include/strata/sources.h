@@ -5,14 +5,15 @@
 #include <string_view>
 #include <vector>
 
+#include "strata/diff.h"
 #include "strata/record.h"
 #include "strata/requests.h"
 #include "strata/status.h"
 #include "strata/types.h"
 
-// The interfaces behind ReadView, Iterator and ChangeIterator. Only a subclass
-// of Db that overrides NewView or Changes needs this header. Each object may
-// outlive its Db, and must then return errors.
+// The interfaces behind ReadView and the iterators. Only a subclass of Db that
+// overrides NewView, Changes or Diff needs this header. Each object may outlive
+// its Db, and must then return errors.
 namespace strata {
 
 // Supplies the keys of one Iterator. Used by one thread at a time.
@@ -59,6 +60,15 @@ class ChangeSource {
 
   // Returns the next changes, or none at the end.
   virtual StatusOr<std::vector<WatchedChange>> Read() = 0;
+};
+
+// Supplies the keys of one DiffIterator. Used by one thread at a time.
+class DiffSource {
+ public:
+  virtual ~DiffSource() = default;
+
+  // Returns the next keys, or none at the end.
+  virtual StatusOr<std::vector<KeyDiff>> Read() = 0;
 };
 
 }  // namespace strata

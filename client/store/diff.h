@@ -1,0 +1,28 @@
+#ifndef STRATA_CLIENT_STORE_DIFF_H_
+#define STRATA_CLIENT_STORE_DIFF_H_
+
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "strata/diff.h"
+
+// Db::Diff over the network. Each page is one call, which any member can serve.
+namespace strata::client {
+
+// Makes a call that may be retried, and waits: usually Channel::CallAndWait.
+// The iterator keeps it.
+using ReadCall = std::function<StatusOr<std::string>(std::string_view method,
+                                                     std::string request)>;
+
+// Where a member lacks the method (etcd, Strata 1.0), reads the rest of the
+// range at both revisions.
+DiffIterator Diff(ReadCall call, const DiffOptions& options, bool serializable);
+// Like Diff, but the iterator's status is then Unimplemented.
+DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
+                        bool serializable);
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_STORE_DIFF_H_

@@ -1,0 +1,113 @@
+#include "db/diff.h"
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/shortage.h"
+#include "strata/db.h"
+#include "strata/sources.h"
+
+// DiffIterator, and Db's default Diff.
+namespace strata {
+namespace {
+
+class MergedRanges : public DiffSource {
+ public:
+  MergedRanges(Iterator before, Iterator after, bool rewritten)
+      : before_(std::move(before)),
+        after_(std::move(after)),
+        rewritten_(rewritten) {
+    before_.SeekToFirst();
+    after_.SeekToFirst();
+  }
+
+  // Returns one key, as the iterators buffer their pages themselves.
+  StatusOr<std::vector<KeyDiff>> Read() override {
+    std::vector<KeyDiff> found;
+    while (found.empty()) {
+      // A failed iterator looks like one at its end.
+      RETURN_IF_ERROR(before_.status());
+      RETURN_IF_ERROR(after_.status());
+      const bool in_before = IsNext(before_, after_);
+      const bool in_after = IsNext(after_, before_);
+      if (!in_before && !in_after) break;
+      if (!in_before || !in_after || Differ(*before_, *after_)) {
+        KeyDiff& diff = found.emplace_back();
+        if (in_before) diff.before = Record::Copy(*before_);
+        if (in_after) diff.after = Record::Copy(*after_);
+      }
+      if (in_before) before_.Next();
+      if (in_after) after_.Next();
+    }
+    return found;
+  }
+
+ private:
+  static bool IsNext(const Iterator& it, const Iterator& other) {
+    return it.Valid() && (!other.Valid() || it->key <= other->key);
+  }
+  bool Differ(const KeyValue& a, const KeyValue& b) const {
+    return a.mod_revision != b.mod_revision &&
+           (rewritten_ || a.lease != b.lease || a.value != b.value);
+  }
+
+  Iterator before_;
+  Iterator after_;
+  const bool rewritten_;
+};
+
+}  // namespace
+
+DiffIterator api::MergeViews(const ReadView& from, const ReadView& to,
+                             const DiffOptions& options) {
+  const IteratorOptions keys = {
+      .prefix = options.prefix, .begin = options.begin, .end = options.end};
+  return DiffIterator(
+      std::make_unique<MergedRanges>(from.NewIterator(keys),
+                                     to.NewIterator(keys), options.rewritten),
+      from.revision(), to.revision());
+}
+
+DiffIterator Db::Diff(const DiffOptions& options) const {
+  const StatusOr<ReadView> from = NewView(api::FromRevision(options));
+  if (!from.ok()) return DiffIterator(from.status());
+  const StatusOr<ReadView> to = NewView(options.to);
+  if (!to.ok()) return DiffIterator(to.status());
+  return api::MergeViews(*from, *to, options);
+}
+
+DiffIterator::DiffIterator(std::unique_ptr<DiffSource> source, Revision from,
+                           Revision to)
+    : source_(std::move(source)), from_(from), to_(to) {
+  Load();
+}
+
+DiffIterator::DiffIterator(Status error) : status_(std::move(error)) {}
+DiffIterator::DiffIterator(DiffIterator&&) noexcept = default;
+DiffIterator& DiffIterator::operator=(DiffIterator&&) noexcept = default;
+DiffIterator::~DiffIterator() = default;
+
+void DiffIterator::Next() {
+  if (Valid() && ++at_ == page_.size()) Load();
+}
+
+const KeyDiff& DiffIterator::operator*() const {
+  static const KeyDiff none;
+  return Valid() ? page_[at_] : none;
+}
+
+void DiffIterator::Load() try {
+  page_.clear();
+  at_ = 0;
+  if (source_ == nullptr) return;
+  StatusOr<std::vector<KeyDiff>> next = source_->Read();
+  status_ = next.status();
+  if (next.ok()) page_ = *std::move(next);
+  if (page_.empty()) source_ = nullptr;
+} catch (const std::bad_alloc&) {
+  status_ = OutOfMemoryError();
+  source_ = nullptr;
+}
+
+}  // namespace strata
