@@ -15,16 +15,15 @@ std::string Command::path() const {
 }
 
 Command* Command::Find(std::string_view word) const {
-  Command* found = nullptr;
-  int count = 0;
+  std::vector<Command*> preferred, yielding;
   for (const auto& command : commands_) {
     if (command->name_ == word) return command.get();
-    if (command->name_.starts_with(word)) {
-      found = command.get();
-      ++count;
-    }
+    if (!command->name_.starts_with(word)) continue;
+    (command->yields_abbreviations ? yielding : preferred)
+        .push_back(command.get());
   }
-  return count == 1 ? found : nullptr;
+  const std::vector<Command*>& found = preferred.empty() ? yielding : preferred;
+  return found.size() == 1 ? found.front() : nullptr;
 }
 
 std::vector<std::string> Command::SubcommandNames() const {

@@ -66,6 +66,9 @@ class Command {
   std::string notes;  // the end of the help, with an example
   Dialect dialect = Dialect::kCobra;
   bool has_version_flag = false;
+  // An abbreviation means this command only if it fits no other. Set for a
+  // command that would make an abbreviation of a released one ambiguous.
+  bool yields_abbreviations = false;
   // Set for a command that only prints text, such as `help`.
   std::function<StatusOr<std::string>(const std::vector<std::string>&)> print;
 

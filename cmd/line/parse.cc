@@ -91,6 +91,7 @@ class Parser {
       }
       line_.command = below;
       words_.erase(word);
+      before_command_ = at;
     }
     return Status::Ok();
   }
@@ -191,7 +192,9 @@ class Parser {
   template <typename Key>
   Flag* Find(const Key& key) {
     for (Command* at = line_.command; at != nullptr; at = at->parent()) {
-      if (Flag* const flag = at->flags.Find(key)) return flag;
+      Flag* const flag = at->flags.Find(key);
+      if (flag == nullptr) continue;
+      if (!flag->follows_command || next_ > before_command_) return flag;
     }
     Flag* const flag = built_in_.Find(key);
     const bool absent = flag != nullptr && flag->name == "version" &&
@@ -226,6 +229,7 @@ class Parser {
 
   std::vector<std::string> words_;
   size_t next_ = 0;
+  size_t before_command_ = 0;  // the number of words before its last name
   ParsedLine line_;
   Flags built_in_;
 };
