@@ -40,6 +40,7 @@ constexpr ReasonRow kReasons[] = {
     {Reason::kColdObject, "cold_object"},
     {Reason::kLaterCommits, "later_commits"},
     {Reason::kArchiveKeyMissing, "archive_key_missing"},
+    {Reason::kDeadlinesUnsupported, "deadlines_unsupported"},
     {Reason::kCompacted, "compacted", Code::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},
     {Reason::kFutureRevision, "future_revision", Code::kOutOfRange,
@@ -177,6 +178,7 @@ constexpr std::pair<std::string_view, Reason> kPhrases[] = {
     {"message larger than max", Reason::kRequestTooLarge},
     {": no space left: the disk of member ", Reason::kDiskFull},
     {"the member has been permanently removed", Reason::kMemberRemoved},
+    {"cannot store a TTL: ", Reason::kDeadlinesUnsupported},
 };
 
 // A server may put text around a known message, or change its first word: etcd

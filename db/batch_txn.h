@@ -12,8 +12,8 @@ inline TxnRequest TxnOf(const WriteBatch& batch) {
   txn.success.reserve(batch.size());
   batch.ForEach([&](const WriteBatch::Operation& op) {
     if (op.kind == WriteBatch::Kind::kPut) {
-      txn.success.emplace_back(
-          PutRequest{.key = op.key, .value = op.value, .lease = op.lease});
+      txn.success.emplace_back(PutRequest{
+          .key = op.key, .value = op.value, .lease = op.lease, .ttl = op.ttl});
     } else {
       txn.success.emplace_back(DeleteRangeRequest{.range = {op.key, op.end}});
     }

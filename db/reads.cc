@@ -78,6 +78,13 @@ StatusOr<std::optional<Record>> Db::Get(std::string_view key,
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
+StatusOr<std::optional<RecordWithDeadline>> Db::GetWithDeadline(
+    std::string_view /*key*/, Revision /*revision*/) {
+  return UnimplementedError("this Db does not implement GetWithDeadline")
+      .WithReason(Reason::kDeadlinesUnsupported);
+}
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<ReadView> Db::NewView(Revision revision) const {
   if (revision <= Revision()) {
     ASSIGN_OR_RETURN(revision, CurrentRevision());

@@ -14,8 +14,8 @@
 #include "base/wire.h"
 #include "db/key_bounds.h"
 
-// The buffer is a sequence of protobuf fields. An operation is its lease and
-// its value or range end, if it has them, and then its key, in a field whose
+// The buffer is a sequence of protobuf fields. An operation is its lease, TTL,
+// and value or range end, if it has them, and then its key, in a field whose
 // number is the Kind.
 namespace strata {
 namespace {
@@ -23,6 +23,7 @@ namespace {
 constexpr uint32_t kBatchValueField = 4;
 constexpr uint32_t kBatchEndField = 5;
 constexpr uint32_t kBatchLeaseField = 6;
+constexpr uint32_t kBatchTtlField = 7;
 
 // A set of keys, as disjoint intervals.
 class KeyIntervals {
@@ -106,6 +107,7 @@ void WriteBatch::Add(const Operation& op) {
   if (op.lease != LeaseId()) {
     wire::AppendInt(&buffer_, kBatchLeaseField, op.lease.value());
   }
+  if (op.ttl) wire::AppendInt(&buffer_, kBatchTtlField, op.ttl->count());
   if (!op.value.empty()) {
     wire::AppendBytes(&buffer_, kBatchValueField, op.value);
   }
@@ -127,6 +129,8 @@ void WriteBatch::ForEach(
       op.end = field.bytes;
     } else if (field.number == kBatchLeaseField) {
       op.lease = LeaseId(static_cast<int64_t>(field.varint));
+    } else if (field.number == kBatchTtlField) {
+      op.ttl = Duration(static_cast<int64_t>(field.varint));
     } else {
       op.kind = static_cast<Kind>(field.number);
       op.key = field.bytes;

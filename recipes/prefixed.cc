@@ -50,6 +50,16 @@ class PrefixedDb : public Db, public AtOnce {
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return Cut(db_->Range(AddPrefix(prefix_)(request)));
   }
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override {
+    ASSIGN_OR_RETURN(std::optional<RecordWithDeadline> found,
+                     db_->GetWithDeadline(AddPrefix(prefix_)(key), revision));
+    if (!found.has_value()) return found;
+    KeyValue kv = *found->record;
+    kv.key = key;
+    found->record = Record::Copy(kv);
+    return found;
+  }
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override {
     return Cut(db_->DeleteRange(AddPrefix(prefix_)(request)));
@@ -164,7 +174,9 @@ StatusOr<WriteResult> PrefixedDb::Write(const WriteBatch& batch,
   WriteBatch stored;
   batch.ForEach([&](const WriteBatch::Operation& op) {
     AddPrefix add(prefix_);
-    if (op.kind == WriteBatch::Kind::kPut) {
+    if (op.ttl.has_value()) {
+      stored.Put(add(op.key), op.value, *op.ttl, op.lease);
+    } else if (op.kind == WriteBatch::Kind::kPut) {
       stored.Put(add(op.key), op.value, op.lease);
     } else {
       const KeyRange range = add(KeyRange{op.key, op.end});

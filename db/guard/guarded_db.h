@@ -37,6 +37,11 @@ class GuardedDb : public Base {
                                       Revision revision) override {
     return Run(CallKind::kGet, [&](Db& db) { return db.Get(key, revision); });
   }
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override {
+    return Run(CallKind::kRead,
+               [&](Db& db) { return db.GetWithDeadline(key, revision); });
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return Run(CallKind::kRead, [&](Db& db) { return db.Range(request); });
   }

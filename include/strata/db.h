@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_DB_H_
 #define STRATA_INCLUDE_STRATA_DB_H_
 
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -168,6 +169,12 @@ class Db {
   }
   StatusOr<PutResult> Put(std::string_view key, std::string_view value,
                           const WriteOptions& options);
+  // Puts a key that expires after `ttl`; see GetWithDeadline.
+  template <std::convertible_to<Duration> Ttl>
+  StatusOr<PutResult> Put(std::string_view key, std::string_view value,
+                          Ttl ttl) {
+    return Put({.key = key, .value = value, .ttl = Duration(ttl)});
+  }
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
 
   StatusOr<DeleteRangeResult> Delete(std::string_view key) {
@@ -186,11 +193,28 @@ class Db {
 
   // Read-modify-write: stores edit(current value), and starts again if another
   // writer changed the key in between, so that no update is lost. The key keeps
-  // its lease. Returns the key's mod_revision afterwards (0 if it does not
-  // exist), or Aborted after `attempts_max` conflicts. One writer wins each
-  // round, so allow as many attempts as there are concurrent writers.
+  // its lease and its deadline. Returns the key's mod_revision afterwards (0 if
+  // it does not exist), or Aborted after `attempts_max` conflicts. One writer
+  // wins each round, so allow as many attempts as there are concurrent writers.
   StatusOr<Revision> Update(std::string_view key, const Edit& edit,
                             int attempts_max = kUpdateAttemptsMax);
+
+  // --- Keys that expire ---
+  //
+  // A put with a TTL stores a deadline: the writer's wall-clock time plus the
+  // TTL. An ordinary delete removes the key then, or after the next Open. A
+  // read of the current revision that would return a key more than a second
+  // late waits for that delete, and returns its error if it fails. A read-only
+  // store, a standby, and a local or serializable read of a replicated store
+  // show the key until a writer has deleted it.
+  //
+  // Such a put fails with Reason::kDeadlinesUnsupported, and has no effect, if
+  // a member is etcd or Strata 1.0, or if a Client talks to one or to a proxy.
+
+  // Like Get, and also returns the deadline of that record. A Client of etcd,
+  // and the default, return Reason::kDeadlinesUnsupported.
+  virtual StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision = Revision());
 
   // --- Leases ---
 

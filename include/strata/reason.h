@@ -63,6 +63,8 @@ enum class Reason {
   kLaterCommits = 22,
   // The key file has no key for an archived object, or forbids plain objects.
   kArchiveKeyMissing = 23,
+  // A server or a member of its cluster does not support keys with a TTL.
+  kDeadlinesUnsupported = 40,
 
   // The errors of etcd's API, with etcd's codes and messages. A Client reports
   // them for etcd's servers too.

@@ -29,6 +29,12 @@ class Record {
   std::shared_ptr<const void> bytes_;
 };
 
+// A record, and when its key expires (PutRequest::ttl).
+struct RecordWithDeadline {
+  Record record;
+  std::optional<Timestamp> deadline;  // unset: the put had no TTL
+};
+
 // Copies the KeyValues of a result, so that each can be kept by itself. Returns
 // DataLoss if one is invalid.
 StatusOr<std::vector<Record>> Decode(const RangeResult& result);

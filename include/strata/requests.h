@@ -1,9 +1,11 @@
 #ifndef STRATA_INCLUDE_STRATA_REQUESTS_H_
 #define STRATA_INCLUDE_STRATA_REQUESTS_H_
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -96,13 +98,18 @@ struct RangeResult {
   std::shared_ptr<const void> pin;  // owns the bytes of `kvs`
 };
 
+inline constexpr Duration kTtlMax = std::chrono::hours(100 * 365 * 24);
+
 struct PutRequest {
   std::string_view key{};
   std::string_view value{};
   LeaseId lease{};
   bool prev_kv = false;
   bool ignore_value = false;  // keep the value; the key must exist
-  bool ignore_lease = false;  // keep the lease
+  bool ignore_lease = false;  // keep the lease, and without `ttl` the deadline
+  // The key is deleted this long after the put, by the wall clock, unless it is
+  // written again. More than zero, and at most kTtlMax; else InvalidArgument.
+  std::optional<Duration> ttl = std::nullopt;
 };
 
 struct PutResult {

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_TXN_H_
 #define STRATA_INCLUDE_STRATA_TXN_H_
 
+#include <concepts>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -130,6 +131,11 @@ Action Get(const Keys& keys);
 Action Get(const RangeRequest& request);
 Action Put(std::string_view key, std::string_view value, LeaseId lease = {});
 Action Put(const PutRequest& request);
+// A put whose key expires: Put("session", "alice", std::chrono::hours(2)).
+template <std::convertible_to<Duration> Ttl>
+Action Put(std::string_view key, std::string_view value, Ttl ttl) {
+  return Put(PutRequest{.key = key, .value = value, .ttl = Duration(ttl)});
+}
 Action Delete(std::string_view key);
 Action Delete(const Keys& keys);
 Action Delete(const DeleteRangeRequest& request);

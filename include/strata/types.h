@@ -14,6 +14,7 @@
 namespace strata {
 
 using Duration = std::chrono::nanoseconds;
+using Timestamp = std::chrono::system_clock::time_point;
 
 // An integer type that does not convert implicitly: passing a LeaseId where a
 // Revision is expected does not compile. Ordered, hashable and printable.

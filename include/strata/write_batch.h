@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_WRITE_BATCH_H_
 #define STRATA_INCLUDE_STRATA_WRITE_BATCH_H_
 
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <optional>
@@ -40,6 +41,7 @@ class WriteBatch {
     std::string_view value = {};  // of a kPut
     std::string_view end = {};    // of a kDeleteRange, as in KeyRange
     LeaseId lease{};              // of a kPut
+    std::optional<Duration> ttl = std::nullopt;  // of a kPut
   };
 
   WriteBatch() = default;
@@ -51,6 +53,13 @@ class WriteBatch {
 
   WriteBatch& Put(std::string_view key, std::string_view value,
                   LeaseId lease = {});
+  // See PutRequest::ttl. A template, so that `{}` still means no lease.
+  template <std::convertible_to<Duration> Ttl>
+  WriteBatch& Put(std::string_view key, std::string_view value, Ttl ttl,
+                  LeaseId lease = {}) {
+    Add({.key = key, .value = value, .lease = lease, .ttl = Duration(ttl)});
+    return *this;
+  }
   WriteBatch& Delete(std::string_view key);
   // Deletes [begin, end). As in KeyRange, an empty `end` selects only `begin`,
   // and "\0" selects all keys from `begin` on.

@@ -1,0 +1,22 @@
+#ifndef STRATA_RPC_API_DEADLINE_CALL_H_
+#define STRATA_RPC_API_DEADLINE_CALL_H_
+
+#include <cstdint>
+
+// The service strata.KV, for keys that expire. etcd, Strata 1.0 and proxies
+// lack it and return Unimplemented, where their KV service would ignore a TTL.
+namespace strata::rpc {
+
+// As in etcd's KV service, for requests that have a PutRequest.strata_ttl.
+inline constexpr char kPutWithTtlMethod[] = "/strata.KV/Put";
+inline constexpr char kTxnWithTtlMethod[] = "/strata.KV/Txn";
+
+// Takes etcd's RangeRequest, of which it uses the key, the revision and
+// `serializable`. Returns a RangeResponse that has one more field if the key
+// has a deadline: a varint, in nanoseconds since 1970.
+inline constexpr char kGetWithDeadlineMethod[] = "/strata.KV/GetWithDeadline";
+inline constexpr uint32_t kDeadlineField = 9020;
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_DEADLINE_CALL_H_
