@@ -69,6 +69,16 @@ class UnpinnedView : public ViewSource {
 
 }  // namespace
 
+StatusOr<Revision> Db::RevisionAt(Timestamp /*time*/) const {
+  return UnimplementedError("this Db keeps no times; read by revision instead")
+      .WithReason(Reason::kTimesUnsupported);
+}
+
+StatusOr<ReadView> Db::NewViewAt(Timestamp time) const {
+  ASSIGN_OR_RETURN(const Revision revision, RevisionAt(time));
+  return NewView(revision);
+}
+
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<std::optional<Record>> Db::Get(std::string_view key,
                                         Revision revision) {

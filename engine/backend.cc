@@ -24,6 +24,12 @@ std::string_view TableName(Table table) {
       return "authUsers";
     case Table::kAuthRoles:
       return "authRoles";
+    case Table::kTimes:
+      return "strataTimes";
+    case Table::kDeadlines:
+      return "strataDeadlines";
+    case Table::kLimits:
+      return "strataLimits";
   }
   CHECK(false) << "no table " << static_cast<int>(table);
   return "";

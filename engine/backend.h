@@ -28,8 +28,20 @@ enum class Table : uint8_t {
   kAuth,            // "auth"
   kAuthUsers,       // "authUsers"
   kAuthRoles,       // "authRoles"
+
+  // Side tables, which only Strata knows (engine/README.md). Their buckets are
+  // created with their first row, and no hash covers them. The LevelDB backend
+  // stores these numbers.
+  kTimes,      // "strataTimes": engine/index/format.md
+  kDeadlines,  // "strataDeadlines"
+  kLimits,     // "strataLimits"
 };
-inline constexpr int kTableCount = 10;
+inline constexpr int kEtcdTableCount = 10;
+inline constexpr int kTableCount = 13;
+
+constexpr bool IsSideTable(Table table) {
+  return static_cast<int>(table) >= kEtcdTableCount;
+}
 
 std::string_view TableName(Table table);
 

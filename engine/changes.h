@@ -8,6 +8,7 @@
 
 #include "base/types.h"
 #include "engine/key_value.h"
+#include "engine/stamp.h"
 
 namespace strata::engine {
 
@@ -17,6 +18,7 @@ struct Change {
   ChangeId id;
   bool tombstone = false;
   std::string_view kv = {};
+  Stamp stamp = {};  // of its revision
 };
 
 // The state of a key after one revision.

@@ -26,7 +26,8 @@ void ExpectEncodes(const PlainWrite& write,
   std::string encoded = "earlier";
   for (const uint64_t id : {UINT64_MAX, uint64_t{0}, uint64_t{200}}) {
     message->mutable_header()->set_id(id);
-    write.Encode(id, &encoded);
+    message->mutable_header()->set_time_micros(1234);
+    write.Encode(id, 1234, &encoded);
     EXPECT_EQ(encoded, message->SerializeAsString());
   }
   message->Clear();

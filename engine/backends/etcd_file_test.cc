@@ -147,7 +147,7 @@ class EtcdFileTest : public testing::Test {
   std::string db_;
 };
 
-constexpr std::array<Table, kTableCount> kTables = {
+constexpr std::array<Table, kEtcdTableCount> kTables = {
     Table::kKey,       Table::kMeta,     Table::kLease,          Table::kAlarm,
     Table::kCluster,   Table::kMembers,  Table::kMembersRemoved, Table::kAuth,
     Table::kAuthUsers, Table::kAuthRoles};

@@ -79,6 +79,7 @@ Status WriteImage(const View* view, uint32_t page_size,
       any = it->Valid();
       RETURN_IF_ERROR(it->status());
     }
+    if (!any && IsSideTable(table)) continue;
     RETURN_IF_ERROR(any ? AddTable(*view, table, &tx)
                         : tx.CreateBucket(TableName(table)));
   }

@@ -183,10 +183,11 @@ void KeepCompactionHash(Keyspace* keyspace, const CompactionHash& hash) {
   }
 }
 
-// In the order of the tables' names, as bbolt has them.
+// In the order of the tables' names, as bbolt has them. Side tables differ
+// between healthy members, as etcd and older releases do not write them.
 StatusOr<uint32_t> HashTables(const View& view, Level level) {
-  std::array<Table, kTableCount> tables;
-  for (int i = 0; i < kTableCount; ++i) tables[i] = static_cast<Table>(i);
+  std::array<Table, kEtcdTableCount> tables;
+  for (int i = 0; i < kEtcdTableCount; ++i) tables[i] = static_cast<Table>(i);
   std::ranges::sort(tables, {}, TableName);
   uint32_t hash = crc32c::Value("");
   for (const Table table : tables) {

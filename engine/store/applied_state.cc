@@ -45,6 +45,7 @@ void AppliedState::Count(StoreStats* stats) const {
 }
 
 void AppliedState::EndEntry(LogIndex index, Term term) {
+  stamp_ = {};
   if (halted_) return;
   CHECK_EQ(changes_, 0u);
   memtable_ = nullptr;

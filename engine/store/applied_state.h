@@ -12,6 +12,7 @@
 #include "engine/backend.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/requests.h"
+#include "engine/stamp.h"
 #include "engine/store/damage_handler.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore.h"
@@ -58,6 +59,8 @@ class AppliedState {
 
   // --- a change each; for what is not said here see Store ---
 
+  void SetStamp(const Stamp& stamp) { stamp_ = stamp; }
+  const Stamp& stamp() const { return stamp_; }
   StatusOr<PutResult> Put(const PutRequest& request);
   StatusOr<DeleteRangeResult> DeleteRange(const DeleteRangeRequest& request);
   Status GrantLease(const LeaseRecord& lease);
@@ -110,6 +113,7 @@ class AppliedState {
   // Written only by the apply thread.
   uint32_t changes_ = 0;          // made at the next revision
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
+  Stamp stamp_;                   // of the current entry
   bool halted_ = false;
   uint64_t checksum_ = 0;
   std::atomic<uint64_t> puts_{0};

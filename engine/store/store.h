@@ -90,8 +90,8 @@ class Store {
   // The scrub's findings; each fault is logged too, with file and offset.
   virtual ScrubStats scrub_stats() const = 0;
   virtual StoreStats stats() const = 0;
-  // Hashes all tables, except the records of how far the log was applied. Not
-  // for the apply thread: waits until the memtables are flushed.
+  // Hashes etcd's tables, except the records of how far the log was applied.
+  // Not for the apply thread: waits until the memtables are flushed.
   virtual StatusOr<HashResult> Hash() = 0;
   // One record of a small table (members, cluster, ...), memtable included.
   virtual StatusOr<std::optional<std::string>> Get(
@@ -130,6 +130,10 @@ class Store {
   // evict each other from the CPU caches.
   static constexpr size_t kPrefetchKeys = 128;
   virtual void Prefetch(std::span<const std::string_view> /*keys*/) {}
+
+  // Sets the time and the user of the revision that the current entry may
+  // create. The name is borrowed until EndEntry, which resets both.
+  virtual void SetStamp(const Stamp& /*stamp*/) {}
 
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(

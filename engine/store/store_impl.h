@@ -82,6 +82,7 @@ class StoreImpl final : public Store {
   void HoldChanges(Revision from) override { compactor_.HoldChanges(from); }
 
   void Prefetch(std::span<const std::string_view> keys) override;
+  void SetStamp(const Stamp& stamp) override { state_.SetStamp(stamp); }
   StatusOr<PutResult> Put(const PutRequest& request) override {
     return state_.Put(request);
   }

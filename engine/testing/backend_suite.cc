@@ -18,10 +18,11 @@ using Rows = std::map<std::string, std::string, std::less<>>;
 using Model = std::array<Rows, kTableCount>;
 using Pairs = std::vector<std::pair<std::string, std::string>>;
 
-constexpr std::array<Table, kTableCount> kTables = {
-    Table::kKey,       Table::kMeta,     Table::kLease,          Table::kAlarm,
-    Table::kCluster,   Table::kMembers,  Table::kMembersRemoved, Table::kAuth,
-    Table::kAuthUsers, Table::kAuthRoles};
+constexpr auto kTables = [] {
+  std::array<Table, kTableCount> tables = {};
+  for (int i = 0; i < kTableCount; ++i) tables[i] = static_cast<Table>(i);
+  return tables;
+}();
 
 Rows& RowsOf(Model* model, Table table) {
   return (*model)[static_cast<int>(table)];

@@ -149,6 +149,18 @@ class Db {
   // returns its local copy, which may be stale. That works without the network.
   virtual StatusOr<ReadView> NewLocalView() const { return NewView(); }
 
+  // Returns the revision that was current at `time`: 1 before the first write,
+  // and the current one after the last. Times that are out of order by up to a
+  // second are tolerated, so the result may include writes of the next second.
+  // The message of the second and third error names the possible revisions.
+  //   OutOfRange, kCompacted              that revision has been compacted
+  //   FailedPrecondition, kAmbiguousTime  a clock jumped, or clocks differed
+  //   FailedPrecondition, kTimeNotRecorded  etcd or Strata 1.0 wrote then
+  //   Unimplemented, kTimesUnsupported    the server is one of those two
+  virtual StatusOr<Revision> RevisionAt(Timestamp time) const;
+  // NewView of RevisionAt(time).
+  StatusOr<ReadView> NewViewAt(Timestamp time) const;
+
   // Returns the puts and deletes of `key`, newest first. After a compaction the
   // oldest entry is the value that the key had at the compacted revision, if
   // any.

@@ -63,6 +63,12 @@ enum class Reason {
   kLaterCommits = 22,
   // The key file has no key for an archived object, or forbids plain objects.
   kArchiveKeyMissing = 23,
+  // A clock jumped, or members' clocks differed, around the requested time.
+  kAmbiguousTime = 24,
+  // The revisions around the requested time have no times.
+  kTimeNotRecorded = 25,
+  // The server is etcd or an older Strata, and keeps no times.
+  kTimesUnsupported = 26,
   // A server or a member of its cluster does not support keys with a TTL.
   kDeadlinesUnsupported = 40,
 

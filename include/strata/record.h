@@ -3,11 +3,13 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "strata/requests.h"
 #include "strata/status.h"
+#include "strata/types.h"
 
 namespace strata {
 
@@ -46,6 +48,12 @@ struct WatchedChange {
   // The previous KeyValue, if prev_kv was requested. Unset for a put that
   // creates the key, and in a watch if the previous value has been compacted.
   std::optional<Record> prev;
+  // When the revision was requested, in whole microseconds, by the clock of the
+  // member that received the request. Unset if etcd or Strata 1.0 wrote or sent
+  // it, and for a live key whose revision has been compacted.
+  std::optional<Timestamp> time = std::nullopt;
+  // Who was logged in. Empty without a `time` or a login, and for an expiry.
+  std::string user = {};
 };
 
 }  // namespace strata

@@ -132,6 +132,7 @@ void Auth::NameRoot(etcdserverpb::InternalRaftRequest* request) const {
   if (!store_.enabled()) return;
   Name({.user = std::string(kRootUser), .revision = store_.revision()},
        request);
+  request->mutable_header()->set_without_login(true);
 }
 
 }  // namespace strata::server

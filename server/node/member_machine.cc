@@ -102,14 +102,15 @@ std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
     const PlainWrite& write, std::optional<bool> sync) {
   if (IsHalted() || !applier_.AdmitsAll()) return std::nullopt;
   const Time began = loop_->Now();
-  const auto space = proposals_->TryAdmit(write, &written_.data);
+  const int64_t micros = clock_.MicrosAt(began);
+  const auto space = proposals_->TryAdmit(write, micros, &written_.data);
   if (!space.has_value()) return std::nullopt;
   const auto committed = proposals_->replicator()->CommitNow(&written_, sync);
   if (!committed.has_value()) return std::nullopt;
   if (!committed->ok()) return *committed;
   if (IsHalted())
     return Undecided(member_->damage.HaltedError(Code::kDataLoss));
-  auto result = applier_.Apply(write, written_.index, written_.term);
+  auto result = applier_.Apply(write, micros, written_.index, written_.term);
   if (applier_.damage().ok()) {
     member_->history.AfterApply(written_.index, written_.term, *store_);
     if (observer_ != nullptr) Observe(written_);

@@ -18,6 +18,7 @@
 #include "server/members/new_voters.h"
 #include "server/members/peers.h"
 #include "server/node/applied_position.h"
+#include "server/node/entry_clock.h"
 #include "server/node/leader_duties.h"
 #include "server/node/member_store.h"
 #include "server/node/proposals.h"
@@ -161,6 +162,7 @@ class MemberMachine final : public ReplicatedMachine {
   uint64_t room_ = 0;          // left in the quota for the batch being applied
   std::string encoded_;        // a proposal's request, for the observer
   raft::Entry written_;        // by WriteNow; reused
+  EntryClock clock_{loop_};    // for WriteNow
 };
 
 }  // namespace strata::server

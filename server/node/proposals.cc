@@ -7,6 +7,7 @@
 #include "server/errors.h"
 #include "server/space/disk_space.h"
 #include "server/space/space_cost.h"
+#include "server/state/entry_stamp.h"
 #include "server/state/quota.h"
 
 namespace strata::server {
@@ -35,6 +36,9 @@ void Proposals::Propose(Term required_term,
   } else {
     request->mutable_header()->set_id(id);
   }
+  // The time does not count toward the request's limit, which is etcd's.
+  const uint64_t time_bytes = NeedsTime(*request) ? kEntryTimeBytes : 0;
+  if (time_bytes != 0) SetEntryTime(loop_->WallNow(), request);
   auto proposal = std::make_unique<Proposal>();
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
@@ -43,7 +47,7 @@ void Proposals::Propose(Term required_term,
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
-  if (proposal->bytes > max_request_bytes_) {
+  if (proposal->bytes - time_bytes > max_request_bytes_) {
     proposal->reply(errors::RequestTooLarge());
   } else if (Status alarm =
                  alarms_->RefusalBeforeProposing(*request, member_->cluster);
@@ -63,6 +67,7 @@ void Proposals::Propose(Term required_term,
 }
 
 std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
+                                              int64_t time_micros,
                                               std::string* data) {
   // The library enforces these two limits itself, and leaves them off here.
   if (quota_.bytes() >= 0 || max_memtable_bytes_ != UINT64_MAX) {
@@ -78,7 +83,7 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
   std::optional<SpaceClaim> claim =
       cost == 0 ? SpaceClaim() : space_->TryClaim(cost);
   try {
-    if (claim.has_value()) write.Encode(id, data);
+    if (claim.has_value()) write.Encode(id, time_micros, data);
   } catch (const std::bad_alloc&) {
     // An exception would stop the loop. The caller copies the request for
     // Propose instead, outside the loop, where a failure does no harm.

@@ -54,7 +54,7 @@ class Proposals final : public Consensus {
   // If no limit would make Propose refuse or delay `write`, encodes it into
   // `data` and returns its disk space. Also nullopt if `data` cannot grow.
   std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,
-                                     std::string* data);
+                                     int64_t time_micros, std::string* data);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
 

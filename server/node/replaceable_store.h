@@ -77,6 +77,9 @@ class ReplaceableStore final : public engine::Store {
   void Prefetch(std::span<const std::string_view> keys) override {
     current_->Prefetch(keys);
   }
+  void SetStamp(const engine::Stamp& stamp) override {
+    current_->SetStamp(stamp);
+  }
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;

@@ -5,6 +5,7 @@
 #include "engine/store/lease_table.h"
 #include "server/state/command.h"
 #include "server/state/convert.h"
+#include "server/state/entry_stamp.h"
 
 namespace strata::server {
 namespace {
@@ -34,7 +35,9 @@ StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
 }  // namespace
 
 StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
-                                            LogIndex index, Term term) {
+                                            int64_t time_micros, LogIndex index,
+                                            Term term) {
+  store_->SetStamp({.micros = time_micros});
   StatusOr<PlainWrite::Result> result = WriteTo(store_, write);
   if (!result.ok() && IsDamage(result.status())) {
     damage_ = result.status();
@@ -46,6 +49,7 @@ StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
 StatusOr<ApplyResult> Applier::Apply(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index, Term term,
     Waiter waiter) {
+  store_->SetStamp(StampOf(request));
   StatusOr<ApplyResult> result = Admit(request, index, waiter);
   if (hook_ != nullptr && damage_.ok()) {
     hook_->OnApplied(request, index, term, &result);
@@ -178,6 +182,7 @@ Status Applier::Replay(const raft::Entry& entry) {
   RETURN_IF_ERROR(DecodeCommand(entry, &command));
   if (const auto* request =
           std::get_if<etcdserverpb::InternalRaftRequest>(&command)) {
+    store_->SetStamp(StampOf(*request));
     // A request refused the first time is refused again; only damage is fatal.
     const bool wanted = hook_ != nullptr && hook_->WantsResult(*request);
     StatusOr<ApplyResult> result =

@@ -60,7 +60,8 @@ class Applier {
     return !alarms_->MayRefuse() && !auth_->enabled() && damage_.ok();
   }
   // Has the effect of the request that `write` encodes. REQUIRES: AdmitsAll()
-  StatusOr<PlainWrite::Result> Apply(const PlainWrite& write, LogIndex index,
+  StatusOr<PlainWrite::Result> Apply(const PlainWrite& write,
+                                     int64_t time_micros, LogIndex index,
                                      Term term);
 
   // Serves a request that changes no table, without an entry.

@@ -4,9 +4,11 @@
 #include <functional>
 #include <variant>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/wire.h"
 #include "proto/raft_internal.pb.h"
+#include "server/state/entry_stamp.h"
 #include "server/state/quota.h"
 
 namespace strata::server {
@@ -16,6 +18,10 @@ using LoggedRequest = etcdserverpb::InternalRaftRequest;
 using LoggedPut = etcdserverpb::PutRequest;
 using LoggedDelete = etcdserverpb::DeleteRangeRequest;
 using LoggedOp = etcdserverpb::RequestOp;
+
+constexpr uint64_t kTimeTag =
+    uint64_t{etcdserverpb::RequestHeader::kTimeMicrosFieldNumber} << 3 |
+    static_cast<uint64_t>(wire::Type::kFixed64);
 
 bool IsPlain(const PutRequest& put) {
   return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
@@ -131,10 +137,11 @@ bool PlainWrite::AddToBatch(const Op& op) {
 uint64_t PlainWrite::EncodedBytes(uint64_t id) const {
   // The header's tag takes a second byte.
   return wire::BytesSize(body_bytes_) + 1 +
-         wire::BytesSize(wire::NonZeroSize(id));
+         wire::BytesSize(wire::NonZeroSize(id) + kEntryTimeBytes);
 }
 
-void PlainWrite::Encode(uint64_t id, std::string* out) const {
+void PlainWrite::Encode(uint64_t id, int64_t time_micros,
+                        std::string* out) const {
   out->resize(EncodedBytes(id));
   const auto store = [&](uint32_t field, const auto& request) {
     return StoreBody(wire::StoreLength(out->data(), field, body_bytes_),
@@ -149,9 +156,11 @@ void PlainWrite::Encode(uint64_t id, std::string* out) const {
     at = store(LoggedRequest::kTxnFieldNumber, *batch_);
   }
   at = wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber,
-                         wire::NonZeroSize(id));
+                         wire::NonZeroSize(id) + kEntryTimeBytes);
   at = wire::StoreNonZero(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);
-  CHECK(at == out->data() + out->size());
+  at = wire::StoreVarint(at, kTimeTag);
+  StoreLittle64(at, static_cast<uint64_t>(time_micros));
+  CHECK(at + sizeof time_micros == out->data() + out->size());
 }
 
 }  // namespace strata::server

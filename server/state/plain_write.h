@@ -39,10 +39,10 @@ class PlainWrite {
   int64_t puts() const { return puts_; }
   uint64_t quota_cost() const { return quota_cost_; }  // as QuotaCost
 
-  // The InternalRaftRequest whose header has `id`, byte for byte as protobuf
-  // encodes it. Encode overwrites `out`.
+  // The InternalRaftRequest whose header has `id` and a time that is not 0,
+  // byte for byte as protobuf encodes it. Encode overwrites `out`.
   uint64_t EncodedBytes(uint64_t id) const;
-  void Encode(uint64_t id, std::string* out) const;
+  void Encode(uint64_t id, int64_t time_micros, std::string* out) const;
 
  private:
   void Count(const PutRequest& put);

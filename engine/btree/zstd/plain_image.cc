@@ -1,5 +1,6 @@
 #include "engine/btree/zstd/plain_image.h"
 
+#include <algorithm>
 #include <cstring>
 #include <deque>
 #include <functional>
@@ -250,12 +251,24 @@ StatusOr<std::string> MergeTable(const View& view,
   return tree.FinishBucket(/*sequence=*/0);
 }
 
+bool MayHaveRows(const View& view, std::span<const Batch> batches,
+                 Table table) {
+  const auto rows = view.NewIterator(table);
+  rows->SeekToFirst();
+  return rows->Valid() || !rows->status().ok() ||
+         std::ranges::any_of(batches, [table](const Batch& batch) {
+           return std::ranges::count(batch.changes(), table,
+                                     &Batch::Change::table) > 0;
+         });
+}
+
 // Returns the root page.
 StatusOr<PageId> MergeTables(const View& view, std::span<const Batch> batches,
                              PageStream* out) {
   std::map<std::string, std::string> buckets;
   for (int i = 0; i < kTableCount; ++i) {
     const auto table = static_cast<Table>(i);
+    if (IsSideTable(table) && !MayHaveRows(view, batches, table)) continue;
     ASSIGN_OR_RETURN(buckets[std::string(TableName(table))],
                      MergeTable(view, batches, table, out));
   }

@@ -16,6 +16,7 @@
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 #include "proto/raft_internal.pb.h"
+#include "server/state/entry_stamp.h"
 
 namespace strata::server {
 namespace {
@@ -359,6 +360,7 @@ void SharedLeases::ExpireDueAt(Time time) {
     const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
     request->mutable_lease_revoke()->set_id(id.value());
     context_->deps.name_root(request.get());
+    SetEntryTime(context_->loop->WallNow(), request.get());
     auto proposal = std::make_unique<Proposal>();
     proposal->request = request.get();
     proposal->bytes = request->ByteSizeLong();

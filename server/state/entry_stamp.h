@@ -1,0 +1,40 @@
+#ifndef STRATA_SERVER_STATE_ENTRY_STAMP_H_
+#define STRATA_SERVER_STATE_ENTRY_STAMP_H_
+
+#include <cstdint>
+
+#include "engine/stamp.h"
+#include "proto/raft_internal.pb.h"
+
+// The time and the user of a log entry. The member that proposes a request
+// writes them into its header, so every member and every replay agree.
+namespace strata::server {
+
+// The encoded size of RequestHeader.time_micros.
+inline constexpr uint64_t kEntryTimeBytes = 3 + 8;
+
+// Whether the request may create a revision, and so gets a time.
+inline bool NeedsTime(const etcdserverpb::InternalRaftRequest& request) {
+  return request.has_put() || request.has_txn() || request.has_delete_range() ||
+         request.has_lease_revoke();
+}
+
+// `wall_nanos` is from Loop::WallNow. REQUIRES: NeedsTime(*request)
+inline void SetEntryTime(int64_t wall_nanos,
+                         etcdserverpb::InternalRaftRequest* request) {
+  request->mutable_header()->set_time_micros(
+      engine::Stamp::MicrosOf(wall_nanos));
+}
+
+// Borrows from `request`. Unknown if etcd or release 1.0 has proposed it.
+inline engine::Stamp StampOf(const etcdserverpb::InternalRaftRequest& request) {
+  const etcdserverpb::RequestHeader& header = request.header();
+  engine::Stamp stamp = {.micros = header.time_micros()};
+  if (!stamp.known()) return {};
+  if (!header.without_login()) stamp.user = header.username();
+  return stamp;
+}
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATE_ENTRY_STAMP_H_
