@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/shortage.h"
+#include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/sources.h"
 
@@ -57,16 +58,29 @@ class MergedRanges : public DiffSource {
   const bool rewritten_;
 };
 
+StatusOr<std::optional<Record>> CopyIfAny(std::string_view encoded) {
+  if (encoded.empty()) return std::optional<Record>();
+  ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(encoded));
+  return std::optional<Record>(Record::Copy(kv));
+}
+
 }  // namespace
 
-DiffIterator api::MergeViews(const ReadView& from, const ReadView& to,
-                             const DiffOptions& options) {
+std::unique_ptr<DiffSource> api::MergeViews(const ReadView& from,
+                                            const ReadView& to,
+                                            const DiffOptions& options) {
   const IteratorOptions keys = {
       .prefix = options.prefix, .begin = options.begin, .end = options.end};
-  return DiffIterator(
-      std::make_unique<MergedRanges>(from.NewIterator(keys),
-                                     to.NewIterator(keys), options.rewritten),
-      from.revision(), to.revision());
+  return std::make_unique<MergedRanges>(
+      from.NewIterator(keys), to.NewIterator(keys), options.rewritten);
+}
+
+StatusOr<KeyDiff> api::DecodeKeyDiff(std::string_view before,
+                                     std::string_view after) {
+  KeyDiff diff;
+  ASSIGN_OR_RETURN(diff.before, CopyIfAny(before));
+  ASSIGN_OR_RETURN(diff.after, CopyIfAny(after));
+  return diff;
 }
 
 DiffIterator Db::Diff(const DiffOptions& options) const {
@@ -74,7 +88,8 @@ DiffIterator Db::Diff(const DiffOptions& options) const {
   if (!from.ok()) return DiffIterator(from.status());
   const StatusOr<ReadView> to = NewView(options.to);
   if (!to.ok()) return DiffIterator(to.status());
-  return api::MergeViews(*from, *to, options);
+  return {api::MergeViews(*from, *to, options), from->revision(),
+          to->revision()};
 }
 
 DiffIterator::DiffIterator(std::unique_ptr<DiffSource> source, Revision from,

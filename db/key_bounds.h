@@ -13,6 +13,8 @@ namespace strata::api {
 // The smallest key, and as the end of a KeyRange: no upper bound.
 inline constexpr std::string_view kZeroKey("\0", 1);
 
+inline constexpr std::string_view kOneKey("\1", 1);
+
 // The smallest key that is greater than `key`.
 inline std::string KeyAfter(std::string_view key) {
   return std::string(key).append(kZeroKey);
@@ -37,11 +39,14 @@ struct KeyBounds {
     if (!key.empty() && (end.empty() || key < end)) end = key;
   }
   bool empty() const { return !end.empty() && begin >= end; }
+  bool all() const { return begin == kZeroKey && end.empty(); }
   bool Contains(std::string_view key) const {
     return key >= begin && (end.empty() || key < end);
   }
-  // Borrows from this object. REQUIRES: !empty()
+  // Borrows from this object.
   KeyRange range() const {
+    // An `end` of kZeroKey is a bound here, and none in a KeyRange.
+    if (end == kZeroKey) return {kOneKey, kOneKey};
     return {begin, end.empty() ? kZeroKey : std::string_view(end)};
   }
 

@@ -150,6 +150,9 @@ Status ClientPorts::Start(const ServerOptions& options,
   server::Node* const node = parts_.node;
   std::vector<rpc::UnaryMethod> methods = Methods();
   methods.push_back(EraseMethod(node, options.archive));
+  for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
+    methods.push_back(std::move(method));
+  }
   const std::vector<rpc::StreamMethod> streams =
       calls_.Observe(parts_.services->Streams());
   parts_.recorder->SetCalls(&calls_);

@@ -35,6 +35,9 @@ class SlotMember : public Member {
   ChangeIterator Changes(const ChangesOptions& options) override {
     return Forward([&](Db& db) { return db.Changes(options); });
   }
+  DiffIterator Diff(const DiffOptions& options) const override {
+    return Forward([&](Db& db) { return db.Diff(options); });
+  }
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override {
     return NewResumingWatch(slot_, request);

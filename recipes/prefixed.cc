@@ -98,6 +98,9 @@ class PrefixedDb : public Db, public AtOnce {
   ChangeIterator Changes(const ChangesOptions& options) override {
     return PrefixedChanges(db_, prefix_, options);
   }
+  DiffIterator Diff(const DiffOptions& options) const override {
+    return PrefixedDiff(*db_, prefix_, options);
+  }
 
   StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override {
     return db_->GrantLease(ttl_seconds, id);

@@ -92,6 +92,28 @@ Record WithoutPrefix(size_t size, const Record& record) {
   return {kv, std::make_shared<const Record>(record)};
 }
 
+class PrefixedDiffSource : public DiffSource {
+ public:
+  PrefixedDiffSource(DiffIterator diff, size_t prefix_size)
+      : diff_(std::move(diff)), prefix_size_(prefix_size) {}
+
+  StatusOr<std::vector<KeyDiff>> Read() override {
+    if (std::exchange(started_, true)) diff_.Next();
+    RETURN_IF_ERROR(diff_.status());
+    std::vector<KeyDiff> next;
+    if (!diff_.Valid()) return next;
+    KeyDiff& key = next.emplace_back(*diff_);
+    if (key.before) key.before = WithoutPrefix(prefix_size_, *key.before);
+    if (key.after) key.after = WithoutPrefix(prefix_size_, *key.after);
+    return next;
+  }
+
+ private:
+  DiffIterator diff_;
+  const size_t prefix_size_;
+  bool started_ = false;
+};
+
 }  // namespace
 
 ReadView PrefixedView(ReadView view, std::string_view prefix) {
@@ -112,6 +134,22 @@ ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
   return {
       std::make_unique<PrefixedChangeSource>(std::move(changes), prefix.size()),
       until};
+}
+
+DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
+                          const DiffOptions& options) {
+  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const api::KeyBounds bounds =
+      BoundsUnder(std::string(prefix), keys.begin, keys.end);
+  DiffOptions stored = options;
+  stored.prefix = {};
+  stored.begin = bounds.begin;
+  stored.end = bounds.end;
+  DiffIterator diff = db.Diff(stored);
+  const Revision from = diff.from();
+  const Revision to = diff.to();
+  return {std::make_unique<PrefixedDiffSource>(std::move(diff), prefix.size()),
+          from, to};
 }
 
 void CutPrefix(size_t size, WatchedChange* change) {

@@ -13,6 +13,8 @@ namespace strata {
 ReadView PrefixedView(ReadView view, std::string_view prefix);
 ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
                                const ChangesOptions& options);
+DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
+                          const DiffOptions& options);
 
 // Removes the first `size` bytes of the change's keys.
 void CutPrefix(size_t size, WatchedChange* change);

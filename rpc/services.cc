@@ -67,6 +67,13 @@ std::vector<UnaryMethod> Services::Methods() {
   return methods;
 }
 
+std::vector<UnaryMethod> Services::OwnMethods() {
+  std::vector<UnaryMethod> methods;
+  methods.push_back(kv_.Diff());
+  Guard(node_, &methods);
+  return methods;
+}
+
 std::vector<StreamMethod> Services::Streams() {
   std::vector<StreamMethod> streams = {
       watch_.Watch(), RangeStreamMethod(node_, reads_, loops_.worker),

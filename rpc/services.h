@@ -59,6 +59,8 @@ class Services {
 
   std::vector<UnaryMethod> Methods();
   std::vector<StreamMethod> Streams();
+  // The methods that etcd lacks. They are served only over gRPC.
+  std::vector<UnaryMethod> OwnMethods();
 
  private:
   static std::shared_ptr<server::ReadPool> NewReadPool(

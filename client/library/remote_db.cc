@@ -8,6 +8,7 @@
 #include "client/library/guarded_client.h"
 #include "client/refusals.h"
 #include "client/store/codec.h"
+#include "client/store/diff.h"
 #include "client/store/download.h"
 #include "client/store/erase.h"
 #include "client/store/renewals.h"
@@ -318,6 +319,17 @@ class RemoteDb : public Base {
         "timed out waiting for a member to create the watch");
   }
 
+  ChangeIterator Changes(const ChangesOptions& options) override {
+    return api::ReplayChanges(
+        this, {this, alive_}, options,
+        [this](const api::KeyBounds& keys, api::RevisionSpan span) {
+          return client::LastChange(Reads(), keys, span, options_.serializable);
+        });
+  }
+  DiffIterator Diff(const DiffOptions& options) const override {
+    return client::Diff(Reads(), options, options_.serializable);
+  }
+
   Status Compact(Revision revision) override {
     std::string request;
     wire::AppendInt(&request, 1, revision.value());
@@ -381,6 +393,16 @@ class RemoteDb : public Base {
     if (answer.ok()) return answer;
     return NameLimit(answer.status());
   }
+  // May outlive this object.
+  client::ReadCall Reads() const {
+    return [db = api::WeakDb{this, alive_}](
+               std::string_view method,
+               std::string request) -> StatusOr<std::string> {
+      ASSIGN_OR_RETURN(const Db* const alive, db.Get());
+      return static_cast<const RemoteDb*>(alive)->Wait(
+          method, std::move(request), /*is_read=*/true);
+    };
+  }
   std::unique_ptr<WatchReader> BeginWatch(const WatchRequest& request,
                                           std::function<void()> on_ready) {
     auto watcher =
@@ -394,6 +416,7 @@ class RemoteDb : public Base {
 
   const std::shared_ptr<Core> core_;
   const CallOptions options_;
+  const std::shared_ptr<const void> alive_ = std::make_shared<char>();
 };
 
 // Defragments one member at a time, because each stalls while it does so.

@@ -94,6 +94,7 @@ class NodeDb : public Db {
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override;
   ChangeIterator Changes(const ChangesOptions& options) override;
+  DiffIterator Diff(const DiffOptions& options) const override;
   StatusOr<DbStats> GetStats() const override;
   StatusOr<Revision> CurrentRevision() const override;
   Status Compact(Revision revision) override;

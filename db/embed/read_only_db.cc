@@ -17,6 +17,7 @@
 #include "db/embed/own_result.h"
 #include "db/embed/read_only_watch.h"
 #include "db/embed/store_reads.h"
+#include "db/embed/stored_diff.h"
 #include "db/embed/views.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
@@ -120,6 +121,7 @@ class ReadOnlyDb final : public Db {
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override;
   ChangeIterator Changes(const ChangesOptions& options) override;
+  DiffIterator Diff(const DiffOptions& options) const override;
   StatusOr<DbStats> GetStats() const override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
@@ -275,6 +277,18 @@ ChangeIterator ReadOnlyDb::Changes(const ChangesOptions& options) {
               Hold(state, state->store().Pin(), span->until),
               NewStoredChanges(calls_, &state->store(), *span, options), state),
           span->until};
+}
+
+DiffIterator ReadOnlyDb::Diff(const DiffOptions& options) const {
+  const CallGate::Call call(calls_.get());
+  if (call.refused()) return DiffIterator(StoreClosedError());
+  const StatusOr<CurrentStore::Pointer> state = current_->Latest();
+  if (!state.ok()) return DiffIterator(state.status());
+  std::shared_ptr<engine::PinnedReader> reader = (*state)->store().Pin();
+  reader->KeepAlive(*state);
+  return NewStoredDiff(
+      calls_, pins_, std::move(reader), options,
+      [weak = WeakStore(*state)] { return CheckIntact(weak); });
 }
 
 StatusOr<DbStats> ReadOnlyDb::GetStats() const {

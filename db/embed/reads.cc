@@ -6,6 +6,7 @@
 #include "db/changes.h"
 #include "db/embed/node_db.h"
 #include "db/embed/store_reads.h"
+#include "db/embed/stored_diff.h"
 #include "db/embed/views.h"
 #include "engine/errors.h"
 #include "server/replication/lost_log.h"
@@ -75,6 +76,14 @@ ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
   const auto span = ReadableSpan(*store, options);
   if (!span.ok()) return ChangeIterator(span.status());
   return {NewStoredChanges(calls_, store, *span, options), span->until};
+}
+
+DiffIterator NodeDb::Diff(const DiffOptions& options) const {
+  const Call call(calls_.get());
+  if (call.refused()) return DiffIterator(StoreClosedError());
+  if (Status read = BeforeRead(); !read.ok()) return DiffIterator(read);
+  return NewStoredDiff(calls_, pins_, node_->store()->Pin(), options,
+                       /*check=*/nullptr);
 }
 
 StatusOr<Revision> NodeDb::CurrentRevision() const {

@@ -137,6 +137,13 @@ class GuardedDb : public Base {
     if (changes.ok()) return *std::move(changes);
     return Contain([&] { return ChangeIterator(changes.status()); });
   }
+  DiffIterator Diff(const DiffOptions& options) const override {
+    auto diff = Run(CallKind::kRead, [&](Db& db) {
+      return StatusOr<DiffIterator>(GuardDiff(db.Diff(options)));
+    });
+    if (diff.ok()) return *std::move(diff);
+    return Contain([&] { return DiffIterator(diff.status()); });
+  }
   std::vector<LeaseId> Leases() const override {
     return OrEmpty([](Db& db) { return db.Leases(); });
   }

@@ -61,26 +61,30 @@ class GuardedView final : public ViewSource {
   std::shared_ptr<const ViewSource> view_;
 };
 
-// One change at a time, so that nothing is read ahead of the program.
-class GuardedChanges final : public ChangeSource {
+// Wraps a ChangeIterator or a DiffIterator. One item at a time, so that nothing
+// is read ahead of the program.
+template <typename Source, typename It>
+class GuardedItems final : public Source {
  public:
-  explicit GuardedChanges(ChangeIterator changes)
-      : changes_(std::make_unique<ChangeIterator>(std::move(changes))) {}
-  ~GuardedChanges() override { Dispose(domain_.get(), std::move(changes_)); }
+  using Items = std::vector<typename It::Position::value_type>;
 
-  StatusOr<std::vector<WatchedChange>> Read() override {
+  explicit GuardedItems(It items)
+      : items_(std::make_unique<It>(std::move(items))) {}
+  ~GuardedItems() override { Dispose(domain_.get(), std::move(items_)); }
+
+  StatusOr<Items> Read() override {
     return RunCall(domain_.get(), CallKind::kGet, [this] { return ReadOne(); });
   }
 
  private:
-  StatusOr<std::vector<WatchedChange>> ReadOne() {
-    if (std::exchange(started_, true)) changes_->Next();
-    RETURN_IF_ERROR(changes_->status());
-    return std::vector<WatchedChange>(changes_->Valid() ? 1 : 0, **changes_);
+  StatusOr<Items> ReadOne() {
+    if (std::exchange(started_, true)) items_->Next();
+    RETURN_IF_ERROR(items_->status());
+    return Items(items_->Valid() ? 1 : 0, **items_);
   }
 
   const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
-  std::unique_ptr<ChangeIterator> changes_;
+  std::unique_ptr<It> items_;
   bool started_ = false;
 };
 
@@ -172,7 +176,21 @@ ChangeIterator GuardChanges(ChangeIterator changes) {
   }
   if (!changes.Valid()) return changes;
   const Revision until = changes.until();
-  return {std::make_unique<GuardedChanges>(std::move(changes)), until};
+  return {std::make_unique<GuardedItems<ChangeSource, ChangeIterator>>(
+              std::move(changes)),
+          until};
+}
+
+DiffIterator GuardDiff(DiffIterator diff) {
+  if (!diff.status().ok() && !FaultDomain::Current()->remote()) {
+    return DiffIterator(diff.status().AsEmbedded());
+  }
+  if (!diff.Valid()) return diff;
+  const Revision from = diff.from();
+  const Revision to = diff.to();
+  return {
+      std::make_unique<GuardedItems<DiffSource, DiffIterator>>(std::move(diff)),
+      from, to};
 }
 
 StatusOr<std::unique_ptr<WatchReader>> GuardWatch(

@@ -12,6 +12,7 @@ namespace strata::api {
 
 StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view);
 ChangeIterator GuardChanges(ChangeIterator changes);
+DiffIterator GuardDiff(DiffIterator diff);
 StatusOr<std::unique_ptr<WatchReader>> GuardWatch(
     StatusOr<std::unique_ptr<WatchReader>> reader);
 

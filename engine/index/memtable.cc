@@ -43,6 +43,14 @@ std::optional<std::string_view> Memtable::Find(ChangeId id) const {
   return std::string_view(value.data, value.size);
 }
 
+size_t Memtable::CountAt(Revision main) const {
+  const size_t values = values_.size();  // first, as in ForEach
+  const size_t revisions = starts_.size();
+  const auto i = static_cast<size_t>(main - first_);
+  if (i >= revisions) return 0;
+  return (i + 1 < revisions ? starts_[i + 1] : values) - starts_[i];
+}
+
 void Memtable::PutRecord(Table table, std::string_view key,
                          std::string_view value) {
   CountChange(key.size() + value.size());

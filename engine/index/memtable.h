@@ -49,6 +49,8 @@ class Memtable {
   bool Covers(Revision main) const { return main >= first_; }
   // Nothing if the memtable does not have the change.
   std::optional<std::string_view> Find(ChangeId id) const;
+  // The number of changes of revision `main`, which must be complete.
+  size_t CountAt(Revision main) const;
 
   struct Entry {
     ChangeId id;

@@ -6,7 +6,9 @@
 #include <utility>
 #include <variant>
 
+#include "rpc/api/diff_call.h"
 #include "rpc/api/encode.h"
+#include "rpc/api/kv_diff.h"
 #include "rpc/api/kv_write.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
@@ -182,6 +184,24 @@ void KvService::Range(const server::Credentials& credentials,
   };
   Read(request->serializable(), credentials.origin, std::move(answer),
        std::move(reply));
+}
+
+UnaryMethod KvService::Diff() {
+  auto call = [this](const server::Credentials& credentials,
+                     std::string_view bytes, google::protobuf::Arena* arena,
+                     Reply reply) {
+    const StatusOr<DiffCall> diff = DiffCall::Decode(bytes);
+    if (!diff.ok()) return reply(diff.status());
+    const std::string* const request =
+        google::protobuf::Arena::Create<std::string>(arena, bytes);
+    auto answer = [node = node_, pool = pool_, credentials,
+                   request](const Reply& send) {
+      AnswerDiff(node, pool.get(), credentials, *request, send);
+    };
+    Read(diff->serializable, credentials.origin, std::move(answer),
+         std::move(reply));
+  };
+  return {.path = kDiffMethod, .call = std::move(call)};
 }
 
 void KvService::Put(const server::Credentials& credentials,

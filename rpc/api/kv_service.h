@@ -39,6 +39,8 @@ class KvService {
   void Txn(const server::Credentials& credentials,
            etcdserverpb::TxnRequest* request, Reply reply);
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
+  // The method of rpc/api/diff_call.h.
+  UnaryMethod Diff();
 
  private:
   // Calls `answer(reply)` once the store may be read.

@@ -14,9 +14,9 @@ namespace strata::rpc {
 namespace {
 
 // A learner rejects most methods, because clients would treat it as a voter. It
-// serves Range only if the request is serializable.
+// serves Range and Diff only if the request is serializable.
 bool LearnersServe(std::string_view path) {
-  return path == "/etcdserverpb.KV/Range" ||
+  return path == "/etcdserverpb.KV/Range" || path == "/strata.KV/Diff" ||
          path == "/etcdserverpb.Maintenance/Status" ||
          path == "/etcdserverpb.Maintenance/Snapshot";
 }
@@ -66,6 +66,7 @@ constexpr MethodRule kRules[] = {
     {"/etcdserverpb.KV/DeleteRange", Rule::kCheckedLater},
     {"/etcdserverpb.KV/Txn", Rule::kCheckedLater},
     {"/etcdserverpb.KV/Compact", Rule::kRoot},
+    {"/strata.KV/Diff", Rule::kCheckedLater},
     {"/etcdserverpb.Watch/Watch", Rule::kCheckedLater},
     {"/etcdserverpb.Lease/LeaseGrant", Rule::kUser},
     {"/etcdserverpb.Lease/LeaseRevoke", Rule::kUser},

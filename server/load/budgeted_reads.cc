@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "server/load/diff_reads.h"
+
 namespace strata::server {
 namespace {
 
@@ -16,9 +18,18 @@ constexpr size_t kSliceWork = 4096;
 // occupy the thread that receives them.
 constexpr size_t kTinyWork = 64;
 
+// `Reads` is TxnReads or DiffReads.
+template <typename Reads>
+using BeginOf = std::function<StatusOr<std::unique_ptr<Reads>>()>;
+template <typename Reads>
+using ResultOf = StatusOr<decltype(std::declval<Reads>().Take())>;
+template <typename Reads>
+using DoneOf = std::function<void(ResultOf<Reads>)>;
+
 // Does `work` and charges for it. The response is only measured until it is
 // complete, so a read that ends in a refusal takes no memory for it.
-StatusOr<bool> ChargedStep(TxnReads* reads, size_t work, CallBudget* call) {
+template <typename Reads>
+StatusOr<bool> ChargedStep(Reads* reads, size_t work, CallBudget* call) {
   ASSIGN_OR_RETURN(const bool complete, reads->Step(work));
   if (call == nullptr) return complete;
   const uint64_t total =
@@ -31,24 +42,27 @@ StatusOr<bool> ChargedStep(TxnReads* reads, size_t work, CallBudget* call) {
 
 // Releases the reads before `done`, which may end the call that they borrow
 // from. `outcome` is an error, or says that they are complete.
-void Deliver(std::unique_ptr<TxnReads> reads, const Status& outcome,
-             const ReadsDone& done) {
-  StatusOr<TxnResult> result =
-      outcome.ok() ? StatusOr<TxnResult>(reads->Take()) : outcome;
+template <typename Reads>
+void Deliver(std::unique_ptr<Reads> reads, const Status& outcome,
+             const DoneOf<Reads>& done) {
+  ResultOf<Reads> result =
+      outcome.ok() ? ResultOf<Reads>(reads->Take()) : outcome;
   reads = nullptr;
   done(std::move(result));
 }
 
+template <typename Reads>
 struct LongRead {
   ReadPool::Next RunSlice();
 
   CallBudget* call = nullptr;
-  BeginReads begin = nullptr;
-  std::unique_ptr<TxnReads> reads = nullptr;
-  ReadsDone done = nullptr;
+  BeginOf<Reads> begin = nullptr;
+  std::unique_ptr<Reads> reads = nullptr;
+  DoneOf<Reads> done = nullptr;
 };
 
-ReadPool::Next LongRead::RunSlice() {
+template <typename Reads>
+ReadPool::Next LongRead<Reads>::RunSlice() {
   Status status;
   if (call != nullptr && call->cancelled()) {
     status = Status(Code::kCanceled, "context canceled");
@@ -67,10 +81,12 @@ ReadPool::Next LongRead::RunSlice() {
   return ReadPool::Next::kDone;
 }
 
-void Enqueue(ReadPool* pool, LongRead read, ReadPool::Priority priority) {
+template <typename Reads>
+void Enqueue(ReadPool* pool, LongRead<Reads> read,
+             ReadPool::Priority priority) {
   const void* connection =
       read.call == nullptr ? nullptr : read.call->account();
-  const auto shared = std::make_shared<LongRead>(std::move(read));
+  const auto shared = std::make_shared<LongRead<Reads>>(std::move(read));
   pool->Add(
       connection, [shared] { return shared->RunSlice(); }, priority);
 }
@@ -82,16 +98,16 @@ bool IsBusy(ReadPool* pool, const CallBudget* call) {
          pool->HasJobsOf(call->account());
 }
 
-bool MustWaitForShare(const TxnReads& reads, const CallBudget* call) {
+template <typename Reads>
+bool MustWaitForShare(const Reads& reads, const CallBudget* call) {
   return call != nullptr && reads.response_bytes() > CallBudget::kFreeBytes &&
          !call->WithinShare();
 }
 
-}  // namespace
-
-void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
-                  ReadsDone done) {
-  StatusOr<std::unique_ptr<TxnReads>> reads = begin();
+template <typename Reads>
+void RunOrRefuse(ReadPool* pool, CallBudget* call, BeginOf<Reads> begin,
+                 DoneOf<Reads> done) {
+  StatusOr<std::unique_ptr<Reads>> reads = begin();
   if (!reads.ok()) return done(reads.status());
   StatusOr<bool> complete = (*reads)->Step(kTinyWork);
   if (complete.ok() && !*complete && !IsBusy(pool, call)) {
@@ -99,13 +115,25 @@ void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
   }
   if (complete.ok() && (!*complete || MustWaitForShare(**reads, call))) {
     *reads = nullptr;
-    return Enqueue(
+    return Enqueue<Reads>(
         pool,
         {.call = call, .begin = std::move(begin), .done = std::move(done)},
         ReadPool::Priority::kNormal);
   }
   if (complete.ok()) complete = ChargedStep(reads->get(), /*work=*/0, call);
   Deliver(std::move(*reads), complete.status(), done);
+}
+
+}  // namespace
+
+void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
+                  ReadsDone done) {
+  RunOrRefuse<TxnReads>(pool, call, std::move(begin), std::move(done));
+}
+
+void ReadDiffOrRefuse(ReadPool* pool, CallBudget* call,
+                      BeginOf<DiffReads> begin, DoneOf<DiffReads> done) {
+  RunOrRefuse<DiffReads>(pool, call, std::move(begin), std::move(done));
 }
 
 void ReadAfterApply(ReadPool* pool, CallBudget* call,
@@ -119,9 +147,9 @@ void ReadAfterApply(ReadPool* pool, CallBudget* call,
   if (!complete.ok() || *complete) {
     return Deliver(std::move(reads), complete.status(), done);
   }
-  Enqueue(pool,
-          {.call = call, .reads = std::move(reads), .done = std::move(done)},
-          ReadPool::Priority::kUrgent);
+  Enqueue<TxnReads>(
+      pool, {.call = call, .reads = std::move(reads), .done = std::move(done)},
+      ReadPool::Priority::kUrgent);
 }
 
 Status AppliedWithoutResponse(const Status& cause) {

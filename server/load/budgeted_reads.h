@@ -27,6 +27,14 @@ using ReadsDone = std::function<void(StatusOr<TxnResult>)>;
 void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
                   ReadsDone done);
 
+// The same for a page of a diff (server/load/diff_reads.h).
+class DiffReads;
+struct DiffPage;
+void ReadDiffOrRefuse(
+    ReadPool* pool, CallBudget* call,
+    std::function<StatusOr<std::unique_ptr<DiffReads>>()> begin,
+    std::function<void(StatusOr<DiffPage>)> done);
+
 // For a write that has been applied. Its response was admitted before, and
 // fails only if the data has grown far past the budget since, or is damaged.
 // The error is then AppliedWithoutResponse.

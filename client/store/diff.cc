@@ -1,0 +1,186 @@
+#include "client/store/diff.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "client/store/codec.h"
+#include "db/diff.h"
+#include "rpc/api/diff_call.h"
+#include "strata/sources.h"
+
+namespace strata::client {
+namespace {
+
+// Requests the pages of one diff.
+class DiffPager {
+ public:
+  // `form` has all fields but the range.
+  DiffPager(ReadCall call, api::KeyBounds keys, const rpc::DiffCall& form)
+      : call_(std::move(call)), left_(std::move(keys)), form_(form) {}
+
+  // The reply is valid until the next call. REQUIRES: !done()
+  StatusOr<rpc::DiffReply> Next() {
+    rpc::DiffCall request = form_;
+    request.key = left_.range().key;
+    request.range_end = left_.range().end;
+    ASSIGN_OR_RETURN(response_, call_(rpc::kDiffMethod, request.Encode()));
+    ASSIGN_OR_RETURN(rpc::DiffReply reply, rpc::DiffReply::Decode(response_));
+    form_.to = reply.to;
+    done_ = reply.resume.empty();
+    if (done_) return reply;
+    if (reply.resume <= left_.begin) {
+      return InternalError("the response of Diff does not advance");
+    }
+    left_.begin = reply.resume;
+    return reply;
+  }
+
+  bool done() const { return done_; }
+  const ReadCall& call() const { return call_; }
+  const api::KeyBounds& left() const { return left_; }
+  const rpc::DiffCall& form() const { return form_; }
+
+ private:
+  ReadCall call_;
+  api::KeyBounds left_;
+  rpc::DiffCall form_;
+  std::string response_;
+  bool done_ = false;
+};
+
+class CalledView : public ViewSource {
+ public:
+  CalledView(ReadCall call, bool serializable, Revision revision)
+      : call_(std::move(call)),
+        serializable_(serializable),
+        revision_(revision) {}
+
+  Revision revision() const override { return revision_; }
+  StatusOr<RangeResult> Range(const RangeRequest& request) const override {
+    ASSIGN_OR_RETURN(
+        std::string response,
+        call_("/etcdserverpb.KV/Range", Encode(request, serializable_)));
+    return DecodeRange(std::move(response));
+  }
+
+ private:
+  const ReadCall call_;
+  const bool serializable_;
+  const Revision revision_;
+};
+
+// Reads a key of the range, which the user may read, to check `revision`.
+StatusOr<ReadView> NewCalledView(const DiffPager& pages, Revision revision) {
+  const bool serializable = pages.form().serializable;
+  ASSIGN_OR_RETURN(const RangeResult probe,
+                   CalledView(pages.call(), serializable, revision)
+                       .Range({.range = {.key = pages.left().begin},
+                               .revision = revision,
+                               .count_only = true}));
+  if (revision <= Revision()) revision = probe.revision;
+  return ReadView(
+      std::make_shared<CalledView>(pages.call(), serializable, revision));
+}
+
+class RemoteDiff : public DiffSource {
+ public:
+  RemoteDiff(DiffPager pages, bool falls_back)
+      : pages_(std::move(pages)), falls_back_(falls_back) {}
+
+  // Reads the first keys, which also resolves to().
+  Status Start() {
+    ASSIGN_OR_RETURN(first_, Read());
+    return Status::Ok();
+  }
+  Revision to() const { return to_; }
+
+  StatusOr<std::vector<KeyDiff>> Read() override {
+    if (!first_.empty()) return std::exchange(first_, {});
+    std::vector<KeyDiff> keys;
+    while (merged_ == nullptr && keys.empty() && !pages_.done()) {
+      const StatusOr<rpc::DiffReply> page = pages_.Next();
+      // In a mixed cluster this may happen at any page.
+      if (falls_back_ && page.status().code() == Code::kUnimplemented) {
+        RETURN_IF_ERROR(FallBack());
+        break;
+      }
+      RETURN_IF_ERROR(page.status());
+      to_ = page->to;
+      for (const rpc::DiffReply::Row& row : page->rows) {
+        ASSIGN_OR_RETURN(keys.emplace_back(),
+                         api::DecodeKeyDiff(row.before, row.after));
+      }
+    }
+    if (merged_ != nullptr) return merged_->Read();
+    return keys;
+  }
+
+ private:
+  Status FallBack() {
+    const rpc::DiffCall& form = pages_.form();
+    ASSIGN_OR_RETURN(const ReadView from, NewCalledView(pages_, form.from));
+    ASSIGN_OR_RETURN(const ReadView to, NewCalledView(pages_, form.to));
+    to_ = to.revision();
+    merged_ = api::MergeViews(from, to,
+                              {.begin = pages_.left().begin,
+                               .end = pages_.left().end,
+                               .rewritten = form.rewritten});
+    return Status::Ok();
+  }
+
+  DiffPager pages_;
+  const bool falls_back_;
+  Revision to_;
+  std::vector<KeyDiff> first_;
+  std::unique_ptr<DiffSource> merged_;
+};
+
+DiffIterator StartDiff(ReadCall call, const DiffOptions& options,
+                       bool serializable, bool falls_back) {
+  const Revision from = api::FromRevision(options);
+  auto diff = std::make_unique<RemoteDiff>(
+      DiffPager(std::move(call), api::KeyBounds::Of(options),
+                {.from = from,
+                 .to = std::max(options.to, Revision()),
+                 .rewritten = options.rewritten,
+                 .serializable = serializable}),
+      falls_back);
+  if (Status started = diff->Start(); !started.ok()) {
+    return DiffIterator(std::move(started));
+  }
+  const Revision to = diff->to();
+  return {std::move(diff), from, to};
+}
+
+}  // namespace
+
+DiffIterator Diff(ReadCall call, const DiffOptions& options,
+                  bool serializable) {
+  return StartDiff(std::move(call), options, serializable, /*falls_back=*/true);
+}
+
+DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
+                        bool serializable) {
+  return StartDiff(std::move(call), options, serializable,
+                   /*falls_back=*/false);
+}
+
+StatusOr<Revision> LastChange(ReadCall call, const api::KeyBounds& keys,
+                              api::RevisionSpan span, bool serializable) {
+  DiffPager pages(std::move(call), keys,
+                  {.from = span.after,
+                   .to = span.until,
+                   .serializable = serializable,
+                   .last_change_only = true});
+  Revision last;
+  while (!pages.done()) {
+    ASSIGN_OR_RETURN(const rpc::DiffReply page, pages.Next());
+    last = std::max(last, page.last_change);
+  }
+  return last;
+}
+
+}  // namespace strata::client

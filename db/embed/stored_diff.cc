@@ -1,0 +1,76 @@
+#include "db/embed/stored_diff.h"
+
+#include <utility>
+#include <vector>
+
+#include "db/diff.h"
+#include "db/key_bounds.h"
+#include "engine/store/diff_reader.h"
+#include "server/errors.h"
+#include "strata/sources.h"
+
+namespace strata::embed {
+namespace {
+
+class StoredDiff : public DiffSource {
+ public:
+  StoredDiff(std::shared_ptr<CallGate> calls, std::shared_ptr<ViewPins> pins,
+             std::shared_ptr<engine::PinnedReader> reader,
+             std::unique_ptr<engine::DiffReader> diff,
+             std::function<Status()> check)
+      : calls_(std::move(calls)),
+        hold_(calls_, std::move(pins), std::move(reader), diff->to()),
+        diff_(std::move(diff)),
+        check_(std::move(check)) {}
+
+  StatusOr<std::vector<KeyDiff>> Read() override {
+    while (diff_->rows() == 0 && !diff_->done()) RETURN_IF_ERROR(Step());
+    std::vector<KeyDiff> keys;
+    keys.reserve(diff_->rows());
+    for (const engine::DiffRow& row : diff_->TakeRows()) {
+      ASSIGN_OR_RETURN(keys.emplace_back(),
+                       api::DecodeKeyDiff(row.before, row.after));
+    }
+    return keys;
+  }
+
+ private:
+  // Each step is a call of its own, so that Close waits for at most one.
+  Status Step() {
+    constexpr size_t kStepWork = 1024;
+    const CallGate::Call call(calls_.get());
+    if (call.refused()) return StoreClosedError();
+    Status stepped = diff_->Step(kStepWork).status();
+    if (check_ != nullptr) RETURN_IF_ERROR(check_());
+    return stepped;
+  }
+
+  const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
+  const LocalView hold_;
+  const std::unique_ptr<engine::DiffReader> diff_;
+  const std::function<Status()> check_;
+};
+
+}  // namespace
+
+DiffIterator NewStoredDiff(std::shared_ptr<CallGate> calls,
+                           std::shared_ptr<ViewPins> pins,
+                           std::shared_ptr<engine::PinnedReader> reader,
+                           const DiffOptions& options,
+                           std::function<Status()> check) {
+  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  auto diff =
+      engine::DiffReader::New(*reader, {.range = keys.range(),
+                                        .from = options.from,
+                                        .to = options.to,
+                                        .rewritten = options.rewritten});
+  if (!diff.ok()) return DiffIterator(diff.status());
+  const Revision from = (*diff)->from();
+  const Revision to = (*diff)->to();
+  return {std::make_unique<StoredDiff>(std::move(calls), std::move(pins),
+                                       std::move(reader), *std::move(diff),
+                                       std::move(check)),
+          from, to};
+}
+
+}  // namespace strata::embed

@@ -1,0 +1,25 @@
+#ifndef STRATA_DB_EMBED_STORED_DIFF_H_
+#define STRATA_DB_EMBED_STORED_DIFF_H_
+
+#include <functional>
+#include <memory>
+
+#include "base/status.h"
+#include "db/embed/call_gate.h"
+#include "db/embed/views.h"
+#include "strata/diff.h"
+
+namespace strata::embed {
+
+// Db::Diff on a store. The iterator keeps `reader` in `pins`, as a view does.
+// `check`, unless null, runs after each read and may fail it.
+// REQUIRES: a Call of `calls`
+DiffIterator NewStoredDiff(std::shared_ptr<CallGate> calls,
+                           std::shared_ptr<ViewPins> pins,
+                           std::shared_ptr<engine::PinnedReader> reader,
+                           const DiffOptions& options,
+                           std::function<Status()> check);
+
+}  // namespace strata::embed
+
+#endif  // STRATA_DB_EMBED_STORED_DIFF_H_

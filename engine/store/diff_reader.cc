@@ -1,0 +1,87 @@
+#include "engine/store/diff_reader.h"
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "engine/keyspace/range.h"
+#include "engine/keyspace/selection.h"
+#include "engine/store/pinned_reader.h"
+
+namespace strata::engine {
+namespace {
+
+// Two searches of the index, and two of the key table.
+constexpr size_t kCompareKeyWork = 8;
+// So many keys that were created and deleted between the revisions suggest a
+// queue, whose other such keys are quicker to skip.
+constexpr size_t kAbsentBeforeSkip = 32;
+
+}  // namespace
+
+StatusOr<std::unique_ptr<DiffReader>> DiffReader::New(
+    const PinnedReader& reader, DiffRequest request) {
+  request.from = std::max(request.from, Revision(1));
+  if (request.to <= Revision()) request.to = reader.revision();
+  for (const Revision at : {request.from, request.to}) {
+    RETURN_IF_ERROR(CheckRevision(at, reader.revision(), reader.compacted()));
+  }
+  reader.CountRanges(1);
+  return std::unique_ptr<DiffReader>(new DiffReader(reader, request));
+}
+
+DiffReader::DiffReader(const PinnedReader& reader, const DiffRequest& request)
+    : keyspace_(reader.keyspace()),
+      compacted_(reader.compacted()),
+      from_(request.from),
+      to_(request.to),
+      rewritten_(request.rewritten),
+      max_bytes_(std::max<size_t>(request.max_bytes, 1)),
+      keys_(keyspace_, request.range, std::min(from_, to_),
+            std::max(from_, to_), request.last_change_only ? 0 : max_bytes_) {}
+
+StatusOr<size_t> DiffReader::Step(size_t work) {
+  size_t worked = 0;
+  while (worked < work && !done() && !full()) {
+    const bool skips =
+        !keys_.ready() && std::exchange(absent_, 0) >= kAbsentBeforeSkip;
+    ASSIGN_OR_RETURN(const size_t more, keys_.ready() ? CompareKey(keys_.Take())
+                                        : skips       ? keys_.SkipAbsent()
+                                                      : keys_.Search());
+    worked += more;
+  }
+  return worked;
+}
+
+StatusOr<size_t> DiffReader::CompareKey(const std::string& key) {
+  std::array<RangeResult, 2> found;
+  std::array<std::string_view, 2> rows;
+  for (size_t i = 0; i < found.size(); ++i) {
+    const RangeRequest get = {.range = {.key = key},
+                              .revision = i == 0 ? from_ : to_};
+    ASSIGN_OR_RETURN(found[i],
+                     ReadRange(*keyspace_, get, std::nullopt, compacted_));
+    if (!found[i].kvs.empty()) rows[i] = found[i].kvs.front();
+  }
+  const size_t bytes = rows[0].size() + rows[1].size();
+  absent_ = bytes == 0 ? absent_ + 1 : 0;
+  bool differs = bytes > 0;
+  if (!rewritten_ && !rows[0].empty() && !rows[1].empty()) {
+    ASSIGN_OR_RETURN(const KeyValue before, DecodeKeyValue(rows[0]));
+    ASSIGN_OR_RETURN(const KeyValue after, DecodeKeyValue(rows[1]));
+    differs = before.lease != after.lease || before.value != after.value;
+  }
+  if (differs) {
+    rows_.push_back({std::string(rows[0]), std::string(rows[1])});
+    row_bytes_ += sizeof(DiffRow) + bytes;
+  }
+  return kCompareKeyWork + bytes / RangeScan::kBytesPerWork;
+}
+
+std::vector<DiffRow> DiffReader::TakeRows() {
+  row_bytes_ = 0;
+  return std::exchange(rows_, {});
+}
+
+}  // namespace strata::engine

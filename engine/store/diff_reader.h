@@ -1,0 +1,88 @@
+#ifndef STRATA_ENGINE_STORE_DIFF_READER_H_
+#define STRATA_ENGINE_STORE_DIFF_READER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "engine/keyspace/changed_keys.h"
+#include "engine/requests.h"
+
+namespace strata::engine {
+
+class PinnedReader;  // engine/store/pinned_reader.h
+
+// See DiffOptions (strata/diff.h).
+struct DiffRequest {
+  KeyRange range = {};
+  Revision from{};
+  Revision to{};
+  bool rewritten = false;
+  // Returns no rows: the caller wants only DiffReader::last_change().
+  bool last_change_only = false;
+  // The memory for rows, which one row may exceed, and again for keys.
+  size_t max_bytes = 1 << 20;
+};
+
+// The encoded KeyValues of a key that differs. Empty: it did not exist.
+struct DiffRow {
+  std::string before;
+  std::string after;
+};
+
+// Compares two revisions of a range in key order, in steps of bounded work.
+//
+// Used by one thread at a time. The PinnedReader must exist during each Step;
+// between steps this holds nothing of the store.
+class DiffReader {
+ public:
+  // Copies the request's keys. OutOfRange for a compacted or future revision.
+  static StatusOr<std::unique_ptr<DiffReader>> New(const PinnedReader& reader,
+                                                   DiffRequest request);
+
+  // Adds rows for about `work` units (see RangeScan), unless it is full or done
+  // before. Returns the work that it did. After an error it is unusable.
+  StatusOr<size_t> Step(size_t work);
+  std::vector<DiffRow> TakeRows();
+
+  bool done() const { return keys_.done(); }
+  bool full() const { return row_bytes_ >= max_bytes_; }
+  // The rest of the diff begins at this key. REQUIRES: !done()
+  const std::string& position() const { return keys_.position(); }
+
+  Revision from() const { return from_; }
+  Revision to() const { return to_; }
+  // With last_change_only, the newest change between the revisions of the keys
+  // before position(), or of more keys of the range; 0 if there is none.
+  Revision last_change() const { return keys_.last_change(); }
+
+  size_t rows() const { return rows_.size(); }
+  // More than the rows need in a message.
+  size_t row_bytes() const { return row_bytes_; }
+  size_t memory_bytes() const { return row_bytes_ + keys_.memory_bytes(); }
+
+ private:
+  DiffReader(const PinnedReader& reader, const DiffRequest& request);
+
+  StatusOr<size_t> CompareKey(const std::string& key);
+
+  const Keyspace* const keyspace_;
+  const Revision compacted_;
+  const Revision from_;
+  const Revision to_;
+  const bool rewritten_;
+  const size_t max_bytes_;
+
+  ChangedKeys keys_;
+  size_t absent_ = 0;  // consecutive keys that exist at neither revision
+  std::vector<DiffRow> rows_;
+  size_t row_bytes_ = 0;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_STORE_DIFF_READER_H_

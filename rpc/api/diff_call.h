@@ -1,0 +1,61 @@
+#ifndef STRATA_RPC_API_DIFF_CALL_H_
+#define STRATA_RPC_API_DIFF_CALL_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/types.h"
+
+// The gRPC method behind a Client's Diff. A call returns one page, and the
+// server keeps no state, so any member can serve the next one. The caller needs
+// permission to read the range. The messages have protobuf's wire format:
+//
+//   DiffCall  1 key, 2 range_end, 3 from, 4 to, 5 rewritten, 6 serializable,
+//             7 last_change_only
+//   DiffReply 1 to, 2 repeated Row, 3 resume, 4 last_change
+//   Row       1 before, 2 after; each an mvccpb.KeyValue, or absent
+//
+// Both structs borrow their bytes.
+namespace strata::rpc {
+
+inline constexpr char kDiffMethod[] = "/strata.KV/Diff";
+
+struct DiffCall {
+  std::string Encode() const;
+  static StatusOr<DiffCall> Decode(std::string_view bytes);
+
+  // As in a RangeRequest.
+  std::string_view key = {};
+  std::string_view range_end = {};
+  // As in DiffOptions.
+  Revision from{};
+  Revision to{};
+  bool rewritten = false;
+  bool serializable = false;
+  // Requests DiffReply::last_change instead of rows.
+  bool last_change_only = false;
+};
+
+struct DiffReply {
+  struct Row {
+    std::string_view before = {};
+    std::string_view after = {};
+  };
+
+  std::string Encode() const;
+  static StatusOr<DiffReply> Decode(std::string_view bytes);
+
+  Revision to{};  // for the next page, if the call's was 0
+  std::vector<Row> rows = {};
+  // The `key` of the next page; empty after the last. A page may have no rows.
+  std::string_view resume = {};
+  // The maximum over all pages is the range's last change after the lower
+  // revision and up to the higher one; 0 if there is none.
+  Revision last_change{};
+};
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_DIFF_CALL_H_

@@ -1,0 +1,71 @@
+#include "rpc/api/kv_diff.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "rpc/api/diff_call.h"
+#include "server/errors.h"
+#include "server/load/budgeted_reads.h"
+#include "server/load/diff_reads.h"
+
+namespace strata::rpc {
+namespace {
+
+// The rows, their message and the keys are each charged. Together they stay far
+// below a small budget, which would otherwise refuse every full page.
+size_t DiffPageBytes(const server::CallBudget* budget) {
+  constexpr uint64_t kPageBytes = 1 << 20;
+  if (budget == nullptr || budget->account() == nullptr) return kPageBytes;
+  return std::min(kPageBytes, budget->account()->budget().limit() / 32);
+}
+
+StatusOr<engine::DiffRequest> ToDiffRequest(std::string_view bytes,
+                                            const server::CallBudget* budget) {
+  ASSIGN_OR_RETURN(const DiffCall call, DiffCall::Decode(bytes));
+  if (call.key.empty()) return errors::EmptyKey();
+  return engine::DiffRequest{.range = {call.key, call.range_end},
+                             .from = call.from,
+                             .to = call.to,
+                             .rewritten = call.rewritten,
+                             .last_change_only = call.last_change_only,
+                             .max_bytes = DiffPageBytes(budget)};
+}
+
+std::string EncodeDiffPage(const server::DiffPage& page) {
+  DiffReply reply = {
+      .to = page.to, .resume = page.resume, .last_change = page.last_change};
+  reply.rows.reserve(page.rows.size());
+  for (const engine::DiffRow& row : page.rows) {
+    reply.rows.push_back({row.before, row.after});
+  }
+  return reply.Encode();
+}
+
+}  // namespace
+
+void AnswerDiff(server::Node* node, server::ReadPool* pool,
+                const server::Credentials& credentials,
+                std::string_view request, const Reply& reply) {
+  const auto diff = ToDiffRequest(request, credentials.budget);
+  if (!diff.ok()) return reply(diff.status());
+  StatusOr<server::Access> access = node->auth()->AccessOf(credentials);
+  if (!access.ok()) return reply(access.status());
+  Status allowed = access->CheckRead(diff->range);
+  if (!allowed.ok()) return reply(std::move(allowed));
+  server::ReadDiffOrRefuse(
+      pool, credentials.budget,
+      [node, wanted = *diff] {
+        return server::DiffReads::New(*node->store(), wanted);
+      },
+      [node, checked = std::move(*access),
+       reply](const StatusOr<server::DiffPage>& page) {
+        if (!page.ok()) return reply(page.status());
+        Status unchanged = node->auth()->CheckUnchanged(checked);
+        if (!unchanged.ok()) return reply(std::move(unchanged));
+        reply(EncodeDiffPage(*page));
+      });
+}
+
+}  // namespace strata::rpc

@@ -1,0 +1,20 @@
+#ifndef STRATA_RPC_API_KV_DIFF_H_
+#define STRATA_RPC_API_KV_DIFF_H_
+
+#include <string_view>
+
+#include "rpc/api/unary.h"
+#include "server/load/read_pool.h"
+#include "server/node/node.h"
+
+namespace strata::rpc {
+
+// Serves an encoded DiffCall from the node's store, within the caller's
+// permissions and budget. `request` must be valid until `reply` is called.
+void AnswerDiff(server::Node* node, server::ReadPool* pool,
+                const server::Credentials& credentials,
+                std::string_view request, const Reply& reply);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_KV_DIFF_H_
