@@ -70,12 +70,10 @@ class WatchReplay : public ChangeSource {
 };
 
 // A watch does not report that it has caught up, so a replay must know its last
-// event. For one key that exists, that is its mod_revision. Otherwise, unless
-// `find_last` knows, the replay watches all keys, because every revision
-// changes at least one.
+// event. For one key that exists, that is its mod_revision. Otherwise the
+// replay watches all keys, because every revision changes at least one.
 StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
-                                const ChangesOptions& options,
-                                const api::FindLastChange& find_last) {
+                                const ChangesOptions& options) {
   ASSIGN_OR_RETURN(const Revision current, db->CurrentRevision());
   ASSIGN_OR_RETURN(const auto span, api::RevisionSpan::Of(options, current));
   const api::KeyBounds keys = api::KeyBounds::Of(options);
@@ -89,13 +87,6 @@ StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
     if (record.has_value()) {
       watched = {.key = keys.begin};
       last = (*record)->mod_revision;
-    }
-  }
-  if (find_last != nullptr && !watched.single() && !keys.all()) {
-    const StatusOr<Revision> found = find_last(keys, span);
-    if (found.status().code() != Code::kUnimplemented) {
-      ASSIGN_OR_RETURN(last, found);
-      watched = keys.range();
     }
   }
   if (last <= span.after) return ChangeIterator(nullptr, span.until);
@@ -153,18 +144,11 @@ StatusOr<api::RevisionSpan> api::RevisionSpan::Of(const ChangesOptions& options,
   return span;
 }
 
-ChangeIterator api::ReplayChanges(Db* db, WeakDb weak_db,
-                                  const ChangesOptions& options,
-                                  const FindLastChange& find_last) {
-  StatusOr<ChangeIterator> changes =
-      Replay(db, std::move(weak_db), options, find_last);
-  return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
-}
-
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 ChangeIterator Db::Changes(const ChangesOptions& options) {
-  return api::ReplayChanges(this, {this, lifetime_.token}, options,
-                            /*find_last=*/nullptr);
+  StatusOr<ChangeIterator> changes =
+      Replay(this, {this, lifetime_.token}, options);
+  return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h

@@ -1,11 +1,7 @@
 #ifndef STRATA_DB_CHANGES_H_
 #define STRATA_DB_CHANGES_H_
 
-#include <functional>
-
 #include "base/status.h"
-#include "db/key_bounds.h"
-#include "db/reads.h"
 #include "engine/errors.h"
 #include "strata/changes.h"
 
@@ -21,16 +17,6 @@ struct RevisionSpan {
   Revision after{};
   Revision until{};
 };
-
-// Returns the revision of the last change of the keys in the span; 0 if there
-// is none, and Unimplemented if the store cannot find it.
-using FindLastChange =
-    std::function<StatusOr<Revision>(const KeyBounds&, RevisionSpan)>;
-
-// Db::Changes through a watch of `db`. `find_last` may be null.
-ChangeIterator ReplayChanges(Db* db, WeakDb weak_db,
-                             const ChangesOptions& options,
-                             const FindLastChange& find_last);
 
 // Repeats a read of the current revision if a compaction overtakes it.
 template <typename Read>

@@ -39,7 +39,6 @@ struct KeyBounds {
     if (!key.empty() && (end.empty() || key < end)) end = key;
   }
   bool empty() const { return !end.empty() && begin >= end; }
-  bool all() const { return begin == kZeroKey && end.empty(); }
   bool Contains(std::string_view key) const {
     return key >= begin && (end.empty() || key < end);
   }

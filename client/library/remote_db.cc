@@ -15,6 +15,7 @@
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
 #include "client/waiter.h"
+#include "db/reads.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
@@ -319,13 +320,6 @@ class RemoteDb : public Base {
         "timed out waiting for a member to create the watch");
   }
 
-  ChangeIterator Changes(const ChangesOptions& options) override {
-    return api::ReplayChanges(
-        this, {this, alive_}, options,
-        [this](const api::KeyBounds& keys, api::RevisionSpan span) {
-          return client::LastChange(Reads(), keys, span, options_.serializable);
-        });
-  }
   DiffIterator Diff(const DiffOptions& options) const override {
     return client::Diff(Reads(), options, options_.serializable);
   }

@@ -8,6 +8,7 @@
 
 #include "client/store/codec.h"
 #include "db/diff.h"
+#include "db/key_bounds.h"
 #include "rpc/api/diff_call.h"
 #include "strata/sources.h"
 
@@ -166,21 +167,6 @@ DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
                         bool serializable) {
   return StartDiff(std::move(call), options, serializable,
                    /*falls_back=*/false);
-}
-
-StatusOr<Revision> LastChange(ReadCall call, const api::KeyBounds& keys,
-                              api::RevisionSpan span, bool serializable) {
-  DiffPager pages(std::move(call), keys,
-                  {.from = span.after,
-                   .to = span.until,
-                   .serializable = serializable,
-                   .last_change_only = true});
-  Revision last;
-  while (!pages.done()) {
-    ASSIGN_OR_RETURN(const rpc::DiffReply page, pages.Next());
-    last = std::max(last, page.last_change);
-  }
-  return last;
 }
 
 }  // namespace strata::client

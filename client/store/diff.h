@@ -6,8 +6,6 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "db/changes.h"
-#include "db/key_bounds.h"
 #include "strata/diff.h"
 
 // Db::Diff over the network. Each page is one call, which any member can serve.
@@ -24,11 +22,6 @@ DiffIterator Diff(ReadCall call, const DiffOptions& options, bool serializable);
 // Like Diff, but the iterator's status is then Unimplemented.
 DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
                         bool serializable);
-
-// The revision of the last change of `keys` in `span`; 0 if there is none.
-// Unimplemented where a member lacks the method.
-StatusOr<Revision> LastChange(ReadCall call, const api::KeyBounds& keys,
-                              api::RevisionSpan span, bool serializable);
 
 }  // namespace strata::client
 

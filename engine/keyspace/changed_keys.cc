@@ -37,7 +37,6 @@ StatusOr<Revision> LastChangeUpTo(const MergeCursor& key, Revision until) {
 struct ChangedKeys::Walked {
   Keys keys;
   size_t bytes = 0;
-  Revision last_change;
   std::optional<std::string> resume;
   size_t work = 1;
   int64_t wasted = 0;
@@ -59,9 +58,7 @@ ChangedKeys::ChangedKeys(const Keyspace* keyspace, const KeyRange& range,
 }
 
 StatusOr<size_t> ChangedKeys::Search() {
-  StatusOr<size_t> work = credit_ > 0 ? ScanSome() : WalkSome();
-  if (max_bytes_ == 0 && last_change_ == until_) resume_.reset();
-  return work;
+  return credit_ > 0 ? ScanSome() : WalkSome();
 }
 
 std::string ChangedKeys::Take() {
@@ -76,7 +73,6 @@ StatusOr<size_t> ChangedKeys::WalkSome() {
                                           DamageRecovery::Wait::kIfShort));
   listed_ = std::move(walked.keys);
   listed_bytes_ = walked.bytes;
-  last_change_ = std::max(last_change_, walked.last_change);
   resume_ = std::move(walked.resume);
   credit_ += walked.wasted;
   return walked.work;
@@ -99,11 +95,8 @@ StatusOr<ChangedKeys::Walked> ChangedKeys::Walk() const {
     if (changed <= after_) {
       walked.wasted += static_cast<int64_t>(work);
     } else {
-      walked.last_change = std::max(walked.last_change, changed);
-      if (max_bytes_ > 0) {
-        walked.keys.emplace_hint(walked.keys.end(), at.key());
-        walked.bytes += BytesInSet(at.key());
-      }
+      walked.keys.emplace_hint(walked.keys.end(), at.key());
+      walked.bytes += BytesInSet(at.key());
     }
     RETURN_IF_ERROR(at.Next());
   }
@@ -168,7 +161,7 @@ Status ChangedKeys::ScanStored(const ReadState& state, size_t* work) {
     }
     if (scan_.next.main >= end) break;
     if (*work >= kSearchWork) return Status::Ok();
-    RETURN_IF_ERROR(AddScanned(scan_.next.main, rows->value(), work));
+    RETURN_IF_ERROR(AddScanned(rows->value(), work));
   }
   scan_.next = {end, 0};
   return rows->status();
@@ -182,23 +175,19 @@ Status ChangedKeys::ScanMemtables(const ReadState& state, size_t* work) {
       next = {next.main + 1, 0};
       continue;
     }
-    RETURN_IF_ERROR(AddScanned(
-        next.main, memtable.Find(next).value_or(std::string_view()), work));
+    RETURN_IF_ERROR(
+        AddScanned(memtable.Find(next).value_or(std::string_view()), work));
     ++next.sub;
   }
   return Status::Ok();
 }
 
-Status ChangedKeys::AddScanned(Revision revision, std::string_view row,
-                               size_t* work) {
+Status ChangedKeys::AddScanned(std::string_view row, size_t* work) {
   ProbeRead();
   *work += 1 + row.size() / RangeScan::kBytesPerWork;
   ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
   if (kv.key < *resume_ || !BeforeEnd(kv.key)) return Status::Ok();
-  last_change_ = std::max(last_change_, revision);
-  if (max_bytes_ == 0 || (scan_.cutoff && kv.key >= *scan_.cutoff)) {
-    return Status::Ok();
-  }
+  if (scan_.cutoff && kv.key >= *scan_.cutoff) return Status::Ok();
   if (scan_.keys.emplace(kv.key).second) scan_.bytes += BytesInSet(kv.key);
   while (scan_.bytes > max_bytes_) {
     scan_.cutoff =

@@ -35,8 +35,7 @@ struct ReadState;  // engine/index/memtable.h
 // (HistoryPins). Between calls it holds nothing of the store.
 class ChangedKeys {
  public:
-  // Copies `range`. Holds about `max_bytes` of keys; with 0 it lists none, and
-  // finds only last_change().
+  // Copies `range`. Holds about `max_bytes` of keys.
   ChangedKeys(const Keyspace* keyspace, const KeyRange& range, Revision after,
               Revision until, size_t max_bytes);
 
@@ -44,7 +43,7 @@ class ChangedKeys {
   // REQUIRES: !ready() && !done()
   StatusOr<size_t> Search();
   // Like Search, but only moves past some keys that exist at neither revision.
-  // They are not listed, and may be missing from last_change().
+  // They are not listed.
   StatusOr<size_t> SkipAbsent();
 
   bool ready() const { return !listed_.empty(); }
@@ -55,8 +54,6 @@ class ChangedKeys {
   const std::string& position() const {
     return ready() ? *listed_.begin() : *resume_;
   }
-  // The newest of the changes that have been found; 0 if there is none.
-  Revision last_change() const { return last_change_; }
   size_t memory_bytes() const { return listed_bytes_ + scan_.bytes; }
 
  private:
@@ -81,7 +78,7 @@ class ChangedKeys {
   StatusOr<size_t> ScanSome();
   Status ScanStored(const ReadState& state, size_t* work);
   Status ScanMemtables(const ReadState& state, size_t* work);
-  Status AddScanned(Revision revision, std::string_view row, size_t* work);
+  Status AddScanned(std::string_view row, size_t* work);
   void FinishScan();
 
   const Keyspace* const keyspace_;
@@ -93,7 +90,6 @@ class ChangedKeys {
   std::optional<std::string> resume_;  // unset at the end of the range
   Keys listed_;
   size_t listed_bytes_ = 0;
-  Revision last_change_;
   Scan scan_;
   int64_t credit_;  // the work that the scan may do
 };

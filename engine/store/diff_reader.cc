@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/selection.h"
 #include "engine/store/pinned_reader.h"
@@ -39,7 +40,7 @@ DiffReader::DiffReader(const PinnedReader& reader, const DiffRequest& request)
       rewritten_(request.rewritten),
       max_bytes_(std::max<size_t>(request.max_bytes, 1)),
       keys_(keyspace_, request.range, std::min(from_, to_),
-            std::max(from_, to_), request.last_change_only ? 0 : max_bytes_) {}
+            std::max(from_, to_), max_bytes_) {}
 
 StatusOr<size_t> DiffReader::Step(size_t work) {
   size_t worked = 0;

@@ -22,8 +22,6 @@ struct DiffRequest {
   Revision from{};
   Revision to{};
   bool rewritten = false;
-  // Returns no rows: the caller wants only DiffReader::last_change().
-  bool last_change_only = false;
   // The memory for rows, which one row may exceed, and again for keys.
   size_t max_bytes = 1 << 20;
 };
@@ -56,9 +54,6 @@ class DiffReader {
 
   Revision from() const { return from_; }
   Revision to() const { return to_; }
-  // With last_change_only, the newest change between the revisions of the keys
-  // before position(), or of more keys of the range; 0 if there is none.
-  Revision last_change() const { return keys_.last_change(); }
 
   size_t rows() const { return rows_.size(); }
   // More than the rows need in a message.

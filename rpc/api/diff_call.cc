@@ -35,7 +35,6 @@ std::string DiffCall::Encode() const {
   wire::AppendNonZero(&bytes, 4, to.value());
   wire::AppendNonZero(&bytes, 5, rewritten ? 1 : 0);
   wire::AppendNonZero(&bytes, 6, serializable ? 1 : 0);
-  wire::AppendNonZero(&bytes, 7, last_change_only ? 1 : 0);
   return bytes;
 }
 
@@ -49,7 +48,6 @@ StatusOr<DiffCall> DiffCall::Decode(std::string_view bytes) {
     if (field.number == 4) call.to = RevisionOfField(field);
     if (field.number == 5) call.rewritten = field.varint != 0;
     if (field.number == 6) call.serializable = field.varint != 0;
-    if (field.number == 7) call.last_change_only = field.varint != 0;
   }
   if (reader.ok()) return call;
   return InvalidArgumentError("cannot decode the request of Diff");
@@ -67,7 +65,6 @@ std::string DiffReply::Encode() const {
     wire::AppendNonEmpty(&bytes, 2, row.after);
   }
   wire::AppendNonEmpty(&bytes, 3, resume);
-  wire::AppendNonZero(&bytes, 4, last_change.value());
   return bytes;
 }
 
@@ -81,7 +78,6 @@ StatusOr<DiffReply> DiffReply::Decode(std::string_view bytes) {
       valid = DecodeDiffRow(field.bytes, &reply.rows.emplace_back());
     }
     if (field.number == 3) reply.resume = field.bytes;
-    if (field.number == 4) reply.last_change = RevisionOfField(field);
   }
   if (valid && reader.ok() && reply.to > Revision()) return reply;
   return InternalError("cannot decode the response of Diff");

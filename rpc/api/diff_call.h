@@ -12,9 +12,8 @@
 // server keeps no state, so any member can serve the next one. The caller needs
 // permission to read the range. The messages have protobuf's wire format:
 //
-//   DiffCall  1 key, 2 range_end, 3 from, 4 to, 5 rewritten, 6 serializable,
-//             7 last_change_only
-//   DiffReply 1 to, 2 repeated Row, 3 resume, 4 last_change
+//   DiffCall  1 key, 2 range_end, 3 from, 4 to, 5 rewritten, 6 serializable
+//   DiffReply 1 to, 2 repeated Row, 3 resume
 //   Row       1 before, 2 after; each an mvccpb.KeyValue, or absent
 //
 // Both structs borrow their bytes.
@@ -34,8 +33,6 @@ struct DiffCall {
   Revision to{};
   bool rewritten = false;
   bool serializable = false;
-  // Requests DiffReply::last_change instead of rows.
-  bool last_change_only = false;
 };
 
 struct DiffReply {
@@ -51,9 +48,6 @@ struct DiffReply {
   std::vector<Row> rows = {};
   // The `key` of the next page; empty after the last. A page may have no rows.
   std::string_view resume = {};
-  // The maximum over all pages is the range's last change after the lower
-  // revision and up to the higher one; 0 if there is none.
-  Revision last_change{};
 };
 
 }  // namespace strata::rpc

@@ -29,13 +29,11 @@ StatusOr<engine::DiffRequest> ToDiffRequest(std::string_view bytes,
                              .from = call.from,
                              .to = call.to,
                              .rewritten = call.rewritten,
-                             .last_change_only = call.last_change_only,
                              .max_bytes = DiffPageBytes(budget)};
 }
 
 std::string EncodeDiffPage(const server::DiffPage& page) {
-  DiffReply reply = {
-      .to = page.to, .resume = page.resume, .last_change = page.last_change};
+  DiffReply reply = {.to = page.to, .resume = page.resume};
   reply.rows.reserve(page.rows.size());
   for (const engine::DiffRow& row : page.rows) {
     reply.rows.push_back({row.before, row.after});

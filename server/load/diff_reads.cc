@@ -28,8 +28,7 @@ StatusOr<bool> DiffReads::Step(size_t work) {
 DiffPage DiffReads::Take() {
   return {.to = diff_->to(),
           .rows = diff_->TakeRows(),
-          .resume = diff_->done() ? std::string() : diff_->position(),
-          .last_change = diff_->last_change()};
+          .resume = diff_->done() ? std::string() : diff_->position()};
 }
 
 }  // namespace strata::server

@@ -18,7 +18,6 @@ struct DiffPage {
   Revision to{};
   std::vector<engine::DiffRow> rows = {};
   std::string resume = {};  // the first key of the next page; empty: none
-  Revision last_change{};   // see DiffReader
 };
 
 // One page of a diff, read in steps as TxnReads is. A page ends when it is full
