@@ -26,6 +26,18 @@ char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
   return data;
 }
 
+void Memtable::AddStamp(Revision main, const Stamp& stamp) {
+  const std::string* user = nullptr;
+  if (!stamp.user.empty()) {
+    const auto known = users_.find(stamp.user);
+    user = known != users_.end() ? &*known : &*users_.emplace(stamp.user).first;
+  }
+  while (stamps_.size() < static_cast<size_t>(main - first_)) {
+    stamps_.Append({0, nullptr});
+  }
+  stamps_.Append({stamp.micros, user});
+}
+
 // Only one thread adds, so a separate load and store are enough.
 void Memtable::CountChange(size_t bytes) {
   dirty_.store(true, std::memory_order_relaxed);

@@ -3,9 +3,11 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,6 +21,7 @@
 #include "engine/index/append_array.h"
 #include "engine/index/key_record.h"
 #include "engine/key_value.h"
+#include "engine/stamp.h"
 #include "strata/level.h"
 
 namespace strata::engine {
@@ -46,6 +49,8 @@ class Memtable {
   char* Append(ChangeId id, size_t value_bytes, bool tombstone);
 
   Revision first() const { return first_; }
+  // The revision after the last one that has begun.
+  Revision end() const { return first_ + static_cast<int64_t>(starts_.size()); }
   bool Covers(Revision main) const { return main >= first_; }
   // Nothing if the memtable does not have the change.
   std::optional<std::string_view> Find(ChangeId id) const;
@@ -63,6 +68,21 @@ class Memtable {
   // Like ForEach, for the changes of revision `main`, which must be complete.
   template <typename Visit>
   void ForEachAt(Revision main, const Visit& visit) const;
+
+  // --- times and users ---
+
+  // Copies the stamp of a revision, before any reader is shown that revision.
+  // REQUIRES: stamp.known(), and no revision from `main` on has a stamp
+  void AddStamp(Revision main, const Stamp& stamp);
+  bool has_stamps() const { return stamps_.size() > 0; }
+  // REQUIRES: Covers(main)
+  Stamp StampAt(Revision main) const {
+    const auto i = static_cast<size_t>(main - first_);
+    if (i >= stamps_.size()) return {};
+    const StoredStamp& stored = stamps_[i];
+    if (stored.user == nullptr) return {.micros = stored.micros};
+    return {stored.micros, *stored.user};
+  }
 
   // --- the small tables; any thread reads, under records_mutex_ ---
 
@@ -92,6 +112,7 @@ class Memtable {
   uint64_t sequence() const { return sequence_; }
 
   // Returns all changes for the backend, as a batch that borrows the values.
+  // FlushTimes (engine/index/time_table.h) adds the stamps.
   // REQUIRES: no more changes are added
   Batch ToBatch(Level level) const;
 
@@ -102,6 +123,10 @@ class Memtable {
     const char* data;
     uint32_t size;
     bool tombstone;
+  };
+  struct StoredStamp {
+    int64_t micros;
+    const std::string* user;  // in users_; null: none
   };
 
   // Calls `visit` for the changes of this memtable's `i`th revision. `values`
@@ -116,9 +141,11 @@ class Memtable {
   AppendArray<Value> values_;
   // For each revision from first_ on, where its changes begin in values_.
   AppendArray<uint64_t> starts_;
+  AppendArray<StoredStamp> stamps_;  // likewise, up to the last one with a time
 
   // Used only by the adding thread.
   Arena arena_;
+  std::set<std::string, std::less<>> users_;
   LogIndex index_;
   Term term_;
   uint64_t checksum_ = 0;

@@ -9,6 +9,7 @@
 #include "engine/index/read_probe.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/selection.h"
+#include "engine/keyspace/stamps.h"
 
 // Changes that are not in the backend yet are in the memtables, which are
 // already in revision order.
@@ -105,6 +106,7 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
         });
     ++list.next;
   }
+  RETURN_IF_ERROR(AddStamps(*state, &list));
   return list;
 }
 

@@ -72,6 +72,7 @@ ChangeId AppliedState::NextChange() {
 
 Revision AppliedState::EndChanges() {
   const Revision now = ReadRevision();
+  if (changes_ > 0 && stamp_.known()) memtable_->AddStamp(now, stamp_);
   changes_ = 0;
   keyspace_.newest.store(now.value(), std::memory_order_release);
   return now;

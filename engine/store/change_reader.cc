@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "engine/index/merge_cursor.h"
 #include "engine/index/read_probe.h"
+#include "engine/keyspace/stamps.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -189,6 +190,7 @@ StatusOr<ChangeList> ChangeReader::ReadListed(
       bytes += row.size();
     }
   }
+  RETURN_IF_ERROR(AddStamps(*pin->state, &list));
   return list;
 }
 

@@ -21,7 +21,10 @@ KeyValue Decoded(std::string_view bytes) {
 }  // namespace
 
 WatchEvent::WatchEvent(const Change& change, bool live)
-    : id_(change.id), tombstone_(change.tombstone), live_(live) {
+    : id_(change.id),
+      tombstone_(change.tombstone),
+      live_(live),
+      micros_(change.stamp.micros) {
   std::string tombstone;
   std::string_view bytes = change.kv;
   if (tombstone_) {
@@ -31,9 +34,12 @@ WatchEvent::WatchEvent(const Change& change, bool live)
     bytes = tombstone;
     wire::AppendUint(&encoded_, kType, kDelete);
   }
-  encoded_.reserve(encoded_.size() + bytes.size() + 6);
+  encoded_.reserve(encoded_.size() + bytes.size() + 6 +
+                   change.stamp.user.size());
   wire::AppendBytes(&encoded_, kKv, bytes);
   kv_at_ = static_cast<uint32_t>(encoded_.size() - bytes.size());
+  user_at_ = static_cast<uint32_t>(encoded_.size());
+  encoded_ += change.stamp.user;
   // Strata and etcd both write the key as the first field.
   std::string_view key;
   CHECK(DecodeKey(this->kv(), &key)) << "a KeyValue without a key";

@@ -31,13 +31,15 @@ class WatchEvent {
   bool is_delete() const { return tombstone_; }
 
   // The Event without prev_kv.
-  std::string_view encoded() const { return encoded_; }
+  std::string_view encoded() const { return {encoded_.data(), user_at_}; }
   // The event's KeyValue, and its key.
-  std::string_view kv() const {
-    return std::string_view(encoded_).substr(kv_at_);
-  }
+  std::string_view kv() const { return encoded().substr(kv_at_); }
   std::string_view key() const {
     return {encoded_.data() + key_at_, key_size_};
+  }
+  // The time and the user of its revision.
+  Stamp stamp() const {
+    return {micros_, std::string_view(encoded_).substr(user_at_)};
   }
 
   // Reads the previous value, unless that has been done. DataLoss if it is
@@ -57,7 +59,9 @@ class WatchEvent {
   const ChangeId id_;
   const bool tombstone_;
   const bool live_;
-  std::string encoded_;
+  uint32_t user_at_ = 0;
+  const int64_t micros_;
+  std::string encoded_;  // followed by the user
   uint32_t kv_at_ = 0;
   uint32_t key_at_ = 0;
   uint32_t key_size_ = 0;

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "engine/index/layer_merge.h"
+#include "engine/index/time_table.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/hash.h"
 #include "engine/meta.h"
@@ -382,6 +383,10 @@ Status Compactor::EraseBatch(const Compaction& job) {
     hashed_.Forget(change.id());
   }
   if (end == slice_.removed.size()) Record(job, AfterSlice(), &batch);
+  if (end == slice_.removed.size() && slice_.is_last) {
+    RETURN_IF_ERROR(DropTimesBefore(*keyspace_->CurrentState()->view,
+                                    progress_.stage, &batch));
+  }
   if (!batch.empty()) {
     const uint64_t before = RowBytes(backend_->Sizes());
     RETURN_IF_ERROR(backend_->Write(batch));

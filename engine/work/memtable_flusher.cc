@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/index/time_table.h"
+
 namespace strata::engine {
 namespace {
 
@@ -157,7 +159,7 @@ Status MemtableFlusher::TryWriteFrozen() {
     RETURN_IF_ERROR(options_.before_flush());
   }
   const Time began = worker_->loop()->Now();
-  RETURN_IF_ERROR(backend_->Write(memtable->ToBatch(options_.level)));
+  RETURN_IF_ERROR(WriteMemtable(*memtable));
   commit_write_.AddSeconds(worker_->loop()->Now() - began);
   RETURN_IF_ERROR(backend_->Sync());
   commit_.AddSeconds(worker_->loop()->Now() - began);
@@ -166,6 +168,13 @@ Status MemtableFlusher::TryWriteFrozen() {
   after_run_();
   FinishFlush(*memtable);
   return Status::Ok();
+}
+
+Status MemtableFlusher::WriteMemtable(const Memtable& memtable) {
+  Batch batch = memtable.ToBatch(options_.level);
+  RETURN_IF_ERROR(
+      FlushTimes(*keyspace_->CurrentState()->view, memtable, &batch));
+  return backend_->Write(batch);
 }
 
 Status MemtableFlusher::SwapView(bool drop_frozen) {

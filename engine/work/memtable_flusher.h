@@ -112,6 +112,7 @@ class MemtableFlusher {
   void FlushFrozen() REQUIRES(kWork);
   Status WriteFrozen() REQUIRES(kWork);
   Status TryWriteFrozen() REQUIRES(kWork);
+  Status WriteMemtable(const Memtable& memtable) REQUIRES(kWork);
   void FinishFlush(const Memtable& memtable) REQUIRES(kWork);
   Status SwapView(bool drop_frozen) REQUIRES(kWork);
   void NotifyWaiters(uint64_t sequence, const Status& status)

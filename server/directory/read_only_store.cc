@@ -10,6 +10,7 @@
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "engine/backends/backend_dir.h"
+#include "engine/index/time_table.h"
 #include "engine/store/index_files.h"
 #include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
@@ -256,6 +257,8 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
     batches.push_back(frozen->ToBatch(level_));
   }
   batches.push_back(state->active->ToBatch(level_));
+  RETURN_IF_ERROR(
+      engine::FlushTimes(*state->view, *state->active, &batches.back()));
   return backend_->WriteImageWith(batches, sink);
 }
 

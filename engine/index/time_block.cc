@@ -1,0 +1,162 @@
+#include "engine/index/time_block.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/wire.h"
+
+namespace strata::engine {
+namespace {
+
+uint64_t ZigZag(int64_t n) {
+  return n < 0 ? 2 * static_cast<uint64_t>(-n) - 1
+               : 2 * static_cast<uint64_t>(n);
+}
+
+int64_t FromZigZag(uint64_t n) {
+  const auto half = static_cast<int64_t>(n / 2);
+  return n % 2 == 0 ? half : -half - 1;
+}
+
+// Returns the number of `name`, which is added if it is new. 0 is no user.
+uint64_t NumberOfUser(std::string_view name,
+                      std::vector<std::string_view>* names) {
+  if (name.empty()) return 0;
+  const auto found = std::ranges::find(*names, name);
+  const auto number = static_cast<uint64_t>(found - names->begin()) + 1;
+  if (found == names->end()) names->push_back(name);
+  return number;
+}
+
+}  // namespace
+
+std::optional<TimeSpan> TimeSpan::Decode(std::string_view bytes) {
+  std::array<int64_t, 7> n = {};
+  for (int64_t& number : n) {
+    uint64_t read = 0;
+    if (!ConsumeVarint64(&bytes, &read) || read > INT64_MAX) {
+      return std::nullopt;
+    }
+    number = static_cast<int64_t>(read);
+  }
+  const auto [first, more, lowest, to_first, to_last, to_highest, steps] = n;
+  if (more >= TimeBlock::kRevisions ||
+      first > INT64_MAX - 2 * TimeBlock::kRevisions ||
+      std::max({lowest, to_first, to_last, to_highest}) > kMaxStampMicros) {
+    return std::nullopt;
+  }
+  return TimeSpan{.first = Revision(first),
+                  .last = Revision(first + more),
+                  .first_time = lowest + to_first,
+                  .last_time = lowest + to_last,
+                  .lowest_time = lowest,
+                  .highest_time = lowest + to_highest,
+                  .steps_back = steps != 0};
+}
+
+std::string TimeSpan::Encode() const {
+  std::string bytes;
+  for (const int64_t number :
+       {first.value(), last - first, lowest_time, first_time - lowest_time,
+        last_time - lowest_time, highest_time - lowest_time,
+        int64_t{steps_back ? 1 : 0}}) {
+    AppendVarint64(&bytes, static_cast<uint64_t>(number));
+  }
+  return bytes;
+}
+
+void TimeSpan::Extend(const TimeSpan& next) {
+  steps_back = steps_back || next.steps_back || StepsBackTo(next);
+  last = next.last;
+  last_time = next.last_time;
+  lowest_time = std::min(lowest_time, next.lowest_time);
+  highest_time = std::max(highest_time, next.highest_time);
+}
+
+void TimeBlock::Load(Revision base, std::string_view encoded) {
+  base_ = base;
+  encoded_ = encoded;
+  stamps_.fill({});
+  if (!encoded_.empty() && !Parse(encoded_)) stamps_.fill({});
+}
+
+bool TimeBlock::Parse(std::string_view in) {
+  uint64_t count = 0;
+  if (!ConsumeVarint64(&in, &count) || count > stamps_.size()) return false;
+  std::vector<std::string_view> names(count + 1);
+  for (uint64_t i = 1, size = 0; i <= count; ++i) {
+    if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
+    names[i] = in.substr(0, size);
+    in.remove_prefix(size);
+  }
+  Stamp stamp;
+  for (uint64_t at = 0, head = 0; !in.empty(); ++at) {
+    if (!ConsumeVarint64(&in, &head)) return false;
+    if (uint64_t skipped = 0, user = 0; head % 2 != 0) {
+      if (!ConsumeVarint64(&in, &skipped) || !ConsumeVarint64(&in, &user) ||
+          skipped >= stamps_.size() || user > count) {
+        return false;
+      }
+      at += skipped;
+      stamp.user = names[user];
+    }
+    stamp.micros += FromZigZag(head / 2);
+    if (at >= stamps_.size() || !stamp.known()) return false;
+    stamps_[at] = stamp;
+  }
+  return true;
+}
+
+std::string TimeBlock::Encode() const {
+  constexpr size_t kMaxStampBytes = 9 + 2 + 2;
+  std::array<char, kRevisions * kMaxStampBytes> body;  // NOLINT: filled below
+  char* out = body.data();
+  std::vector<std::string_view> names;
+  Stamp previous;
+  uint64_t skipped = 0;
+  for (const Stamp& stamp : stamps_) {
+    if (!stamp.known()) {
+      ++skipped;
+      continue;
+    }
+    const bool has_more = skipped > 0 || stamp.user != previous.user;
+    out = wire::StoreVarint(
+        out, 2 * ZigZag(stamp.micros - previous.micros) + (has_more ? 1 : 0));
+    if (has_more) {
+      out = wire::StoreVarint(out, std::exchange(skipped, 0));
+      out = wire::StoreVarint(out, NumberOfUser(stamp.user, &names));
+    }
+    previous = stamp;
+  }
+  std::string bytes;
+  AppendVarint64(&bytes, names.size());
+  for (const std::string_view name : names) {
+    AppendVarint64(&bytes, name.size());
+    bytes += name;
+  }
+  bytes.append(body.data(), out);
+  return bytes;
+}
+
+std::optional<TimeSpan> TimeBlock::Summary() const {
+  std::optional<TimeSpan> span;
+  for (int64_t i = 0; i < kRevisions; ++i) {
+    if (!stamps_[i].known()) continue;
+    const TimeSpan one = TimeSpan::Of(base_ + i, stamps_[i].micros);
+    if (span.has_value()) {
+      span->Extend(one);
+    } else {
+      span = one;
+    }
+  }
+  return span;
+}
+
+void TimeBlock::ClearBefore(Revision revision) {
+  std::fill_n(stamps_.begin(),
+              std::clamp<int64_t>(revision - base_, 0, kRevisions), Stamp());
+}
+
+}  // namespace strata::engine

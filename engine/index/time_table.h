@@ -1,0 +1,48 @@
+#ifndef STRATA_ENGINE_INDEX_TIME_TABLE_H_
+#define STRATA_ENGINE_INDEX_TIME_TABLE_H_
+
+#include <functional>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/backend.h"
+#include "engine/index/memtable.h"
+#include "engine/index/time_block.h"
+
+// The side table that gives revisions their times and users
+// (engine/index/format.md). Any thread. Errors are those of the view.
+//
+// Each flush adds the stamps of its revisions and moves the seal, which names
+// the last of them. etcd and release 1.0 keep the table without updating it, so
+// when a directory comes back:
+//
+//   they have written     those revisions have no stamps, which is true
+//   they have compacted   readers skip the stamps, and the next flush drops
+//   them the sealed row is gone or differs, and was not compacted
+//                         the key table has been replaced: readers ignore the
+//                         whole table, and the next flush erases it
+//
+// All of this is decided from the view, so a reader needs no writer's help.
+namespace strata::engine {
+
+// The last revision that was flushed together with the table. 0 if there is no
+// table, or it describes another key table.
+StatusOr<Revision> SealedRevision(const View& view);
+
+// Loads the block of `revision`. REQUIRES: SealedRevision is not 0
+Status ReadTimeBlock(const View& view, Revision revision, TimeBlock* block);
+// Calls `visit` with the summary of each block, from that of `from` on.
+// REQUIRES: SealedRevision is not 0
+Status ForEachTimeSpan(const View& view, Revision from,
+                       const std::function<Status(const TimeSpan&)>& visit);
+
+// Adds the table's changes to the `batch` that flushes `memtable` onto `view`.
+// A store without any stamp gets no table.
+Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch);
+// Adds the changes that drop the stamps before `revision`. Their number is
+// bounded; once the compaction has finished, flushes drop what is left.
+Status DropTimesBefore(const View& view, Revision revision, Batch* batch);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_INDEX_TIME_TABLE_H_

@@ -1,0 +1,156 @@
+#include "engine/keyspace/stamps.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "engine/errors.h"
+#include "engine/index/time_table.h"
+
+namespace strata::engine {
+namespace {
+
+// A ChangeList's pin, with the names that came from the time table.
+struct StampedChanges {
+  std::shared_ptr<const void> changes;
+  std::set<std::string, std::less<>> users;
+};
+
+// The revisions of a keyspace that may have a time: an empty store is at 1.
+struct TimedRevisions {
+  explicit TimedRevisions(const Keyspace& keyspace) {
+    const ReaderLock lock(&keyspace.lock);
+    state = keyspace.state;
+    first = std::max(keyspace.compacted, Revision(2));
+    last = keyspace.revision();
+  }
+
+  std::shared_ptr<const ReadState> state;
+  Revision first;
+  Revision last;
+};
+
+void AddToSearch(Revision revision, const Stamp& stamp, TimeSearch* search) {
+  if (stamp.known()) search->Add(TimeSpan::Of(revision, stamp.micros));
+}
+
+Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
+  const View& view = *all.state->view;
+  ASSIGN_OR_RETURN(Revision sealed, SealedRevision(view));
+  // After a failed sync, the view may already have the oldest memtable.
+  sealed = std::min(sealed, all.state->first_in_memtables() - 1);
+  if (sealed < all.first) return Status::Ok();
+  TimeBlock block;
+  return ForEachTimeSpan(view, all.first, [&](const TimeSpan& span) -> Status {
+    if (span.first > sealed) return Status::Ok();
+    if (span.first >= all.first && span.last <= sealed &&
+        search->TakesWhole(span)) {
+      search->Add(span);
+      return Status::Ok();
+    }
+    RETURN_IF_ERROR(ReadTimeBlock(view, span.first, &block));
+    const Revision end = std::min(block.end(), sealed + 1);
+    for (Revision at = std::max(block.base(), all.first); at < end; ++at) {
+      AddToSearch(at, block[at], search);
+    }
+    return Status::Ok();
+  });
+}
+
+Status UnknownRevisionError(const TimeBounds& bounds, Revision compacted) {
+  const std::string latest = std::to_string(bounds.latest.value());
+  const std::string range =
+      bounds.earliest < compacted
+          ? "it is revision " + latest + " or an earlier one"
+          : "it is between revisions " +
+                std::to_string(bounds.earliest.value()) + " and " + latest;
+  const std::string why =
+      bounds.ambiguous
+          ? "ambiguous, because a clock jumped or members' clocks differed"
+          : "unknown, because etcd or an older Strata wrote without times";
+  return FailedPreconditionError("the revision at that time is " + why + ": " +
+                                 range + "; read by revision instead")
+      .WithReason(bounds.ambiguous ? Reason::kAmbiguousTime
+                                   : Reason::kTimeNotRecorded);
+}
+
+}  // namespace
+
+StampReader::StampReader(const Keyspace& keyspace) {
+  TimedRevisions all(keyspace);
+  owned_ = std::move(all.state);
+  state_ = owned_.get();
+  first_ = all.first;
+  last_ = all.last;
+}
+
+StatusOr<Stamp> StampReader::At(Revision revision) {
+  if (revision < first_ || revision > last_) return Stamp();
+  if (const Memtable* const memtable = state_->MemtableOf(revision)) {
+    return memtable->StampAt(revision);
+  }
+  if (!sealed_.has_value()) {
+    ASSIGN_OR_RETURN(sealed_, SealedRevision(*state_->view));
+  }
+  if (revision > *sealed_) return Stamp();
+  if (block_ == nullptr) block_ = std::make_unique<TimeBlock>();
+  if (block_->base() != TimeBlock::BaseOf(revision)) {
+    RETURN_IF_ERROR(ReadTimeBlock(*state_->view, revision, block_.get()));
+  }
+  return (*block_)[revision];
+}
+
+// A watcher that holds back a compaction gets the stamps that it has kept.
+Status AddStamps(const ReadState& state, ChangeList* list) {
+  StampReader reader(&state, Revision(INT64_MAX));
+  std::shared_ptr<StampedChanges> pin;
+  Revision revision;
+  Stamp stamp;
+  for (Change& change : list->changes) {
+    if (change.id.main != revision) {
+      revision = change.id.main;
+      ASSIGN_OR_RETURN(stamp, reader.At(revision));
+      if (!stamp.user.empty() && revision < state.first_in_memtables()) {
+        if (pin == nullptr) {
+          pin = std::make_shared<StampedChanges>();
+          pin->changes = std::exchange(list->pin, pin);
+        }
+        const auto known = pin->users.find(stamp.user);
+        stamp.user = known != pin->users.end()
+                         ? *known
+                         : *pin->users.emplace(stamp.user).first;
+      }
+    }
+    change.stamp = stamp;
+  }
+  return Status::Ok();
+}
+
+StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time) {
+  const TimedRevisions all(keyspace);
+  TimeSearch search(
+      std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch())
+          .count());
+  if (Status read = SearchTimeTable(all, &search); !read.ok()) {
+    keyspace.damage->ReportBackend(read);
+    return read;
+  }
+  for (Revision at = std::max(all.first, all.state->first_in_memtables());
+       at <= all.last; ++at) {
+    AddToSearch(at, all.state->MemtableOf(at)->StampAt(at), &search);
+  }
+  return search.Finish(all.first - 1, all.last);
+}
+
+StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time) {
+  ASSIGN_OR_RETURN(const TimeBounds bounds, BoundsAt(keyspace, time));
+  const Revision compacted = keyspace.compact_revision();
+  if (bounds.latest < compacted) return errors::Compacted();
+  if (!bounds.exact()) return UnknownRevisionError(bounds, compacted);
+  return bounds.latest;
+}
+
+}  // namespace strata::engine

@@ -1,0 +1,54 @@
+#ifndef STRATA_ENGINE_KEYSPACE_STAMPS_H_
+#define STRATA_ENGINE_KEYSPACE_STAMPS_H_
+
+#include <memory>
+#include <optional>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/changes.h"
+#include "engine/index/time_block.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/time_search.h"
+#include "engine/stamp.h"
+
+// Reading the times and users of revisions, from the memtables and the time
+// table. Any thread. DataLoss if the table is damaged.
+namespace strata::engine {
+
+// Looks up revisions, quickly if they are close together. Pins a state of the
+// backend. Used by one thread; the keyspace must outlive it.
+class StampReader {
+ public:
+  // Knows the revisions that are readable now.
+  explicit StampReader(const Keyspace& keyspace);
+
+  // Unknown for any other revision. The name is valid until the next call.
+  StatusOr<Stamp> At(Revision revision);
+
+ private:
+  friend Status AddStamps(const ReadState& state, ChangeList* list);
+
+  StampReader(const ReadState* state, Revision last)
+      : state_(state), last_(last) {}
+
+  std::shared_ptr<const ReadState> owned_;
+  const ReadState* state_ = nullptr;
+  Revision first_;
+  Revision last_;
+  std::optional<Revision> sealed_;
+  std::unique_ptr<TimeBlock> block_;
+};
+
+// Fills Change::stamp. REQUIRES: `list` was read from `state`, and pins it
+Status AddStamps(const ReadState& state, ChangeList* list);
+
+// `earliest` may be a compacted revision. Reads a summary of every 256
+// revisions that are not compacted.
+StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time);
+// As Db::RevisionAt.
+StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_STAMPS_H_

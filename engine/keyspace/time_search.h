@@ -1,0 +1,91 @@
+#ifndef STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_
+#define STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "base/types.h"
+#include "engine/index/time_block.h"
+
+namespace strata::engine {
+
+// The revisions that may have been current at some time.
+struct TimeBounds {
+  bool exact() const { return earliest == latest; }
+
+  Revision earliest = {};
+  Revision latest = {};
+  // Unless exact: whether clocks are the cause, and not missing times.
+  bool ambiguous = false;
+};
+
+// Finds the revision at a time from the times of all revisions, in one pass and
+// in constant memory. Used by one thread.
+//
+// Times are what the clocks said, so they need not rise. A revision is early if
+// its time is not after the wanted one, and otherwise late. With good clocks
+// one run of early revisions is followed by one of late ones. Otherwise there
+// are more runs, and each is judged by the times before and after it:
+//
+//   disorder   a late run that is followed by a step back of at most a second
+//              counts as early
+//   excursion  the clock left and came back: 10:00, next year, 10:01. Such a
+//              run counts as having no times, so it spoils only the interval in
+//              which it was really written
+//   step       any other step back. Nothing shows which side is right, so both
+//              count, and the interval that the clock showed twice is ambiguous
+//
+// The bounds are the last early revision that counts, and the one before the
+// first late revision that counts. The answer is exact only if they are equal.
+// A clock that only jumps forward cannot be told from an idle store.
+class TimeSearch {
+ public:
+  explicit TimeSearch(int64_t micros) : time_(micros) {}
+
+  // Whether Add may be given `span`, instead of each of its revisions.
+  bool TakesWhole(const TimeSpan& span) const {
+    return !span.steps_back &&
+           (span.highest_time <= time_ || span.lowest_time > time_);
+  }
+  // In revision order, leaving out the revisions without a time.
+  // REQUIRES: TakesWhole(span)
+  void Add(const TimeSpan& span);
+
+  // The search has covered the revisions in (after, last]. Call it once.
+  TimeBounds Finish(Revision after, Revision last);
+
+ private:
+  // A step back, between two revisions with times.
+  struct Step {
+    Revision from_revision = {};
+    int64_t from = 0;
+    Revision to_revision = {};
+    int64_t to = 0;
+  };
+  struct Run {
+    TimeSpan all = {};
+    std::optional<int64_t> before = {};  // the previous run's last time
+    // Up to its first step, and from its last one.
+    TimeSpan head = {};
+    TimeSpan tail = {};
+    std::optional<Step> first_step = {};
+    std::optional<Step> last_step = {};
+  };
+
+  bool IsLate(const TimeSpan& span) const { return span.first_time > time_; }
+  // `next` is the first time of the next run.
+  void EndRun(const Run& run, std::optional<int64_t> next);
+  void EndLateRun(const Run& run, std::optional<int64_t> next);
+  void EndEarlyRun(const Run& run, std::optional<int64_t> next);
+  void Doubt() { doubts_ = doubts_ || !first_late_.has_value(); }
+
+  const int64_t time_;
+  std::optional<Run> run_;
+  std::optional<Revision> last_early_;
+  std::optional<Revision> first_late_;
+  bool doubts_ = false;  // a time between those two does not count
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_TIME_SEARCH_H_
