@@ -104,6 +104,16 @@ std::vector<std::string> LeaseTable::Keys(LeaseId id) const {
   return {at->second.keys.begin(), at->second.keys.end()};
 }
 
+std::optional<std::string> LeaseTable::KeyFrom(LeaseId id,
+                                               std::string_view from) const {
+  const MutexLock lock(&mutex_);
+  const auto lease = leases_.find(id);
+  if (lease == leases_.end()) return std::nullopt;
+  const auto key = lease->second.keys.lower_bound(from);
+  if (key == lease->second.keys.end()) return std::nullopt;
+  return *key;
+}
+
 size_t LeaseTable::size() const {
   const MutexLock lock(&mutex_);
   return leases_.size();

@@ -50,6 +50,8 @@ class LeaseTable {
   std::vector<LeaseRecord> List() const;
   // The lease's keys, sorted; empty for an unknown lease.
   std::vector<std::string> Keys(LeaseId id) const;
+  // The lease's first key from `from` on.
+  std::optional<std::string> KeyFrom(LeaseId id, std::string_view from) const;
   size_t CountKeys(LeaseId id) const;
   size_t size() const;
 

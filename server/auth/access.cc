@@ -1,6 +1,8 @@
 #include "server/auth/access.h"
 
 #include <algorithm>
+#include <optional>
+#include <string_view>
 
 #include "server/errors.h"
 
@@ -8,10 +10,6 @@ namespace strata::server {
 namespace {
 
 using etcdserverpb::InternalRaftRequest;
-
-// A caller with permission for all keys needs no check of a lease's keys.
-constexpr KeyRange kAllKeys = {.key = std::string_view("\0", 1),
-                               .end = std::string_view("\0", 1)};
 
 template <typename Request>
 KeyRange RangeOf(const Request& request) {
@@ -65,24 +63,30 @@ bool Access::HasRole(const std::string& role) const {
          std::ranges::find(account_->roles, role) != account_->roles.end();
 }
 
-Status Access::CheckLeaseWrite(const engine::LeaseTable& leases,
-                               LeaseId id) const {
-  if (id == LeaseId(0) || CheckRoot().ok() || CheckWrite(kAllKeys).ok()) {
-    return Status::Ok();
-  }
-  for (const std::string& key : leases.Keys(id)) {
-    RETURN_IF_ERROR(CheckWrite({.key = key}));
+// Runs for every put on a lease while all writes wait. So it looks at one key
+// in each granted range, not at every key of the lease.
+Status Access::CheckLease(const engine::LeaseTable& leases, LeaseId id,
+                          KeyPermissions Account::*permissions) const {
+  if (id == LeaseId(0) || CheckRoot().ok()) return Status::Ok();
+  std::string_view from;
+  while (const std::optional<std::string> key = leases.KeyFrom(id, from)) {
+    RETURN_IF_ERROR(refused_);
+    const KeyPermissions& granted = (*account_).*permissions;
+    if (!granted.Covers({.key = *key})) return errors::PermissionDenied();
+    from = granted.GrantedUntil(*key);
+    if (from.empty()) break;
   }
   return Status::Ok();
 }
 
+Status Access::CheckLeaseWrite(const engine::LeaseTable& leases,
+                               LeaseId id) const {
+  return CheckLease(leases, id, &Account::write);
+}
+
 Status Access::CheckLeaseRead(const engine::LeaseTable& leases,
                               LeaseId id) const {
-  if (CheckRoot().ok() || CheckRead(kAllKeys).ok()) return Status::Ok();
-  for (const std::string& key : leases.Keys(id)) {
-    RETURN_IF_ERROR(CheckRead({.key = key}));
-  }
-  return Status::Ok();
+  return CheckLease(leases, id, &Account::read);
 }
 
 // Attaching a key to a lease requires write permission for all of the lease's

@@ -67,6 +67,8 @@ class Access {
   Status CheckAll(const google::protobuf::RepeatedPtrField<
                       etcdserverpb::RequestOp>& operations,
                   const engine::LeaseTable& leases) const;
+  Status CheckLease(const engine::LeaseTable& leases, LeaseId id,
+                    KeyPermissions Account::*permissions) const;
   bool HasRole(const std::string& role) const;
 
   bool limited_ = false;

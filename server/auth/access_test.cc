@@ -45,6 +45,21 @@ TEST(AccessTest, APutNeedsItsKeyAndAllOfItsLease) {
   EXPECT_EQ(Limited().Check(request, leases), errors::PermissionDenied());
 }
 
+TEST(AccessTest, NoKeyOfALeaseHidesBetweenGrantedRanges) {
+  using namespace std::string_view_literals;
+  for (const std::string_view other : {"b"sv, "d"sv, "j"sv, "k\0"sv, "z"sv}) {
+    engine::LeaseTable leases;
+    const LeaseId id(1);
+    leases.Grant({.id = id, .ttl_seconds = 10});
+    for (const char* key : {"c", "c1", "c\xff", "k"}) leases.Attach(key, id);
+    EXPECT_EQ(Limited().CheckLeaseWrite(leases, id), Status::Ok());
+    leases.Attach(other, id);
+    EXPECT_EQ(Limited().CheckLeaseWrite(leases, id), errors::PermissionDenied())
+        << other;
+    EXPECT_EQ(Limited().CheckLeaseRead(leases, id).ok(), other < "m") << other;
+  }
+}
+
 // Decided when the entry is applied, so a different result would leave the
 // lease's keys on some members of a mixed cluster.
 TEST(AccessTest, RootRevokesALeaseWithAnOldToken) {

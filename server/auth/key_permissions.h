@@ -2,6 +2,7 @@
 #define STRATA_SERVER_AUTH_KEY_PERMISSIONS_H_
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "engine/requests.h"
@@ -22,6 +23,11 @@ class KeyPermissions {
   // begins, only its first key is checked. (etcd does the same or denies it,
   // depending on the shape of its interval tree.)
   bool Covers(const KeyRange& range) const;
+  // The first key after `key` that is not granted; empty if there is none.
+  // REQUIRES: `key` is granted
+  std::string_view GrantedUntil(std::string_view key) const {
+    return FindAt(key)->end;
+  }
 
  private:
   // [begin, end). An empty end is the end of the key space.
