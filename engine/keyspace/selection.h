@@ -18,6 +18,12 @@ namespace strata::engine {
 
 // Whether the request's filters let the key pass.
 bool Passes(const RangeRequest& request, const KeyState& key);
+// What the index knows of a key: all but its name, value and lease.
+inline KeyValue WithoutValue(const KeyState& key) {
+  return {.create_revision = key.create_revision,
+          .mod_revision = key.id.main,
+          .version = key.version};
+}
 // Fails if `at` is compacted or is after `current`, the newest revision.
 Status CheckRevision(Revision at, Revision current, Revision compacted);
 // If the view has to copy values, returns `state` with a private view, so that

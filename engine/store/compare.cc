@@ -6,22 +6,37 @@ namespace strata::engine {
 namespace {
 
 std::strong_ordering Order(const Compare& compare, const KeyValue& kv) {
-  switch (compare.target) {
-    case CompareTarget::kVersion:
-      return kv.version <=> compare.number;
-    case CompareTarget::kCreate:
-      return kv.create_revision.value() <=> compare.number;
-    case CompareTarget::kMod:
-      return kv.mod_revision.value() <=> compare.number;
-    case CompareTarget::kValue:
-      return kv.value <=> compare.value;
-    case CompareTarget::kLease:
-      return kv.lease.value() <=> compare.number;
+  if (compare.target == CompareTarget::kValue)
+    return kv.value <=> compare.value;
+  if (static_cast<unsigned>(compare.target) >
+      static_cast<unsigned>(CompareTarget::kLease)) {
+    return std::strong_ordering::equal;
   }
-  return std::strong_ordering::equal;
+  return ComparedNumber(compare.target, kv) <=> compare.number;
 }
 
 }  // namespace
+
+int64_t ComparedNumber(CompareTarget target, const KeyValue& kv) {
+  switch (target) {
+    case CompareTarget::kVersion:
+      return kv.version;
+    case CompareTarget::kCreate:
+      return kv.create_revision.value();
+    case CompareTarget::kMod:
+      return kv.mod_revision.value();
+    case CompareTarget::kLease:
+      return kv.lease.value();
+    case CompareTarget::kValue:
+      break;
+  }
+  return 0;
+}
+
+bool HoldsForNoKey(const Compare& compare) {
+  return compare.target != CompareTarget::kValue &&
+         HoldsFor(compare, KeyValue());
+}
 
 bool HoldsFor(const Compare& compare, const KeyValue& kv) {
   const std::strong_ordering order = Order(compare, kv);

@@ -9,6 +9,11 @@ namespace strata::engine {
 // of range are treated as in etcd: an unknown target compares as equal, an
 // unknown result holds.
 bool HoldsFor(const Compare& compare, const KeyValue& kv);
+// Whether it holds if its range has no key.
+bool HoldsForNoKey(const Compare& compare);
+
+// The field of `kv` that `target` names; 0 if that is not a number.
+int64_t ComparedNumber(CompareTarget target, const KeyValue& kv);
 
 }  // namespace strata::engine
 

@@ -36,8 +36,7 @@ StatusOr<bool> CompareScan::Step(size_t* work) {
       if (!holds_) return true;
     }
     if (!done) continue;
-    holds_ = found_any_ || (compare_.target != CompareTarget::kValue &&
-                            HoldsFor(compare_, KeyValue()));
+    holds_ = found_any_ || HoldsForNoKey(compare_);
     return true;
   }
   return false;
@@ -47,9 +46,7 @@ StatusOr<bool> CompareScan::HoldsForKey(const KeyState& key,
                                         size_t* work) const {
   if (compare_.target != CompareTarget::kValue &&
       compare_.target != CompareTarget::kLease) {
-    return HoldsFor(compare_, {.create_revision = key.create_revision,
-                               .mod_revision = key.id.main,
-                               .version = key.version});
+    return HoldsFor(compare_, WithoutValue(key));
   }
   // A view that copies values keeps them, so each value gets a view of its own.
   const auto state = ForOneRange(selection_.state());

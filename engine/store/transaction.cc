@@ -32,21 +32,35 @@ StatusOr<TxnResult> Transaction::Run() {
   return result;
 }
 
-StatusOr<bool> Transaction::Holds(const Compare& compare) const {
-  const Keyspace& keyspace = *state_->keyspace();
-  if (!compare.range.single()) {
-    CompareScan scan(keyspace, compare, {.current = keyspace.revision()});
-    size_t work = SIZE_MAX;
-    RETURN_IF_ERROR(scan.Step(&work).status());
-    return scan.holds();
+// Every member evaluates the compares while all other writes wait. Most end
+// after a few keys. If two do not, one sweep serves all of them, so a
+// transaction reads no key more than twice, however many compares it has.
+StatusOr<bool> Transaction::HoldsForRange(const Compare& compare) {
+  constexpr size_t kShortRangeWork = 64;
+  if (const auto known = swept_.find(&compare); known != swept_.end()) {
+    return known->second;
   }
+  const Keyspace& keyspace = *state_->keyspace();
+  CompareScan scan(keyspace, compare, {.current = keyspace.revision()});
+  size_t work = kShortRangeWork;
+  ASSIGN_OR_RETURN(const bool done, scan.Step(&work));
+  if (done) return scan.holds();
+  if (SpansKeys(compare) && std::exchange(scanned_long_range_, true)) {
+    ASSIGN_OR_RETURN(swept_, SweepCompares(keyspace, request_));
+    return swept_.at(&compare);
+  }
+  work = SIZE_MAX;
+  RETURN_IF_ERROR(scan.Step(&work).status());
+  return scan.holds();
+}
+
+StatusOr<bool> Transaction::Holds(const Compare& compare) {
+  if (!compare.range.single()) return HoldsForRange(compare);
+  const Keyspace& keyspace = *state_->keyspace();
   ASSIGN_OR_RETURN(
       const RangeResult found,
       ReadRange(keyspace, {.range = compare.range}, keyspace.revision()));
-  if (found.kvs.empty()) {
-    if (compare.target == CompareTarget::kValue) return false;
-    return HoldsFor(compare, KeyValue());
-  }
+  if (found.kvs.empty()) return HoldsForNoKey(compare);
   ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(found.kvs.front()));
   return HoldsFor(compare, kv);
 }

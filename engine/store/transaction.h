@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "engine/requests.h"
 #include "engine/store/applied_state.h"
+#include "engine/store/compare_sweep.h"
 
 namespace strata::engine {
 
@@ -30,7 +31,8 @@ class Transaction {
  private:
   using OpCheck = Status (Transaction::*)(const Op& op);
 
-  StatusOr<bool> Holds(const Compare& compare) const;
+  StatusOr<bool> Holds(const Compare& compare);
+  StatusOr<bool> HoldsForRange(const Compare& compare);
   Status ChoosePath(const TxnRequest& txn);
   // The operations of the branch that the next transaction on the path takes.
   const std::vector<Op>& NextBranch(const TxnRequest& txn);
@@ -51,6 +53,8 @@ class Transaction {
   // The keys whose value or lease a put keeps. CheckPut collects them, and
   // CheckKept then follows which of them exist after each operation.
   std::set<std::string_view> needed_;
+  bool scanned_long_range_ = false;
+  CompareResults swept_;  // empty until a second range is long
 };
 
 }  // namespace strata::engine

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <iterator>
 #include <string>
 #include <unordered_set>
 #include <utility>
@@ -16,7 +17,12 @@ namespace {
 
 constexpr Revision kNoEnd(INT64_MAX);
 // To notify more streams than this, first let the feeder's other tasks run.
-constexpr size_t kMaxNotifiedInline = 16;
+constexpr int kMaxNotifiedInline = 16;
+// One turn of a client notifies streams with about this many events in all.
+constexpr size_t kTurnEvents = 256;
+// A step ends at the first revision after it has given this many events to
+// watchers, which bounds its time under the mutex.
+constexpr uint64_t kMaxStepEvents = 1 << 19;
 // A response costs as much as several events. So a step through the past takes
 // more than the usual changes, up to kMaxStepFactor times as many, until its
 // watchers average kEventsEach events.
@@ -109,7 +115,7 @@ bool WatchHubImpl::FeedNew() {
     } else {
       // Under the lock, so that no reader sees a half-added event.
       FaultDomain::Critical([&]() NO_THREAD_SAFETY_ANALYSIS {
-        for (const Change& change : list->changes) DeliverNew(change, &fed);
+        list->next = DeliverNew(*list, &fed);
       });
       window_.EndStep();
       fed_ = list->next - 1;
@@ -132,22 +138,25 @@ void WatchHubImpl::LeaveBehind() {
   }
 }
 
-void WatchHubImpl::DeliverNew(const Change& change, Fed* fed) {
-  const Revision main = change.id.main;
-  Match(
-      change, /*live=*/true, /*header=*/main,
-      [this, &change, main](Watcher* watcher) {
-        mutex_.AssertHeld();
-        return !watcher->behind && watcher->Wants(change) &&
-               KeepsUp(watcher, main);
-      },
-      fed);
+Revision WatchHubImpl::DeliverNew(const ChangeList& list, Fed* fed) {
+  const uint64_t too_many = pending_events_ + kMaxStepEvents;
+  Revision last;
+  for (const Change& change : list.changes) {
+    const Revision main = change.id.main;
+    if (pending_events_ >= too_many && main != last) return main;
+    Match(change, /*live=*/true, /*header=*/main, fed);
+    last = main;
+  }
+  return list.next;
 }
 
 // A watcher with too many pending events continues from the store, but not in
-// the middle of a revision.
+// the middle of a revision. The more watchers share a key, the sooner: new
+// changes are matched in order, so other clients wait for that work.
 bool WatchHubImpl::KeepsUp(Watcher* watcher, Revision revision) {
-  if (watcher->pending.size() < limits::kWatchPendingEvents ||
+  const size_t pending = watcher->pending.size();
+  if ((pending < limits::kWatchPendingEvents &&
+       pending * watcher->interest->watchers.size() < kMaxStepEvents) ||
       watcher->pending_header == revision) {
     return true;
   }
@@ -156,15 +165,23 @@ bool WatchHubImpl::KeepsUp(Watcher* watcher, Revision revision) {
   return false;
 }
 
-template <typename Takes>
 void WatchHubImpl::Match(const Change& change, bool live, Revision header,
-                         const Takes& takes, Fed* fed) {
+                         Fed* fed) {
   std::string_view key;
   CHECK(DecodeKey(change.kv, &key));
   takers_.clear();
-  interests_.ForEach(key, [&](Watcher* watcher) {
+  interests_.ForEach(key, [&](const Interest& interest) {
     mutex_.AssertHeld();
-    if (takes(watcher)) takers_.push_back(watcher);
+    // A watcher that falls behind leaves its slot to the last synced one.
+    for (size_t i = live ? 0 : interest.synced;
+         i < interest.synced + interest.chosen;) {
+      Watcher* const watcher = interest.watchers[i];
+      if (watcher->Wants(change)) {
+        if (live && !KeepsUp(watcher, change.id.main)) continue;
+        takers_.push_back(watcher);
+      }
+      ++i;
+    }
   });
   if (takers_.empty()) return;
   auto event = std::make_shared<const WatchEvent>(change, live);
@@ -217,36 +234,64 @@ void WatchHubImpl::Finish(Fed* fed) {
     event->ReadPrev(*store_)
         .IgnoreError();  // the event keeps it for its takers
   }
+  StreamList streams;
+  streams.reserve(fed->ready.size());
   {
     const MutexLock lock(&mutex_);
     if (watchers_ > 0) store_->HoldChanges(fed_ + 1);
+    for (const auto& weak : fed->ready) {
+      std::shared_ptr<Stream> stream = weak.lock();
+      if (stream == nullptr) continue;
+      const size_t events =
+          std::clamp<size_t>(stream->pending_events, 1, kTurnEvents);
+      streams.push_back({.stream = std::move(stream), .events = events});
+    }
   }
-  StreamList streams;
-  streams.reserve(fed->ready.size());
-  for (const auto& weak : fed->ready) {
-    if (auto stream = weak.lock()) streams.push_back(std::move(stream));
-  }
-  if (streams.size() <= kMaxNotifiedInline) return NotifyStreams(streams);
-  feeder_->Post([anchor = anchor_, streams = std::move(streams)] {
-    const MutexLock lock(&anchor->mutex);
-    if (anchor->hub != nullptr) NotifyStreams(streams);
-  });
+  NotifyInTurns(std::move(streams));
 }
 
-void WatchHubImpl::NotifyStreams(const StreamList& streams) {
-  std::vector<std::pair<const void*, size_t>> order;  // outlet, stream index
-  order.reserve(streams.size());
-  for (const auto& stream : streams) {
-    order.emplace_back(stream->outlet.id, order.size());
+// A few streams with little to send are notified immediately, ahead of any
+// backlog. The others wait for their client's turns.
+void WatchHubImpl::NotifyInTurns(StreamList streams) {
+  const auto place = [](const ReadyStream& ready) {
+    const WatchOutlet& outlet = ready.stream->outlet;
+    return std::pair(outlet.client, outlet.id);
+  };
+  if (streams.size() <= 1) return NotifyStreams(streams);
+  std::ranges::stable_sort(streams, {}, place);
+  const auto is_light = [](const ReadyStream& ready) {
+    return ready.events <= kTurnEvents / kMaxNotifiedInline;
+  };
+  if (std::ranges::count_if(streams, is_light) <= kMaxNotifiedInline) {
+    StreamList light;
+    std::ranges::copy_if(streams, std::back_inserter(light), is_light);
+    std::erase_if(streams, is_light);
+    NotifyStreams(light);
   }
-  std::sort(order.begin(), order.end());
-  for (size_t at = 0, flushed = 0; at < order.size(); ++at) {
-    streams[order[at].second]->on_ready();
-    if (at + 1 < order.size() && order[at + 1].first == order[at].first) {
+  for (auto at = streams.begin(); at != streams.end();) {
+    const uint64_t client = at->stream->outlet.client;
+    StreamList turn;
+    for (size_t events = 0; at != streams.end() && events < kTurnEvents &&
+                            at->stream->outlet.client == client;
+         ++at) {
+      events += at->events;
+      turn.push_back(std::move(*at));
+    }
+    QueueStep([turn = std::move(turn)] { NotifyStreams(turn); }, client);
+  }
+}
+
+// REQUIRES: the streams of an outlet are adjacent
+void WatchHubImpl::NotifyStreams(const StreamList& streams) {
+  for (size_t at = 0, flushed = 0; at < streams.size(); ++at) {
+    const Stream& stream = *streams[at].stream;
+    stream.on_ready();
+    if (at + 1 < streams.size() &&
+        streams[at + 1].stream->outlet.id == stream.outlet.id) {
       continue;
     }
     for (; flushed <= at; ++flushed) {
-      const WatchOutlet& outlet = streams[order[flushed].second]->outlet;
+      const WatchOutlet& outlet = streams[flushed].stream->outlet;
       if (outlet.flush != nullptr) outlet.flush();
     }
   }
@@ -354,26 +399,24 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
   if (behind_reader_ && behind_reader_->narrowed()) {
     std::erase_if(chosen, [](const Watcher* each) { return !each->covered; });
   }
-  for (Watcher* watcher : chosen) watcher->chosen = true;
+  for (Watcher* watcher : chosen) JoinChosen(watcher);
   const uint64_t enough = pending_events_ + kEventsEach * chosen.size();
+  const uint64_t too_many = pending_events_ + kMaxStepEvents;
   Revision next = list.next;
   size_t used = 0;
   for (; used < list.changes.size(); ++used) {
     const Change& change = list.changes[used];
-    if (used >= kUsualStep && pending_events_ >= enough &&
+    if (pending_events_ >=
+            (used >= kUsualStep ? std::min(enough, too_many) : too_many) &&
         change.id.main != list.changes[used - 1].id.main) {
       next = change.id.main;
       break;
     }
     if (used + kAhead < list.changes.size())
       Prefetch(list.changes[used + kAhead]);
-    Match(
-        change, /*live=*/false, /*header=*/now,
-        [&change](const Watcher* watcher) {
-          return watcher->chosen && watcher->Wants(change);
-        },
-        fed);
+    Match(change, /*live=*/false, /*header=*/now, fed);
   }
+  for (Watcher* watcher : chosen) watcher->interest->chosen = 0;
   window_.EndStep();
   step_factor_ = std::clamp<uint64_t>(
       pending_events_ < enough ? step_factor_ + 1 : used / kUsualStep, 1,
@@ -383,7 +426,6 @@ void WatchHubImpl::DeliverBehind(const ChangeList& list, Revision from,
 
 void WatchHubImpl::Advance(const std::vector<Watcher*>& chosen, Revision next) {
   for (Watcher* watcher : chosen) {
-    watcher->chosen = false;
     watcher->next = std::max(watcher->next, next);
     if (watcher->next > fed_) behind_.Remove(watcher);
   }

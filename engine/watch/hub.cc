@@ -201,8 +201,7 @@ void WatchHubImpl::Close(Stream* stream) {
     feeder_->Cancel(*stream->progress_timer);
   }
   progress_wanted_.erase(stream);
-  const auto same = [stream](const auto& each) { return each.get() == stream; };
-  streams_.erase(std::find_if(streams_.begin(), streams_.end(), same));
+  streams_.erase(stream->shared_from_this());
 }
 
 // --- watchers ---
@@ -262,6 +261,7 @@ void WatchHubImpl::AddWatcher(Stream* stream, const KeyRange& range,
   watcher->next = request.start == Revision(0) ? now + 1 : request.start;
   watcher->interest = interests_.Add(range, watcher);
   watcher->interest_slot = watcher->interest->watchers.size() - 1;
+  JoinSynced(watcher);
   stream->watchers.emplace(request.id, std::move(owned));
   ++watchers_;
   if (watcher->next <= fed_) {
@@ -276,6 +276,7 @@ void WatchHubImpl::AddWatcher(Stream* stream, const KeyRange& range,
 void WatchHubImpl::RemoveWatcher(Watcher* watcher) {
   ReleasePending(watcher);
   if (watcher->behind) behind_.Remove(watcher);
+  LeaveSynced(watcher);
   Watcher* const moved =
       interests_.Remove(watcher->interest, watcher->interest_slot);
   if (moved != nullptr) moved->interest_slot = watcher->interest_slot;
@@ -330,10 +331,10 @@ void WatchHubImpl::CallAll() {
   });
 }
 
-void WatchHubImpl::QueueStep(std::function<void()> step) {
+void WatchHubImpl::QueueStep(std::function<void()> step, uint64_t client) {
   const MutexLock lock(&mutex_);
-  steps_.push_back(std::move(step));
-  if (steps_.size() == 1) PostStep();
+  steps_.Push(client, std::move(step));
+  if (!std::exchange(stepping_, true)) PostStep();
 }
 
 void WatchHubImpl::PostStep() {
@@ -343,15 +344,14 @@ void WatchHubImpl::PostStep() {
   });
 }
 
-// The step keeps its place while it runs, so QueueStep posts no second task.
 void WatchHubImpl::RunStep() {
   MutexLock lock(&mutex_);
-  std::function<void()> step = std::move(steps_.front());
+  std::function<void()> step = steps_.Pop();
   lock.Unlock();
   std::exchange(step, nullptr)();
   lock.Lock();
-  steps_.pop_front();
-  if (!steps_.empty()) PostStep();
+  stepping_ = !steps_.empty();
+  if (stepping_) PostStep();
 }
 
 void WatchHubImpl::RequestProgress(Stream* stream) {
@@ -396,6 +396,9 @@ void WatchHubImpl::Check() const {
       CHECK(std::is_sorted(watcher->pending.begin(), watcher->pending.end()));
       CHECK(watcher->interest->watchers[watcher->interest_slot] ==
             watcher.get());
+      CHECK_EQ(watcher->behind,
+               watcher->interest_slot >= watcher->interest->synced);
+      CHECK_EQ(watcher->interest->chosen, 0u);
     }
     for (Watcher* at = stream->ready.front(); at != nullptr;
          at = at->ready_after) {

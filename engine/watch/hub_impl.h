@@ -2,7 +2,6 @@
 #define STRATA_ENGINE_WATCH_HUB_IMPL_H_
 
 #include <atomic>
-#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -16,6 +15,7 @@
 #include "engine/store/change_reader.h"
 #include "engine/watch/interest.h"
 #include "engine/watch/large_revision.h"
+#include "engine/watch/turns.h"
 #include "engine/watch/watch_hub.h"
 #include "engine/watch/watcher.h"
 #include "engine/watch/window.h"
@@ -41,7 +41,8 @@ class WatchHubImpl final : public WatchHub {
                                          WatchOutlet outlet) override;
   void Published() override;
   void CallAll() override;
-  void QueueStep(std::function<void()> step) override;
+  using WatchHub::QueueStep;
+  void QueueStep(std::function<void()> step, uint64_t client) override;
   WatchCounters counters() const override;
 
   // Aborts if an invariant is violated. For tests.
@@ -133,19 +134,25 @@ class WatchHubImpl final : public WatchHub {
   void PostBehind();
   void RunBehind();
   // Notifies the streams that responses are ready.
-  using StreamList = std::vector<std::shared_ptr<Stream>>;
+  struct ReadyStream {
+    std::shared_ptr<Stream> stream;
+    size_t events = 0;  // that it will send in its first turn; at least 1
+  };
+  using StreamList = std::vector<ReadyStream>;
+  void NotifyInTurns(StreamList streams) EXCLUDES(mutex_);
   static void NotifyStreams(const StreamList& streams);
   static void OnProgressTimer(const std::shared_ptr<Anchor>& anchor,
                               const std::weak_ptr<Stream>& weak);
   void MarkProgress(Stream* stream);
   void LeaveBehind() REQUIRES(mutex_);
-  void DeliverNew(const Change& change, Fed* fed) REQUIRES(mutex_);
+  // Returns the first revision that it has left for the next step.
+  Revision DeliverNew(const ChangeList& list, Fed* fed) REQUIRES(mutex_);
   void DeliverBehind(const ChangeList& list, Revision from, Revision now,
                      Fed* fed) REQUIRES(mutex_);
-  // Gives the change to each watcher of its key if `takes(watcher)` is true.
-  template <typename Takes>
-  void Match(const Change& change, bool live, Revision header,
-             const Takes& takes, Fed* fed) REQUIRES(mutex_);
+  // Gives the change to the watchers of its key that want it: the synced ones
+  // if `live`, or else the chosen ones.
+  void Match(const Change& change, bool live, Revision header, Fed* fed)
+      REQUIRES(mutex_);
   void RefuseCompacted(Fed* fed) REQUIRES(mutex_);
   void RefuseDamaged(const Status& status,
                      const std::vector<Watcher*>& watchers, Fed* fed)
@@ -178,8 +185,8 @@ class WatchHubImpl final : public WatchHub {
   std::optional<ChangeReader> behind_reader_;
 
   mutable Mutex mutex_;
-  // From QueueStep. RunStep is posted or running while there are any.
-  std::deque<std::function<void()>> steps_ GUARDED_BY(mutex_);
+  Turns steps_ GUARDED_BY(mutex_);            // from QueueStep
+  bool stepping_ GUARDED_BY(mutex_) = false;  // RunStep is posted or running
   Random random_ GUARDED_BY(mutex_);
   InterestIndex interests_ GUARDED_BY(mutex_);
   EventWindow window_ GUARDED_BY(mutex_);

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <future>
 #include <map>
@@ -539,6 +540,52 @@ std::string DescribeNextAll(WatchStream* stream) {
   std::vector<SharedResponse> responses;
   EXPECT_FALSE(stream->NextAll(&responses));
   return Describe(responses);
+}
+
+TEST(WatchHubTest, AClientWaitsForOneTurnOfAnotherWithManyWatchers) {
+  World world;
+  std::vector<uint64_t> notified;
+  std::vector<std::unique_ptr<WatchStream>> streams;
+  for (int i = 0; i < 101; ++i) {
+    const uint64_t client = i < 100 ? 1 : 2;
+    auto& stream = streams.emplace_back(world.hub()->NewStream(
+        [&notified, client] { notified.push_back(client); },
+        {.client = client}));
+    for (int watcher = 0; watcher < 50; ++watcher) {
+      stream->Watch({.range = {.key = "k"}});
+    }
+    while (stream->Next().has_value()) continue;
+  }
+  world.Put("k", "v");
+  world.Feed();
+  ASSERT_EQ(notified.size(), streams.size());
+  EXPECT_LT(std::ranges::find(notified, 2) - notified.begin(), 10);
+}
+
+// New changes are matched in order, so that work must not grow with the writes
+// to a key that very many watch.
+TEST(WatchHubTest, ACrowdThatLagsLeavesTheNewChangesAndMissesNone) {
+  constexpr int kWatchers = 8192, kPuts = 100;
+  World world;
+  for (int i = 0; i < kWatchers; ++i) {
+    world.stream("crowd")->Watch({.range = {.key = "k"}});
+  }
+  world.stream("other")->Watch({.range = {.key = "other"}});
+  world.TakeAll("crowd");
+  world.TakeAll("other");
+  for (int i = 0; i < kPuts; ++i) world.Put("k", "v");
+  world.Put("other", "v");
+  EXPECT_EQ(world.TakeAll("other").size(), 1u);
+  EXPECT_LE(world.hub()->counters().pending_events_total, 1 << 19);
+  std::map<WatchId, Revision> last;
+  for (const WatchResponse& response : world.TakeAll("crowd")) {
+    Revision& seen = last.try_emplace(response.id, 1).first->second;
+    for (const auto& event : response.events) {
+      if (event->revision() != ++seen) FAIL() << "a gap at " << seen;
+    }
+  }
+  ASSERT_EQ(std::ssize(last), kWatchers);
+  for (const auto& [id, seen] : last) ASSERT_EQ(seen, Revision(1 + kPuts));
 }
 
 TEST(WatchHubTest, NextAllIsWhatNextSaysOneByOne) {

@@ -25,7 +25,11 @@ struct Interest {
   std::string key;
   std::string end;    // empty: the one key
   bool open = false;  // no end: all from `key` on
+  // First the synced ones, then those chosen for a step through the past, then
+  // the rest. So a change costs nothing for watchers that will not take it now.
   std::vector<Watcher*> watchers;
+  size_t synced = 0;
+  size_t chosen = 0;
 };
 
 // Maps a changed key to the watchers it concerns: a hash map of single keys,
@@ -46,14 +50,11 @@ class InterestIndex {
   // returned, or null if there is none.
   Watcher* Remove(Interest* interest, size_t slot);
 
-  // Calls `visit(Watcher*)` for each watcher of a range that has `key`.
+  // Calls `visit(const Interest&)` for each key or range that has `key`.
   template <typename Visit>
   void ForEach(std::string_view key, const Visit& visit) const {
-    const auto each = [&visit](const Interest& interest) {
-      for (Watcher* watcher : interest.watchers) visit(watcher);
-    };
-    if (const Interest* const single = FindSingleKey(key)) each(*single);
-    ForEachRange(key, key, each);
+    if (const Interest* const single = FindSingleKey(key)) visit(*single);
+    ForEachRange(key, key, visit);
   }
 
   // Calls `visit(const Interest&)` for each range that overlaps [first, last].

@@ -31,8 +31,10 @@ struct Entry {
 std::set<const Watcher*> Found(const InterestIndex& index,
                                const std::string& key) {
   std::set<const Watcher*> found;
-  index.ForEach(key, [&](Watcher* watcher) {
-    EXPECT_TRUE(found.insert(watcher).second) << "twice";
+  index.ForEach(key, [&](const Interest& interest) {
+    for (const Watcher* watcher : interest.watchers) {
+      EXPECT_TRUE(found.insert(watcher).second) << "twice";
+    }
   });
   return found;
 }

@@ -144,6 +144,7 @@ struct WatchHubOptions {
 struct WatchOutlet {
   const void* id = nullptr;  // only compared
   std::function<void()> flush = nullptr;
+  uint64_t client = 0;  // equal for all outlets of one caller
 };
 
 // All watchers of a store. Thread-safe.
@@ -175,10 +176,12 @@ class WatchHub {
   // streams' owners may send has changed.
   virtual void CallAll() = 0;
 
-  // Runs `step` on the feeder, in a task of its own, after the steps queued
-  // before it. Streams send large responses in such steps, so that they take
-  // turns with each other and with new events. Dropped if the hub is destroyed.
-  virtual void QueueStep(std::function<void()> step) = 0;
+  // Runs `step` on the feeder, in a task of its own, after the earlier steps of
+  // the same WatchOutlet::client. Streams with much to send do it in such
+  // steps, so that clients take turns with each other and with new events.
+  // Dropped if the hub is destroyed.
+  virtual void QueueStep(std::function<void()> step, uint64_t client) = 0;
+  void QueueStep(std::function<void()> step) { QueueStep(std::move(step), 0); }
 
   virtual WatchCounters counters() const = 0;
 };

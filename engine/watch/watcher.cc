@@ -5,6 +5,29 @@
 #include "base/limits.h"
 
 namespace strata::engine {
+namespace {
+
+void MoveToSlot(Watcher* watcher, size_t slot) {
+  std::vector<Watcher*>& watchers = watcher->interest->watchers;
+  Watcher* const other = watchers[slot];
+  std::swap(watchers[slot], watchers[watcher->interest_slot]);
+  std::swap(other->interest_slot, watcher->interest_slot);
+}
+
+}  // namespace
+
+void JoinSynced(Watcher* watcher) {
+  MoveToSlot(watcher, watcher->interest->synced++);
+}
+
+void LeaveSynced(Watcher* watcher) {
+  MoveToSlot(watcher, --watcher->interest->synced);
+}
+
+void JoinChosen(Watcher* watcher) {
+  Interest* const interest = watcher->interest;
+  MoveToSlot(watcher, interest->synced + interest->chosen++);
+}
 
 void ReadyList::PushBack(Watcher* watcher) {
   watcher->ready_before = last_;
@@ -21,6 +44,7 @@ void ReadyList::Erase(Watcher* watcher) {
 }
 
 void BehindList::Add(Watcher* watcher) {
+  LeaveSynced(watcher);
   watcher->behind = true;
   watcher->behind_slot = watchers_.size();
   watchers_.push_back(watcher);
@@ -28,6 +52,7 @@ void BehindList::Add(Watcher* watcher) {
 }
 
 void BehindList::Remove(Watcher* watcher) {
+  JoinSynced(watcher);
   watcher->behind = watcher->covered = false;
   Watcher* const moved = watchers_.back();
   watchers_[watcher->behind_slot] = moved;

@@ -40,7 +40,7 @@ struct Watcher {
   // No event has been sent since the last tick of the progress timer.
   bool quiet = true;
   bool behind = false;
-  bool chosen = false;  // to be fed in this step
+  bool chosen = false;  // to be fed in this step of a large revision
   bool fed = false;     // has pending events from such a step
   // Behind, and its keys are among those of the hub's ChangeReader.
   bool covered = false;
@@ -60,6 +60,11 @@ struct Watcher {
     return change.id.main >= next && !(change.tombstone ? no_delete : no_put);
   }
 };
+
+// Move a watcher between the parts of Interest::watchers.
+void JoinSynced(Watcher* watcher);
+void LeaveSynced(Watcher* watcher);
+void JoinChosen(Watcher* watcher);
 
 // Watchers in the order in which they became ready.
 class ReadyList {

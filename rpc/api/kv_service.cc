@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 #include <variant>
 
@@ -56,6 +57,40 @@ bool HasReads(const etcdserverpb::TxnRequest& txn) {
   };
   return std::ranges::any_of(txn.success(), reads) ||
          std::ranges::any_of(txn.failure(), reads);
+}
+
+// The index counts the keys of a range without reading them.
+uint64_t ComparedKeys(const engine::Store& store,
+                      const etcdserverpb::TxnRequest& txn) {
+  uint64_t keys = 0;
+  for (const etcdserverpb::Compare& compare : txn.compare()) {
+    if (compare.range_end().empty()) continue;
+    const auto range = store.Range(
+        {.range = {compare.key(), compare.range_end()}, .count_only = true});
+    if (range.ok()) keys += range->count;
+  }
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_txn()) keys += ComparedKeys(store, op.request_txn());
+    }
+  }
+  return keys;
+}
+
+// Only before proposing: members with different limits must apply an entry
+// alike.
+Status CheckComparedKeys(server::Node* node,
+                         const server::Credentials& credentials,
+                         const etcdserverpb::TxnRequest& txn, uint64_t max) {
+  if (max == 0 || ComparedKeys(*node->store(), txn) <= max) return Status::Ok();
+  // The refusal tells how many keys a range has.
+  ASSIGN_OR_RETURN(const server::Access access,
+                   node->auth()->AccessOf(credentials));
+  RETURN_IF_ERROR(access.Check(txn, node->store()->leases()));
+  return InvalidArgumentError(
+      "etcdserver: too many operations in txn request (its compares cover "
+      "more than --max-txn-compare-keys, " +
+      std::to_string(max) + "; compare smaller ranges)");
 }
 
 StatusOr<server::Access> AccessToRead(
@@ -242,6 +277,11 @@ void KvService::Txn(const server::Credentials& credentials,
   if (!IsReadOnly(*request)) {
     InternalRaftRequest* raft = NewRaftRequest(request);
     raft->unsafe_arena_set_allocated_txn(request);
+    if (Status status = CheckComparedKeys(node_, credentials, *request,
+                                          options_.max_txn_compare_keys);
+        !status.ok()) {
+      return reply(std::move(status));
+    }
     if (HasReads(*request)) {
       return WriteWithReads(node_, pool_, credentials, raft, std::move(reply));
     }

@@ -15,6 +15,8 @@ namespace strata::rpc {
 
 struct KvOptions {
   uint32_t max_txn_ops = limits::kMaxTxnOps;
+  // Keys that the compares of a writing transaction may cover; 0: no limit.
+  uint64_t max_txn_compare_keys = 0;
 };
 
 // Thread-safe, like all services; they share only the node. A request lives on

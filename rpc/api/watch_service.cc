@@ -22,6 +22,8 @@ using etcdserverpb::WatchCreateRequest;
 
 // One step of the feeder encodes this much of a large response.
 constexpr size_t kWatchPartBytes = 32 << 10;
+// A stream that still has responses after this long lets others send theirs.
+constexpr Duration kWatchTurn = std::chrono::milliseconds(1);
 
 // The result refers to the strings of `create`.
 WatchRequest FromProto(const WatchCreateRequest& create) {
@@ -38,6 +40,13 @@ WatchRequest FromProto(const WatchCreateRequest& create) {
         request.no_delete || filter == WatchCreateRequest::NODELETE;
   }
   return request;
+}
+
+uint64_t ClientOf(const StreamSink& sink) {
+  const server::Credentials credentials = sink.credentials();
+  return std::hash<std::string_view>()(credentials.token.empty()
+                                           ? credentials.certificate_name
+                                           : credentials.token);
 }
 
 }  // namespace
@@ -57,17 +66,20 @@ class WatchService::Handler : public StreamHandler,
         [weak] {
           if (const auto self = weak.lock()) self->OnReady();
         },
-        {.id = handler->sink_->outlet(), .flush = [weak] {
-           // Needs no lock: the sink is thread-safe.
-           if (const auto self = weak.lock()) self->sink_->Flush();
-         }});
+        {.id = handler->sink_->outlet(),
+         .flush =
+             [weak] {
+               // Needs no lock: the sink is thread-safe.
+               if (const auto self = weak.lock()) self->sink_->Flush();
+             },
+         .client = handler->client_});
     const MutexLock lock(&handler->mutex_);
     handler->stream_ = std::move(stream);
     return handler;
   }
 
   Handler(WatchService* service, std::shared_ptr<StreamSink> sink)
-      : service_(service), sink_(std::move(sink)) {}
+      : service_(service), sink_(std::move(sink)), client_(ClientOf(*sink_)) {}
 
   bool OnMessage(std::string_view bytes) override {
     etcdserverpb::WatchRequest request;
@@ -118,24 +130,28 @@ class WatchService::Handler : public StreamHandler,
     sink_->ReadMore();
   }
 
-  // Sends one part of the large response that is first in unsent_.
+  // This stream's turn on the feeder.
   void Step() {
     {
       const MutexLock lock(&mutex_);
       step_queued_ = false;
       if (stream_ == nullptr) return;
-      if (!encoder_.has_value()) {
-        encoder_.emplace(HeaderOf(unsent_.front()), unsent_.front(),
-                         max_bytes(),
-                         sink_->TakesParts() ? kWatchPartBytes : SIZE_MAX);
-      }
-      sink_->Write(encoder_->Next());
-      if (encoder_->done()) {
-        encoder_.reset();
-        unsent_.pop_front();
-      }
+      if (IsSendingLarge()) SendPart();
     }
     OnWritable();
+  }
+
+  // Sends one part of the large response that is first in unsent_.
+  void SendPart() REQUIRES(mutex_) {
+    if (!encoder_.has_value()) {
+      encoder_.emplace(HeaderOf(unsent_.front()), unsent_.front(), max_bytes(),
+                       sink_->TakesParts() ? kWatchPartBytes : SIZE_MAX);
+    }
+    sink_->Write(encoder_->Next());
+    if (encoder_->done()) {
+      encoder_.reset();
+      unsent_.pop_front();
+    }
   }
 
   void Handle(const etcdserverpb::WatchRequest& request) REQUIRES(mutex_) {
@@ -185,17 +201,28 @@ class WatchService::Handler : public StreamHandler,
     });
   }
 
+  bool IsSendingLarge() const REQUIRES(mutex_) {
+    return encoder_.has_value() ||
+           (!unsent_.empty() && IsLargeWatchResponse(unsent_.front()));
+  }
+
+  // Sends for one turn, and leaves the rest to a Step.
   void Send() REQUIRES(mutex_) {
+    const auto now = [this] { return node()->slow_log()->Now(); };
+    const Time turn_end = now() + kWatchTurn;
     bool more = true;
-    while ((more || !unsent_.empty()) && !step_queued_ && sink_->Writable()) {
-      if (unsent_.empty()) {
-        more = TakeResponses();
-      } else if (encoder_.has_value() ||
-                 IsLargeWatchResponse(unsent_.front())) {
+    for (bool first = true;
+         (more || !unsent_.empty()) && !step_queued_ && sink_->Writable();
+         first = false) {
+      if (IsSendingLarge() || (!first && now() >= turn_end)) {
         step_queued_ = true;
-        node()->watch_hub()->QueueStep([weak = weak_from_this()] {
-          if (const auto self = weak.lock()) self->Step();
-        });
+        node()->watch_hub()->QueueStep(
+            [weak = weak_from_this()] {
+              if (const auto self = weak.lock()) self->Step();
+            },
+            client_);
+      } else if (unsent_.empty()) {
+        more = TakeResponses();
       } else {
         for (StreamMessage& message : EncodeWatchResponse(
                  HeaderOf(unsent_.front()), unsent_.front(), max_bytes())) {
@@ -251,6 +278,7 @@ class WatchService::Handler : public StreamHandler,
 
   WatchService* const service_;
   const std::shared_ptr<StreamSink> sink_;
+  const uint64_t client_;  // takes turns with other clients
 
   Mutex mutex_;
   // Null once the call is over.

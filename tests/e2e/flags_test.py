@@ -26,6 +26,7 @@ sys.path[:0] = [str(HERE.parent / "harness")]
 import certificates
 import cluster
 import server
+from gateway import Gateway, encoded
 from server import Server
 
 IGNORED = sys.argv[-1] == "--ignored" and bool(sys.argv.pop())
@@ -155,7 +156,7 @@ class OfOneMember(Case):
             "--auto-compaction-retention=1s", "--max-concurrent-streams=7", "--grpc-keepalive-min-time=1ms",
             "--grpc-threads=3", "--idle-poll-time=1ms", f"--wal-dir={cls.root}/log", "--warning-apply-duration=1ns",
             "--warning-unary-request-duration=1ns", "--snapshot-count=10", "--max-snapshots=2",
-            "--scrub-pause=200ms", "--log-format=console"))
+            "--scrub-pause=200ms", "--log-format=console", "--max-txn-compare-keys=5"))
 
     @classmethod
     def begin(cls, flags):
@@ -166,6 +167,18 @@ class OfOneMember(Case):
 
     def put(self, key, value="v", subject=None):
         return (subject or self.subject).ctl("put", key, value)
+
+    def test_max_txn_compare_keys(self):
+        def txn():
+            whole = {"key": encoded("compared/"), "range_end": encoded("compared0"), "result": "GREATER"}
+            return Gateway(self.subject.port).must(
+                "/v3/kv/txn", {"compare": [whole, whole], "success": [{"request_put": {"key": encoded("x")}}]})
+        for number in range(2):
+            self.put(f"compared/{number}")
+        self.assertTrue(txn()["succeeded"])
+        self.put("compared/2")
+        with self.assertRaisesRegex(AssertionError, "--max-txn-compare-keys"):
+            txn()
 
     def test_max_txn_ops(self):
         def txn(ops):

@@ -68,6 +68,9 @@ void AddMemberFlags(StratadOptions* options, line::Flags* flags) {
              "Maximum number of WAL files to keep (0: no limit).");
   flags->Add("max-txn-ops", &options->kv.max_txn_ops,
              "Maximum number of operations in a transaction.");
+  flags->Add("max-txn-compare-keys", &options->kv.max_txn_compare_keys,
+             "Maximum number of keys in the ranges that a writing transaction "
+             "compares (0: no limit).");
   for (const char* flag : {"experimental-watch-progress-notify-interval",
                            "watch-progress-notify-interval"}) {
     flags
