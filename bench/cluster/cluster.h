@@ -49,6 +49,7 @@ class Cluster {
   const std::string& prefix() const { return prefix_; }
   Monitor* monitor() const { return monitor_; }
   LocalServers* servers() const { return servers_.get(); }  // may be null
+  client::Channel* channel() const { return channel_.get(); }
   bool is_echo() const { return spec_.servers && spec_.servers->is_echo(); }
   Duration timeout() const { return spec_.caller.cluster.call_timeout; }
 

@@ -242,6 +242,14 @@ class Measuring(Case):
         self.assertGreater(self.metrics(report["measurements"][0])["time without writes"], 0.5)
         self.fails("--members 3 or more", "run", "failover", f"--server={STRATAD}")
 
+    def test_a_light_client_is_measured_beside_each_greedy_one(self) -> None:
+        report = self.measure("run", "greedy", f"--server={STRATAD}", "--keys=200", "--duration=100ms")
+        self.assertEqual([one["workload"] for one in report["measurements"]],
+                         ["alone", "beside puts", "beside lists", "beside compares", "beside watchers"])
+        for one in report["measurements"]:
+            self.assertGreater(self.metrics(one)["event p99"], 0)
+        self.fails("needs --server", "run", "greedy", f"--endpoints={self.serve().endpoint}")
+
     def test_the_fill_includes_its_commit(self):
         member = self.serve(flags=["--backend-batch-interval=1s"])
         report = self.measure("run", "large", "--size=2MB", f"--endpoints={member.endpoint}")
@@ -548,7 +556,7 @@ class Manual(Case):
         page = pathlib.Path(PAGE).read_text()
         (self.root / "example").write_text(re.search(r"```text\n(stratabench recording.*?)```", page, re.DOTALL)[1])
         smaller = {"kubernetes": ["--nodes=10", *SHORT, "--duration=200ms"], "large": ["--size=1kB"],
-                   "failover": ["--rounds=1"],
+                   "failover": ["--rounds=1"], "greedy": ["--keys=10", "--duration=20ms"],
                    "put": ["--keys=10", *SHORT, "--duration=50ms"]}
         commands = re.findall(r"^stratabench (?!recording).*", page, re.MULTILINE)
         self.assertGreater(len(commands), 4)

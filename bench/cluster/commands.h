@@ -6,8 +6,8 @@
 
 namespace strata::bench {
 
-// Clusters as targets of `run`, and the workloads `kubernetes`, `large` and
-// `failover`.
+// Clusters as targets of `run`, and the workloads `kubernetes`, `large`,
+// `failover` and `greedy`.
 RunExtension ClusterRunExtension();
 
 // Add the commands `record` and `replay`.

@@ -10,6 +10,7 @@
 #include "bench/cluster/cluster_target.h"
 #include "bench/cluster/commands.h"
 #include "bench/cluster/failover.h"
+#include "bench/cluster/greedy.h"
 #include "bench/cluster/kubernetes.h"
 #include "bench/cluster/large_store.h"
 #include "bench/cluster/node_search.h"
@@ -20,6 +21,8 @@ namespace {
 
 constexpr Duration kKubernetesDuration = std::chrono::seconds(30);
 constexpr Duration kSearchStepDuration = std::chrono::seconds(10);
+constexpr Duration kGreedyDuration = std::chrono::seconds(5);
+constexpr uint64_t kGreedyKeys = 100'000;
 constexpr int kCompactionsPerRun = 6;
 constexpr uint64_t kRequestsForP99 = 1000;
 constexpr uint32_t kMaxApiServers = 100, kMaxPodsPerNode = 250;
@@ -178,6 +181,41 @@ class ClusterRun {
       ASSIGN_OR_RETURN(Measurement measurement,
                        WithCluster(spec, context.monitor, RunFailover));
       finished->push_back(std::move(measurement));
+      return Status::Ok();
+    };
+    RETURN_IF_ERROR(
+        RunOnClusters(context, specs, options.rounds, round, &report));
+    return Publish(context, options.output, std::move(report));
+  }
+
+  line::Outcome Greedy(const Context& context, RunOptions options) {
+    ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
+    context.flags->Use({"keys", "duration"});
+    if (!std::ranges::all_of(specs, [](const ClusterSpec& spec) {
+          return spec.servers.has_value();
+        })) {
+      return InvalidArgumentError(
+          "greedy would stall a cluster's other clients, so it needs "
+          "--server, and no --endpoints");
+    }
+    GreedyOptions greedy = {
+        .keys = options.keys != 0 ? options.keys : kGreedyKeys,
+        .duration = flags_->Given("duration") ? options.drive.duration
+                                              : kGreedyDuration};
+    Report report{.title = "greedy"};
+    report.settings = {
+        {"load", kLightLoad + (", for " + DurationText(greedy.duration))},
+        {"greedy client", std::to_string(greedy.keys) + " keys or watchers"}};
+    const auto round = [&](const ClusterSpec& spec, Measurements* finished) {
+      for (const Greed greed : kEveryGreed) {
+        greedy.greed = greed;
+        ASSIGN_OR_RETURN(
+            Measurement measurement,
+            WithCluster(spec, context.monitor, [&greedy](Cluster* cluster) {
+              return RunGreedy(cluster, greedy);
+            }));
+        finished->push_back(std::move(measurement));
+      }
       return Status::Ok();
     };
     RETURN_IF_ERROR(
@@ -368,6 +406,10 @@ RunExtension ClusterRunExtension() {
            {"failover", "the time without writes after kill -9 of the leader",
             [run](Context& context, const RunOptions& options) {
               return run->Failover(context, options);
+            }},
+           {"greedy", "a light client's p99 beside each kind of greedy one",
+            [run](Context& context, const RunOptions& options) {
+              return run->Greedy(context, options);
             }}}};
 }
 
