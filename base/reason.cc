@@ -44,6 +44,7 @@ constexpr ReasonRow kReasons[] = {
     {Reason::kTimeNotRecorded, "time_not_recorded"},
     {Reason::kTimesUnsupported, "times_unsupported"},
     {Reason::kDeadlinesUnsupported, "deadlines_unsupported"},
+    {Reason::kRequirementFailed, "requirement_failed"},
     {Reason::kCompacted, "compacted", Code::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},
     {Reason::kFutureRevision, "future_revision", Code::kOutOfRange,

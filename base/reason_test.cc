@@ -30,6 +30,7 @@ TEST(Reason, NumbersAndNamesArePermanent) {
             "timeline_required number_out_of_range response_too_large "
             "no_member_available tls_mismatch shared_log_lost damaged "
             "access_denied cold_object later_commits archive_key_missing ");
+  EXPECT_EQ(NamesFrom(70), "requirement_failed ");
   EXPECT_EQ(
       NamesFrom(100),
       "compacted future_revision key_not_found lease_not_found lease_exists "

@@ -1,13 +1,13 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <variant>
 
 #include "base/shortage.h"
 #include "base/status.h"
+#include "db/attempt.h"
 #include "db/batch_txn.h"
-#include "db/reads.h"
 #include "strata/db.h"
+#include "strata/transaction.h"
 
 // Db's default writes.
 namespace strata {
@@ -40,33 +40,36 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   if (edit == nullptr) {
     return InvalidArgumentError("Update needs an edit function");
   }
-  ASSIGN_OR_RETURN(std::optional<Record> now, Get(key));
-  for (int attempt = 0; attempt < attempts_max; ++attempt) {
+  if (attempts_max < 1) return api::TooManyConflicts(attempts_max);
+  std::optional<Revision> unchanged;
+  const auto body = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(const std::optional<Record> now, txn.Get(key));
     const std::optional<std::string> value =
         now ? edit((*now)->value) : edit(std::nullopt);
-    const Revision seen = now ? (*now)->mod_revision : Revision();
-    if (!value.has_value()) return seen;
-    TxnRequest txn;
-    txn.compare.push_back({.range = {.key = key},
-                           .target = CompareTarget::kMod,
-                           .number = seen.value()});
-    // ignore_lease is an error for a key that does not exist.
-    txn.success.emplace_back(PutRequest{
-        .key = key, .value = *value, .ignore_lease = now.has_value()});
-    txn.failure.emplace_back(RangeRequest{.range = {.key = key}});
-    ASSIGN_OR_RETURN(TxnResult result, Txn(txn));
-    if (result.succeeded) return result.revision;
-    RangeResult* const read =
-        result.responses.empty()
-            ? nullptr
-            : std::get_if<RangeResult>(&result.responses.front());
-    if (read == nullptr) {
-      return InternalError("the transaction's response lacks its range");
+    if (value.has_value()) {
+      // ignore_lease is an error for a key that does not exist.
+      txn.Put({.key = key, .value = *value, .ignore_lease = now.has_value()});
+    } else {
+      unchanged = now ? (*now)->mod_revision : Revision();
     }
-    ASSIGN_OR_RETURN(now, api::FirstRecord(std::move(*read)));
-  }
-  return Status(Code::kAborted, "another writer changed the key in each of " +
-                                    std::to_string(attempts_max) + " attempts");
+    return Status::Ok();
+  };
+  ASSIGN_OR_RETURN(const Revision written,
+                   Transact(this, body, {.attempts_max = attempts_max}));
+  return unchanged.value_or(written);
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError(Code::kUnavailable);
+}
+
+StatusOr<int64_t> Db::Increment(std::string_view key, int64_t delta,
+                                std::optional<Duration> ttl) try {
+  int64_t sum = 0;
+  const auto body = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(sum, txn.Increment(key, delta, ttl));
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(Transact(this, body).status());
+  return sum;
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
 }

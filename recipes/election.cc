@@ -41,6 +41,12 @@ Status Election::Campaign(std::string_view value, Duration timeout) {
   return place_->Take(value, timeout).WithContext(name_);
 }
 
+StatusOr<bool> Election::TryCampaign(std::string_view value, Duration timeout) {
+  StatusOr<bool> won = place_->TryTake(value, timeout);
+  if (!won.ok()) return won.status().WithContext(name_);
+  return won;
+}
+
 Status Election::Proclaim(std::string_view value, Duration timeout) {
   return place_->Write(value, timeout).WithContext(name_);
 }

@@ -156,6 +156,11 @@ class PrefixedDb : public Db, public AtOnce {
   }
 
  private:
+  Db* ForwardsTo(std::string* prefix) override {
+    prefix->insert(0, prefix_);
+    return db_;
+  }
+
   template <typename T>
   StatusOr<T> Cut(StatusOr<T> result) const {
     if (!result.ok()) return result;

@@ -7,6 +7,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/byte_size.h"
 #include "base/env.h"
 #include "base/strings.h"
 #include "base/text.h"
@@ -20,7 +21,6 @@
 #include "bench/measure/process_stat.h"
 #include "bench/report/text_report.h"
 #include "bench/workloads/workload_file.h"
-#include "cmd/text/byte_size.h"
 #include "cmd/text/strings.h"
 
 namespace strata::bench {
@@ -147,7 +147,7 @@ void WorkloadFlags::AddLargeDataGroup(line::Flags* flags) {
       "memory-limit", "",
       "The memory of an engine, or of each member of a --server, including the "
       "page cache; needs --cgroup",
-      PositiveNumber(&options.memory_limit_bytes, text::ParseByteSize),
+      PositiveNumber(&options.memory_limit_bytes, ParseByteSize),
       line::Kind::kSize);
   flags->Add("cgroup", &options.cgroup,
              "For --memory-limit and the row scan-low-memory: the directory of "
@@ -159,10 +159,10 @@ void WorkloadFlags::AddWorkloadGroup(line::Flags* flags) {
   flags->AddCustom("keys", "", "The number of keys, such as 250000 or 10M",
                    PositiveNumber(&options.keys, ParseCount));
   flags->AddCustom("key-size", "", "Bytes in a key",
-                   PositiveNumber(&options.key_bytes, text::ParseByteSize),
+                   PositiveNumber(&options.key_bytes, ParseByteSize),
                    line::Kind::kSize);
   flags->AddCustom("value-size", "", "Bytes in a value, such as 256 or 10KiB",
-                   PositiveNumber(&options.value_bytes, text::ParseByteSize),
+                   PositiveNumber(&options.value_bytes, ParseByteSize),
                    line::Kind::kSize);
   flags->AddCustom("operations", "",
                    "End a round after this many operations, without a warm-up",

@@ -5,11 +5,11 @@
 #include <bit>
 #include <filesystem>
 
+#include "base/byte_size.h"
 #include "base/env.h"
 #include "bench/measure/format.h"
 #include "bench/workloads/workload_file.h"
 #include "cmd/line/flags.h"
-#include "cmd/text/byte_size.h"
 
 namespace strata::bench {
 namespace {
@@ -34,8 +34,7 @@ void AddBounded(line::Flags* flags, const std::string& name, uint64_t* target,
                 uint64_t low, uint64_t high) {
   flags->AddCustom(name, "", "", [=](const std::string& text) {
     const bool size = name.ends_with("-size");
-    ASSIGN_OR_RETURN(*target,
-                     size ? text::ParseByteSize(text) : ParseCount(text));
+    ASSIGN_OR_RETURN(*target, size ? ParseByteSize(text) : ParseCount(text));
     if (name.ends_with("page-size") && !std::has_single_bit(*target)) {
       return InvalidArgumentError("expected a power of two, such as 16KiB");
     }

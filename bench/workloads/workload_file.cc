@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
+#include "base/byte_size.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "bench/workloads/properties.h"
 #include "bench/workloads/ycsb.h"
-#include "cmd/text/byte_size.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
 #include "cmd/text/yaml.h"
@@ -210,7 +210,7 @@ Status SetWorkloadField(const std::string& field, const std::string& value,
   if (kCountFields.contains(field)) {
     ASSIGN_OR_RETURN(spec->*kCountFields.at(field), ParseCount(value));
   } else if (kSizeFields.contains(field)) {
-    ASSIGN_OR_RETURN(spec->*kSizeFields.at(field), text::ParseByteSize(value));
+    ASSIGN_OR_RETURN(spec->*kSizeFields.at(field), ParseByteSize(value));
     if (field == "value-size") spec->varying_fields = 0;
   } else if (kSwitchFields.contains(field)) {
     const std::optional<bool> on = text::YamlBoolean(value);

@@ -13,8 +13,10 @@
 #include <system_error>
 #include <utility>
 
+#include "base/byte_size.h"
 #include "base/status.h"
 #include "base/strings.h"
+#include "base/text.h"
 #include "base/time_text.h"
 #include "bindings/c/handles.h"
 #include "bindings/c/log.h"
@@ -52,7 +54,7 @@ Status ParseChoice(
     std::initializer_list<std::pair<std::string_view, T>> choices) {
   std::string names;
   for (const auto& [name, value] : choices) {
-    if (name == text) {
+    if (name == Lower(text)) {
       *field = value;
       return Status::Ok();
     }
@@ -67,6 +69,7 @@ Status Parse(std::string_view text, std::string* field) {
 }
 
 Status Parse(std::string_view text, bool* field) {
+  if (text == "1" || text == "0") text = text == "1" ? "true" : "false";
   return ParseChoice(text, field, {{"true", true}, {"false", false}});
 }
 
@@ -78,7 +81,8 @@ Status Parse(std::string_view text, T* field) {
 }
 
 Status Parse(std::string_view text, Duration* field) {
-  if (const auto nanos = ParseAge(text); nanos && *nanos <= kSecondsMax * 1e9) {
+  const std::optional<int64_t> nanos = ParseAge(Lower(text));
+  if (nanos && *nanos <= kSecondsMax * 1e9) {
     *field = std::chrono::nanoseconds(*nanos);
     return Status::Ok();
   }
@@ -167,13 +171,30 @@ Status Parse(std::string_view text, OctalMode field) {
   return InvalidArgumentError("an octal mode such as 0640");
 }
 
+template <typename Field>
+struct ByteSize {
+  explicit ByteSize(Field* field) : bytes(field) {}
+  Field* bytes;
+};
+
+template <typename Field>
+Status Parse(std::string_view text, ByteSize<Field> field) {
+  const StatusOr<uint64_t> bytes = ParseByteSize(text);
+  // The field's own parser knows its range, which may include negative numbers.
+  const std::string number =
+      bytes.ok() ? std::to_string(*bytes) : std::string(text);
+  if (Parse(number, field.bytes).ok()) return Status::Ok();
+  return InvalidArgumentError("a number of bytes, or a size such as 4GiB");
+}
+
 struct TimeLimit {
   Duration* limit;
 };
 
 Status Parse(std::string_view text, TimeLimit field) {
   *field.limit = Duration::max();
-  if (text == "inf" || Parse(text, field.limit).ok()) return Status::Ok();
+  if (Lower(text) == "inf" || Parse(text, field.limit).ok())
+    return Status::Ok();
   return InvalidArgumentError("a number of seconds from 0 to 1e9, or inf");
 }
 
@@ -236,10 +257,10 @@ Setters StoreSetters(DbOptions* db) {
       {"keep_revisions", &db->auto_compaction.keep_revisions},
       {"level", &db->level},
       {"lock_timeout", TimeLimit{&db->lock_timeout}},
-      {"max_request_bytes", &db->max_request_bytes},
-      {"max_tail_bytes", &db->max_tail_bytes},
+      {"max_request_bytes", ByteSize(&db->max_request_bytes)},
+      {"max_tail_bytes", ByteSize(&db->max_tail_bytes)},
       {"max_txn_ops", &db->max_txn_ops},
-      {"quota_bytes", &db->quota_bytes},
+      {"quota_bytes", ByteSize(&db->quota_bytes)},
   };
 }
 
@@ -289,6 +310,15 @@ Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
 
 }  // namespace
 
+StatusOr<Duration> ParseDurationArgument(std::string_view name,
+                                         std::string_view text) {
+  Duration duration{};
+  const Status parsed = Parse(text, &duration);
+  if (parsed.ok()) return duration;
+  return InvalidArgumentError(std::string(name) + " must be " +
+                              parsed.message() + ", not " + QuotedShort(text));
+}
+
 Status CheckLocation(const char* name, const char* location) {
   if (location == nullptr) return NullError(name);
   return std::ranges::any_of(SplitCommas(location), IsPostgresUrl)
@@ -308,7 +338,7 @@ StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
       {"read_only", &db.read_only},
       {"replication", &replication.url},
       {"replication_name", &replication.name},
-      {"replication_snapshot_bytes", &replication.snapshot_bytes},
+      {"replication_snapshot_bytes", ByteSize(&replication.snapshot_bytes)},
       {"replication_timeout", &replication.timeout},
       {"shared", &db.shared},
       {"shared_timeout", &db.shared_timeout},
@@ -367,7 +397,7 @@ StatusOr<ClientOptions> ParseClientOptions(const char* const* settings) {
       {"keepalive_time", &client.keepalive_time},
       {"keepalive_timeout", &client.keepalive_timeout},
       {"key_file", &client.tls.key_file},
-      {"max_answer_bytes", &client.max_answer_bytes},
+      {"max_answer_bytes", ByteSize(&client.max_answer_bytes)},
       {"password", &client.password},
       {"server_name", &client.tls.server_name},
       {"token", &client.token},

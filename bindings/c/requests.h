@@ -30,11 +30,11 @@ class RequestBuilder {
   // Applies STRATA_PREFIX.
   StatusOr<KeyRange> ToKeys(strata_bytes key, strata_bytes end, unsigned flags);
   StatusOr<Op> ToOp(const strata_op& op, int depth = 0);
+  StatusOr<Compare> ToCompare(const strata_compare& compare);
 
  private:
   StatusOr<Op> ToRange(const strata_op& op);
   StatusOr<Op> ToTxn(const strata_op& op, int depth);
-  StatusOr<Compare> ToCompare(const strata_compare& compare);
   StatusOr<std::vector<Op>> ToOps(const strata_op* ops, size_t count,
                                   int depth);
   Status CountElements(const void* array, size_t count);

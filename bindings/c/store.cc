@@ -3,7 +3,9 @@
 
 #include "base/strings.h"
 #include "bindings/c/options.h"
+#include "bindings/c/requests.h"
 #include "strata/client.h"
+#include "strata/prefixed.h"
 
 namespace strata::c {
 namespace {
@@ -48,6 +50,28 @@ const strata_error* strata_connect(const char* endpoints,
     parsed.endpoints = SplitCommas(endpoints);
     ASSIGN_OR_RETURN(auto client, Client::Connect(parsed));
     return NewHandle<Store>(std::move(client));
+  });
+}
+
+const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
+                                    strata_db** prefixed) {
+  return With<Store>(
+      db, prefixed, [&](const StorePtr& store) -> StatusOr<strata_db*> {
+        ASSIGN_OR_RETURN(const std::string_view text, ToView(prefix, "prefix"));
+        return NewHandle<Store>(Prefixed(store->db(), text), store);
+      });
+}
+
+const strata_error* strata_parse_duration(const char* name, const char* text,
+                                          int64_t* nanoseconds) {
+  return Guard([&]() -> Status {
+    if (nanoseconds == nullptr) return NullError("the output argument");
+    *nanoseconds = 0;
+    if (name == nullptr) return NullError("name");
+    if (text == nullptr) return NullError("text");
+    ASSIGN_OR_RETURN(const Duration parsed, ParseDurationArgument(name, text));
+    *nanoseconds = parsed.count();
+    return Status::Ok();
   });
 }
 

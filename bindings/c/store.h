@@ -22,12 +22,17 @@ class Store : public Object {
 
   explicit Store(std::unique_ptr<Db> db, bool shared = false)
       : db_(std::move(db)), shared_(shared) {}
+  // `db` borrows from `parent`, and ends with it.
+  Store(std::unique_ptr<Db> db, std::shared_ptr<Store> parent)
+      : parent_(std::move(parent)),
+        db_(std::move(db)),
+        shared_(parent_->shared_) {}
 
   Db* db() const { return db_.get(); }
   Status Close() {
     closed_ = true;
     Status status = db_->Close();
-    FlushLog();
+    if (parent_ == nullptr) FlushLog();
     return status;
   }
   void OnFree() override { Close().IgnoreError(); }
@@ -37,14 +42,19 @@ class Store : public Object {
   // their watches each report Close differently; this returns STRATA_CLOSED.
   template <typename Call>
   Status WhileOpen(const Call& call) const {
-    if (!closed_) {
+    if (!closed()) {
       Status status = call();
-      if (status.ok() || !closed_) return status;
+      if (status.ok() || !closed()) return status;
     }
     return Status(Code{STRATA_CLOSED}, "the store is closed");
   }
 
  private:
+  bool closed() const {
+    return closed_ || (parent_ != nullptr && parent_->closed());
+  }
+
+  const std::shared_ptr<Store> parent_;  // shared, to be freed in any order
   const std::unique_ptr<Db> db_;
   const bool shared_;
   std::atomic<bool> closed_ = false;

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <type_traits>
 
+#include "base/byte_size.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "cmd/line/numbers.h"
-#include "cmd/text/byte_size.h"
 #include "cmd/text/strings.h"
 
 namespace strata::line {
@@ -93,8 +93,12 @@ Flag* Flags::AddChoice(const std::string& name, std::string* target,
                        const std::string& help) {
   Flag* const flag = Add(name, target, words, help);
   flag->set = [target, words](const std::string& value) {
+    for (const std::string& word : words) {
+      if (Lower(word) != Lower(value)) continue;
+      *target = word;
+      return Status::Ok();
+    }
     *target = value;
-    if (std::ranges::count(words, value) != 0) return Status::Ok();
     return InvalidArgumentError("expected one of " + JoinCommas(words));
   };
   return flag;
@@ -170,7 +174,7 @@ Flag* WithByteUnits(Flag* number) {
   number->kind = Kind::kSize;
   number->set = [set = number->set](const std::string& value) {
     if (ParseSigned(value).ok() || ParseUnsigned(value).ok()) return set(value);
-    ASSIGN_OR_RETURN(const uint64_t bytes, text::ParseByteSize(value));
+    ASSIGN_OR_RETURN(const uint64_t bytes, ParseByteSize(value));
     return set(std::to_string(bytes));
   };
   return number;

@@ -41,6 +41,8 @@ typedef struct strata_watch strata_watch;
 typedef struct strata_poller strata_poller;
 typedef struct strata_batch strata_batch;
 typedef struct strata_loader strata_loader;
+typedef struct strata_transaction strata_transaction;
+typedef struct strata_lock strata_lock;
 
 // Any bytes, without a terminating NUL. `data` may be NULL if `size` is 0.
 typedef struct strata_bytes {
@@ -174,6 +176,17 @@ const strata_error* strata_member_start(const char* directory,
 // called again. The handle must still be freed.
 const strata_error* strata_close(strata_db* db);
 
+// Returns a store whose keys are those of `db` that start with `prefix`,
+// without it, as in <strata/prefixed.h>. Closing it does not close `db`, nor
+// end calls that are waiting; closing `db` closes both.
+const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
+                                    strata_db** prefixed);
+
+// Parses a duration as options do: "0.5", "90m", "7 days". The error calls it
+// `name`.
+const strata_error* strata_parse_duration(const char* name, const char* text,
+                                          int64_t* nanoseconds);
+
 // --- Single keys. A `revision` of 0 is the current one. ---
 
 // The result has one record, or none if the key does not exist.
@@ -205,6 +218,11 @@ typedef int (*strata_edit)(void* context, const strata_bytes* current,
 // Read-modify-write. Calls `edit` again if another writer changed the key.
 const strata_error* strata_update(strata_db* db, strata_bytes key,
                                   strata_edit edit, void* context);
+// Adds `delta` to a decimal integer. A missing key counts as 0, and only then
+// gets the TTL (0: none). `sum` may be NULL.
+const strata_error* strata_increment(strata_db* db, strata_bytes key,
+                                     int64_t delta, int64_t ttl_ms,
+                                     int64_t* sum);
 
 // --- Operations and transactions. `key` and `end` select [key, end). An empty
 // `end` selects only `key`, and "\0" selects every key from `key` on. ---
@@ -264,6 +282,79 @@ typedef struct strata_op {
 // Runs one operation atomically. `result` may be NULL.
 const strata_error* strata_execute(strata_db* db, const strata_op* op,
                                    const strata_result** result);
+
+// --- Transactions that read, decide and write, as in <strata/transaction.h>.
+// Read and write, commit, and do both again while the state is STRATA_RETRY.
+// Freeing an uncommitted transaction discards its writes. ---
+
+enum { STRATA_COMMITTED = 1, STRATA_RETRY = 2, STRATA_WAITING = 3 };
+
+typedef struct strata_commit {
+  int state;
+  int64_t revision;  // STRATA_COMMITTED: of the writes, or else of the reads
+  int64_t pause_ms;  // STRATA_WAITING: commit again after this time, or sooner
+} strata_commit;
+
+// After `attempts` conflicts (0: 1000), the commit returns STRATA_ABORTED.
+const strata_error* strata_transaction_new(strata_db* db, int attempts,
+                                           strata_transaction** txn);
+// A STRATA_RANGE may have a limit and STRATA_DESCENDING, and its result has
+// only records. If it returns STRATA_COMPACTED, commit, which returns
+// STRATA_RETRY. A put or a delete is buffered, and has no result.
+const strata_error* strata_transaction_execute(strata_transaction* txn,
+                                               const strata_op* op,
+                                               const strata_result** result);
+const strata_error* strata_transaction_increment(strata_transaction* txn,
+                                                 strata_bytes key,
+                                                 int64_t delta, int64_t ttl_ms,
+                                                 int64_t* sum);
+// Unless `compare` holds at the commit, that fails with the reason
+// "requirement_failed", and nothing is written.
+const strata_error* strata_transaction_require(strata_transaction* txn,
+                                               const strata_compare* compare);
+// Waits up to `timeout_ms` (negative: no limit) for the transaction's turn. In
+// the state STRATA_WAITING it keeps its place; call this again.
+const strata_error* strata_transaction_commit(strata_transaction* txn,
+                                              int64_t timeout_ms,
+                                              strata_commit* commit);
+// After STRATA_WAITING: reports `tag` if the turn comes before `pause_ms`.
+const strata_error* strata_poller_arm_transaction(strata_poller* poller,
+                                                  strata_transaction* txn,
+                                                  uint64_t tag);
+
+// --- Locks and elections, as in <strata/lock.h> and <strata/election.h>. A
+// strata_lock is one request for a lock, or one candidacy. A thread renews its
+// lease; if the process dies, others wait for `ttl_seconds`. Freeing it
+// releases it. ---
+
+// These join the queue of `name`, and do not wait for their turn.
+const strata_error* strata_lock_new(strata_db* db, strata_bytes name,
+                                    int64_t ttl_seconds, strata_lock** lock);
+const strata_error* strata_campaign(strata_db* db, strata_bytes name,
+                                    strata_bytes value, int64_t ttl_seconds,
+                                    strata_lock** lock);
+// Waits for the lock or the leadership, and returns its fencing token, which is
+// greater than that of any earlier holder. On timeout `*token` is 0, and the
+// request keeps its place. A negative timeout waits without limit.
+const strata_error* strata_lock_wait(strata_lock* lock, int64_t timeout_ms,
+                                     int64_t* token);
+// Reports `tag` once strata_lock_wait has a token or an error.
+const strata_error* strata_poller_arm_lock(strata_poller* poller,
+                                           strata_lock* lock, uint64_t tag);
+// Whether it was granted and its lease cannot have expired. Does not block.
+const strata_error* strata_lock_held(strata_lock* lock, int* held);
+// Returns a compare that holds only while `lock` does. It borrows from `lock`.
+const strata_error* strata_lock_fence(strata_lock* lock,
+                                      strata_compare* compare);
+// Releases the lock, resigns, or leaves the queue. May be called again. After
+// an error the lease expires.
+const strata_error* strata_lock_release(strata_lock* lock);
+// Publishes a new value of the leader.
+const strata_error* strata_proclaim(strata_lock* lock, strata_bytes value);
+// The result has the leader's key, value and revisions, or no record. Its
+// create_revision is the token. To follow the leader, watch the prefix "name/".
+const strata_error* strata_leader(strata_db* db, strata_bytes name,
+                                  const strata_result** result);
 
 // --- Batches. A batch copies its arguments, and belongs to no store. ---
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_DB_H_
 #define STRATA_INCLUDE_STRATA_DB_H_
 
+#include <atomic>
 #include <concepts>
 #include <cstdint>
 #include <functional>
@@ -37,6 +38,9 @@
 // docs/embedded.md is the manual; docs/examples has complete programs.
 // NOLINTBEGIN(google-default-arguments): programs rely on these defaults.
 namespace strata {
+namespace api {
+class TurnQueue;
+}  // namespace api
 
 // The changes of whole revisions, in order. If there are none, this is a
 // progress notification: the watch has seen everything up to `revision`.
@@ -206,10 +210,15 @@ class Db {
   // Read-modify-write: stores edit(current value), and starts again if another
   // writer changed the key in between, so that no update is lost. The key keeps
   // its lease and its deadline. Returns the key's mod_revision afterwards (0 if
-  // it does not exist), or Aborted after `attempts_max` conflicts. One writer
-  // wins each round, so allow as many attempts as there are concurrent writers.
+  // it does not exist), or Aborted after `attempts_max` conflicts. Concurrent
+  // callers take turns, as in <strata/transaction.h>.
   StatusOr<Revision> Update(std::string_view key, const Edit& edit,
                             int attempts_max = kUpdateAttemptsMax);
+  // An Update that adds `delta` to a decimal integer, and returns the sum. A
+  // missing key counts as 0, and only then gets `ttl`. Any other value is
+  // FailedPrecondition, and a sum beyond 64 bits is OutOfRange.
+  StatusOr<int64_t> Increment(std::string_view key, int64_t delta = 1,
+                              std::optional<Duration> ttl = std::nullopt);
 
   // --- Keys that expire ---
   //
@@ -330,6 +339,21 @@ class Db {
     std::shared_ptr<const void> token = std::make_shared<char>();
   };
   Lifetime lifetime_;
+
+  // The queue in which transactions take turns. The first one creates it.
+  friend class api::TurnQueue;
+  struct Turns {
+    Turns() = default;
+    Turns(const Turns&) {}
+    Turns& operator=(const Turns&) { return *this; }
+    ~Turns();
+
+    std::atomic<api::TurnQueue*> queue = nullptr;
+  };
+  Turns turns_;
+  // A Db that only adds a prefix to the keys of another one prepends it to
+  // `*prefix` and returns that Db, so that the two share one queue.
+  virtual Db* ForwardsTo(std::string* /*prefix*/) { return nullptr; }
 };
 
 }  // namespace strata

@@ -36,6 +36,9 @@ class Election {
   // DeadlineExceeded (`timeout`) or Canceled (Stop) this is no longer a
   // candidate. Called by the leader, it is the same as Proclaim.
   Status Campaign(std::string_view value, Duration timeout = kForever);
+  // Returns false, without waiting, if there is a leader or another candidate.
+  StatusOr<bool> TryCampaign(std::string_view value,
+                             Duration timeout = kForever);
   // Publishes a new value. FailedPrecondition if this is not the leader.
   Status Proclaim(std::string_view value, Duration timeout = kForever);
   // Gives up leadership; does nothing if this is not the leader. After

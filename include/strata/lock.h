@@ -23,6 +23,7 @@ class QueuePlace;
 // another program holds the lock. So make writes conditional on the lock:
 //
 //   Txn().If(lock.StillHeld()).Then(Put("report", text)).Commit(db);
+//   txn.Require(lock.StillHeld());  // in Transact, of <strata/transaction.h>
 //
 // For other resources, use revision() as a fencing token: each holder has a
 // greater one than all earlier holders.

@@ -71,6 +71,8 @@ enum class Reason {
   kTimesUnsupported = 26,
   // A server or a member of its cluster does not support keys with a TTL.
   kDeadlinesUnsupported = 40,
+  // A condition of Transaction::Require, such as a lock, does not hold.
+  kRequirementFailed = 70,
 
   // The errors of etcd's API, with etcd's codes and messages. A Client reports
   // them for etcd's servers too.

@@ -126,8 +126,8 @@ int ChooseProtocol(SSL* ssl, const unsigned char** out, unsigned char* out_size,
 
 StatusOr<TlsVersion> ParseTlsVersion(std::string_view text) {
   if (text.empty()) return TlsVersion::kUnset;
-  if (text == "TLS1.2") return TlsVersion::k12;
-  if (text == "TLS1.3") return TlsVersion::k13;
+  if (Lower(text) == "tls1.2") return TlsVersion::k12;
+  if (Lower(text) == "tls1.3") return TlsVersion::k13;
   return InvalidArgumentError("unexpected TLS version \"" + std::string(text) +
                               "\". Must be one of: TLS1.2, TLS1.3");
 }

@@ -16,12 +16,13 @@ namespace strata::archive::s3 {
 
 StatusOr<Headers> EncryptionHeaders(const S3Options& options) {
   const std::string key = Trimmed(options.sse_kms_key_id);
-  std::string kind = Trimmed(options.sse);
+  std::string kind = Lower(Trimmed(options.sse));
+  if (kind == "aes256") kind = "AES256";
   if (kind.empty() && key.empty()) return Headers();
   if (kind.empty()) kind = "aws:kms";
   if (kind != "AES256" && kind != "aws:kms" && kind != "aws:kms:dsse") {
     return InvalidArgumentError("invalid S3 server-side encryption " +
-                                QuotedShort(kind) +
+                                QuotedShort(Trimmed(options.sse)) +
                                 ": expected AES256, aws:kms or aws:kms:dsse");
   }
   Headers headers = {{"x-amz-server-side-encryption", kind}};

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "base/strings.h"
 #include "base/text.h"
 #include "cmd/daemon/flags/values.h"
 #include "server/auth/password.h"
@@ -59,7 +60,7 @@ StatusOr<server::JwtOptions> ParseJwt(Options options,
 Status ParseToken(const std::string& value, server::AuthOptions* auth,
                   std::vector<std::string>* warnings) {
   const std::vector<std::string> parts = text::ParseList(value);
-  const std::string kind = parts.empty() ? "simple" : parts.front();
+  const std::string kind = parts.empty() ? "simple" : Lower(parts.front());
   auth->jwt.reset();
   if (kind == "simple") return Status::Ok();
   if (kind != "jwt") {

@@ -4,6 +4,7 @@
 #include <system_error>
 
 #include "base/numbers.h"
+#include "base/strings.h"
 #include "cmd/daemon/flags/flag_groups.h"
 #include "cmd/text/point_in_time.h"
 
@@ -13,7 +14,8 @@ namespace {
 using OptionalNumber = std::optional<int64_t>;
 
 StatusOr<member::ArchiveBootstrap> ParseArchiveBootstrap(
-    const std::string& word) {
+    const std::string& value) {
+  const std::string word = Lower(value);
   if (word.empty() || word == "refuse")
     return member::ArchiveBootstrap::kRefuse;
   if (word == "restore") return member::ArchiveBootstrap::kRestore;

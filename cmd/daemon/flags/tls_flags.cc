@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/strings.h"
 #include "cmd/daemon/flags/values.h"
 
 namespace strata::daemon {
@@ -84,7 +85,7 @@ void AddSharedTlsFlags(SharedTlsFlags* shared, line::Flags* flags) {
 Status ChooseCipherSuites(SharedTlsFlags* shared,
                           std::vector<std::string>* warnings) {
   // CompleteTls rejects cipher suites when only TLS 1.3 is enabled.
-  if (shared->min_version == "TLS1.3") return Status::Ok();
+  if (Lower(shared->min_version) == "tls1.3") return Status::Ok();
   std::vector<std::string> chosen;
   for (const std::string& name : shared->cipher_suites) {
     Status known = rpc::CheckCipherSuites({name});

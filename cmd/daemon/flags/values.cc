@@ -49,12 +49,12 @@ std::string TidyInitialCluster(std::string_view text) {
 StatusOr<server::AutoCompaction> ParseCompaction(
     const std::string& mode, const std::string& retention,
     std::vector<std::string>* warnings) {
-  if (!mode.empty() && mode != "periodic" && mode != "revision") {
+  const bool by_revision = Lower(mode) == "revision";
+  if (!mode.empty() && Lower(mode) != "periodic" && !by_revision) {
     return InvalidArgumentError("unknown auto-compaction-mode " + Quoted(mode));
   }
   server::AutoCompaction keep;
   if (retention.empty()) return keep;
-  const bool by_revision = mode == "revision";
   const bool plain =
       retention.find_first_not_of("0123456789") == std::string::npos;
   if (plain && by_revision) {

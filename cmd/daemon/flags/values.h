@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "base/strings.h"
 #include "cmd/line/flags.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/strings.h"
@@ -22,11 +23,12 @@ namespace strata::daemon {
 void AddList(const std::string& name, std::vector<std::string>* target,
              const std::string& help, line::Flags* flags);
 
-// Returns a parser that maps each word of `choices` to its value.
+// Returns a parser that maps each word of `choices`, which are in lower case,
+// to its value. It accepts any letter case.
 template <typename Value>
 auto OneOf(const std::map<std::string, Value>& choices) {
   return [choices](const std::string& word) -> StatusOr<Value> {
-    if (choices.contains(word)) return choices.at(word);
+    if (choices.contains(Lower(word))) return choices.at(Lower(word));
     std::vector<std::string> words;
     words.reserve(choices.size());
     for (const auto& choice : choices) words.push_back(choice.first);
@@ -42,8 +44,8 @@ void AddWord(const std::string& name, Value* target, const std::string& usual,
              const std::string& help, std::vector<std::string>* warnings,
              line::Flags* flags) {
   flags->AddCustom(name, usual, help, [=](const std::string& value) {
-    const bool known = choices.contains(value);
-    *target = choices.at(known ? value : usual);
+    const bool known = choices.contains(Lower(value));
+    *target = choices.at(known ? Lower(value) : usual);
     if (!known && !value.empty()) {
       warnings->push_back("--" + name + "=" + value +
                           " is not recognized; using " + usual);

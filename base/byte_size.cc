@@ -1,4 +1,4 @@
-#include "cmd/text/byte_size.h"
+#include "base/byte_size.h"
 
 #include <algorithm>
 #include <limits>
@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 
-namespace strata::text {
+namespace strata {
 namespace {
 
 std::optional<uint64_t> BytesPerUnit(std::string_view text) {
@@ -62,4 +62,4 @@ StatusOr<uint64_t> ParseByteSize(std::string_view text) {
   return bytes + part;
 }
 
-}  // namespace strata::text
+}  // namespace strata

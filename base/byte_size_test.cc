@@ -1,11 +1,11 @@
-#include "cmd/text/byte_size.h"
+#include "base/byte_size.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 #include <utility>
 
-namespace strata::text {
+namespace strata {
 namespace {
 
 std::string Size(std::string_view text) {
@@ -42,4 +42,4 @@ TEST(ByteSizeTest, Errors) {
 }
 
 }  // namespace
-}  // namespace strata::text
+}  // namespace strata

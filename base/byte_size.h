@@ -1,12 +1,12 @@
-#ifndef STRATA_CMD_TEXT_BYTE_SIZE_H_
-#define STRATA_CMD_TEXT_BYTE_SIZE_H_
+#ifndef STRATA_BASE_BYTE_SIZE_H_
+#define STRATA_BASE_BYTE_SIZE_H_
 
 #include <cstdint>
 #include <string_view>
 
 #include "base/status.h"
 
-namespace strata::text {
+namespace strata {
 
 // Parses a decimal number of bytes with an optional unit: "4096", "8GB",
 // "8 GiB", "512M", "1.5Gi". As in Kubernetes and in etcdctl's output, K, M, G,
@@ -15,6 +15,6 @@ namespace strata::text {
 // The result fits into an int64_t. Fails with InvalidArgument.
 StatusOr<uint64_t> ParseByteSize(std::string_view text);
 
-}  // namespace strata::text
+}  // namespace strata
 
-#endif  // STRATA_CMD_TEXT_BYTE_SIZE_H_
+#endif  // STRATA_BASE_BYTE_SIZE_H_

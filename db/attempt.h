@@ -1,0 +1,91 @@
+#ifndef STRATA_DB_ATTEMPT_H_
+#define STRATA_DB_ATTEMPT_H_
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "db/key_bounds.h"
+#include "db/turn_queue.h"
+#include "strata/transaction.h"
+
+namespace strata::api {
+
+// One attempt of a Transaction: what it has read, and what it would write.
+//
+// Invariant: all reads are of one revision. The compares of Request() hold only
+// if the same reads would return the same records at the commit, which makes
+// the commit the transaction's place in the serial order. A range needs two
+// kinds: one for the whole range finds new and changed keys, but only a compare
+// of its own finds that a key was deleted.
+//
+// Used by one thread at a time.
+class Attempt {
+ public:
+  // With `hold`, it reads from a view, which may outlast a compaction.
+  Attempt(Db* db, bool hold) : db_(db), hold_(hold) {}
+
+  StatusOr<std::optional<Record>> Get(std::string_view key);
+  StatusOr<std::vector<Record>> Range(const TransactionRange& request);
+  Status Put(const PutRequest& request);
+  Status Delete(const KeyRange& range);
+  void Require(const Compare& condition);
+
+  Revision revision() const { return revision_; }  // 0 before the first read
+  bool outdated() const { return outdated_; }
+  bool needs_commit() const {
+    return !writes_.empty() || !deleted_.empty() || !required_.empty();
+  }
+
+  // These borrow from this object.
+  TxnRequest Request();
+  std::vector<Compare> Requirements() const;
+  // In the keys of the store in which this one's have `prefix`.
+  Footprint FootprintUnder(const std::string& prefix) const;
+
+ private:
+  struct Write {
+    std::optional<Record> record = std::nullopt;  // unset: a delete
+    std::optional<Duration> ttl = std::nullopt;
+    bool ignore_lease = false;
+  };
+  struct Requirement {
+    Compare compare;  // its strings are not to be used
+    std::string key, end, value;
+  };
+  using Records = std::map<std::string_view, Record>;
+
+  StatusOr<RangeResult> Read(RangeRequest request);
+  // The first `limit` stored keys or more, without those that were overwritten.
+  StatusOr<Records> ReadStored(KeyBounds bounds, int64_t limit, bool reverse);
+  bool Overwritten(std::string_view key) const;
+  void SplitDeletedRanges();
+
+  Db* const db_;
+  const bool hold_;
+  std::optional<ReadView> view_;
+  Revision revision_;
+  bool outdated_ = false;
+
+  // The mod_revision of each key that was read; 0 if it did not exist.
+  std::map<std::string, Revision, std::less<>> read_keys_;
+  std::vector<KeyBounds> read_ranges_;
+  std::vector<Requirement> required_;
+  // A key's entry is newer than any deleted range that contains the key.
+  std::map<std::string, Write, std::less<>> writes_;
+  std::vector<KeyBounds> deleted_;
+};
+
+inline Status TooManyConflicts(int attempts) {
+  return Status(Code::kAborted,
+                "another writer changed a key that was read in each of " +
+                    std::to_string(attempts) + " attempts");
+}
+
+}  // namespace strata::api
+
+#endif  // STRATA_DB_ATTEMPT_H_

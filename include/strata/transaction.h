@@ -1,0 +1,116 @@
+#ifndef STRATA_INCLUDE_STRATA_TRANSACTION_H_
+#define STRATA_INCLUDE_STRATA_TRANSACTION_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <vector>
+
+#include "strata/db.h"
+
+// Serializable transactions that read, decide and write, on any Db:
+//
+//   auto moved = Transact(db, [](Transaction& txn) -> Status {
+//     STRATA_ASSIGN_OR_RETURN(auto job, txn.Get("queue/17"));
+//     if (!job) return NotFoundError("the job is gone");
+//     txn.Delete("queue/17");
+//     txn.Put("done/17", (*job)->value);
+//     return Status::Ok();
+//   });
+//
+// An attempt reads one revision, and sees its own writes. Those are applied
+// together, and only if no key or range that it read has changed. Otherwise the
+// function is called again, so it should have no side effects.
+//
+// Transactions that conflict take turns. Those of one Db do so in order of
+// arrival. One that keeps losing to other processes takes a lease, and their
+// transactions then wait for it. A turn lasts at most twice as long as the
+// previous attempt took, but 2 to 60 seconds, so a stopped caller blocks no
+// other for longer. Put, Write and Txn never wait for a turn.
+//
+// The writes are one Txn, so its limits apply: by default 128 writes, and 128
+// reads. A range counts as one read, plus one for each key that it returned. A
+// transaction that only reads has no limit, and never conflicts.
+namespace strata {
+
+struct TransactionOptions {
+  int attempts_max = kUpdateAttemptsMax;
+};
+
+struct TransactionRange {
+  KeyRange range{};
+  int64_t limit = 0;  // 0: no limit. Keys beyond it cause no conflict.
+  bool reverse = false;
+};
+
+// Used by one thread at a time. Borrows its Db.
+class Transaction {
+ public:
+  // Destroying an uncommitted transaction discards its writes, and ends its
+  // turn, which may take a call to the store.
+  virtual ~Transaction() = default;
+
+  // A record that this attempt has put has no revisions and no version yet.
+  virtual StatusOr<std::optional<Record>> Get(std::string_view key) = 0;
+  // In key order.
+  virtual StatusOr<std::vector<Record>> Range(
+      const TransactionRange& request) = 0;
+
+  // Commit returns the errors of these. A put cannot have `prev_kv` or
+  // `ignore_value`.
+  void Put(std::string_view key, std::string_view value) {
+    Put({.key = key, .value = value});
+  }
+  virtual void Put(const PutRequest& request) = 0;
+  void Delete(std::string_view key) { DeleteRange({.key = key}); }
+  virtual void DeleteRange(const KeyRange& range) = 0;
+  // Unless `condition` holds in the store at the commit, nothing is written,
+  // and the error is FailedPrecondition with Reason::kRequirementFailed. It
+  // counts as a read. For fencing: txn.Require(lock.StillHeld()).
+  virtual void Require(const Compare& condition) = 0;
+
+  // Like Db::Increment.
+  StatusOr<int64_t> Increment(std::string_view key, int64_t delta,
+                              std::optional<Duration> ttl = std::nullopt);
+
+  // --- For a program that cannot use Transact, such as an event loop ---
+
+  static StatusOr<std::unique_ptr<Transaction>> Begin(
+      Db* db, const TransactionOptions& options = {});
+
+  struct Outcome {
+    enum class Kind {
+      kCommitted,
+      kRetry,    // the transaction is empty again; repeat the reads and writes
+      kWaiting,  // it keeps its place; call Commit again, and nothing else
+    };
+    Kind kind = Kind::kCommitted;
+    // kCommitted: the revision of the writes, or else of the reads, or else 0.
+    Revision revision{};
+    // kWaiting: call again after this time, or when notified.
+    Duration pause{};
+  };
+  // Ends the attempt. `timeout` limits only the wait for a turn. After
+  // kCommitted or an error, all calls fail.
+  virtual StatusOr<Outcome> Commit(Duration timeout) = 0;
+  // Call it after kWaiting. `on_ready` is as in WatchReader::NotifyWhenReady,
+  // but may never be called.
+  virtual void NotifyWhenReady(std::function<void()> on_ready) = 0;
+  // Whether a read has failed because the attempt's revision was compacted.
+  // Commit then returns kRetry.
+  virtual bool outdated() const = 0;
+};
+
+// Calls `body` until its writes are committed, and returns Outcome::revision.
+// If `body` returns an error or throws, nothing is written. Returns Aborted
+// after `attempts_max` conflicts. After Unavailable or DeadlineExceeded the
+// writes may have been applied, once, as for any write.
+StatusOr<Revision> Transact(Db* db,
+                            const std::function<Status(Transaction&)>& body,
+                            const TransactionOptions& options = {});
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_TRANSACTION_H_
