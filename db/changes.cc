@@ -118,7 +118,11 @@ StatusOr<std::vector<WatchedChange>> ReplayHistory(
                                         .until = until});
   for (const WatchedChange& change : changes) {
     // A copy, which does not keep the changes of other keys in memory.
-    history.push_front({change.is_delete, Record::Copy(*change.kv), {}});
+    history.push_front({change.is_delete,
+                        Record::Copy(*change.kv),
+                        {},
+                        change.time,
+                        change.user});
     if (options.limit > 0 && std::ssize(history) > options.limit) {
       history.pop_back();
     }

@@ -28,6 +28,9 @@ class SlotMember : public Member {
   StatusOr<ReadView> NewLocalView() const override {
     return Forward([](Db& db) { return db.NewLocalView(); });
   }
+  StatusOr<Revision> RevisionAt(Timestamp time) const override {
+    return Forward([&](Db& db) { return db.RevisionAt(time); });
+  }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     return Forward([&](Db& db) { return db.History(key, options); });

@@ -88,6 +88,9 @@ class PrefixedDb : public Db, public AtOnce {
     ASSIGN_OR_RETURN(ReadView view, db_->NewLocalView());
     return PrefixedView(std::move(view), prefix_);
   }
+  StatusOr<Revision> RevisionAt(Timestamp time) const override {
+    return db_->RevisionAt(time);
+  }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     ASSIGN_OR_RETURN(std::vector<WatchedChange> history,

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "rpc/api/history_call.h"
 #include "rpc/api/range_stream.h"
 #include "rpc/api/snapshot_stream.h"
 #include "rpc/auth/guard.h"
@@ -70,6 +71,10 @@ std::vector<UnaryMethod> Services::Methods() {
 std::vector<UnaryMethod> Services::OwnMethods() {
   std::vector<UnaryMethod> methods;
   methods.push_back(kv_.Diff());
+  for (const char* method :
+       {kRevisionAtMethod, kKeyHistoryMethod, kChangesMethod}) {
+    methods.push_back(kv_.History(method));
+  }
   Guard(node_, &methods);
   return methods;
 }

@@ -11,6 +11,7 @@
 #include "client/store/diff.h"
 #include "client/store/download.h"
 #include "client/store/erase.h"
+#include "client/store/history.h"
 #include "client/store/renewals.h"
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
@@ -121,18 +122,6 @@ Status NameLimit(const Status& error) {
   return error;
 }
 
-StatusOr<WatchedChange> ToChange(const WatchUpdate::Event& event,
-                                 const std::shared_ptr<const void>& bytes) {
-  ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(event.kv));
-  WatchedChange change{
-      .is_delete = event.is_delete, .kv = {kv, bytes}, .prev = {}};
-  if (!event.prev.empty()) {
-    ASSIGN_OR_RETURN(const KeyValue prev, engine::DecodeKeyValue(event.prev));
-    change.prev.emplace(prev, bytes);
-  }
-  return change;
-}
-
 class RemoteWatchReader : public WatchReader {
  public:
   RemoteWatchReader(std::weak_ptr<Core> core, std::shared_ptr<Watcher> watcher)
@@ -159,7 +148,7 @@ class RemoteWatchReader : public WatchReader {
     WatchedChanges taken{.revision = batch->revision, .changes = {}};
     taken.changes.reserve(batch->events.size());
     for (const WatchUpdate::Event& event : batch->events) {
-      ASSIGN_OR_RETURN(WatchedChange change, ToChange(event, batch->bytes));
+      ASSIGN_OR_RETURN(WatchedChange change, event.ToChange(batch->bytes));
       taken.changes.push_back(std::move(change));
     }
     return std::optional<WatchedChanges>(std::move(taken));
@@ -195,7 +184,8 @@ client::WatchSpec ToSpec(const WatchRequest& request) {
           .prev_kv = request.prev_kv,
           .progress = request.progress_notify,
           .no_put = request.no_put,
-          .no_delete = request.no_delete};
+          .no_delete = request.no_delete,
+          .stamps = true};
 }
 
 // Implements Db on a Core, with its own call options. `Base` is Db or Client.
@@ -320,6 +310,24 @@ class RemoteDb : public Base {
         "timed out waiting for a member to create the watch");
   }
 
+  StatusOr<Revision> RevisionAt(Timestamp time) const override {
+    return client::RevisionAt(Reads(), time, options_.serializable);
+  }
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) override {
+    auto history =
+        client::KeyHistory(Reads(), key, options, options_.serializable);
+    if (history.status().code() != Code::kUnimplemented) return history;
+    return Db::History(key, options);
+  }
+  ChangeIterator Changes(const ChangesOptions& options) override {
+    const auto replay =
+        [this, db = api::WeakDb{this, alive_}](const ChangesOptions& rest) {
+          const Status alive = db.Get().status();
+          return alive.ok() ? Db::Changes(rest) : ChangeIterator(alive);
+        };
+    return client::Changes(Reads(), replay, options, options_.serializable);
+  }
   DiffIterator Diff(const DiffOptions& options) const override {
     return client::Diff(Reads(), options, options_.serializable);
   }

@@ -7,6 +7,8 @@
 #include "client/refusals.h"
 #include "client/store/codec.h"
 #include "engine/errors.h"
+#include "engine/key_value.h"
+#include "rpc/api/history_call.h"
 
 namespace strata::client {
 namespace {
@@ -48,6 +50,7 @@ std::string CreateRequest(const WatchSpec& spec) {
   if (spec.no_put) wire::AppendUint(&create, 5, 0);
   if (spec.no_delete) wire::AppendUint(&create, 5, 1);
   if (spec.prev_kv) wire::AppendUint(&create, 6, 1);
+  if (spec.stamps) wire::AppendUint(&create, rpc::kWatchStampsField, 1);
   return Request(kCreate, create);
 }
 
@@ -55,18 +58,6 @@ std::string CancelRequest(int64_t member_id) {
   std::string cancel;
   wire::AppendInt(&cancel, 1, member_id);
   return Request(kCancel, cancel);
-}
-
-WatchUpdate::Event DecodeEvent(std::string_view bytes) {
-  WatchUpdate::Event event;
-  wire::Reader reader(bytes);
-  wire::Field field;
-  while (reader.Next(&field)) {
-    if (field.number == 1) event.is_delete = field.varint != 0;
-    if (field.number == 2) event.kv = field.bytes;
-    if (field.number == 3) event.prev = field.bytes;
-  }
-  return event;
 }
 
 Revision RevisionOfEvent(const WatchUpdate::Event& event) {
@@ -108,7 +99,7 @@ Response DecodeResponse(std::string message) {
     if (field.number == kIsCanceled) canceled = number != 0;
     if (field.number == kCompactRevision) update.compacted = Revision(number);
     if (field.number == kEvent) {
-      update.events.push_back(DecodeEvent(field.bytes));
+      update.events.push_back(WatchUpdate::Event::Decode(field.bytes));
     }
   }
   if (canceled) update.status = CancelError(*update.bytes);
@@ -127,7 +118,7 @@ WatchUpdate WithoutEventsBefore(Revision start, std::string_view response) {
   wire::Field field;
   while (reader.Next(&field)) {
     if (field.number == kEvent &&
-        RevisionOfEvent(DecodeEvent(field.bytes)) >= start) {
+        RevisionOfEvent(WatchUpdate::Event::Decode(field.bytes)) >= start) {
       wire::AppendBytes(&rest, kEvent, field.bytes);
     }
   }
@@ -144,6 +135,36 @@ WatchUpdate Cancellation(const Status& why) {
 }
 
 }  // namespace
+
+WatchUpdate::Event WatchUpdate::Event::Decode(std::string_view bytes) {
+  Event event;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == 1) event.is_delete = field.varint != 0;
+    if (field.number == 2) event.kv = field.bytes;
+    if (field.number == 3) event.prev = field.bytes;
+    if (field.number == rpc::kEventTimeField) {
+      event.stamp.micros = static_cast<int64_t>(field.varint);
+    }
+    if (field.number == rpc::kEventUserField) event.stamp.user = field.bytes;
+  }
+  return event;
+}
+
+StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
+    const std::shared_ptr<const void>& owner) const {
+  ASSIGN_OR_RETURN(const KeyValue now, engine::DecodeKeyValue(kv));
+  WatchedChange change{.is_delete = is_delete,
+                       .kv = {now, owner},
+                       .prev = {},
+                       .time = stamp.time(),
+                       .user = std::string(stamp.user)};
+  if (!prev.empty()) {
+    ASSIGN_OR_RETURN(const KeyValue before, engine::DecodeKeyValue(prev));
+    change.prev.emplace(before, owner);
+  }
+  return change;
+}
 
 Watches::Watches(Channel* channel) : opener_(channel, [this] { Place(); }) {}
 

@@ -20,6 +20,8 @@
 #include "base/types.h"
 #include "client/channel.h"
 #include "client/store/stream_opener.h"
+#include "engine/stamp.h"
+#include "strata/record.h"
 
 namespace strata::client {
 
@@ -32,6 +34,7 @@ struct WatchSpec {
   bool progress = false;  // deliver kProgress
   bool no_put = false;
   bool no_delete = false;
+  bool stamps = false;  // ask for times and users, for the whole stream
 };
 
 struct WatchUpdate {
@@ -44,9 +47,16 @@ struct WatchUpdate {
     kCanceled,     // the last update; `status` says why
   };
   struct Event {
+    // Borrows an encoded mvccpb.Event.
+    static Event Decode(std::string_view bytes);
+    // `owner` keeps those bytes.
+    StatusOr<WatchedChange> ToChange(
+        const std::shared_ptr<const void>& owner) const;
+
     bool is_delete = false;
     std::string_view kv = {};    // encoded
     std::string_view prev = {};  // the same; empty: none
+    engine::Stamp stamp = {};
   };
 
   Kind kind = Kind::kEvents;

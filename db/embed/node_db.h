@@ -91,6 +91,7 @@ class NodeDb : public Db {
   std::vector<LeaseId> Leases() const override;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override;
+  StatusOr<Revision> RevisionAt(Timestamp time) const override;
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override;
   ChangeIterator Changes(const ChangesOptions& options) override;

@@ -118,6 +118,7 @@ class ReadOnlyDb final : public Db {
   StatusOr<Revision> CurrentRevision() const override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
+  StatusOr<Revision> RevisionAt(Timestamp time) const override;
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override;
   ChangeIterator Changes(const ChangesOptions& options) override;
@@ -253,6 +254,12 @@ StatusOr<ReadView> ReadOnlyDb::NewView(Revision revision) const {
         return ReadView(
             std::make_shared<IntactView>(Hold(state, reader, revision), state));
       });
+}
+
+StatusOr<Revision> ReadOnlyDb::RevisionAt(Timestamp time) const {
+  return Read<Revision>([time](const CurrentStore::Pointer& state) {
+    return ReadRevisionAt(state->store(), time);
+  });
 }
 
 StatusOr<std::vector<WatchedChange>> ReadOnlyDb::History(

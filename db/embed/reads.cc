@@ -58,6 +58,13 @@ StatusOr<ReadView> NodeDb::PinView(Revision revision) const {
       std::make_shared<LocalView>(calls_, pins_, std::move(reader), revision));
 }
 
+StatusOr<Revision> NodeDb::RevisionAt(Timestamp time) const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead());
+  return ReadRevisionAt(*node_->store(), time);
+}
+
 StatusOr<std::vector<WatchedChange>> NodeDb::History(
     std::string_view key, const HistoryOptions& options) {
   if (key.empty()) return errors::EmptyKey();

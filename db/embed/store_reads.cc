@@ -1,7 +1,6 @@
 #include "db/embed/store_reads.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -13,9 +12,9 @@
 #include "db/changes.h"
 #include "db/key_bounds.h"
 #include "engine/errors.h"
-#include "engine/key_value.h"
-#include "engine/store/change_reader.h"
+#include "engine/keyspace/stamps.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/past_changes.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 #include "strata/sources.h"
@@ -23,68 +22,46 @@
 namespace strata::embed {
 namespace {
 
+// Copies each change into `changes`.
+engine::TakeChange AppendTo(std::vector<WatchedChange>* changes) {
+  return [changes](const engine::PastChange& past) {
+    changes->push_back({.is_delete = past.is_delete,
+                        .kv = Record::Copy(past.kv),
+                        .prev = past.prev
+                                    ? std::optional(Record::Copy(*past.prev))
+                                    : std::nullopt,
+                        .time = past.stamp.time(),
+                        .user = std::string(past.stamp.user)});
+    return true;
+  };
+}
+
 class StoredChanges : public ChangeSource {
  public:
   StoredChanges(std::shared_ptr<CallGate> calls, const engine::Store* store,
                 api::RevisionSpan span, const ChangesOptions& options)
-      : calls_(std::move(calls)),
-        store_(store),
-        keys_(api::KeyBounds::Of(options)),
-        prev_kv_(options.prev_kv),
-        left_(span) {
-    if (!keys_.empty()) reader_.emplace(std::array{keys_.range()});
+      : calls_(std::move(calls)), store_(store), until_(span.until) {
+    const api::KeyBounds keys = api::KeyBounds::Of(options);
+    if (keys.empty()) return;
+    reader_.emplace(keys.range(), options.prev_kv,
+                    engine::PastChanges::Position{.after = span.after});
   }
 
   StatusOr<std::vector<WatchedChange>> Read() override {
     std::vector<WatchedChange> changes;
-    while (changes.empty() && !left_.empty() && reader_) {
-      RETURN_IF_ERROR(ReadSome(&changes));
+    while (changes.empty() && reader_ && reader_->position().after < until_) {
+      const CallGate::Call call(calls_.get());
+      if (call.refused()) return StoreClosedError();
+      RETURN_IF_ERROR(reader_->ReadSome(*store_, until_, AppendTo(&changes)));
     }
     return changes;
   }
 
  private:
-  Status ReadSome(std::vector<WatchedChange>* changes) {
-    const CallGate::Call call(calls_.get());
-    if (call.refused()) return StoreClosedError();
-    // Previous values may be large however small the changes are.
-    constexpr uint64_t kChangesMax = 1000;
-    constexpr uint64_t kChangesWithPrevMax = 16;
-    ASSIGN_OR_RETURN(
-        const engine::ChangeList list,
-        reader_->Read(*store_, {.from = left_.after + 1,
-                                .end = left_.until + 1,
-                                .max_changes = prev_kv_ ? kChangesWithPrevMax
-                                                        : kChangesMax}));
-    // The store also accepts the compacted revision, whose deletes may be gone.
-    if (left_.after < store_->compact_revision()) return errors::Compacted();
-    for (const engine::Change& stored : list.changes) {
-      ASSIGN_OR_RETURN(KeyValue kv, engine::DecodeKeyValue(stored.kv));
-      if (!keys_.Contains(kv.key)) continue;
-      kv.mod_revision = stored.id.main;
-      ASSIGN_OR_RETURN(std::optional<Record> prev, Previous(kv));
-      changes->push_back({stored.tombstone, Record::Copy(kv), std::move(prev)});
-    }
-    left_.after = list.next - 1;
-    return Status::Ok();
-  }
-
-  StatusOr<std::optional<Record>> Previous(const KeyValue& kv) const {
-    if (!prev_kv_ || kv.version == 1) return std::optional<Record>();
-    ASSIGN_OR_RETURN(
-        const std::optional<std::string> encoded,
-        store_->ReadBefore(kv.key, kv.mod_revision, /*held=*/false));
-    if (!encoded.has_value()) return std::optional<Record>();
-    ASSIGN_OR_RETURN(const KeyValue prev, engine::DecodeKeyValue(*encoded));
-    return std::optional<Record>(Record::Copy(prev));
-  }
-
   const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
   const engine::Store* const store_;       // valid only inside a Call
-  const api::KeyBounds keys_;
-  const bool prev_kv_;
-  api::RevisionSpan left_;
-  std::optional<engine::ChangeReader> reader_;  // unless there are no keys
+  const Revision until_;
+  std::optional<engine::PastChanges> reader_;  // unless there are no keys
 };
 
 }  // namespace
@@ -108,41 +85,17 @@ std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
 StatusOr<std::vector<WatchedChange>> ReadHistory(
     const engine::Store& store, std::string_view key,
     const HistoryOptions& options) {
-  const std::shared_ptr<engine::PinnedReader> reader = store.Pin();
-  const Revision at =
-      options.revision > Revision() ? options.revision : reader->revision();
-  // KeyChanges reports neither a bad revision nor damage; this read does.
-  const RangeRequest probe = {
-      .range = {.key = key}, .revision = at, .count_only = true};
-  RETURN_IF_ERROR(reader->Range(probe).status());
-  const std::vector<engine::KeyChange> changes = store.KeyChanges(
-      key, at,
-      options.limit > 0 ? static_cast<size_t>(options.limit) : SIZE_MAX);
-  if (changes.empty()) RETURN_IF_ERROR(reader->Range(probe).status());
-  // KeyChanges ignores the pin.
-  const Revision compacted = store.compact_revision();
-  if (at < compacted) return errors::Compacted();
-
+  const size_t max =
+      options.limit > 0 ? static_cast<size_t>(options.limit) : SIZE_MAX;
   std::vector<WatchedChange> history;
-  for (const engine::KeyChange& change : changes) {
-    const bool is_delete = change.version == 0;
-    const bool is_last = change.revision <= compacted;
-    if (is_delete && is_last) break;
-    KeyValue kv = {.key = key, .mod_revision = change.revision};
-    RangeResult stored;
-    if (!is_delete) {
-      const Revision readable = is_last ? compacted : change.revision;
-      ASSIGN_OR_RETURN(
-          stored, reader->Range({.range = {.key = key}, .revision = readable}));
-      if (stored.kvs.empty()) {
-        return DataLossError("the index lists a change that it cannot find");
-      }
-      ASSIGN_OR_RETURN(kv, engine::DecodeKeyValue(stored.kvs.front()));
-    }
-    history.push_back({is_delete, Record::Copy(kv), {}});
-    if (is_last) break;
-  }
+  RETURN_IF_ERROR(engine::ReadKeyHistory(store, key, options.revision, max,
+                                         AppendTo(&history))
+                      .status());
   return history;
+}
+
+StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time) {
+  return engine::RevisionAt(*store.Pin()->keyspace(), time);
 }
 
 DbStats StatsOf(const engine::Store& store) {

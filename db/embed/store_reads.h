@@ -12,13 +12,14 @@
 #include "strata/db.h"
 #include "strata/sources.h"
 
-// Db's History, Changes and GetStats on a store, for the writable and the
-// read-only Db. The caller holds a Call.
+// Db's History, RevisionAt, Changes and GetStats on a store, for the writable
+// and the read-only Db. The caller holds a Call.
 namespace strata::embed {
 
 StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
                                                  std::string_view key,
                                                  const HistoryOptions& options);
+StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time);
 
 // The revisions that `options` ask for, if `store` still has them.
 StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,

@@ -73,8 +73,11 @@ Status WhyCanceled(const engine::WatchResponse& response) {
 StatusOr<WatchedChange> ToChange(
     std::shared_ptr<const engine::WatchEvent> event, bool prev_kv) {
   ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(event->kv()));
-  WatchedChange change{
-      .is_delete = event->is_delete(), .kv = {kv, event}, .prev = {}};
+  WatchedChange change{.is_delete = event->is_delete(),
+                       .kv = {kv, event},
+                       .prev = {},
+                       .time = event->stamp().time(),
+                       .user = std::string(event->stamp().user)};
   if (prev_kv && !event->prev_kv().empty()) {
     ASSIGN_OR_RETURN(const KeyValue prev,
                      engine::DecodeKeyValue(event->prev_kv()));

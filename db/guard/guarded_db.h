@@ -53,6 +53,9 @@ class GuardedDb : public Base {
     return Run(CallKind::kRead,
                [](Db& db) { return GuardView(db.NewLocalView()); });
   }
+  StatusOr<Revision> RevisionAt(Timestamp time) const override {
+    return Run(CallKind::kRead, [&](Db& db) { return db.RevisionAt(time); });
+  }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     return Run(CallKind::kRead,

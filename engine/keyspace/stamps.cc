@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/errors.h"
 #include "engine/index/time_table.h"
+#include "engine/keyspace/time_search.h"
 
 namespace strata::engine {
 namespace {
@@ -24,11 +24,13 @@ struct TimedRevisions {
   explicit TimedRevisions(const Keyspace& keyspace) {
     const ReaderLock lock(&keyspace.lock);
     state = keyspace.state;
-    first = std::max(keyspace.compacted, Revision(2));
+    compacted = std::max(keyspace.compacted, Revision());
+    first = std::max(compacted, Revision(2));
     last = keyspace.revision();
   }
 
   std::shared_ptr<const ReadState> state;
+  Revision compacted;
   Revision first;
   Revision last;
 };
@@ -58,23 +60,6 @@ Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
     }
     return Status::Ok();
   });
-}
-
-Status UnknownRevisionError(const TimeBounds& bounds, Revision compacted) {
-  const std::string latest = std::to_string(bounds.latest.value());
-  const std::string range =
-      bounds.earliest < compacted
-          ? "it is revision " + latest + " or an earlier one"
-          : "it is between revisions " +
-                std::to_string(bounds.earliest.value()) + " and " + latest;
-  const std::string why =
-      bounds.ambiguous
-          ? "ambiguous, because a clock jumped or members' clocks differed"
-          : "unknown, because etcd or an older Strata wrote without times";
-  return FailedPreconditionError("the revision at that time is " + why + ": " +
-                                 range + "; read by revision instead")
-      .WithReason(bounds.ambiguous ? Reason::kAmbiguousTime
-                                   : Reason::kTimeNotRecorded);
 }
 
 }  // namespace
@@ -142,15 +127,14 @@ StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time) {
        at <= all.last; ++at) {
     AddToSearch(at, all.state->MemtableOf(at)->StampAt(at), &search);
   }
-  return search.Finish(all.first - 1, all.last);
+  TimeBounds bounds = search.Finish(all.first - 1, all.last);
+  bounds.compacted = all.compacted;
+  return bounds;
 }
 
 StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time) {
   ASSIGN_OR_RETURN(const TimeBounds bounds, BoundsAt(keyspace, time));
-  const Revision compacted = keyspace.compact_revision();
-  if (bounds.latest < compacted) return errors::Compacted();
-  if (!bounds.exact()) return UnknownRevisionError(bounds, compacted);
-  return bounds.latest;
+  return bounds.Exact();
 }
 
 }  // namespace strata::engine

@@ -9,8 +9,8 @@
 #include "engine/changes.h"
 #include "engine/index/time_block.h"
 #include "engine/keyspace/keyspace.h"
-#include "engine/keyspace/time_search.h"
 #include "engine/stamp.h"
+#include "engine/time_bounds.h"
 
 // Reading the times and users of revisions, from the memtables and the time
 // table. Any thread. DataLoss if the table is damaged.
@@ -43,8 +43,7 @@ class StampReader {
 // Fills Change::stamp. REQUIRES: `list` was read from `state`, and pins it
 Status AddStamps(const ReadState& state, ChangeList* list);
 
-// `earliest` may be a compacted revision. Reads a summary of every 256
-// revisions that are not compacted.
+// Reads one summary for every 256 revisions that are not compacted.
 StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time);
 // As Db::RevisionAt.
 StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time);

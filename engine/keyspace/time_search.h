@@ -6,18 +6,9 @@
 
 #include "base/types.h"
 #include "engine/index/time_block.h"
+#include "engine/time_bounds.h"
 
 namespace strata::engine {
-
-// The revisions that may have been current at some time.
-struct TimeBounds {
-  bool exact() const { return earliest == latest; }
-
-  Revision earliest = {};
-  Revision latest = {};
-  // Unless exact: whether clocks are the cause, and not missing times.
-  bool ambiguous = false;
-};
 
 // Finds the revision at a time from the times of all revisions, in one pass and
 // in constant memory. Used by one thread.

@@ -74,6 +74,7 @@ struct WatchResponse {
   // Only from NextAll: replaces `events` for a revision with very many of them,
   // which are not listed again for each watcher.
   std::vector<EventRun> runs = {};
+  bool stamps = false;  // set and used by the caller that encodes it
 };
 
 // One response for several watchers of a stream, which differs only in the id.

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
+#include "rpc/api/history_call.h"
 
 namespace strata::rpc {
 namespace {
@@ -27,9 +28,11 @@ constexpr size_t kSmallBytes = 4096;
 constexpr size_t kLargeBytes = 2 * limits::kWatchResponseBytes;
 constexpr size_t kFragmentMarkBytes = 2;
 
-size_t EventSize(const engine::WatchEvent& event, bool prev_kv) {
+size_t EventSize(const engine::WatchEvent& event,
+                 const engine::WatchResponse& form) {
   size_t size = event.encoded().size();
-  if (prev_kv && !event.prev_kv().empty()) {
+  if (form.stamps) size += EventStampSize(event.stamp());
+  if (form.prev_kv && !event.prev_kv().empty()) {
     size += wire::BytesSize(event.prev_kv().size());
   }
   return size;
@@ -64,11 +67,12 @@ std::string EncodeFront(const ResponseHeader& header,
   return out;
 }
 
-void AppendEvent(const engine::WatchEvent& event, bool prev_kv,
-                 std::string* out) {
-  wire::AppendLength(out, Proto::kEventsFieldNumber, EventSize(event, prev_kv));
+void AppendEvent(const engine::WatchEvent& event,
+                 const engine::WatchResponse& form, std::string* out) {
+  wire::AppendLength(out, Proto::kEventsFieldNumber, EventSize(event, form));
   out->append(event.encoded());
-  if (!prev_kv || event.prev_kv().empty()) return;
+  if (form.stamps) AppendEventStamp(event.stamp(), out);
+  if (!form.prev_kv || event.prev_kv().empty()) return;
   wire::AppendLength(out, mvccpb::Event::kPrevKvFieldNumber,
                      event.prev_kv().size());
   out->append(event.prev_kv());
@@ -79,11 +83,12 @@ class Builder {
  public:
   explicit Builder(std::string front) : bytes_(std::move(front)) {}
 
-  void Add(const EventPtr& event, bool prev_kv) {
+  void Add(const EventPtr& event, const engine::WatchResponse& form) {
     wire::AppendLength(&bytes_, Proto::kEventsFieldNumber,
-                       EventSize(*event, prev_kv));
+                       EventSize(*event, form));
     Append(event->encoded(), event);
-    if (!prev_kv || event->prev_kv().empty()) return;
+    if (form.stamps) AppendEventStamp(event->stamp(), &bytes_);
+    if (!form.prev_kv || event->prev_kv().empty()) return;
     wire::AppendLength(&bytes_, mvccpb::Event::kPrevKvFieldNumber,
                        event->prev_kv().size());
     Append(event->prev_kv(), event);
@@ -115,7 +120,7 @@ bool WatchBatch::Add(const engine::SharedResponse& shared, uint64_t max_bytes) {
   if (!response.runs.empty()) return false;
   size_t size = kFrontBytes;
   for (const EventPtr& event : response.events) {
-    size += wire::BytesSize(EventSize(*event, response.prev_kv));
+    size += wire::BytesSize(EventSize(*event, response));
   }
   if (size > kSmallBytes || size >= max_bytes) return false;
   std::string* const out = batch_.Begin();
@@ -131,7 +136,7 @@ bool WatchBatch::Add(const engine::SharedResponse& shared, uint64_t max_bytes) {
   const size_t id_end = out->size();
   AppendFate(response, out);
   for (const EventPtr& event : response.events) {
-    AppendEvent(*event, response.prev_kv, out);
+    AppendEvent(*event, response, out);
   }
   const size_t end = out->size();
   batch_.End();
@@ -166,7 +171,7 @@ WatchEncoder::Position WatchEncoder::Measure(uint64_t limit,
                                              size_t* bytes) const {
   Position at = next_;
   for (; at.run < runs_.size(); Advance(&at)) {
-    const size_t size = wire::BytesSize(EventSize(*At(at), response_.prev_kv));
+    const size_t size = wire::BytesSize(EventSize(*At(at), response_));
     if (at != next_ && *bytes + size >= limit) break;
     *bytes += size;
   }
@@ -195,16 +200,15 @@ StreamMessage WatchEncoder::Next() {
   const bool first = next_ == message_end_;
   std::string start = first ? BeginMessage() : std::string();
   // Allocation is the main cost of a response of small events.
-  if (!runs_.empty() &&
-      EventSize(*At(next_), response_.prev_kv) <= kCopiedBytes) {
+  if (!runs_.empty() && EventSize(*At(next_), response_) <= kCopiedBytes) {
     start.reserve(std::min({message_bytes_, part_bytes_, kLargeBytes}) +
                   kCopiedBytes);
   }
   Builder builder(std::move(start));
   for (size_t bytes = 0; next_ != message_end_ && bytes < part_bytes_;
        Advance(&next_)) {
-    builder.Add(At(next_), response_.prev_kv);
-    bytes += EventSize(*At(next_), response_.prev_kv);
+    builder.Add(At(next_), response_);
+    bytes += EventSize(*At(next_), response_);
   }
   StreamMessage message = builder.Finish();
   const bool last = next_ == message_end_;
@@ -219,7 +223,7 @@ bool IsLargeWatchResponse(const engine::WatchResponse& response) {
   if (response.events.size() < 2) return !response.runs.empty();
   size_t bytes = 0;
   for (const EventPtr& event : response.events) {
-    bytes += EventSize(*event, response.prev_kv);
+    bytes += EventSize(*event, response);
   }
   return bytes > kLargeBytes;
 }

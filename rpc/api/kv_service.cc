@@ -10,6 +10,7 @@
 #include "rpc/api/diff_call.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/kv_diff.h"
+#include "rpc/api/kv_history.h"
 #include "rpc/api/kv_write.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/propose.h"
@@ -237,6 +238,23 @@ UnaryMethod KvService::Diff() {
          std::move(reply));
   };
   return {.path = kDiffMethod, .call = std::move(call)};
+}
+
+UnaryMethod KvService::History(const char* method) {
+  auto call = [this, method](const server::Credentials& credentials,
+                             std::string_view bytes,
+                             google::protobuf::Arena* arena, Reply reply) {
+    const StatusOr<HistoryCall> request = HistoryCall::Decode(
+        *google::protobuf::Arena::Create<std::string>(arena, bytes));
+    if (!request.ok()) return reply(request.status());
+    auto answer = [node = node_, pool = pool_, credentials, method,
+                   wanted = *request](const Reply& send) {
+      AnswerHistory(node, pool.get(), credentials, method, wanted, send);
+    };
+    Read(request->serializable, credentials.origin, std::move(answer),
+         std::move(reply));
+  };
+  return {.path = method, .call = std::move(call)};
 }
 
 void KvService::Put(const server::Credentials& credentials,

@@ -43,6 +43,8 @@ class KvService {
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
   // The method of rpc/api/diff_call.h.
   UnaryMethod Diff();
+  // A method of rpc/api/history_call.h.
+  UnaryMethod History(const char* method);
 
  private:
   // Calls `answer(reply)` once the store may be read.

@@ -1,5 +1,7 @@
 #include "rpc/api/watch_service.h"
 
+#include <google/protobuf/unknown_field_set.h>
+
 #include <deque>
 #include <memory>
 #include <optional>
@@ -12,6 +14,7 @@
 #include "proto/rpc.pb.h"
 #include "rpc/api/encode_watch.h"
 #include "rpc/api/header.h"
+#include "rpc/api/history_call.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
 
@@ -47,6 +50,18 @@ uint64_t ClientOf(const StreamSink& sink) {
   return std::hash<std::string_view>()(credentials.token.empty()
                                            ? credentials.certificate_name
                                            : credentials.token);
+}
+
+bool WantsStamps(const WatchCreateRequest& create) {
+  const auto& fields = create.GetReflection()->GetUnknownFields(create);
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const google::protobuf::UnknownField& field = fields.field(i);
+    if (field.number() == kWatchStampsField &&
+        field.type() == google::protobuf::UnknownField::TYPE_VARINT) {
+      return field.varint() == 1;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -178,6 +193,7 @@ class WatchService::Handler : public StreamHandler,
       if (!allowed.ok()) return stream_->Refuse(GrpcErrorText(allowed));
       user_ = access->caller().user;
     }
+    stamps_ = stamps_ || WantsStamps(create);
     stream_->Watch(request);
   }
 
@@ -253,6 +269,7 @@ class WatchService::Handler : public StreamHandler,
     if (responses_.empty()) return more;
     WatchBatch batch(CurrentHeader(node()), responses_.size());
     for (engine::SharedResponse& shared : responses_) {
+      shared.response.stamps = stamps_;
       if (unsent_.empty() && batch.Add(shared, max_bytes())) continue;
       const engine::WatchResponse& first =
           unsent_.emplace_back(std::move(shared.response));
@@ -291,6 +308,7 @@ class WatchService::Handler : public StreamHandler,
   // Of the first of them, while it is sent in steps.
   std::optional<WatchEncoder> encoder_ GUARDED_BY(mutex_);
   bool step_queued_ GUARDED_BY(mutex_) = false;
+  bool stamps_ GUARDED_BY(mutex_) = false;  // see rpc/api/history_call.h
   // Whether reading from the client is paused.
   bool paused_ GUARDED_BY(mutex_) = false;
 };

@@ -14,9 +14,10 @@ namespace strata::rpc {
 namespace {
 
 // A learner rejects most methods, because clients would treat it as a voter. It
-// serves Range and Diff only if the request is serializable.
+// serves reads of keys only if the request is serializable.
 bool LearnersServe(std::string_view path) {
   return path == "/etcdserverpb.KV/Range" || path == "/strata.KV/Diff" ||
+         path.starts_with("/strata.History/") ||
          path == "/etcdserverpb.Maintenance/Status" ||
          path == "/etcdserverpb.Maintenance/Snapshot";
 }
@@ -67,6 +68,9 @@ constexpr MethodRule kRules[] = {
     {"/etcdserverpb.KV/Txn", Rule::kCheckedLater},
     {"/etcdserverpb.KV/Compact", Rule::kRoot},
     {"/strata.KV/Diff", Rule::kCheckedLater},
+    {"/strata.History/RevisionAt", Rule::kUser},
+    {"/strata.History/KeyHistory", Rule::kCheckedLater},
+    {"/strata.History/Changes", Rule::kCheckedLater},
     {"/etcdserverpb.Watch/Watch", Rule::kCheckedLater},
     {"/etcdserverpb.Lease/LeaseGrant", Rule::kUser},
     {"/etcdserverpb.Lease/LeaseRevoke", Rule::kUser},

@@ -1,0 +1,23 @@
+#ifndef STRATA_ENGINE_TIME_BOUNDS_H_
+#define STRATA_ENGINE_TIME_BOUNDS_H_
+
+#include "base/status.h"
+#include "base/types.h"
+
+namespace strata::engine {
+
+// The revisions that may have been current at some time.
+struct TimeBounds {
+  // The only one, or the errors of Db::RevisionAt.
+  StatusOr<Revision> Exact() const;
+
+  Revision earliest = {};
+  Revision latest = {};
+  // If those differ: whether clocks are the cause, and not missing times.
+  bool ambiguous = false;
+  Revision compacted = {};  // the store's; either bound may be before it
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_TIME_BOUNDS_H_

@@ -1,0 +1,101 @@
+#include "rpc/api/history_call.h"
+
+#include "base/wire.h"
+
+namespace strata::rpc {
+namespace {
+
+constexpr size_t kStampTagBytes = 3;
+
+}  // namespace
+
+void AppendEventStamp(const engine::Stamp& stamp, std::string* out) {
+  if (!stamp.known()) return;
+  wire::AppendInt(out, kEventTimeField, stamp.micros);
+  wire::AppendNonEmpty(out, kEventUserField, stamp.user);
+}
+
+size_t EventStampSize(const engine::Stamp& stamp) {
+  if (!stamp.known()) return 0;
+  const size_t user = stamp.user.size();
+  return kStampTagBytes + VarintSize(static_cast<uint64_t>(stamp.micros)) +
+         (user == 0 ? 0 : kStampTagBytes + VarintSize(user) + user);
+}
+
+std::string HistoryCall::Encode() const {
+  std::string bytes;
+  wire::AppendNonEmpty(&bytes, 1, key);
+  wire::AppendNonEmpty(&bytes, 2, range_end);
+  wire::AppendNonZero(&bytes, 3, after.value());
+  wire::AppendNonZero(&bytes, 4, static_cast<int64_t>(taken));
+  wire::AppendNonZero(&bytes, 5, until.value());
+  wire::AppendNonZero(&bytes, 6, limit);
+  wire::AppendNonZero(&bytes, 7, prev_kv ? 1 : 0);
+  wire::AppendNonZero(&bytes, 8, time_nanos);
+  wire::AppendNonZero(&bytes, 9, serializable ? 1 : 0);
+  return bytes;
+}
+
+StatusOr<HistoryCall> HistoryCall::Decode(std::string_view bytes) {
+  HistoryCall call;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    const auto number = static_cast<int64_t>(field.varint);
+    if (field.number == 1) call.key = field.bytes;
+    if (field.number == 2) call.range_end = field.bytes;
+    if (field.number == 3) call.after = Revision(number);
+    if (field.number == 4) call.taken = field.varint;
+    if (field.number == 5) call.until = Revision(number);
+    if (field.number == 6) call.limit = number;
+    if (field.number == 7) call.prev_kv = number != 0;
+    if (field.number == 8) call.time_nanos = number;
+    if (field.number == 9) call.serializable = number != 0;
+  }
+  if (reader.ok()) return call;
+  return InvalidArgumentError("cannot decode the request of strata.History");
+}
+
+void HistoryPage::AppendPosition(std::string* out) const {
+  wire::AppendNonZero(out, 2, after.value());
+  wire::AppendNonZero(out, 3, static_cast<int64_t>(taken));
+  wire::AppendNonZero(out, 4, until.value());
+}
+
+StatusOr<HistoryPage> HistoryPage::Decode(std::string_view bytes) {
+  HistoryPage page;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    const Revision revision(static_cast<int64_t>(field.varint));
+    if (field.number == 1) page.events.push_back(field.bytes);
+    if (field.number == 2) page.after = revision;
+    if (field.number == 3) page.taken = field.varint;
+    if (field.number == 4) page.until = revision;
+  }
+  if (reader.ok()) return page;
+  return InternalError("cannot decode the response of strata.History");
+}
+
+std::string EncodeTimeBounds(const engine::TimeBounds& bounds) {
+  std::string bytes;
+  wire::AppendNonZero(&bytes, 1, bounds.earliest.value());
+  wire::AppendNonZero(&bytes, 2, bounds.latest.value());
+  wire::AppendNonZero(&bytes, 3, bounds.ambiguous ? 1 : 0);
+  wire::AppendNonZero(&bytes, 4, bounds.compacted.value());
+  return bytes;
+}
+
+StatusOr<engine::TimeBounds> DecodeTimeBounds(std::string_view bytes) {
+  engine::TimeBounds bounds;
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    const Revision revision(static_cast<int64_t>(field.varint));
+    if (field.number == 1) bounds.earliest = revision;
+    if (field.number == 2) bounds.latest = revision;
+    if (field.number == 3) bounds.ambiguous = field.varint != 0;
+    if (field.number == 4) bounds.compacted = revision;
+  }
+  if (reader.ok() && bounds.earliest > Revision()) return bounds;
+  return InternalError("cannot decode the response of RevisionAt");
+}
+
+}  // namespace strata::rpc

@@ -1,0 +1,81 @@
+#ifndef STRATA_RPC_API_HISTORY_CALL_H_
+#define STRATA_RPC_API_HISTORY_CALL_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/stamp.h"
+#include "engine/time_bounds.h"
+
+// The gRPC methods behind a Client's RevisionAt, History and Changes. The first
+// needs a login while auth is on, and the others permission to read their keys.
+// A call returns one page, and the server keeps no state, so any member can
+// serve the next one. The messages have protobuf's wire format:
+//
+//   HistoryCall  1 key, 2 range_end, 3 after, 4 taken, 5 until, 6 limit,
+//                7 prev_kv, 8 time, 9 serializable
+//   HistoryPage  1 repeated mvccpb.Event, 2 after, 3 taken, 4 until
+//   TimeBounds   1 earliest, 2 latest, 3 ambiguous, 4 compacted
+//
+// An Event has two more fields: 9010, the time in microseconds since 1970, and
+// 9011, the user. A watch stream adds them too, but only once one of its
+// WatchCreateRequests has set field 9010 to 1. etcd ignores that.
+//
+// The structs borrow their bytes.
+namespace strata::rpc {
+
+// Takes `time`, and returns TimeBounds.
+inline constexpr char kRevisionAtMethod[] = "/strata.History/RevisionAt";
+// Takes `key`, `until` and `limit`. The page has the newest changes first, and
+// the `until` of the next page; 0 after the last.
+inline constexpr char kKeyHistoryMethod[] = "/strata.History/KeyHistory";
+// Takes the range, `after`, `taken`, `until` and `prev_kv`. The page, which may
+// be empty, has the numbers for the next call. The last has after == until.
+inline constexpr char kChangesMethod[] = "/strata.History/Changes";
+
+inline constexpr uint32_t kWatchStampsField = 9010;
+inline constexpr uint32_t kEventTimeField = 9010;
+inline constexpr uint32_t kEventUserField = 9011;
+
+// Appends an Event's two fields, which take EventStampSize bytes.
+void AppendEventStamp(const engine::Stamp& stamp, std::string* out);
+size_t EventStampSize(const engine::Stamp& stamp);
+
+struct HistoryCall {
+  std::string Encode() const;
+  static StatusOr<HistoryCall> Decode(std::string_view bytes);
+
+  // As in a RangeRequest.
+  std::string_view key = {};
+  std::string_view range_end = {};
+  Revision after{};    // as in ChangesOptions
+  uint64_t taken = 0;  // changes of the next revision that the caller has
+  Revision until{};    // 0: the current revision
+  int64_t limit = 0;   // 0: none
+  bool prev_kv = false;
+  int64_t time_nanos = 0;  // since 1970
+  bool serializable = false;
+};
+
+struct HistoryPage {
+  // Appends all but the events, which the server has appended as field 1.
+  void AppendPosition(std::string* out) const;
+  static StatusOr<HistoryPage> Decode(std::string_view bytes);
+
+  std::vector<std::string_view> events = {};
+  Revision after{};
+  uint64_t taken = 0;
+  Revision until{};
+};
+
+std::string EncodeTimeBounds(const engine::TimeBounds& bounds);
+StatusOr<engine::TimeBounds> DecodeTimeBounds(std::string_view bytes);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_HISTORY_CALL_H_

@@ -1,0 +1,23 @@
+#ifndef STRATA_RPC_API_KV_HISTORY_H_
+#define STRATA_RPC_API_KV_HISTORY_H_
+
+#include <string_view>
+
+#include "rpc/api/history_call.h"
+#include "rpc/api/unary.h"
+#include "server/load/read_pool.h"
+#include "server/node/node.h"
+
+namespace strata::rpc {
+
+// Serves `method` of rpc/api/history_call.h from the node's store, in slices on
+// `pool`, within the caller's permissions and budget. `method` and the bytes of
+// `call` are borrowed until the reply.
+void AnswerHistory(server::Node* node, server::ReadPool* pool,
+                   const server::Credentials& credentials,
+                   std::string_view method, const HistoryCall& call,
+                   const Reply& reply);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_KV_HISTORY_H_
