@@ -1,4 +1,4 @@
-// The exported functions for views, iterators and past changes.
+// The exported functions for views, iterators, past changes and diffs.
 #include <memory>
 #include <new>
 #include <string_view>
@@ -10,6 +10,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
+#include "bindings/c/times.h"
 
 namespace strata::c {
 namespace {
@@ -56,9 +57,22 @@ struct ChangeCursor : StoreUser {
   ChangeIterator iterator GUARDED_BY(mutex);
 };
 
+struct DiffCursor : StoreUser {
+  using Handle = strata_diff;
+  static constexpr std::string_view kType = "strata_diff";
+
+  DiffCursor(StorePtr store, DiffIterator diff)
+      : StoreUser(std::move(store)), to(diff.to()), iterator(std::move(diff)) {}
+
+  const Revision to;
+  Mutex mutex;
+  DiffIterator iterator GUARDED_BY(mutex);
+};
+
 using ViewPtr = std::shared_ptr<View>;
 using KeyCursorPtr = std::shared_ptr<KeyCursor>;
 using ChangeCursorPtr = std::shared_ptr<ChangeCursor>;
+using DiffCursorPtr = std::shared_ptr<DiffCursor>;
 
 // `flag` is the only one that the caller accepts.
 StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
@@ -96,6 +110,11 @@ size_t AddTo(Result* page, const KeyValue& kv, size_t limit) {
 size_t AddTo(Result* page, const WatchedChange& change, size_t /*limit*/) {
   page->Add(change);
   return SizeOf(*change.kv) + (change.prev ? SizeOf(**change.prev) : 0);
+}
+size_t AddTo(Result* page, const KeyDiff& diff, size_t /*limit*/) {
+  page->Add(diff);
+  return (diff.before ? SizeOf(**diff.before) : 0) +
+         (diff.after ? SizeOf(**diff.after) : 0);
 }
 
 // An error that follows some records is left for the next page.
@@ -154,6 +173,16 @@ const strata_error* strata_view_new(strata_db* db, int64_t revision,
       db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
         ASSIGN_OR_RETURN(ReadView created,
                          store->db()->NewView(Revision(revision)));
+        return NewHandle<View>(store, std::move(created));
+      });
+}
+
+const strata_error* strata_view_new_at(strata_db* db, int64_t time_us,
+                                       strata_view** view) {
+  return With<Store>(
+      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
+        ASSIGN_OR_RETURN(ReadView created,
+                         store->db()->NewViewAt(ToTimestamp(time_us)));
         return NewHandle<View>(store, std::move(created));
       });
 }
@@ -269,6 +298,16 @@ const strata_error* strata_history(strata_db* db, strata_bytes key,
   });
 }
 
+const strata_error* strata_revision_at(strata_db* db, int64_t time_us,
+                                       int64_t* revision) {
+  return With<Store>(
+      db, revision, [&](const StorePtr& store) -> StatusOr<int64_t> {
+        ASSIGN_OR_RETURN(const Revision found,
+                         store->db()->RevisionAt(ToTimestamp(time_us)));
+        return found.value();
+      });
+}
+
 const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
                                        int64_t after,
                                        strata_changes** changes) {
@@ -304,6 +343,38 @@ const strata_error* strata_changes_next(strata_changes* changes, size_t limit,
         return ReadPage(&cursor->iterator, &ChangeIterator::Next, cursor->until,
                         limit);
       });
+}
+
+const strata_error* strata_diff_new(strata_db* db, const strata_scan* scan,
+                                    int64_t from, strata_diff** diff) {
+  return With<Store>(
+      db, diff, [&](const StorePtr& store) -> StatusOr<strata_diff*> {
+        ASSIGN_OR_RETURN(const IteratorOptions keys,
+                         ToIteratorOptions(scan, STRATA_REWRITTEN));
+        DiffIterator iterator = store->db()->Diff(
+            {.prefix = keys.prefix,
+             .begin = keys.begin,
+             .end = keys.end,
+             .from = Revision(from),
+             .to = keys.revision,
+             .rewritten = scan != nullptr && scan->flags == STRATA_REWRITTEN});
+        RETURN_IF_ERROR(iterator.status());
+        return NewHandle<DiffCursor>(store, std::move(iterator));
+      });
+}
+
+const strata_error* strata_diff_to(strata_diff* diff, int64_t* revision) {
+  return With<DiffCursor>(diff, revision, [](const DiffCursorPtr& cursor) {
+    return StatusOr<int64_t>(cursor->to.value());
+  });
+}
+
+const strata_error* strata_diff_next(strata_diff* diff, size_t limit,
+                                     const strata_result** result) {
+  return With<DiffCursor>(diff, result, [&](const DiffCursorPtr& cursor) {
+    const MutexLock lock(&cursor->mutex);
+    return ReadPage(&cursor->iterator, &DiffIterator::Next, cursor->to, limit);
+  });
 }
 
 }  // extern "C"

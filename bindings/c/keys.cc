@@ -9,6 +9,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
+#include "bindings/c/times.h"
 
 namespace strata::c {
 namespace {
@@ -102,16 +103,61 @@ Status ReportRevision(const StatusOr<Response>& response, int64_t* revision) {
   return response.status();
 }
 
+// Without `ttl_ms` the key does not expire.
+StatusOr<PutRequest> ToPutRequest(strata_bytes key, strata_bytes value,
+                                  std::optional<int64_t> ttl_ms,
+                                  int64_t lease) {
+  PutRequest put{.lease = LeaseId(lease)};
+  ASSIGN_OR_RETURN(put.key, ToView(key, "key"));
+  ASSIGN_OR_RETURN(put.value, ToView(value, "value"));
+  if (ttl_ms.has_value()) {
+    ASSIGN_OR_RETURN(put.ttl, ToTtl(*ttl_ms));
+  }
+  return put;
+}
+
+void AddToBatch(const PutRequest& put, WriteBatch* batch) {
+  if (put.ttl.has_value()) {
+    batch->Put(put.key, put.value, *put.ttl, put.lease);
+  } else {
+    batch->Put(put.key, put.value, put.lease);
+  }
+}
+
 Status WriteKey(Db* db, const PutRequest& put, unsigned flags,
                 int64_t* revision) {
   if (flags == 0) return ReportRevision(db->Put(put), revision);
   ASSIGN_OR_RETURN(const WriteOptions options, ToWriteOptions(flags));
-  if (put.lease == LeaseId()) {
+  if (put.lease == LeaseId() && !put.ttl.has_value()) {
     return ReportRevision(db->Put(put.key, put.value, options), revision);
   }
   WriteBatch batch;
-  batch.Put(put.key, put.value, put.lease);
+  AddToBatch(put, &batch);
   return ReportRevision(db->Write(batch, options), revision);
+}
+
+const strata_error* PutToStore(strata_db* db, strata_bytes key,
+                               strata_bytes value,
+                               std::optional<int64_t> ttl_ms, int64_t lease,
+                               unsigned flags, int64_t* revision) {
+  if (revision != nullptr) *revision = 0;
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    ASSIGN_OR_RETURN(const PutRequest put,
+                     ToPutRequest(key, value, ttl_ms, lease));
+    return WriteKey(store->db(), put, flags, revision);
+  });
+}
+
+const strata_error* PutToBatch(strata_batch* batch, strata_bytes key,
+                               strata_bytes value,
+                               std::optional<int64_t> ttl_ms, int64_t lease) {
+  const auto add = [&](WriteBatch& operations) -> Status {
+    ASSIGN_OR_RETURN(const PutRequest put,
+                     ToPutRequest(key, value, ttl_ms, lease));
+    AddToBatch(put, &operations);
+    return Status::Ok();
+  };
+  return Guard([&] { return WithBatch(batch, add); });
 }
 
 }  // namespace
@@ -145,12 +191,35 @@ const strata_error* strata_put(strata_db* db, strata_bytes key,
 const strata_error* strata_write_key(strata_db* db, strata_bytes key,
                                      strata_bytes value, int64_t lease,
                                      unsigned flags, int64_t* revision) {
-  if (revision != nullptr) *revision = 0;
-  return With<Store>(db, [&](const StorePtr& store) -> Status {
-    PutRequest put{.lease = LeaseId(lease)};
-    ASSIGN_OR_RETURN(put.key, ToView(key, "key"));
-    ASSIGN_OR_RETURN(put.value, ToView(value, "value"));
-    return WriteKey(store->db(), put, flags, revision);
+  return PutToStore(db, key, value, std::nullopt, lease, flags, revision);
+}
+
+const strata_error* strata_put_ttl(strata_db* db, strata_bytes key,
+                                   strata_bytes value, int64_t ttl_ms) {
+  return PutToStore(db, key, value, ttl_ms, 0, 0, nullptr);
+}
+
+const strata_error* strata_write_key_ttl(strata_db* db, strata_bytes key,
+                                         strata_bytes value, int64_t ttl_ms,
+                                         int64_t lease, unsigned flags,
+                                         int64_t* revision) {
+  return PutToStore(db, key, value, ttl_ms, lease, flags, revision);
+}
+
+const strata_error* strata_get_with_deadline(strata_db* db, strata_bytes key,
+                                             int64_t revision, int64_t* time_us,
+                                             const strata_result** result) {
+  if (time_us != nullptr) *time_us = 0;
+  return With<Store>(db, result, [&](const StorePtr& store) -> ResultOr {
+    if (time_us == nullptr) return NullError("time_us");
+    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
+    ASSIGN_OR_RETURN(const std::optional<RecordWithDeadline> found,
+                     store->db()->GetWithDeadline(name, Revision(revision)));
+    const auto record = std::make_shared<Result>();
+    if (found.has_value()) record->Add(found->record);
+    const strata_result* const published = Publish(record);
+    if (found.has_value()) *time_us = ToMicroseconds(found->deadline);
+    return published;
   });
 }
 
@@ -188,13 +257,13 @@ const strata_error* strata_batch_new(strata_batch** batch) {
 
 const strata_error* strata_batch_put(strata_batch* batch, strata_bytes key,
                                      strata_bytes value, int64_t lease) {
-  const auto put = [&](WriteBatch& operations) -> Status {
-    ASSIGN_OR_RETURN(const std::string_view name, ToView(key, "key"));
-    ASSIGN_OR_RETURN(const std::string_view bytes, ToView(value, "value"));
-    operations.Put(name, bytes, LeaseId(lease));
-    return Status::Ok();
-  };
-  return Guard([&] { return WithBatch(batch, put); });
+  return PutToBatch(batch, key, value, std::nullopt, lease);
+}
+
+const strata_error* strata_batch_put_ttl(strata_batch* batch, strata_bytes key,
+                                         strata_bytes value, int64_t ttl_ms,
+                                         int64_t lease) {
+  return PutToBatch(batch, key, value, ttl_ms, lease);
 }
 
 const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,

@@ -4,10 +4,12 @@
 #include <chrono>
 #include <iterator>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/strings.h"
 #include "bindings/c/handles.h"
+#include "bindings/c/times.h"
 
 namespace strata::c {
 namespace {
@@ -39,16 +41,21 @@ StatusOr<Enum> ToEnum(const Enum (&values)[kSize], int64_t index,
 }
 
 StatusOr<Op> ToPut(const strata_op& op) {
-  RETURN_IF_ERROR(CheckFlags(
-      op.flags, STRATA_PREVIOUS | STRATA_IGNORE_VALUE | STRATA_IGNORE_LEASE));
+  RETURN_IF_ERROR(CheckFlags(op.flags, STRATA_PREVIOUS | STRATA_IGNORE_VALUE |
+                                           STRATA_IGNORE_LEASE | STRATA_TTL));
   ASSIGN_OR_RETURN(const std::string_view key, ToView(op.key, "key"));
   ASSIGN_OR_RETURN(const std::string_view value, ToView(op.value, "value"));
+  std::optional<Duration> ttl;
+  if ((op.flags & STRATA_TTL) != 0) {
+    ASSIGN_OR_RETURN(ttl, ToTtl(op.ttl_ms));
+  }
   return Op(PutRequest{.key = key,
                        .value = value,
                        .lease = LeaseId(op.lease),
                        .prev_kv = (op.flags & STRATA_PREVIOUS) != 0,
                        .ignore_value = (op.flags & STRATA_IGNORE_VALUE) != 0,
-                       .ignore_lease = (op.flags & STRATA_IGNORE_LEASE) != 0});
+                       .ignore_lease = (op.flags & STRATA_IGNORE_LEASE) != 0,
+                       .ttl = ttl});
 }
 
 }  // namespace
@@ -99,6 +106,9 @@ StatusOr<KeyRange> RequestBuilder::ToKeys(strata_bytes key, strata_bytes end,
 
 StatusOr<Op> RequestBuilder::ToOp(const strata_op& op, int depth) {
   RETURN_IF_ERROR(CheckReserved(op.reserved));
+  if (op.ttl_ms != 0 && (op.flags & STRATA_TTL) == 0) {
+    return InvalidArgumentError("strata_op.ttl_ms needs the flag STRATA_TTL");
+  }
   switch (op.type) {
     case STRATA_RANGE:
       return ToRange(op);

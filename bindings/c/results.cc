@@ -4,6 +4,8 @@
 #include <cstring>
 #include <variant>
 
+#include "bindings/c/times.h"
+
 namespace strata::c {
 namespace {
 
@@ -93,9 +95,31 @@ void Result::Add(const Record& record) {
 void Result::Add(const WatchedChange& change) {
   Add(change.kv);
   records_.back().deleted = change.is_delete;
-  if (!change.prev.has_value()) return;
-  owners_.push_back(*change.prev);
-  previous_.push_back(std::make_unique<strata_record>(ToRecord(**change.prev)));
+  SetPrevious(change.prev);
+  strata_bytes user = {"", 0};
+  if (!change.user.empty()) {
+    if (users_.empty() || users_.front() != change.user) {
+      users_.push_front(change.user);
+    }
+    user = {users_.front().data(), users_.front().size()};
+  }
+  stamps_.push_back({ToMicroseconds(change.time), user});
+}
+
+void Result::Add(const KeyDiff& diff) {
+  if (diff.after.has_value()) {
+    Add(*diff.after);
+  } else {
+    // `before` owns the key.
+    records_.emplace_back(ToRecord({.key = diff.key()})).deleted = 1;
+  }
+  SetPrevious(diff.before);
+}
+
+void Result::SetPrevious(const std::optional<Record>& previous) {
+  if (!previous.has_value()) return;
+  owners_.push_back(*previous);
+  previous_.push_back(std::make_unique<strata_record>(ToRecord(**previous)));
   records_.back().previous = previous_.back().get();
 }
 
@@ -104,6 +128,7 @@ const strata_result* Result::Finish() {
   result_.record_count = records_.size();
   result_.responses = responses_.data();
   result_.response_count = responses_.size();
+  result_.stamps = stamps_.empty() ? nullptr : stamps_.data();
   return &result_;
 }
 

@@ -2,9 +2,11 @@
 #define STRATA_BINDINGS_C_RESULTS_H_
 
 #include <cstddef>
+#include <forward_list>
 #include <memory>
 #include <memory_resource>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "bindings/c/handles.h"
@@ -26,6 +28,7 @@ class Result : public Object {
   void AddCopy(const KeyValue& kv, size_t expected);
   void Add(const Record& record);
   void Add(const WatchedChange& change);
+  void Add(const KeyDiff& diff);
   size_t size() const { return records_.size(); }
   void set_revision(Revision revision) { result_.revision = revision.value(); }
 
@@ -35,12 +38,16 @@ class Result : public Object {
  private:
   Status Set(const std::unique_ptr<TxnResult>& txn) { return Set(*txn); }
   Status AddAll(const RangeResult& range);
+  // Of the last record.
+  void SetPrevious(const std::optional<Record>& previous);
 
   strata_result result_ = {};
   std::vector<strata_record> records_;
   std::vector<std::unique_ptr<strata_record>> previous_;
   std::vector<Record> owners_;  // of the bytes of both
   std::optional<std::pmr::monotonic_buffer_resource> copies_;  // of AddCopy
+  std::vector<strata_stamp> stamps_;
+  std::forward_list<std::string> users_;  // of stamps_, the last one first
   std::vector<std::unique_ptr<Result>> nested_;
   std::vector<const strata_result*> responses_;
 };

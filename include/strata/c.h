@@ -23,6 +23,8 @@
 // child may open other stores and connections. The exception is a strata_db
 // that was opened with shared=true: it works in the child too.
 //
+// Times. A `time_us` is in microseconds since 1970, in UTC.
+//
 // Compatibility. Zero-initialize input structs: later versions will give the
 // `reserved` fields a meaning, and until then they must be 0.
 
@@ -37,6 +39,7 @@ typedef struct strata_db strata_db;
 typedef struct strata_view strata_view;
 typedef struct strata_iterator strata_iterator;
 typedef struct strata_changes strata_changes;
+typedef struct strata_diff strata_diff;
 typedef struct strata_watch strata_watch;
 typedef struct strata_poller strata_poller;
 typedef struct strata_batch strata_batch;
@@ -95,7 +98,9 @@ enum {
   STRATA_NO_DELETES = 0x100,   // watch: omit deletes
   STRATA_SYNC = 0x200,         // write: wait for the disk
   STRATA_NO_SYNC = 0x400,      // write: do not wait for the disk
-  STRATA_LEARNER = 0x800       // new member: no vote until it is promoted
+  STRATA_LEARNER = 0x800,      // new member: no vote until it is promoted
+  STRATA_TTL = 0x1000,         // put: the key expires after `ttl_ms`
+  STRATA_REWRITTEN = 0x2000    // diff: also keys put again with an equal value
 };
 
 // A key at one revision, or a change to it.
@@ -110,6 +115,12 @@ typedef struct strata_record {
   // Of a change, with STRATA_PREVIOUS: the record that it replaced, or NULL.
   const struct strata_record* previous;
 } strata_record;
+
+// When a change was made, and by whom.
+typedef struct strata_stamp {
+  int64_t time_us;    // 0: unknown; see WatchedChange in <strata/record.h>
+  strata_bytes user;  // empty without a login
+} strata_stamp;
 
 // Types of operations.
 enum { STRATA_RANGE = 1, STRATA_PUT = 2, STRATA_DELETE = 3, STRATA_TXN = 4 };
@@ -126,6 +137,8 @@ typedef struct strata_result {
   // One for each operation of the branch that ran. Freed with this result.
   const struct strata_result* const* responses;
   size_t response_count;
+  // One for each record of a history, past changes or a watch; otherwise NULL.
+  const strata_stamp* stamps;
 } strata_result;
 
 // Returns a static string such as "1.0.0".
@@ -210,6 +223,21 @@ const strata_error* strata_write_key(strata_db* db, strata_bytes key,
                                      strata_bytes value, int64_t lease,
                                      unsigned flags, int64_t* revision);
 
+// Puts a key that is deleted after `ttl_ms`, which must be positive. A later
+// put replaces or removes the deadline.
+const strata_error* strata_put_ttl(strata_db* db, strata_bytes key,
+                                   strata_bytes value, int64_t ttl_ms);
+// The same, with the other arguments of strata_write_key.
+const strata_error* strata_write_key_ttl(strata_db* db, strata_bytes key,
+                                         strata_bytes value, int64_t ttl_ms,
+                                         int64_t lease, unsigned flags,
+                                         int64_t* revision);
+// Like strata_get, and sets `*time_us` to the record's deadline; 0 if it has
+// none.
+const strata_error* strata_get_with_deadline(strata_db* db, strata_bytes key,
+                                             int64_t revision, int64_t* time_us,
+                                             const strata_result** result);
+
 // Sets `*value` and returns nonzero, or returns 0 to leave the key unchanged.
 // `current` is NULL if the key does not exist. The bytes of `*value` are copied
 // after the function returns, so they must not be on its stack.
@@ -276,7 +304,9 @@ typedef struct strata_op {
   size_t success_count;
   const struct strata_op* failure;
   size_t failure_count;
-  int64_t reserved[4];
+  // STRATA_PUT: positive with the flag STRATA_TTL, and otherwise 0.
+  int64_t ttl_ms;
+  int64_t reserved[3];
 } strata_op;
 
 // Runs one operation atomically. `result` may be NULL.
@@ -361,6 +391,9 @@ const strata_error* strata_leader(strata_db* db, strata_bytes name,
 const strata_error* strata_batch_new(strata_batch** batch);
 const strata_error* strata_batch_put(strata_batch* batch, strata_bytes key,
                                      strata_bytes value, int64_t lease);
+const strata_error* strata_batch_put_ttl(strata_batch* batch, strata_bytes key,
+                                         strata_bytes value, int64_t ttl_ms,
+                                         int64_t lease);
 // `flags`: STRATA_PREFIX.
 const strata_error* strata_batch_delete(strata_batch* batch, strata_bytes key,
                                         strata_bytes end, unsigned flags);
@@ -390,6 +423,9 @@ const strata_error* strata_loader_written(strata_loader* loader,
 
 const strata_error* strata_view_new(strata_db* db, int64_t revision,
                                     strata_view** view);
+// A view of the revision that strata_revision_at returns.
+const strata_error* strata_view_new_at(strata_db* db, int64_t time_us,
+                                       strata_view** view);
 // A member returns its local copy, which needs no majority and may be stale.
 // Other stores return the current revision.
 const strata_error* strata_view_new_local(strata_db* db, strata_view** view);
@@ -411,8 +447,8 @@ typedef struct strata_scan {
   strata_bytes prefix;
   strata_bytes begin;
   strata_bytes end;
-  int64_t revision;  // to read at, or the last one of strata_changes_new
-  unsigned flags;    // STRATA_KEYS_ONLY, or STRATA_PREVIOUS for changes
+  int64_t revision;  // to read at, or where changes or a diff end
+  unsigned flags;    // STRATA_KEYS_ONLY; changes and diffs have their own
   int64_t reserved[4];
 } strata_scan;
 
@@ -450,7 +486,13 @@ const strata_error* strata_history(strata_db* db, strata_bytes key,
                                    int64_t revision, int64_t limit,
                                    const strata_result** result);
 
-// Reads the past changes after revision `after`, oldest first.
+// Finds the revision that was current at a time. An error's `reason` may be
+// "ambiguous_time", "time_not_recorded" or "times_unsupported".
+const strata_error* strata_revision_at(strata_db* db, int64_t time_us,
+                                       int64_t* revision);
+
+// Reads the past changes after revision `after`, oldest first. The scan's
+// `flags`: STRATA_PREVIOUS.
 const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
                                        int64_t after, strata_changes** changes);
 // The last revision that is read.
@@ -459,6 +501,18 @@ const strata_error* strata_changes_until(strata_changes* changes,
 // Works like strata_iterator_next.
 const strata_error* strata_changes_next(strata_changes* changes, size_t limit,
                                         const strata_result** result);
+
+// Reads the keys that differ between revision `from` (0: the empty store) and
+// the scan's, in key order. The scan's `flags`: STRATA_REWRITTEN.
+const strata_error* strata_diff_new(strata_db* db, const strata_scan* scan,
+                                    int64_t from, strata_diff** diff);
+// The scan's revision, or the one that was current.
+const strata_error* strata_diff_to(strata_diff* diff, int64_t* revision);
+// Works like strata_iterator_next. Each record is the new one, and `previous`
+// is the old one, or NULL for an added key. A removed key's record has only
+// `key`, `deleted` and `previous`.
+const strata_error* strata_diff_next(strata_diff* diff, size_t limit,
+                                     const strata_result** result);
 
 // Watches from revision `start`, or from now on if that is 0. `flags`:
 // STRATA_PREFIX, STRATA_PREVIOUS, STRATA_NO_PUTS, STRATA_NO_DELETES. `key` may

@@ -70,4 +70,21 @@ bool ToLease(const Module& module, PyObject* value, int64_t* lease) {
   return number && ToInt64(number.get(), lease);
 }
 
+bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms) {
+  if (value == nullptr || value == Py_None) return true;
+  // Whole seconds are common, and Python code would take as long as the put.
+  if (PyLong_CheckExact(value) || PyFloat_CheckExact(value)) {
+    const double seconds = PyFloat_AsDouble(value);
+    if (seconds >= 1 && seconds <= 1e9 &&
+        seconds == static_cast<double>(static_cast<int64_t>(seconds))) {
+      *ttl_ms = 1000 * static_cast<int64_t>(seconds);
+      return true;
+    }
+    PyErr_Clear();  // of an int that is too large for a float
+  }
+  const Ref number(
+      PyObject_CallMethod(module.units, "ttl_milliseconds", "(O)", value));
+  return number && ToInt64(number.get(), ttl_ms);
+}
+
 }  // namespace strata::python

@@ -41,9 +41,11 @@ inline strata_bytes Borrow(PyObject* bytes) {
   return {PyBytes_AsString(bytes), static_cast<size_t>(Py_SIZE(bytes))};
 }
 
-// Both leave the output unchanged if `value` is null.
+// These leave the output unchanged if `value` is null.
 bool ToRevision(const Module& module, PyObject* value, int64_t* revision);
 bool ToLease(const Module& module, PyObject* value, int64_t* lease);
+// Rejects a TTL that is not positive.
+bool ToTtl(const Module& module, PyObject* value, int64_t* ttl_ms);
 
 }  // namespace strata::python
 

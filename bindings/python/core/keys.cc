@@ -75,17 +75,19 @@ PyObject* ViewGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
                                  Borrow(key.get()));
 }
 
-// The first three arguments of Db.put and Batch.put.
+// The first four arguments of Db.put and Batch.put.
 struct PutArguments {
   bool Convert(const Module& module, PyObject* const* values) {
     key = ToBytes(module, values[0], "key");
     if (key) value = ToBytes(module, values[1], "value");
-    return value && ToLease(module, values[2], &lease);
+    return value && ToLease(module, values[2], &lease) &&
+           ToTtl(module, values[3], &ttl_ms);
   }
 
   Ref key;
   Ref value;
   int64_t lease = 0;
+  int64_t ttl_ms = 0;  // 0: none
 };
 
 PyObject* PutKey(Handle& db, const PutArguments& put, PyObject* sync) {
@@ -96,42 +98,48 @@ PyObject* PutKey(Handle& db, const PutArguments& put, PyObject* sync) {
     flags = wait != 0 ? STRATA_SYNC : STRATA_NO_SYNC;
   }
   int64_t revision = 0;
-  if (!Call(*db.module, db.module->write_key,
-            static_cast<strata_db*>(db.c_handle), Borrow(put.key.get()),
-            Borrow(put.value.get()), put.lease, flags, &revision)) {
-    return nullptr;
-  }
-  return db.records.GetPutResult(*db.module, revision);
+  const Module& module = *db.module;
+  auto* const store = static_cast<strata_db*>(db.c_handle);
+  const strata_bytes key = Borrow(put.key.get());
+  const strata_bytes value = Borrow(put.value.get());
+  const bool written =
+      put.ttl_ms == 0 ? Call(module, module.write_key, store, key, value,
+                             put.lease, flags, &revision)
+                      : Call(module, module.write_key_ttl, store, key, value,
+                             put.ttl_ms, put.lease, flags, &revision);
+  return written ? db.records.GetPutResult(module, revision) : nullptr;
 }
 
 template <bool kDispatched>
 PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
                 PyObject* keywords) {
-  static constexpr const char* kNames[] = {"key", "value", "lease", "sync",
-                                           "previous"};
+  static constexpr const char* kNames[] = {"key", "value", "lease",
+                                           "ttl", "sync",  "previous"};
   static constexpr Signature kSignature = {"Db.put", kNames,
-                                           kDispatched ? 4 : 2};
-  PyObject* values[5] = {};
+                                           kDispatched ? 5 : 2};
+  PyObject* values[6] = {};
   Handle& db = HandleOf(self);
   PutArguments put;
   if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||
       !put.Convert(*db.module, values)) {
     return nullptr;
   }
-  PyObject* const sync = values[3] == nullptr ? Py_None : values[3];
-  const int previous = values[4] == nullptr ? 0 : PyObject_IsTrue(values[4]);
+  PyObject* const ttl = values[3] == nullptr ? Py_None : values[3];
+  PyObject* const sync = values[4] == nullptr ? Py_None : values[4];
+  const int previous = values[5] == nullptr ? 0 : PyObject_IsTrue(values[5]);
   if (previous < 0) return nullptr;
   if (previous != 0 && sync != Py_None) {
     return PyErr_Format(PyExc_TypeError,
                         "put() accepts either sync or previous, not both");
   }
   if (previous != 0) {
-    return PyObject_CallMethod(self, "_put_with_previous", "OOL", put.key.get(),
-                               put.value.get(), put.lease);
+    return PyObject_CallMethod(self, "_put_with_previous", "OOLO",
+                               put.key.get(), put.value.get(), put.lease, ttl);
   }
   if (!kDispatched && !db.direct) {
-    return PyObject_CallMethod(self, "_dispatch", "sOOLO", "_put",
-                               put.key.get(), put.value.get(), put.lease, sync);
+    return PyObject_CallMethod(self, "_dispatch", "sOOLOO", "_put",
+                               put.key.get(), put.value.get(), put.lease, ttl,
+                               sync);
   }
   return PutKey(db, put, sync);
 }
@@ -141,18 +149,26 @@ struct BatchObject {
   Py_ssize_t size;
 };
 
+bool AddPut(const Handle& batch, const PutArguments& put) {
+  const Module& module = *batch.module;
+  auto* const operations = static_cast<strata_batch*>(batch.c_handle);
+  const strata_bytes key = Borrow(put.key.get());
+  const strata_bytes value = Borrow(put.value.get());
+  return put.ttl_ms == 0
+             ? Call(module, module.batch_put, operations, key, value, put.lease)
+             : Call(module, module.batch_put_ttl, operations, key, value,
+                    put.ttl_ms, put.lease);
+}
+
 PyObject* BatchPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
                    PyObject* keywords) {
-  static constexpr const char* kNames[] = {"key", "value", "lease"};
+  static constexpr const char* kNames[] = {"key", "value", "lease", "ttl"};
   static constexpr Signature kSignature = {"Batch.put", kNames, 2};
-  PyObject* values[3] = {};
+  PyObject* values[4] = {};
   const Handle& batch = HandleOf(self);
   PutArguments put;
   if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||
-      !put.Convert(*batch.module, values) ||
-      !Call(*batch.module, batch.module->batch_put,
-            static_cast<strata_batch*>(batch.c_handle), Borrow(put.key.get()),
-            Borrow(put.value.get()), put.lease)) {
+      !put.Convert(*batch.module, values) || !AddPut(batch, put)) {
     return nullptr;
   }
   ++reinterpret_cast<BatchObject*>(self)->size;
@@ -164,8 +180,10 @@ PyMethodDef db_methods[] = {
      "get($self, key, *, revision=0)\n--\n\n"
      "Returns the key's Record at `revision`, or None if it did not exist."},
     {"put", AsMethod(DbPut<false>), kFastCall,
-     "put($self, key, value, *, lease=None, previous=False, sync=None)\n--\n\n"
-     "Sets a key, and returns a PutResult. "
+     "put($self, key, value, *, lease=None, previous=False, sync=None, "
+     "ttl=None)\n--\n\n"
+     "Sets a key, and returns a PutResult. With `ttl` (seconds or a "
+     "timedelta), the key is deleted after that time. "
      "`sync` is as in write(), and excludes `previous`."},
     {"iterator", AsMethod(NewIterator<strata_db, false>), kFastCall,
      kNewIteratorHelp},
@@ -186,10 +204,11 @@ PyMethodDef view_methods[] = {
     {}};
 PyType_Slot view_slots[] = {{Py_tp_methods, view_methods}, {}};
 
-PyMethodDef batch_methods[] = {{"put", AsMethod(BatchPut), kFastCall,
-                                "put($self, key, value, *, lease=None)\n--\n\n"
-                                "Adds a put, and returns the batch."},
-                               {}};
+PyMethodDef batch_methods[] = {
+    {"put", AsMethod(BatchPut), kFastCall,
+     "put($self, key, value, *, lease=None, ttl=None)\n--\n\n"
+     "Adds a put, and returns the batch."},
+    {}};
 PyMemberDef batch_members[] = {
     {"_size", T_PYSSIZET, offsetof(BatchObject, size), 0, nullptr}, {}};
 PyType_Slot batch_slots[] = {

@@ -83,6 +83,8 @@ bool FindFunctions(Module* module) {
          find("strata_view_read", &module->view_read) &&
          find("strata_write_key", &module->write_key) &&
          find("strata_batch_put", &module->batch_put) &&
+         find("strata_write_key_ttl", &module->write_key_ttl) &&
+         find("strata_batch_put_ttl", &module->batch_put_ttl) &&
          find("strata_loader_put", &module->loader_put) &&
          find("strata_set_logger", &module->set_logger) &&
          find("strata_iterator_new", &module->db_iterator) &&
@@ -107,6 +109,7 @@ bool FindObjects(Module* module) {
   const Ref results(PyImport_ImportModule("strata._results"));
   return results &&
          set(&module->native, PyImport_ImportModule("strata._native")) &&
+         set(&module->units, PyImport_ImportModule("strata._units")) &&
          set(&module->record_type,
              PyObject_GetAttrString(results.get(), "Record")) &&
          set(&module->put_result_type,
@@ -139,11 +142,11 @@ int InitializeModule(PyObject* self) {
   return PyModule_AddIntConstant(self, "LARGEST_PAGE", kLargestPage);
 }
 
-std::array<PyObject*, 7> ObjectsOf(PyObject* self) {
+std::array<PyObject*, 8> ObjectsOf(PyObject* self) {
   const Module& module = StateOf(self);
   return {module.native,        module.record_type,   module.put_result_type,
           module.revision_name, module.previous_name, module.iterator_type_name,
-          module.store_name};
+          module.store_name,    module.units};
 }
 
 int TraverseModule(PyObject* self, visitproc visit, void* arg) {

@@ -36,7 +36,9 @@ struct Module {
   decltype(&strata_read) read;
   decltype(&strata_view_read) view_read;
   decltype(&strata_write_key) write_key;
+  decltype(&strata_write_key_ttl) write_key_ttl;
   decltype(&strata_batch_put) batch_put;
+  decltype(&strata_batch_put_ttl) batch_put_ttl;
   decltype(&strata_loader_put) loader_put;
   decltype(&strata_iterator_new) db_iterator;
   decltype(&strata_view_iterator) view_iterator;
@@ -48,6 +50,7 @@ struct Module {
   decltype(&strata_set_logger) set_logger;
 
   PyObject* native;  // strata._native
+  PyObject* units;   // strata._units
   PyObject* record_type;
   PyObject* put_result_type;
   // The names of attributes.

@@ -13,13 +13,13 @@ from . import _native
 from ._batch import Batch
 from ._db import Db
 from ._erase import EraseProgress, EraseResult, Remnant
-from ._iterators import Changes, Iterator, Watch
+from ._iterators import Changes, Diff, Iterator, Watch
 from ._lease import Lease
 from ._member import Leadership, Member, MemberInfo
 from ._open import connect, member, open, restore
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
-from ._results import (ArchiveStatus, Change, DeleteResult, LeaseInfo, PutResult, RangeResult, Record, Response, Stats,
-                       TxnResult)
+from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
+                       RecordWithDeadline, Response, Stats, TxnResult)
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -32,6 +32,7 @@ __commit__: str = _native.ffi.string(_native.lib.strata_source_commit()).decode(
 __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
+    "Diff", "KeyDiff", "RecordWithDeadline",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",

@@ -14,7 +14,7 @@ from types import TracebackType
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
 from . import _db, _lease, _member, _view, errors
-from ._aio_streams import Changes, Iterator, Poller, Watch
+from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
 from ._aio_workers import Threads
 from ._batch import Batch
 from ._blocking import T
@@ -22,6 +22,7 @@ from ._member import Leadership
 from ._native import Bytes, Self, integer, lib, to_bytes, to_seconds
 from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
+from ._times import Moment
 
 P = ParamSpec("P")
 Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
@@ -212,6 +213,8 @@ class Db(_Reader):
             self._threads.retire()
 
     get = _coroutine(_db.Db.get, _READ)
+    get_with_deadline = _coroutine(_db.Db.get_with_deadline, _READ)
+    revision_at = _coroutine(_db.Db.revision_at, _READ)
     history = _coroutine(_db.Db.history, _READ)
     revision = _coroutine(_db.Db.revision, _READ)
     stats = _coroutine(_db.Db.stats, _READ)
@@ -225,10 +228,10 @@ class Db(_Reader):
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
     erase_compacted = _coroutine(_db.Db.erase_compacted, _MAINTAIN)
 
-    def view(self, revision: int = 0) -> Opening[View]:
-        """Returns the store at one revision, for several reads that must agree."""
+    def view(self, revision: int = 0, *, at: Moment | None = None) -> Opening[View]:
+        """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
         return Opening(self._threads.reads.create(
-            lambda: View(self._blocking.view(revision), self._threads), View._close))
+            lambda: View(self._blocking.view(revision, at=at), self._threads), View._close))
 
     def local_view(self) -> Opening[View]:
         """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
@@ -242,6 +245,12 @@ class Db(_Reader):
         """Iterates over the changes after revision `after`, up to and including `until`."""
         return Changes(self._threads, self._threads.reads, _bind(
             self._blocking.changes, prefix=prefix, begin=begin, end=end, after=after, until=until, previous=previous))
+
+    def diff(self, since: int | Moment, until: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
+             end: Bytes | None = None, rewritten: bool = False) -> Diff:
+        """Like strata.Db.diff, with `async for`."""
+        return Diff(self._threads, self._threads.reads, _bind(
+            self._blocking.diff, since, until, prefix=prefix, begin=begin, end=end, rewritten=rewritten))
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,

@@ -15,12 +15,19 @@ from ._aio_workers import Job, Threads, Workers, call_soon
 from ._blocking import start_thread
 from ._native import Bytes, Self, check, ffi, lib, output, owned, to_bytes, to_seconds
 from ._resource import Resource
-from ._results import Change, Record
+from ._results import Change, KeyDiff, Record
 
 Source = TypeVar("Source", bound=Resource)
-Item = TypeVar("Item", bound=Record | Change)
+Item = TypeVar("Item", bound=Record | Change | KeyDiff)
 
 _PAGE_BYTES = 1 << 20
+
+
+def _size(item: Record | Change | KeyDiff) -> int:
+    if isinstance(item, Record):
+        return len(item.key) + len(item.value)
+    records = (item.record, item.previous) if isinstance(item, Change) else (item.before, item.after)
+    return sum(_size(record) for record in records if record)
 
 
 def _page(items: Iterable[Item], limit: int) -> list[Item | Exception]:
@@ -30,9 +37,7 @@ def _page(items: Iterable[Item], limit: int) -> list[Item | Exception]:
     try:
         for item in itertools.islice(items, limit):
             page.append(item)
-            size += len(item.key) + len(item.value)
-            if isinstance(item, Change) and item.previous:
-                size += len(item.previous.value)
+            size += _size(item)
             if size >= _PAGE_BYTES:
                 break
     except (errors.Error, MemoryError) as error:
@@ -150,6 +155,18 @@ class Iterator(_Stream[_iterators.Iterator, Record]):
 
 class Changes(_Stream[_iterators.Changes, Change]):
     """Yields past changes, oldest first, and ends at revision `until`."""
+
+    @property
+    def until(self) -> int:
+        return self._source.until
+
+
+class Diff(_Stream[_iterators.Diff, KeyDiff]):
+    """Yields the keys that differ between the revisions `since` and `until`, in key order, in bounded memory."""
+
+    @property
+    def since(self) -> int:
+        return self._source.since
 
     @property
     def until(self) -> int:

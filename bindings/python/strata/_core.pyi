@@ -5,6 +5,7 @@ from typing import SupportsIndex, TypeVar
 from . import _iterators
 from ._native import Bytes
 from ._results import PutResult, Record
+from ._units import Duration
 
 _Self = TypeVar("_Self")
 
@@ -24,7 +25,7 @@ class Db(Handle):
                  revision: int = 0, reverse: bool = False, keys_only: bool = False) -> _iterators.Iterator: ...
     def get(self, key: Bytes, *, revision: int = 0) -> Record | None: ...
     def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, previous: bool = False,
-            sync: bool | None = None) -> PutResult: ...
+            sync: bool | None = None, ttl: Duration | None = None) -> PutResult: ...
 
 class View(Handle):
     def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
@@ -33,7 +34,8 @@ class View(Handle):
 
 class Batch(Handle):
     _size: int
-    def put(self: _Self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None) -> _Self: ...
+    def put(self: _Self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None,
+            ttl: Duration | None = None) -> _Self: ...
 
 class Iterator(Handle):
     _interrupted: bool

@@ -10,14 +10,16 @@ from . import _core, errors
 from ._batch import Batch
 from ._blocking import Runner, interruptibly
 from ._erase import EraseProgress, EraseResult, erase
-from ._iterators import Changes, Watch
+from ._iterators import Changes, Diff, Watch
 from ._keys import Scan, select
 from ._lease import Lease
-from ._native import (Bytes, Path, address, c_bytes, c_string, check, from_c_error, integer, lib, owned, to_bytes,
-                      to_int, to_milliseconds)
+from ._native import (Bytes, Path, address, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
+                      to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
-from ._responses import to_changes
-from ._results import ArchiveStatus, Change, DeleteResult, Record, Response, Stats, TxnResult
+from ._responses import to_changes, to_record_with_deadline
+from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
+from ._times import Moment, to_microseconds
+from ._units import Duration
 from ._view import Reader, View
 
 # A bulk load passes this much at a time to its Runner, which may switch threads for each call.
@@ -58,10 +60,32 @@ class Db(_core.Db, Reader):
 
     # Reads; get() and iterator() are in _core.
 
-    def view(self, revision: int = 0) -> View:
-        """Returns the store at one revision, for several reads that must agree."""
-        at = to_int(revision, "revision")
-        return View(self._run(lambda: owned("strata_view", lib.strata_view_new, self._handle, at)), self)
+    def get_with_deadline(self, key: Bytes, *, revision: int = 0) -> RecordWithDeadline | None:
+        """Like get(), and also returns when the record expires."""
+        time_us = ffi.new("int64_t*")
+        arguments = c_bytes(key, "key"), to_int(revision, "revision"), time_us
+        found = self._run(lambda: owned("strata_result", lib.strata_get_with_deadline, self._handle, *arguments))
+        return to_record_with_deadline(found, time_us[0])
+
+    def view(self, revision: int = 0, *, at: Moment | None = None) -> View:
+        """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
+        if isinstance(revision, Moment):
+            raise TypeError("pass a time as view(at=...)")
+        create, point = lib.strata_view_new, to_int(revision, "revision")
+        if at is not None:
+            if point:
+                raise TypeError("view() accepts either revision or at, not both")
+            create, point = lib.strata_view_new_at, to_microseconds(at, "at")
+        return View(self._run(lambda: owned("strata_view", create, self._handle, point)), self)
+
+    def revision_at(self, at: Moment) -> int:
+        """Returns the revision that was current at a datetime, or a timedelta ago. A naive datetime is local time.
+
+        Raises CompactedError, or an error whose `reason` is "ambiguous_time", "time_not_recorded" or, for etcd,
+        "times_unsupported".
+        """
+        time_us = to_microseconds(at, "at")
+        return self._run(lambda: integer(lib.strata_revision_at, self._handle, time_us))
 
     def local_view(self) -> View:
         """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
@@ -80,6 +104,19 @@ class Db(_core.Db, Reader):
         handle = self._run(lambda: owned("strata_changes", lib.strata_changes_new, self._handle, scan.pointer, first))
         return Changes(handle, self)
 
+    def diff(self, since: int | Moment, until: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
+             end: Bytes | None = None, rewritten: bool = False) -> Diff:
+        """Iterates over the keys whose existence, value or lease differs between two revisions or times.
+
+        Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
+        that were written in between, but have the same value and lease.
+        """
+        first, last = (self.revision_at(point) if isinstance(point, Moment) else to_int(point, name)
+                       for point, name in ((since, "since"), (until, "until")))
+        scan = Scan(prefix, begin, end, last, to_flags(rewritten=rewritten))
+        handle = self._run(lambda: owned("strata_diff", lib.strata_diff_new, self._handle, scan.pointer, first))
+        return Diff(handle, self, first)
+
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
               deletes: bool = True) -> Watch:
@@ -91,8 +128,8 @@ class Db(_core.Db, Reader):
 
     # Writes; put() is in _core.
 
-    def _put_with_previous(self, key: bytes, value: bytes, lease: int) -> Response:
-        return self._execute(Put(key, value, lease=lease, previous=True))
+    def _put_with_previous(self, key: bytes, value: bytes, lease: int, ttl: Duration | None) -> Response:
+        return self._execute(Put(key, value, lease=lease, ttl=ttl, previous=True))
 
     def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
                end: Bytes | None = None, previous: bool = False) -> DeleteResult:

@@ -1,17 +1,17 @@
-"""Iterators over keys, past changes and future changes. Each is used by one thread at a time."""
+"""Iterators over keys, past changes, diffs and future changes. Each is used by one thread at a time."""
 import collections
 import math
 import time
 from collections.abc import Callable, Generator
 from types import TracebackType
-from typing import Any, NoReturn, cast
+from typing import Any, Generic, NoReturn, cast
 
 from . import _core, errors
 from ._blocking import SIGNAL_CHECK_SECONDS, T
 from ._native import Self, check, ffi, integer, lib, owned, to_seconds
 from ._resource import Resource
-from ._responses import to_changes
-from ._results import Change
+from ._responses import to_changes, to_diffs
+from ._results import Change, KeyDiff
 
 
 class _Cursor(Resource):
@@ -52,22 +52,22 @@ class Iterator(_core.Iterator, _Cursor):
         self._release()
 
 
-class Changes(_Cursor):
-    """Yields past changes, oldest first, and ends at revision `until`."""
+class _Pages(_Cursor, Generic[T]):
+    """Yields the items of the results that the C function `read` returns."""
 
-    def __init__(self, handle: Any, store: Resource) -> None:
+    def __init__(self, handle: Any, store: Resource, read: Any, convert: Callable[[Any], list[T]]) -> None:
         super().__init__(handle, store)
-        self._page: collections.deque[Change] = collections.deque()
+        self._read, self._convert = read, convert
+        self._page: collections.deque[T] = collections.deque()
         self._limit = _core.FIRST_PAGE
-        self.until = integer(lib.strata_changes_until, handle)
 
     def __iter__(self) -> Self:
         return self
 
-    def __next__(self) -> Change:
+    def __next__(self) -> T:
         if not self._page:
-            self._page.extend(self._move(lambda handle: to_changes(
-                owned("strata_result", lib.strata_changes_next, handle, self._limit))))
+            self._page.extend(self._move(lambda handle: self._convert(
+                owned("strata_result", self._read, handle, self._limit))))
             self._limit = min(2 * self._limit, _core.LARGEST_PAGE)
             if not self._page:
                 raise StopIteration
@@ -76,6 +76,23 @@ class Changes(_Cursor):
     def close(self) -> None:
         self._page.clear()
         super().close()
+
+
+class Changes(_Pages[Change]):
+    """Yields past changes, oldest first, and ends at revision `until`."""
+
+    def __init__(self, handle: Any, store: Resource) -> None:
+        super().__init__(handle, store, lib.strata_changes_next, to_changes)
+        self.until = integer(lib.strata_changes_until, handle)
+
+
+class Diff(_Pages[KeyDiff]):
+    """Yields the keys that differ between the revisions `since` and `until`, in key order, in bounded memory."""
+
+    def __init__(self, handle: Any, store: Resource, since: int) -> None:
+        super().__init__(handle, store, lib.strata_diff_next, to_diffs)
+        self.since = max(since, 1)
+        self.until = integer(lib.strata_diff_to, handle)
 
 
 class Watch(Resource, Generator[Change, None, None]):

@@ -5,6 +5,7 @@ from typing import Any, Literal, SupportsIndex, TypeVar
 from . import errors
 from ._keys import select
 from ._native import Bytes, c_bytes, ffi, lease_id, lib, to_int
+from ._units import Duration, ttl_milliseconds
 
 T = TypeVar("T")
 Field = Literal["value", "version", "create_revision", "mod_revision", "lease"]
@@ -58,14 +59,17 @@ class Operation:
 
 
 class Put(Operation):
-    """Sets a key. keep_value (with an empty value) and keep_lease require that it exists."""
+    """Sets a key. keep_value (with an empty value) and keep_lease require that it exists.
+
+    With `ttl` the key is deleted after that time. Without it, keep_lease also keeps the key's deadline.
+    """
 
     def __init__(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, previous: bool = False,
-                 keep_value: bool = False, keep_lease: bool = False) -> None:
+                 keep_value: bool = False, keep_lease: bool = False, ttl: Duration | None = None) -> None:
         super().__init__({
             "type": lib.STRATA_PUT, "key": c_bytes(key, "key"), "value": c_bytes(value, "value"),
-            "lease": lease_id(lease),
-            "flags": to_flags(previous=previous, ignore_value=keep_value, ignore_lease=keep_lease)})
+            "lease": lease_id(lease), "ttl_ms": ttl_milliseconds(ttl),
+            "flags": to_flags(previous=previous, ignore_value=keep_value, ignore_lease=keep_lease, ttl=ttl is not None)})
 
 
 class Delete(Operation):

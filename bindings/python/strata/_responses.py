@@ -2,8 +2,10 @@
 from typing import Any
 
 from . import _core
-from ._native import address, lib
-from ._results import Change, DeleteResult, PutResult, RangeResult, Record, Response, TxnResult
+from ._native import address, from_c_bytes, lib
+from ._results import (Change, DeleteResult, KeyDiff, PutResult, RangeResult, Record, RecordWithDeadline, Response,
+                       TxnResult)
+from ._times import from_microseconds
 
 
 def _records(result: Any) -> list[Record]:
@@ -14,10 +16,31 @@ def _records(result: Any) -> list[Record]:
     return records
 
 
+def _previous(c: Any) -> Record | None:
+    return _core.records(address(c.previous), 1)[0] if c.previous else None
+
+
 def to_changes(result: Any) -> list[Change]:
+    changes = []
+    records, stamps, revision, time, user = result.records, result.stamps, 0, None, None
+    for i, record in enumerate(_records(result)):
+        if record.mod_revision != revision:  # the changes of a revision share their stamp
+            revision, stamp = record.mod_revision, stamps[i]
+            time = from_microseconds(stamp.time_us)
+            user = from_c_bytes(stamp.user).decode(errors="backslashreplace") if stamp.user.size else None
+        c = records[i]
+        changes.append(Change(record, bool(c.deleted), _previous(c), time, user))
+    return changes
+
+
+def to_diffs(result: Any) -> list[KeyDiff]:
     structs = (result.records[i] for i in range(result.record_count))
-    return [Change(record, bool(c.deleted), _core.records(address(c.previous), 1)[0] if c.previous else None)
+    return [KeyDiff(record.key, _previous(c), None if c.deleted else record)
             for record, c in zip(_records(result), structs)]
+
+
+def to_record_with_deadline(result: Any, time_us: int) -> RecordWithDeadline | None:
+    return RecordWithDeadline(_records(result)[0], from_microseconds(time_us)) if result.record_count else None
 
 
 def to_response(result: Any) -> Response:

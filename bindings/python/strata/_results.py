@@ -1,5 +1,6 @@
 """The values that a store returns. They own their bytes."""
 import dataclasses
+import datetime
 from collections.abc import Iterator
 from typing import NamedTuple, Union
 
@@ -17,6 +18,11 @@ class Record(NamedTuple):
     lease: int  # 0: none
 
 
+class RecordWithDeadline(NamedTuple):
+    record: Record
+    deadline: datetime.datetime | None  # in UTC; None if the put had no TTL
+
+
 @dataclasses.dataclass(frozen=True, slots=True)
 class Change:
     """A put or a delete of one key."""
@@ -24,6 +30,9 @@ class Change:
     record: Record  # of a delete, only key and mod_revision are set
     deleted: bool
     previous: Record | None  # only with previous=True
+    # In UTC. None if etcd or Strata 1.0 wrote or sent the change, or its revision has been compacted.
+    time: datetime.datetime | None = dataclasses.field(default=None, compare=False)
+    user: str | None = dataclasses.field(default=None, compare=False)  # None without a login
 
     @property
     def key(self) -> bytes:
@@ -36,6 +45,14 @@ class Change:
     @property
     def revision(self) -> int:
         return self.record.mod_revision
+
+
+class KeyDiff(NamedTuple):
+    """A key that differs between two revisions."""
+
+    key: bytes
+    before: Record | None  # None: the key was added
+    after: Record | None  # None: the key was removed
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
