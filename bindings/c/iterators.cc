@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/shortage.h"
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"

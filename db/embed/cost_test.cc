@@ -129,6 +129,7 @@ class CostSurvey {
     state_ = state + ", now";
     MeasureReads(db_.get());
     MeasureHistory();
+    MeasureDiffs();
     MeasureTxns();
     if (!read_only_) MeasureWrites();
     state_ = state + ", in a view";
@@ -207,6 +208,24 @@ class CostSurvey {
       CHECK_OK(db_->ListLeases());
       CHECK_OK(db_->Refresh());
     });
+  }
+
+  void MeasureDiffs() {
+    const Revision oldest = db_->GetStats()->oldest_revision;
+    const std::map<std::string, DiffOptions> diffs = {
+        {"the few changes of many keys", {.prefix = "big/", .from = loaded_}},
+        {"a few keys", {.prefix = "few/", .from = oldest}},
+        {"a few old revisions", {.from = oldest + 1, .to = oldest + 4}},
+        {"a queue", {.prefix = "queue/", .from = oldest}}};
+    for (const auto& named : diffs) {
+      Measure("Diff of " + named.first, [&] {
+        DiffIterator it = db_->Diff(named.second);
+        while (it.Valid()) it.Next();
+        CHECK_OK(it.status());
+      });
+    }
+    Measure("the first key of a Diff",
+            [&] { CHECK(db_->Diff({.from = oldest}).Valid()); });
   }
 
   void MeasureTxns() {

@@ -4,6 +4,7 @@
 #include <strata/bulk_loader.h>
 #include <strata/db.h>
 
+#include <chrono>
 #include <iostream>
 #include <memory>
 #include <optional>
@@ -82,6 +83,33 @@ Status CatchUp(strata::Db* db, strata::Revision last_seen) {
   return db->Put("last seen", std::to_string(last_seen.value())).status();
 }
 
+Status LookBack(strata::Db* db) {
+  const strata::Timestamp earlier = std::chrono::system_clock::now();
+  STRATA_RETURN_IF_ERROR(db->Put("pet/dog", "asleep").status());
+
+  STRATA_ASSIGN_OR_RETURN(strata::ReadView then, db->NewViewAt(earlier));
+  STRATA_ASSIGN_OR_RETURN(auto dog, then.Get("pet/dog"));
+  if (dog) std::cout << "pet/dog was " << (*dog)->value << "\n";
+
+  auto diff = db->Diff({.prefix = "pet/", .from = then.revision()});
+  for (const strata::KeyDiff& each : diff) {  // in key order
+    const char* const what = !each.before  ? " added"
+                             : !each.after ? " removed"
+                                           : " changed";
+    std::cout << each.key() << what << "\n";
+  }
+  STRATA_RETURN_IF_ERROR(diff.status());
+  return db->Put("pet/dog", "home").status();
+}
+
+Status Expire(strata::Db* db) {
+  STRATA_RETURN_IF_ERROR(
+      db->Put("session/ann", "token", std::chrono::hours(2)).status());
+  STRATA_ASSIGN_OR_RETURN(auto session, db->GetWithDeadline("session/ann"));
+  if (session && session->deadline) std::cout << "expires\n";
+  return Status::Ok();
+}
+
 Status Load(strata::Db* db) {
   strata::BulkLoader loader(db);
   for (int i = 0; i < 1000; ++i) {
@@ -120,6 +148,8 @@ Status Run(const std::string& directory) {
   STRATA_RETURN_IF_ERROR(Count(db.get()));
   STRATA_RETURN_IF_ERROR(ReadHistory(db.get()));
   STRATA_RETURN_IF_ERROR(CatchUp(db.get(), last_seen));
+  STRATA_RETURN_IF_ERROR(LookBack(db.get()));
+  STRATA_RETURN_IF_ERROR(Expire(db.get()));
   STRATA_RETURN_IF_ERROR(Load(db.get()));
   STRATA_RETURN_IF_ERROR(Compact(db.get()));
   STRATA_RETURN_IF_ERROR(Inspect(directory));

@@ -3,10 +3,14 @@
 
 #include <array>
 #include <deque>
+#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/testing/fake_env.h"
+#include "engine/store/diff_reader.h"
+#include "engine/store/pinned_reader.h"
 #include "engine/testing/index_bed.h"
 #include "engine/testing/read_checks.h"
 
@@ -76,6 +80,25 @@ class NarrowReadsTest : public ::testing::Test {
         store(), std::array{range},
         {.from = Revision(2), .end = store().revision() + 1});
   }
+  // The encoded KeyValues at both revisions, if they are not the same.
+  using DiffRows = std::vector<std::pair<std::string, std::string>>;
+  DiffRows DiffOfRanges(const DiffRequest& request) {
+    std::map<std::string, std::pair<std::string, std::string>> keys;
+    for (const bool after : {false, true}) {
+      const auto all =
+          store().Range({.range = request.range,
+                         .revision = after ? request.to : request.from});
+      for (const std::string_view row : all.value().kvs) {
+        auto& rows = keys[std::string(DecodeKeyValue(row).value().key)];
+        (after ? rows.second : rows.first) = row;
+      }
+    }
+    DiffRows differing;
+    for (const auto& [key, rows] : keys) {
+      if (rows.first != rows.second) differing.push_back(rows);
+    }
+    return differing;
+  }
 
   FakeEnv env_;
   testing::index_bed::Bed bed_{&env_, Options(&env_)};
@@ -99,6 +122,41 @@ TEST_F(NarrowReadsTest, APageIsAPartOfItsRange) {
     if (random_.OneIn(3)) page.min_mod_revision = ReadableRevision();
     if (random_.OneIn(5)) page.min_create_revision = ReadableRevision();
     ASSERT_TRUE(testing::PageAgrees(store(), page)) << round;
+  }
+}
+
+TEST_F(NarrowReadsTest, ADiffHasWhatDiffersBetweenTwoRanges) {
+  Put(0, kKeys);
+  for (int round = 0; round < 200; ++round) {
+    Change(5);
+    if (round % 20 == 0) {  // a queue
+      Put(kKeys + 1000 + 10 * round, 200);
+      CHECK_OK(store().DeleteRange(
+          {.range = {Key(kKeys + 1000), Key(kKeys + 1190 + 10 * round)}}));
+      bed_.EndEntry();
+    }
+    DiffRequest request = {.range = AnyRange(2 * kKeys),
+                           .from = ReadableRevision(),
+                           .to = ReadableRevision(),
+                           .rewritten = true,
+                           .max_bytes = random_.Below(3000)};
+    if (random_.OneIn(2))
+      request.to = std::min(request.from + 5, store().revision());
+    const DiffRows expected = DiffOfRanges(request);
+    const auto pin = store().Pin();
+    const auto diff = DiffReader::New(*pin, request).value();
+    if (round % 50 == 49) bed_.Compact(100);
+    DiffRows found;
+    while (!diff->done()) {
+      ASSERT_EQ(diff->Step(1 + random_.Below(300)).status(), Status::Ok());
+      // Besides the limits: one key, and the keys of one step of the walk.
+      ASSERT_LT(diff->memory_bytes(), 2 * request.max_bytes + 12'000);
+      for (const DiffRow& row : diff->TakeRows()) {
+        found.emplace_back(row.before, row.after);
+      }
+      if (random_.OneIn(50)) Change(1);
+    }
+    ASSERT_EQ(found, expected) << round;
   }
 }
 

@@ -100,6 +100,10 @@ TEST_F(ClientTest, AUserWithOnePrefixCanIterateIt) {
   EXPECT_EQ(Join(ann->NewIterator({.prefix = "mine/"})), "mine/a=2");
   EXPECT_EQ(Join(ann->NewIterator({.prefix = "mine/", .revision = last - 1})),
             "mine/a=1");
+  const DiffIterator diff = ann->Diff({.prefix = "mine/", .from = last - 1});
+  EXPECT_EQ(diff->key(), "mine/a") << diff.status();
+  EXPECT_EQ(ann->Diff({.begin = "mine/", .from = last - 1}).status().code(),
+            Code::kPermissionDenied);
   const auto history = ann->History("mine/a");
   EXPECT_EQ(history.ok() ? Join(*history) : history.ToString(),
             "mine/a=2, mine/a=1");

@@ -57,6 +57,7 @@ void run_test(void (*test)(strata_db*), const char* name) {
 int main(void) {
   EXPECT(getenv("TEST_TMPDIR") != NULL);
   run_call_tests();
+  run_history_tests();
   run_member_tests();
   run_misuse_tests();
   return 0;

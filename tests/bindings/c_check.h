@@ -27,6 +27,7 @@ const char* test_path(const char* name);
 void run_test(void (*test)(strata_db*), const char* name);
 
 void run_call_tests(void);
+void run_history_tests(void);
 void run_member_tests(void);
 void run_misuse_tests(void);
 

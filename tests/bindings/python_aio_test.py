@@ -172,7 +172,7 @@ class ClientTest(EmbeddedTest):
 class LoopTest(Case):
 
     async def test_it_has_every_call_of_the_blocking_module(self) -> None:
-        for name in "Member", "View", "Lease", "Iterator", "Changes", "Watch":
+        for name in "Member", "View", "Lease", "Iterator", "Changes", "Diff", "Watch":
             for call, method in inspect.getmembers(getattr(strata, name), callable):
                 if not call.startswith("_") and call not in ("send", "throw"):
                     signatures = inspect.signature(method), inspect.signature(getattr(getattr(aio, name), call))

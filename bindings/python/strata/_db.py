@@ -18,7 +18,7 @@ from ._native import (Bytes, Path, address, c_bytes, c_string, check, ffi, from_
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
-from ._times import Moment, to_microseconds
+from ._times import MOMENT_TYPES, Moment, to_microseconds
 from ._units import Duration
 from ._view import Reader, View
 
@@ -69,7 +69,7 @@ class Db(_core.Db, Reader):
 
     def view(self, revision: int = 0, *, at: Moment | None = None) -> View:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
-        if isinstance(revision, Moment):
+        if isinstance(revision, MOMENT_TYPES):
             raise TypeError("pass a time as view(at=...)")
         create, point = lib.strata_view_new, to_int(revision, "revision")
         if at is not None:
@@ -111,11 +111,13 @@ class Db(_core.Db, Reader):
         Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
         that were written in between, but have the same value and lease.
         """
-        first, last = (self.revision_at(point) if isinstance(point, Moment) else to_int(point, name)
-                       for point, name in ((since, "since"), (until, "until")))
+        first, last = self._to_revision(since, "since"), self._to_revision(until, "until")
         scan = Scan(prefix, begin, end, last, to_flags(rewritten=rewritten))
         handle = self._run(lambda: owned("strata_diff", lib.strata_diff_new, self._handle, scan.pointer, first))
         return Diff(handle, self, first)
+
+    def _to_revision(self, point: int | Moment, name: str) -> int:
+        return self.revision_at(point) if isinstance(point, MOMENT_TYPES) else to_int(point, name)
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,

@@ -69,7 +69,8 @@ class Put(Operation):
         super().__init__({
             "type": lib.STRATA_PUT, "key": c_bytes(key, "key"), "value": c_bytes(value, "value"),
             "lease": lease_id(lease), "ttl_ms": ttl_milliseconds(ttl),
-            "flags": to_flags(previous=previous, ignore_value=keep_value, ignore_lease=keep_lease, ttl=ttl is not None)})
+            "flags": to_flags(previous=previous, ignore_value=keep_value, ignore_lease=keep_lease,
+                              ttl=ttl is not None)})
 
 
 class Delete(Operation):

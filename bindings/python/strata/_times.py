@@ -6,6 +6,7 @@ from . import errors
 
 # A datetime without a time zone is local time, as datetime.now() returns it. A timedelta is that long ago.
 Moment = datetime.datetime | datetime.timedelta
+MOMENT_TYPES = datetime.datetime, datetime.timedelta
 
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MICROSECOND = datetime.timedelta(microseconds=1)

@@ -1,0 +1,127 @@
+// Times, diffs and TTLs.
+#include <stddef.h>
+#include <stdint.h>
+
+#include "tests/bindings/c_check.h"
+
+static const int64_t kHourMs = 3600 * 1000;
+
+// The time of the key's last change.
+static int64_t written_at(strata_db* db, strata_bytes key) {
+  const strata_result* result;
+  OK(strata_history(db, key, 0, 1, &result));
+  const strata_stamp stamp = result->stamps[0];
+  EXPECT(stamp.time_us > 0 && stamp.user.size == 0 && stamp.user.data != NULL);
+  strata_free(result);
+  return stamp.time_us;
+}
+
+// The record's deadline, in whole hours from its put; 0 if it has none.
+static int64_t hours_to_live(strata_db* db, strata_bytes key) {
+  const strata_result* result;
+  int64_t deadline;
+  OK(strata_get_with_deadline(db, key, 0, &deadline, &result));
+  EXPECT(result->record_count == 1);
+  strata_free(result);
+  if (deadline == 0) return 0;
+  return ((deadline - written_at(db, key)) / 1000 + kHourMs / 2) / kHourMs;
+}
+
+static void read_by_time(strata_db* db) {
+  const strata_result* result;
+  strata_view* view;
+  int64_t revision;
+  OK(strata_put(db, B("a"), B("1")));
+  OK(strata_revision_at(db, INT64_MIN, &revision));
+  EXPECT(revision == 1);
+  OK(strata_revision_at(db, INT64_MAX, &revision));
+  EXPECT(revision == 2);
+  OK(strata_view_new_at(db, written_at(db, B("a")), &view));
+  OK(strata_put(db, B("a"), B("2")));
+  OK(strata_view_get(view, B("a"), &result));
+  EXPECT(result->stamps == NULL);
+  RECORDS("a=1 ", result);
+  strata_free(view);
+  OK(strata_compact(db, 3));
+  FAILS(STRATA_COMPACTED, strata_view_new_at(db, 0, &view));
+  INVALID(strata_revision_at(db, 0, NULL));
+}
+
+static void diffs(strata_db* db) {
+  const strata_result* result;
+  strata_diff* diff;
+  int64_t from;
+  int64_t to;
+  OK(strata_put(db, B("b"), B("1")));
+  OK(strata_put(db, B("c"), B("1")));
+  OK(strata_write_key(db, B("d"), B("1"), 0, 0, &from));
+  OK(strata_put(db, B("a"), B("2")));
+  OK(strata_delete(db, B("b")));
+  OK(strata_put(db, B("c"), B("2")));
+  OK(strata_put(db, B("d"), B("1")));
+  OK(strata_diff_new(db, NULL, from, &diff));
+  OK(strata_diff_to(diff, &to));
+  EXPECT(to == from + 4);
+  OK(strata_diff_next(diff, 2, &result));
+  EXPECT(result->records[0].previous == NULL);
+  EXPECT(result->records[1].previous->value.data[0] == '1');
+  RECORDS("a=2 b- ", result);
+  OK(strata_diff_next(diff, 2, &result));
+  RECORDS("c=2 ", result);
+  OK(strata_diff_next(diff, 2, &result));
+  RECORDS("", result);
+  strata_free(diff);
+  INVALID(strata_diff_next(diff, 2, &result));
+
+  strata_scan scan = {.begin = B("c"), .flags = STRATA_REWRITTEN};
+  OK(strata_diff_new(db, &scan, from, &diff));
+  OK(strata_diff_next(diff, 10, &result));
+  RECORDS("c=2 d=1 ", result);
+  strata_free(diff);
+  FAILS(STRATA_OUT_OF_RANGE, strata_diff_new(db, NULL, to + 1, &diff));
+  scan.flags = STRATA_PREVIOUS;
+  INVALID(strata_diff_new(db, &scan, from, &diff));
+}
+
+static void ttls(strata_db* db) {
+  strata_batch* batch;
+  strata_op put = {.type = STRATA_PUT, .key = B("d"), .ttl_ms = 4 * kHourMs};
+  const strata_op txn = {
+      .type = STRATA_TXN, .success = &put, .success_count = 1};
+  OK(strata_put_ttl(db, B("a"), B("1"), kHourMs));
+  OK(strata_write_key_ttl(db, B("b"), B("1"), 2 * kHourMs, 0, STRATA_SYNC,
+                          NULL));
+  OK(strata_batch_new(&batch));
+  OK(strata_batch_put_ttl(batch, B("c"), B("1"), 3 * kHourMs, 0));
+  INVALID(strata_batch_put_ttl(batch, B("c"), B("1"), 0, 0));
+  OK(strata_write(db, batch, 0, NULL));
+  strata_free(batch);
+  INVALID(strata_execute(db, &txn, NULL));  // without the flag
+  put.flags = STRATA_TTL;
+  OK(strata_execute(db, &txn, NULL));
+  EXPECT(hours_to_live(db, B("a")) == 1 && hours_to_live(db, B("b")) == 2);
+  EXPECT(hours_to_live(db, B("c")) == 3 && hours_to_live(db, B("d")) == 4);
+  OK(strata_put(db, B("a"), B("2")));
+  EXPECT(hours_to_live(db, B("a")) == 0);
+
+  put.ttl_ms = 0;
+  INVALID(strata_execute(db, &put, NULL));
+  INVALID(strata_put_ttl(db, B("a"), B("1"), 0));
+  INVALID(strata_put_ttl(db, B("a"), B("1"), -1));
+  INVALID(strata_put_ttl(db, B("a"), B("1"), INT64_MAX));
+}
+
+// Programs that were compiled for release 1.0 pass and index these.
+static void layouts(strata_db* db) {
+  (void)db;
+  if (sizeof(void*) != 8) return;
+  EXPECT(sizeof(strata_record) == 80 && sizeof(strata_op) == 200);
+  EXPECT(offsetof(strata_result, response_count) == 56);
+}
+
+void run_history_tests(void) {
+  RUN(read_by_time);
+  RUN(diffs);
+  RUN(ttls);
+  RUN(layouts);
+}
