@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "rpc/api/deadline_call.h"
 #include "rpc/api/history_call.h"
 #include "rpc/api/range_stream.h"
 #include "rpc/api/snapshot_stream.h"
@@ -71,6 +72,12 @@ std::vector<UnaryMethod> Services::Methods() {
 std::vector<UnaryMethod> Services::OwnMethods() {
   std::vector<UnaryMethod> methods;
   methods.push_back(kv_.Diff());
+  methods.push_back(
+      ThroughLog(MakeUnary(kPutWithTtlMethod, &kv_, &KvService::Put)));
+  methods.push_back(
+      ThroughLog(MakeUnary(kTxnWithTtlMethod, &kv_, &KvService::Txn)));
+  methods.push_back(
+      MakeUnary(kGetWithDeadlineMethod, &kv_, &KvService::GetWithDeadline));
   for (const char* method :
        {kRevisionAtMethod, kKeyHistoryMethod, kChangesMethod}) {
     methods.push_back(kv_.History(method));

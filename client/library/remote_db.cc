@@ -20,7 +20,9 @@
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/ttl.h"
 #include "engine/txn_writes.h"
+#include "rpc/api/deadline_call.h"
 #include "snapshot/db_snapshot.h"
 #include "strata/client.h"
 
@@ -43,6 +45,14 @@ constexpr std::string_view kRange = "/etcdserverpb.KV/Range";
 constexpr std::string_view kPut = "/etcdserverpb.KV/Put";
 constexpr std::string_view kDeleteRange = "/etcdserverpb.KV/DeleteRange";
 constexpr std::string_view kTxn = "/etcdserverpb.KV/Txn";
+
+// A server that would ignore a TTL lacks the method that carries one.
+std::string_view MethodOf(const PutRequest& request) {
+  return request.ttl.has_value() ? rpc::kPutWithTtlMethod : kPut;
+}
+std::string_view MethodOf(const TxnRequest& request) {
+  return engine::HasTtl(request) ? rpc::kTxnWithTtlMethod : kTxn;
+}
 
 // The state that a client shares with its views. The channel lives until all of
 // them are destroyed; calls after Close fail immediately.
@@ -122,6 +132,19 @@ Status NameLimit(const Status& error) {
   return error;
 }
 
+Status ExplainError(std::string_view method, const Status& error) {
+  const bool has_deadlines = method == rpc::kPutWithTtlMethod ||
+                             method == rpc::kTxnWithTtlMethod ||
+                             method == rpc::kGetWithDeadlineMethod;
+  if (!has_deadlines || error.code() != Code::kUnimplemented) {
+    return NameLimit(error);
+  }
+  return UnimplementedError(
+             "the server has no keys with a TTL: it is etcd, Strata 1.0 or a "
+             "proxy; connect to a newer member, or use a lease")
+      .WithReason(Reason::kDeadlinesUnsupported);
+}
+
 class RemoteWatchReader : public WatchReader {
  public:
   RemoteWatchReader(std::weak_ptr<Core> core, std::shared_ptr<Watcher> watcher)
@@ -197,8 +220,9 @@ class RemoteDb : public Base {
 
   using Base::Put;
   StatusOr<PutResult> Put(const PutRequest& request) override {
-    ASSIGN_OR_RETURN(std::string answer,
-                     Wait(kPut, client::Encode(request), /*is_read=*/false));
+    ASSIGN_OR_RETURN(
+        std::string answer,
+        Wait(MethodOf(request), client::Encode(request), /*is_read=*/false));
     return client::DecodePut(std::move(answer));
   }
   using Base::Range;
@@ -208,6 +232,15 @@ class RemoteDb : public Base {
         Wait(kRange, client::Encode(request, options_.serializable),
              /*is_read=*/true));
     return client::DecodeRange(std::move(answer));
+  }
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override {
+    const RangeRequest request = {.range = {.key = key}, .revision = revision};
+    ASSIGN_OR_RETURN(std::string answer,
+                     Wait(rpc::kGetWithDeadlineMethod,
+                          client::Encode(request, options_.serializable),
+                          /*is_read=*/true));
+    return client::DecodeWithDeadline(std::move(answer));
   }
   using Base::DeleteRange;
   StatusOr<DeleteRangeResult> DeleteRange(
@@ -220,9 +253,10 @@ class RemoteDb : public Base {
   using Base::Txn;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override {
     RETURN_IF_ERROR(CheckTxnShape(request));
-    ASSIGN_OR_RETURN(std::string answer,
-                     Wait(kTxn, client::Encode(request, options_.serializable),
-                          !engine::HasWrite(request)));
+    ASSIGN_OR_RETURN(
+        std::string answer,
+        Wait(MethodOf(request), client::Encode(request, options_.serializable),
+             !engine::HasWrite(request)));
     return client::DecodeTxn(std::move(answer));
   }
 
@@ -393,7 +427,7 @@ class RemoteDb : public Base {
     StatusOr<std::string> answer = core_->channel->CallAndWait(
         method, std::move(request), core_->SettingsFor(options_, is_read));
     if (answer.ok()) return answer;
-    return NameLimit(answer.status());
+    return ExplainError(method, answer.status());
   }
   // May outlive this object.
   client::ReadCall Reads() const {
@@ -461,8 +495,9 @@ class ClientImpl : public RemoteDb<Client> {
   using RemoteDb<Client>::Put;
   void Put(const PutRequest& request, Done<PutResult> done,
            const CallOptions& options) override {
-    Begin(kPut, client::Encode(request), core_->SettingsFor(options, false),
-          client::DecodePut, std::move(done));
+    Begin(MethodOf(request), client::Encode(request),
+          core_->SettingsFor(options, false), client::DecodePut,
+          std::move(done));
   }
   using RemoteDb<Client>::Range;
   void Range(const RangeRequest& request, Done<RangeResult> done,
@@ -486,7 +521,7 @@ class ClientImpl : public RemoteDb<Client> {
       return core_->channel->loop()->Post(
           [shape, done = OrIgnore(std::move(done))] { done(shape); });
     }
-    Begin(kTxn, client::Encode(request, options.serializable),
+    Begin(MethodOf(request), client::Encode(request, options.serializable),
           core_->SettingsFor(options, !engine::HasWrite(request)),
           client::DecodeTxn, std::move(done));
   }
@@ -528,10 +563,10 @@ class ClientImpl : public RemoteDb<Client> {
              const CallSettings& settings,
              StatusOr<Result> (*decode)(std::string), Done<Result> done) const {
     core_->channel->Call(method, std::move(request), settings,
-                         [decode, done = OrIgnore(std::move(done))](
+                         [method, decode, done = OrIgnore(std::move(done))](
                              StatusOr<std::string> answer) {
                            if (!answer.ok()) {
-                             return done(NameLimit(answer.status()));
+                             return done(ExplainError(method, answer.status()));
                            }
                            done(decode(std::move(*answer)));
                          });

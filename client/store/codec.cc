@@ -6,6 +6,8 @@
 
 #include "base/wire.h"
 #include "engine/key_value.h"
+#include "engine/ttl.h"
+#include "rpc/api/deadline_call.h"
 
 namespace strata::client {
 namespace {
@@ -206,6 +208,7 @@ std::string Encode(const PutRequest& request) {
   wire::AppendNonZero(&out, 4, request.prev_kv);
   wire::AppendNonZero(&out, 5, request.ignore_value);
   wire::AppendNonZero(&out, 6, request.ignore_lease);
+  wire::AppendNonZero(&out, engine::kTtlField, engine::EncodeTtl(request.ttl));
   return out;
 }
 
@@ -242,6 +245,17 @@ StatusOr<DeleteRangeResult> DecodeDeleteRange(std::string answer) {
 }
 StatusOr<TxnResult> DecodeTxn(std::string answer) {
   return Decode<TxnResult>(std::move(answer));
+}
+
+StatusOr<std::optional<RecordWithDeadline>> DecodeWithDeadline(
+    std::string answer) {
+  const Duration deadline(NumberIn(answer, rpc::kDeadlineField));
+  ASSIGN_OR_RETURN(RangeResult range, DecodeRange(std::move(answer)));
+  if (range.kvs.empty()) return std::optional<RecordWithDeadline>();
+  ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(range.kvs[0]));
+  RecordWithDeadline found = {{kv, std::move(range.pin)}, std::nullopt};
+  if (deadline != Duration::zero()) found.deadline = Timestamp(deadline);
+  return std::optional(std::move(found));
 }
 
 int64_t NumberIn(std::string_view message, uint32_t number) {

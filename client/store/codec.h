@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/types.h"
 #include "engine/requests.h"
 #include "strata/cluster_member.h"
+#include "strata/record.h"
 
 // Converts the store's requests and results to and from etcd's messages
 // (proto/rpc.proto), without a protobuf library. Results point into the
@@ -27,6 +29,8 @@ StatusOr<RangeResult> DecodeRange(std::string answer);
 StatusOr<PutResult> DecodePut(std::string answer);
 StatusOr<DeleteRangeResult> DecodeDeleteRange(std::string answer);
 StatusOr<TxnResult> DecodeTxn(std::string answer);
+StatusOr<std::optional<RecordWithDeadline>> DecodeWithDeadline(
+    std::string answer);
 
 // Returns an integer field of a message; 0 if it is missing.
 int64_t NumberIn(std::string_view message, uint32_t field);

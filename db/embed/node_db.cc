@@ -11,6 +11,7 @@ namespace strata::embed {
 
 void NodeDb::Attach(const Deps& deps) {
   node_ = deps.node;
+  expirer_ = node_->expirer();
   loop_ = deps.loop;
   flusher_ = deps.flusher;
   watch_feeder_ = deps.watch_feeder;

@@ -75,6 +75,8 @@ class NodeDb : public Db {
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override;
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
   StatusOr<ReadView> NewLocalView() const override;
@@ -152,6 +154,9 @@ class NodeDb : public Db {
     if (!replicated_) return Status::Ok();
     return options_.local_reads ? CheckLocalCopy() : CatchUp();
   }
+  // The same for a read of `range` at `revision`, which also waits for expiry.
+  Status BeforeRead(const KeyRange& range, Revision revision) const;
+  Status AwaitExpiry(const KeyRange& range, bool local) const;
   // OK if the store may be read without catching up.
   virtual Status CheckLocalCopy() const { return Status::Ok(); }
   // Clears the NOSPACE alarms that no other member would clear.
@@ -206,6 +211,7 @@ class NodeDb : public Db {
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
   // Used only inside a Call; node_ also under node_mutex_.
   server::Node* node_ = nullptr;
+  server::Expirer* expirer_ = nullptr;
   CombiningLoop* loop_ = nullptr;
   Loop* flusher_ = nullptr;
   Loop* watch_feeder_ = nullptr;

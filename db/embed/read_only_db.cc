@@ -115,6 +115,8 @@ class ReadOnlyDb final : public Db {
   Status Refresh() override;
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override;
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override;
   StatusOr<Revision> CurrentRevision() const override;
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   StatusOr<ReadView> NewView(Revision revision) const override;
@@ -226,6 +228,15 @@ StatusOr<std::optional<Record>> ReadOnlyDb::Get(std::string_view key,
             key, revision,
             [&](const KeyValue& kv) { found = Record::Copy(kv); }));
         return found;
+      });
+}
+
+StatusOr<std::optional<RecordWithDeadline>> ReadOnlyDb::GetWithDeadline(
+    std::string_view key, Revision revision) {
+  if (key.empty()) return errors::EmptyKey();
+  return Read<std::optional<RecordWithDeadline>>(
+      [&](const CurrentStore::Pointer& state) {
+        return ReadWithDeadline(state->store(), key, revision);
       });
 }
 

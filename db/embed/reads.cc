@@ -9,27 +9,54 @@
 #include "db/embed/stored_diff.h"
 #include "db/embed/views.h"
 #include "engine/errors.h"
+#include "server/node/expirer.h"
 #include "server/replication/lost_log.h"
 
 namespace strata::embed {
+
+Status NodeDb::BeforeRead(const KeyRange& range, Revision revision) const {
+  if (replicated_) RETURN_IF_ERROR(BeforeRead());
+  if (revision > Revision() || !expirer_->IsBehind()) return Status::Ok();
+  return AwaitExpiry(range, options_.local_reads);
+}
+
+// The delete may have to wait for the callback that calls this.
+Status NodeDb::AwaitExpiry(const KeyRange& range, bool local) const {
+  if (!expirer_->IsBehind() || InCallback() ||
+      (local && !expirer_->HoldsLocalReads())) {
+    return Status::Ok();
+  }
+  return Await<Status>("a read", [&](const auto& reply) {
+    expirer_->Await(std::vector{range}, reply);
+  });
+}
 
 StatusOr<std::optional<Record>> NodeDb::Get(std::string_view key,
                                             Revision revision) {
   if (key.empty()) return errors::EmptyKey();
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeRead({.key = key}, revision));
   std::optional<Record> record;
   RETURN_IF_ERROR(node_->store()->Visit(
       key, revision, [&](const KeyValue& kv) { record = Record::Copy(kv); }));
   return record;
 }
 
+StatusOr<std::optional<RecordWithDeadline>> NodeDb::GetWithDeadline(
+    std::string_view key, Revision revision) {
+  if (key.empty()) return errors::EmptyKey();
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeRead({.key = key}, revision));
+  return ReadWithDeadline(*node_->store(), key, revision);
+}
+
 StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeRead(request.range, request.revision));
   StatusOr<RangeResult> result = node_->store()->Range(request);
   if (result.ok()) OwnBytes(&*result);
   return result;
@@ -38,7 +65,7 @@ StatusOr<RangeResult> NodeDb::Range(const RangeRequest& request) const {
 StatusOr<ReadView> NodeDb::NewView(Revision revision) const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeRead(server::Expirer::kAllKeys, revision));
   return PinView(revision);
 }
 
@@ -46,6 +73,7 @@ StatusOr<ReadView> NodeDb::NewLocalView() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(CheckLocalCopy());
+  RETURN_IF_ERROR(AwaitExpiry(server::Expirer::kAllKeys, /*local=*/true));
   return PinView(Revision());
 }
 
@@ -70,7 +98,7 @@ StatusOr<std::vector<WatchedChange>> NodeDb::History(
   if (key.empty()) return errors::EmptyKey();
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeRead({.key = key}, Revision()));
   return api::RetryIfOvertaken(
       [&] { return ReadHistory(*node_->store(), key, options); });
 }
@@ -88,7 +116,9 @@ ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
 DiffIterator NodeDb::Diff(const DiffOptions& options) const {
   const Call call(calls_.get());
   if (call.refused()) return DiffIterator(StoreClosedError());
-  if (Status read = BeforeRead(); !read.ok()) return DiffIterator(read);
+  if (Status read = BeforeRead(server::Expirer::kAllKeys, options.to);
+      !read.ok())
+    return DiffIterator(read);
   return NewStoredDiff(calls_, pins_, node_->store()->Pin(), options,
                        /*check=*/nullptr);
 }
@@ -103,7 +133,7 @@ StatusOr<Revision> NodeDb::CurrentRevision() const {
 StatusOr<DbStats> NodeDb::GetStats() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeRead(server::Expirer::kAllKeys, Revision()));
   return StatsOf(*node_->store());
 }
 

@@ -12,7 +12,9 @@
 #include "db/changes.h"
 #include "db/key_bounds.h"
 #include "engine/errors.h"
+#include "engine/key_value.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/past_changes.h"
 #include "engine/store/pinned_reader.h"
@@ -96,6 +98,16 @@ StatusOr<std::vector<WatchedChange>> ReadHistory(
 
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time) {
   return engine::RevisionAt(*store.Pin()->keyspace(), time);
+}
+
+StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
+    const engine::Store& store, std::string_view key, Revision revision) {
+  ASSIGN_OR_RETURN(const engine::RangeWithDeadline found,
+                   engine::ReadKeyWithDeadline(store, key, revision));
+  if (found.range.empty()) return std::optional<RecordWithDeadline>();
+  ASSIGN_OR_RETURN(const KeyValue kv,
+                   engine::DecodeKeyValue(found.range.kvs[0]));
+  return std::optional(RecordWithDeadline{Record::Copy(kv), found.deadline});
 }
 
 DbStats StatsOf(const engine::Store& store) {

@@ -2,6 +2,7 @@
 #define STRATA_DB_EMBED_STORE_READS_H_
 
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -29,6 +30,9 @@ std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
                                                const engine::Store* store,
                                                api::RevisionSpan span,
                                                const ChangesOptions& options);
+
+StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
+    const engine::Store& store, std::string_view key, Revision revision);
 
 DbStats StatsOf(const engine::Store& store);
 

@@ -84,6 +84,14 @@ std::optional<std::optional<std::string>> Memtable::FindRecord(
   return found->second;
 }
 
+std::optional<std::string> Memtable::ChangedKeyFrom(
+    Table table, std::string_view from) const {
+  const MutexLock lock(&records_mutex_);
+  const auto at = records_.lower_bound(RecordKey(table, from));
+  if (at == records_.end() || at->first.first != table) return std::nullopt;
+  return at->first.second;
+}
+
 void Memtable::OverlayRecords(
     Table table, std::map<std::string, std::string>* records) const {
   const MutexLock lock(&records_mutex_);
@@ -209,6 +217,32 @@ StatusOr<std::optional<std::string>> ReadState::Record(
                    (fork == nullptr ? view : fork)->Get(table, key));
   if (!stored.has_value()) return std::optional<std::string>();
   return std::optional<std::string>(*stored);
+}
+
+StatusOr<std::optional<std::pair<std::string, std::string>>>
+ReadState::RecordFrom(Table table, std::string from) const {
+  using Row = std::optional<std::pair<std::string, std::string>>;
+  const auto stored = view->NewIterator(table);
+  for (stored->Seek(from);; from.push_back('\0')) {
+    RETURN_IF_ERROR(stored->status());
+    const Memtable* newest = active.get();
+    std::optional<std::string> key = active->ChangedKeyFrom(table, from);
+    for (size_t i = frozen.size(); i-- > 0;) {
+      auto older = frozen[i]->ChangedKeyFrom(table, from);
+      if (!older.has_value() || (key.has_value() && *key <= *older)) continue;
+      key = std::move(older);
+      newest = frozen[i].get();
+    }
+    if (stored->Valid() && (!key.has_value() || stored->key() < *key)) {
+      return Row(std::in_place, stored->key(), stored->value());
+    }
+    if (!key.has_value()) return Row();
+    if (auto value = newest->FindRecord(table, *key).value_or(std::nullopt)) {
+      return Row(std::in_place, *std::move(key), *std::move(value));
+    }
+    if (stored->Valid() && stored->key() == *key) stored->Next();
+    from = *std::move(key);
+  }
 }
 
 StatusOr<std::vector<std::pair<std::string, std::string>>> ReadState::Records(

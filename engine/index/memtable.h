@@ -95,6 +95,9 @@ class Memtable {
   // inner one is empty if it erased the record.
   std::optional<std::optional<std::string>> FindRecord(
       Table table, std::string_view key) const;
+  // The first key from `from` on that this memtable has put or erased.
+  std::optional<std::string> ChangedKeyFrom(Table table,
+                                            std::string_view from) const;
   // Applies this memtable's puts and erases in `table` to `records`.
   void OverlayRecords(Table table,
                       std::map<std::string, std::string>* records) const;
@@ -216,6 +219,9 @@ struct ReadState {
                                               std::string_view key) const;
   StatusOr<std::vector<std::pair<std::string, std::string>>> Records(
       Table table) const;
+  // The first record whose key is not before `from`.
+  StatusOr<std::optional<std::pair<std::string, std::string>>> RecordFrom(
+      Table table, std::string from) const;
   // Null if the revision is in the backend.
   const Memtable* MemtableOf(Revision main) const;
   // The backend has all revisions before this one, and no others.

@@ -1,5 +1,7 @@
 #include "engine/store/applied_state.h"
 
+#include <algorithm>
+#include <chrono>
 #include <string>
 #include <utility>
 
@@ -29,6 +31,7 @@ StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
   ASSIGN_OR_RETURN(Restored restored,
                    Restore(*view, options, &keyspace_, &leases_, logger));
   flusher_.Open(std::move(view), restored.applied);
+  RETURN_IF_ERROR(deadlines_.Open());
   return restored;
 }
 
@@ -115,12 +118,35 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
     if (request.ignore_value) value = kv.value;
     if (request.ignore_lease) lease = kv.lease;
   }
+  std::optional<DeadlineTime> deadline;
+  if (request.ttl.has_value() || request.ignore_lease) {
+    ASSIGN_OR_RETURN(deadline, DeadlineOf(request));
+  }
   RETURN_IF_ERROR(Write(request.key, value, lease));
+  if (deadline.has_value()) {
+    deadlines_.Add({{ReadRevision(), changes_ - 1}, *deadline}, memtable_);
+  }
   Bump(&puts_);
   Bump(&put_bytes_, request.key.size() + value.size());
   result.revision = ReadRevision();
   if (request.prev_kv) result.prev = std::move(prev);
   return result;
+}
+
+// An entry that etcd has proposed may have any TTL, and has no time.
+StatusOr<std::optional<DeadlineTime>> AppliedState::DeadlineOf(
+    const PutRequest& request) {
+  using std::chrono::microseconds;
+  if (!request.ttl.has_value()) {
+    return damage_.Run(
+        [&] { return deadlines_.Find(request.key, ReadRevision()); });
+  }
+  if (!stamp_.known()) return std::optional<DeadlineTime>();
+  const microseconds now(stamp_.micros);
+  const DeadlineTime time(std::chrono::ceil<std::chrono::milliseconds>(
+      now + std::chrono::ceil<microseconds>(
+                std::clamp(*request.ttl, Duration::zero(), kTtlMax))));
+  return std::optional(std::min(time, kLastDeadline));
 }
 
 // The index and the memtable change under one hold of the lock, so that a

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/logger.h"
@@ -14,6 +15,7 @@
 #include "engine/requests.h"
 #include "engine/stamp.h"
 #include "engine/store/damage_handler.h"
+#include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
@@ -49,6 +51,8 @@ class AppliedState {
   const MemtableFlusher* flusher() const { return &flusher_; }
   DamageHandler* damage() { return &damage_; }
   const LeaseTable& leases() const { return leases_; }
+  Deadlines* deadlines() { return &deadlines_; }
+  const Deadlines* deadlines() const { return &deadlines_; }
   void Count(StoreStats* stats) const;  // any thread
   // About the size that the puts since Open have in the key table.
   uint64_t put_row_bytes() const {
@@ -104,6 +108,7 @@ class AppliedState {
  private:
   ChangeId NextChange();
   Status Write(std::string_view key, std::string_view value, LeaseId lease);
+  StatusOr<std::optional<DeadlineTime>> DeadlineOf(const PutRequest& request);
   Status WriteTombstone(std::string_view key);
   void AddToChecksum(Table table, std::string_view key, bool erased);
 
@@ -122,6 +127,7 @@ class AppliedState {
 
   MemtableFlusher flusher_;
   DamageHandler damage_;
+  Deadlines deadlines_{&keyspace_, &flusher_};
 };
 
 }  // namespace strata::engine

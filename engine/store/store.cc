@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/errors.h"
 #include "engine/keyspace/hash.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/read_changes.h"
@@ -129,6 +130,18 @@ StatusOr<std::optional<std::string>> StoreImpl::ReadBefore(std::string_view key,
   return damage()->Run([&] {
     return strata::engine::ReadBefore(keyspace(), key, revision, held);
   });
+}
+
+StatusOr<std::optional<Timestamp>> StoreImpl::ReadDeadline(
+    std::string_view key, Revision revision) const {
+  if (revision <= Revision()) revision = this->revision();
+  if (revision > this->revision()) return errors::FutureRevision();
+  ASSIGN_OR_RETURN(const auto deadline, damage()->Run([&] {
+    return state_.deadlines()->Find(key, revision);
+  }));
+  // Afterwards, because a compaction may have removed the deadline meanwhile.
+  if (revision < compact_revision()) return errors::Compacted();
+  return std::optional<Timestamp>(deadline);
 }
 
 std::vector<KeyChange> StoreImpl::KeyChanges(std::string_view key, Revision at,

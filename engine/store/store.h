@@ -20,6 +20,7 @@
 
 namespace strata::engine {
 
+class Deadlines;     // engine/store/deadlines.h
 class LeaseTable;    // engine/store/lease_table.h
 struct LeaseRecord;  // engine/store/lease_table.h
 class PinnedReader;  // engine/store/pinned_reader.h
@@ -115,6 +116,13 @@ class Store {
   virtual StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const = 0;
 
+  // The deadline of the record that `key` has at `revision` (0: now); nullopt
+  // if it has none, or there is no such record.
+  virtual StatusOr<std::optional<Timestamp>> ReadDeadline(
+      std::string_view /*key*/, Revision /*revision*/) const {
+    return std::optional<Timestamp>();
+  }
+
   // The leases, and the keys of each.
   virtual const LeaseTable& leases() const = 0;
   // Sets the next revision that the reader of new changes (the watch hub)
@@ -162,6 +170,8 @@ class Store {
   virtual void PutRecord(Table table, std::string_view key,
                          std::string_view value) = 0;
   virtual void EraseRecord(Table table, std::string_view key) = 0;
+  // Null only in a subclass outside Strata. Do not keep the pointer.
+  virtual Deadlines* deadlines() { return nullptr; }
   // Ends the entry: the writes since the last call belong to it, and go into
   // the backend together with `index`.
   virtual void EndEntry(LogIndex index, Term term) = 0;

@@ -72,6 +72,9 @@ class StoreImpl final : public Store {
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       Table table) const override;
 
+  StatusOr<std::optional<Timestamp>> ReadDeadline(
+      std::string_view key, Revision revision) const override;
+  Deadlines* deadlines() override { return state_.deadlines(); }
   const LeaseTable& leases() const override { return state_.leases(); }
   StatusOr<ChangeList> ReadChanges(const ChangeRequest& request) const override;
   StatusOr<std::optional<std::string>> ReadBefore(std::string_view key,

@@ -56,6 +56,20 @@ void MemtableFlusher::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   MaybeFreeze();
 }
 
+Memtable* MemtableFlusher::BeginUnlogged() {
+  const MutexLock lock(&mutex_);
+  if (closed_ || !broken_.ok() || entry_open_) return nullptr;
+  entry_open_ = true;
+  return active_.get();
+}
+
+void MemtableFlusher::EndUnlogged() {
+  const MutexLock lock(&mutex_);
+  entry_open_ = false;
+  entry_ended_.NotifyAll();
+  MaybeFreeze();
+}
+
 void MemtableFlusher::Halt(const Status& damage) {
   {
     const MutexLock lock(&mutex_);
@@ -95,6 +109,7 @@ void MemtableFlusher::MaybeFreeze() {
 
 void MemtableFlusher::Freeze() {
   CHECK(!entry_open_);
+  if (before_freeze_ != nullptr) before_freeze_(active_.get());
   freeze_wanted_ = false;
   frozen_.push_back(active_);
   active_ = std::make_shared<Memtable>(frozen_.back()->sequence() + 1,

@@ -6,6 +6,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/histogram.h"
@@ -54,6 +55,15 @@ class MemtableFlusher {
   Memtable* BeginEntry();
   // Also called, without BeginEntry(), for an entry that changes nothing.
   void EndEntry(LogIndex index, Term term, uint64_t checksum = 0);
+  // The same between entries, for side tables that each member maintains for
+  // itself. Null, and not to be ended, once the store is closed or broken.
+  Memtable* BeginUnlogged();
+  void EndUnlogged();
+  // Sets a function that gets each memtable just before it is frozen, under the
+  // flusher's lock. Call before the first change.
+  void BeforeFreeze(std::function<void(Memtable*)> complete) {
+    before_freeze_ = std::move(complete);
+  }
   // Abandons the open entry, if any, because of `damage`. Nothing is written to
   // the backend any more, and the store's owner is notified.
   void Halt(const Status& damage);
@@ -124,6 +134,7 @@ class MemtableFlusher {
   const StoreOptions options_;
   const Callback after_run_;
   Logger* const logger_;
+  std::function<void(Memtable*)> before_freeze_;  // may be null
 
   std::atomic<uint64_t> applied_{0};
   std::atomic<uint64_t> flushed_{0};

@@ -6,7 +6,13 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
+#include "base/wire.h"
+#include "engine/errors.h"
+#include "engine/store/key_with_deadline.h"
+#include "rpc/api/after_expiry.h"
+#include "rpc/api/deadline_call.h"
 #include "rpc/api/diff_call.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/kv_diff.h"
@@ -164,6 +170,26 @@ void AnswerRange(server::Node* node, server::ReadPool* pool,
       });
 }
 
+StatusOr<std::string> ReadWithDeadline(
+    server::Node* node, const server::Credentials& credentials,
+    const etcdserverpb::RangeRequest& request) {
+  ASSIGN_OR_RETURN(const server::Access access,
+                   AccessToRead(node, credentials, request));
+  ASSIGN_OR_RETURN(const engine::RangeWithDeadline found,
+                   engine::ReadKeyWithDeadline(*node->store(), request.key(),
+                                               Revision(request.revision())));
+  if (!ReserveForGet(found.range, credentials.budget)) {
+    return errors::TooManyRequests();
+  }
+  RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
+  std::string response = EncodeRangeResponse(CurrentHeader(node), found.range);
+  if (found.deadline.has_value()) {
+    wire::AppendInt(&response, kDeadlineField,
+                    Duration(found.deadline->time_since_epoch()).count());
+  }
+  return response;
+}
+
 void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
                    const server::Credentials& credentials,
                    const etcdserverpb::TxnRequest* request,
@@ -218,7 +244,9 @@ void KvService::Range(const server::Credentials& credentials,
                  request](const Reply& send) {
     AnswerRange(node, pool.get(), credentials, request, send);
   };
-  Read(request->serializable(), credentials.origin, std::move(answer),
+  Read(request->serializable(), credentials.origin,
+       AfterExpiry(node_, request, request->serializable(), credentials.origin,
+                   std::move(answer)),
        std::move(reply));
 }
 
@@ -234,7 +262,10 @@ UnaryMethod KvService::Diff() {
                    request](const Reply& send) {
       AnswerDiff(node, pool.get(), credentials, *request, send);
     };
-    Read(diff->serializable, credentials.origin, std::move(answer),
+    static const std::vector<KeyRange> all = {server::Expirer::kAllKeys};
+    Read(diff->serializable, credentials.origin,
+         AfterExpiry(node_, &all, diff->serializable, credentials.origin,
+                     std::move(answer)),
          std::move(reply));
   };
   return {.path = kDiffMethod, .call = std::move(call)};
@@ -255,6 +286,20 @@ UnaryMethod KvService::History(const char* method) {
          std::move(reply));
   };
   return {.path = method, .call = std::move(call)};
+}
+
+void KvService::GetWithDeadline(const server::Credentials& credentials,
+                                etcdserverpb::RangeRequest* request,
+                                Reply reply) {
+  if (request->key().empty()) return reply(errors::EmptyKey());
+  request->clear_range_end();
+  auto answer = [node = node_, credentials, request](const Reply& send) {
+    send(ReadWithDeadline(node, credentials, *request));
+  };
+  Read(request->serializable(), credentials.origin,
+       AfterExpiry(node_, request, request->serializable(), credentials.origin,
+                   std::move(answer)),
+       std::move(reply));
 }
 
 void KvService::Put(const server::Credentials& credentials,
@@ -316,7 +361,10 @@ void KvService::Txn(const server::Credentials& credentials,
                  request](const Reply& send) {
     AnswerReadTxn(node, pool.get(), credentials, request, send);
   };
-  Read(IsSerializable(*request), credentials.origin, std::move(answer),
+  const bool serializable = IsSerializable(*request);
+  Read(serializable, credentials.origin,
+       AfterExpiry(node_, request, serializable, credentials.origin,
+                   std::move(answer)),
        std::move(reply));
 }
 

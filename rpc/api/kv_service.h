@@ -41,6 +41,9 @@ class KvService {
   void Txn(const server::Credentials& credentials,
            etcdserverpb::TxnRequest* request, Reply reply);
   void Compact(etcdserverpb::CompactionRequest* request, Reply reply);
+  // See rpc/api/deadline_call.h.
+  void GetWithDeadline(const server::Credentials& credentials,
+                       etcdserverpb::RangeRequest* request, Reply reply);
   // The method of rpc/api/diff_call.h.
   UnaryMethod Diff();
   // A method of rpc/api/history_call.h.

@@ -15,6 +15,7 @@
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
 #include "server/load/budget.h"
+#include "server/node/expirer.h"
 #include "server/state/convert.h"
 #include "server/state/validate.h"
 
@@ -52,10 +53,10 @@ class RangeStream : public StreamHandler,
     if (Status status = Take(bytes); !status.ok()) {
       sink_->Finish(status);
     } else if (request_.serializable()) {
-      Begin();
+      node_->expirer()->HoldsLocalReads() ? BeginAfterExpiry() : Begin();
     } else {
       node_->ReadIndex([self = shared_from_this()](const Status& read) {
-        read.ok() ? self->Begin() : self->sink_->Finish(read);
+        read.ok() ? self->BeginAfterExpiry() : self->sink_->Finish(read);
       });
     }
     return false;  // there is one request
@@ -79,6 +80,13 @@ class RangeStream : public StreamHandler,
     }
     return UnimplementedError(
         "RangeStream does not support custom sort orders");
+  }
+
+  void BeginAfterExpiry() {
+    node_->expirer()->Await(
+        request_, [self = shared_from_this()](const Status& expired) {
+          expired.ok() ? self->Begin() : self->sink_->Finish(expired);
+        });
   }
 
   void Begin() {

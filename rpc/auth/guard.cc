@@ -17,6 +17,7 @@ namespace {
 // serves reads of keys only if the request is serializable.
 bool LearnersServe(std::string_view path) {
   return path == "/etcdserverpb.KV/Range" || path == "/strata.KV/Diff" ||
+         path == "/strata.KV/GetWithDeadline" ||
          path.starts_with("/strata.History/") ||
          path == "/etcdserverpb.Maintenance/Status" ||
          path == "/etcdserverpb.Maintenance/Snapshot";
@@ -68,6 +69,9 @@ constexpr MethodRule kRules[] = {
     {"/etcdserverpb.KV/Txn", Rule::kCheckedLater},
     {"/etcdserverpb.KV/Compact", Rule::kRoot},
     {"/strata.KV/Diff", Rule::kCheckedLater},
+    {"/strata.KV/Put", Rule::kCheckedLater},
+    {"/strata.KV/Txn", Rule::kCheckedLater},
+    {"/strata.KV/GetWithDeadline", Rule::kCheckedLater},
     {"/strata.History/RevisionAt", Rule::kUser},
     {"/strata.History/KeyHistory", Rule::kCheckedLater},
     {"/strata.History/Changes", Rule::kCheckedLater},

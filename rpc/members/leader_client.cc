@@ -234,7 +234,9 @@ void HttpLeaderClient::Release(
             .version = versions->server,
             .knows_new_voters =
                 std::ranges::count(response->headers, KnowsNewVoters()) > 0,
-            .has_cluster_version = !versions->cluster.empty()});
+            .has_cluster_version = !versions->cluster.empty(),
+            .keeps_deadlines =
+                std::ranges::count(response->headers, KeepsDeadlines()) > 0});
       });
 }
 

@@ -282,6 +282,7 @@ std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
                                  {node->level().ServerVersion(),
                                   node->membership().cluster_version}));
                          versions.headers.push_back(KnowsNewVoters());
+                         versions.headers.push_back(KeepsDeadlines());
                          return versions;
                        }),
       BodilessGetRoute(

@@ -26,6 +26,10 @@ struct Versions {
 inline HttpRequest::Header KnowsNewVoters() {
   return {"X-Strata-Accept", "new-voters"};
 }
+// The same for puts with a TTL.
+inline HttpRequest::Header KeepsDeadlines() {
+  return {"X-Strata-Keeps", "deadlines"};
+}
 std::string EncodeVersionsJson(const Versions& versions);
 StatusOr<Versions> DecodeVersionsJson(std::string_view json);
 

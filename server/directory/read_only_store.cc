@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "engine/backends/backend_dir.h"
 #include "engine/index/time_table.h"
+#include "engine/store/deadlines.h"
 #include "engine/store/index_files.h"
 #include "engine/store/pinned_reader.h"
 #include "server/auth/password.h"
@@ -259,6 +260,7 @@ Status ReadOnlyStore::WriteSnapshot(const engine::Backend::Sink& sink) const {
   batches.push_back(state->active->ToBatch(level_));
   RETURN_IF_ERROR(
       engine::FlushTimes(*state->view, *state->active, &batches.back()));
+  batches.push_back(store_->deadlines()->Unsealed());
   return backend_->WriteImageWith(batches, sink);
 }
 

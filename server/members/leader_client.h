@@ -21,6 +21,7 @@ struct MemberRelease {
   // True for strata, which supports new voters that have no vote yet.
   bool knows_new_voters = false;
   bool has_cluster_version = true;
+  bool keeps_deadlines = false;  // Strata 1.1 or later
 };
 
 // A lease as its leader knows it.

@@ -11,6 +11,7 @@
 #include "engine/errors.h"
 #include "server/errors.h"
 #include "server/members/event_log.h"
+#include "server/node/expirer.h"
 #include "server/state/command.h"
 #include "server/state/quota.h"
 #include "server/stats/describe_request.h"
@@ -55,6 +56,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       auth_(parts.auth),
       proposals_(parts.proposals),
       peers_(parts.peers),
+      expirer_(parts.expirer),
       times_(&member->counters.request_times),
       max_memtable_bytes_(member->options.max_memtable_bytes),
       quota_(parts.proposals->quota()),
@@ -134,6 +136,7 @@ void MemberMachine::LogSlowWrite(Duration took) {
 }
 
 void MemberMachine::EndBatch() {
+  expirer_->Notice();
   watch_hub_->Published();
   if (observer_ != nullptr) observer_->OnBatchEnd();
   // Some watchers may have lost permission for the keys they watch.
@@ -378,6 +381,7 @@ void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,
       snapshot, [this, done = std::move(done)](const Status& installed) {
         if (installed.ok()) {
           applier_.ForgetDamage();
+          expirer_->Notice();
           ResetObserver();
         }
         done(installed);

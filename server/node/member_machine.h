@@ -33,6 +33,8 @@
 
 namespace strata::server {
 
+class Expirer;  // server/node/expirer.h
+
 // The state machine: applies entries to the store, responds to their proposers,
 // changes the membership, and installs snapshots.
 // The replicator calls it on the member's loop.
@@ -50,6 +52,7 @@ class MemberMachine final : public ReplicatedMachine {
     Peers* peers = nullptr;
     ClusterVersion* version = nullptr;
     NewVoters* new_voters = nullptr;
+    Expirer* expirer = nullptr;
   };
 
   MemberMachine(MemberContext* member, const Parts& parts);
@@ -144,6 +147,7 @@ class MemberMachine final : public ReplicatedMachine {
   const AuthStore* const auth_;
   Proposals* const proposals_;
   Peers* const peers_;
+  Expirer* const expirer_;
   RequestTimes* const times_;
   const uint64_t max_memtable_bytes_;
   const QuotaRoom quota_;

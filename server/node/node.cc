@@ -111,7 +111,8 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                .proposals = &proposals_,
                                .peers = &peers_,
                                .version = &version_,
-                               .new_voters = &new_voters_}),
+                               .new_voters = &new_voters_,
+                               .expirer = expiry_.expirer()}),
       workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_),
       replicators_(member_.get(), {.store = store_.store.get(),
                                    .auth = auth_.get(),
@@ -159,6 +160,7 @@ Status NodeImpl::Start(DataDir dir) {
   });
   Wal* const wal = dir.wal.get();
   RETURN_IF_ERROR(replicators_.Start(&dir));
+  expiry_.Start();
   if (dir.wal == nullptr) wal_ = wal;
   member_->space->Start(store_.store.get(), [this] {
     // With others, the log may not yet have the commit index that a snapshot
@@ -203,13 +205,26 @@ void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
                       std::optional<bool> sync,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
   if (!publisher_.holding()) {
-    return proposals_.Propose(Term(), request, std::move(reply), sync);
+    return SubmitPublished(request, sync, std::move(reply));
   }
   publisher_.Await(
       [this, request, sync, reply = std::move(reply)](const Status& status) {
         if (!status.ok()) return reply(status);
-        proposals_.Propose(Term(), request, reply, sync);
+        SubmitPublished(request, sync, reply);
       });
+}
+
+void NodeImpl::SubmitPublished(
+    etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
+    std::function<void(StatusOr<ApplyResult>)> reply) {
+  if (!expiry_.Concerns(*request)) {
+    return proposals_.Propose(Term(), request, std::move(reply), sync);
+  }
+  expiry_.Admit(request, [this, request, sync,
+                          reply = std::move(reply)](const Status& status) {
+    if (!status.ok()) return reply(status);
+    proposals_.Propose(Term(), request, reply, sync);
+  });
 }
 
 std::unique_ptr<Erasure> NodeImpl::NewErasure() {
@@ -322,6 +337,7 @@ NodeStats NodeImpl::stats() const {
 }
 
 Status NodeImpl::Stop() {
+  expiry_.Stop();
   member_->space->Stop();
   replicators_.Stop();
   // By now any proposal of these workers is refused. They use the store, so

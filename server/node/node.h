@@ -30,6 +30,7 @@ namespace strata::server {
 
 class CallerLedger;  // server/callers/ledger.h
 class Erasure;       // server/node/erasure.h
+class Expirer;       // server/node/expirer.h
 class RequestTimes;  // server/stats/request_times.h
 
 // Another member, as its leader knows it.
@@ -176,6 +177,8 @@ class Node {
 
   virtual Auth* auth() = 0;            // users and roles
   virtual engine::Store* store() = 0;  // reads only
+  // A read of the current revision must wait for it, after ReadIndex.
+  virtual Expirer* expirer() = 0;
   // Notified of every applied change. Its streams must end before the node.
   virtual engine::WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;

@@ -18,6 +18,7 @@
 #include "server/members/new_voters.h"
 #include "server/members/peers.h"
 #include "server/members/publisher.h"
+#include "server/node/expiry.h"
 #include "server/node/lease_requests.h"
 #include "server/node/member_machine.h"
 #include "server/node/member_store.h"
@@ -43,6 +44,7 @@ namespace strata::server {
 //                       snapshot_installer
 //   lease_requests      lease queries to the leader, through leader_questions
 //   auth                users, roles, and logins (server/auth/)
+//   expiry              puts with a TTL, and the deletes that end them
 //   own_requests        the member's internal requests
 //   workers             background work
 //   member_store        how the store is opened
@@ -145,6 +147,7 @@ class NodeImpl final : public Node {
   }
   Auth* auth() override { return auth_.get(); }
   engine::Store* store() override { return store_.store.get(); }
+  Expirer* expirer() override { return expiry_.expirer(); }
   engine::WatchHub* watch_hub() override { return watch_hub_.get(); }
   MemberId member_id() const override { return member_->self; }
   bool is_learner() const override { return member_->IsLearner(); }
@@ -169,6 +172,10 @@ class NodeImpl final : public Node {
   void Submit(etcdserverpb::InternalRaftRequest* request,
               std::optional<bool> sync,
               std::function<void(StatusOr<ApplyResult>)> reply);
+  // The rest of Submit, once the member has published its name.
+  void SubmitPublished(etcdserverpb::InternalRaftRequest* request,
+                       std::optional<bool> sync,
+                       std::function<void(StatusOr<ApplyResult>)> reply);
 
   // In construction order. The replicators are destroyed first, because they
   // call the other parts.
@@ -181,6 +188,7 @@ class NodeImpl final : public Node {
   Proposals proposals_;
   const std::unique_ptr<engine::WatchHub> watch_hub_;
   OwnRequests own_requests_;
+  Expiry expiry_{member_.get(), store_.store.get(), &proposals_, auth_.get()};
   Publisher publisher_;
   Lessor lessor_;
   LeaseRequests lease_requests_;

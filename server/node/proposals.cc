@@ -11,6 +11,15 @@
 #include "server/state/quota.h"
 
 namespace strata::server {
+namespace {
+
+// An expiry names each key twice, so the longest keys would exceed the limit.
+bool IsExpiry(const etcdserverpb::InternalRaftRequest& request) {
+  return request.header().strata_deadline_count() != 0 &&
+         QuotaCost(request) == 0;
+}
+
+}  // namespace
 
 Proposals::Proposals(MemberContext* member, const Alarms* alarms,
                      const engine::Store* store, Grow grow)
@@ -47,7 +56,8 @@ void Proposals::Propose(Term required_term,
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
-  if (proposal->bytes - time_bytes > max_request_bytes_) {
+  if (proposal->bytes - time_bytes > max_request_bytes_ &&
+      !IsExpiry(*request)) {
     proposal->reply(errors::RequestTooLarge());
   } else if (Status alarm =
                  alarms_->RefusalBeforeProposing(*request, member_->cluster);

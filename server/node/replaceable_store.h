@@ -70,6 +70,11 @@ class ReplaceableStore final : public engine::Store {
   }
   StatusOr<std::vector<std::pair<std::string, std::string>>> List(
       engine::Table table) const override;
+  StatusOr<std::optional<Timestamp>> ReadDeadline(
+      std::string_view key, Revision revision) const override {
+    return get()->ReadDeadline(key, revision);
+  }
+  engine::Deadlines* deadlines() override { return current_->deadlines(); }
   // Do not keep the reference: it dangles once replaced content is dropped.
   const engine::LeaseTable& leases() const override { return get()->leases(); }
   void HoldChanges(Revision from) override;

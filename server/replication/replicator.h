@@ -166,6 +166,9 @@ class Replicator {
   // Why the members, the leader and the version can never be changed on
   // request, or OK. Any thread.
   virtual Status CheckReconfigurable() const { return Status::Ok(); }
+  // The refusal of a put with a TTL, if one of LiveMembers would drop it. Any
+  // thread.
+  virtual Status CheckDeadlinesKept() const { return Status::Ok(); }
   // Asks the leader to transfer its leadership to `to`. Any thread.
   virtual void MoveLeader(MemberId /*to*/,
                           std::function<void(const Status&)> done) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "server/state/command.h"
 #include "server/state/convert.h"
@@ -61,6 +62,9 @@ StatusOr<ApplyResult> Applier::Apply(
 StatusOr<ApplyResult> Applier::Admit(
     const etcdserverpb::InternalRaftRequest& request, LogIndex index,
     Waiter waiter) {
+  if (const uint64_t count = request.header().strata_deadline_count()) {
+    store_->deadlines()->RaiseCount(count);
+  }
   RETURN_IF_ERROR(alarms_->Refusal(request, *cluster_));
   if (auth_->enabled()) RETURN_IF_ERROR(CheckCaller(request));
   StatusOr<ApplyResult> result = Dispatch(request, index, waiter);

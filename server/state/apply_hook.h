@@ -24,6 +24,9 @@ class ApplyHook {
   virtual void OnApplied(const etcdserverpb::InternalRaftRequest& request,
                          LogIndex index, Term term,
                          StatusOr<ApplyResult>* result) = 0;
+  // No key has a deadline before `next`, until the next call. Unlike the calls
+  // above, it may come from any thread.
+  virtual void OnNextDeadline(Timestamp /*next*/) {}
 };
 
 }  // namespace strata::server

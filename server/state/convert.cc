@@ -1,5 +1,7 @@
 #include "server/state/convert.h"
 
+#include "engine/ttl.h"
+
 namespace strata::server {
 namespace {
 
@@ -144,6 +146,7 @@ PutRequest FromProto(const etcdserverpb::PutRequest& request) {
   result.prev_kv = request.prev_kv();
   result.ignore_value = request.ignore_value();
   result.ignore_lease = request.ignore_lease();
+  if (request.strata_ttl() != 0) result.ttl = Duration(request.strata_ttl());
   return result;
 }
 
@@ -189,6 +192,7 @@ void ToProto(const PutRequest& request, etcdserverpb::PutRequest* message) {
   message->set_prev_kv(request.prev_kv);
   message->set_ignore_value(request.ignore_value);
   message->set_ignore_lease(request.ignore_lease);
+  message->set_strata_ttl(engine::EncodeTtl(request.ttl));
 }
 
 void ToProto(const DeleteRangeRequest& request,

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/wire.h"
+#include "engine/ttl.h"
 #include "proto/raft_internal.pb.h"
 #include "server/state/entry_stamp.h"
 #include "server/state/quota.h"
@@ -23,9 +24,12 @@ constexpr uint64_t kTimeTag =
     uint64_t{etcdserverpb::RequestHeader::kTimeMicrosFieldNumber} << 3 |
     static_cast<uint64_t>(wire::Type::kFixed64);
 
+static_assert(engine::kTtlField == LoggedPut::kStrataTtlFieldNumber);
+constexpr uint64_t kTtlTagBytes = VarintSize(uint64_t{engine::kTtlField} << 3);
+
 bool IsPlain(const PutRequest& put) {
   return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
-         !put.ignore_lease;
+         !put.ignore_lease && (!put.ttl || engine::IsValidTtl(*put.ttl));
 }
 bool IsPlain(const DeleteRangeRequest& erase) {
   return !erase.range.key.empty() && !erase.prev_kv;
@@ -33,7 +37,8 @@ bool IsPlain(const DeleteRangeRequest& erase) {
 
 uint64_t BodyBytes(const PutRequest& put) {
   return wire::NonEmptySize(put.key) + wire::NonEmptySize(put.value) +
-         wire::NonZeroSize(put.lease.value());
+         wire::NonZeroSize(put.lease.value()) +
+         (put.ttl ? kTtlTagBytes + VarintSize(put.ttl->count()) : 0);
 }
 uint64_t BodyBytes(const DeleteRangeRequest& erase) {
   return wire::NonEmptySize(erase.range.key) +
@@ -43,8 +48,10 @@ uint64_t BodyBytes(const DeleteRangeRequest& erase) {
 char* StoreBody(char* out, const PutRequest& put) {
   out = wire::StoreNonEmpty(out, LoggedPut::kKeyFieldNumber, put.key);
   out = wire::StoreNonEmpty(out, LoggedPut::kValueFieldNumber, put.value);
-  return wire::StoreNonZero(out, LoggedPut::kLeaseFieldNumber,
-                            put.lease.value());
+  out =
+      wire::StoreNonZero(out, LoggedPut::kLeaseFieldNumber, put.lease.value());
+  if (!put.ttl.has_value()) return out;
+  return wire::StoreNonZero(out, engine::kTtlField, put.ttl->count());
 }
 char* StoreBody(char* out, const DeleteRangeRequest& erase) {
   out =

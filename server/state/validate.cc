@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "engine/errors.h"
+#include "engine/ttl.h"
 #include "server/errors.h"
 
 namespace strata::server {
@@ -216,6 +217,10 @@ Status CheckPut(const etcdserverpb::PutRequest& request) {
   }
   if (request.ignore_lease() && request.lease() != 0) {
     return errors::LeaseProvided();
+  }
+  const Duration ttl(request.strata_ttl());
+  if (ttl != Duration::zero() && !engine::IsValidTtl(ttl)) {
+    return engine::InvalidTtlError();
   }
   return Status::Ok();
 }

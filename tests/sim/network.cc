@@ -98,7 +98,8 @@ class SimLeaderClient final : public server::LeaderClient {
           if (node == nullptr) return reply(errors::TimedOut());
           reply(server::MemberRelease{
               .version = node->level().ServerVersion(),
-              .knows_new_voters = !network->etcds_.contains(member)});
+              .knows_new_voters = !network->etcds_.contains(member),
+              .keeps_deadlines = !network->etcds_.contains(member)});
         });
   }
   void LookAt(const std::vector<std::string>& /*urls*/,

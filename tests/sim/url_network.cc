@@ -187,7 +187,8 @@ class UrlLeaderClient final : public server::LeaderClient {
   void Release(MemberId member, Reply<server::MemberRelease> reply) override {
     Ask(member, reply, [](server::Node* node) {
       return server::MemberRelease{.version = node->level().ServerVersion(),
-                                   .knows_new_voters = true};
+                                   .knows_new_voters = true,
+                                   .keeps_deadlines = true};
     });
   }
   void HashKv(MemberId member, Revision revision,

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/histogram.h"
 #include "base/wire.h"
+#include "server/errors.h"
 
 namespace strata::server {
 namespace {
@@ -31,6 +32,7 @@ constexpr uint64_t kInstanceStarts = 2;
 constexpr uint64_t kInstanceStops = 4;
 constexpr uint64_t kInstanceUsesServices = 8;
 constexpr uint64_t kInstanceHashesLogins = 16;
+constexpr uint64_t kInstanceKeepsDeadlines = 32;
 
 bool DecodeAnnouncement(std::string_view bytes, snapshot::MemberRecord* record,
                         uint64_t* flags) {
@@ -91,7 +93,8 @@ void Roster::Tick() {
 }
 
 uint64_t Roster::Flags() const {
-  return kInstanceHashesLogins | (context_->leading ? kInstanceLeads : 0) |
+  return kInstanceHashesLogins | kInstanceKeepsDeadlines |
+         (context_->leading ? kInstanceLeads : 0) |
          (repeats_.value_or(false) ? kInstanceUsesServices : 0);
 }
 
@@ -295,6 +298,17 @@ std::vector<snapshot::MemberRecord> Roster::List() const {
     records.push_back(instance.record);
   }
   return records;
+}
+
+Status Roster::CheckDeadlinesKept() const {
+  const MutexLock lock(&mutex_);
+  for (const auto& [id, instance] : instances_) {
+    if (id == self_ || (instance.flags & kInstanceKeepsDeadlines) != 0)
+      continue;
+    return errors::DeadlinesUnsupported("instance " + HexId(id.value()) +
+                                        " runs an older Strata");
+  }
+  return Status::Ok();
 }
 
 void Roster::Describe(ReplicatorStatus* status) const {

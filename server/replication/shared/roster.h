@@ -51,6 +51,7 @@ class Roster {
 
   // Any thread.
   std::vector<snapshot::MemberRecord> List() const;
+  Status CheckDeadlinesKept() const;
   void Describe(ReplicatorStatus* status) const;  // its leader and trouble
 
  private:

@@ -1,0 +1,34 @@
+#ifndef STRATA_RPC_API_AFTER_EXPIRY_H_
+#define STRATA_RPC_API_AFTER_EXPIRY_H_
+
+#include <utility>
+
+#include "rpc/api/unary.h"
+#include "server/load/call_origin.h"
+#include "server/node/expirer.h"
+#include "server/node/node.h"
+
+namespace strata::rpc {
+
+// Returns a function like `answer(reply)` that first waits until none of the
+// keys that `*request` reads is overdue. `*request` is an argument of
+// Expirer::Await, and lives until the reply. `origin` may be null.
+template <typename Request, typename Answer>
+auto AfterExpiry(server::Node* node, const Request* request, bool serializable,
+                 server::CallOrigin* origin, Answer answer) {
+  return [expirer = node->expirer(), request, serializable, origin,
+          answer = std::move(answer)](const Reply& reply) {
+    if (!expirer->IsBehind() || (serializable && !expirer->HoldsLocalReads())) {
+      return answer(reply);
+    }
+    expirer->Await(*request, [origin, answer, reply](const Status& status) {
+      if (!status.ok()) return reply(status);
+      if (origin == nullptr) return answer(reply);
+      origin->Resume([answer, reply] { answer(reply); });
+    });
+  };
+}
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_API_AFTER_EXPIRY_H_

@@ -1,0 +1,68 @@
+#ifndef STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
+#define STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <atomic>
+#include <memory>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/status.h"
+#include "base/types.h"
+#include "server/members/leader_client.h"
+#include "server/members/member_context.h"
+
+namespace strata::server {
+
+// Knows whether the other members of a raft cluster keep deadlines. They are
+// asked at the first put with a TTL, and regularly from then on.
+//
+// Only evidence refuses a put: a member counts as what it last said, and one
+// that has never responded is trusted, because it may be down for good. If it
+// turns out to be etcd, it drops the deadlines and still applies the deletes.
+//
+// Thread-safe.
+class DeadlineSupport {
+ public:
+  using Done = std::function<void(const Status&)>;
+
+  // `member` outlives this object.
+  explicit DeadlineSupport(MemberContext* member) : member_(member) {}
+  ~DeadlineSupport() { *stopped_ = true; }
+
+  // Calls `done`, immediately or on the loop, with the refusal or with OK. It
+  // waits up to a second for members that have not been asked, or that refused.
+  void Check(Done done);
+  // Fails the waiting calls, and all later ones.
+  void Stop();
+
+ private:
+  struct Peer {
+    bool asking = false;
+    bool asked = false;  // it has responded, failed, or taken too long
+    Status refusal = {};
+  };
+
+  // These run on the loop.
+  void Poll();
+  void AskAll();
+  void Heard(MemberId id, const StatusOr<MemberRelease>& release);
+  void Decide(bool impatient);
+
+  MemberContext* const member_;
+  // Set under mutex_. Shared with responses, which may outlive this object.
+  const std::shared_ptr<std::atomic<bool>> stopped_ =
+      std::make_shared<std::atomic<bool>>(false);
+  bool polling_ = false;  // bound to the loop
+
+  Mutex mutex_;
+  std::map<MemberId, Peer> peers_ GUARDED_BY(mutex_);
+  std::vector<Done> waiting_ GUARDED_BY(mutex_);
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_

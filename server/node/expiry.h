@@ -1,0 +1,51 @@
+#ifndef STRATA_SERVER_NODE_EXPIRY_H_
+#define STRATA_SERVER_NODE_EXPIRY_H_
+
+#include <functional>
+
+#include "base/status.h"
+#include "proto/raft_internal.pb.h"
+#include "server/auth/auth.h"
+#include "server/members/deadline_support.h"
+#include "server/members/member_context.h"
+#include "server/node/expirer.h"
+#include "server/node/proposals.h"
+
+namespace strata::server {
+
+// A member's part in puts with a TTL: connects its Expirer to its proposals,
+// and decides when a client's write may be proposed. Thread-safe.
+class Expiry {
+ public:
+  // All outlive this object.
+  Expiry(MemberContext* member, engine::Store* store, Proposals* proposals,
+         const Auth* auth);
+
+  // Call once the replicator has started.
+  void Start();
+  // Call before the replicator stops. Not on the loop.
+  void Stop();
+
+  Expirer* expirer() { return &expirer_; }
+
+  // Whether `request` must go through Admit.
+  bool Concerns(const etcdserverpb::InternalRaftRequest& request) const;
+  // Refuses a TTL that a member would drop, and waits for the expiry of the
+  // keys that `request` reads. Changes its header, and borrows it until `done`.
+  void Admit(etcdserverpb::InternalRaftRequest* request, Expirer::Done done);
+
+ private:
+  Expirer::Role role() const;
+  void Propose(const Expirer::Request& request,
+               std::function<void(StatusOr<bool>)> done);
+
+  MemberContext* const member_;
+  Proposals* const proposals_;
+  const Auth* const auth_;
+  DeadlineSupport support_;
+  Expirer expirer_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_NODE_EXPIRY_H_
