@@ -79,6 +79,7 @@ void Locator::CheckNotAhead() {
     return;
   }
   if (detached_ || std::exchange(checking_end_, true)) return;
+  deps_.source->Require(end);
   deps_.source->CatchUp([this, end, id = last_.id](const Status& status) {
     const bool ok = status.ok();
     const bool reached = ok && deps_.source->applied() >= end;

@@ -68,6 +68,9 @@ class NodeSource final : public Source {
     return Status::Ok();
   }
   void CatchUp(Done done) override { node_->ReadIndex(std::move(done)); }
+  void Require(LogIndex index) override {
+    if (SharesLog()) backlog_->shared_ids()->ReportUpTo(index);
+  }
 
   LogIndex applied() const override { return store_->applied(); }
   LogIndex flushed() const override { return store_->flushed(); }

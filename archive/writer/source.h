@@ -52,6 +52,9 @@ class Source {
   virtual Status CheckIntact() const = 0;
   // Calls `done` once all entries that are committed now have been applied.
   virtual void CatchUp(Done done) = 0;
+  // CatchUp on a shared log may leave out the last entries if they change no
+  // data. After this call it includes those up to `index`.
+  virtual void Require(LogIndex /*index*/) {}
 
   // As engine::Store's.
   virtual LogIndex applied() const = 0;

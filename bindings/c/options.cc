@@ -294,6 +294,7 @@ Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
         "without the database, omit replication");
   }
   PostgresOptions postgres;
+  postgres.logger = db->logger;
   postgres.name = given.name.value_or(postgres.name);
   db->replication_timeout = given.timeout.value_or(db->replication_timeout);
   postgres.timeout = db->replication_timeout;

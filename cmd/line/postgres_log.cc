@@ -99,8 +99,9 @@ class FlagNamingLog final : public Replication, public server::LogServices {
 std::shared_ptr<Replication> NewPostgresLog(const std::string& url,
                                             const PostgresOptions& options,
                                             Logger* logger) {
-  return std::make_shared<FlagNamingLog>(
-      postgres::NewPlugin(url, options, logger));
+  PostgresOptions logged = options;
+  logged.logger = logger;
+  return std::make_shared<FlagNamingLog>(postgres::NewPlugin(url, logged));
 }
 
 Status WithReplicationFlags(const Status& status) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/testing/fake_env.h"
+#include "engine/key_value.h"
 #include "engine/store/compare.h"
 #include "engine/testing/index_bed.h"
 
@@ -53,8 +54,8 @@ class CompareSweepTest : public ::testing::Test {
 
   bool HoldsKeyByKey(const Compare& compare) {
     const RangeResult keys = store().Range({.range = compare.range}).value();
-    for (const KeyValue& kv : keys) {
-      if (!HoldsFor(compare, kv)) return false;
+    for (const std::string_view row : keys.kvs) {
+      if (!HoldsFor(compare, DecodeKeyValue(row).value())) return false;
     }
     return !keys.empty() || HoldsForNoKey(compare);
   }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "strata/logger.h"
 #include "strata/replication.h"
 #include "strata/types.h"
 
@@ -23,6 +24,10 @@ struct PostgresOptions {
   // Another instance takes over when the leader has not called IsLeader for
   // this long, by the database's clock. From 100 ms to 1 hour.
   Duration leader_ttl = std::chrono::seconds(3);
+  // Learns in which schema the tables were found, with a warning if that is not
+  // the first of the search_path. May be null; must outlive the plug-in's
+  // calls.
+  Logger* logger = nullptr;
 };
 
 // Returns a plug-in for DbOptions::replication. `connection` is a libpq

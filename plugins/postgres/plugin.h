@@ -7,7 +7,6 @@
 #include <string_view>
 #include <vector>
 
-#include "strata/logger.h"
 #include "strata/postgres.h"
 #include "strata/replication.h"
 
@@ -36,10 +35,9 @@ class Plugin : public Replication {
   virtual StatusOr<Usage> Measure() = 0;
 };
 
-// NewPostgresReplication. `logger` may be null, and must outlive the calls.
+// As NewPostgresReplication.
 std::shared_ptr<Plugin> NewPlugin(const std::string& connection,
-                                  const PostgresOptions& options,
-                                  Logger* logger);
+                                  const PostgresOptions& options);
 
 }  // namespace strata::postgres
 

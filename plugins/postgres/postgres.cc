@@ -26,8 +26,8 @@ namespace {
 class PostgresReplication final : public Plugin, public Disconnectable {
  public:
   PostgresReplication(const std::string& connection,
-                      const PostgresOptions& options, Logger* logger)
-      : database_(connection, options, logger) {}
+                      const PostgresOptions& options)
+      : database_(connection, options) {}
 
   Status Append(std::span<const std::string_view> entries) override {
     const std::shared_lock call(calls_);
@@ -156,10 +156,8 @@ class PostgresReplication final : public Plugin, public Disconnectable {
 }  // namespace
 
 std::shared_ptr<Plugin> NewPlugin(const std::string& connection,
-                                  const PostgresOptions& options,
-                                  Logger* logger) {
-  auto plugin =
-      std::make_shared<PostgresReplication>(connection, options, logger);
+                                  const PostgresOptions& options) {
+  auto plugin = std::make_shared<PostgresReplication>(connection, options);
   DisconnectAtExit(plugin);
   return plugin;
 }
@@ -168,7 +166,7 @@ std::shared_ptr<Plugin> NewPlugin(const std::string& connection,
 
 std::shared_ptr<Replication> NewPostgresReplication(
     const std::string& connection, const PostgresOptions& options) {
-  return postgres::NewPlugin(connection, options, nullptr);
+  return postgres::NewPlugin(connection, options);
 }
 
 }  // namespace strata

@@ -37,12 +37,10 @@ Status CheckDatabase(const Database& database) {
 
 }  // namespace
 
-Database::Database(const std::string& connection, const PostgresOptions& given,
-                   Logger* log)
+Database::Database(const std::string& connection, const PostgresOptions& given)
     : conninfo(connection),
       options(given),
       sql(given),
-      logger(log),
       validity(CheckDatabase(*this)) {}
 
 Session::Session(Database* database)
@@ -206,7 +204,7 @@ Status Session::CheckSchema() {
         " first. For a separate store, remove " + schema +
         " from the search_path, or choose another PostgresOptions::name");
   }
-  Logger* const logger = database_->logger;
+  Logger* const logger = database_->options.logger;
   if (database_->found_tables.exchange(true) || logger == nullptr) {
     return Status::Ok();
   }

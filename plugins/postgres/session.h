@@ -9,7 +9,6 @@
 #include "plugins/postgres/statements.h"
 #include "plugins/postgres/system.h"
 #include "plugins/postgres/values.h"
-#include "strata/logger.h"
 #include "strata/postgres.h"
 #include "strata/status.h"
 
@@ -17,13 +16,11 @@ namespace strata::postgres {
 
 // What the sessions of one instance share. Thread-safe.
 struct Database {
-  Database(const std::string& connection, const PostgresOptions& given,
-           Logger* log);
+  Database(const std::string& connection, const PostgresOptions& given);
 
   const std::string conninfo;
   const PostgresOptions options;
   const Statements sql;
-  Logger* const logger;  // may be null
   Event stop;
   // No statement is run unless this is OK.
   const Status validity;

@@ -49,6 +49,8 @@ CASE current_setting('strata.configured', true) WHEN 'on' THEN true ELSE
 (SELECT set_config('synchronous_commit', {commit_level}, true)
      || set_config('client_min_messages', 'warning', true)
      || set_config('lock_timeout', '1s', true)
+     || CASE WHEN current_setting('transaction_timeout', true) IS NULL THEN ''
+        ELSE set_config('transaction_timeout', '0', true) END
      || set_config('enable_seqscan', 'off', true)
      || set_config('jit', 'off', true)
      || set_config('plan_cache_mode', 'force_generic_plan', true) IS NOT NULL)

@@ -35,6 +35,10 @@ class EntryIds {
   // the one that this node has applied. Blocks for up to
   // NodeOptions::replication_timeout. Any thread but the node's loop.
   virtual uint64_t Read(LogIndex index) = 0;
+  // Entries that change no data are reported late, with the next one that does.
+  // After this call and a ReadIndex, those up to `index` have been reported.
+  // Any thread.
+  virtual void ReportUpTo(LogIndex index) = 0;
 };
 
 // Follows the committed log of a node: see NodeDeps::observer. Calls come one

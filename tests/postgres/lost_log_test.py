@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import sys
+import tempfile
 import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -24,9 +25,21 @@ UNAVAILABLE = 14
 
 class LostLog(unittest.TestCase):
     def test_a_failover_that_loses_no_data(self):
+        self.lose_a_renewal()
+
+    def test_the_archive_continues_after_such_a_failover(self):
+        archive = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        a = self.lose_a_renewal(f"--archive-url=file://{archive}", "--archive-interval=50ms")
+        segments = len(list(archive.glob("**/*.seg")))
+        a.put("key", "later")
+        a.wait("a segment", lambda: len(list(archive.glob("**/*.seg"))) > segments)
+        self.assertEqual(a.log().count("began a new timeline"), 1)
+        self.assertNotIn("never had", a.log())
+
+    def lose_a_renewal(self, *flags):
         primary = self.enterContext(Postgres())
         standby = self.enterContext(Postgres(standby_of=primary))
-        a = self.enterContext(Instance(STRATAD, url_of(primary, standby), "strata"))
+        a = self.enterContext(Instance(STRATAD, url_of(primary, standby), "strata", flags=flags))
         lease = a.ask("lease/grant", {"TTL": 600})["ID"]
         a.put("key", "kept")
         position = primary.sql("SELECT pg_current_wal_flush_lsn()")
@@ -40,6 +53,7 @@ class LostLog(unittest.TestCase):
         a.wait_ready()
         self.assertEqual(a.get("key"), encoded("kept"))
         self.assertIn("changed no data", a.log())
+        return a
 
     def test_an_asynchronous_failover(self):
         primary = self.enterContext(Postgres())

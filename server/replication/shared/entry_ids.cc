@@ -30,12 +30,18 @@ uint64_t ReadEntryId(Replication* log, LogIndex index) {
 }  // namespace
 
 uint64_t SharedEntryIds::OfApplied(LogIndex index) const {
-  if (context_->state.index() == index) return LastEntryId(context_->state);
+  const LogState& stored = follower_->stored();
+  if (stored.index() == index) return LastEntryId(stored);
   // A snapshot is being installed, and only the store has its state yet.
   const auto meta = context_->deps.store->List(engine::Table::kMeta);
   if (!meta.ok()) return 0;
   const StatusOr<LogState> state = LogState::Load(*meta);
   return state.ok() && state->index() == index ? LastEntryId(*state) : 0;
+}
+
+void SharedEntryIds::ReportUpTo(LogIndex index) {
+  context_->Submit(
+      [follower = follower_, index] { follower->StoreUpTo(index); });
 }
 
 uint64_t SharedEntryIds::Read(LogIndex index) {

@@ -8,6 +8,7 @@
 #include "base/loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/types.h"
+#include "server/replication/shared/log_follower.h"
 #include "server/replication/shared/shared_context.h"
 #include "server/state/entry_observer.h"
 
@@ -18,13 +19,17 @@ namespace strata::server {
 // destroyed.
 class SharedEntryIds final : public EntryIds {
  public:
-  explicit SharedEntryIds(SharedContext* context) : context_(context) {}
+  // `follower` is not used until the node has opened.
+  SharedEntryIds(SharedContext* context, LogFollower* follower)
+      : context_(context), follower_(follower) {}
 
   uint64_t OfApplied(LogIndex index) const override;
   uint64_t Read(LogIndex index) override;
+  void ReportUpTo(LogIndex index) override;
 
  private:
   SharedContext* const context_;
+  LogFollower* const follower_;
   std::atomic<bool> reading_ = false;
   // So that a plug-in that hangs does not hold the caller of Read.
   const std::unique_ptr<Loop> thread_ = NewLazyLoop("strata-ids");

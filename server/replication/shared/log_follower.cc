@@ -165,6 +165,24 @@ void LogFollower::PassToMachine(const raft::Entry& entry, Proposal* proposal) {
   context_->applied = entry.index.value();
 }
 
+void LogFollower::StoreUpTo(LogIndex index) {
+  store_up_to_ = index;
+  if (installing_) return;
+  const auto later = std::ranges::count_if(
+      held_,
+      [index](const ReadEntry& held) { return held.entry.index > index; });
+  if (const Status stored = Release(later); !stored.ok()) {
+    Failed(stored, kStuckPause);
+  }
+}
+
+// An archive needs each instance's first entry: see SharedReplicator::Start.
+bool LogFollower::MayHold(const ReadEntry& read) const {
+  return read.header.is_quiet() && read.entry.index > store_up_to_ &&
+         (context_->deps.world->observer == nullptr ||
+          read.header.sequence > 1);
+}
+
 Status LogFollower::Apply(ReadEntry* read) {
   using Verdict = LogState::Verdict;
   const SharedDeps& deps = context_->deps;
@@ -174,7 +192,7 @@ Status LogFollower::Apply(ReadEntry* read) {
                          SharedEntryName(index) +
                          " cannot be applied; open an empty directory");
   };
-  const bool hold = read->header.is_quiet() && deps.world->observer == nullptr;
+  const bool hold = MayHold(*read);
   RETURN_IF_ERROR(Release(hold ? kMaxHeldEntries - 1 : 0));
   if (deps.machine->IsHalted()) return halted();
   LogState& state = context_->state;

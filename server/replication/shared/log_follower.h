@@ -22,9 +22,11 @@ namespace strata::server {
 //
 // A quiet entry takes effect in memory, and reaches the store only before the
 // next entry that is not quiet. So if a failover loses only quiet entries, the
-// store is still a copy of the log, and the follower reads on from there. An
-// archive must get every entry when the other instances' archivers do, so with
-// an observer no entry is held back.
+// store is still a copy of the log, and the follower reads on from there.
+//
+// An archive gets entries when the store does, so it lacks those too. Which are
+// held depends only on the log, so archivers agree on where the archive ends.
+// If one of an earlier release has gone further, StoreUpTo follows it.
 class LogFollower {
  public:
   LogFollower(SharedContext* context, Appender* appender, ReadBarrier* barrier,
@@ -38,6 +40,12 @@ class LogFollower {
   // Starts the next read, if it is due. On `idle`, if given, it does not wait
   // for entries.
   void Poll(CallThread* idle = nullptr);
+  // Holds back no entry up to `index`.
+  void StoreUpTo(LogIndex index);
+  // The state after the last entry that the store has.
+  const LogState& stored() const {
+    return stored_ ? *stored_ : context_->state;
+  }
   // Cancels the timer.
   void Stop();
   // Waits for the read or the installation in progress. Not on the loop.
@@ -51,6 +59,7 @@ class LogFollower {
   void OnRead(bool verified, Time began, ReadOutcome outcome);
   void OnError(const Status& error);
   void PollAfter(Duration delay);
+  bool MayHold(const ReadEntry& read) const;
   Status Apply(ReadEntry* read);
   // Passes held entries to the store until `keep` are left.
   Status Release(size_t keep);
@@ -69,6 +78,7 @@ class LogFollower {
 
   std::deque<ReadEntry> held_;
   std::optional<LogState> stored_;  // the store's, while entries are held
+  LogIndex store_up_to_;
   // The writer and the sequence of the last entry before the latest rewind, and
   // its cause until a read succeeds.
   std::pair<uint64_t, uint64_t> rewound_from_;

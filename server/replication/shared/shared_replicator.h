@@ -83,7 +83,7 @@ class SharedReplicator final : public Replicator {
   void PollLeader();
 
   SharedContext context_;
-  SharedEntryIds ids_{&context_};
+  SharedEntryIds ids_{&context_, &follower_};
   Appender appender_;
   ReadBarrier barrier_;
   SharedLeases leases_;
