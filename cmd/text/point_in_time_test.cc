@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdlib>
+
 namespace strata::text {
 namespace {
 
@@ -43,6 +45,29 @@ TEST(PointInTime, RefusesWhatItWouldHaveToGuess) {
         "2026-03-01T10:00:00 CET", "9999999999 weeks ago"}) {
     EXPECT_FALSE(ParsePointInTime(text, kTen).ok()) << text;
   }
+}
+
+TEST(PointInTime, ReadsAndPrintsLocalTimes) {
+  constexpr int64_t kHour = 3600 * kBillion;
+  setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", /*overwrite=*/1);
+  for (const char* text : {"2026-03-01 11:00", "11:00", "2h", "2 hours ago",
+                           "2026-03-01T10:00Z"}) {
+    EXPECT_EQ(ParseLocalPointInTime(text, kTen + 2 * kHour)->nanos, kTen)
+        << text;
+  }
+  EXPECT_EQ(ParseLocalPointInTime("2026-03-01", 0)->nanos, kTen - 11 * kHour);
+  EXPECT_EQ(ParseLocalPointInTime("2026-03-29 03:00", 0)->nanos,
+            ParsePointInTime("2026-03-29 01:00Z", 0)->nanos);
+  EXPECT_THAT(ParseLocalPointInTime("2026-03-29 02:30", 0).status().message(),
+              ::testing::HasSubstr("does not occur"));
+  EXPECT_THAT(ParseLocalPointInTime("2026-10-25 02:30", 0).status().message(),
+              ::testing::HasSubstr("occurs twice"));
+  EXPECT_FALSE(ParseLocalPointInTime("10", kTen).ok());
+
+  const Timestamp time(Duration(kTen - 1000));
+  EXPECT_EQ(LocalTimeText(time), "2026-03-01 11:00:00.000 +0100");
+  EXPECT_EQ(UtcTimeText(time), "2026-03-01T09:59:59.999999Z");
+  unsetenv("TZ");
 }
 
 }  // namespace

@@ -67,7 +67,7 @@ FOLDERS = {
     "member": ["member"],
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
-            "cmd/line", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
+            "cmd/line", "cmd/history", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
             "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],

@@ -1,0 +1,34 @@
+#ifndef STRATA_CMD_HISTORY_POINT_H_
+#define STRATA_CMD_HISTORY_POINT_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "cmd/line/flags.h"
+#include "strata/db.h"
+
+namespace strata::history {
+
+// A revision or a time, as a flag gave it. With neither it is the present.
+struct Point {
+  Revision revision{};
+  std::optional<Timestamp> time = std::nullopt;
+  std::string flag = {};  // "--from", for messages
+
+  bool given() const { return time.has_value() || revision > Revision(); }
+};
+
+// Adds a flag that takes a revision, or a time (text::ParseLocalPointInTime).
+line::Flag* AddPointFlag(const std::string& name, Point* point,
+                         const std::string& help, line::Flags* flags);
+
+// The revision at `point`, which is readable now. The user must be allowed to
+// read `key`. An error keeps its reason, and says what to pass instead.
+StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
+                                std::string_view key);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_POINT_H_

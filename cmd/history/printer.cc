@@ -1,0 +1,247 @@
+#include "cmd/history/printer.h"
+
+#include <algorithm>
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "base/text.h"
+#include "base/utf8.h"
+#include "cmd/history/patch.h"
+#include "cmd/text/point_in_time.h"
+
+namespace strata::history {
+namespace {
+
+// A longer name does not widen the column for the lines that follow.
+constexpr size_t kMaxUserColumns = 24;
+
+struct Verb {
+  const char* word = "";
+  Color color = Color::kBold;
+};
+
+Verb VerbOf(bool existed, bool exists) {
+  if (!exists) return {"deleted", Color::kRed};
+  return existed ? Verb{"changed", Color::kYellow}
+                 : Verb{"added", Color::kGreen};
+}
+Verb VerbOf(const WatchedChange& change) {
+  return VerbOf(change.kv->version != 1, !change.is_delete);
+}
+Verb VerbOf(const KeyDiff& key) {
+  return VerbOf(key.before.has_value(), key.after.has_value());
+}
+
+KeyDiff RecordsOf(const WatchedChange& change) {
+  if (change.is_delete) return {change.prev, std::nullopt};
+  return {change.prev, change.kv};
+}
+
+std::string LeaseName(LeaseId lease) {
+  return lease == LeaseId() ? "none"
+                            : HexId(static_cast<uint64_t>(lease.value()));
+}
+
+std::string Padded(const std::string& text, size_t columns) {
+  return text +
+         std::string(columns - std::min(columns, DisplayWidth(text)), ' ');
+}
+
+class TextPrinter : public Printer {
+ public:
+  TextPrinter(std::ostream* out, Palette palette, bool values)
+      : out_(*out), palette_(palette), values_(values) {}
+
+  void AddChange(const WatchedChange& change) override {
+    if (!values_) return PrintLine(change);
+    const Revision revision = change.kv->mod_revision;
+    if (revision != last_) {
+      PrintTitle("revision " + std::to_string(revision.value()));
+      if (!change.user.empty()) {
+        out_ << "User: " << NameText(change.user) << "\n";
+      }
+      if (change.time) {
+        out_ << "Date: " << text::LocalTimeText(*change.time) << "\n";
+      }
+      last_ = revision;
+    }
+    PrintKey(VerbOf(change), change.kv->key, RecordsOf(change));
+  }
+
+  void AddDiff(const KeyDiff& key, Revision from, Revision to) override {
+    if (!values_) {
+      out_ << Summary(VerbOf(key), key.key()) << "\n";
+      return;
+    }
+    if (last_ != to) {
+      PrintTitle("from revision " + std::to_string(from.value()) +
+                 " to revision " + std::to_string(to.value()));
+      last_ = to;
+    }
+    PrintKey(VerbOf(key), key.key(), key);
+  }
+
+  void AddDeadline(const RecordWithDeadline& key, Timestamp now) override {
+    if (!key.deadline) {
+      out_ << "no deadline";
+    } else if (*key.deadline <= now) {
+      out_ << "overdue since " << text::LocalTimeText(*key.deadline);
+    } else {
+      const auto left =
+          std::chrono::ceil<std::chrono::seconds>(*key.deadline - now);
+      out_ << "expires in " << DurationText(left) << ", at "
+           << text::LocalTimeText(*key.deadline);
+    }
+    if (key.record->lease != LeaseId()) {
+      out_ << "; attached to lease " << LeaseName(key.record->lease);
+    }
+    out_ << "\n";
+  }
+
+ private:
+  std::string Summary(Verb verb, std::string_view key) const {
+    return palette_.Paint(verb.color, Padded(verb.word, 7)) + "  " +
+           NameText(key);
+  }
+
+  void PrintLine(const WatchedChange& change) {
+    const std::string revision =
+        std::to_string(change.kv->mod_revision.value());
+    const std::string time =
+        change.time ? text::LocalTimeText(*change.time) : "-";
+    const std::string user = change.user.empty() ? "-" : NameText(change.user);
+    revision_columns_ = std::max(revision_columns_, revision.size());
+    time_columns_ = std::max(time_columns_, time.size());
+    user_columns_ =
+        std::clamp(DisplayWidth(user), user_columns_, kMaxUserColumns);
+    out_ << palette_.Paint(Color::kYellow, Padded(revision, revision_columns_))
+         << "  " << Padded(time, time_columns_) << "  "
+         << palette_.Paint(Color::kCyan, Padded(user, user_columns_)) << "  "
+         << Summary(VerbOf(change), change.kv->key) << "\n";
+  }
+
+  void PrintTitle(const std::string& title) {
+    out_ << (last_ == Revision() ? "" : "\n")
+         << palette_.Paint(Color::kYellow, title) << "\n";
+  }
+
+  void PrintKey(Verb verb, std::string_view key, const KeyDiff& records) {
+    out_ << "\n"
+         << palette_.Paint(Color::kBold, verb.word + (" " + NameText(key)))
+         << "\n";
+    const auto& [before, after] = records;
+    const LeaseId old_lease = before ? (*before)->lease : LeaseId();
+    if (after && (*after)->lease != old_lease) {
+      out_ << "Lease: " << (before ? LeaseName(old_lease) + " -> " : "")
+           << LeaseName((*after)->lease) << "\n";
+    }
+    const auto value = [](const std::optional<Record>& record) {
+      return record ? std::optional((*record)->value) : std::nullopt;
+    };
+    PrintPatch(value(before), value(after), palette_, &out_);
+  }
+
+  std::ostream& out_;
+  const Palette palette_;
+  const bool values_;
+  Revision last_;  // of the last title
+  size_t revision_columns_ = 0;
+  size_t time_columns_ = 0;
+  size_t user_columns_ = 8;
+};
+
+class JsonPrinter : public Printer {
+ public:
+  JsonPrinter(std::ostream* out, bool plain, bool values)
+      : out_(*out), plain_(plain), values_(values) {}
+
+  void AddChange(const WatchedChange& change) override {
+    Print({{"revision", change.kv->mod_revision.value()},
+           {"time", TimeValue(change.time)},
+           {"user", change.user},
+           {"change", VerbOf(change).word},
+           {"key", BytesValue(change.kv->key)}},
+          RecordsOf(change));
+  }
+
+  void AddDiff(const KeyDiff& key, Revision from, Revision to) override {
+    Print({{"from", from.value()},
+           {"to", to.value()},
+           {"change", VerbOf(key).word},
+           {"key", BytesValue(key.key())}},
+          key);
+  }
+
+  void AddDeadline(const RecordWithDeadline& key, Timestamp now) override {
+    Value seconds;
+    if (key.deadline) {
+      const auto left = std::max(*key.deadline, now) - now;
+      seconds = std::chrono::ceil<std::chrono::seconds>(left).count();
+    }
+    Print({{"key", BytesValue(key.record->key)},
+           {"deadline", TimeValue(key.deadline)},
+           {"ttl_seconds", seconds},
+           {"lease", LeaseValue(key.record->lease)}});
+  }
+
+ private:
+  using Value = nlohmann::ordered_json;
+
+  static Value TimeValue(const std::optional<Timestamp>& time) {
+    return time ? Value(text::UtcTimeText(*time)) : Value();
+  }
+  static Value LeaseValue(LeaseId lease) {
+    return lease == LeaseId() ? Value() : Value(LeaseName(lease));
+  }
+  Value BytesValue(std::string_view bytes) const {
+    if (!plain_) return EncodeBase64(bytes);
+    if (IsUtf8(bytes)) return std::string(bytes);
+    return {{"base64", EncodeBase64(bytes)}};
+  }
+  Value RecordValue(const std::optional<Record>& record) const {
+    if (!record) return nullptr;
+    const KeyValue& kv = **record;
+    return {{"value", BytesValue(kv.value)},
+            {"create_revision", kv.create_revision.value()},
+            {"mod_revision", kv.mod_revision.value()},
+            {"version", kv.version},
+            {"lease", LeaseValue(kv.lease)}};
+  }
+
+  void Print(Value entry, const KeyDiff& records) {
+    if (values_) {
+      entry["before"] = RecordValue(records.before);
+      entry["after"] = RecordValue(records.after);
+    }
+    Print(entry);
+  }
+  void Print(const Value& entry) {
+    out_ << entry.dump(-1, ' ', /*ensure_ascii=*/true,
+                       Value::error_handler_t::replace)
+         << "\n";
+  }
+
+  std::ostream& out_;
+  const bool plain_;
+  const bool values_;
+};
+
+}  // namespace
+
+std::unique_ptr<Printer> Printer::Text(std::ostream* out, Palette palette,
+                                       bool values) {
+  return std::make_unique<TextPrinter>(out, palette, values);
+}
+
+std::unique_ptr<Printer> Printer::Json(std::ostream* out, bool plain,
+                                       bool values) {
+  return std::make_unique<JsonPrinter>(out, plain, values);
+}
+
+}  // namespace strata::history

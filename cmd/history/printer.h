@@ -1,0 +1,33 @@
+#ifndef STRATA_CMD_HISTORY_PRINTER_H_
+#define STRATA_CMD_HISTORY_PRINTER_H_
+
+#include <memory>
+#include <ostream>
+
+#include "cmd/history/terminal.h"
+#include "strata/diff.h"
+#include "strata/record.h"
+
+namespace strata::history {
+
+// Prints the entries of one command as they arrive. Used by one thread.
+class Printer {
+ public:
+  // `values` adds a line diff to each entry.
+  static std::unique_ptr<Printer> Text(std::ostream* out, Palette palette,
+                                       bool values);
+  // One object on each line, in ASCII. Keys and values are base64; if `plain`,
+  // they are text, or {"base64": ...} unless they are UTF-8.
+  static std::unique_ptr<Printer> Json(std::ostream* out, bool plain,
+                                       bool values);
+  virtual ~Printer() = default;
+
+  // The newest change comes first.
+  virtual void AddChange(const WatchedChange& change) = 0;
+  virtual void AddDiff(const KeyDiff& key, Revision from, Revision to) = 0;
+  virtual void AddDeadline(const RecordWithDeadline& key, Timestamp now) = 0;
+};
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_PRINTER_H_

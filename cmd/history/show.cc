@@ -1,0 +1,159 @@
+#include "cmd/history/show.h"
+
+#include <chrono>
+#include <memory>
+
+#include "cmd/history/log.h"
+#include "cmd/history/printer.h"
+#include "db/key_bounds.h"
+
+namespace strata::history {
+namespace {
+
+void AddPrefixFlag(CommonArguments* arguments, line::Flags* flags) {
+  flags->Add("prefix", &arguments->prefix, "All keys that begin with the key");
+}
+
+void AddColorFlag(CommonArguments* arguments, line::Flags* flags) {
+  flags->AddChoice("color", &arguments->color, {"auto", "always", "never"},
+                   "always, never, or auto: on a terminal");
+}
+
+StatusOr<api::KeyBounds> SelectedKeys(const CommonArguments& arguments) {
+  const std::string key = arguments.key.value_or("");
+  if (arguments.prefix || !arguments.key) {
+    return api::KeyBounds::Of(ChangesOptions{.prefix = key});
+  }
+  // It may come from an unset shell variable.
+  if (key.empty()) {
+    return InvalidArgumentError("the key is empty; add --prefix for all keys");
+  }
+  return api::KeyBounds{key, api::KeyAfter(key)};
+}
+
+bool WantsColor(const Screen& screen, const std::string& choice) {
+  if (choice != "auto") return choice == "always";
+  const auto variable = [&screen](const char* name) {
+    const auto found = screen.variables->find(name);
+    return found == screen.variables->end() ? "" : found->second;
+  };
+  return screen.is_terminal && variable("NO_COLOR").empty() &&
+         variable("TERM") != "dumb";
+}
+
+std::unique_ptr<Printer> NewPrinter(const Screen& screen,
+                                    const std::string& color, bool values) {
+  if (screen.format == Format::kText) {
+    return Printer::Text(screen.out, Palette(WantsColor(screen, color)),
+                         values);
+  }
+  return Printer::Json(screen.out, screen.format == Format::kPlainJson, values);
+}
+
+// Without this, a server that knows no users would seem to have no match.
+Status CheckRecordsUsers(const Db& db) {
+  const Status status =
+      db.RevisionAt(std::chrono::system_clock::now()).status();
+  if (status.reason() != Reason::kTimesUnsupported) return Status::Ok();
+  return status.WithContext("cannot select changes by user");
+}
+
+// The revision after which the log begins. What is left of a compacted history
+// is still shown.
+StatusOr<Revision> ResolveSince(const Db& db, const Point& since,
+                                std::string_view key) {
+  if (!since.given()) return Revision();
+  StatusOr<Revision> after = ResolvePoint(db, since, key);
+  if (after.status().reason() == Reason::kCompacted) return Revision();
+  return after;
+}
+
+}  // namespace
+
+void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
+  AddPrefixFlag(arguments, flags);
+  flags->Add("patch,p", &arguments->patch, "Show how the values changed");
+  AddPointFlag("since", &arguments->since,
+               "Only changes after this time or revision", flags);
+  AddPointFlag("until", &arguments->until,
+               "Only changes up to this time or revision", flags);
+  flags->Add("limit,n", &arguments->limit, "Maximum number of changes");
+  flags->AddCustom(
+      "author", "", "Only this user's changes",
+      [arguments](const std::string& name) {
+        arguments->user = name;
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  AddColorFlag(arguments, flags);
+}
+
+void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
+  AddPrefixFlag(arguments, flags);
+  AddPointFlag("from", &arguments->from,
+               "The time or revision of the old state", flags)
+      ->required = true;
+  AddPointFlag("to", &arguments->to,
+               "That of the new state; by default the present", flags);
+  flags->Add("keys-only", &arguments->keys_only,
+             "List the keys without their values");
+  AddColorFlag(arguments, flags);
+}
+
+Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
+  ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
+  LogRequest request = {.changes = {.begin = keys.begin,
+                                    .end = keys.end,
+                                    .prev_kv = arguments.patch}};
+  ASSIGN_OR_RETURN(request.changes.after,
+                   ResolveSince(*db, arguments.since, keys.begin));
+  ASSIGN_OR_RETURN(request.changes.until,
+                   ResolvePoint(*db, arguments.until, keys.begin));
+  if (request.changes.after > request.changes.until) {
+    return InvalidArgumentError("--since is later than --until");
+  }
+  if (arguments.user) RETURN_IF_ERROR(CheckRecordsUsers(*db));
+  const auto printer = NewPrinter(screen, arguments.color, arguments.patch);
+  uint64_t shown = 0;
+  bool lacks_time = false;
+  const auto show = [&](const WatchedChange& change) {
+    lacks_time = lacks_time || !change.time;
+    if (arguments.user && change.user != *arguments.user) return true;
+    printer->AddChange(change);
+    return ++shown != arguments.limit;
+  };
+  ASSIGN_OR_RETURN(const Revision compacted,
+                   VisitNewestFirst(db, request, show));
+  screen.out->flush();
+  if (lacks_time) {
+    *screen.err << "Note: some changes have no time or user, because etcd or "
+                   "Strata 1.0 wrote or served them\n";
+  }
+  if (compacted > Revision()) {
+    *screen.err << "Note: the changes up to revision " << compacted.value()
+                << " have been compacted\n";
+  }
+  return Status::Ok();
+}
+
+Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
+  ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
+  DiffOptions options = {.begin = keys.begin, .end = keys.end};
+  ASSIGN_OR_RETURN(options.from, ResolvePoint(*db, arguments.from, keys.begin));
+  ASSIGN_OR_RETURN(options.to, ResolvePoint(*db, arguments.to, keys.begin));
+  const auto printer =
+      NewPrinter(screen, arguments.color, !arguments.keys_only);
+  DiffIterator diff = db->Diff(options);
+  for (const KeyDiff& key : diff) printer->AddDiff(key, diff.from(), diff.to());
+  return diff.status();
+}
+
+Status ShowDeadline(Db* db, const std::string& key, const Screen& screen) {
+  ASSIGN_OR_RETURN(const auto found, db->GetWithDeadline(key));
+  if (!found) return NotFoundError("there is no key " + NameText(key));
+  NewPrinter(screen, "never", /*values=*/false)
+      ->AddDeadline(*found, std::chrono::system_clock::now());
+  return Status::Ok();
+}
+
+}  // namespace strata::history

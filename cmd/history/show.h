@@ -1,0 +1,62 @@
+#ifndef STRATA_CMD_HISTORY_SHOW_H_
+#define STRATA_CMD_HISTORY_SHOW_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <ostream>
+#include <string>
+
+#include "base/status.h"
+#include "cmd/history/point.h"
+#include "cmd/line/flags.h"
+#include "strata/db.h"
+
+// The commands history, diff and ttl, on any Db. stratactl runs them on a
+// cluster, and stratautl on a directory. docs/history.md describes them.
+namespace strata::history {
+
+enum class Format { kText, kJson, kPlainJson };
+
+// Where a command prints. The pointers are borrowed.
+struct Screen {
+  std::ostream* out = nullptr;
+  std::ostream* err = nullptr;
+  Format format = Format::kText;
+  bool is_terminal = false;
+  const std::map<std::string, std::string>* variables = nullptr;
+};
+
+// The flags that history and diff share.
+struct CommonArguments {
+  std::optional<std::string> key = std::nullopt;  // unset: all keys
+  bool prefix = false;
+  std::string color = "auto";
+};
+
+struct LogArguments : CommonArguments {
+  Point since = {};
+  Point until = {};
+  std::optional<std::string> user = std::nullopt;
+  uint64_t limit = 0;
+  bool patch = false;
+};
+
+struct DiffArguments : CommonArguments {
+  Point from = {};
+  Point to = {};
+  bool keys_only = false;
+};
+
+// The arguments outlive the flags. Each program sets `key`, and adds --user.
+void AddLogFlags(LogArguments* arguments, line::Flags* flags);
+void AddDiffFlags(DiffArguments* arguments, line::Flags* flags);
+
+Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen);
+Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen);
+// NotFound if the key does not exist.
+Status ShowDeadline(Db* db, const std::string& key, const Screen& screen);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_SHOW_H_
