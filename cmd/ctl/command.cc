@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "cmd/text/encoding.h"
+#include "strata/client.h"
 
 namespace strata::ctl {
 namespace {
@@ -40,14 +41,28 @@ class Unseen {
 
 }  // namespace
 
+Context::Context() = default;
 Context::~Context() = default;
+
+Status Context::AskForPassword() {
+  if (!ask_password) return Status::Ok();
+  ASSIGN_OR_RETURN(client.password, AskSecretly("Password: "));
+  ask_password = false;
+  return Status::Ok();
+}
+
+StatusOr<Db*> Context::db() {
+  if (db_ != nullptr) return db_.get();
+  RETURN_IF_ERROR(AskForPassword());
+  auto made = Client::Connect(client);
+  client_refused_ = !made.ok();
+  ASSIGN_OR_RETURN(db_, std::move(made));
+  return db_.get();
+}
 
 StatusOr<client::Channel*> Context::channel() {
   if (channel_ != nullptr) return channel_.get();
-  if (ask_password) {
-    ASSIGN_OR_RETURN(client.password, AskSecretly("Password: "));
-    ask_password = false;
-  }
+  RETURN_IF_ERROR(AskForPassword());
   auto made = client::Channel::New(client);
   client_refused_ = !made.ok();
   if (!made.ok()) return made.status();

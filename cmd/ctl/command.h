@@ -21,6 +21,10 @@
 #include "cmd/line/outcome.h"
 #include "strata/client_options.h"
 
+namespace strata {
+class Db;
+}  // namespace strata
+
 namespace strata::ctl {
 
 // The program's environment. Streams are borrowed.
@@ -40,7 +44,7 @@ struct World {
 // main thread.
 class Context : public World {
  public:
-  Context() = default;
+  Context();
   ~Context();
   Context(const Context&) = delete;
   Context& operator=(const Context&) = delete;
@@ -73,6 +77,9 @@ class Context : public World {
   // The channel to the cluster. Created on first use, so that an error in a
   // command's arguments is reported before one in the endpoints.
   StatusOr<client::Channel*> channel();
+  // The same cluster through the library's client, which has connections of its
+  // own. Created on first use too.
+  StatusOr<Db*> db();
   // Whether the options were invalid for a client, which is a usage error.
   bool client_refused() const { return client_refused_; }
 
@@ -86,7 +93,10 @@ class Context : public World {
   StatusOr<std::string> PasswordOf(std::string line) const;
 
  private:
+  Status AskForPassword();
+
   std::unique_ptr<client::Channel> channel_;
+  std::unique_ptr<Db> db_;
   bool client_refused_ = false;
 };
 

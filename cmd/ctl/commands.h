@@ -13,6 +13,7 @@ void AddDel(Command* root);
 void AddTxn(Command* root);
 void AddCompaction(Command* root);
 void AddWatch(Command* root);
+void AddHistory(Command* root);  // and diff, ttl
 
 // undo/
 void AddUndo(Command* root);

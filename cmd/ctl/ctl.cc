@@ -27,6 +27,7 @@ void AddCommands(Command* root) {
   AddTxn(root);
   AddCompaction(root);
   AddWatch(root);
+  AddHistory(root);
   AddUndo(root);
   AddLease(root);
   AddLock(root);

@@ -59,6 +59,8 @@ TEST_F(CtlTest, EveryHelpFitsATerminal) {
                               "lock",
                               "snapshot restore",
                               "context",
+                              "history",
+                              "diff",
                               "check perf",
                               "role grant-permission",
                               "member",
@@ -78,7 +80,7 @@ TEST_F(CtlTest, EveryHelpFitsATerminal) {
     for (std::string line; std::getline(lines, line); ++count) {
       EXPECT_LE(line.size(), 80) << command << ": " << line;
     }
-    EXPECT_LE(count, 50) << command;
+    EXPECT_LE(count, *command == 0 ? 56 : 50) << command;
   }
   EXPECT_EQ(Call({"options"}), 0);
   EXPECT_NE(out_.find("--command-timeout duration"), std::string::npos);
@@ -97,6 +99,8 @@ TEST_F(CtlTest, CallsItselfAsItWasCalled) {
 
 TEST_F(CtlTest, CommandsMayBeShortened) {
   EXPECT_EQ(Call({"ver"}), 0);
+  EXPECT_EQ(Call({"h", "hi"}), 0);
+  EXPECT_NE(out_.find("Usage: stratactl history"), std::string::npos);
   EXPECT_EQ(Call({"e"}), 1);
   EXPECT_NE(err_.find("\tendpoint\n"), std::string::npos);
   EXPECT_NE(err_.find("\telect\n"), std::string::npos);

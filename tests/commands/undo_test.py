@@ -227,7 +227,7 @@ class OnStrata(AnyServer, UndoCase):
                 ("--all selects all keys", 1, "--prefix=", "--to-revision=1"),
                 ("not a valid namespace name", 1, "--namespace=a/b", "--to-revision=1"),
                 ("only one namespace", 1, "--namespace=a", "--namespace=b", "--to-revision=1"),
-                ("--to-time needs --archive.*pass --to-revision", 128, "--all", "--to-time=10 minutes ago"),
+                ("is not a valid time", 1, "--all", "--to-time=soon"),
                 ("--timeline needs the URL", 128, "--all", "--to-revision=1", "--timeline=ab"),
                 ("--before-deletion needs --namespace", 128, "--all", "--before-deletion"),
                 ("select keys with --prefix /app/", 128, "/app/", "--to-revision=1"),

@@ -4,6 +4,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
+#include "cmd/history/point.h"
 
 namespace strata::ctl {
 namespace {
@@ -32,7 +33,17 @@ StatusOr<RangeResponse> GetStream(Context& context,
   return whole;
 }
 
-line::Outcome Get(Context& context, const GetOptions& options) {
+Status SetRevisionAt(Context& context, const history::Point& at,
+                     RangeRequest* request) {
+  ASSIGN_OR_RETURN(const Db* const db, context.db());
+  const StatusOr<Revision> revision =
+      history::ResolvePoint(*db, at, request->key());
+  if (revision.ok()) request->set_revision(revision->value());
+  return AsEtcdctl(revision.status());
+}
+
+line::Outcome Get(Context& context, const GetOptions& options,
+                  const history::Point& at) {
   RangeRequest request;
   line::Outcome wrong = MakeGet(options, context.arguments, &request);
   if (wrong.exit_code() != 0) return wrong;
@@ -47,6 +58,12 @@ line::Outcome Get(Context& context, const GetOptions& options) {
           "print-value-only is only for `--write-out=simple`");
     }
     context.output->PrintValuesOnly();
+  }
+  if (at.given()) {
+    if (options.revision != 0) {
+      return line::Outcome::BadArguments("pass either --at or --rev");
+    }
+    RETURN_IF_ERROR(SetRevisionAt(context, at, &request));
   }
   const auto answer =
       options.stream ? GetStream(context, request)
@@ -63,12 +80,18 @@ void AddGet(Command* root) {
   Command* const get = root->Add(
       "get <key> [range_end]", "Gets the key or a range of keys", Group::kKeys);
   AddGetFlags(options.get(), &get->flags);
+  const auto at = std::make_shared<history::Point>();
+  history::AddPointFlag("at", at.get(), "Read at this time or revision",
+                        &get->flags);
   get->notes =
       "Examples\n"
       "  get /config --prefix --keys-only\n"
       "  get a c                             keys in the range [a, c)\n"
+      "  get counter --at '2026-03-01 14:00'\n"
       "  get counter --rev 1200 -w json";
-  get->run = [options](Context& context) { return Get(context, *options); };
+  get->run = [options, at](Context& context) {
+    return Get(context, *options, *at);
+  };
 }
 
 }  // namespace strata::ctl

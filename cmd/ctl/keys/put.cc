@@ -3,6 +3,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
+#include "cmd/ctl/keys/ttl.h"
 
 namespace strata::ctl {
 namespace {
@@ -12,8 +13,7 @@ line::Outcome Put(Context& context, const PutOptions& options) {
   line::Outcome wrong =
       MakePut(options, context.arguments, context.in, &request);
   if (wrong.exit_code() != 0) return wrong;
-  const auto answer =
-      Call<etcdserverpb::PutResponse>(context, "/etcdserverpb.KV/Put", request);
+  const auto answer = CallPut(context, request);
   if (!answer.ok()) return answer.status();
   return context.output->Put(*answer);
 }
@@ -31,6 +31,7 @@ void AddPut(Command* root) {
       "or value that begins with a dash.\n\n"
       "Examples\n"
       "  put greeting hello\n"
+      "  put session/17 alice --ttl 30m\n"
       "  put certificate < server.crt\n"
       "  put -- temperature -5";
   put->run = [options](Context& context) { return Put(context, *options); };

@@ -134,6 +134,18 @@ void AddPutFlags(PutOptions* options, Flags* flags) {
   flags->Add("prev-kv", &options->prev_kv, "Print the previous key-value pair");
   flags->Add("ignore-value", &options->ignore_value, "Keep the current value");
   flags->Add("ignore-lease", &options->ignore_lease, "Keep the current lease");
+  flags->AddCustom(
+      "ttl", "", "Delete the key after this time, such as 90s or 14d",
+      [options](const std::string& text) {
+        const StatusOr<Duration> ttl = line::ParseDuration(text);
+        if (!ttl.ok() || *ttl <= Duration::zero()) {
+          return InvalidArgumentError(
+              "it must be positive and have a unit, as in 90s");
+        }
+        options->ttl = *ttl;
+        return Status::Ok();
+      },
+      line::Kind::kDuration);
 }
 
 void AddDelFlags(DelOptions* options, Flags* flags) {
@@ -205,6 +217,7 @@ line::Outcome MakePut(const PutOptions& options,
   request->set_prev_kv(options.prev_kv);
   request->set_ignore_value(options.ignore_value);
   request->set_ignore_lease(options.ignore_lease);
+  request->set_strata_ttl(options.ttl.count());
   return {};
 }
 

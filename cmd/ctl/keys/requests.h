@@ -38,6 +38,7 @@ struct PutOptions {
   bool prev_kv = false;
   bool ignore_value = false;
   bool ignore_lease = false;
+  Duration ttl{};  // 0: none
 };
 
 struct DelOptions {

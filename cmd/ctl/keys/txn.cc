@@ -10,6 +10,7 @@
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/keys/txn_text.h"
 #include "cmd/text/encoding.h"
 #include "cmd/text/strings.h"
@@ -127,8 +128,7 @@ line::Outcome Txn(Context& context, bool interactive) {
   line::Outcome unread = reader.Read(&request);
   if (unread.exit_code() != 0) return unread;
   reader.WarnOfUnreadLines();
-  const auto answer =
-      Call<etcdserverpb::TxnResponse>(context, "/etcdserverpb.KV/Txn", request);
+  const auto answer = CallTxn(context, request);
   if (!answer.ok()) return answer.status();
   return context.output->Txn(*answer);
 }

@@ -41,6 +41,13 @@ struct Write {
 
 using Batch = std::span<Write>;
 
+// A key whose deadline has passed since the plan was made expires immediately.
+int64_t TtlUntil(int64_t deadline) {
+  if (deadline == 0) return 0;
+  const Duration now = std::chrono::system_clock::now().time_since_epoch();
+  return std::max<int64_t>(deadline - now.count(), 1);
+}
+
 etcdserverpb::TxnRequest GuardedTxn(Batch batch) {
   etcdserverpb::TxnRequest request;
   for (const Write& write : batch) {
@@ -57,6 +64,7 @@ etcdserverpb::TxnRequest GuardedTxn(Batch batch) {
       op->mutable_request_put()->set_key(change.key);
       op->mutable_request_put()->set_value(change.value);
       op->mutable_request_put()->set_lease(change.lease);
+      op->mutable_request_put()->set_strata_ttl(TtlUntil(change.deadline));
     }
   }
   return request;

@@ -85,6 +85,20 @@ class ReplayedArchive : public ArchiveSource {
     return response;
   }
 
+  StatusOr<Deadlines> ReadDeadlines(const std::vector<std::string>& keys,
+                                    int64_t revision) override {
+    RETURN_IF_ERROR(SeekRevision(revision));
+    Deadlines deadlines;
+    for (const std::string& key : keys) {
+      ASSIGN_OR_RETURN(const std::optional<Timestamp> deadline,
+                       store().ReadDeadline(key, Revision(revision)));
+      if (deadline) {
+        deadlines[key] = Duration(deadline->time_since_epoch()).count();
+      }
+    }
+    return deadlines;
+  }
+
   // Each base begins a stretch of history; they are searched newest first.
   StatusOr<int64_t> LastDeletion(const std::string& key,
                                  int64_t until) override {

@@ -21,6 +21,7 @@ enum ChangeField : uint32_t {
   kPauseField = 6,
   kIdentityField = 7,
   kOwnerField = 8,
+  kChangeDeadlineField = 9,
 };
 
 bool DecodeChange(std::string_view payload, Change* change) {
@@ -34,6 +35,7 @@ bool DecodeChange(std::string_view payload, Change* change) {
     if (field.number == kKeyField) change->key = field.bytes;
     if (field.number == kValueField) change->value = field.bytes;
     if (field.number == kLeaseField) change->lease = number;
+    if (field.number == kChangeDeadlineField) change->deadline = number;
     if (field.number == kGuardField) change->guard = number;
     if (field.number == kPauseField) change->pause = true;
     if (field.number == kIdentityField) change->identity = field.varint;
@@ -60,6 +62,7 @@ Status ChangeWriter::Add(const Change& change) {
   wire::AppendBytes(&payload, kKeyField, change.key);
   wire::AppendBytes(&payload, kValueField, change.value);
   add(kLeaseField, static_cast<uint64_t>(change.lease));
+  add(kChangeDeadlineField, static_cast<uint64_t>(change.deadline));
   add(kGuardField, static_cast<uint64_t>(change.guard));
   add(kPauseField, change.pause ? 1 : 0);
   add(kIdentityField, change.identity);

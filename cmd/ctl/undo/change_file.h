@@ -23,8 +23,9 @@ enum class Action : uint8_t {
   kDelete = 2,
   kKeep = 3,       // created since, and --keep-new was passed
   kLeaseGone = 4,  // left out
+  kExpired = 5,    // left out: its deadline has passed
 };
-inline constexpr size_t kActions = 5;
+inline constexpr size_t kActions = 6;
 
 inline bool IsWrite(Action action) { return action <= Action::kDelete; }
 
@@ -33,6 +34,7 @@ struct Change {
   std::string key = {};
   std::string value = {};
   int64_t lease = 0;
+  int64_t deadline = 0;  // nanoseconds since 1970; 0: none
   // The key's mod_revision in the state that was shown; 0: it was absent.
   int64_t guard = 0;
   // It is written a moment after the preceding changes; see WriteOrder.

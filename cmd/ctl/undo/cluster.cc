@@ -7,8 +7,13 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/refusals.h"
+#include "client/store/diff.h"
+#include "client/waiter.h"
+#include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "rpc/api/deadline_call.h"
+#include "strata/db.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -93,8 +98,60 @@ StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
 
 StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
     const etcdserverpb::TxnRequest& request) {
-  return Call<etcdserverpb::TxnResponse>(context_, "/etcdserverpb.KV/Txn",
-                                         request);
+  return CallTxn(context_, request);
+}
+
+// The calls are concurrent, as there is one for each key.
+StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
+                                           int64_t revision) {
+  Deadlines deadlines;
+  if (lacks_deadlines_) return deadlines;
+  ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
+  std::vector<client::Waiter<std::string>> calls(keys.size());
+  for (size_t i = 0; i < keys.size(); ++i) {
+    etcdserverpb::RangeRequest request;
+    request.set_key(keys[i]);
+    request.set_revision(revision);
+    channel->Call(rpc::kGetWithDeadlineMethod, request.SerializeAsString(),
+                  {.is_read = true}, calls[i].taker());
+  }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const StatusOr<std::string> response = calls[i].Wait();
+    if (response.status().code() == Code::kUnimplemented ||
+        response.status().reason() == Reason::kDeadlinesUnsupported) {
+      lacks_deadlines_ = true;
+      continue;
+    }
+    RETURN_IF_ERROR(AsEtcdctl(response.status()));
+    wire::Reader reader(*response);
+    for (wire::Field field; reader.Next(&field);) {
+      if (field.number == rpc::kDeadlineField) {
+        deadlines[keys[i]] = static_cast<int64_t>(field.varint);
+      }
+    }
+  }
+  return deadlines;
+}
+
+DiffIterator Cluster::Diff(const Interval& keys, int64_t from, int64_t to) {
+  return client::ServerDiff(
+      [this](std::string_view method, std::string request) {
+        return context_.CallBytes(method, std::move(request),
+                                  {.is_read = true});
+      },
+      {.begin = keys.begin,
+       .end = keys.end,
+       .from = Revision(from),
+       .to = Revision(to),
+       .rewritten = true},
+      /*serializable=*/false);
+}
+
+StatusOr<int64_t> Cluster::RevisionAt(int64_t time) {
+  ASSIGN_OR_RETURN(const Db* const db, context_.db());
+  const StatusOr<Revision> found = db->RevisionAt(Timestamp(Duration(time)));
+  if (!found.ok()) return AsEtcdctl(found.status());
+  return found->value();
 }
 
 StatusOr<bool> Cluster::HasLease(int64_t id) {

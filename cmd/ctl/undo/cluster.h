@@ -12,10 +12,12 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/key_source.h"
 #include "proto/rpc.pb.h"
+#include "strata/diff.h"
 
 namespace strata::ctl::undo {
 
-// The live cluster, through etcd's API only. Reads are linearizable.
+// The live cluster, through etcd's API and, where it has them, Strata's own
+// calls. Reads are linearizable.
 class Cluster : public KeySource {
  public:
   // Limits the size of responses. REQUIRES: `context` has no channel yet.
@@ -25,6 +27,14 @@ class Cluster : public KeySource {
       const etcdserverpb::RangeRequest& request) override;
   StatusOr<int64_t> LastDeletion(const std::string& key,
                                  int64_t until) override;
+  // None on etcd.
+  StatusOr<Deadlines> ReadDeadlines(const std::vector<std::string>& keys,
+                                    int64_t revision) override;
+
+  // The keys that were written between two revisions. Unimplemented on etcd.
+  DiffIterator Diff(const Interval& keys, int64_t from, int64_t to);
+  // Db::RevisionAt, for nanoseconds since 1970.
+  StatusOr<int64_t> RevisionAt(int64_t time);
 
   // The cluster's ID and revision. The user must be allowed to read `key`.
   StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
@@ -48,6 +58,7 @@ class Cluster : public KeySource {
  private:
   Context& context_;
   std::unordered_map<int64_t, bool> leases_;
+  bool lacks_deadlines_ = false;
 };
 
 // Clusters that were created with the same flags have the same ID. Their

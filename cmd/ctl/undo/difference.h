@@ -8,6 +8,7 @@
 #include "cmd/ctl/undo/change_file.h"
 #include "cmd/ctl/undo/key_source.h"
 #include "cmd/ctl/undo/selection.h"
+#include "strata/diff.h"
 
 namespace strata::ctl::undo {
 
@@ -15,8 +16,12 @@ struct DifferenceOptions {
   State past = {};
   State now = {};
   bool keep_new = false;
-  // Gets each selected key in both states; null where it is absent. An error
-  // ends the comparison.
+  int64_t wall_time = 0;  // nanoseconds since 1970; for deadlines
+  // Lists the keys that were written between the states, if one server has
+  // both. Without it, or if it is Unimplemented, all keys are read twice.
+  std::function<DiffIterator(const Interval&)> server_diff = nullptr;
+  // Gets each selected key that is read, in both states; null where it is
+  // absent. An error ends the comparison.
   std::function<Status(const KeyValue* past, const KeyValue* now)> inspect =
       nullptr;
   std::function<StatusOr<bool>(int64_t lease)> has_lease = nullptr;

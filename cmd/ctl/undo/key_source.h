@@ -3,9 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "proto/rpc.pb.h"
@@ -13,6 +15,8 @@
 namespace strata::ctl::undo {
 
 using KeyValue = mvccpb::KeyValue;
+// By key, in nanoseconds since 1970. A key without a deadline is missing.
+using Deadlines = std::map<std::string, int64_t>;
 
 // The keys from `begin` up to, but not including, `end`.
 struct Interval {
@@ -36,6 +40,10 @@ class KeySource {
   // available history has none.
   virtual StatusOr<int64_t> LastDeletion(const std::string& key,
                                          int64_t until) = 0;
+  virtual StatusOr<Deadlines> ReadDeadlines(
+      const std::vector<std::string>& /*keys*/, int64_t /*revision*/) {
+    return Deadlines();
+  }
 
   // Revision 0 is the current one.
   StatusOr<std::optional<KeyValue>> Get(const std::string& key,

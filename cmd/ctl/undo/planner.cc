@@ -1,5 +1,6 @@
 #include "cmd/ctl/undo/planner.h"
 
+#include <chrono>
 #include <utility>
 
 #include "client/refusals.h"
@@ -64,11 +65,27 @@ class Planner {
       if (found.ok()) header_.target = *found;
       if (request_.archive.url.empty()) return found.status();
     }
-    if (request_.archive.url.empty()) return Status::Ok();
+    if (request_.archive.url.empty()) {
+      return request_.to_time ? SeekTimeInCluster() : Status::Ok();
+    }
     RETURN_IF_ERROR(SeekInArchive());
     header_.origin = archive_->Describe(header_.target);
     header_.warnings = archive_->warnings();
     return ReadPresent();  // the replay may have taken long
+  }
+
+  Status SeekTimeInCluster() {
+    const StatusOr<int64_t> found = cluster_.RevisionAt(*request_.to_time);
+    const Status& error = found.status();
+    if (error.reason() == Reason::kAmbiguousTime ||
+        error.reason() == Reason::kTimeNotRecorded ||
+        error.reason() == Reason::kTimesUnsupported) {
+      return error.WithMessage(error.message() +
+                               "; pass --to-revision N or --archive URL, or "
+                               "--before-deletion for a namespace");
+    }
+    ASSIGN_OR_RETURN(header_.target, found);
+    return ReadPresent();  // it must not be older than the target
   }
 
   Status SeekInArchive() {
@@ -123,25 +140,46 @@ class Planner {
       return checks_history() ? CheckSameHistory(before, after, header_.target)
                               : Status::Ok();
     };
-    RETURN_IF_ERROR(FindDifference(
-        request_.selection,
-        {.past = past(),
-         .now = now(),
-         .keep_new = request_.keep_new,
-         .inspect = inspect,
-         .has_lease = [this](int64_t id) { return cluster_.HasLease(id); }},
-        [order](Change change) { return order->Add(std::move(change)); }));
-    if (compared == 0) {
-      header_.warnings.push_back("no key matches " + header_.arguments +
-                                 ", now or at revision " +
-                                 std::to_string(header_.target));
+    const Duration time = std::chrono::system_clock::now().time_since_epoch();
+    DifferenceOptions options = {
+        .past = past(),
+        .now = now(),
+        .keep_new = request_.keep_new,
+        .wall_time = time.count(),
+        .inspect = inspect,
+        .has_lease = [this](int64_t id) { return cluster_.HasLease(id); }};
+    if (archive_ == nullptr) {
+      options.server_diff = [this](const Interval& keys) {
+        return cluster_.Diff(keys, header_.target, header_.revision);
+      };
     }
+    RETURN_IF_ERROR(FindDifference(
+        request_.selection, options,
+        [order](Change change) { return order->Add(std::move(change)); }));
+    if (compared == 0) RETURN_IF_ERROR(WarnUnlessKeysExist());
     if (!has_namespace) return Status::Ok();
     ASSIGN_OR_RETURN(auto warnings, NamespaceWarnings(request_.selection,
                                                       past(), now(), revives));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
     }
+    return Status::Ok();
+  }
+
+  // The server's diff leaves out the keys that were not written.
+  Status WarnUnlessKeysExist() {
+    const Selection& selection = request_.selection;
+    ASSIGN_OR_RETURN(const auto intervals, selection.Intervals(now(), now()));
+    for (const Interval& interval : intervals) {
+      for (KeyCursor keys(now(), interval);; keys.Advance()) {
+        ASSIGN_OR_RETURN(const KeyValue* const kv, keys.Peek());
+        if (kv == nullptr) break;
+        if (selection.Contains(*kv)) return Status::Ok();
+      }
+    }
+    header_.warnings.push_back("no key matches " + header_.arguments +
+                               ", now or at revision " +
+                               std::to_string(header_.target));
     return Status::Ok();
   }
 

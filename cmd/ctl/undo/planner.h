@@ -20,8 +20,7 @@ struct PlanRequest {
   Selection selection = {};
   bool keep_new = false;
 
-  // Exactly one is set. A time needs an archive, and before_deletion a
-  // namespace.
+  // Exactly one is set. before_deletion needs a namespace.
   int64_t to_revision = 0;
   std::optional<int64_t> to_time = std::nullopt;  // nanoseconds since 1970
   bool before_deletion = false;

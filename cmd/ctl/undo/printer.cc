@@ -27,6 +27,7 @@ constexpr std::array<ActionWords, kActions> kActionWords = {{
     {"delete", "delete", "to delete"},
     {"keep", "keep  ", "new and kept"},
     {"lease_gone", "skip  ", "skipped because the lease is gone"},
+    {"expired", "skip  ", "skipped because the deadline has passed"},
 }};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
@@ -123,6 +124,7 @@ class TextPrinter : public Printer {
       if (change.action == Action::kLeaseGone) {
         out_ << " (lease " << LeaseText(change.lease) << " is gone)";
       }
+      if (change.action == Action::kExpired) out_ << " (it has expired)";
       out_ << "\n";
     }
     if (unlisted > 0) {
@@ -153,6 +155,8 @@ class JsonPrinter : public Printer {
     json.End(']');
     json.Name("counts").Begin('{');
     for (size_t i = 0; i < kActions; ++i) {
+      // Scripts that use no TTLs get the counts that they always got.
+      if (i == IndexOf(Action::kExpired) && counts.by_action[i] == 0) continue;
       json.Name(kActionWords[i].json).Add(counts.by_action[i]);
     }
     json.End('}');

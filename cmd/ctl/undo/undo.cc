@@ -71,13 +71,12 @@ void AddPointFlags(undo::PlanRequest* request, Flags* flags) {
              "The state at this revision");
   flags->AddCustom(
       "to-time", "",
-      "The state at this time: RFC 3339, or \"10 minutes ago\"; needs "
-      "--archive",
+      "The state at this time: 10m, \"2026-03-01 14:00\" or RFC 3339",
       [request](const std::string& text) {
         const std::chrono::nanoseconds now =
             std::chrono::system_clock::now().time_since_epoch();
         ASSIGN_OR_RETURN(const text::PointInTime time,
-                         text::ParsePointInTime(text, now.count()));
+                         text::ParseLocalPointInTime(text, now.count()));
         request->to_time = time.nanos;
         return Status::Ok();
       },
@@ -142,11 +141,6 @@ std::string CheckPlanFlags(const Flags& flags, bool all,
     return "--before-deletion needs --namespace";
   }
   if (!request.archive.url.empty()) return "";
-  if (request.to_time.has_value()) {
-    return "--to-time needs --archive URL, because a cluster does not record "
-           "the times of its revisions; without an archive, pass --to-revision "
-           "N, or --before-deletion for a namespace";
-  }
   for (const Flag& flag : flags.all()) {
     if (flag.given && flag.group == "Archive") {
       return "--" + flag.name + " needs the URL of an archive in --archive";
@@ -222,8 +216,9 @@ void AddUndo(Command* root) {
       "meantime is never overwritten. Exits with 5 if it was declined or\n"
       "interrupted, and with 7 if some keys were not written. Examples\n"
       "  undo --prefix /app/ --to-revision 1200\n"
+      "  undo --prefix /app/ --to-time 10m\n"
       "  undo --namespace shop --before-deletion\n"
-      "  undo --prefix /app/ --to-time '10 minutes ago' --archive "
+      "  undo --prefix /app/ --to-time '2 days ago' --archive "
       "s3://backups/prod";
   command->run = [undo](Context& context) {
     return SuggestUser(RunUndo(context, undo.get()));

@@ -1,0 +1,135 @@
+// The commands that cmd/history/ implements, on a cluster.
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "cmd/history/show.h"
+
+namespace strata::ctl {
+namespace {
+
+using ShowFunction = std::function<Status(Db*, const history::Screen&)>;
+
+line::Outcome ShowOnCluster(Context& context, const ShowFunction& show) {
+  history::Screen screen = {.out = context.out,
+                            .err = context.err,
+                            .is_terminal = context.out_is_terminal,
+                            .variables = &context.variables};
+  const Format format = context.output->options().format;
+  if (format == Format::kJson) {
+    screen.format = history::Format::kJson;
+  } else if (format == Format::kPlain) {
+    screen.format = history::Format::kPlainJson;
+  } else if (format != Format::kSimple) {
+    return {InvalidArgumentError(context.command->name() +
+                                 " prints only -w simple, json or plain"),
+            line::Exit::kBadFeature};
+  }
+  ASSIGN_OR_RETURN(Db* const db, context.db());
+  return AsEtcdctl(show(db, screen));
+}
+
+line::Outcome ShowForKeys(Context& context, history::CommonArguments* keys,
+                          const ShowFunction& show) {
+  if (context.arguments.size() > 1) {
+    return line::Outcome::BadArguments(context.command->name() +
+                                       " takes at most one key");
+  }
+  if (!context.arguments.empty()) keys->key = context.arguments[0];
+  return SuggestUser(ShowOnCluster(context, show));
+}
+
+// --user is also the global flag for the login. After the command it selects
+// changes, unless it comes with a password.
+line::Outcome RunHistory(Context& context, history::LogArguments* arguments) {
+  const bool by_user = context.command->flags.Given("user") && arguments->user;
+  if (by_user && context.client.user.empty() &&
+      !context.client.password.empty()) {
+    context.client.user = *std::exchange(arguments->user, std::nullopt);
+  }
+  line::Outcome outcome =
+      ShowForKeys(context, arguments, [arguments](Db* db, const auto& screen) {
+        return history::ShowLog(db, *arguments, screen);
+      });
+  const Status& status = outcome.status();
+  if (status.reason() != Reason::kUserEmpty) return outcome;
+  return status.WithMessage(status.message() + " before the word \"history\"");
+}
+
+void AddHistoryCommand(Command* root) {
+  const auto arguments = std::make_shared<history::LogArguments>();
+  Command* const command =
+      root->Add("history [key]", "Lists changes, with their times and users",
+                Group::kKeys);
+  command->yields_abbreviations = true;
+  history::AddLogFlags(arguments.get(), &command->flags);
+  const auto set_user = [root, arguments](const std::string& name) {
+    if (name.find(':') != std::string::npos) {
+      return root->flags.Find("user")->SetAsPflag(name);
+    }
+    arguments->user = name;
+    return Status::Ok();
+  };
+  command->flags
+      .AddCustom("user", "",
+                 "Like --author; but NAME:PASSWORD, or --user before the word "
+                 "\"history\", is your login",
+                 set_user, line::Kind::kText)
+      ->follows_command = true;
+  command->notes =
+      "The newest change comes first. Without a key, all keys are shown. "
+      "Examples\n"
+      "  history /app/config -p\n"
+      "  history /app/ --prefix --since 2h --user alice\n"
+      "  history --since '2026-03-01 14:00' --until 1200 -w json";
+  command->run = [arguments](Context& context) {
+    return RunHistory(context, arguments.get());
+  };
+}
+
+void AddDiffCommand(Command* root) {
+  const auto arguments = std::make_shared<history::DiffArguments>();
+  Command* const command = root->Add(
+      "diff [key]", "Shows what differs between two times or revisions",
+      Group::kKeys);
+  command->yields_abbreviations = true;
+  history::AddDiffFlags(arguments.get(), &command->flags);
+  command->notes =
+      "Without a key, all keys are compared. Examples\n"
+      "  diff --prefix /app/ --from 1h\n"
+      "  diff /app/config --from 1200 --to '2026-03-01 14:00'";
+  command->run = [arguments](Context& context) {
+    return ShowForKeys(context, arguments.get(),
+                       [&arguments](Db* db, const auto& screen) {
+                         return history::ShowDiff(db, *arguments, screen);
+                       });
+  };
+}
+
+line::Outcome RunTtl(Context& context) {
+  if (context.arguments.size() != 1) {
+    return line::Outcome::BadArguments("ttl needs one key");
+  }
+  return SuggestUser(
+      ShowOnCluster(context, [&context](Db* db, const auto& screen) {
+        return history::ShowDeadline(db, context.arguments[0], screen);
+      }));
+}
+
+}  // namespace
+
+void AddHistory(Command* root) {
+  AddHistoryCommand(root);
+  AddDiffCommand(root);
+  Command* const ttl =
+      root->Add("ttl <key>", "Shows when a key that was put with --ttl expires",
+                Group::kKeys);
+  ttl->yields_abbreviations = true;
+  ttl->run = RunTtl;
+}
+
+}  // namespace strata::ctl
