@@ -16,6 +16,8 @@ int main(int argc, char** argv) {
   context.env = strata::Env::Posix();
   context.out = &std::cout;
   context.err = &std::cerr;
+  context.in = &std::cin;
+  context.out_is_terminal = isatty(STDOUT_FILENO) != 0;
   context.err_is_terminal = isatty(STDERR_FILENO) != 0;
   context.variables = strata::line::Environment();
   return output.Finish(strata::utl::Run(

@@ -11,8 +11,10 @@ void AddDbCheck(Command* db);
 void AddDbStats(Command* db);  // and buckets
 void AddDbPages(Command* db);
 void AddDbPage(Command* db);
-void AddDbKeys(Command* db);    // and get, history
-void AddDbStatus(Command* db);  // and hash
+void AddDbKeys(Command* db);     // and get, history
+void AddDbHistory(Command* db);  // diff and ttl
+void AddDbWrite(Command* db);    // put and del
+void AddDbStatus(Command* db);   // and hash
 void AddDbDump(Command* db);
 void AddDbCompact(Command* db);
 void AddDbConvert(Command* db);

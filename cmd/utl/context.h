@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_UTL_CONTEXT_H_
 #define STRATA_CMD_UTL_CONTEXT_H_
 
+#include <istream>
 #include <map>
 #include <ostream>
 #include <string>
@@ -29,6 +30,8 @@ struct Context {
   bool err_is_terminal = false;             // progress is shown there
   std::vector<std::string> arguments = {};  // without commands and flags
   std::map<std::string, std::string> variables = {};  // of the environment
+  std::istream* in = nullptr;
+  bool out_is_terminal = false;
 };
 
 }  // namespace strata::utl

@@ -9,6 +9,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/utl/commands.h"
+#include "cmd/utl/db_history.h"
 #include "cmd/utl/db_reader.h"
 #include "cmd/utl/describe.h"
 #include "cmd/utl/live_store.h"
@@ -19,6 +20,8 @@
 namespace strata::utl {
 namespace {
 
+constexpr char kLogGroup[] = "With times and users, as stratactl history";
+
 struct KeysArguments {
   LiveTarget target;
   std::string key;
@@ -26,6 +29,9 @@ struct KeysArguments {
   std::string from;
   uint64_t limit = 0;
   int64_t revision = 0;
+  history::Point at;
+  history::LogArguments log;
+  bool as_log = false;
 };
 
 // A key at some revision. Owns its data, because the walk continues.
@@ -94,6 +100,15 @@ class KeysAt {
     return keys;
   }
 
+  static Keys Of(const std::optional<strata::Record>& record) {
+    Keys keys;
+    if (record) {
+      Apply({.id = {}, .tombstone = false, .kv = **record}, /*with_value=*/true,
+            &keys);
+    }
+    return keys;
+  }
+
  private:
   static StatusOr<Keys> Walk(DbReader* reader, const KeyRange& range,
                              int64_t revision, bool with_value) {
@@ -158,11 +173,7 @@ Status ListKeys(const Context& context, const KeysArguments& options) {
   return source.Finish();
 }
 
-Status GetKey(const Context& context, const KeysArguments& options) {
-  ASSIGN_OR_RETURN(const auto source, OpenKeySource(context, options.target));
-  ASSIGN_OR_RETURN(const KeysAt::Keys keys,
-                   KeysAt::Read(source, {.key = options.key}, options.revision,
-                                /*limit=*/0, /*with_value=*/true));
+void PrintValues(const Context& context, const KeysAt::Keys& keys) {
   for (const auto& [key, state] : keys) {
     if (context.format == Format::kSimple) {
       *context.out << key << "\n" << state.value << "\n";
@@ -175,6 +186,27 @@ Status GetKey(const Context& context, const KeysArguments& options) {
                           {"value", Bytes(context, state.value, 1024)},
                           {"lease", LeaseCell(state.lease)}});
   }
+}
+
+Status GetKeyAt(const Context& context, const KeysArguments& options) {
+  if (options.revision != 0) {
+    return InvalidArgumentError("specify either --at or --rev, not both");
+  }
+  ASSIGN_OR_RETURN(const auto db, OpenHistory(context, options.target));
+  ASSIGN_OR_RETURN(const Revision revision,
+                   history::ResolvePoint(*db, options.at, options.key));
+  ASSIGN_OR_RETURN(const auto record, db->Get(options.key, revision));
+  PrintValues(context, KeysAt::Of(record));
+  return Status::Ok();
+}
+
+Status GetKey(const Context& context, const KeysArguments& options) {
+  if (options.at.given()) return GetKeyAt(context, options);
+  ASSIGN_OR_RETURN(const auto source, OpenKeySource(context, options.target));
+  ASSIGN_OR_RETURN(const KeysAt::Keys keys,
+                   KeysAt::Read(source, {.key = options.key}, options.revision,
+                                /*limit=*/0, /*with_value=*/true));
+  PrintValues(context, keys);
   return source.Finish();
 }
 
@@ -263,6 +295,8 @@ void AddGet(Command* db) {
   command->positionals.Add("KEY", &options->key, "The key")->required = true;
   AddLiveTarget(command, &options->target);
   AddRevision(command, options.get());
+  history::AddPointFlag("at", &options->at, "Read at this time or revision",
+                        &command->flags);
   command->notes =
       "Prints nothing if there is no such key. Example:\n\n"
       "  stratautl db get color --rev 2 data/member/snap/db";
@@ -275,11 +309,32 @@ void AddHistory(Command* db) {
       db->Add("history", "List a key's changes since the last compaction");
   command->positionals.Add("KEY", &options->key, "The key")->required = true;
   AddLiveTarget(command, &options->target);
+  line::Flags* const flags = &command->flags;
+  flags->Group(kLogGroup);
+  flags->Add("log", &options->as_log, "Only select this format");
+  history::AddLogFlags(&options->log, flags);
+  flags->AddCustom("user", "", "Like --author", flags->Find("author")->set,
+                   line::Kind::kText);
   command->notes =
-      "Each revision is shown with the change's position in its transaction.\n"
-      "Example:\n\n"
-      "  stratautl db history color --data-dir /var/lib/etcd/default";
-  SetRun(command, options, ShowHistory);
+      "Without those options it lists the stored records, oldest first, each "
+      "with\n"
+      "its position in its transaction. That works on a damaged file too. "
+      "Examples:\n\n"
+      "  stratautl db history color --data-dir /var/lib/etcd/default\n"
+      "  stratautl db history /app/ --prefix --since 2h -p --data-dir data";
+  command->run = [options, flags](const Context& context) {
+    const auto selects_log = [](const line::Flag& flag) {
+      return flag.given && flag.group == kLogGroup;
+    };
+    if (std::ranges::none_of(flags->all(), selects_log)) {
+      return ShowHistory(context, *options);
+    }
+    options->log.key = options->key;
+    return ShowOnDirectory(
+        context, options->target, [&options](Db* store, const auto& screen) {
+          return history::ShowLog(store, options->log, screen);
+        });
+  };
 }
 
 }  // namespace

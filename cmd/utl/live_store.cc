@@ -18,9 +18,8 @@ bool IsLockHeld(const Status& status) {
   return status.reason() == Reason::kLockHeld;
 }
 
-StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
-    const Context& context, const LiveTarget& target,
-    std::optional<Level> level) {
+StatusOr<std::string> LiveDataDir(const Context& context,
+                                  const LiveTarget& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
   std::string data_dir = DataDirOf(context.env, target);
   if (data_dir.empty()) {
@@ -31,6 +30,13 @@ StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
           "; specify its data directory with --data-dir");
     }
   }
+  return data_dir;
+}
+
+StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
+    const Context& context, const LiveTarget& target,
+    std::optional<Level> level) {
+  ASSIGN_OR_RETURN(const std::string data_dir, LiveDataDir(context, target));
   return server::ReadOnlyStore::Open({.data_dir = data_dir,
                                       .wal_dir = target.wal_dir,
                                       .level = level,

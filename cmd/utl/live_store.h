@@ -25,6 +25,10 @@ void AddLiveTarget(Command* command, LiveTarget* target);
 // Whether another process holds a lock that the command needs.
 bool IsLockHeld(const Status& status);
 
+// The data directory that the target is, or that its db file is in.
+StatusOr<std::string> LiveDataDir(const Context& context,
+                                  const LiveTarget& target);
+
 // Opens the current state of the directory, including the writes that are only
 // in its log. Call CheckIntact before printing what was read.
 StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(

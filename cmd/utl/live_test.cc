@@ -97,5 +97,24 @@ TEST_F(LiveTest, OtherCommandsSayWhatToDo) {
   EXPECT_EQ(RunLine(&env_, {"hashkv", "--timeout=1ms", kData}).code, 1);
 }
 
+TEST(SharedStoreTest, PutAndDelJoinIt) {
+  const std::string data = testing::TempDir() + "/shared-store";
+  ASSERT_EQ(Env::Posix()->RemoveAll(data), Status::Ok());
+  const auto db = Db::Open(data, {.quota_bytes = 8 << 20,
+                                  .auto_compaction = {.keep_revisions = 100},
+                                  .file_mode = 0660,
+                                  .shared = true});
+  ASSERT_EQ(db.status(), Status::Ok());
+  const LineResult put =
+      RunLine(Env::Posix(), {"db", "put", "k", "v", "--ttl", "1h", data});
+  ASSERT_EQ(put.out, "OK\n") << put.err;
+  const auto found = (*db)->GetWithDeadline("k").value();
+  ASSERT_TRUE(found.has_value());
+  EXPECT_EQ(found->record->value, "v");
+  EXPECT_TRUE(found->deadline.has_value());
+  EXPECT_EQ(RunLine(Env::Posix(), {"db", "del", "k", data}).out, "1\n");
+  EXPECT_FALSE((*db)->Get("k").value().has_value());
+}
+
 }  // namespace
 }  // namespace strata::utl

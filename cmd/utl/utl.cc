@@ -19,9 +19,9 @@ namespace {
 
 constexpr char kAbout[] =
     "stratautl: inspects, verifies and restores Strata and etcd data "
-    "directories. db keys, get, history, hash and status also work while "
-    "Strata has the directory open. A command changes nothing unless its help "
-    "says so.";
+    "directories. db keys, get, history, diff, ttl, hash and status also work "
+    "while Strata has the directory open. A command changes nothing unless its "
+    "help says so.";
 
 constexpr char kFooter[] =
     "Exit status: 0 on success; 1 for damage (reported with file and offset),\n"
@@ -41,6 +41,8 @@ void AddCommands(Command* root) {
   AddDbPages(db);
   AddDbPage(db);
   AddDbKeys(db);
+  AddDbHistory(db);
+  AddDbWrite(db);
   AddDbStatus(db);
   AddDbDump(db);
   AddDbAdvice(db);
@@ -123,7 +125,7 @@ line::Outcome RunOnce(const Command& command, const Context& context) {
       outcome.status().message() +
       "; stop that process, or wait for it with --timeout "
       "(snapshot save, and db keys, get, "
-      "history, hash and status work while Strata runs)");
+      "history, diff, ttl, hash and status work while Strata runs)");
 }
 
 line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {

@@ -18,6 +18,12 @@ using MakeDb = std::function<StatusOr<std::unique_ptr<Db>>(
 StatusOr<std::unique_ptr<Db>> OpenGuarded(std::string directory,
                                           DbOptions options, MakeDb make);
 
+// A MakeDb for DbOptions::read_only, given a member's --wal-dir; empty if it
+// has none.
+StatusOr<std::unique_ptr<Db>> OpenReadOnlyWithLog(const std::string& directory,
+                                                  const std::string& wal_dir,
+                                                  const DbOptions& options);
+
 // The options of the Db that an api::Guard is opening. With them, a shortage is
 // a reason to reopen the store, and not a fatal error.
 DbOptions GuardedOptions(DbOptions options, const api::Guard::Opening& opening);

@@ -14,6 +14,7 @@
 #include "base/mutex.h"
 #include "db/embed/call_gate.h"
 #include "db/embed/db_options.h"
+#include "db/embed/open.h"
 #include "db/embed/own_result.h"
 #include "db/embed/read_only_watch.h"
 #include "db/embed/store_reads.h"
@@ -400,9 +401,16 @@ std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
 
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options) {
+  return OpenReadOnlyWithLog(directory, "", options);
+}
+
+StatusOr<std::unique_ptr<Db>> OpenReadOnlyWithLog(const std::string& directory,
+                                                  const std::string& wal_dir,
+                                                  const DbOptions& options) {
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, options));
   auto db = std::make_unique<ReadOnlyDb>(
       server::ReadOnlyOptions{.data_dir = node.data_dir,
+                              .wal_dir = wal_dir,
                               .level = options.level,
                               .env = options.env,
                               .logger = options.logger,

@@ -1,0 +1,100 @@
+#include "cmd/utl/db_history.h"
+
+#include <string>
+
+#include "cmd/utl/commands.h"
+#include "db/embed/open.h"
+
+namespace strata::utl {
+namespace {
+
+struct DbDiffArguments {
+  LiveTarget target;
+  std::string key;
+  history::DiffArguments diff;
+};
+
+struct DbTtlArguments {
+  LiveTarget target;
+  std::string key;
+};
+
+void AddDbDiff(Command* db) {
+  auto options = std::make_shared<DbDiffArguments>();
+  Command* command =
+      db->Add("diff", "Show what differs between two times or revisions");
+  command->yields_abbreviations = true;
+  command->positionals.Add("KEY", &options->key, "The key; without it, all");
+  AddLiveTarget(command, &options->target);
+  history::AddDiffFlags(&options->diff, &command->flags);
+  command->notes =
+      "Prints as `stratactl diff` does. Example:\n\n"
+      "  stratautl db diff --prefix /app/ --from 1h --data-dir data";
+  command->run = [options](const Context& context) {
+    LiveTarget target = options->target;
+    if (context.arguments.size() == 1 && target.data_dir.empty() &&
+        !options->diff.prefix) {
+      target.file = options->key;
+    } else if (!context.arguments.empty()) {
+      options->diff.key = options->key;
+    }
+    return ShowOnDirectory(context, target, [&](Db* store, const auto& screen) {
+      return history::ShowDiff(store, options->diff, screen);
+    });
+  };
+}
+
+void AddDbTtl(Command* db) {
+  auto options = std::make_shared<DbTtlArguments>();
+  Command* command =
+      db->Add("ttl", "Show when a key that was put with a TTL expires");
+  command->yields_abbreviations = true;
+  command->positionals.Add("KEY", &options->key, "The key")->required = true;
+  AddLiveTarget(command, &options->target);
+  command->notes =
+      "An overdue key is deleted when a writer next opens the store. "
+      "Example:\n\n"
+      "  stratautl db ttl session/17 --data-dir data";
+  command->run = [options](const Context& context) {
+    return ShowOnDirectory(
+        context, options->target, [&](Db* store, const auto& screen) {
+          return history::ShowDeadline(store, options->key, screen);
+        });
+  };
+}
+
+}  // namespace
+
+StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
+                                          const LiveTarget& target) {
+  ASSIGN_OR_RETURN(const std::string data_dir, LiveDataDir(context, target));
+  return embed::OpenGuarded(
+      data_dir, {.env = context.env, .read_only = true},
+      [wal_dir = target.wal_dir](const std::string& directory,
+                                 const DbOptions& options) {
+        return embed::OpenReadOnlyWithLog(directory, wal_dir, options);
+      });
+}
+
+Status ShowOnDirectory(
+    const Context& context, const LiveTarget& target,
+    const std::function<Status(Db*, const history::Screen&)>& show) {
+  const bool is_json = context.format == Format::kJson;
+  if (!is_json && context.format != Format::kSimple) {
+    return InvalidArgumentError("this command prints only -w simple or json");
+  }
+  ASSIGN_OR_RETURN(const auto db, OpenHistory(context, target));
+  return show(db.get(), {.out = context.out,
+                         .err = context.err,
+                         .format = is_json ? history::Format::kJson
+                                           : history::Format::kText,
+                         .is_terminal = context.out_is_terminal,
+                         .variables = &context.variables});
+}
+
+void AddDbHistory(Command* db) {
+  AddDbDiff(db);
+  AddDbTtl(db);
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,217 @@
+"""history, diff, get --at and TTLs in stratactl and stratautl, and `stratautl db put` and `del`."""
+import base64
+import contextlib
+import datetime
+import json
+import os
+import pty
+import shutil
+import subprocess
+import sys
+import unittest
+
+sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+
+from programs import STRATACTL, STRATAD, STRATAUTL, run, server
+
+import cluster
+
+TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [+-]\d{4}"
+PATIENT = "--command-timeout=60s"
+
+
+def objects(text):
+    return [json.loads(line) for line in text.splitlines()]
+
+
+class Case(unittest.TestCase):
+    maxDiff = None
+    endpoint = ""
+
+    def check(self, done, status):
+        """Standard output; after a failure, standard error."""
+        self.assertEqual(done.returncode, status, done.stdout + done.stderr)
+        return done.stderr if status else done.stdout
+
+    def ctl(self, *arguments, status=0, **variables):
+        return self.check(run(STRATACTL, "--endpoints", self.endpoint, PATIENT, *arguments, **variables), status)
+
+    def utl(self, *arguments, status=0):
+        return self.check(run(STRATAUTL, "db", *arguments), status)
+
+    def serve(self, binary=STRATAD):
+        member = self.enterContext(server.Server(binary, level="3.5"))
+        self.endpoint = member.endpoint
+        return member
+
+    def write_story(self):
+        """Revisions 2 to 6."""
+        for line in ("put /a/text one", "put /a/text two", "put /b other", "put /a/json [1]", "del /a/text"):
+            self.ctl(*line.split())
+
+    def log(self, *arguments):
+        return [(one["revision"], one["change"], one["key"])
+                for one in objects(self.ctl("history", "-w", "plain", *arguments))]
+
+
+class OnStrata(Case):
+    def test_selects_changes(self):
+        self.serve()
+        self.write_story()
+        text = [(6, "deleted", "/a/text"), (3, "changed", "/a/text"), (2, "added", "/a/text")]
+        self.assertEqual(self.log("/a/text"), text)
+        self.assertEqual(self.log("/a/text", "--since", "1h", "-n", 2), text[:2])
+        self.assertEqual(self.log("/a/"), [])
+        self.assertEqual(self.log("--prefix", "/a/", "--since", 3, "--until", 5), [(5, "added", "/a/json")])
+        self.assertEqual(len(self.log()), 5)
+        self.ctl("compaction", 4)
+        done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "/a/text", "--since", "1h")
+        self.assertRegex(done.stdout, f"^6  {TIME}  -         deleted  /a/text\n$")
+        self.assertEqual(done.stderr, "Note: the changes up to revision 4 have been compacted\n")
+        for arguments, status, error in [
+                (("diff", "--from", "1h"), 1, "has been compacted: the history begins at revision 4"),
+                (("diff", "--from", 9), 1, "revision 9 is in the future: the store is at revision 6"),
+                (("diff", "/a/"), 1, "--from"),
+                (("history", "--since", 6, "--until", 5), 1, "--since is later than --until"),
+                (("history", "--since", "soon"), 1, "is not a valid time"),
+                (("history", ""), 1, "the key is empty"),
+                (("history", "a", "b"), 128, "at most one key"),
+                (("history", "-w", "table"), 4, "prints only"),
+                (("get", "a", "--at", "1h", "--rev", 5), 128, "either --at or --rev"),
+                (("put", "a", "b", "--ttl", "0s"), 1, "must be positive"),
+                (("ttl", "missing"), 1, "there is no key missing")]:
+            with self.subTest(arguments):
+                self.assertIn(error, self.ctl(*arguments, status=status))
+
+    def test_a_printed_time_selects_its_revision(self):
+        self.serve()
+        self.write_story()
+        zone = {"TZ": "XST-5:30"}
+        for line, value in zip(self.ctl("history", "/a/text", **zone).splitlines(), ("", "two\n", "one\n")):
+            time = line.split("  ")[1]
+            self.assertTrue(time.endswith(" +0530"), time)
+            self.assertEqual(self.ctl("get", "/a/text", "--print-value-only", "--at", time), value)
+            self.assertEqual(self.ctl("get", "/a/text", "--print-value-only", "--at", time[:-6], **zone), value)
+        time = objects(self.ctl("history", "/b", "-w", "json"))[0]["time"]
+        self.assertEqual(self.ctl("diff", "--from", time, "--keys-only"), "added    /a/json\ndeleted  /a/text\n")
+        self.assertIn("to revision 4:", self.ctl("undo", "--all", "--to-time", time, "--yes"))
+        self.assertEqual(self.ctl("diff", "--from", time), "")
+
+    def test_a_directory_reads_like_its_server(self):
+        member = self.serve()
+        self.write_story()
+        self.ctl("put", "/a/session", "x", "--ttl", "1h")
+        lines = [("history", "/a/", "--prefix", "-p"), ("history", "/a/text", "--since", "1h", "-w", "json"),
+                 ("diff", "--from", 3), ("diff", "--prefix", "/a/", "--from", "1h", "--to", 5, "-w", "json"),
+                 ("get", "/a/text", "--at", 3)]
+        served = [self.ctl(*line) for line in lines]
+        deadline = objects(self.ctl("ttl", "/a/session", "-w", "json"))[0]["deadline"]
+        for _ in ("running", "stopped"):
+            self.assertEqual([self.utl(*line, member.data_dir) for line in lines], served)
+            self.assertEqual(objects(self.utl("ttl", "/a/session", member.data_dir, "-w", "json"))[0]["deadline"],
+                             deadline)
+            if member.process.poll() is None:
+                self.assertIn("stop that process", self.utl("put", "k", "v", member.data_dir, status=1))
+                member.stop()
+        self.assertRegex(self.utl("history", "/a/text", member.data_dir), r"^REVISION +CHANGE +CREATE REVISION")
+
+    def test_only_its_own_colors_reach_a_terminal(self):
+        member = self.serve()
+        member.put(b"k\x1b]0;x\x07\n", "\x1b[2J\u009b\r")
+        member.put("binary", b"\xff\x1b")
+
+        def on_terminal(*arguments, **variables):
+            ours, its = pty.openpty()
+            with subprocess.Popen([STRATACTL, "--endpoints", self.endpoint, PATIENT, *arguments], stdout=its,
+                                  env=server.clean_environment() | {"TERM": "xterm", "NO_COLOR": ""} | variables):
+                os.close(its)
+                printed = b""
+                with contextlib.suppress(OSError):
+                    while data := os.read(ours, 4096):
+                        printed += data
+            os.close(ours)
+            return printed.decode().replace("\r\n", "\n")
+
+        self.assertIn('\x1b[1madded "k\\x1b]0;x\\a\\n"\x1b[m\n\x1b[36m@@ -0,0 +1 @@\x1b[m\n'
+                      "\x1b[32m+\\x1b[2J\\u009b\\r\x1b[m\n", on_terminal("history", "-p"))
+        self.assertIn("Binary value: 2 bytes", self.ctl("diff", "--from", 1))
+        for arguments in (("history",), ("history", "-p"), ("diff", "--from=1"), ("diff", "--from=1", "-w=plain")):
+            self.assertRegex(on_terminal(*arguments, NO_COLOR="1"), r"^[ -~\n]+\Z")
+
+    def test_undo_restores_deadlines(self):
+        self.serve()
+        self.ctl("put", "long", "x", "--ttl", "1h")
+        self.ctl("put", "lasting", "x")
+        self.ctl("put", "short", "x", "--ttl", "1ms")  # revision 4
+        before = objects(self.ctl("ttl", "long", "-w", "json"))[0]["deadline"]
+        cluster.wait("the expiry", lambda: self.ctl("get", "short") == "", 60)
+        self.ctl("del", "long")
+        self.ctl("put", "lasting", "x", "--ttl", "1h")
+        report = json.loads(self.ctl("undo", "--all", "--to-revision", 4, "--yes", "-w", "json"))
+        self.assertEqual(sorted((one["action"], one["text"]) for one in report["changes"]),
+                         [("change", "lasting"), ("create", "long"), ("expired", "short")])
+        self.assertEqual(self.ctl("ttl", "lasting"), "no deadline\n")
+        after = objects(self.ctl("ttl", "long", "-w", "json"))[0]["deadline"]
+        moved = datetime.datetime.fromisoformat(after) - datetime.datetime.fromisoformat(before)
+        self.assertLess(abs(moved.total_seconds()), 60)
+
+    def test_users_and_permissions(self):
+        self.serve()
+        eve = "eve\x1b[2J"
+        for line in ("user add root:pw", "user grant-role root root", f"user add {eve}:pw", "role add a",
+                     "role grant-permission a --prefix readwrite /a/", f"user grant-role {eve} a", "auth enable",
+                     "--user root:pw put /a/k 1", f"--user {eve}:pw del /a/k", "--user root:pw put /b 1"):
+            self.ctl(*line.split())
+        self.assertRegex(self.ctl("--user", f"{eve}:pw", "history", "/a/k"),
+                         rf'^3  {TIME}  "eve\\x1b\[2J"  deleted  /a/k\n2  {TIME}  root +added    /a/k\n$')
+        self.assertEqual(self.log("--user", "root:pw", "--user", eve), [(3, "deleted", "/a/k")])
+        self.assertEqual(len(self.log("--user", "root", "--password", "pw")), 3)
+        self.assertEqual(self.ctl("--user", f"{eve}:pw", "history", "/a/", "--prefix", "--user", "root").count("\n"), 1)
+        self.assertIn('pass --user before the word "history"', self.ctl("history", "--user", "root", status=1))
+        for command in (("history", "/b"), ("history",), ("diff", "--from", "1h"), ("ttl", "/b")):
+            self.assertIn("permission denied", self.ctl("--user", f"{eve}:pw", *command, status=1))
+
+
+class OnEtcd(Case):
+    def test_revisions_work_and_times_are_errors(self):
+        self.serve(server.ETCD_3_5)
+        self.write_story()
+        self.assertEqual(self.ctl("history", "/a/text", "-n", 1), "6  -  -         deleted  /a/text\n")
+        self.assertEqual(self.ctl("diff", "/a/text", "--from", 2, "--to", 3),
+                         "from revision 2 to revision 3\n\nchanged /a/text\n@@ -1 +1 @@\n-one\n+two\n")
+        for *command, advice in [("history", "--since", "1h", "pass a revision to --since"),
+                                 ("history", "--user", "root", "cannot select changes by user"),
+                                 ("get", "/b", "--at", "1h", "pass a revision to --at"),
+                                 ("undo", "--all", "--to-time", "1h", "pass --to-revision N or --archive"),
+                                 ("put", "k", "v", "--ttl", "1h", "use a lease"),
+                                 ("ttl", "/b", "TTL")]:
+            with self.subTest(command):
+                error = self.ctl(*command, status=1)
+                self.assertIn("etcd", error)
+                self.assertIn(advice, error)
+        self.assertEqual(self.ctl("get", "k"), "")
+
+
+class Writing(Case):
+    def test_put_and_del(self):
+        root = server.scratch("strata-history-")
+        self.addCleanup(shutil.rmtree, root)
+        data = root / "data"
+        self.assertIn("--create", self.utl("put", "a/1", "x", data, status=1))
+        self.assertFalse(data.exists())
+        self.assertEqual(self.utl("put", "a/1", "x", data, "--create"), "OK\n")
+        subprocess.run([STRATAUTL, "db", "put", "a/2", "--ttl", "1h", "--data-dir", data], input=b"\0\xff\n",
+                       capture_output=True, check=True)
+        self.assertEqual(base64.b64decode(json.loads(self.utl("get", "a/2", data, "-w", "json"))["value"]), b"\0\xff\n")
+        self.assertRegex(self.utl("ttl", "a/2", data), f"^expires in .*, at {TIME}\n$")
+        self.assertIn("must be positive", self.utl("put", "k", "v", "--ttl", "0s", data, status=1))
+        self.assertIn("specify one data directory", self.utl("put", "k", data, status=1))
+        self.assertIn("the key is empty", self.utl("del", "", "--prefix", data, status=1))
+        self.assertEqual(self.utl("del", "a/", data), "0\n")
+        self.assertEqual(json.loads(self.utl("del", "a/", "--prefix", data, "-w", "json")),
+                         {"revision": 4, "deleted": 2})
+        self.utl("check", data)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")
