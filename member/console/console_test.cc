@@ -135,7 +135,8 @@ TEST_F(ConsoleTest, HistoryHasDeletions) {
   Delete("k");
   Put("k", "3");
   const Json asked = {{"key", EncodeBase64("k")}, {"revision", "0"}};
-  const Json history = Post("/console/history", asked);
+  Json history = Post("/console/history", asked);
+  for (Json& change : history["changes"]) EXPECT_EQ(change.erase("time"), 1u);
   EXPECT_EQ(history["changes"].dump(),
             R"([{"revision":"5","created":"5","version":1},)"
             R"({"revision":"4","created":"0","version":0},)"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +15,8 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "base/strings.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
 #include "member/console/key_level.h"
 #include "member/console/key_search.h"
@@ -128,6 +131,29 @@ StatusOr<Reading> ForSearch(const Question& question,
                  }};
 }
 
+int64_t UnixMillis(Timestamp time) {
+  return std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch())
+      .count();
+}
+
+// The time, the user and the deadline are left out where there is none.
+StatusOr<Json> DescribeChange(const engine::Store& store, std::string_view key,
+                              const engine::KeyChange& change,
+                              engine::StampReader* stamps) {
+  Json json = {{"revision", Text(change.revision)},
+               {"created", Text(change.create_revision)},
+               {"version", change.version}};
+  ASSIGN_OR_RETURN(const engine::Stamp stamp, stamps->At(change.revision));
+  if (const auto time = stamp.time()) json["time"] = UnixMillis(*time);
+  if (!stamp.user.empty()) json["user"] = std::string(stamp.user);
+  if (change.version == 0) return json;
+  ASSIGN_OR_RETURN(const auto deadline,
+                   store.ReadDeadline(key, std::max(change.revision,
+                                                    store.compact_revision())));
+  if (deadline) json["deadline"] = UnixMillis(*deadline);
+  return json;
+}
+
 StatusOr<Reading> ForHistory(const Question& question,
                              const engine::Store* store) {
   ASSIGN_OR_RETURN(const std::string key, question.Bytes("key"));
@@ -140,10 +166,12 @@ StatusOr<Reading> ForHistory(const Question& question,
             key, at > Revision(0) ? at : newest, kHistoryChanges + 1);
         const size_t shown = std::min(changes.size(), kHistoryChanges);
         Json list = Json::array();
+        const auto pinned = store->Pin();
+        engine::StampReader stamps(*pinned->keyspace());
         for (size_t i = 0; i < shown; ++i) {
-          list.push_back({{"revision", Text(changes[i].revision)},
-                          {"created", Text(changes[i].create_revision)},
-                          {"version", changes[i].version}});
+          ASSIGN_OR_RETURN(Json change,
+                           DescribeChange(*store, key, changes[i], &stamps));
+          list.push_back(std::move(change));
         }
         return Json{{"compacted", Text(store->compact_revision())},
                     {"changes", std::move(list)},

@@ -1,8 +1,10 @@
-"""The console in headless Chromium, over a real member: console_test.py STRATAD"""
+"""The console in headless Chromium, over a real member: console_test.py STRATAD STRATACTL"""
 import base64
+import datetime
 import json
 import os
 import pathlib
+import subprocess
 import sys
 import time
 import unittest
@@ -19,7 +21,7 @@ from server import Server
 
 import metrics_text
 
-STRATAD = os.path.abspath(sys.argv.pop(1))
+STRATAD, STRATACTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
 
 # Keys, and how they are shown.
 HOSTILE = {
@@ -84,6 +86,14 @@ class Console(unittest.TestCase):
         """What the tree shows."""
         names: list[str] = self.page.run("[...document.querySelectorAll('.tree .name')].map((e) => e.innerText)")
         return names
+
+    def log_in(self, name: str, password: str) -> None:
+        self.page.click("input[name=name]")
+        self.page.run("document.querySelector('input[name=name]').select()")
+        self.page.type(name)
+        self.page.click("input[name=password]")
+        self.page.type(password)
+        self.page.press("Enter")
 
 
 class Reading(Console):
@@ -439,14 +449,6 @@ class Secured(Console):
             ask("auth/user/grant", {"user": name, "role": role})
         ask("auth/enable", {})
 
-    def log_in(self, name: str, password: str) -> None:
-        self.page.click("input[name=name]")
-        self.page.run("document.querySelector('input[name=name]').select()")
-        self.page.type(name)
-        self.page.click("input[name=password]")
-        self.page.type(password)
-        self.page.press("Enter")
-
     def test_nothing_without_a_login(self) -> None:
         self.page.wait("document.querySelector('.login') !== null")
         for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes"):
@@ -487,6 +489,55 @@ class Secured(Console):
         self.at("#usage")
         self.page.wait_text(".clients", "Only users with the root role")
         self.page.wait_text(".prefixes", "Only users with the root role")
+
+
+class Authors(Console):
+    """root, and a user with a hostile name."""
+
+    NAME = "<img src=x onerror=window.pwned=1>\u202e"
+
+    def ctl(self, user: str, *arguments: str) -> None:
+        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s",
+                        "--user", user + ":secret", *arguments], check=True, capture_output=True)
+
+    @classmethod
+    def flags(cls) -> list[str]:
+        return ["--console-writes"]
+
+    def test_times_users_and_deadlines(self) -> None:
+        for name in ("root", self.NAME):
+            self.member.ask("auth/user/add", {"name": name, "password": "secret"})
+            self.member.ask("auth/user/grant", {"user": name, "role": "root"})
+        self.member.ask("auth/enable", {})
+        began = time.time()
+        self.ctl(self.NAME, "put", "session", "one", "--ttl", "1000h")
+        self.page.call("Emulation.setTimezoneOverride", timezoneId="Asia/Kolkata")
+        self.at("#keys/session")
+        self.page.call("Page.reload")
+        self.log_in("root", "secret")
+
+        def fact(name: str) -> str:
+            self.page.wait_text(".facts", name)
+            return str(self.page.run(f"""[...document.querySelectorAll('.facts dt')]
+                .find((each) => each.textContent === '{name}').nextSibling.textContent"""))
+
+        def seconds(name: str) -> float:
+            self.assertTrue(fact(name).endswith(" +0530"), fact(name))
+            return datetime.datetime.strptime(fact(name), "%Y-%m-%d %H:%M:%S %z").timestamp()
+
+        shown = self.NAME[:-1] + r"\u{202e}"
+        self.assertEqual(fact("Changed by"), shown)
+        self.assertTrue(began - 1 <= seconds("Changed on") <= time.time() + 1)
+        deadline = seconds("Expires")
+        self.assertAlmostEqual(deadline - seconds("Changed on"), 1000 * 3600, delta=60)
+        self.page.wait_text(".history", f"on {fact('Changed on')} by {shown}.")
+        self.page.click(".detail button", "Edit")
+        self.page.run("document.querySelector('textarea').select()")
+        self.page.type("two")
+        self.page.click(".detail button", "Save")
+        self.page.wait_text(".diff", "+ two")
+        self.page.wait_text(".changes .who", "root")
+        self.assertEqual((fact("Changed by"), seconds("Expires")), ("root", deadline))
 
 
 class PlainHttp(unittest.TestCase):

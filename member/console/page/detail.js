@@ -4,8 +4,8 @@ import * as api from './api.js';
 import {fromBase64, printable, toAddress, toBase64} from './bytes.js';
 import {button, h, note} from './dom.js';
 import {DeleteKey, Edit} from './edit.js';
-import {size, whole} from './format.js';
-import {History} from './history.js';
+import {dateAndTime, size, whole} from './format.js';
+import {History, userOf} from './history.js';
 import * as show from './show.js';
 import * as value from './value.js';
 
@@ -25,16 +25,18 @@ export class Detail {
             button('Copy name', () => navigator.clipboard.writeText(printable(key, Infinity))),
         button('Folder', showFolder, {title: 'Show the keys in the same folder'}),
         h('a', {class: 'button', href: '#watch/' + toAddress(key)}, 'Watch'));
+    this.history = new History(key);
     this.body = h('div', {}, note('wait', 'Loading …'));
     this.element = h('article', {'data-key': toBase64(key)},
         h('div', {class: 'key-head'}, h('h1', {}, show.bytes(key)), this.actions),
-        this.body, new History(key).element);
+        this.body, this.history.element);
     this.load();
   }
 
   async load() {
     try {
       const answer = await api.post('v3/kv/range', {key: toBase64(this.key), serializable: true});
+      await this.history.loaded;
       this.fill(answer.kvs?.[0]);
     } catch (error) {
       this.body.replaceChildren(note('error', error.message));
@@ -47,9 +49,13 @@ export class Detail {
       return;
     }
     const found = fromBase64(kv.value);
+    const change = this.history.changes.find((each) => each.revision === kv.mod_revision) ?? {};
     this.body.replaceChildren(
         h('dl', {class: 'facts'},
           fact('Changed at', whole(kv.mod_revision)),
+          change.time && fact('Changed on', dateAndTime(new Date(change.time))),
+          change.user && fact('Changed by', userOf(change)),
+          change.deadline && fact('Expires', dateAndTime(new Date(change.deadline))),
           fact('Created at', whole(kv.create_revision)),
           fact('Version', whole(kv.version)),
           fact('Size', size(found.length)),

@@ -47,8 +47,9 @@ export class Edit extends Change {
     area.value = isText ? toText(before) : printable(before, Infinity);
     super('Save', () => {
       const value = isText ? fromText(area.value) : parse(area.value);
+      // ignore_lease keeps the key's lease and its deadline.
       return change(kv.key, kv.mod_revision,
-                    {request_put: {key: kv.key, value: toBase64(value), lease: kv.lease || '0'}});
+                    {request_put: {key: kv.key, value: toBase64(value), ignore_lease: true}});
     }, done, area, isText ? '' : h('p', {class: 'hint'}, 'Write non-text bytes as \\x00.'));
     this.cancel = cancel;
   }

@@ -49,6 +49,13 @@ export function span(seconds) {
 
 export const clock = (date) => date.toTimeString().slice(0, 8);
 
+// "2026-03-01 14:00:05 +0100"
+export function dateAndTime(date) {
+  const day = [date.getFullYear(), date.getMonth() + 1, date.getDate()];
+  return `${day.map((part) => String(part).padStart(2, '0')).join('-')} ${clock(date)} ` +
+      date.toTimeString().slice(12, 17);
+}
+
 // The time, after the date unless that is today.
 export function moment(date) {
   if (date.toDateString() === new Date().toDateString()) return clock(date);

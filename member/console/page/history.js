@@ -1,15 +1,18 @@
 // What a key was before, and what each change changed.
 
 import * as api from './api.js';
-import {fromBase64, toBase64} from './bytes.js';
+import {fromBase64, fromText, toBase64} from './bytes.js';
 import {diff} from './diff.js';
 import {button, h, note} from './dom.js';
-import {whole} from './format.js';
+import {dateAndTime, moment, whole} from './format.js';
+import * as show from './show.js';
 import {comparable} from './value.js';
 
 const LINES = 2000;  // of differences
 
 const SIGNS = {added: '+ ', removed: '- ', same: '  ', skipped: '  … '};
+
+export const userOf = (change) => show.bytes(fromText(change.user));
 
 export class History {
   constructor(key) {
@@ -20,7 +23,7 @@ export class History {
                      h('div', {class: 'history'}, this.list, this.shown));
     this.changes = [];
     this.earlier = null;  // loads the next page, if there is one
-    this.load('0');
+    this.loaded = this.load('0');
   }
 
   async load(revision) {
@@ -51,7 +54,9 @@ export class History {
     };
     press.button = h('button', {type: 'button', 'data-at': at, 'aria-pressed': 'false', onclick: press},
         h('span', {}, whole(change.revision)),
-        h('small', {}, change.version ? `version ${whole(change.version)}` : 'deleted'));
+        h('small', {}, change.version ? `version ${whole(change.version)}` : 'deleted'),
+        change.time && h('small', {class: 'when'}, moment(new Date(change.time))),
+        change.user && h('small', {class: 'who'}, userOf(change)));
     return h('li', {}, press.button);
   }
 
@@ -97,7 +102,9 @@ export class History {
         diff(...(forgotten ? comparable('', after) : comparable(before, after)));
     const more = lines.length - LINES;
     this.shown.replaceChildren(
-        h('p', {class: 'hint'}, `${what} revision ${whole(change.revision)}${text}`),
+        h('p', {class: 'hint'}, `${what} revision ${whole(change.revision)}`,
+          change.time && ` on ${dateAndTime(new Date(change.time))}`,
+          change.user && [' by ', userOf(change)], text),
         lines.length === 0 ? '' : h('pre', {class: 'diff'}, lines.slice(0, LINES).map(
             ([kind, line]) => h('span', {class: kind}, SIGNS[kind] + line))),
         more > 0 ? h('p', {class: 'hint'}, `${whole(more)} more lines.`) : '');
