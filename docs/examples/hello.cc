@@ -1,6 +1,7 @@
-// The README's example: writes a key twice and reads both values.
+// The README's example: reads a key as it is, and as it was at a time.
 //
 //   bazel run //docs/examples:hello -- /tmp/strata-hello
+#include <chrono>
 #include <iostream>
 #include <string>
 
@@ -11,12 +12,14 @@ namespace {
 strata::Status Run(const std::string& directory) {
   STRATA_ASSIGN_OR_RETURN(auto db, strata::Db::Open(directory));
 
-  // Each write is durable when it returns, and gets a revision.
-  STRATA_ASSIGN_OR_RETURN(auto first, db->Put("color", "blue"));
+  // Each write is durable when it returns, and gets a revision and a time.
+  STRATA_RETURN_IF_ERROR(db->Put("color", "blue").status());
+  const auto earlier = std::chrono::system_clock::now();
   STRATA_RETURN_IF_ERROR(db->Put("color", "red").status());
 
+  STRATA_ASSIGN_OR_RETURN(auto past, db->NewViewAt(earlier));
   STRATA_ASSIGN_OR_RETURN(auto now, db->Get("color"));
-  STRATA_ASSIGN_OR_RETURN(auto before, db->Get("color", first.revision));
+  STRATA_ASSIGN_OR_RETURN(auto before, past.Get("color"));
   if (now) std::cout << (*now)->value << "\n";        // red
   if (before) std::cout << (*before)->value << "\n";  // blue
   return db->Close();

@@ -8,6 +8,7 @@ happens there:
     <!-- test: stop a -->    they are stopped
     <!-- test: full -->      puts until the quota is used
     <!-- test: serve -->     a single member named "default" starts, as by `make run`
+    <!-- test: users -->     it gets the users root and alice, with the password "secret", and authentication
     <!-- test: failover -->  the leader is killed and restarted; strata.log is its successor's log
     <!-- test: archived -->  the members restart with the archive /backup/archive, and fill it
     <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
@@ -135,6 +136,8 @@ class World:
             self.start(f"stratad --name default --data-dir data --listen-client-urls http://{LOCAL} "
                        f"--advertise-client-urls http://{LOCAL} --listen-peer-urls http://{ADDRESSES['a']}:2380")
             self.variables["ETCDCTL_ENDPOINTS"] = self.here(LOCAL)
+        elif what == "users":
+            self.add_users()
         elif what == "failover":
             self.fail_over()
         elif what == "archived":
@@ -150,6 +153,12 @@ class World:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":
                 shutil.rmtree(self.root / "data" / name)
+
+    def add_users(self) -> None:
+        for command in ("endpoint health", "user add root:secret", "user grant-role root root",
+                        "user add alice:secret", "user grant-role alice root", "auth enable"):
+            wrong = self.run(f"stratactl --command-timeout=50s {command}", ["..."])
+            assert not wrong, wrong
 
     def archive(self) -> None:
         (self.root / "backup/archive").mkdir()
