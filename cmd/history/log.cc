@@ -14,7 +14,7 @@
 namespace strata::history {
 namespace {
 
-constexpr int64_t kFirstWindowRevisions = 1024;
+constexpr int64_t kFirstWindowRevisions = 16;
 
 struct RevisionChanges {
   Revision revision{};
