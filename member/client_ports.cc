@@ -85,6 +85,13 @@ ClientPorts::ClientPorts(const ServerOptions& options, const Parts& parts)
       http_threads_("http", PoolSize()),
       calls_(options.warning_unary_duration, parts.timer, parts.logger,
              parts.node->level()),
+      gate_({.node = parts.node,
+             .clock = parts.timer,
+             .logger = parts.logger,
+             .audit = parts.audit,
+             .observer = &calls_,
+             .max_memtable_bytes = options.node.max_memtable_bytes}),
+      caller_metrics_(parts.node->callers(), parts.audit),
       plain_({.node = parts.node,
               .loop = parts.timer,
               .logger = parts.logger,
@@ -153,8 +160,9 @@ Status ClientPorts::Start(const ServerOptions& options,
   for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
     methods.push_back(std::move(method));
   }
+  methods = gate_.Wrap(std::move(methods));
   const std::vector<rpc::StreamMethod> streams =
-      calls_.Observe(parts_.services->Streams());
+      gate_.Wrap(calls_.Observe(parts_.services->Streams()));
   parts_.recorder->SetCalls(&calls_);
   rpc::GrpcServerOptions grpc = options.grpc;
   grpc.budget = std::make_shared<server::Budget>(grpc.memory_bytes);
@@ -179,7 +187,6 @@ Status ClientPorts::Start(const ServerOptions& options,
     return has || (!*found && timer->Now() < found_until);
   };
   grpc.admit = [this, finds_leader](const rpc::CallMetadata& call) {
-    parts_.recorder->clients()->Add(call);
     RETURN_IF_ERROR(client_requests_.Add(call.is_stream, call.client_version));
     return call.asks_for_leader && !finds_leader() ? errors::NoLeader()
                                                    : Status::Ok();
@@ -261,17 +268,19 @@ std::vector<rpc::PortMuxAddress> ClientPorts::Addresses(
   return addresses;
 }
 
-console::ConsoleOptions ClientPorts::Console(
-    const ServerOptions& options) const {
+console::ConsoleOptions ClientPorts::Console(const ServerOptions& options) {
   return {.node = parts_.node,
           .worker = parts_.worker,
           .recorder = parts_.recorder,
           .peer_client = parts_.peer_client,
           .peers = parts_.peers,
-          .writes = options.http.console_writes};
+          .writes = options.http.console_writes,
+          .meter = [this](rpc::HttpRoute route) {
+            return gate_.Wrap(std::move(route));
+          }};
 }
 
-std::string ClientPorts::MetricsPage() const {
+std::string ClientPorts::MetricsPage() {
   return rpc::MetricsText({.node = parts_.node,
                            .calls = &calls_,
                            .client_requests = &client_requests_,
@@ -280,7 +289,7 @@ std::string ClientPorts::MetricsPage() const {
                            .certificates = parts_.certificates,
                            .features = features_,
                            .handling_times = handling_times_}) +
-         rpc::RejoinMetricsText(parts_.rejoin) +
+         caller_metrics_.Text() + rpc::RejoinMetricsText(parts_.rejoin) +
          LogOpener::MetricsText(parts_.log_opener) +
          (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
          rpc::ArchiveMetricsText(parts_.archive != nullptr

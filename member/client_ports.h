@@ -12,6 +12,8 @@
 #include "member/console/console.h"
 #include "member/options.h"
 #include "member/server.h"
+#include "rpc/callers/caller_metrics.h"
+#include "rpc/callers/gate.h"
 #include "rpc/gateway/leader_streams.h"
 #include "rpc/grpc/grpc_server.h"
 #include "rpc/http/client.h"
@@ -59,6 +61,7 @@ class ClientPorts {
     const ServerExtension* extension = nullptr;        // may be null
     const LogOpener* log_opener = nullptr;             // null: no shared log
     std::vector<rpc::UnaryMethod> more_methods = {};
+    rpc::AuditLog* audit = nullptr;  // null: none; outlives the ports
   };
 
   // Binds the ports. Clients that connect wait until Open serves them.
@@ -85,8 +88,8 @@ class ClientPorts {
       const ServerOptions& options) const;
   void LogServing(const ServerOptions& options) const;
 
-  console::ConsoleOptions Console(const ServerOptions& options) const;
-  std::string MetricsPage() const;
+  console::ConsoleOptions Console(const ServerOptions& options);
+  std::string MetricsPage();
 
   const Parts parts_;
   const std::vector<rpc::FeatureGate> features_;  // as in etcd at this level
@@ -94,6 +97,8 @@ class ClientPorts {
   rpc::IoThread thread_{"front"};
   const rpc::IoPool http_threads_;
   rpc::CallObserver calls_;
+  rpc::CallerGate gate_;
+  rpc::CallerMetrics caller_metrics_;
   rpc::ClientRequests client_requests_;
   rpc::LeaderStreams leader_streams_;
   rpc::PlainHttp plain_;

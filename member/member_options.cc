@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/utf8.h"
 #include "db/embed/db_options.h"
+#include "rpc/callers/audit_log.h"
 
 namespace strata::member {
 namespace {
@@ -240,6 +241,13 @@ StatusOr<ServerOptions> ToServerOptions(const std::string& directory,
   SetRaft(options, &server.node);
   SetLimits(db, &server);
   server.archive = db.archive;
+  server.audit = options.audit;
+  if (!options.audit.path.empty()) {
+    // The file is opened again later.
+    RETURN_IF_ERROR(rpc::AuditLog::CheckOptions(options.audit));
+    ASSIGN_OR_RETURN(server.audit.path,
+                     AbsolutePath(Env::Posix(), options.audit.path));
+  }
   server.recover_from = options.recover_from;
   server.recovery_id = options.recovery_id;
   server.recovery_discard_later_commits =

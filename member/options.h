@@ -19,6 +19,7 @@
 #include "rpc/services.h"
 #include "server/options.h"
 #include "strata/archive_options.h"
+#include "strata/audit_options.h"
 
 namespace strata::member {
 
@@ -98,6 +99,7 @@ struct ServerOptions {
   bool join_existing = false;  // --initial-cluster-state=existing
   BootstrapOptions bootstrap = {};
   ArchiveOptions archive = {};
+  AuditOptions audit = {};
   StandbyOptions standby = {};
   ArchiveBootstrap archive_bootstrap = ArchiveBootstrap::kRefuse;
   RestoreSource restore = {};

@@ -25,6 +25,7 @@
 #include "member/readiness.h"
 #include "member/rejoin.h"
 #include "member/rejoin_driver.h"
+#include "rpc/callers/audit_log.h"
 #include "rpc/members/rejoin_routes.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/net/tls.h"
@@ -198,6 +199,7 @@ class RunningServer final : public Server {
   CombiningLoop loop_{"node"};
   CombiningLoop watch_feeder_{"watch-feeder"};
   std::unique_ptr<rpc::TlsContext> tls_;
+  std::unique_ptr<rpc::AuditLog> audit_;  // null: none
   std::optional<RejoinDriver> rejoin_;
   std::optional<LogOpener> log_opener_;
   std::unique_ptr<PeerPort> peers_;  // null: single-node
@@ -228,6 +230,11 @@ Status RunningServer::Open() {
                    ClientPorts::Listen(options_, logger_));
   if (options_.serve_peers) RETURN_IF_ERROR(PeerPort::CheckFree(options_));
   ASSIGN_OR_RETURN(tls_, OpenClientTls(options_, loop_.WallNow(), logger_));
+  if (!options_.audit.path.empty()) {
+    ASSIGN_OR_RETURN(audit_,
+                     rpc::AuditLog::Open(options_.audit, Env::Posix(),
+                                         NewThreadedLoop("audit"), logger_));
+  }
   ASSIGN_OR_RETURN(const server::NodeOptions node, Prepare(&listeners));
   ASSIGN_OR_RETURN(archive_,
                    NewArchiveService(options_, node, archive_logger_));
@@ -436,6 +443,7 @@ Status RunningServer::ServeClients(rpc::Listeners listeners) {
       .logger = logger_};
   if (rejoin_) parts.rejoin = link_->progress;
   parts.archive = archive_.get();
+  parts.audit = audit_.get();
   parts.extension = hooks_.extension;
   if (log_opener_) parts.log_opener = &*log_opener_;
   if (peers != nullptr) {
@@ -491,6 +499,7 @@ Status RunningServer::Stop() {
   worker_.reset();
   hasher_.reset();
   ports_.reset();  // the node's last replies to HTTP requests have used it
+  audit_.reset();
   logger_->Info("stopped", {{"data-dir", options_.node.data_dir}});
   node_.reset();
   return stopped;
@@ -509,6 +518,7 @@ StatusOr<std::unique_ptr<Server>> StartNode(const ServerOptions& options,
 
 Status CheckArchive(const ServerOptions& options, Logger* logger) {
   RETURN_IF_ERROR(CheckRecoveryOptions(options));
+  RETURN_IF_ERROR(rpc::AuditLog::CheckOptions(options.audit));
   return NewArchiveService(options, options.node, logger).status();
 }
 

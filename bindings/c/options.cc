@@ -103,6 +103,13 @@ Status Parse(std::string_view text, DurabilityMode* field) {
                       {"none", DurabilityMode::kNone}});
 }
 
+Status Parse(std::string_view text, AuditLevel* field) {
+  return ParseChoice(text, field,
+                     {{"admin", AuditLevel::kAdmin},
+                      {"writes", AuditLevel::kWrites},
+                      {"all", AuditLevel::kAll}});
+}
+
 Status Parse(std::string_view text, BackendKind* field) {
   return ParseChoice(
       text, field,
@@ -354,6 +361,10 @@ StatusOr<MemberOptions> ParseMemberOptions(const char* const* settings) {
   MemberOptions member;
   Setters setters = StoreSetters(&member.db);
   setters.insert({
+      {"audit_log", &member.audit.path},
+      {"audit_log_level", &member.audit.level},
+      {"audit_log_max_backups", &member.audit.max_backups},
+      {"audit_log_max_bytes", &member.audit.max_bytes},
       {"auto_rejoin", &member.auto_rejoin},
       {"avoid_leadership", &member.avoid_leadership},
       {"client_ca_file", &member.client_tls.ca_file},

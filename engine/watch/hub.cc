@@ -89,6 +89,10 @@ class WatchHubImpl::Handle final : public WatchStream {
     const MutexLock lock(&hub_->mutex_);
     return stream_->controls.size();
   }
+  size_t watchers() const override {
+    const MutexLock lock(&hub_->mutex_);
+    return stream_->watchers.size();
+  }
 
  private:
   // Usually the feeder has read the values already. Call without the mutex.

@@ -123,6 +123,8 @@ class WatchStream {
 
   // Responses to Watch and Cancel that wait for Next().
   virtual size_t controls() const = 0;
+  // The watchers that have been created and not canceled.
+  virtual size_t watchers() const { return 0; }
 };
 
 // etcd's counters of its watches, under their names there.

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "strata/audit_options.h"
 #include "strata/cluster_member.h"
 #include "strata/db.h"
 
@@ -118,6 +119,9 @@ struct MemberOptions {
   // With recover_from: moves the revision a billion ahead, so that those of
   // lost writes are not used again. This compacts the whole history.
   bool recovery_skip_revisions = false;
+
+  // Records the calls of clients at `client_url`, but not the program's own.
+  AuditOptions audit = {};
 };
 
 // Thread-safe. The contract of Db applies, and in addition:

@@ -119,6 +119,7 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
   };
   for (const std::string_view path : kReads) add(path, true);
   for (const std::string_view path : kWrites) add(path, options.writes);
+  const size_t forwarded = routes.size();  // their methods are metered
   routes.push_back(rpc::GetRoute(
       "/console/session",
       [options](const rpc::HttpRequest& request, const rpc::HttpReply& reply) {
@@ -137,6 +138,9 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
       ReportRoutes(options.node, options.recorder, options.peer_client),
       std::back_inserter(routes));
   routes.push_back(PrefixRoute(options.node, options.worker));
+  for (size_t i = forwarded; options.meter && i < routes.size(); ++i) {
+    routes[i] = options.meter(std::move(routes[i]));
+  }
   for (rpc::HttpRoute& route : routes) route = ForOwnPage(std::move(route));
   std::ranges::move(PageRoutes(), std::back_inserter(routes));
   return routes;

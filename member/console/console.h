@@ -25,6 +25,8 @@ struct ConsoleOptions {
   std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
   // The page may change keys and leases too: --console-writes.
   bool writes = false;
+  // Wraps each of the console's own routes, to charge it to its caller.
+  std::function<rpc::HttpRoute(rpc::HttpRoute)> meter = nullptr;
 };
 
 // The console: a page at /console, and all routes that it uses below that path.

@@ -9,6 +9,7 @@
 #include "member/console/plots.h"
 #include "member/console/timeline.h"
 #include "rpc/http/text.h"
+#include "server/callers/ledger.h"
 #include "server/stats/status_extension.h"
 #include "strata/version.h"
 
@@ -19,10 +20,22 @@ constexpr Duration kTick = std::chrono::seconds(1);
 constexpr uint64_t kTicksPerPoint = PlotHistory::kPeriod / kTick;
 constexpr size_t kMaxClients = 50;
 
-Json DescribeCounts(const rpc::ClientTable::Counts& counts) {
-  return {{"reads", counts.reads},
-          {"writes", counts.writes},
-          {"streams", counts.streams}};
+Json DescribeCaller(const server::CallerUsage& usage) {
+  return {{"caller", usage.caller},
+          {"address", usage.address},
+          {"requests", usage.requests},
+          {"received_bytes", usage.received_bytes},
+          {"written_bytes", usage.written_bytes},
+          {"sent_bytes", usage.sent_bytes},
+          {"seconds", Seconds(usage.time)},
+          {"refused", usage.refused},
+          {"over_limit", usage.over_limit},
+          {"requests_per_second", usage.requests_per_second},
+          {"written_bytes_per_second", usage.written_bytes_per_second},
+          {"sent_bytes_per_second", usage.sent_bytes_per_second},
+          {"seconds_per_second", usage.seconds_per_second},
+          {"watchers", usage.watchers},
+          {"leases", usage.leases}};
 }
 
 // Like /metrics, this omits the URL and the error: the peer port needs no
@@ -49,13 +62,8 @@ Json DescribeArchive(const server::ArchiveStats& stats, int64_t wall_now) {
 Recorder::Recorder(RecorderOptions options)
     : options_(std::move(options)),
       run_(options_.loop->WallNow()),
-      clients_([node = options_.node](std::string_view token) {
-        const auto caller = node->auth()->Identify({.token = token});
-        return caller.ok() ? caller->user : "";
-      }),
       plots_(std::make_unique<PlotHistory>()),
       timeline_(std::make_unique<Timeline>(options_.node->member_id())),
-      period_starts_({options_.loop->Now()}),
       tasks_(options_.loop) {
   timeline_->Add(options_.loop->Now(), "started", options_.node->member_id(),
                  kVersion);
@@ -76,13 +84,8 @@ void Recorder::Tick() {
   if (ticks_ == 0 || ticks_ % kTicksPerPoint == 1) {
     plots_->Add(ReadPlotted(now, options_.node, calls_, PeerStats()));
   }
-  if (++ticks_ % kTicksPerPoint == 0) {
-    clients_.NextPeriod();
-    if (period_starts_.size() == rpc::ClientTable::kPeriods) {
-      period_starts_.erase(period_starts_.begin());
-    }
-    period_starts_.push_back(now);
-  }
+  ++ticks_;
+  options_.node->callers()->Tick();
   tasks_.After(kTick, [this] { Tick(); });
 }
 
@@ -181,18 +184,11 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
 }
 
 rpc::HttpResponse Recorder::DescribeClients() const {
-  const rpc::ClientTable::Summary summary = clients_.Read(kMaxClients);
-  Json clients = Json::array();
-  for (const rpc::ClientTable::Client& client : summary.clients) {
-    Json& json = clients.emplace_back(DescribeCounts(client.counts));
-    json["host"] = client.host;
-    json["certificate"] = client.certificate_name;
-    json["user"] = client.user;
+  Json callers = Json::array();
+  for (const auto& usage : options_.node->callers()->Usage(kMaxClients)) {
+    callers.push_back(DescribeCaller(usage));
   }
-  return JsonAnswer(
-      {{"seconds", Seconds(options_.loop->Now() - period_starts_.front())},
-       {"clients", std::move(clients)},
-       {"others", DescribeCounts(summary.others)}});
+  return JsonAnswer({{"callers", std::move(callers)}});
 }
 
 }  // namespace strata::console

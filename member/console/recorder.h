@@ -11,7 +11,6 @@
 #include "member/console/tasks.h"
 #include "rpc/http/handler.h"
 #include "rpc/monitor/call_stats.h"
-#include "rpc/monitor/client_table.h"
 #include "rpc/peer/stats.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
@@ -47,8 +46,8 @@ class Recorder {
     kStatus,
     kPlots,     // PlotHistory::Describe, and "run"
     kTimeline,  // Timeline::Describe
-    // {"seconds":57.1,"clients":[{"host":"10.0.0.7","certificate":"",
-    //  "user":"ann","reads":5,"writes":1,"streams":0}],"others":{"reads":0,...}}
+    // {"callers":[{"caller":"user:ann","address":"10.0.0.7","requests":5,...}]}
+    // with the fields of server::CallerUsage; its time is in "seconds".
     kClients,
   };
 
@@ -58,8 +57,6 @@ class Recorder {
   // Adds the calls of the client ports to the plots. `calls` must have observed
   // all its methods, and be usable until Stop.
   void SetCalls(const rpc::CallObserver* calls) { calls_ = calls; }
-  // The client ports count their calls here.
-  rpc::ClientTable* clients() { return &clients_; }
 
   // Replies with JSON, or with 503 after Stop. `from` is for kPlots.
   void Describe(Report report, uint64_t from, const rpc::HttpReply& reply);
@@ -77,14 +74,12 @@ class Recorder {
   const RecorderOptions options_;
   const int64_t run_;
   std::atomic<const rpc::CallObserver*> calls_ = nullptr;
-  rpc::ClientTable clients_;
 
   // Bound to the loop.
   const std::unique_ptr<PlotHistory> plots_;
   const std::unique_ptr<Timeline> timeline_;
   uint64_t ticks_ = 0;
   server::rejoin::Progress::Event last_step_;  // that the timeline has seen
-  std::vector<Time> period_starts_;            // of the periods in clients_
 
   Tasks tasks_;
 };

@@ -16,11 +16,6 @@ struct CallMetadata {
   bool asks_for_leader = false;          // "hasleader: true"
   std::string_view client_version = {};  // "client-api-version"; empty: none
   std::optional<Duration> timeout = {};  // from the call's beginning
-  bool through_log = false;              // see UnaryMethod
-  // The caller, for an Admission. The token has not been verified.
-  std::string_view peer = {};  // "127.0.0.1:34567"
-  std::string_view certificate_name = {};
-  std::string_view token = {};
 };
 
 // Returns the token in a header's value, without any "Bearer " prefix.

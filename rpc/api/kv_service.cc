@@ -8,6 +8,7 @@
 #include <variant>
 #include <vector>
 
+#include "base/text.h"
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "engine/store/key_with_deadline.h"
@@ -113,6 +114,7 @@ StatusOr<server::Access> AccessToRead(
 struct BegunRange {
   server::Access access = {};
   Time began = {};
+  std::string_view caller = {};  // valid until the reply
 };
 
 // `result` is null if the range has failed with `status`.
@@ -122,8 +124,10 @@ void FinishRange(server::Node* node, const etcdserverpb::RangeRequest& request,
   const Duration took = node->slow_log()->Now() - range.began;
   node->request_times()->AddRange(status.ok(), took);
   if (node->slow_log()->IsSlow(took)) {
-    node->slow_log()->ApplyTook(took, "read-only range ", status,
-                                [&] { return server::DescribeRange(request); });
+    node->slow_log()->ApplyTook(took, "read-only range ", status, [&] {
+      return server::DescribeRange(request) +
+             "caller:" + QuotedShort(range.caller);
+    });
   }
   if (!status.ok()) return reply(status);
   Status allowed = node->auth()->CheckUnchanged(range.access);
@@ -145,7 +149,8 @@ void AnswerRange(server::Node* node, server::ReadPool* pool,
                  const Reply& reply) {
   StatusOr<server::Access> access = AccessToRead(node, credentials, *request);
   if (!access.ok()) return reply(access.status());
-  BegunRange begun = {std::move(*access), node->slow_log()->Now()};
+  BegunRange begun = {std::move(*access), node->slow_log()->Now(),
+                      credentials.caller};
   if (request->range_end().empty()) {
     const auto result = node->store()->Range(server::FromProto(*request));
     if (!result.ok() || ReserveForGet(*result, credentials.budget)) {

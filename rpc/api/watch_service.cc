@@ -17,6 +17,7 @@
 #include "rpc/api/history_call.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/api/unary.h"
+#include "server/callers/watcher_meter.h"
 
 namespace strata::rpc {
 namespace {
@@ -46,10 +47,7 @@ WatchRequest FromProto(const WatchCreateRequest& create) {
 }
 
 uint64_t ClientOf(const StreamSink& sink) {
-  const server::Credentials credentials = sink.credentials();
-  return std::hash<std::string_view>()(credentials.token.empty()
-                                           ? credentials.certificate_name
-                                           : credentials.token);
+  return std::hash<std::string_view>()(sink.credentials().caller);
 }
 
 bool WantsStamps(const WatchCreateRequest& create) {
@@ -107,7 +105,8 @@ class WatchService::Handler : public StreamHandler,
       return false;
     }
     const MutexLock lock(&mutex_);
-    Handle(request);
+    Handle(request, bytes);
+    ReportWatchers();
     Send();
     sink_->Flush();
     paused_ = stream_->controls() >= limits::kWatchControls;
@@ -126,6 +125,7 @@ class WatchService::Handler : public StreamHandler,
     std::unique_ptr<engine::WatchStream> stream;
     const MutexLock lock(&mutex_);
     stream = std::move(stream_);
+    if (meter_ != nullptr) meter_->SetWatchers(0);
     encoder_.reset();
     unsent_.clear();
   }
@@ -169,10 +169,17 @@ class WatchService::Handler : public StreamHandler,
     }
   }
 
-  void Handle(const etcdserverpb::WatchRequest& request) REQUIRES(mutex_) {
+  void ReportWatchers() REQUIRES(mutex_) {
+    if (meter_ != nullptr) meter_->SetWatchers(stream_->watchers());
+  }
+
+  void Handle(const etcdserverpb::WatchRequest& request, std::string_view bytes)
+      REQUIRES(mutex_) {
+    if (meter_ != nullptr && !request.has_create_request())
+      meter_->Count(bytes);
     switch (request.request_union_case()) {
       case etcdserverpb::WatchRequest::kCreateRequest:
-        return Create(request.create_request());
+        return Create(request.create_request(), bytes);
       case etcdserverpb::WatchRequest::kCancelRequest:
         return stream_->Cancel(WatchId(request.cancel_request().watch_id()));
       case etcdserverpb::WatchRequest::kProgressRequest:
@@ -182,18 +189,21 @@ class WatchService::Handler : public StreamHandler,
     }
   }
 
-  void Create(const WatchCreateRequest& create) REQUIRES(mutex_) {
+  void Create(const WatchCreateRequest& create, std::string_view bytes)
+      REQUIRES(mutex_) {
     const WatchRequest request = FromProto(create);
+    Status allowed;
     // A negative start revision is refused before access is checked.
     if (request.start >= Revision(0)) {
       const auto access = node()->auth()->AccessOf(sink_->credentials());
-      const Status allowed =
-          access.ok() ? access->CheckRead(engine::WatchedRange(request.range))
-                      : access.status();
-      if (!allowed.ok()) return stream_->Refuse(GrpcErrorText(allowed));
-      user_ = access->caller().user;
+      allowed = access.ok()
+                    ? access->CheckRead(engine::WatchedRange(request.range))
+                    : access.status();
+      if (allowed.ok()) user_ = access->caller().user;
     }
     stamps_ = stamps_ || WantsStamps(create);
+    if (meter_ != nullptr) allowed = meter_->Admit(bytes, allowed);
+    if (!allowed.ok()) return stream_->Refuse(GrpcErrorText(allowed));
     stream_->Watch(request);
   }
 
@@ -268,8 +278,10 @@ class WatchService::Handler : public StreamHandler,
     const bool more = NextAllowed(&responses_);
     if (responses_.empty()) return more;
     WatchBatch batch(CurrentHeader(node()), responses_.size());
+    bool canceled = false;
     for (engine::SharedResponse& shared : responses_) {
       shared.response.stamps = stamps_;
+      canceled = canceled || shared.response.canceled;
       if (unsent_.empty() && batch.Add(shared, max_bytes())) continue;
       const engine::WatchResponse& first =
           unsent_.emplace_back(std::move(shared.response));
@@ -277,6 +289,7 @@ class WatchService::Handler : public StreamHandler,
         unsent_.emplace_back(first).id = id;
       }
     }
+    if (canceled) ReportWatchers();
     if (!batch.empty()) sink_->WriteAll(batch.Take());
     responses_.clear();
     return more;
@@ -295,6 +308,8 @@ class WatchService::Handler : public StreamHandler,
 
   WatchService* const service_;
   const std::shared_ptr<StreamSink> sink_;
+  // Null: watchers are not counted. It lives as long as the sink.
+  server::WatcherMeter* const meter_ = sink_->credentials().watchers;
   const uint64_t client_;  // takes turns with other clients
 
   Mutex mutex_;

@@ -16,7 +16,8 @@ bool CallSettings::expired() const {
 }
 
 StatusOr<CallSettings> ReadCallSettings(const HttpRequest& request) {
-  CallSettings settings = {.peer = request.peer};
+  CallSettings settings = {.peer = request.peer,
+                           .peer_certificate = request.certificate_name};
   if (const std::string* const text = request.Find("Grpc-Timeout");
       text != nullptr && !text->empty()) {
     settings.timeout = ParseAnyTimeout(*text);

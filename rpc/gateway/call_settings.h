@@ -19,20 +19,21 @@ struct CallSettings {
   std::string client_version = {};
   std::string token = {};  // the caller's
   std::optional<Duration> timeout = {};
-  std::string peer = {};  // the client's address
+  std::string peer = {};              // the client's address
+  std::string peer_certificate = {};  // its name
 
-  // A client certificate does not identify the caller here: it may be a
+  // A client certificate does not identify a user here: it may be a
   // proxy's.
-  server::Credentials credentials() const { return {.token = token}; }
+  server::Credentials credentials() const {
+    return {.token = token, .peer = peer, .peer_certificate = peer_certificate};
+  }
   // Whether the timeout is too short for any call.
   bool expired() const;
   CallMetadata Metadata(bool is_stream) const {
     return {.is_stream = is_stream,
             .asks_for_leader = asks_for_leader,
             .client_version = client_version,
-            .timeout = timeout,
-            .peer = peer,
-            .token = token};
+            .timeout = timeout};
   }
 };
 

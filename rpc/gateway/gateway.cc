@@ -117,9 +117,7 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
   void Run() {
     const Admission& admit = place_->options().admit;
     if (admit != nullptr) {
-      CallMetadata metadata = settings_.Metadata(/*is_stream=*/false);
-      metadata.through_log = place_->method_.through_log;
-      const Status refused = admit(metadata);
+      const Status refused = admit(settings_.Metadata(/*is_stream=*/false));
       if (!refused.ok()) return Done(refused);
     }
     server::Credentials credentials = settings_.credentials();

@@ -58,21 +58,18 @@ CallMetadata GrpcShared::MetadataOf(const CallHeaders& head, bool is_stream) {
 
 Status GrpcShared::Admit(const GrpcCall& call, bool is_stream) const {
   if (options.admit == nullptr) return Status::Ok();
-  const CallHeaders& head = call.head();
-  const ConnectionInfo& connection = call.connection()->info();
-  CallMetadata metadata = MetadataOf(head, is_stream);
-  metadata.through_log = head.method->unary.through_log;
-  metadata.peer = connection.peer;
-  metadata.certificate_name = connection.certificate_name;
-  metadata.token = head.token;
-  return options.admit(metadata);
+  return options.admit(MetadataOf(call.head(), is_stream));
 }
 
 server::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
-  server::Credentials credentials{.token = call.head().token,
-                                  .budget = call.budget()};
+  const ConnectionInfo& connection = call.connection()->info();
+  server::Credentials credentials{
+      .token = call.head().token,
+      .budget = call.budget(),
+      .peer = connection.peer,
+      .peer_certificate = connection.certificate_name};
   if (options.certificates_name_users) {
-    credentials.certificate_name = call.connection()->info().certificate_name;
+    credentials.certificate_name = connection.certificate_name;
   }
   return credentials;
 }

@@ -31,7 +31,7 @@ class GrpcUnaryCall : public GrpcCall {
 
  private:
   // Size of the arena's inline block: enough for most calls.
-  static constexpr size_t kArenaBytes = 1024;
+  static constexpr size_t kArenaBytes = 1344;
 
   static google::protobuf::ArenaOptions ArenaOptionsFor(char* block);
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "rpc/api/forwarding_sink.h"
 #include "rpc/monitor/sent_status.h"
 
 namespace strata::rpc {
@@ -57,6 +58,7 @@ struct Watched {
   Level level;
   Time began;
   uint64_t request_bytes;
+  std::string_view caller;  // valid until the reply
   Reply reply;
 
   void operator()(StatusOr<std::string> answer) const {
@@ -67,46 +69,37 @@ struct Watched {
     if (answer.ok()) Count(&stats->sent_bytes, bytes);
     if (slow_log->IsSlow(took)) {
       slow_log->CallTook(took, "/" + stats->service + "/" + stats->method,
-                         request_bytes, bytes, answer.status());
+                         request_bytes, bytes, answer.status(), caller);
     }
     reply(std::move(answer));
   }
 };
 
 // Counts a stream's sent messages and its end, by the handler or the client.
-class CountingSink : public StreamSink {
+class CountingSink : public ForwardingSink {
  public:
   CountingSink(CallStats* stats, const server::SlowLog* clock, Level level,
                std::shared_ptr<StreamSink> sink)
-      : stats_(stats),
+      : ForwardingSink(std::move(sink)),
+        stats_(stats),
         clock_(clock),
         level_(level),
-        began_(clock->Now()),
-        sink_(std::move(sink)) {}
+        began_(clock->Now()) {}
 
-  server::Credentials credentials() const override {
-    return sink_->credentials();
-  }
-  CallMetadata metadata() const override { return sink_->metadata(); }
-  bool Writable() const override { return sink_->Writable(); }
-  bool TakesParts() const override { return sink_->TakesParts(); }
   void Write(StreamMessage message) override {
     if (!message.part() || message.part()->last) Count(&stats_->stream_sent);
     Count(&stats_->sent_bytes, message.size());
-    sink_->Write(std::move(message));
+    ForwardingSink::Write(std::move(message));
   }
   void WriteAll(StreamBatch batch) override {
     Count(&stats_->stream_sent, batch.messages());
     Count(&stats_->sent_bytes, batch.size());
-    sink_->WriteAll(std::move(batch));
+    ForwardingSink::WriteAll(std::move(batch));
   }
-  void Flush() override { sink_->Flush(); }
-  const void* outlet() const override { return sink_->outlet(); }
-  void ReadMore() override { sink_->ReadMore(); }
   void Finish(const Status& status) override {
     const Status sent = AsSent(status, level_);
     End(sent.code());
-    sink_->Finish(sent);
+    ForwardingSink::Finish(sent);
   }
   void End(Code code) {
     if (!ended_.exchange(true)) CountEnd(stats_, code, clock_->Now() - began_);
@@ -117,7 +110,6 @@ class CountingSink : public StreamSink {
   const server::SlowLog* const clock_;
   const Level level_;
   const Time began_;
-  const std::shared_ptr<StreamSink> sink_;
   std::atomic<bool> ended_ = false;
 };
 
@@ -160,6 +152,11 @@ CallStats::CallStats(std::string_view path) {
                                      : "unary";
 }
 
+void CallStats::CountRefused(Code code) {
+  Count(&started);
+  CountEnd(this, code, Duration::zero());
+}
+
 uint64_t CallStats::received() const {
   return type == "unary" ? started : stream_received;
 }
@@ -195,6 +192,13 @@ const CallStats* CallObserver::Find(std::string_view service,
   return nullptr;
 }
 
+CallStats* CallObserver::Find(std::string_view path) {
+  for (const auto& stats : stats_) {
+    if ("/" + stats->service + "/" + stats->method == path) return stats.get();
+  }
+  return nullptr;
+}
+
 CallStats* CallObserver::Add(std::string_view path) {
   stats_.push_back(std::make_unique<CallStats>(path));
   return stats_.back().get();
@@ -212,7 +216,7 @@ std::vector<UnaryMethod> CallObserver::Observe(
       Count(&stats->received_bytes, request.size());
       call(credentials, request, arena,
            Watched{stats, &slow_log_, level_, slow_log_.Now(), request.size(),
-                   std::move(reply)});
+                   credentials.caller, std::move(reply)});
     };
   }
   return methods;

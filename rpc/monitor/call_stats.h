@@ -26,6 +26,9 @@ struct CallStats {
   // `path` is like "/etcdserverpb.KV/Range". CHECKs that the method exists.
   explicit CallStats(std::string_view path);
 
+  // Counts a call that was refused before it reached the observer.
+  void CountRefused(Code code);
+
   // Message counts. A successful unary call has one message each way.
   uint64_t received() const;
   uint64_t sent() const;
@@ -79,6 +82,7 @@ class CallObserver {
   // For example Find("etcdserverpb.KV", "Range"). Null if not observed.
   const CallStats* Find(std::string_view service,
                         std::string_view method) const;
+  CallStats* Find(std::string_view path);
 
  private:
   CallStats* Add(std::string_view path);

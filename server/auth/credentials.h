@@ -6,8 +6,9 @@
 
 namespace strata::server {
 
-class CallBudget;  // server/load/budget.h
-class CallOrigin;  // server/load/call_origin.h
+class CallBudget;    // server/load/budget.h
+class CallOrigin;    // server/load/call_origin.h
+class WatcherMeter;  // server/callers/watcher_meter.h
 
 // The caller's credentials. Borrowed from the call.
 struct Credentials {
@@ -19,6 +20,14 @@ struct Credentials {
   CallBudget* budget = nullptr;
   // Null: the call continues on whichever thread ends its wait.
   CallOrigin* origin = nullptr;
+
+  // These name the caller in usage and logs, and grant nothing.
+  std::string_view peer = {};  // "127.0.0.1:34567"
+  // The name in the client's certificate, even if it identifies no user.
+  std::string_view peer_certificate = {};
+  // Set by rpc/callers/gate.h: "user:ann", and for a stream its meter.
+  std::string_view caller = {};
+  WatcherMeter* watchers = nullptr;
 };
 
 // An owning copy of Credentials, which may outlive the call.

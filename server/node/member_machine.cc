@@ -9,6 +9,8 @@
 
 #include "base/limits.h"
 #include "engine/errors.h"
+#include "engine/store/lease_table.h"
+#include "server/callers/ledger.h"
 #include "server/errors.h"
 #include "server/members/event_log.h"
 #include "server/node/expirer.h"
@@ -46,6 +48,19 @@ Status Undecided(const Status& damage) {
                        "; the request is in the log and may still take effect");
 }
 
+// Every member sees the user in the entry, so all count a user's leases.
+void CountLease(const etcdserverpb::InternalRaftRequest& applied,
+                CallerLedger* callers) {
+  if (applied.has_lease_revoke()) {
+    callers->LeaseEnded(LeaseId(applied.lease_revoke().id()));
+  } else if (applied.has_lease_grant() &&
+             !applied.header().username().empty()) {
+    callers->LeaseGranted(LeaseId(applied.lease_grant().id()),
+                          callers->AccountOf(std::string(kUserCaller) +
+                                             applied.header().username()));
+  }
+}
+
 }  // namespace
 
 MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
@@ -57,6 +72,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       proposals_(parts.proposals),
       peers_(parts.peers),
       expirer_(parts.expirer),
+      callers_(parts.callers),
       times_(&member->counters.request_times),
       max_memtable_bytes_(member->options.max_memtable_bytes),
       quota_(parts.proposals->quota()),
@@ -210,6 +226,7 @@ StatusOr<ApplyResult> MemberMachine::ApplyRequest(
   StatusOr<ApplyResult> result = applier_.Apply(request, index, term, waiter);
   if (version) LogVersionChange(*member_, *version);
   if (!applier_.damage().ok()) return ReportDamage();
+  if (result.ok()) CountLease(request, callers_);
   if (request.has_alarm()) member_->damage.Applied(request, &result);
   return result;
 }
@@ -382,6 +399,9 @@ void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,
         if (installed.ok()) {
           applier_.ForgetDamage();
           expirer_->Notice();
+          callers_->KeepLeases([this](LeaseId id) {
+            return store_->leases().Find(id).has_value();
+          });
           ResetObserver();
         }
         done(installed);

@@ -33,7 +33,8 @@
 
 namespace strata::server {
 
-class Expirer;  // server/node/expirer.h
+class Expirer;       // server/node/expirer.h
+class CallerLedger;  // server/callers/ledger.h
 
 // The state machine: applies entries to the store, responds to their proposers,
 // changes the membership, and installs snapshots.
@@ -53,6 +54,7 @@ class MemberMachine final : public ReplicatedMachine {
     ClusterVersion* version = nullptr;
     NewVoters* new_voters = nullptr;
     Expirer* expirer = nullptr;
+    CallerLedger* callers = nullptr;
   };
 
   MemberMachine(MemberContext* member, const Parts& parts);
@@ -148,6 +150,7 @@ class MemberMachine final : public ReplicatedMachine {
   Proposals* const proposals_;
   Peers* const peers_;
   Expirer* const expirer_;
+  CallerLedger* const callers_;
   RequestTimes* const times_;
   const uint64_t max_memtable_bytes_;
   const QuotaRoom quota_;

@@ -53,6 +53,8 @@ void Proposals::Propose(Term required_term,
   proposal->bytes = request->ByteSizeLong();
   proposal->required_term = required_term;
   proposal->sync = sync;
+  proposal->vital = request->has_lease_revoke() || request->has_compaction() ||
+                    request->has_alarm() || request->has_lease_checkpoint();
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
@@ -68,8 +70,7 @@ void Proposals::Propose(Term required_term,
     RaiseNoSpace([reply = std::move(proposal->reply)](const Status&) {
       reply(errors::NoSpace());
     });
-  } else if (Status load = CheckLoad(memtable_bytes, proposal->bytes);
-             !load.ok()) {
+  } else if (Status load = CheckLoad(memtable_bytes, *proposal); !load.ok()) {
     proposal->reply(std::move(load));
   } else {
     ProposeWithSpace(std::move(proposal));
@@ -144,13 +145,15 @@ void Proposals::ProposeWithSpace(std::unique_ptr<Proposal> proposal) {
 // while applying takes too long. Large requests are rejected first, so that a
 // flood of them leaves space for small ones.
 Status Proposals::CheckLoad(uint64_t memtable_bytes,
-                            uint64_t request_bytes) const {
+                            const Proposal& proposal) const {
   constexpr uint64_t kLargeBytes = 64 << 10;
   const uint64_t kept =
-      request_bytes > kLargeBytes ? max_memtable_bytes_ / 4 : 0;
-  if (memtable_bytes > max_memtable_bytes_ - kept)
+      proposal.bytes > kLargeBytes ? max_memtable_bytes_ / 4 : 0;
+  if (memtable_bytes > WithHeadroom(max_memtable_bytes_ - kept, proposal))
     return errors::TooManyRequests();
   if (!capabilities().shares_log) return Status::Ok();
+  // The gap closes by itself, and the queue bounds what may wait for it.
+  if (proposal.vital) return Status::Ok();
   const LogIndex committed = replicator()->GetStatus().committed;
   return committed > store_->applied() + max_applied_gap_
              ? errors::TooManyRequests()

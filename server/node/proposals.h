@@ -88,7 +88,7 @@ class Proposals final : public Consensus {
  private:
   StatusOr<ApplyResult> ReplyWhenHalted(
       const etcdserverpb::InternalRaftRequest& request) const;
-  Status CheckLoad(uint64_t memtable_bytes, uint64_t request_bytes) const;
+  Status CheckLoad(uint64_t memtable_bytes, const Proposal& proposal) const;
   void ProposeWithSpace(std::unique_ptr<Proposal> proposal);
 
   // Constant after construction.

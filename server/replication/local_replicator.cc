@@ -48,9 +48,8 @@ LocalReplicator::LocalReplicator(MemberId self, LogPosition position,
 Status LocalReplicator::Admit(const Proposal& proposal) const {
   if (stopped_) return errors::Stopped();
   if (proposal.bytes > kMaxProposalBytes) return errors::RequestTooLarge();
-  if (queue_.size() >= limits::kMaxPendingProposals ||
-      queued_bytes_ + PendingBytes(proposal) >
-          limits::kMaxPendingProposalBytes) {
+  if (!FitsQueue(proposal, queue_.size() + 1,
+                 queued_bytes_ + PendingBytes(proposal))) {
     return errors::TooManyRequests();
   }
   return Status::Ok();

@@ -42,8 +42,7 @@ void RaftInbox::Wake() {
 
 Status RaftInbox::Admit(const Proposal& proposal) const {
   if (stopped_) return errors::Stopped();
-  if (in_flight_ >= limits::kMaxPendingProposals ||
-      own_bytes_ + proposal.bytes > limits::kMaxPendingProposalBytes) {
+  if (!FitsQueue(proposal, in_flight_ + 1, own_bytes_ + proposal.bytes)) {
     return errors::TooManyRequests();
   }
   return Status::Ok();

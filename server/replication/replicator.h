@@ -47,6 +47,8 @@ struct Proposal {
   // Whether the log is synced before the reply; unset: as the durability mode
   // says. A replicator may always sync.
   std::optional<bool> sync = std::nullopt;
+  // A revocation, compaction, alarm or lease checkpoint: see WithHeadroom.
+  bool vital = false;
   // When the proposal was accepted, and when its batch began and became
   // durable.
   Time proposed = {};
@@ -58,6 +60,19 @@ struct Proposal {
   // the error that kept it from being so. Must not block.
   std::function<void(StatusOr<ApplyResult>)> reply;
 };
+
+// A limit on the backlog, as it applies to `proposal`. Vital ones relieve the
+// member or keep leases right, so they may exceed it by a quarter.
+inline uint64_t WithHeadroom(uint64_t limit, const Proposal& proposal) {
+  return limit + (proposal.vital ? std::min(limit / 4, UINT64_MAX - limit) : 0);
+}
+
+// Whether `proposal` may wait, if that makes `count` proposals of `bytes`.
+inline bool FitsQueue(const Proposal& proposal, uint64_t count,
+                      uint64_t bytes) {
+  return count <= WithHeadroom(limits::kMaxPendingProposals, proposal) &&
+         bytes <= WithHeadroom(limits::kMaxPendingProposalBytes, proposal);
+}
 
 // What a proposal counts toward limits::kMaxPendingProposalBytes. A very large
 // one counts less than its size, so that it fits and leaves space for others.

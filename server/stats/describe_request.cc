@@ -90,7 +90,11 @@ std::string DescribeRange(const etcdserverpb::RangeRequest& request) {
 
 std::string DescribeRequest(const etcdserverpb::InternalRaftRequest& request) {
   std::string text =
-      "header:<ID:" + std::to_string(request.header().id()) + " > ";
+      "header:<ID:" + std::to_string(request.header().id()) + " ";
+  if (!request.header().username().empty()) {
+    text += KeyField("username", request.header().username());
+  }
+  text += "> ";
   if (request.has_put()) {
     text += Describe(request.put());
   } else if (request.has_delete_range()) {

@@ -4,6 +4,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/text.h"
 
 namespace strata::server {
@@ -61,7 +62,7 @@ void SlowLog::RequestTook(Duration took, const std::vector<Step>& steps,
 
 void SlowLog::CallTook(Duration took, std::string_view method,
                        uint64_t request_bytes, uint64_t response_bytes,
-                       const Status& status) {
+                       const Status& status, std::string_view caller) {
   uint64_t left_out = 0;
   const LogLevel level = leader_changed_.load() >= Now() - took
                              ? LogLevel::kInfo
@@ -69,6 +70,7 @@ void SlowLog::CallTook(Duration took, std::string_view method,
   if (!logger_->Enabled(level) || !Take(&left_out)) return;
   logger_->Log(level, "request stats",
                {{"time spent", DurationText(took)},
+                {"caller", Printable(caller, 256)},
                 {"response type", method},
                 {"request size", request_bytes},
                 {"response size", response_bytes},

@@ -45,7 +45,8 @@ class SlowLog {
   // Logs a slow call to a service, as etcd's "request stats". It is no warning
   // if the leader has changed during the call, which explains the delay.
   void CallTook(Duration took, std::string_view method, uint64_t request_bytes,
-                uint64_t response_bytes, const Status& status);
+                uint64_t response_bytes, const Status& status,
+                std::string_view caller = {});
 
   void LeaderChanged() { leader_changed_ = Now(); }
 

@@ -57,7 +57,7 @@ FOLDERS = {
                 "archive/standby", "archive"],
     "db/embed": ["db/embed", "db/embed/shared"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
-            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc", "rpc/client"],
+            "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc/callers", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
     "bindings": ["bindings/c", "bindings/python/core"],
     "plugins": ["plugins/postgres"],

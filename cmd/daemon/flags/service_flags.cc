@@ -17,6 +17,24 @@ std::set<std::string> ParseNames(const std::string& value) {
   return {names.begin(), names.end()};
 }
 
+void AddAuditFlags(AuditOptions* audit, line::Flags* flags) {
+  flags->Add(
+      "audit-log", &audit->path,
+      "Strata only: file to which clients' calls are appended as JSON lines.");
+  flags->AddCustom(
+      "audit-log-level", "admin",
+      "Strata only: admin records logins, refusals and administration; writes "
+      "adds changes of keys and leases; all adds reads.",
+      line::Store(&audit->level,
+                  OneOf<AuditLevel>({{"admin", AuditLevel::kAdmin},
+                                     {"writes", AuditLevel::kWrites},
+                                     {"all", AuditLevel::kAll}})));
+  flags->AddSize("audit-log-max-bytes", &audit->max_bytes,
+                 "Strata only: size at which the audit log is rotated.");
+  flags->Add("audit-log-max-backups", &audit->max_backups,
+             "Strata only: rotated audit logs to keep, from 1 to 1000.");
+}
+
 }  // namespace
 
 void AddGrpcFlags(rpc::GrpcServerOptions* grpc, line::Flags* flags) {
@@ -53,6 +71,7 @@ void AddSecurityFlags(StratadOptions* options, line::Flags* flags) {
   AddTlsFlags("peer-", &options->peer_tls, flags);
   AddSharedTlsFlags(&options->tls, flags);
   AddAuthFlags(&options->node.auth, &options->warnings, flags);
+  AddAuditFlags(&options->audit, flags);
 }
 
 void AddHttpFlags(StratadOptions* options, line::Flags* flags) {

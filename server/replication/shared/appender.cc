@@ -20,8 +20,7 @@ namespace strata::server {
 void Appender::Add(const Envelope& header, std::unique_ptr<Proposal> proposal) {
   const uint64_t count = ++pending_;
   const uint64_t bytes = pending_bytes_ += PendingBytes(*proposal);
-  const bool fits = count <= limits::kMaxPendingProposals &&
-                    bytes <= limits::kMaxPendingProposalBytes;
+  const bool fits = FitsQueue(*proposal, count, bytes);
   // Shared only because a std::function must be copyable.
   const auto write = std::make_shared<Write>(
       Write{.header = header, .proposal = std::move(proposal)});

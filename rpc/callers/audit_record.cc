@@ -1,0 +1,299 @@
+#include "rpc/callers/audit_record.h"
+
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/wire.h"
+#include "proto/rpc.pb.h"
+
+namespace strata::rpc {
+namespace {
+
+using google::protobuf::FieldDescriptor;
+
+constexpr size_t kMaxTextBytes = 1024;
+constexpr size_t kMaxFieldsBytes = 256 << 10;
+// A larger request is described immediately, rather than copied.
+constexpr size_t kMaxCopiedBytes = 1024;
+
+constexpr std::array<std::string_view, 12> kLoggedStrings = {
+    "key",  "range_end", "prefix", "begin",    "end",     "keys",
+    "name", "user",      "role",   "peerURLs", "version", "caller"};
+// In hexadecimal, as stratactl prints them.
+constexpr std::array<std::string_view, 4> kIds = {"ID", "lease", "memberID",
+                                                  "targetID"};
+
+template <size_t size>
+bool IsListed(const FieldDescriptor* field,
+              const std::array<std::string_view, size>& names) {
+  return std::ranges::find(names, std::string_view(field->name())) !=
+         names.end();
+}
+
+bool IsLogged(const FieldDescriptor* field) {
+  switch (field->cpp_type()) {
+    case FieldDescriptor::CPPTYPE_STRING:
+      return IsListed(field, kLoggedStrings);
+    case FieldDescriptor::CPPTYPE_DOUBLE:
+    case FieldDescriptor::CPPTYPE_FLOAT:
+      return false;
+    default:
+      return true;
+  }
+}
+
+void AppendText(std::string_view bytes, std::string* out) {
+  *out += '"';
+  for (const char c : Printable(bytes, kMaxTextBytes)) {
+    if (c == '"' || c == '\\') *out += '\\';
+    *out += c;
+  }
+  *out += '"';
+}
+
+void AppendTextField(std::string_view name, std::string_view bytes,
+                     std::string* out) {
+  out->append(",\"").append(name).append("\":");
+  AppendText(bytes, out);
+}
+
+// The element `index` of a repeated field, or a singular one for -1.
+uint64_t NumberOf(const google::protobuf::Message& message,
+                  const FieldDescriptor* field, int index) {
+  const google::protobuf::Reflection& from = *message.GetReflection();
+  switch (field->cpp_type()) {
+    case FieldDescriptor::CPPTYPE_INT32:
+      return static_cast<uint64_t>(
+          index < 0 ? from.GetInt32(message, field)
+                    : from.GetRepeatedInt32(message, field, index));
+    case FieldDescriptor::CPPTYPE_INT64:
+      return static_cast<uint64_t>(
+          index < 0 ? from.GetInt64(message, field)
+                    : from.GetRepeatedInt64(message, field, index));
+    case FieldDescriptor::CPPTYPE_UINT32:
+      return index < 0 ? from.GetUInt32(message, field)
+                       : from.GetRepeatedUInt32(message, field, index);
+    case FieldDescriptor::CPPTYPE_BOOL:
+      return index < 0 ? from.GetBool(message, field)
+                       : from.GetRepeatedBool(message, field, index);
+    default:
+      return index < 0 ? from.GetUInt64(message, field)
+                       : from.GetRepeatedUInt64(message, field, index);
+  }
+}
+
+// Whether the member turned the caller away, rather than failed.
+bool IsRefusal(const Status& result) {
+  return result.code() == Code::kPermissionDenied ||
+         result.code() == Code::kUnauthenticated ||
+         result.code() == Code::kResourceExhausted ||
+         result.reason() == Reason::kUserEmpty ||
+         result.reason() == Reason::kAuthOldRevision ||
+         result.reason() == Reason::kTooManyRequests ||
+         result.reason() == Reason::kRequestTooLarge;
+}
+
+uint64_t RevisionIn(std::string_view header) {
+  wire::Reader reader(header);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == etcdserverpb::ResponseHeader::kRevisionFieldNumber) {
+      return field.varint;
+    }
+  }
+  return 0;
+}
+
+// A response may be large, so it is not decoded.
+void AppendOutcome(const CallKind& kind, std::string_view response,
+                   std::string* out) {
+  if (kind.method == nullptr) return;
+  bool succeeded = false;
+  wire::Reader reader(response);
+  for (wire::Field field; reader.Next(&field);) {
+    const FieldDescriptor* const known =
+        kind.method->output_type()->FindFieldByNumber(
+            static_cast<int>(field.number));
+    if (known == nullptr) continue;
+    if (known->is_repeated()) break;  // the short fields come first
+    if (known->message_type() == etcdserverpb::ResponseHeader::descriptor()) {
+      if (const uint64_t revision = RevisionIn(field.bytes)) {
+        out->append(",\"revision\":").append(std::to_string(revision));
+      }
+    } else if (known->name() == "deleted") {
+      out->append(",\"deleted\":").append(std::to_string(field.varint));
+    } else if (known->name() == "succeeded") {
+      succeeded = field.varint != 0;
+    } else if (known->name() == "ID" && kind.grants_lease) {
+      AppendTextField("lease", HexId(field.varint), out);
+    }
+  }
+  if (kind.is_txn) {
+    out->append(",\"succeeded\":").append(succeeded ? "true" : "false");
+  }
+}
+
+}  // namespace
+
+bool AuditRecord::IsAtLevel() const {
+  return effect_ == Effect::kAdmin || log_->level() == AuditLevel::kAll ||
+         (effect_ == Effect::kWrite && log_->level() == AuditLevel::kWrites);
+}
+
+void AuditRecord::SetRequest(std::string_view request, Effect effect,
+                             bool by_user) {
+  effect_ = effect;
+  if (IsAtLevel() || request.size() > kMaxCopiedBytes ||
+      (by_user && effect == Effect::kWrite)) {
+    Describe(request);
+  } else {
+    undescribed_ = request;
+  }
+}
+
+// Decodes as the handler does, so that no encoding shows the log another key.
+void AuditRecord::Describe(std::string_view request) {
+  if (kind_->method == nullptr) {
+    // A read that is encoded by hand has its range where a RangeRequest does.
+    etcdserverpb::RangeRequest range;
+    if (effect_ == Effect::kRead &&
+        range.ParseFromArray(request.data(),
+                             static_cast<int>(request.size()))) {
+      if (!range.key().empty()) AddRequestField("key", range.key());
+      if (!range.range_end().empty())
+        AddRequestField("range_end", range.range_end());
+    }
+    return;
+  }
+  const std::unique_ptr<google::protobuf::Message> message(
+      google::protobuf::MessageFactory::generated_factory()
+          ->GetPrototype(kind_->method->input_type())
+          ->New());
+  if (message->ParseFromArray(request.data(),
+                              static_cast<int>(request.size()))) {
+    AddFields(*message);
+  }
+}
+
+void AuditRecord::AddName(std::string_view name) {
+  if (!fields_.empty() && fields_.back() != '{') fields_ += ',';
+  fields_.append("\"").append(name).append("\":");
+}
+
+void AuditRecord::AddRequestField(std::string_view name,
+                                  std::string_view bytes) {
+  AddName(name);
+  AppendText(bytes, &fields_);
+}
+
+void AuditRecord::AddFields(const google::protobuf::Message& message) {
+  std::vector<const FieldDescriptor*> fields;
+  message.GetReflection()->ListFields(message, &fields);
+  for (const FieldDescriptor* const field : fields) {
+    if (!IsLogged(field)) continue;
+    AddName(field->name());
+    if (!field->is_repeated()) {
+      AddValue(message, field, -1);
+      continue;
+    }
+    fields_ += '[';
+    const int size = message.GetReflection()->FieldSize(message, field);
+    for (int i = 0; i < size; ++i) {
+      if (fields_.size() > kMaxFieldsBytes) {
+        truncated_ = true;
+        break;
+      }
+      if (i > 0) fields_ += ',';
+      AddValue(message, field, i);
+    }
+    fields_ += ']';
+  }
+}
+
+void AuditRecord::AddValue(const google::protobuf::Message& message,
+                           const FieldDescriptor* field, int index) {
+  const google::protobuf::Reflection& from = *message.GetReflection();
+  if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
+    fields_ += '{';
+    AddFields(index < 0 ? from.GetMessage(message, field)
+                        : from.GetRepeatedMessage(message, field, index));
+    fields_ += '}';
+  } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_STRING) {
+    std::string text = index < 0
+                           ? from.GetString(message, field)
+                           : from.GetRepeatedString(message, field, index);
+    // What precedes the '@' of a URL may be a password.
+    if (field->name() == "peerURLs") text.erase(0, text.rfind('@') + 1);
+    AppendText(text, &fields_);
+  } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_ENUM) {
+    // Not GetEnum, which keeps a descriptor for each unknown number.
+    const int number = index < 0
+                           ? from.GetEnumValue(message, field)
+                           : from.GetRepeatedEnumValue(message, field, index);
+    const auto* const value = field->enum_type()->FindValueByNumber(number);
+    AppendText(value != nullptr ? value->name() : std::to_string(number),
+               &fields_);
+  } else if (const uint64_t number = NumberOf(message, field, index);
+             field->cpp_type() == FieldDescriptor::CPPTYPE_BOOL) {
+    fields_ += number != 0 ? "true" : "false";
+  } else if (IsListed(field, kIds)) {
+    AppendText(HexId(number), &fields_);
+    const bool is_lease =
+        field->name() == "lease" ||
+        (kind_->name.starts_with("Lease.") && !kind_->grants_lease);
+    if (is_lease && index < 0) AddLease(LeaseId(static_cast<int64_t>(number)));
+  } else if (field->cpp_type() == FieldDescriptor::CPPTYPE_UINT64) {
+    fields_ += std::to_string(number);
+  } else {
+    fields_ += std::to_string(static_cast<int64_t>(number));
+  }
+}
+
+void AuditRecord::AddLease(LeaseId id) {
+  std::string owner = ledger_->OwnerOf(id);
+  if (owner.empty()) return;
+  AddRequestField("lease_owner", owner);
+  if (!owner.starts_with(server::kUserCaller)) return;
+  several_owners_ |= !lease_owner_.empty() && lease_owner_ != owner;
+  lease_owner_ = std::move(owner);
+}
+
+// etcd lets a user revoke another's empty lease, or attach a key to it that its
+// owner may not delete.
+bool AuditRecord::UsesForeignLease(std::string_view caller) const {
+  return effect_ == Effect::kWrite && !lease_owner_.empty() &&
+         (several_owners_ || lease_owner_ != caller);
+}
+
+void AuditRecord::Finish(std::string_view caller, std::string_view address,
+                         const Status& result, std::string_view response) {
+  const bool foreign_lease = UsesForeignLease(caller);
+  const bool refusal = !verdict_.refused && IsRefusal(result);
+  if (!IsAtLevel() && !foreign_lease && !refusal && !verdict_.audit) return;
+  if (!undescribed_.empty()) Describe(undescribed_);
+  std::string line = "\"caller\":";
+  AppendText(caller, &line);
+  AppendTextField("address", address, &line);
+  AppendTextField("call", kind_->name, &line);
+  line.append(",\"request\":{").append(fields_).append("}");
+  if (truncated_) line += ",\"truncated\":true";
+  AppendTextField("result", CodeName(result.code()), &line);
+  if (result.reason() != Reason::kNone) {
+    AppendTextField("reason", ReasonName(result.reason()), &line);
+  }
+  if (result.ok()) AppendOutcome(*kind_, response, &line);
+  if (!verdict_.exceeds.empty()) {
+    AppendTextField("exceeds", verdict_.exceeds, &line);
+  }
+  if (verdict_.suppressed > 0 && !IsAtLevel()) {
+    line += ",\"suppressed\":" + std::to_string(verdict_.suppressed);
+  }
+  if (foreign_lease) line += ",\"foreign_lease\":true";
+  // Anyone can cause refusals, so they must not displace these.
+  log_->Add(line, /*important=*/result.ok() &&
+                      (effect_ == Effect::kAdmin || foreign_lease));
+}
+
+}  // namespace strata::rpc

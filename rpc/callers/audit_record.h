@@ -1,0 +1,65 @@
+#ifndef STRATA_RPC_CALLERS_AUDIT_RECORD_H_
+#define STRATA_RPC_CALLERS_AUDIT_RECORD_H_
+
+#include <google/protobuf/message.h>
+
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "rpc/callers/audit_log.h"
+#include "rpc/callers/call_kind.h"
+#include "server/callers/account.h"
+#include "server/callers/ledger.h"
+
+namespace strata::rpc {
+
+// One call's line in the audit log. Used by one thread at a time.
+//
+// Of a request it keeps the numbers, and only the strings that a short list
+// names, so a new field cannot leak a value or a secret. Those are escaped to
+// printable ASCII.
+class AuditRecord {
+ public:
+  // All outlive this object.
+  AuditRecord(AuditLog* log, const server::CallerLedger* ledger,
+              const CallKind* kind)
+      : log_(log), ledger_(ledger), kind_(kind), effect_(kind->effect) {}
+
+  // Call before the request is served, while its leases still have their
+  // owners. `by_user`: the caller is, or may turn out to be, a user.
+  void SetRequest(std::string_view request, Effect effect, bool by_user);
+  // For a call that has no message.
+  void AddRequestField(std::string_view name, std::string_view bytes);
+  void SetVerdict(const server::Verdict& verdict) { verdict_ = verdict; }
+
+  // Adds the line to the log, if its level asks for it.
+  void Finish(std::string_view caller, std::string_view address,
+              const Status& result, std::string_view response);
+
+ private:
+  bool IsAtLevel() const;
+  void Describe(std::string_view request);
+  void AddFields(const google::protobuf::Message& message);
+  void AddValue(const google::protobuf::Message& message,
+                const google::protobuf::FieldDescriptor* field, int index);
+  void AddLease(LeaseId id);
+  void AddName(std::string_view name);
+  bool UsesForeignLease(std::string_view caller) const;
+
+  AuditLog* const log_;
+  const server::CallerLedger* const ledger_;
+  const CallKind* const kind_;
+  Effect effect_;
+  server::Verdict verdict_;
+  std::string undescribed_;  // the request, if it is unlikely to be logged
+  std::string fields_;       // of the request, as JSON
+  bool truncated_ = false;
+  // The user who owns the request's leases, and whether there are several.
+  std::string lease_owner_;
+  bool several_owners_ = false;
+};
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_CALLERS_AUDIT_RECORD_H_

@@ -1,0 +1,53 @@
+#ifndef STRATA_RPC_CALLERS_GATE_H_
+#define STRATA_RPC_CALLERS_GATE_H_
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "base/limits.h"
+#include "base/logger.h"
+#include "base/loop.h"
+#include "rpc/api/stream.h"
+#include "rpc/api/unary.h"
+#include "rpc/http/handler.h"
+#include "server/node/node.h"
+
+namespace strata::rpc {
+
+class AuditLog;      // rpc/callers/audit_log.h
+class CallObserver;  // rpc/monitor/call_stats.h
+class Admitter;      // rpc/callers/admitter.h
+
+struct GateOptions {
+  // All outlive the gate.
+  server::Node* node = nullptr;
+  const Loop* clock = nullptr;
+  Logger* logger = Logger::Null();
+  AuditLog* audit = nullptr;         // null: none
+  CallObserver* observer = nullptr;  // counts the refusals too; may be null
+  uint64_t max_memtable_bytes = limits::kMemtableBytesMax;  // the node's
+};
+
+// The one place where a client's call is attributed to its caller, whether it
+// comes by gRPC, the JSON gateway or the console. It charges the call to the
+// node's ledger, refuses it if the caller is over a limit or is the heaviest
+// under overload, and writes the audit log. Thread-safe, and outlives the calls
+// of what it has wrapped.
+class CallerGate {
+ public:
+  explicit CallerGate(const GateOptions& options);
+  ~CallerGate();
+
+  std::vector<UnaryMethod> Wrap(std::vector<UnaryMethod> methods);
+  std::vector<StreamMethod> Wrap(std::vector<StreamMethod> streams);
+  // For a route that reads, without calling a wrapped method.
+  HttpRoute Wrap(HttpRoute route);
+
+ private:
+  const std::unique_ptr<Admitter> admitter_;
+};
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_CALLERS_GATE_H_

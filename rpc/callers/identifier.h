@@ -1,0 +1,60 @@
+#ifndef STRATA_RPC_CALLERS_IDENTIFIER_H_
+#define STRATA_RPC_CALLERS_IDENTIFIER_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/loop.h"
+#include "base/mutex.h"
+#include "server/auth/auth.h"
+#include "server/callers/account.h"
+#include "server/callers/ledger.h"
+
+namespace strata::rpc {
+
+struct Identity {
+  std::shared_ptr<server::CallerAccount> account = nullptr;
+  bool is_root = false;
+  // The call has a token that this member does not know, perhaps not yet. It is
+  // named as if it had none.
+  bool provisional = false;
+};
+
+// Names a call's caller: its user, else its certificate's name, else its host.
+// It only names; the handlers check the credentials themselves. Thread-safe.
+//
+// The tokens and the ledger each have one lock, so each thread's results are
+// cached for a second, or until a user or a role changes.
+class CallerIdentifier {
+ public:
+  // Both outlive this object.
+  CallerIdentifier(const server::Auth* auth, server::CallerLedger* ledger);
+
+  Identity Identify(const server::Credentials& credentials, Time now);
+
+ private:
+  struct Slot {
+    Mutex mutex;
+    std::string token GUARDED_BY(mutex);
+    std::string certificate GUARDED_BY(mutex);
+    std::string host GUARDED_BY(mutex);
+    bool certificate_is_user GUARDED_BY(mutex) = false;
+    uint64_t auth_changes GUARDED_BY(mutex) = 0;
+    Time expires GUARDED_BY(mutex) = Time::min();
+    Identity identity GUARDED_BY(mutex);
+  };
+
+  Identity LookUp(const server::Credentials& credentials,
+                  std::string_view host) const;
+
+  const server::Auth* const auth_;
+  server::CallerLedger* const ledger_;
+  std::vector<Slot> slots_;
+};
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_CALLERS_IDENTIFIER_H_

@@ -1,0 +1,20 @@
+#ifndef STRATA_RPC_CALLERS_METERED_ROUTE_H_
+#define STRATA_RPC_CALLERS_METERED_ROUTE_H_
+
+#include <memory>
+
+#include "rpc/callers/admitter.h"
+#include "rpc/http/handler.h"
+
+namespace strata::rpc {
+
+// Charges an exchange of the console as one read, and begins it with `open`
+// unless it is refused.
+std::shared_ptr<HttpHandler> OpenMeteredRoute(
+    Admitter* admitter, const CallKind* kind,
+    const decltype(HttpRoute::open)& open, HttpRequest request,
+    std::shared_ptr<HttpSink> sink);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_CALLERS_METERED_ROUTE_H_

@@ -1,0 +1,176 @@
+#include "rpc/callers/metered_stream.h"
+
+#include <atomic>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+#include "rpc/api/forwarding_sink.h"
+#include "server/callers/watcher_meter.h"
+
+namespace strata::rpc {
+namespace {
+
+// The audit log gets a line for each watcher and each renewal. Any other call
+// gets one line when it ends, and so does a stream that the server ends with an
+// error. After the end nothing uses the admitter, which the sink may outlive.
+class MeteredSink : public ForwardingSink, public server::WatcherMeter {
+ public:
+  MeteredSink(Admitter* admitter, const CallKind* kind,
+              std::shared_ptr<StreamSink> sink)
+      : ForwardingSink(std::move(sink)),
+        admitter_(admitter),
+        kind_(kind),
+        has_many_requests_(kind->method != nullptr &&
+                           kind->method->client_streaming()),
+        credentials_(ForwardingSink::credentials()),
+        call_(admitter->Start(kind, credentials_)),
+        first_account_(call_.identity.account),
+        account_(first_account_.get()) {}
+
+  server::Credentials credentials() const override {
+    server::Credentials credentials = credentials_;
+    credentials.caller = account_.load()->name();
+    credentials.watchers = const_cast<MeteredSink*>(this);
+    return credentials;
+  }
+  void Write(StreamMessage message) override {
+    account_.load()->AddSent(message.size());
+    if (!has_many_requests_ && kind_->effect == Effect::kWrite) {
+      const MutexLock lock(&mutex_);
+      response_ = message.Flatten();
+    }
+    ForwardingSink::Write(std::move(message));
+  }
+  void WriteAll(StreamBatch batch) override {
+    account_.load()->AddSent(batch.size());
+    ForwardingSink::WriteAll(std::move(batch));
+  }
+  void Finish(const Status& status) override {
+    End(status);
+    ForwardingSink::Finish(status);
+  }
+
+  // Returns the error that ends the call, if the message is refused.
+  Status OnMessage(std::string_view bytes) {
+    const MutexLock lock(&mutex_);
+    if (ended_) return Status::Ok();
+    if (!has_many_requests_) {
+      if (std::exchange(has_request_, true)) return Status::Ok();
+      if (call_.identity.provisional) Confirm();
+      call_.began = admitter_->options().clock->Now();
+      return admitter_->Admit(bytes, /*waits=*/false, &call_);
+    }
+    if (kind_->is_watch) return Status::Ok();  // its handler calls the meter
+    return Serve(bytes, {}, Status::Ok());
+  }
+
+  void End(const Status& status) {
+    const MutexLock lock(&mutex_);
+    if (std::exchange(ended_, true)) return;
+    if (has_many_requests_ &&
+        (status.ok() || status.code() == Code::kCanceled)) {
+      return;
+    }
+    admitter_->Finish(credentials_, status, response_, &call_);
+  }
+
+  Status Admit(std::string_view request, const Status& allowed) override {
+    const MutexLock lock(&mutex_);
+    if (ended_) return allowed;
+    Status result =
+        Serve(request, {.adds_watcher = allowed.ok(), .exempt = !allowed.ok()},
+              allowed);
+    if (result.ok()) ++watchers_;
+    return result;
+  }
+
+  void Count(std::string_view request) override {
+    account_.load()->Begin({.bytes = request.size(), .exempt = true}, Time());
+  }
+
+  void SetWatchers(size_t count) override {
+    const MutexLock lock(&mutex_);
+    const auto now = static_cast<int64_t>(count);
+    account_.load()->AddWatchers(now - std::exchange(watchers_, now));
+  }
+
+ private:
+  // Charges and audits one of many requests, whose result is `allowed` unless a
+  // limit refuses it.
+  Status Serve(std::string_view request, const server::Charge& charge,
+               const Status& allowed) REQUIRES(mutex_) {
+    if (call_.identity.provisional) Confirm();
+    Admitted one = admitter_->Start(kind_, call_.identity,
+                                    admitter_->options().clock->Now());
+    one.charge = charge;
+    const Status admitted = admitter_->Admit(request, /*waits=*/false, &one);
+    const Status& result = admitted.ok() ? allowed : admitted;
+    admitter_->Finish(credentials_, result, "", &one);
+    return result;
+  }
+
+  // A provisional caller has no watchers, as their access check has failed.
+  void Confirm() REQUIRES(mutex_) {
+    Identity identity = call_.identity;
+    admitter_->Confirm(credentials_, &identity);
+    if (identity.provisional || watchers_ > 0) return;
+    call_.identity = std::move(identity);
+    account_ = call_.identity.account.get();
+  }
+
+  Admitter* const admitter_;
+  const CallKind* const kind_;
+  const bool has_many_requests_;
+  const server::Credentials credentials_;
+
+  Mutex mutex_;
+  Admitted call_ GUARDED_BY(mutex_);
+  bool has_request_ GUARDED_BY(mutex_) = false;
+  bool ended_ GUARDED_BY(mutex_) = false;
+  std::string response_ GUARDED_BY(mutex_);  // of a lock or a campaign
+  int64_t watchers_ GUARDED_BY(mutex_) = 0;  // charged to the account
+
+  // Sending takes no lock. The account changes at most once, and the first one
+  // is kept for a sender that still uses it.
+  const std::shared_ptr<server::CallerAccount> first_account_;
+  std::atomic<server::CallerAccount*> account_;
+};
+
+class MeteredHandler : public StreamHandler {
+ public:
+  MeteredHandler(std::shared_ptr<MeteredSink> sink,
+                 std::shared_ptr<StreamHandler> handler)
+      : sink_(std::move(sink)), handler_(std::move(handler)) {}
+
+  bool OnMessage(std::string_view bytes) override {
+    const Status admitted = sink_->OnMessage(bytes);
+    if (admitted.ok()) return handler_->OnMessage(bytes);
+    sink_->Finish(admitted);
+    return false;
+  }
+  void OnWritable() override { handler_->OnWritable(); }
+  void OnReadsDone() override { handler_->OnReadsDone(); }
+  void OnDone() override {
+    sink_->End(Status(Code::kCanceled, "context canceled"));
+    handler_->OnDone();
+  }
+
+ private:
+  const std::shared_ptr<MeteredSink> sink_;
+  const std::shared_ptr<StreamHandler> handler_;
+};
+
+}  // namespace
+
+std::shared_ptr<StreamHandler> OpenMeteredStream(
+    Admitter* admitter, const CallKind* kind,
+    const decltype(StreamMethod::open)& open,
+    std::shared_ptr<StreamSink> sink) {
+  auto metered = std::make_shared<MeteredSink>(admitter, kind, std::move(sink));
+  std::shared_ptr<StreamHandler> handler = open(metered);
+  return std::make_shared<MeteredHandler>(std::move(metered),
+                                          std::move(handler));
+}
+
+}  // namespace strata::rpc

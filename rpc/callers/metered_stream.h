@@ -1,0 +1,20 @@
+#ifndef STRATA_RPC_CALLERS_METERED_STREAM_H_
+#define STRATA_RPC_CALLERS_METERED_STREAM_H_
+
+#include <memory>
+
+#include "rpc/api/stream.h"
+#include "rpc/callers/admitter.h"
+
+namespace strata::rpc {
+
+// Begins a call with `open`, and charges each of its messages as a request. A
+// refusal ends a call that has only one; on a watch stream it affects only the
+// new watcher. Streams do not count toward overload, as they may last for days.
+std::shared_ptr<StreamHandler> OpenMeteredStream(
+    Admitter* admitter, const CallKind* kind,
+    const decltype(StreamMethod::open)& open, std::shared_ptr<StreamSink> sink);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_CALLERS_METERED_STREAM_H_

@@ -1,0 +1,119 @@
+"""Usage by caller, slow logs and the audit log of a real server: callers_test.py STRATAD"""
+import json
+import os
+import pathlib
+import re
+import sys
+import tempfile
+import unittest
+import urllib.error
+import urllib.request
+
+import grpc
+from etcd3 import etcdrpc as pb
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE.parent / "harness")]
+
+from cluster import wait
+from gateway import encoded
+from server import Server
+
+STRATAD = os.path.abspath(sys.argv.pop(1))
+PATIENCE_S = 60
+
+
+class CallersTest(unittest.TestCase):
+    def start(self, *flags):
+        self.audit = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "audit.log"
+        self.member = self.enterContext(Server(
+            STRATAD, flags=["--unsafe-no-fsync", "--bcrypt-cost=4", f"--audit-log={self.audit}", *flags]))
+        self.channel = self.enterContext(grpc.insecure_channel(self.member.endpoint, [("grpc.enable_http_proxy", 0)]))
+        self.kv = pb.KVStub(self.channel)
+
+    def enable_auth(self):
+        """Returns the tokens of root, and of ann, who may use /ann/."""
+        for name in ("root", "ann"):
+            self.member.ask("auth/user/add", {"name": name, "password": "secret"})
+            self.member.ask("auth/role/add", {"name": name})
+            self.member.ask("auth/user/grant", {"user": name, "role": name})
+        self.member.ask("auth/role/grant", {"name": "ann", "perm": {
+            "permType": "READWRITE", "key": encoded("/ann/"), "range_end": encoded("/ann0")}})
+        self.member.ask("auth/enable", {})
+        return [self.member.ask("auth/authenticate", {"name": name, "password": "secret"})["token"]
+                for name in ("root", "ann")]
+
+    def http(self, path, token, body=None):
+        request = urllib.request.Request(f"http://{self.member.endpoint}{path}", body and json.dumps(body).encode(),
+                                         {"Authorization": token})
+        try:
+            with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+                return json.load(response)
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    def metric(self, series):
+        return float(re.search(rf"^{re.escape(series)} (\S+)$", self.member.page("/metrics")[1], re.MULTILINE)[1])
+
+    def records(self):
+        self.member.stop()
+        return [json.loads(line) for line in self.audit.read_text("ascii").splitlines()]
+
+    def test_every_transport_charges_and_audits_the_same_user(self):
+        self.start("--audit-log-level=all")
+        root, ann = self.enable_auth()
+        put = self.kv.Put(pb.PutRequest(key=b"/ann/a", value=b"secret"), metadata=[("token", ann)], timeout=PATIENCE_S)
+        self.http("/v3/kv/deleterange", ann, {"key": encoded("/ann/a")})
+        self.http("/console/v3/kv/range", ann, {"key": encoded("/ann/b")})
+        self.assertEqual(403, self.http("/console/keys", ann, {"prefix": encoded("/bob/")}))
+        self.assertEqual(4, self.metric('strata_caller_requests_total{caller="user:ann"}'))
+        usage = {each["caller"]: each for each in self.http("/console/clients", root)["callers"]}["user:ann"]
+        self.assertEqual((4, "127.0.0.1"), (usage["requests"], usage["address"]))
+        self.assertGreater(usage["seconds"], 0)
+
+        records = self.records()
+        revision = put.header.revision
+        self.assertEqual([("KV.Put", {"key": "/ann/a"}, "OK", revision),
+                          ("KV.DeleteRange", {"key": "/ann/a"}, "OK", revision + 1),
+                          ("KV.Range", {"key": "/ann/b"}, "OK", revision + 1),
+                          ("/console/keys", {"prefix": "/bob/"}, "PermissionDenied", None)],
+                         [(each["call"], each["request"], each["result"], each.get("revision"))
+                          for each in records if each["caller"] == "user:ann"])
+        for record in records:
+            self.assertRegex(record["time"], r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$")
+            self.assertRegex(record["address"], r"^127\.0\.0\.1:\d+$")
+        for secret in ("secret", encoded("secret"), ann, root):
+            self.assertNotIn(secret, self.audit.read_text())
+
+    def test_slow_logs_name_the_caller(self):
+        self.start("--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns")
+
+        def is_logged():
+            self.kv.Range(pb.RangeRequest(key=b"k"), timeout=PATIENCE_S)
+            return all(re.search(message + r".*caller.*host:127\.0\.0\.1", self.member.log())
+                       for message in ("request stats", "read-only range"))
+        wait("the slow lines", is_logged)
+
+    def test_watchers_and_leases_count_until_they_end(self):
+        self.start()
+        watchers, leases = (f'strata_caller_{name}{{caller="host:127.0.0.1"}}' for name in ("watchers", "leases"))
+        requests = [pb.WatchRequest(create_request=pb.WatchCreateRequest(key=b"k"))] * 3
+        stream = pb.WatchStub(self.channel).Watch(iter(requests), timeout=PATIENCE_S)
+        self.assertTrue(all(next(stream).created for _ in requests))
+        self.assertEqual(3, self.metric(watchers))
+        stream.cancel()
+        wait("the end of the watchers", lambda: self.metric(watchers) == 0)
+        for ttl in (3600, 1):
+            self.member.ask("lease/grant", {"TTL": ttl})
+        wait("the expiry of one lease", lambda: self.metric(leases) == 1)
+
+    def test_a_full_audit_disk_stops_no_call(self):
+        self.start("--audit-log=/dev/full", "--audit-log-level=writes")
+        for _ in range(3):
+            self.member.put("k", "v")
+        wait("the count of lost records", lambda: self.metric("strata_audit_records_lost_total") == 3)
+        wait("the warning", lambda: "records of the audit log were lost" in self.member.log())
+
+
+if __name__ == "__main__":
+    unittest.main()
