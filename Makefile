@@ -22,6 +22,8 @@ ETCD_TAGS ?=
 OUT ?= dist
 # What `make release` does; by default everything (tools/release).
 STEPS ?=
+# How long `make soak` runs.
+MINUTES ?= 30
 # Each program is a source file of its name.
 PROGRAMS := $(patsubst %.cc,bazel-bin/%,$(wildcard cmd/*.cc))
 STATIC_PROGRAMS := $(patsubst cmd/%.cc,bazel-bin/cmd/static/%,$(wildcard cmd/*.cc))
@@ -38,7 +40,7 @@ QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image release run cluster
 .PHONY: check test test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
-.PHONY: asan ubsan tsan coverage compdb format
+.PHONY: soak asan ubsan tsan coverage compdb format
 
 help: ## This list.
 	@sed -n 's/^\([a-z0-9-]*\):.*## \(.*\)/  make \1|\2/p' Makefile | column -t -s '|'
@@ -117,6 +119,11 @@ check: setup ## The quick tests and checks, for the edit loop.
 
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
 	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(TESTS)
+
+soak: setup ## The property tests and the simulators on fresh seeds: MINUTES=30
+	@$(BAZEL) build $(CALM) $(FLAGS) //engine/btree:btree_test //engine:index_file_test \
+	  //tests/sim //tests/sim:client_test
+	@python3 tools/soak.py '$(MINUTES)'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.
 	@tools/setup arm64
