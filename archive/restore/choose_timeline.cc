@@ -109,7 +109,7 @@ std::string OriginText(const TimelineInfo& timeline) {
   }
   text += " at " + TimeText(record.created) + ", by cluster " +
           HexId(record.cluster.value());
-  if (record.history != 0) text += ", history " + HexId(record.history);
+  if (record.history != 0) text += ", lineage " + HexId(record.history);
   return text;
 }
 
@@ -197,7 +197,7 @@ StatusOr<const TimelineInfo*> ChooseTimeline(const Archive& archive,
   if (fit.empty()) fit = {NearestTo(all, target)};
   if (fit.size() > 1) {
     return FailedPreconditionError(
-               std::to_string(fit.size()) + " histories in " +
+               std::to_string(fit.size()) + " lineages in " +
                archive.UrlOf("") + " fit:\n" + ListingOf(fit) +
                "A disk was rolled back or copied, a member restarted empty, a "
                "replaced primary came back, a restore was repeated, or two "

@@ -26,7 +26,7 @@ struct Target {
 };
 
 // The timeline that `target` means. Errors:
-//   FailedPrecondition  several histories fit; the message lists them
+//   FailedPrecondition  several lineages fit; the message lists them
 //   OutOfRange          the one that fits has no base yet
 //   NotFound            the archive has no base at all
 //   InvalidArgument     the URL is above or below an archive

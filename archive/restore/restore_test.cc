@@ -317,9 +317,9 @@ TEST_F(RestoreTest, AnotherTimelineSucceedsOnlyAParentOfWhichItHasAll) {
   EXPECT_THAT(with_parent({old, {end.index}}).ToString(),
               HasSubstr("b2 has no base yet"));
   next.Base();
-  EXPECT_THAT(with_parent({}).ToString(), HasSubstr("2 histories"));
+  EXPECT_THAT(with_parent({}).ToString(), HasSubstr("2 lineages"));
   EXPECT_THAT(with_parent({old, {end.index - 1}}).ToString(),
-              HasSubstr("2 histories"));
+              HasSubstr("2 lineages"));
   EXPECT_EQ(with_parent({old, {end.index}})->timeline, record.id);
   EXPECT_THAT(Plan({.time = end.time})->warnings, IsEmpty());
   EXPECT_THAT(

@@ -229,14 +229,14 @@ StatusOr<Origin> Locator::FindParent() const {
 
 Status Locator::Begin(const std::optional<Origin>& restored, bool cloned) {
   Origin parent;
-  std::string reason = "no timeline has this store's history";
+  std::string reason = "no timeline has this store's lineage";
   if (restored) {
     parent = *restored;
     reason = "restore or promotion";
   } else if (!cloned) {
     ASSIGN_OR_RETURN(parent, FindParent());
     if (has_archived()) {
-      reason = "the store's history may differ from its last timeline";
+      reason = "the store's lineage may differ from its last timeline";
     }
   }
   const bool forced =

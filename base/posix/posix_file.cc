@@ -89,7 +89,7 @@ Status Populate(const std::string& path, char* data, size_t size) {
   return Status::Ok();
 }
 
-class PosixFile : public File {
+class PosixFile final : public File {
  public:
   PosixFile(std::string path, int descriptor, bool shares_whole = false)
       : path_(std::move(path)),
@@ -277,8 +277,12 @@ std::unique_ptr<File> NewPosixFile(std::string path, int descriptor,
   return std::make_unique<PosixFile>(std::move(path), descriptor, shares_whole);
 }
 
-// A program's own File may have been compiled without type information, so it
-// is recognized by its table of virtual functions, and not by dynamic_cast.
+// File is public, and a program may pass its own subclass. dynamic_cast would
+// crash on one that was compiled with -fno-rtti, and a new virtual method would
+// be missing from one that was compiled against an earlier release. So this
+// compares the pointer to the table of virtual functions, which the C++ ABI of
+// all supported platforms puts first in an object. PosixFile is final, so equal
+// pointers mean that type.
 std::optional<int> PosixDescriptor(const File& file) {
   const PosixFile model("", -1);
   const void* const given = &file;

@@ -11,6 +11,11 @@
 //    that needs a function that is missing here pulls in arena.o, and fails to
 //    link.
 //
+// The alternative is to build protobuf from source as position-independent
+// code. That would add minutes to every build, and lose Debian's security
+// updates. This file depends on protobuf's private layout, so the assertion
+// below stops the build for any other version.
+//
 // A member's client ports use one Arena per request. This one takes each
 // allocation from the heap, ignores ArenaOptions, and is thread-safe, like
 // protobuf's.

@@ -358,7 +358,7 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
   flags->Add("to-index", &options->to_index,
              "Restore the state after this log entry");
   flags->Add("timeline", &options->timeline,
-             "Its id, or the first digits; needed if several histories fit");
+             "Its id, or the first digits; needed if several lineages fit");
   flags->Add("dry-run", &options->dry_run,
              "Show what would be restored, and write nothing");
   flags->Add("keep-revision", &options->keep_revision,

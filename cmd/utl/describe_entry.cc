@@ -140,7 +140,7 @@ std::string DescribeEntry(const raft::Entry& entry) {
     return RequestText(*request);
   }
   if (const auto mark = server::DecodeMark(entry.data)) {
-    return "the empty entry of a leader, marked with history " +
+    return "the empty entry of a leader, marked with lineage " +
            HexId(mark->lineage.id) + " (" +
            std::string(server::OriginName(mark->lineage.origin)) +
            ") and epoch " + HexId(mark->nonce);

@@ -21,9 +21,16 @@ namespace strata::engine {
 // Keeps the layers of the key index few and in files, so that they take no
 // private memory and a start reads only the changes after them:
 //
-//   freeze  the delta, between two revisions
-//   merge   frozen layers into a run, a piece at a time and without a lock
-//   name    the runs in the backend, once it has all their changes
+//   delta    takes new changes, until it is frozen between two revisions
+//   frozen   immutable, so a merge reads it in pieces and without a lock
+//   run      the merge's result, which replaces its inputs for readers
+//   named    listed in the backend's manifest, so that a start uses it
+//   removed  once a manifest without it is in the backend
+//
+// The layers always cover consecutive spans of revisions, without gap or
+// overlap. A run is named only once the backend has all of its changes: the
+// index must never be ahead of the rows that it points to, since replaying the
+// log would add those changes twice.
 //
 // A small merge interrupts a large one. Without files, or while they cannot be
 // written, the runs are kept in memory.

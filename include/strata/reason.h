@@ -41,7 +41,7 @@ enum class Reason {
   kMemberSuperseded = 11,
   // This member's peers have another history.
   kForeignHistory = 12,
-  // The archive has several histories; choose a timeline.
+  // The archive has several lineages; choose a timeline.
   kTimelineRequired = 13,
   // A number in a flag or a file is too large.
   kNumberOutOfRange = 14,

@@ -19,7 +19,7 @@ struct RestoreBackupOptions {
   // at most one; with neither, it is the latest.
   std::optional<Revision> to_revision = std::nullopt;
   std::optional<std::chrono::system_clock::time_point> to_time = std::nullopt;
-  // A timeline's id, or its first digits. Required if several histories fit;
+  // A timeline's id, or its first digits. Required if several lineages fit;
   // the error then lists them.
   std::string timeline = {};
 

@@ -108,8 +108,8 @@ std::optional<History> DecodeHistory(std::string_view bytes) {
 
 std::string DescribeHistory(const History& history) {
   const Lineage& lineage = history.lineage;
-  std::string text = lineage.id == 0 ? "a history without identity"
-                                     : "history " + HexId(lineage.id);
+  std::string text = lineage.id == 0 ? "a lineage without identity"
+                                     : "lineage " + HexId(lineage.id);
   text += " (" + std::string(OriginName(lineage.origin));
   if (lineage.parent != 0) text += " from " + HexId(lineage.parent);
   return text + ") at entry " + std::to_string(history.applied.value()) +

@@ -82,7 +82,7 @@ struct History {
 
 std::string EncodeHistory(const History& history);
 std::optional<History> DecodeHistory(std::string_view bytes);
-// "history 5be1f0 (restored from 77ac03) at entry 12 of term 2, revision 9"
+// "lineage 5be1f0 (restored from 77ac03) at entry 12 of term 2, revision 9"
 std::string DescribeHistory(const History& history);
 
 // The log entry that begins an epoch. To etcd it is a request to list alarms.

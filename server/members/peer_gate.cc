@@ -30,11 +30,11 @@ void LogComparison(Logger* logger, MemberId peer, Revision revision,
   const LogField id("remote-peer-id", HexId(peer.value()));
   if (found.equal.empty() && found.different.empty()) {
     return logger->Warn(
-        "accepting a peer whose history is unproven: the key hashes are not "
+        "accepting a peer whose lineage is unproven: the key hashes are not "
         "comparable",
         {id});
   }
-  logger->Info("compared keys with a peer whose history is unproven",
+  logger->Info("compared keys with a peer whose lineage is unproven",
                {id,
                 {"revision", revision.value()},
                 {"result", found.equal.empty() ? "different" : "equal"}});
@@ -281,7 +281,7 @@ std::string PeerGate::DescribeMismatch(MemberId member,
   const auto known = processes_.find(member);
   if (known != processes_.end() && known->second.hashes_differ_at &&
       known->second.greeting.process == theirs.process) {
-    return "history mismatch: members " + self + " and " + peer +
+    return "lineage mismatch: members " + self + " and " + peer +
            " have different key hashes at revision " +
            std::to_string(known->second.hashes_differ_at->value()) +
            "; compare all members with `stratactl endpoint hashkv`";
@@ -289,7 +289,7 @@ std::string PeerGate::DescribeMismatch(MemberId member,
   const History own = member_->history.history();
   const bool forked =
       own.lineage.id != 0 && own.lineage.id == theirs.history.lineage.id;
-  return "history mismatch: member " + self + " has " + DescribeHistory(own) +
+  return "lineage mismatch: member " + self + " has " + DescribeHistory(own) +
          ", and member " + peer + " has " + DescribeHistory(theirs.history) +
          (forked ? "; the logs have forked, as after a rollback of disks" : "");
 }

@@ -23,7 +23,7 @@ namespace strata::server {
 // Decides which process is which peer, and finds out when this member is the
 // one that does not belong. It refuses a process only on evidence:
 //
-//   - the process has another history;
+//   - the process has another lineage;
 //   - another one responds at the member's URLs, or has called as that member
 //     from elsewhere within the last seconds;
 //   - it does not respond at those URLs, and its --initial-cluster describes a
@@ -32,6 +32,21 @@ namespace strata::server {
 //
 // Silence at the URLs is no evidence, as etcd works behind NAT. It only delays
 // a caller until this member has had time to dial them.
+//
+// Raft trusts that equal ids, indexes and terms mean equal entries. A restore,
+// a rollback or a copied disk breaks that unseen. So both ends of a connection
+// first exchange a Greeting, and each judges it alone, by the same symmetric
+// rule (Relate). The process at a member's URLs is in one state of Keys:
+//
+//   kUnchecked -> kAccepted    one's epochs are a prefix of the other's
+//              -> kDifferent   they contradict each other
+//              -> kWanted -> kComparing -> either, by the hashes of their keys
+//
+// Its messages are refused while the comparison lasts. The verdict is kept for
+// the process, because the epochs that proved it may be forgotten later; a
+// restart is a new process, and is judged again. Only a response to this
+// member's own dial changes that state, so a caller that claims an id cannot
+// disturb the real member. etcd sends no greeting, and is admitted.
 //
 // Thread-safe. peer_gate.cc admits processes, and belonging.cc judges this one.
 class PeerGate final : public Handshake {

@@ -36,15 +36,41 @@ struct Start {
   FoundingCheck check_founding = nullptr;
 };
 
-// NodeOptions::auto_rejoin, for one start of a node:
+// Gives a member that has lost its data a new id and a fresh copy.
+//
+// Raft is safe only if a member remembers its votes and what it acknowledged.
+// One that lost them could elect a second leader, or one without a committed
+// write. So such a member never uses its id again: the leader removes that id,
+// and adds a new one as a learner. The states are Record::Phase, on disk:
+//
+//   kEmpty    no data. It founds the cluster with its peers if all of them are
+//             empty at one moment, and otherwise applies to the leader.
+//   kDamaged  unusable data, still in place. It applies to the leader, and runs
+//             on the old files again if it can and nothing has replaced it.
+//   kChosen   it has an id, but has sent nothing under it. It sets the old
+//             files aside and creates the log; each step can be repeated.
+//   kStarted  an ordinary member. Damage leads back to kDamaged.
+//
+// Invariants:
+//
+// 1. An id is used by one directory, once. Every way to an id needs the nonce
+//    of kEmpty or kDamaged, and kStarted erases it before the first message. So
+//    a repeated application finds the same id, and a later loss cannot.
+// 2. Each state is stored before a peer or the disk can show its effects, so a
+//    crash at any point resumes.
+// 3. No file is set aside before the leader has admitted the new id, which it
+//    does for one member at a time, and only if a quorum remains.
+// 4. Silence founds nothing: a peer that does not respond may have the data.
+//
+// This object serves one start of a node (NodeOptions::auto_rejoin):
 //
 //   Prepare, while the peer port serves Describe and Dialed
 //   Node::Open, with the options that Prepare returns
 //   Attach, and the peer port serves Describe and Apply
 //
 // If the node fails to open, fails later, or is to be replaced, and MayHeal
-// says so, the caller stops it and starts again with a new Rejoin. A crash at
-// any point resumes. Bound to deps.loop, except where noted.
+// says so, the caller stops it and starts again with a new Rejoin.
+// Bound to deps.loop, except where noted.
 class Rejoin {
  public:
   using Prepared = std::function<void(StatusOr<NodeOptions>)>;

@@ -74,7 +74,7 @@ class TimelinesTest(unittest.TestCase):
         with self.single("copy") as member:
             self.write(member, "d")
         self.check("abc", "ad")
-        self.assertRaisesRegex(server.ServerError, "2 histories", self.tool.state, "--to-revision=3")
+        self.assertRaisesRegex(server.ServerError, "2 lineages", self.tool.state, "--to-revision=3")
         self.assertEqual(set(self.tool.state("--to-revision=2").keys), {encoded("a")})
         self.assertEqual(self.tool.archive("list")[1]["first_revision"], 2)
 
@@ -93,7 +93,7 @@ class TimelinesTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         with self.single("old") as member:
             self.write(member, "d")
-        self.assertIn("a restore without --timeline would fail: 2 histories", self.verify())
+        self.assertIn("a restore without --timeline would fail: 2 lineages", self.verify())
         rows = self.tool.archive("list")
         self.assertEqual([row.get("parent") for row in rows], [None, rows[0]["timeline"] + "@3", None])
         self.assertIn(encoded("c"), self.tool.state(f"--timeline={rows[1]['timeline']}").keys)
@@ -118,7 +118,7 @@ class TimelinesTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         with self.single("old") as member:
             self.write(member, "b")
-        self.assertRaisesRegex(server.ServerError, "3 histories", self.tool.state)
+        self.assertRaisesRegex(server.ServerError, "3 lineages", self.tool.state)
 
     def test_a_restore_of_one_member_says_so(self):
         with self.single() as member:
@@ -186,7 +186,7 @@ class TimelinesTest(unittest.TestCase):
 
     def test_a_forced_member_that_missed_a_write_does_not_hide_it(self):
         self.force_a_member_that_missed("b")
-        self.assertRaisesRegex(server.ServerError, "2 histories", self.tool.state)
+        self.assertRaisesRegex(server.ServerError, "2 lineages", self.tool.state)
 
     def test_two_clusters_with_the_same_id_keep_apart(self):
         with self.single("one") as one:

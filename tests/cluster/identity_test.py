@@ -171,7 +171,7 @@ class IdentityTest(unittest.TestCase):
         member.put("key", "etcd")
         member.log_path.unlink()
         member.become(STRATAD)
-        member.wait("its identity", lambda: "this member has history" in member.log())
+        member.wait("its identity", lambda: "this member has lineage" in member.log())
         self.assertIn('"result":"equal"', member.log())
         self.assertEqual(value(member), "etcd")
 

@@ -95,7 +95,7 @@ class FromArchive(UndoCase):
         store = self.serve()
         self.fails("is in the future.*--allow-foreign-archive", *arguments)
         store.put("/marker", "again")
-        self.fails('not this cluster\'s history: at revision 2 they differ in key "/marker"', *arguments)
+        self.fails('not of this cluster\'s lineage: at revision 2 they differ in key "/marker"', *arguments)
         self.undo(*arguments, "--allow-foreign-archive")
         self.assertEqual(store.values(), {"/app/a": "archived", "/marker": "again"})
 

@@ -233,7 +233,7 @@ Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
     return Status::Ok();
   }
   return FailedPreconditionError(
-      "the archive is not this cluster's history: at revision " +
+      "the archive is not of this cluster's lineage: at revision " +
       std::to_string(revision) + " they differ in key " +
       QuotedShort(live->key(), 256) + kForeignAdvice);
 }

@@ -90,7 +90,7 @@ void AddPointFlags(undo::PlanRequest* request, Flags* flags) {
       "timeline", &request->timeline,
       "The archive's timeline; by default the newest that has the point");
   flags->Add("allow-foreign-archive", &request->allow_foreign_archive,
-             "Accept an archive that is not this cluster's history");
+             "Accept an archive that is not of this cluster's lineage");
   line::AddArchiveAccessFlags(&request->archive, flags);
 }
 

@@ -27,6 +27,28 @@ namespace strata::server {
 // before the reply: after a crash the store is at some entry, and the log has
 // the rest.
 //
+// A write passes through these states:
+//
+//   queued     until the Append in progress returns; the queue is the next one
+//   sent       it has the next sequence of this start's random writer id
+//   delivered  by Read, in log order, to every instance and to its own alike
+//   applied    or skipped; its own instance then replies
+//
+// Invariants:
+//
+// 1. The store is a function of a prefix of the log. Whether an entry takes
+//    effect follows from the entries before it (LogState), never from a clock
+//    or from which instance leads. So two leaders at once are harmless: an
+//    expiry names the index that it has seen, and a later renewal voids it.
+// 2. An entry takes effect at most once. An Append that failed may still
+// commit,
+//    so it is never repeated, and an entry that arrives after a later one of
+//    its writer is skipped.
+// 3. A linearizable read waits for a LastIndex that was called after it began.
+// 4. An instance serves only a copy of the present log. It compares its last
+//    entry with the log's after every error, and refuses requests if a restore
+//    or a failover has replaced an entry that changed data (LogFollower).
+//
 // All state is bound to the node's loop. Each kind of blocking call has its own
 // thread, so a plug-in that hangs delays no request beyond its deadline.
 //
