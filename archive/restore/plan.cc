@@ -7,6 +7,7 @@
 #include "archive/format/cursor.h"
 #include "archive/format/holes.h"
 #include "archive/restore/doubts.h"
+#include "archive/restore/entry_times.h"
 
 namespace strata::archive {
 namespace {
@@ -222,8 +223,12 @@ Status FindTime(const Archive& archive, const Catalog& catalog,
         ", so the times before or after that may be wrong by as much");
   }
   RETURN_IF_ERROR(FindPoint(archive, timeline, search, plan));
-  RETURN_IF_ERROR(
-      CheckCommitTimes(archive, timeline, time, search.limit, plan));
+  ASSIGN_OR_RETURN(const bool exact, FollowEntryTimes(archive, timeline, time,
+                                                      search.limit, plan));
+  if (!exact) {
+    RETURN_IF_ERROR(
+        CheckCommitTimes(archive, timeline, time, search.limit, plan));
+  }
   return CheckTimeAfterEnd(catalog, timeline, time, plan);
 }
 

@@ -50,6 +50,18 @@ class ClockTest : public testing::TestWithParam<int>, protected ArchiveSim {
         "between revision " + std::to_string(first.value()) +
         " .* and revision " + std::to_string(last.value()) + " ");
   }
+  // As Load, by a proposer whose clock is wrong by `error`.
+  void LoadWithTimes(int seconds, Duration error = {}) {
+    for (int i = 0; i < 2 * seconds; ++i) {
+      Write(&log);
+      etcdserverpb::InternalRaftRequest request;
+      ASSERT_TRUE(request.ParseFromString(log.back().data));
+      request.mutable_header()->set_time_micros(
+          (Now().time + error.count()) / 1000 + 1);
+      log.back().data = request.SerializeAsString();
+      Pass(500ms);
+    }
+  }
   void SetClockWrong() {
     member_.clock_error = std::chrono::seconds(GetParam());
   }
@@ -150,6 +162,25 @@ TEST_P(ClockTest, APartitionedMemberKnowsThatItsTimesAreLate) {
   EXPECT_EQ(PlanFor(before).end.index, before.index);
   EXPECT_THAT(RefusalOf(during), Between(last_timely, last_late));
   EXPECT_EQ(PlanFor(after).end.index, after.index);
+}
+
+TEST_P(ClockTest, TheEntriesOwnTimesDecideUnlessTheyAreImplausible) {
+  member_.alone = member_.leads = false;
+  LoadWithTimes(3);
+  const LogIndex last_timely = Now().index;
+  member_.partitioned = true;
+  LoadWithTimes(3);
+  const Moment right = Now();
+  LoadWithTimes(3);
+  LoadWithTimes(3, std::chrono::seconds(GetParam()));
+  const Moment wrong = Now();
+  LoadWithTimes(3);
+  const LogIndex last_late = Now().index;
+  member_.partitioned = false;
+  Pass(1s);
+  LoadWithTimes(3);
+  EXPECT_EQ(PlanFor(right).end.index, right.index);
+  EXPECT_THAT(RefusalOf(wrong), Between(last_timely, last_late));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include "cmd/utl/describe.h"
 #include "engine/backend.h"
 #include "engine/btree/zstd/codec.h"
+#include "engine/index/time_block.h"
 #include "engine/meta.h"
 #include "server/history/history.h"
 
@@ -84,6 +85,24 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
   return Printable(value, 4 * kFieldBytesShown);
 }
 
+// engine/index/format.md has the rows.
+std::string DescribeTimesKey(std::string_view key) {
+  if (key.size() != 1 + sizeof(uint64_t)) return "seal";
+  return (key[0] == 'a' ? "summary " : "block ") +
+         std::to_string(LoadBig64(key.data() + 1));
+}
+
+std::string DescribeTimes(std::string_view key, std::string_view value) {
+  const auto span = engine::TimeSpan::Decode(value);
+  if (!key.starts_with('a') || !span.has_value()) {
+    return std::to_string(value.size()) + " bytes";
+  }
+  return "revisions " + std::to_string(span->first.value()) + " to " +
+         std::to_string(span->last.value()) + ", microseconds " +
+         std::to_string(span->lowest_time) + " to " +
+         std::to_string(span->highest_time);
+}
+
 }  // namespace
 
 std::string RevisionText(engine::ChangeId id, bool tombstone) {
@@ -102,6 +121,9 @@ std::string DescribeKey(std::string_view bucket, std::string_view key) {
       key.size() == sizeof(uint64_t)) {
     return "lease " + HexId(LoadBig64(key.data()));
   }
+  if (bucket == engine::TableName(engine::Table::kTimes)) {
+    return DescribeTimesKey(key);
+  }
   return QuotedField(key);
 }
 
@@ -115,6 +137,8 @@ std::string DescribeValue(std::string_view bucket, std::string_view key,
     return DescribeUser(value);
   if (bucket == engine::TableName(engine::Table::kMeta))
     return DescribeMetaValue(key, value);
+  if (bucket == engine::TableName(engine::Table::kTimes))
+    return DescribeTimes(key, value);
   return Printable(value, 4 * kFieldBytesShown);
 }
 

@@ -8,6 +8,8 @@
 #include "base/host/reply.h"
 #include "db/embed/callbacks.h"
 #include "engine/errors.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 #include "server/node/quota_room.h"
 
@@ -17,6 +19,8 @@ namespace {
 constexpr Duration kShortestTick = std::chrono::milliseconds(10);
 constexpr Duration kLongestTick = std::chrono::seconds(1);
 constexpr int kTicksPerAge = 10;
+// A search of the times reads a summary of the whole history.
+constexpr int kSearchesPerAge = 100;
 // These three are promised in AutoCompactionOptions.
 constexpr uint64_t kKeysPerDiscardedRevision = 10;
 constexpr Duration kLongestDelay = std::chrono::minutes(5);
@@ -25,6 +29,13 @@ constexpr uint64_t kLeastGrowthBytes = 1 << 20;
 // The growth is checked whenever this fraction of the data has been written.
 constexpr uint64_t kCheckShare = 32;
 constexpr uint64_t kTimesFileBytesMax = 1 << 20;
+
+bool HasTime(const engine::Store& store, Revision revision) {
+  const auto reader = store.Pin();
+  engine::StampReader stamps(*reader->keyspace());
+  const StatusOr<engine::Stamp> stamp = stamps.At(revision);
+  return stamp.ok() && stamp->known();
+}
 
 }  // namespace
 
@@ -78,6 +89,7 @@ void AutoCompaction::Tick() {
 void AutoCompaction::Finish(bool thoroughly) {
   loop_.reset();
   Sample();
+  searched_at_.reset();
   if (deps_.propose_replicated == nullptr) CompactIfDue(/*forced=*/thoroughly);
 }
 
@@ -86,6 +98,7 @@ void AutoCompaction::Sample() {
   const engine::Store* const store = deps_.node->store();
   // Read before the clock: the revision must not be newer than its time.
   const Revision revision = store->revision();
+  if (revision == Revision(1) || HasTime(*store, revision)) return;
   if (times_.Add(deps_.node_loop->WallNow(), revision)) {
     unsaved_ = deps_.node->replication().last_index;
   }
@@ -107,7 +120,23 @@ Revision AutoCompaction::OldestToKeep() {
   const Revision by_count =
       deps_.node->store()->revision() - keep_.keep_revisions;
   if (!by_age()) return by_count;
-  return std::min(by_count, times_.Expired(deps_.node_loop->WallNow()));
+  const int64_t now = deps_.node_loop->WallNow();
+  return std::min(by_count, std::max(ExpiredByTimes(now), times_.Expired(now)));
+}
+
+// Where the clock leaves a doubt, the history is kept.
+Revision AutoCompaction::ExpiredByTimes(int64_t wall_now) {
+  const Time now = deps_.node_loop->Now();
+  if (searched_at_ && now - *searched_at_ < keep_.keep_age / kSearchesPerAge) {
+    return expired_;
+  }
+  searched_at_ = now;
+  const Timestamp limit(Duration(std::max<int64_t>(wall_now, 0)) -
+                        keep_.keep_age);
+  const StatusOr<engine::TimeBounds> bounds =
+      engine::BoundsAt(*deps_.node->store()->Pin()->keyspace(), limit);
+  // The store has reported any damage.
+  return expired_ = bounds.ok() ? bounds->earliest : Revision();
 }
 
 uint64_t AutoCompaction::LiveBytes() const {
@@ -133,6 +162,7 @@ void AutoCompaction::CompactNow() {
   const auto done = std::make_shared<Reply<bool>>();
   loop_->Post([this, done] {
     const CallbackScope scope(deps_.db);
+    searched_at_.reset();
     const Revision keep = OldestToKeep();
     if (keep > std::max(deps_.node->store()->compact_revision(), Revision(1)))
       CompactTo(keep);

@@ -23,6 +23,9 @@ namespace strata::embed {
 // AutoCompactor follows etcd's schedule, which needs a process that runs for
 // minutes or hours and forgets all ages at a restart.
 //
+// Ages come from the revisions' own times. Only while the newest revision has
+// none, because etcd or release 1.0 wrote it, is the clock sampled instead.
+//
 // Finish and SaveIfFlushed are called by the thread that closes the store.
 class AutoCompaction {
  public:
@@ -73,6 +76,7 @@ class AutoCompaction {
   void Sample();
   // The oldest revision to keep; 0 or less: all.
   Revision OldestToKeep();
+  Revision ExpiredByTimes(int64_t wall_now);
   uint64_t LiveBytes() const;
   bool HasGrown();
   void ScheduleCheck();
@@ -89,6 +93,8 @@ class AutoCompaction {
   Time last_compaction_;             // or the start
   uint64_t least_bytes_;             // of live data, since then
   bool has_ticked_ = false;
+  std::optional<Time> searched_at_;  // by ExpiredByTimes, which found this:
+  Revision expired_;
 
   std::atomic<int64_t> until_check_ = 0;  // bytes; see AddWritten
 

@@ -142,6 +142,19 @@ TEST_F(AutoCompactionTest, CompactsByAgeAndCountsTheTimeWhileClosed) {
   EXPECT_EQ(Oldest(), 11);
 }
 
+TEST_F(AutoCompactionTest, TakesAgesFromTheRevisionsAndNeedsNoFile) {
+  Reopen();
+  Put(5);
+  const Duration age = std::chrono::milliseconds(50);
+  std::this_thread::sleep_for(2 * age);
+  options_.auto_compaction.keep_age = age;
+  Reopen();
+  options_.auto_compaction = {};
+  Reopen();
+  EXPECT_EQ(Oldest(), 6);
+  EXPECT_FALSE(env_.Exists(kTimesFile));
+}
+
 TEST_F(AutoCompactionTest, KeepsWhatEitherLimitRequires) {
   Reopen();
   Put(20);

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string_view>
 
+#include "base/loop.h"
 #include "base/thread_annotations.h"
 #include "base/types.h"
 #include "engine/index/key_index.h"
@@ -55,6 +56,7 @@ struct Keyspace {
 
   DamageRecovery no_recovery;
   DamageRecovery* damage = &no_recovery;  // set before the keyspace is used
+  const Loop* clock = nullptr;            // likewise; may stay null
 
   mutable RwLock lock;
   // Set from the discovery of damage in the index until background work has

@@ -116,9 +116,14 @@ Status AddStamps(const ReadState& state, ChangeList* list) {
 
 StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time) {
   const TimedRevisions all(keyspace);
+  std::optional<int64_t> now;
+  if (keyspace.clock != nullptr) {
+    now = Stamp::MicrosOf(keyspace.clock->WallNow());
+  }
   TimeSearch search(
       std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch())
-          .count());
+          .count(),
+      now);
   if (Status read = SearchTimeTable(all, &search); !read.ok()) {
     keyspace.damage->ReportBackend(read);
     return read;

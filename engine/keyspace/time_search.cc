@@ -1,19 +1,22 @@
 #include "engine/keyspace/time_search.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strata::engine {
 namespace {
 
-// Whether a run, which is `distance` away from the times `before` and `after`
-// it, belongs between them: it fits there, and they are closer to each other
-// than to it.
-bool IsExcursion(const TimeSpan& run, int64_t before, int64_t after,
-                 int64_t distance) {
+// Whether a run may really have been written between the times around it.
+bool FitsBetween(const TimeSpan& run, int64_t before, int64_t after) {
   const int64_t hole = after - before;
-  return distance > std::max(hole, kDisorderMicros) &&
-         hole >= -kDisorderMicros &&
+  return hole >= -kDisorderMicros &&
          run.last_time - run.first_time <= hole + kDisorderMicros;
+}
+
+// Whether those times are closer to each other than to the run, which is
+// `distance` away. Otherwise the run is as likely to be right as they are.
+bool CameBack(int64_t before, int64_t after, int64_t distance) {
+  return distance > std::max(after - before, kDisorderMicros);
 }
 
 }  // namespace
@@ -47,16 +50,19 @@ void TimeSearch::EndRun(const Run& run, std::optional<int64_t> next) {
 }
 
 void TimeSearch::EndLateRun(const Run& run, std::optional<int64_t> next) {
-  if (first_late_.has_value()) return;
+  late_fits_ = late_left_ = false;
   if (next.has_value()) {
     if (run.all.highest_time - *next <= kDisorderMicros) return;
-    // A clock may have been ahead from the start of the records.
-    const int64_t distance = run.all.lowest_time - *next;
-    if (run.before ? IsExcursion(run.all, *run.before, *next, distance)
-                   : distance > kDisorderMicros) {
-      return Doubt();
+    if (!run.before.has_value()) {
+      leading_ = run.all;
+      return;
     }
+    late_fits_ = FitsBetween(run.all, *run.before, *next);
+    late_left_ =
+        late_fits_ && CameBack(*run.before, *next, run.all.lowest_time - *next);
+    if (late_left_) return Doubt();
   }
+  if (first_late_.has_value()) return;
   // Revisions that were ahead by the size of the step may really be early.
   const std::optional<Step>& step = run.first_step;
   if (step && run.head.lowest_time > step->to + kDisorderMicros &&
@@ -69,9 +75,18 @@ void TimeSearch::EndLateRun(const Run& run, std::optional<int64_t> next) {
 }
 
 void TimeSearch::EndEarlyRun(const Run& run, std::optional<int64_t> next) {
-  if (run.before && next &&
-      IsExcursion(run.all, *run.before, *next,
-                  *run.before - run.all.highest_time)) {
+  if (const auto leading = std::exchange(leading_, std::nullopt)) {
+    const int64_t reached = std::min(next.value_or(now_), now_);
+    if (reached >= leading->lowest_time - kDisorderMicros) {
+      first_late_ = leading->first;
+    }
+    Doubt();
+  }
+  // If either run could be the excursion, both count or neither does.
+  if (run.before && next && FitsBetween(run.all, *run.before, *next) &&
+      (late_fits_ ? late_left_
+                  : CameBack(*run.before, *next,
+                             *run.before - run.all.highest_time))) {
     return Doubt();
   }
   // Revisions that are behind by the size of the step may really be late.

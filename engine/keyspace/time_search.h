@@ -22,7 +22,8 @@ namespace strata::engine {
 //              counts as early
 //   excursion  the clock left and came back: 10:00, next year, 10:01. Such a
 //              run counts as having no times, so it spoils only the interval in
-//              which it was really written
+//              which it was really written. The first run is one if the clock
+//              has not reached its times since
 //   step       any other step back. Nothing shows which side is right, so both
 //              count, and the interval that the clock showed twice is ambiguous
 //
@@ -31,7 +32,9 @@ namespace strata::engine {
 // A clock that only jumps forward cannot be told from an idle store.
 class TimeSearch {
  public:
-  explicit TimeSearch(int64_t micros) : time_(micros) {}
+  // `now_micros` is what a clock says now, if there is one.
+  TimeSearch(int64_t micros, std::optional<int64_t> now_micros)
+      : time_(micros), now_(now_micros.value_or(INT64_MAX)) {}
 
   // Whether Add may be given `span`, instead of each of its revisions.
   bool TakesWhole(const TimeSpan& span) const {
@@ -71,7 +74,13 @@ class TimeSearch {
   void Doubt() { doubts_ = doubts_ || !first_late_.has_value(); }
 
   const int64_t time_;
+  const int64_t now_;
   std::optional<Run> run_;
+  // The first run, if it is late, until the next run has ended.
+  std::optional<TimeSpan> leading_;
+  // Whether the last late run could be an excursion, and was taken for one.
+  bool late_fits_ = false;
+  bool late_left_ = false;
   std::optional<Revision> last_early_;
   std::optional<Revision> first_late_;
   bool doubts_ = false;  // a time between those two does not count

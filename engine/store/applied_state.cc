@@ -23,7 +23,9 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
     : flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),
       damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
-              logger) {}
+              logger) {
+  keyspace_.clock = worker->loop();
+}
 
 StatusOr<Restored> AppliedState::Open(std::shared_ptr<const View> view,
                                       const StoreOptions& options,

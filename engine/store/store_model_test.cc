@@ -4,13 +4,17 @@
 
 #include <array>
 #include <deque>
+#include <map>
 
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/leveldb_backend.h"
 #include "engine/backends/mem_backend.h"
 #include "engine/forwarding_backend.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/keyspace/time_search.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/pinned_reader.h"
 #include "engine/store/store_impl.h"
 #include "engine/testing/read_checks.h"
 #include "engine/testing/store_testing.h"
@@ -64,6 +68,7 @@ std::shared_ptr<engine::Backend> OpenLeveldb(const std::string& directory,
 struct Entry {
   std::vector<std::string> lines;
   std::string answer;  // the first time; the same when it is replayed
+  engine::Stamp stamp = {};
 };
 
 std::string Key(Random* random) {
@@ -77,6 +82,7 @@ class Pair {
  public:
   Pair(uint64_t seed, Level level, MakeBackend make_backend)
       : random_(seed),
+        times_random_(seed),
         level_(level),
         make_backend_(std::move(make_backend)),
         disk_(make_backend_(true)) {
@@ -100,6 +106,7 @@ class Pair {
         return;
       case 2:
       case 3:
+        CheckTimes();
         return CheckHash();
       case 4:
         CheckNarrowReads();
@@ -124,6 +131,7 @@ class Pair {
       ASSERT_EQ(Range(all), model_.Range(all, false)) << "at " << at;
     }
     CheckHash();
+    CheckTimes();
     static_cast<engine::StoreImpl*>(store_.get())->Check();
   }
 
@@ -245,6 +253,44 @@ class Pair {
         << "at " << at << " after " << compacted;
   }
 
+  // The clock sometimes jumps, and some entries have no time.
+  engine::Stamp NextStamp() {
+    constexpr uint64_t kJump = 100'000'000;
+    clock_ += static_cast<int64_t>(times_random_.Below(2'000'000));
+    if (times_random_.OneIn(30)) {
+      clock_ += static_cast<int64_t>(times_random_.Below(2 * kJump) - kJump);
+    }
+    constexpr std::array<std::string_view, 3> kUsers = {"", "ann", "bob"};
+    if (times_random_.OneIn(20)) return {};
+    return {clock_, kUsers[times_random_.Below(kUsers.size())]};
+  }
+
+  void CheckTimes() {
+    const Revision first(std::max<int64_t>(model_.compacted(), 2));
+    const Revision last(model_.revision());
+    const engine::ChangeList list =
+        store_->ReadChanges({.from = first, .end = last + 1}).value();
+    for (const engine::Change& change : list.changes) {
+      const engine::Stamp& expected = stamps_.at(change.id.main);
+      ASSERT_EQ(change.stamp.micros, expected.micros) << change.id.main;
+      ASSERT_EQ(change.stamp.user, expected.user) << change.id.main;
+    }
+    const int64_t time =
+        clock_ - static_cast<int64_t>(times_random_.Below(100'000'000));
+    engine::TimeSearch search(time, /*now_micros=*/std::nullopt);
+    for (Revision at = first; at <= last; ++at) {
+      const engine::Stamp& stamp = stamps_.at(at);
+      if (stamp.known()) search.Add(engine::TimeSpan::Of(at, stamp.micros));
+    }
+    const engine::TimeBounds expected = search.Finish(first - 1, last);
+    const engine::TimeBounds found =
+        engine::BoundsAt(*store_->Pin()->keyspace(),
+                         Timestamp(std::chrono::microseconds(time)))
+            .value();
+    ASSERT_EQ(found.earliest, expected.earliest);
+    ASSERT_EQ(found.latest, expected.latest);
+  }
+
   void Compact() {
     const int64_t at = PastRevision();
     Add({.lines = {"compact " + std::to_string(at)}, .answer = {}});
@@ -277,6 +323,8 @@ class Pair {
 
   void Add(Entry entry) {
     const std::string expected = ApplyToModel(entry);
+    entry.stamp = NextStamp();
+    stamps_.emplace(Revision(model_.revision()), entry.stamp);
     entry.answer = ApplyToStore(entry);
     ASSERT_EQ(entry.answer, expected) << entry.lines[0];
     log_.push_back(std::move(entry));
@@ -311,6 +359,7 @@ class Pair {
   }
 
   std::string ApplyToStore(const Entry& entry) {
+    store_->SetStamp(entry.stamp);
     if (entry.lines[0].starts_with("grant")) {
       const LeaseId lease(std::stoll(entry.lines[0].substr(6)));
       const engine::LeaseRecord record{.id = lease, .ttl_seconds = 100};
@@ -352,6 +401,7 @@ class Pair {
   }
 
   Random random_;
+  Random times_random_;
   const Level level_;
   const MakeBackend make_backend_;
   std::shared_ptr<engine::Backend> disk_;
@@ -359,6 +409,8 @@ class Pair {
   std::unique_ptr<engine::Store> store_;
   StoreModel model_;
   std::vector<Entry> log_;
+  int64_t clock_ = 1'000'000'000'000'000;  // long before the real one
+  std::map<Revision, engine::Stamp> stamps_;
 };
 
 void RunSeed(uint64_t seed, int steps, Level level,

@@ -32,8 +32,9 @@ namespace strata {
 // Iterator stays readable.
 struct AutoCompactionOptions {
   // Keeps every revision that was current within this time, by the system
-  // clock. Time counts while the store is closed. The history from before this
-  // option was first used counts as written then.
+  // clock. Time counts while the store is closed. Revisions without a time
+  // (WatchedChange::time) count as written when this option first saw them, or
+  // with the next one that has a time.
   Duration keep_age = Duration::zero();
   // Keeps the current revision and this many before it.
   int64_t keep_revisions = 0;

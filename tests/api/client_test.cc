@@ -83,6 +83,26 @@ TEST_F(ClientTest, OnReadyAnnouncesEachResult) {
   }
 }
 
+// REQUIRES: `ann` may read only "mine/", and "mine/a" was put at `last`
+void ExpectWhoDeleted(Client* ann, Revision last) {
+  const auto watch = ann->Watch({.range = {"mine/a"}}).value();
+  const auto root =
+      Client::Connect(
+          {.endpoints = {Endpoint()}, .user = "root", .password = "secret"})
+          .value();
+  ASSERT_TRUE(root->Delete("mine/a").ok());
+  const auto history = ann->History("mine/a").value();
+  ASSERT_EQ(Join(history), "mine/a deleted, mine/a=2, mine/a=1");
+  EXPECT_EQ(history[0].user, "root");
+  EXPECT_EQ(history[1].user, "");
+  EXPECT_EQ(ann->Changes({.prefix = "mine/", .after = last})->user, "root");
+  EXPECT_EQ(watch->Next(Duration::max()).value()->changes.at(0).user, "root");
+  EXPECT_EQ(ann->RevisionAt(*history[0].time).value(), last + 1);
+  EXPECT_EQ(
+      Client::Connect(Endpoint()).value()->RevisionAt({}).status().reason(),
+      Reason::kUserEmpty);
+}
+
 TEST_F(ClientTest, AUserWithOnePrefixCanIterateIt) {
   ASSERT_TRUE(client_->Put("mine/a", "1").ok());
   const Revision last = client_->Put("mine/a", "2")->revision;
@@ -108,10 +128,11 @@ TEST_F(ClientTest, AUserWithOnePrefixCanIterateIt) {
   EXPECT_EQ(history.ok() ? Join(*history) : history.ToString(),
             "mine/a=2, mine/a=1");
   for (const Status& status :
-       {ann->History("mine/none").status(), ann->GetStats().status(),
-        ann->Changes({.prefix = "mine/", .after = last - 1}).status()}) {
+       {ann->History("other").status(), ann->GetStats().status(),
+        ann->Changes({.begin = "mine/", .after = last - 1}).status()}) {
     EXPECT_EQ(status.code(), Code::kPermissionDenied) << status;
   }
+  if (!IsEtcd()) ExpectWhoDeleted(ann.get(), last);
 
   Auth(LogIn("root").get(), "AuthDisable", "");
 }

@@ -16,6 +16,7 @@ std::string AccessName(const testing::TestParamInfo<Access>& info) {
 }
 
 const char* Endpoint() { return std::getenv("STRATA_ENDPOINT"); }
+bool IsEtcd() { return std::getenv("STRATA_SERVER_IS_ETCD") != nullptr; }
 
 DbKind TestedKind() {
   if (Endpoint() != nullptr) return DbKind::kClient;

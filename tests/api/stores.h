@@ -47,6 +47,8 @@ std::string AccessName(const testing::TestParamInfo<Access>& info);
 
 // REQUIRES: IsClient()
 const char* Endpoint();
+// Whether that server is etcd: STRATA_SERVER_IS_ETCD.
+bool IsEtcd();
 
 // Implements only what a subclass of Db must, by calling another Db.
 class MinimalDb : public Db {

@@ -140,7 +140,7 @@ class TimelinesTest(unittest.TestCase):
                 self.assertEqual(done.returncode, 1)
                 self.assertIn("spelling" if wrong.name == "typo" else f"; try {self.destination.url}\n", done.stdout)
 
-    def test_a_time_at_which_the_archiving_learner_was_frozen_is_refused(self) -> None:
+    def test_a_time_at_which_the_archiving_learner_was_frozen_comes_from_the_entries(self) -> None:
         with cluster.Cluster([STRATAD], level="3.5") as members:
             leader = members.leader()
             members.flags = self.destination.flags()
@@ -156,8 +156,7 @@ class TimelinesTest(unittest.TestCase):
             finally:
                 learner.process.send_signal(signal.SIGCONT)
             harness.wait_archived(learner, 4)
-        self.assertRaisesRegex(server.ServerError, "between revision 2 .* and revision 4 ", self.tool.state,
-                               f"--to-time={frozen}")
+        self.assertEqual(set(self.tool.state(f"--to-time={frozen}").keys) - {""}, set(map(encoded, "ab")))
 
     def test_a_forced_new_cluster_begins_a_timeline(self):
         with self.single() as member:

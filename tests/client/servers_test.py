@@ -28,6 +28,8 @@ def main() -> int:
         print(f"--- {binary}", flush=True)
         with server.Server(binary, level=level, flags=flags, client_port=port) as one:
             environment = {**os.environ, "STRATA_ENDPOINT": endpoint.format(one.client_port)}
+            if binary != stratad:
+                environment["STRATA_SERVER_IS_ETCD"] = "1"
             done = subprocess.run([program], env=environment, check=False)
             if done.returncode:
                 failed.append(binary)

@@ -22,6 +22,8 @@ constexpr engine::Table kTables[] = {
     engine::Table::kCluster,        engine::Table::kKey,
     engine::Table::kLease,          engine::Table::kMembers,
     engine::Table::kMembersRemoved, engine::Table::kMeta,
+    engine::Table::kDeadlines,      engine::Table::kLimits,
+    engine::Table::kTimes,
 };
 
 struct DbStatus {
@@ -32,9 +34,12 @@ struct DbStatus {
 
 // Adds one table: the hash is over its name and all keys and values.
 Status Add(const engine::View& view, engine::Table table, DbStatus* status) {
-  status->hash = crc32c::Extend(status->hash, engine::TableName(table));
   const auto walk = view.NewIterator(table);
-  for (walk->SeekToFirst(); walk->Valid(); walk->Next()) {
+  walk->SeekToFirst();
+  // A side table's bucket is created with its first row.
+  if (engine::IsSideTable(table) && !walk->Valid()) return walk->status();
+  status->hash = crc32c::Extend(status->hash, engine::TableName(table));
+  for (; walk->Valid(); walk->Next()) {
     status->hash = crc32c::Extend(status->hash, walk->key());
     status->hash = crc32c::Extend(status->hash, walk->value());
     if (table == engine::Table::kKey)

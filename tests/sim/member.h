@@ -113,6 +113,7 @@ class Member {
   void Resume(bool timers_first = false);
   bool paused() const { return clock_.paused; }
   void SetClockRate(double rate) { clock_.rate = rate; }
+  void SetClockError(Duration error) { clock_.error = error; }
   // Sets the duration of each write to the log and to the backend.
   void SetDiskDelay(Duration log, Duration backend);
   void StallDisk(Duration duration);

@@ -15,6 +15,7 @@ namespace strata::sim {
 struct MemberClock {
   double rate = 1;      // relative to the world's clock
   bool paused = false;  // as by SIGSTOP: nothing of it runs
+  Duration error = {};  // of the wall clock
 };
 
 // A member's loop. Its clock may run fast or slow, and it runs nothing while
@@ -28,7 +29,9 @@ class MemberLoop final : public Loop {
   }
 
   Time Now() const override { return Scale(base_->Now(), clock_->rate); }
-  int64_t WallNow() const override { return base_->WallNow(); }
+  int64_t WallNow() const override {
+    return base_->WallNow() + clock_->error.count();
+  }
   void Post(Function function) override {
     if (delay_ == Duration::zero() && busy_until_ <= base_->Now()) {
       return base_->Post(std::move(function));

@@ -9,6 +9,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/store/pinned_reader.h"
 #include "tests/sim/promises.h"
 
 namespace strata::sim {
@@ -134,6 +136,34 @@ class Simulation {
       truth_.Violated(wrong);
     }
     if (++steps_ % 40 == 0) CompareHashes();
+    if (steps_ % 100 == 0 && options_.faults && options_.seed % 4 == 3) {
+      JumpAClock();
+    }
+  }
+
+  // Not drawn from random_, so that old seeds keep their runs.
+  void JumpAClock() {
+    Random random(options_.seed + steps_);
+    const auto days = static_cast<int>(random.Below(5)) - 2;
+    cluster_.member(random.Below(cluster_.size()))
+        .SetClockError(std::chrono::days(days));
+  }
+
+  // Every revision has a time, which is the same on all members and stays so.
+  void CompareTimes(Member* member) {
+    const auto reader = (*member)->store()->Pin();
+    engine::StampReader stamps(*reader->keyspace());
+    for (Revision at = std::max(reader->compacted(), Revision(2));
+         at <= reader->revision(); ++at) {
+      const StatusOr<engine::Stamp> stamp = stamps.At(at);
+      if (!stamp.ok() && member->IsOfRot(stamp.status())) return;
+      if (!stamp.ok() || !stamp->known() ||
+          times_.emplace(at, stamp->micros).first->second != stamp->micros) {
+        return truth_.Violated(member->options().name +
+                               " has a wrong time for revision " +
+                               std::to_string(at.value()));
+      }
+    }
   }
 
   void LookAt(Member* member) {
@@ -200,6 +230,7 @@ class Simulation {
         truth_.Violated("members differ at revision " +
                         std::to_string(hash->current.value()));
       }
+      CompareTimes(&member);
     }
   }
 
@@ -440,6 +471,7 @@ class Simulation {
   Nemesis nemesis_;
   Promises promises_;
   std::map<LogIndex, raft::ConfState> counted_;  // the voters, by applied index
+  std::map<Revision, int64_t> times_;
   std::optional<ClusterId> cluster_id_;
   uint64_t steps_ = 0;
 };

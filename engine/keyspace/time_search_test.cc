@@ -1,0 +1,113 @@
+#include "engine/keyspace/time_search.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace strata::engine {
+namespace {
+
+constexpr double kHour = 3600;
+constexpr double kDay = 24 * kHour;
+constexpr double kYear = 365 * kDay;
+constexpr double kNoTime = 1e18;
+
+int64_t MicrosFrom2020(double seconds) {
+  return static_cast<int64_t>((50 * kYear + seconds) * 1e6);
+}
+
+// `times` are those of the revisions from 2 on, in seconds. Returns "5",
+// "ambiguous 3-5" or "unknown 3-5".
+std::string Search(const std::vector<double>& times, double time,
+                   double now = 10 * kYear) {
+  TimeSearch search(MicrosFrom2020(time), MicrosFrom2020(now));
+  Revision revision(1);
+  for (const double each : times) {
+    ++revision;
+    if (each != kNoTime)
+      search.Add(TimeSpan::Of(revision, MicrosFrom2020(each)));
+  }
+  const TimeBounds bounds = search.Finish(Revision(1), revision);
+  const std::string latest = std::to_string(bounds.latest.value());
+  if (bounds.earliest == bounds.latest) return latest;
+  return (bounds.ambiguous ? "ambiguous " : "unknown ") +
+         std::to_string(bounds.earliest.value()) + "-" + latest;
+}
+
+TEST(TimeSearchTest, FindsTheLastRevisionUpToTheTime) {
+  const std::vector<double> times = {10, 20, 20, kYear};
+  EXPECT_EQ(Search({}, 5), "1");
+  EXPECT_EQ(Search(times, 5), "1");
+  EXPECT_EQ(Search(times, 10), "2");
+  EXPECT_EQ(Search(times, 19.999), "2");
+  EXPECT_EQ(Search(times, 20), "4");
+  EXPECT_EQ(Search(times, kDay), "4");
+  EXPECT_EQ(Search(times, 2 * kYear), "5");
+}
+
+TEST(TimeSearchTest, ToleratesASecondOfDisorder) {
+  EXPECT_EQ(Search({10, 20.9, 20.1, 21, 30}, 20.5), "4");
+  EXPECT_EQ(Search({20.9, 20.1}, 20.5), "3");
+  EXPECT_EQ(Search({10, 21.5, 20.1, 22, 30}, 20.5), "ambiguous 2-4");
+}
+
+TEST(TimeSearchTest, RevisionsWithoutTimesSpoilOnlyTheirInterval) {
+  const std::vector<double> times = {kNoTime, 10, 20, kNoTime, 30, 40, kNoTime};
+  EXPECT_EQ(Search(times, 5), "unknown 1-2");
+  EXPECT_EQ(Search(times, 15), "3");
+  EXPECT_EQ(Search(times, 25), "unknown 4-5");
+  EXPECT_EQ(Search(times, 35), "6");
+  EXPECT_EQ(Search(times, 45), "unknown 7-8");
+}
+
+TEST(TimeSearchTest, AnExcursionSpoilsOnlyItsInterval) {
+  for (const double error : {kHour, kYear, -kHour, -49 * kYear}) {
+    SCOPED_TRACE(error);
+    const std::vector<double> times = {10, 20, 30 + error, 40 + error, 50, 60};
+    EXPECT_EQ(Search(times, 15), "2");
+    EXPECT_EQ(Search(times, 35), "ambiguous 3-5");
+    EXPECT_EQ(Search(times, 55), "6");
+    EXPECT_EQ(Search(times, 65), "7");
+  }
+}
+
+TEST(TimeSearchTest, AnIntervalThatTheClockShowedTwiceIsAmbiguous) {
+  const std::vector<double> times = {100, 200, 300, 400, 210, 310, 410, 700};
+  EXPECT_EQ(Search(times, 150), "2");
+  EXPECT_EQ(Search(times, 350), "ambiguous 4-7");
+  EXPECT_EQ(Search(times, 450), "8");
+  EXPECT_EQ(Search(times, 800), "9");
+}
+
+TEST(TimeSearchTest, AClockThatIsStillBehindHidesNoWrite) {
+  const std::vector<double> times = {10, 20, 30 - 49 * kYear};
+  EXPECT_EQ(Search(times, 15), "ambiguous 2-4");
+  EXPECT_EQ(Search(times, 25), "ambiguous 3-4");
+  // Once it is right again, the first writes are not taken for the wrong ones.
+  EXPECT_EQ(Search(times, -kDay, /*now=*/40), "ambiguous 1-4");
+}
+
+TEST(TimeSearchTest, AClockThatWasAheadFromTheStartSpoilsNoLaterTime) {
+  const std::vector<double> times = {kYear, kYear + 10, 30, 40};
+  EXPECT_EQ(Search(times, 25, /*now=*/50), "ambiguous 1-3");
+  EXPECT_EQ(Search(times, 35), "4");
+  EXPECT_EQ(Search(times, 45, /*now=*/50), "5");
+}
+
+TEST(TimeSearchTest, RefusesIfEitherOfTwoClocksMayHaveBeenWrong) {
+  EXPECT_EQ(Search({0, 12 * kHour, 11 * kHour, 12.1 * kHour}, 11.5 * kHour),
+            "ambiguous 2-4");
+  // Two members take turns, and one is a day ahead until second 100.
+  std::vector<double> times;
+  for (int second = 1; second < 200; ++second) {
+    times.push_back(second + (second % 2 == 0 && second < 100 ? kDay : 0));
+  }
+  EXPECT_EQ(Search(times, 51.5), "ambiguous 52-53");
+  EXPECT_EQ(Search(times, 150.5), "151");
+}
+
+}  // namespace
+}  // namespace strata::engine
