@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_TESTING_REQUESTS_H_
 #define STRATA_SERVER_TESTING_REQUESTS_H_
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,6 +19,13 @@ inline Request Put(std::string_view key, std::string_view value,
   request.mutable_put()->set_key(std::string(key));
   request.mutable_put()->set_value(std::string(value));
   request.mutable_put()->set_lease(lease);
+  return request;
+}
+
+inline Request PutWithTtl(std::string_view key, std::string_view value,
+                          std::chrono::nanoseconds ttl) {
+  Request request = Put(key, value);
+  request.mutable_put()->set_strata_ttl(ttl.count());
   return request;
 }
 

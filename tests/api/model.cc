@@ -18,6 +18,12 @@ const Model::Keys& Model::At(Revision at) const {
   return states_.at(at == Revision() ? revision() : at)->keys;
 }
 
+std::optional<Duration> Model::TtlAt(std::string_view key, Revision at) const {
+  const auto record = At(at).find(key);
+  if (record == At(at).end()) return std::nullopt;
+  return states_.at(record->second->mod_revision)->ttls.at(record->first);
+}
+
 std::vector<WatchedChange> Model::Changes(Revision after,
                                           Revision until) const {
   std::vector<WatchedChange> changes;
@@ -101,6 +107,7 @@ void Model::Put(const WriteBatch::Operation& put, State* next) const {
                     .value = put.value,
                     .lease = put.lease});
   next->keys.insert_or_assign(std::string(put.key), record);
+  next->ttls[std::string(put.key)] = put.ttl;
   next->changes.push_back({false, record, prev});
 }
 

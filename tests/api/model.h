@@ -32,6 +32,7 @@ class Model {
   Code Check(Revision revision) const;
   // These also know compacted revisions.
   const Keys& At(Revision revision = {}) const;
+  std::optional<Duration> TtlAt(std::string_view key, Revision at = {}) const;
   std::vector<WatchedChange> Changes(Revision after, Revision until) const;
   std::vector<WatchedChange> History(std::string_view key, Revision at) const;
 
@@ -46,6 +47,7 @@ class Model {
   struct State {
     Keys keys = {};
     std::vector<WatchedChange> changes = {};  // from the previous revision
+    std::map<std::string, std::optional<Duration>> ttls = {};  // of last puts
   };
 
   void Put(const WriteBatch::Operation& put, State* next) const;

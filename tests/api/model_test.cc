@@ -165,7 +165,14 @@ class ModelRun {
   Operation AnyPut() {
     return {.key = Key(),
             .value = Value(),
-            .lease = random_.OneIn(8) ? Lease() : LeaseId()};
+            .lease = random_.OneIn(8) ? Lease() : LeaseId(),
+            .ttl = Ttl()};
+  }
+  // Too long to end during the test. tests/sim/expiry_test.cc lets them end.
+  std::optional<Duration> Ttl() {
+    const std::chrono::days ttl(1 + random_.Below(1000));
+    if (!has_deadlines_ || !random_.OneIn(3)) return std::nullopt;
+    return ttl;
   }
 
   // --- Writes ---
@@ -203,8 +210,11 @@ class ModelRun {
   void Put() {
     const Operation op = AnyPut();
     const Lines prev = LinesOf(model_.At(), {.key = op.key});
-    const auto put = db()->Put(
-        {.key = op.key, .value = op.value, .lease = op.lease, .prev_kv = true});
+    const auto put = db()->Put({.key = op.key,
+                                .value = op.value,
+                                .lease = op.lease,
+                                .prev_kv = true,
+                                .ttl = op.ttl});
     if (!Wrote(model_.Write({op}, keys_), put.status())) return;
     EXPECT_EQ(put->revision, model_.revision());
     EXPECT_EQ(LinesOf(put->prev), prev);
@@ -233,7 +243,8 @@ class ModelRun {
         batch.DeleteRange(range.key, range.end);
       } else {
         const Operation& op = ops.emplace_back(AnyPut());
-        batch.Put(op.key, op.value, op.lease);
+        op.ttl ? batch.Put(op.key, op.value, *op.ttl, op.lease)
+               : batch.Put(op.key, op.value, op.lease);
       }
     }
     WriteOptions options;
@@ -257,8 +268,10 @@ class ModelRun {
     TxnRequest txn;
     txn.compare.push_back(
         {.range = {.key = key}, .result = CompareResult::kLess, .number = 2});
-    txn.success.emplace_back(
-        PutRequest{.key = put.key, .value = put.value, .lease = put.lease});
+    txn.success.emplace_back(PutRequest{.key = put.key,
+                                        .value = put.value,
+                                        .lease = put.lease,
+                                        .ttl = put.ttl});
     txn.failure.emplace_back(DeleteRangeRequest{.range = {.key = remove.key}});
     txn.success.emplace_back(RangeRequest{.range = read});
     txn.failure.emplace_back(RangeRequest{.range = read});
@@ -280,6 +293,7 @@ class ModelRun {
     if (const auto old = model_.At().find(op.key); old != model_.At().end()) {
       now = old->second->value;
       op.lease = old->second->lease;
+      op.ttl = model_.TtlAt(op.key);
     }
     op.value = values_.emplace_back(edit(now));
     const auto updated = db()->Update(op.key, edit);
@@ -337,6 +351,19 @@ class ModelRun {
     if (!got.ok()) return;
     EXPECT_EQ(*got ? Lines{Line(***got)} : Lines(),
               LinesOf(model_.At(at), {.key = key}));
+    CheckDeadline(key, at);
+  }
+
+  void CheckDeadline(std::string_view key, Revision at) {
+    if (!has_deadlines_) return;
+    const auto found = db()->GetWithDeadline(key, at).value();
+    ASSERT_EQ(found.has_value(), model_.At(at).contains(key));
+    std::optional<Duration> ttl;
+    if (found.has_value() && found->deadline.has_value()) {
+      ttl = std::chrono::round<std::chrono::days>(
+          *found->deadline - std::chrono::system_clock::now());
+    }
+    EXPECT_TRUE(ttl == model_.TtlAt(key, at)) << key << " at " << at;
   }
 
   void ReadRange() {
@@ -568,6 +595,7 @@ class ModelRun {
       Iterator it = db()->NewIterator({.revision = at});
       for (const KeyValue& kv : it) got.push_back(Line(kv));
       EXPECT_EQ(got, LinesOf(model_.At(at), {kZero, kZero})) << it.status();
+      for (const auto& [key, record] : model_.At(at)) CheckDeadline(key, at);
     }
   }
 
@@ -580,6 +608,7 @@ class ModelRun {
   std::unique_ptr<Db> read_only_;
   std::unique_ptr<Db> reader_;  // if set, calls go through it to read_only_
   Model model_;
+  const bool has_deadlines_ = db()->GetWithDeadline("a").ok();
   // The states that a power loss may leave: the last durable one, and each
   // later one.
   std::vector<Model> survivors_ = {model_};

@@ -114,6 +114,9 @@ class Member {
   bool paused() const { return clock_.paused; }
   void SetClockRate(double rate) { clock_.rate = rate; }
   void SetClockError(Duration error) { clock_.error = error; }
+  // Sets its wall clock forward or back; timers do not notice.
+  void StepWallClock(Duration step) { clock_.error += step; }
+  int64_t WallNow() const { return loop_->WallNow(); }  // REQUIRES: running()
   // Sets the duration of each write to the log and to the backend.
   void SetDiskDelay(Duration log, Duration backend);
   void StallDisk(Duration duration);
