@@ -22,6 +22,10 @@ class SlotMember : public Member {
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return Forward([&](Db& db) { return db.Range(request); });
   }
+  StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
+      std::string_view key, Revision revision) override {
+    return Forward([&](Db& db) { return db.GetWithDeadline(key, revision); });
+  }
   StatusOr<ReadView> NewView(Revision revision) const override {
     return Forward([&](Db& db) { return db.NewView(revision); });
   }

@@ -230,6 +230,7 @@ void Expirer::Await(const std::vector<KeyRange>& ranges, Done done) {
 void Expirer::Await(const etcdserverpb::InternalRaftRequest& request,
                     Done done) {
   std::vector<KeyRange> ranges;
+  AddReadRanges(request.range(), &ranges);
   AddReadRanges(request.put(), &ranges);
   AddReadRanges(request.delete_range(), &ranges);
   AddReadRanges(request.txn(), &ranges);

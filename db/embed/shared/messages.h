@@ -31,6 +31,7 @@ enum class Method {
   kIsArchived,     // the revision; ArchiveStatus, with WaitArchived's error
   kShrink,         // ShrinkProgress
   kErase,          // EraseResult
+  kAwaitExpiry,    // of the keys that `write` reads; std::monostate
 };
 
 struct Request {

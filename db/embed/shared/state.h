@@ -50,6 +50,8 @@ struct SharedMemory {
     std::atomic<uint64_t> live_bytes;
     std::atomic<uint64_t> written_bytes;
   } shrink;
+  // No key has an earlier deadline. Set by each writer.
+  std::atomic<Timestamp> next_deadline;
 
   Mailbox::Memory mailbox;
   Feed feed;

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "server/node/expirer.h"
 #include "server/state/command.h"
 
 namespace strata::embed::shared {
@@ -160,6 +161,7 @@ Status Writer::Dispatch(CallId call, std::vector<Write>* writes) {
   decoder(request);
   RETURN_IF_ERROR(decoder.Finish());
   if (request.method == Method::kWrite) return AddWrite(call, request, writes);
+  if (request.method == Method::kAwaitExpiry) return AwaitExpiry(call, request);
   if (request.method == Method::kShrink) {
     shrink_loop_->Post([this, call] { Shrink(call); });
   } else if (request.method == Method::kErase) {
@@ -183,6 +185,17 @@ Status Writer::AddWrite(CallId call, const Request& request,
     write->mutable_lease_grant()->set_id(static_cast<int64_t>(call >> 1));
   }
   writes->push_back({call, request.argument != 0, std::move(*write)});
+  return Status::Ok();
+}
+
+Status Writer::AwaitExpiry(CallId call, const Request& request) {
+  ASSIGN_OR_RETURN(const server::Command command,
+                   server::DecodeCommand({.data = std::string(request.write)}));
+  const auto* const reads = std::get_if<InternalRaftRequest>(&command);
+  if (reads == nullptr) return InternalError("the read is empty");
+  db_.node()->expirer()->Await(*reads, [this, call](const Status& status) {
+    if (status.ok() || !db_.closed()) Answer(call, Encode(status));
+  });
   return Status::Ok();
 }
 

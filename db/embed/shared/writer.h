@@ -44,6 +44,9 @@ class Writer final : private server::ApplyHook {
   void OnApplied(const etcdserverpb::InternalRaftRequest& request,
                  LogIndex index, Term term,
                  StatusOr<server::ApplyResult>* result) override;
+  void OnNextDeadline(Timestamp next) override {
+    memory_->next_deadline = next;
+  }
   void Publish(const etcdserverpb::InternalRaftRequest& request, LogIndex index,
                Term term);
 
@@ -55,6 +58,7 @@ class Writer final : private server::ApplyHook {
   Status Dispatch(CallId call, std::vector<Write>* writes);
   Status AddWrite(CallId call, const Request& request,
                   std::vector<Write>* writes);
+  Status AwaitExpiry(CallId call, const Request& request);
   std::string Query(const Request& request);
   StatusOr<int64_t> Renew(LeaseId id);
   StatusOr<ArchiveStatus> IsArchived(Revision revision);
