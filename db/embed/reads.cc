@@ -133,7 +133,7 @@ StatusOr<Revision> NodeDb::CurrentRevision() const {
 StatusOr<DbStats> NodeDb::GetStats() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead(server::Expirer::kAllKeys, Revision()));
+  RETURN_IF_ERROR(BeforeRead());
   return StatsOf(*node_->store());
 }
 

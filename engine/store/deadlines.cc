@@ -237,7 +237,9 @@ Status Deadlines::WalkQueue(Search* search, Memtable* memtable) {
 }
 
 StatusOr<Deadlines::Due> Deadlines::FindDue(DeadlineTime now, size_t max_keys) {
-  Memtable* const memtable = now < next() ? nullptr : flusher_->BeginUnlogged();
+  if (now < next()) return Due();
+  RETURN_IF_ERROR(flusher_->broken());
+  Memtable* const memtable = flusher_->BeginUnlogged();
   if (memtable == nullptr) return Due();
   Search search = {.now = now, .max_keys = max_keys};
   const Status status = WalkQueue(&search, memtable);
@@ -327,8 +329,9 @@ Status Deadlines::SweepBlocks(Memtable* memtable) {
 }
 
 Status Deadlines::Sweep() {
-  Memtable* const memtable = WantsSweep() ? flusher_->BeginUnlogged() : nullptr;
-  if (memtable == nullptr) return Status::Ok();
+  if (!WantsSweep()) return Status::Ok();
+  Memtable* const memtable = flusher_->BeginUnlogged();
+  if (memtable == nullptr) return UnavailableError("the store takes no writes");
   Status status = SweepBlocks(memtable);
   flusher_->EndUnlogged();
   return status;

@@ -81,7 +81,7 @@ class Deadlines {
   void RaiseCount(uint64_t count);
 
   // --- the apply thread, between entries. The work of a call is bounded, and
-  // none is done once the store is closed or halted. ---
+  // none is done once the store is closed. They fail if it is halted. ---
 
   struct Due {
     std::vector<DueKey> keys;

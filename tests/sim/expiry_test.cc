@@ -178,7 +178,7 @@ class ExpiryFaultsTest : public ::testing::TestWithParam<uint64_t>,
   static server::NodeOptions Options() {
     server::NodeOptions options;
     options.snapshot_count = 10;
-    options.snapshot_catchup_entries = 2;
+    options.snapshot_catch_up_entries = 2;
     return options;
   }
 
