@@ -209,14 +209,20 @@ Status Expirer::FindLateKeys(const KeyRange& range, Waiter* waiter) const {
   return Status::Ok();
 }
 
-void Expirer::Await(const std::vector<KeyRange>& ranges, Done done) {
-  if (!IsBehind()) return done(Status::Ok());
-  Waiter waiter = {.cutoff = Cutoff()};
+bool Expirer::MayRead(const Waiter& waiter) const {
+  return !waiter.needs_all && waiter.keys.empty() &&
+         (!waiter.prefers_all || backlog_ || failing_);
+}
+
+void Expirer::Wait(const std::vector<KeyRange>& ranges, bool prefers_all,
+                   Done done) {
+  if (ranges.empty() || !IsBehind()) return done(Status::Ok());
+  Waiter waiter = {.cutoff = Cutoff(), .prefers_all = prefers_all};
   for (const KeyRange& range : ranges) {
     if (!FindLateKeys(range, &waiter).ok()) waiter.needs_all = true;
     if (waiter.needs_all) break;
   }
-  if (!waiter.needs_all && waiter.keys.empty()) return done(Status::Ok());
+  if (MayRead(waiter)) return done(Status::Ok());
   MutexLock lock(&mutex_);
   if (stopped_) {
     lock.Unlock();
@@ -234,13 +240,13 @@ void Expirer::Await(const etcdserverpb::InternalRaftRequest& request,
   AddReadRanges(request.put(), &ranges);
   AddReadRanges(request.delete_range(), &ranges);
   AddReadRanges(request.txn(), &ranges);
-  Await(ranges, std::move(done));
+  Wait(ranges, /*prefers_all=*/request.has_range(), std::move(done));
 }
 
 void Expirer::Await(const etcdserverpb::TxnRequest& request, Done done) {
   std::vector<KeyRange> ranges;
   AddReadRanges(request, &ranges);
-  Await(ranges, std::move(done));
+  Wait(ranges, /*prefers_all=*/false, std::move(done));
 }
 
 void Expirer::Await(const etcdserverpb::RangeRequest& request, Done done) {
@@ -261,8 +267,7 @@ std::optional<std::vector<DueKey>> Expirer::Release(const Status& error) {
       return !IsUnchanged(*deps_.store, key);
     });
     // The clock may have been set back.
-    if (next_.load() > std::min(waiter.cutoff, Cutoff()) ||
-        (!waiter.needs_all && waiter.keys.empty())) {
+    if (next_.load() > std::min(waiter.cutoff, Cutoff()) || MayRead(waiter)) {
       waiter.done(Status::Ok());
     } else if (!error.ok()) {
       waiter.done(error);
@@ -298,6 +303,7 @@ void Expirer::Step() {
     sweeping_ = sweeping_ && swept.ok();
   }
   if (!due.ok()) return Failed(due.status());
+  backlog_ = due->more;
   std::optional<std::vector<DueKey>> keys = Release(Status::Ok());
   const bool awaited = keys.has_value();
   if (!awaited) keys.emplace();
@@ -393,7 +399,7 @@ void Expirer::Failed(const Status& error) {
   const Status failure = error.WithHint(
       "a key that has passed its deadline could not be deleted; it will be "
       "tried again");
-  if (!std::exchange(failing_, true)) {
+  if (!failing_.exchange(true)) {
     deps_.logger->Warn("cannot delete expired keys; will try again",
                        {{"error", error}});
   }

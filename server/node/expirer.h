@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/logger.h"
@@ -96,10 +97,13 @@ class Expirer {
   // they may be stale, and must work without the network.
   bool HoldsLocalReads() const { return deps_.role() == Role::kAlone; }
   // Calls `done` once no key in `ranges` is later than kGrace, or with the
-  // error of its delete. A range of a few keys waits only for those, and a
-  // large one for all. `done` may be called before this returns, or on the
-  // loop.
-  void Await(const std::vector<KeyRange>& ranges, Done done);
+  // error of its delete; before this returns, or on the loop. It waits for all
+  // due keys, because the caller may read others at the same revision. But if
+  // those are many or cannot be deleted, a range of a few keys waits only for
+  // its own.
+  void Await(const std::vector<KeyRange>& ranges, Done done) {
+    Wait(ranges, /*prefers_all=*/true, std::move(done));
+  }
   // The same for the keys that `request` compares or returns.
   void Await(const etcdserverpb::InternalRaftRequest& request, Done done);
   void Await(const etcdserverpb::TxnRequest& request, Done done);
@@ -113,6 +117,7 @@ class Expirer {
   };
   struct Waiter {
     engine::DeadlineTime cutoff;
+    bool prefers_all = false;
     bool needs_all = false;
     std::vector<engine::DueKey> keys = {};  // unless it needs all
     Done done = nullptr;
@@ -120,6 +125,8 @@ class Expirer {
 
   engine::DeadlineTime WallTime(Duration ago = Duration::zero()) const;
   engine::DeadlineTime Cutoff() const { return WallTime(kGrace); }
+  void Wait(const std::vector<KeyRange>& ranges, bool prefers_all, Done done);
+  bool MayRead(const Waiter& waiter) const;
   Status FindLateKeys(const KeyRange& range, Waiter* waiter) const;
   // Copies the store's state, and returns whether a step may be due earlier.
   bool Refresh() REQUIRES(mutex_);
@@ -141,6 +148,10 @@ class Expirer {
   // Written under mutex_. next_ is kNoDeadline on a standby.
   std::atomic<engine::DeadlineTime> next_ = engine::kNoDeadline;
   std::atomic<uint64_t> count_ = 0;
+  // Written on the loop: more is due than one step finds; the last delete
+  // failed.
+  std::atomic<bool> backlog_ = false;
+  std::atomic<bool> failing_ = false;
 
   Mutex mutex_;  // taken after the anchor's
   bool started_ GUARDED_BY(mutex_) = false;
@@ -158,7 +169,6 @@ class Expirer {
   // Bound to the loop.
   size_t batch_keys_;
   bool in_flight_ = false;
-  bool failing_ = false;
   bool stands_in_ = false;  // for a leader that does not delete
   std::optional<Time> proposed_at_;
   engine::DueKey oldest_;  // of the last step, and since when it has been so

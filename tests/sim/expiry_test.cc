@@ -96,6 +96,13 @@ TEST_F(ExpiryAloneTest, FollowsTheWallClock) {
   EXPECT_EQ(keys(), 0);
 }
 
+TEST_F(ExpiryAloneTest, AReadOfAnyKeyWaitsForASmallBacklog) {
+  Fill(100, 1h);
+  member_->StepWallClock(2h);
+  EXPECT_EQ(AwaitExpiry(member_, {.key = "other"}), Status::Ok());
+  EXPECT_EQ(keys(), 0);
+}
+
 TEST_F(ExpiryAloneTest, ABacklogHoldsUpOnlyTheReadsThatWouldSeeIt) {
   Fill(10'000, 1h);
   member_->Kill();
