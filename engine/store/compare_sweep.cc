@@ -1,9 +1,11 @@
 #include "engine/store/compare_sweep.h"
 
 #include <algorithm>
+#include <deque>
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -102,10 +104,13 @@ class CompareSweep {
 
   void Collect(const TxnRequest& txn) {
     for (const Compare& compare : txn.compare) {
-      if (!SpansKeys(compare)) continue;
-      edges_.emplace_back(compare.range.key, &compare);
-      if (!compare.range.open_ended()) {
-        edges_.emplace_back(compare.range.end, &compare);
+      const KeyRange& range = compare.range;
+      if (IsReversed(range)) continue;
+      edges_.emplace_back(range.key, &compare);
+      if (range.single()) {
+        edges_.emplace_back(ends_.emplace_back(range.key) += '\0', &compare);
+      } else if (!range.open_ended()) {
+        edges_.emplace_back(range.end, &compare);
       }
     }
     for (const auto* branch : {&txn.success, &txn.failure}) {
@@ -180,6 +185,7 @@ class CompareSweep {
   }
 
   const Keyspace& keyspace_;
+  std::deque<std::string> ends_;  // of single keys
   std::vector<Edge> edges_;
   OpenCompares open_;
   uint64_t keys_ = 0;  // visited so far
@@ -188,10 +194,6 @@ class CompareSweep {
 };
 
 }  // namespace
-
-bool SpansKeys(const Compare& compare) {
-  return compare.range.open_ended() || compare.range.end > compare.range.key;
-}
 
 StatusOr<CompareResults> SweepCompares(const Keyspace& keyspace,
                                        const TxnRequest& txn) {

@@ -44,8 +44,9 @@ class CompareSweepTest : public ::testing::Test {
     const uint64_t first = random_.Below(kKeys + 20);
     const uint64_t end =
         random_.OneIn(4) ? first + random_.Below(6) : random_.Below(kKeys + 20);
-    return {.range = {Key(first),
-                      random_.OneIn(8) ? testing::index_bed::kAll : Key(end)},
+    const std::string_view odd_end =
+        random_.OneIn(2) ? testing::index_bed::kAll : "";
+    return {.range = {Key(first), random_.OneIn(4) ? odd_end : Key(end)},
             .result = static_cast<CompareResult>(random_.Below(5)),
             .target = static_cast<CompareTarget>(random_.Below(6)),
             .number = static_cast<int64_t>(random_.Below(8)),
@@ -74,7 +75,7 @@ TEST_F(CompareSweepTest, EachCompareHasItsOwnResult) {
   int held = 0;
   for (int round = 0; round < 30; ++round) {
     TxnRequest txn;
-    txn.compare = {long_range, long_range};  // the second begins the sweep
+    txn.compare = {long_range, long_range};  // a sweep serves the rest
     std::vector<bool> expected;
     for (uint64_t count = random_.Between(1, 80); count > 0; --count) {
       auto nested = std::make_unique<TxnRequest>();

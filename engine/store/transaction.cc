@@ -14,6 +14,12 @@
 #include "engine/txn_writes.h"
 
 namespace strata::engine {
+namespace {
+
+// In the units of RangeScan: about as many keys, or kilobytes.
+constexpr size_t kShortReadWork = 128;
+
+}  // namespace
 
 StatusOr<TxnResult> Transaction::Run() {
   RETURN_IF_ERROR(ChoosePath(request_));
@@ -32,37 +38,40 @@ StatusOr<TxnResult> Transaction::Run() {
   return result;
 }
 
-// Every member evaluates the compares while all other writes wait. Most end
-// after a few keys. If two do not, one sweep serves all of them, so a
-// transaction reads no key more than twice, however many compares it has.
-StatusOr<bool> Transaction::HoldsForRange(const Compare& compare) {
-  constexpr size_t kShortRangeWork = 64;
-  if (const auto known = swept_.find(&compare); known != swept_.end()) {
-    return known->second;
+// Every member evaluates the compares while all other writes wait. Most read
+// little. Once two have read much, one sweep serves all the others, so the cost
+// is a few passes over the data, however many compares name it.
+StatusOr<bool> Transaction::Holds(const Compare& compare) {
+  if (IsReversed(compare.range)) return HoldsForNoKey(compare);
+  if (long_reads_ < 2) {
+    return compare.range.single() ? HoldsForKey(compare)
+                                  : HoldsForRange(compare);
   }
-  const Keyspace& keyspace = *state_->keyspace();
-  CompareScan scan(keyspace, compare, {.current = keyspace.revision()});
-  size_t work = kShortRangeWork;
-  ASSIGN_OR_RETURN(const bool done, scan.Step(&work));
-  if (done) return scan.holds();
-  if (SpansKeys(compare) && std::exchange(scanned_long_range_, true)) {
-    ASSIGN_OR_RETURN(swept_, SweepCompares(keyspace, request_));
-    return swept_.at(&compare);
+  if (swept_.empty()) {
+    ASSIGN_OR_RETURN(swept_, SweepCompares(*state_->keyspace(), request_));
   }
-  work = SIZE_MAX;
-  RETURN_IF_ERROR(scan.Step(&work).status());
-  return scan.holds();
+  return swept_.at(&compare);
 }
 
-StatusOr<bool> Transaction::Holds(const Compare& compare) {
-  if (!compare.range.single()) return HoldsForRange(compare);
+StatusOr<bool> Transaction::HoldsForKey(const Compare& compare) {
   const Keyspace& keyspace = *state_->keyspace();
   ASSIGN_OR_RETURN(
       const RangeResult found,
       ReadRange(keyspace, {.range = compare.range}, keyspace.revision()));
   if (found.kvs.empty()) return HoldsForNoKey(compare);
-  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(found.kvs.front()));
+  const std::string_view row = found.kvs.front();
+  if (row.size() / RangeScan::kBytesPerWork > kShortReadWork) ++long_reads_;
+  ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
   return HoldsFor(compare, kv);
+}
+
+StatusOr<bool> Transaction::HoldsForRange(const Compare& compare) {
+  const Keyspace& keyspace = *state_->keyspace();
+  CompareScan scan(keyspace, compare, {.current = keyspace.revision()});
+  size_t work = SIZE_MAX;
+  RETURN_IF_ERROR(scan.Step(&work).status());
+  if (SIZE_MAX - work > kShortReadWork) ++long_reads_;
+  return scan.holds();
 }
 
 Status Transaction::ChoosePath(const TxnRequest& txn) {

@@ -32,6 +32,7 @@ class Transaction {
   using OpCheck = Status (Transaction::*)(const Op& op);
 
   StatusOr<bool> Holds(const Compare& compare);
+  StatusOr<bool> HoldsForKey(const Compare& compare);
   StatusOr<bool> HoldsForRange(const Compare& compare);
   Status ChoosePath(const TxnRequest& txn);
   // The operations of the branch that the next transaction on the path takes.
@@ -53,8 +54,8 @@ class Transaction {
   // The keys whose value or lease a put keeps. CheckPut collects them, and
   // CheckKept then follows which of them exist after each operation.
   std::set<std::string_view> needed_;
-  bool scanned_long_range_ = false;
-  CompareResults swept_;  // empty until a second range is long
+  int long_reads_ = 0;    // by compares
+  CompareResults swept_;  // see Holds
 };
 
 }  // namespace strata::engine
