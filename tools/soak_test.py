@@ -1,8 +1,12 @@
 """A failure of `make soak` can be repeated with the command that it prints."""
 import contextlib
 import io
+import pathlib
 import subprocess
+import sys
 import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).absolute().parent))
 
 import soak
 

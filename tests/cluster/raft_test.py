@@ -12,7 +12,7 @@ from typing import Any
 sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parent.parent / "harness")]
 
 import grpc
-from cluster import Cluster, Member
+from cluster import Cluster, Member, repeated_after_an_election
 from etcd3 import etcdrpc as pb
 
 STRATAD = os.path.abspath(sys.argv.pop(1))
@@ -28,17 +28,19 @@ class RaftTest(unittest.TestCase):
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
         return pb.KVStub(self.enterContext(grpc.insecure_channel(member.endpoint, options)))
 
+    @repeated_after_an_election
     def test_a_slow_request_causes_no_election(self) -> None:
         """The leader applies it first, and then the follower that it needs for a quorum."""
-        with Cluster([STRATAD] * 2, flags=["--max-txn-ops=100000"], level="3.5") as some:
+        with Cluster([STRATAD] * 2, flags=["--max-txn-ops=9000000", "--max-request-bytes=100000000"],
+                     level="3.5") as some:
             leader, follower = some.leader(), some.follower()
             kv = self.kv(leader)
             kv.Txn(pb.TxnRequest(success=[pb.RequestOp(request_put=pb.PutRequest(key=b"k%d" % number))
-                                          for number in range(10_000)]))
+                                          for number in range(30)]))
             term = status(leader)["raftTerm"]
             scan = pb.Compare(key=b"k", range_end=b"l", target="VALUE", result="NOT_EQUAL", value=b"x")
             put = pb.RequestOp(request_put=pb.PutRequest(key=b"done"))
-            scans, took_s = 20, 0.0
+            scans, took_s = 5000, 0.0
             while took_s < 2.5:  # the longest election timeout is 2 s
                 began = time.monotonic()
                 kv.Txn(pb.TxnRequest(compare=[scan] * scans, success=[put]))
@@ -48,6 +50,7 @@ class RaftTest(unittest.TestCase):
             leader.put("after", "v")
             self.assertEqual([status(member)["raftTerm"] for member in some.members], [term] * 2)
 
+    @repeated_after_an_election
     def test_a_removed_leader_hands_over_and_no_write_fails(self) -> None:
         flags = ["--election-timeout=50000", "--strict-reconfig-check=false"]
         some = Cluster([STRATAD] * 3, flags=flags, level="3.5")

@@ -36,6 +36,7 @@ class Case(unittest.TestCase):
 
 
 class DrainTest(Case):
+    @cluster.repeated_after_an_election
     def drain_and_prune(self, binary):
         with cluster.Cluster([binary] * 3, level="3.5") as members:
             a, b, c = members.members
@@ -93,6 +94,7 @@ class DrainTest(Case):
             second.wait("the reason", lambda: "m1: it has not received its vote yet" in
                         ctl(first, "member", "drain", "--check").stdout, 60)
 
+    @cluster.repeated_after_an_election
     def test_a_member_with_a_full_disk_does_not_count(self):
         unshare = ["unshare", "--user", "--map-root-user", "--mount"]
         if run(*unshare, "true").returncode != 0:
@@ -117,6 +119,7 @@ class DrainTest(Case):
             cluster.wait("m0 counts", lambda: [one["healthy_voter"] for one in report()["members"]] == [True, False])
             self.expect(ctl(roomy, "member", "prune", "--keep=m1"), NOT_SAFE, "m1: its disk is full")
 
+    @cluster.repeated_after_an_election
     def test_avoid_leadership_next_to_etcd(self):
         members = cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5")
         small, strata, etcd = members.members

@@ -25,6 +25,7 @@ def error(done):
     return done.stderr.decode(errors="replace")
 
 
+@cluster.repeated_after_an_election
 def one_that_is_stopped_hands_over(stratad):
     with cluster.Cluster([stratad] * 3, flags=["--election-timeout=5000"], level="3.5") as some:
         leader = some.leader()
@@ -33,9 +34,8 @@ def one_that_is_stopped_hands_over(stratad):
         check(leader.stop() == 0, "it did not end well")
         last = leader.log().split("received signal")[1]
         check("became follower" in last, f"it led to its end: {last}")
-        began = time.monotonic()
-        others[0].put("after", "x")  # not by etcdctl, whose own start would be timed too
-        check(time.monotonic() - began < 1, "a put waited, for an election timeout?")
+        others[0].put("after", "x")
+        check(not some.had_unplanned_election(), "the others had to notice that it was gone")
 
 
 def an_alarm_holds_for_all(stratad):

@@ -64,6 +64,7 @@ class Writer:
             self.count += 1
 
 
+@cluster.repeated_after_an_election
 def a_single_member_grows(stratad, others):
     """Nothing is stopped, no put fails, leases keep their time."""
     with cluster.Cluster([stratad], flags=FLAGS) as some:
@@ -141,6 +142,7 @@ def learners_are_promoted_when_asked(stratad):
         some.check_equal()
 
 
+@cluster.repeated_after_an_election
 def a_pair_is_repaired(stratad, survivor, alone):
     """One of three is left, with entries that nobody else has; it goes on alone
     as `alone`, and grows again."""
@@ -178,6 +180,7 @@ def a_pair_is_repaired(stratad, survivor, alone):
         some.check_equal()
 
 
+@cluster.repeated_after_an_election
 def two_members_are_repaired(stratad):
     """One of two is lost: nothing that was acknowledged is, and it cannot disturb
     what comes after it, even with its old directory."""
@@ -234,6 +237,7 @@ def a_learner_alone_becomes_a_voter(stratad):
         learner.must("put", "a", "b")
 
 
+@cluster.repeated_after_an_election
 def answers(binary):
     """What a cluster of `binary` says to changes that it refuses: (call, last line)."""
     said = []

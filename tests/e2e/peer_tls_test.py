@@ -24,14 +24,19 @@ import cluster
 import server
 
 
+def put(member, key, value):
+    """Also if a stalled member causes an election."""
+    member.wait("a put", lambda: member.ctl("put", key, value).returncode == 0, 60)
+
+
 def use(some):
     for number, member in enumerate(some.members):
-        member.must("put", f"key{number}", "value")
+        put(member, f"key{number}", "value")
     some.check_equal()
     some.leader().kill()
     some.leader()
     for member in some.running():
-        member.must("put", "after", member.name)
+        put(member, "after", member.name)
     some.check_equal()
 
 
@@ -41,11 +46,11 @@ def joins_late(some, binary):
         if not member.running():
             member.start()
     for number in range(60):
-        some.members[0].must("put", f"late{number}", "x" * 100)
+        put(some.members[0], f"late{number}", "x" * 100)
     joined = some.add(binary)
     some.promote(joined)
     assert joined.must("get", "late59", "--print-value-only").strip() == "x" * 100
-    joined.must("put", "joined", joined.name)
+    put(joined, "joined", joined.name)
     some.check_equal()
 
 

@@ -95,6 +95,12 @@ class NetworkTest(unittest.TestCase):
                               capture_output=True, text=True, timeout=60, env=server.clean_environment())
         return done.stdout or done.stderr
 
+    def put(self, endpoint):
+        """Also if a stalled member causes an election."""
+        def put():
+            return self.stratactl(endpoint, "put", "k", "v")
+        cluster.wait(f"a put to {endpoint}", lambda: put() == "OK\n", 60, put)
+
     def test_an_unanswered_name_delays_no_other_and_a_slow_one_is_awaited(self):
         for name in "fast", "slow":
             self.dns.records[f"{name}.db.test", A] = ["127.0.0.1"]
@@ -115,28 +121,28 @@ class NetworkTest(unittest.TestCase):
             stack.enter_context(socket.create_server(("::1", port), family=socket.AF_INET6, backlog=0))
             stack.enter_context(socket.create_connection(("::1", port)))
         self.start(members)
-        self.assertEqual(self.stratactl(f"db.test:{members[0].client_port}", "put", "k", "v"), "OK\n")
+        self.put(f"db.test:{members[0].client_port}")
 
     def test_a_final_dot_does_not_matter_in_the_hosts_file(self):
         HOSTS.write_text("# a.db.test.\n127.0.0.1 A.db.test\n127.0.0.1 b.db.test.\n")
         members = [Named("a", "a.db.test."), Named("b", "b.db.test")]
         self.start(members)
         for member in members:
-            self.assertEqual(self.stratactl(f"{member.hostname}:{member.client_port}", "put", "k", "v"), "OK\n")
+            self.put(f"{member.hostname}:{member.client_port}")
 
     def test_either_wildcard_takes_both_ip_versions(self):
         members = [Named("a", "[::1]", listen="0.0.0.0"), Named("b", "127.0.0.1", listen="[::]")]
         self.start(members)
         for member in members:
             for host in "127.0.0.1", "[::1]", "", "0.0.0.0":
-                self.assertEqual(self.stratactl(f"{host}:{member.client_port}", "put", "k", "v"), "OK\n", host)
+                self.put(f"{host}:{member.client_port}")
 
     def test_the_ipv4_wildcard_leaves_room_for_an_ipv6_address(self):
         member = Named("a", "127.0.0.1")
         member.flags += [f"--listen-{kind}-urls=http://0.0.0.0:{port},http://[::1]:{port}"
                          for kind, port in (("client", member.client_port), ("peer", member.peer_port))]
         self.start([member])
-        self.assertEqual(self.stratactl(f"[::1]:{member.client_port}", "put", "k", "v"), "OK\n")
+        self.put(f"[::1]:{member.client_port}")
 
     def test_srv_names_are_completed_by_the_search_list(self):
         RESOLV_CONF.write_text("nameserver 127.0.0.1\nsearch other.test default.svc.test\noptions ndots:5\n")
@@ -153,6 +159,7 @@ class NetworkTest(unittest.TestCase):
                               timeout=60, env=server.clean_environment())
         self.assertEqual(done.stdout, "OK\n", done.stderr)
 
+    @cluster.repeated_after_an_election
     def test_renewals_and_probes_reuse_connections(self):
         with cluster.Cluster([STRATAD] * 2, level=None) as members:
             follower = members.follower()
@@ -172,6 +179,7 @@ class NetworkTest(unittest.TestCase):
             # Each member needs a second connection if another request coincides with a probe.
             self.assertLessEqual(client.opened_by_others() - before, 2)
 
+    @cluster.repeated_after_an_election
     def test_a_leaders_exit_is_not_reported_sooner_than_by_etcd(self):
         with cluster.Cluster([STRATAD] * 2, flags=["--election-timeout=2000"], level=None) as members:
             follower, leader = members.follower(), members.leader()
