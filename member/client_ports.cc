@@ -24,10 +24,12 @@
 #include "member/console/console.h"
 #include "member/erase_method.h"
 #include "member/log_opener.h"
+#include "member/tenant_methods.h"
 #include "rpc/gateway/gateway.h"
 #include "rpc/http/access.h"
 #include "rpc/monitor/archive_metrics.h"
 #include "rpc/monitor/metrics.h"
+#include "rpc/monitor/prefix_metrics.h"
 #include "rpc/monitor/rejoin_metrics.h"
 #include "server/errors.h"
 
@@ -157,6 +159,7 @@ Status ClientPorts::Start(const ServerOptions& options,
   server::Node* const node = parts_.node;
   std::vector<rpc::UnaryMethod> methods = Methods();
   methods.push_back(EraseMethod(node, options.archive));
+  AddTenantMethods(node, &methods);
   for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
     methods.push_back(std::move(method));
   }
@@ -290,6 +293,7 @@ std::string ClientPorts::MetricsPage() {
                            .features = features_,
                            .handling_times = handling_times_}) +
          caller_metrics_.Text() + rpc::RejoinMetricsText(parts_.rejoin) +
+         rpc::PrefixMetricsText(parts_.node) +
          LogOpener::MetricsText(parts_.log_opener) +
          (parts_.extension == nullptr ? "" : parts_.extension->MetricsText()) +
          rpc::ArchiveMetricsText(parts_.archive != nullptr

@@ -197,6 +197,9 @@ struct NodeOptions {
   // With NodeDeps::replication: this instance serves remote clients, so it
   // announces its name and client URLs, and lists the others that do.
   bool announce = false;
+
+  // Off: the limits that the data has are kept, but not enforced.
+  bool enforce_limits = true;
 };
 
 // The world a node lives in; all outlive it.

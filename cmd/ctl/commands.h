@@ -37,6 +37,8 @@ void AddMemberPrune(Command* member);
 void AddMoveLeader(Command* root);
 void AddArchive(Command* root);
 void AddStandby(Command* root);
+void AddLimit(Command* root);
+void AddUsage(Command* root);
 
 // access/
 void AddAuth(Command* root);

@@ -39,6 +39,8 @@ void AddCommands(Command* root) {
   AddCluster(root);
   AddStandby(root);
   AddAlarm(root);
+  AddUsage(root);
+  AddLimit(root);
   AddDefrag(root);
   AddErase(root);
   AddDowngrade(root);

@@ -8,6 +8,7 @@
 #include "server/history/history.h"
 #include "server/message_text.h"
 #include "server/state/command.h"
+#include "server/tenants/stored_limits.h"
 
 namespace strata::utl {
 namespace {
@@ -80,6 +81,7 @@ std::string FieldsText(const InternalRaftRequest& request) {
 std::string RequestText(const InternalRaftRequest& request) {
   if (request.has_put()) return PutText(request.put());
   if (request.has_txn()) return TxnText(request.txn());
+  if (server::ChangesLimits(request)) return "change of limits";
   if (request.has_v2()) return V2Text(request.v2());
   if (request.has_delete_range()) {
     return "delete " + RangeText(request.delete_range().key(),

@@ -15,6 +15,7 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   ASSIGN_OR_RETURN(server::NodeOptions node,
                    ToNodeOptions(directory, options()));
   if (options().replication == nullptr) KeepLogShort(&node);
+  node.enforce_limits = false;  // a Db could not lift them
   if (options().in_memory) memory_env_ = NewMemoryEnv();
   Env* const env = options().in_memory ? memory_env_.get() : options().env;
   RETURN_IF_ERROR(CheckExistence(env, node, options()));

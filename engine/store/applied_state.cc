@@ -173,6 +173,12 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
     return keyspace_.index.Put(key, id, value, lease, encode).status();
   }));
   leases_.Attach(key, lease);
+  if (observer_ != nullptr) {
+    using Kind = RowObserver::Kind;
+    observer_->OnRow(key, value.size(),
+                     kv.version == 1 ? Kind::kCreate : Kind::kOverwrite,
+                     id.main);
+  }
   return Status::Ok();
 }
 
@@ -217,6 +223,9 @@ Status AppliedState::WriteTombstone(std::string_view key) {
   }));
   AddToChecksum(Table::kKey, key, /*erased=*/true);
   leases_.Attach(key, LeaseId(0));
+  if (observer_ != nullptr) {
+    observer_->OnRow(key, 0, RowObserver::Kind::kDelete, id.main);
+  }
   return Status::Ok();
 }
 
@@ -225,8 +234,13 @@ StatusOr<Revision> AppliedState::SetCompacted(Revision revision) {
   if (revision > keyspace_.revision()) return errors::FutureRevision();
   PutRecord(Table::kMeta, meta::kScheduledCompact,
             RevisionKey({revision, 0}, /*tombstone=*/false).view());
-  const WriterLock lock(&keyspace_.lock);
-  return std::exchange(keyspace_.compacted, revision);
+  Revision previous;
+  {
+    const WriterLock lock(&keyspace_.lock);
+    previous = std::exchange(keyspace_.compacted, revision);
+  }
+  if (observer_ != nullptr) observer_->OnCompacted();
+  return previous;
 }
 
 // --- small tables ---

@@ -17,6 +17,7 @@
 #include "engine/store/damage_handler.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/range_usage.h"
 #include "engine/store/restore.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
@@ -80,6 +81,7 @@ class AppliedState {
   void EndEntry(LogIndex index, Term term);
   uint64_t checksum() const { return checksum_; }
   void SetChecksum(uint64_t checksum) { checksum_ = checksum; }
+  void set_observer(RowObserver* observer) { observer_ = observer; }
   bool in_entry() const { return memtable_ != nullptr; }
   // The sequence of the open entry's memtable. REQUIRES: in_entry()
   uint64_t sequence() const { return memtable_->sequence(); }
@@ -120,6 +122,7 @@ class AppliedState {
   Memtable* memtable_ = nullptr;  // the active memtable; null between entries
   Stamp stamp_;                   // of the current entry
   bool halted_ = false;
+  RowObserver* observer_ = nullptr;
   uint64_t checksum_ = 0;
   std::atomic<uint64_t> puts_{0};
   std::atomic<uint64_t> deletes_{0};

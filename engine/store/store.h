@@ -24,6 +24,7 @@ class Deadlines;     // engine/store/deadlines.h
 class LeaseTable;    // engine/store/lease_table.h
 struct LeaseRecord;  // engine/store/lease_table.h
 class PinnedReader;  // engine/store/pinned_reader.h
+class RowObserver;   // engine/store/range_usage.h
 
 // The contents of the backend: the complete state after one log entry.
 // Thread-safe. Must be destroyed before its Store.
@@ -142,6 +143,9 @@ class Store {
   // Sets the time and the user of the revision that the current entry may
   // create. The name is borrowed until EndEntry, which resets both.
   virtual void SetStamp(const Stamp& /*stamp*/) {}
+
+  // Reports the later writes and compactions to `observer`; null: to none.
+  virtual void SetRowObserver(RowObserver* /*observer*/) {}
 
   virtual StatusOr<PutResult> Put(const PutRequest& request) = 0;
   virtual StatusOr<DeleteRangeResult> DeleteRange(

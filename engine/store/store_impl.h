@@ -119,6 +119,9 @@ class StoreImpl final : public Store {
     pacer_.SetWritten(state_.put_row_bytes());
     state_.EndEntry(index, term);
   }
+  void SetRowObserver(RowObserver* observer) override {
+    state_.set_observer(observer);
+  }
   uint64_t checksum() const override { return state_.checksum(); }
   void SetChecksum(uint64_t checksum) override { state_.SetChecksum(checksum); }
 

@@ -137,7 +137,7 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
   std::ranges::move(
       ReportRoutes(options.node, options.recorder, options.peer_client),
       std::back_inserter(routes));
-  routes.push_back(PrefixRoute(options.node, options.worker));
+  routes.push_back(PrefixRoute(options.node));
   for (size_t i = forwarded; options.meter && i < routes.size(); ++i) {
     routes[i] = options.meter(std::move(routes[i]));
   }

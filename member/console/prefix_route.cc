@@ -1,80 +1,69 @@
 #include "member/console/prefix_route.h"
 
-#include <cmath>
-#include <memory>
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "base/base64.h"
 #include "member/console/answer.h"
-#include "member/console/prefixes.h"
-#include "member/console/tasks.h"
 #include "rpc/gateway/codes.h"
+#include "server/tenants/tenants.h"
 
 namespace strata::console {
 namespace {
 
-// Thread-safe.
-class SharedScan {
- public:
-  SharedScan(server::Node* node, Loop* worker) : node_(node), tasks_(worker) {}
+Json DescribePrefix(const server::PrefixUsage& usage) {
+  return {{"prefix", EncodeBase64(usage.prefix)},
+          {"keys", usage.keys},
+          {"bytes", usage.live_bytes},
+          {"history_bytes", usage.history_bytes},
+          {"used_bytes", usage.used_bytes()},
+          {"estimated", usage.estimated}};
+}
 
-  void Join(const server::KeptCredentials& caller,
-            const rpc::HttpReply& reply) {
-    tasks_.Post([this, caller, reply] {
-      waiting_.emplace_back(caller, reply);
-      if (scan_.has_value()) return;
-      scan_.emplace(node_->store(), PrefixScanOptions());
-      Step();
-    });
+Json DescribePrefixes(server::UsageReport report) {
+  Json largest = Json::array();
+  for (const auto& usage : report.largest)
+    largest.push_back(DescribePrefix(usage));
+  Json limited = Json::array();
+  for (const server::PrefixUsage& usage : report.limited) {
+    const server::PrefixLimit limit = report.limits.prefixes[usage.prefix];
+    limited.push_back(DescribePrefix(usage));
+    limited.back().update({{"max_bytes", limit.bytes},
+                           {"max_keys", limit.keys},
+                           {"report_only", limit.report_only},
+                           {"exceeded", usage.exceeded}});
   }
-
- private:
-  void Step() {
-    const StatusOr<bool> finished = scan_->Step();
-    if (finished.ok() && !*finished) {
-      tasks_.Post([this] { Step(); });
-      return;
-    }
-    const rpc::HttpResponse response =
-        finished.ok() ? Describe()
-                      : rpc::GatewayError(finished.status(), node_->level());
-    scan_.reset();
-    for (const auto& [caller, reply] : std::exchange(waiting_, {})) {
-      // The caller may have lost the role during the scan.
-      const Status allowed = node_->auth()->CheckRoot(caller.view());
-      reply(allowed.ok() ? response
-                         : rpc::GatewayError(allowed, node_->level()));
-    }
+  Json callers = Json::array();
+  for (const auto& [caller, limit] : report.limits.callers) {
+    callers.push_back(
+        {{"caller", caller},
+         {"requests_per_second", limit.requests_per_second},
+         {"written_bytes_per_second", limit.written_bytes_per_second},
+         {"watchers", limit.watchers},
+         {"leases", limit.leases},
+         {"report_only", limit.report_only}});
   }
-
-  rpc::HttpResponse Describe() const {
-    Json prefixes = Json::array();
-    for (const PrefixSize& size : scan_->result()) {
-      prefixes.push_back({{"prefix", EncodeBase64(size.prefix)},
-                          {"keys", std::llround(size.keys)},
-                          {"bytes", std::llround(size.bytes)},
-                          {"estimated", size.estimated}});
-    }
-    return JsonAnswer({{"prefixes", std::move(prefixes)}});
-  }
-
-  server::Node* const node_;
-  // Bound to the worker.
-  std::optional<PrefixScan> scan_;
-  std::vector<std::pair<server::KeptCredentials, rpc::HttpReply>> waiting_;
-  Tasks tasks_;
-};
+  return {{"prefixes", std::move(largest)},
+          {"limited", std::move(limited)},
+          {"caller_limits", std::move(callers)}};
+}
 
 }  // namespace
 
-rpc::HttpRoute PrefixRoute(server::Node* node, Loop* worker) {
+rpc::HttpRoute PrefixRoute(server::Node* node) {
   return RoleRoute(
       "/console/prefixes", Role::kRoot, node,
-      [scan = std::make_shared<SharedScan>(node, worker)](
-          const rpc::HttpRequest&, const server::KeptCredentials& caller,
-          const rpc::HttpReply& reply) { scan->Join(caller, reply); });
+      [node](const rpc::HttpRequest&, const server::KeptCredentials& caller,
+             const rpc::HttpReply& reply) {
+        node->tenants()->Measure([node, caller,
+                                  reply](StatusOr<server::UsageReport> report) {
+          // The caller may have lost the role during the scan.
+          const Status status = report.ok()
+                                    ? node->auth()->CheckRoot(caller.view())
+                                    : report.status();
+          reply(status.ok() ? JsonAnswer(DescribePrefixes(*std::move(report)))
+                            : rpc::GatewayError(status, node->level()));
+        });
+      });
 }
 
 }  // namespace strata::console

@@ -1,19 +1,23 @@
 #ifndef STRATA_MEMBER_CONSOLE_PREFIX_ROUTE_H_
 #define STRATA_MEMBER_CONSOLE_PREFIX_ROUTE_H_
 
-#include "base/loop.h"
 #include "rpc/http/handler.h"
 #include "server/node/node.h"
 
 namespace strata::console {
 
-// GET /console/prefixes, for root: the result of a PrefixScan.
+// GET /console/prefixes, for root: the result of Tenants::Measure.
 //
-//   {"prefixes":[{"prefix":"L2Ev","keys":3,"bytes":120,"estimated":false}]}
+//   {"prefixes":[{"prefix":"L2Ev","keys":3,"bytes":120,"history_bytes":40,
+//                 "used_bytes":352,"estimated":false}],
+//    "limited":[{the same, "max_bytes":1000,"max_keys":0,"report_only":false,
+//                "exceeded":0}],
+//    "caller_limits":[{"caller":"user:a","requests_per_second":10,
+//                      "written_bytes_per_second":0,"watchers":0,"leases":0,
+//                      "report_only":false}]}
 //
-// Concurrent requests share one scan, which runs in slices on `worker`. `node`
-// and `worker` outlive the route.
-rpc::HttpRoute PrefixRoute(server::Node* node, Loop* worker);
+// `node` outlives the route.
+rpc::HttpRoute PrefixRoute(server::Node* node);
 
 }  // namespace strata::console
 

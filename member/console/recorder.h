@@ -8,13 +8,13 @@
 #include <vector>
 
 #include "base/loop.h"
-#include "member/console/tasks.h"
 #include "rpc/http/handler.h"
 #include "rpc/monitor/call_stats.h"
 #include "rpc/peer/stats.h"
 #include "server/node/node.h"
 #include "server/rejoin/progress.h"
 #include "server/stats/archive_stats.h"
+#include "server/tasks.h"
 
 namespace strata::console {
 
@@ -81,7 +81,7 @@ class Recorder {
   uint64_t ticks_ = 0;
   server::rejoin::Progress::Event last_step_;  // that the timeline has seen
 
-  Tasks tasks_;
+  server::Tasks tasks_;
 };
 
 }  // namespace strata::console

@@ -87,7 +87,8 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                          .counters = &member->counters,
                          .persist_lease_checkpoints =
                              member->options.persist_lease_checkpoints,
-                         .hook = member->world.apply_hook},
+                         .hook = member->world.apply_hook,
+                         .tenants = parts.tenants},
                [compactions = parts.compactions,
                 logger = member->world.logger](Revision revision) {
                  logger->Info("finished scheduled compaction",
@@ -103,7 +104,8 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                                    .compactions = parts.compactions,
                                    .watch_hub = watch_hub_,
                                    .peers = peers_,
-                                   .applied = &applied_}) {}
+                                   .applied = &applied_,
+                                   .tenants = parts.tenants}) {}
 
 void MemberMachine::Apply(std::span<const CommittedEntry> entries) {
   apply_began_ = loop_->Now();

@@ -53,6 +53,7 @@ class MemberMachine final : public ReplicatedMachine {
     Peers* peers = nullptr;
     ClusterVersion* version = nullptr;
     NewVoters* new_voters = nullptr;
+    Tenants* tenants = nullptr;
     Expirer* expirer = nullptr;
     CallerLedger* callers = nullptr;
   };

@@ -39,6 +39,29 @@ std::unique_ptr<engine::WatchHub> MakeWatchHub(const MemberContext& member,
       world.logger);
 }
 
+Tenants::Deps TenantDeps(const NodeDeps& world, engine::Store* store,
+                         const Auth& auth, CallerLedger* callers) {
+  return {.store = store,
+          .auth = &auth.store(),
+          .callers = callers,
+          .loop = world.helper != nullptr ? world.helper : world.flusher,
+          .logger = world.logger};
+}
+
+// Reserves the request's space in its prefixes until `*reply` is called.
+Status ReserveSpace(const PrefixGate* gate,
+                    const etcdserverpb::InternalRaftRequest& request,
+                    Proposals::Reply* reply) {
+  ASSIGN_OR_RETURN(PrefixCharges charges, gate->Reserve(request));
+  if (charges.empty()) return Status::Ok();
+  *reply = [gate, charges = std::move(charges),
+            next = std::move(*reply)](StatusOr<ApplyResult> result) {
+    gate->Release(charges);
+    next(std::move(result));
+  };
+  return Status::Ok();
+}
+
 // Whether damage keeps the member from following its cluster.
 bool IsCutOff(const MemberContext& member, const Proposals& proposals) {
   return member.damage.halted() && proposals.capabilities().shares_log;
@@ -84,6 +107,9 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
     : member_(std::move(member)),
       auth_(std::move(auth)),
       store_(std::move(store)),
+      tenants_(
+          TenantDeps(member_->world, store_.store.get(), *auth_, &callers_),
+          member_->options.enforce_limits),
       proposals_(member_.get(), &alarms_, store_.store.get(),
                  [this](auto done) { replicators_.Grow(std::move(done)); }),
       watch_hub_(
@@ -112,6 +138,7 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                .peers = &peers_,
                                .version = &version_,
                                .new_voters = &new_voters_,
+                               .tenants = &tenants_,
                                .expirer = expiry_.expirer(),
                                .callers = &callers_}),
       workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_),
@@ -156,6 +183,8 @@ Status NodeImpl::Start(DataDir dir) {
   RETURN_IF_ERROR(alarms_.Restore(*store_.store));
   RETURN_IF_ERROR(auth_->mutable_store()->Restore(*store_.store));
   machine_.AuthRestored();
+  RETURN_IF_ERROR(tenants_.Restore());
+  proposals_.OnNoSpace([this] { tenants_.WarnOfLargest(); });
   store_.store->AfterCompactions([this, at = store_.store->compact_revision()] {
     compactions_.Finished(at);
   });
@@ -205,6 +234,12 @@ void NodeImpl::ReadIndex(std::function<void(const Status&)> done) {
 void NodeImpl::Submit(etcdserverpb::InternalRaftRequest* request,
                       std::optional<bool> sync,
                       std::function<void(StatusOr<ApplyResult>)> reply) {
+  // A standby refuses all writes, with a better error.
+  if (const PrefixGate* const gate = tenants_.gate();
+      gate != nullptr && member_->world.source == nullptr) {
+    Status reserved = ReserveSpace(gate, *request, &reply);
+    if (!reserved.ok()) return reply(std::move(reserved));
+  }
   if (!publisher_.holding()) {
     return SubmitPublished(request, sync, std::move(reply));
   }
@@ -346,6 +381,7 @@ Status NodeImpl::Stop() {
   workers_.StopCompactor();
   lessor_.Stop();
   workers_.StopSnapshotter();
+  tenants_.Stop();
   replicators_.PrepareCheckpoint();
   RETURN_IF_ERROR(store_.store->Close());
   replicators_.Checkpoint();

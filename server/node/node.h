@@ -32,6 +32,7 @@ class CallerLedger;  // server/callers/ledger.h
 class Erasure;       // server/node/erasure.h
 class Expirer;       // server/node/expirer.h
 class RequestTimes;  // server/stats/request_times.h
+class Tenants;       // server/tenants/tenants.h
 
 // Another member, as its leader knows it.
 struct FollowerState {
@@ -202,6 +203,7 @@ class Node {
   virtual SlowLog* slow_log() = 0;
   virtual RequestTimes* request_times() = 0;
   virtual CallerLedger* callers() = 0;  // the usage and limits of clients
+  virtual Tenants* tenants() = 0;       // all limits, and the usage of prefixes
 
   // Must be called before a node whose loops run is destroyed. Finishes what
   // was proposed, writes the memtable to the backend, closes files.

@@ -31,6 +31,7 @@
 #include "server/state/alarms.h"
 #include "server/state/compaction_waiters.h"
 #include "server/state/lessor.h"
+#include "server/tenants/tenants.h"
 
 namespace strata::server {
 
@@ -45,6 +46,7 @@ namespace strata::server {
 //   lease_requests      lease queries to the leader, through leader_questions
 //   auth                users, roles, and logins (server/auth/)
 //   expiry              puts with a TTL, and the deletes that end them
+//   tenants             limits, and the usage of prefixes (server/tenants/)
 //   own_requests        the member's internal requests
 //   workers             background work
 //   member_store        how the store is opened
@@ -71,6 +73,7 @@ class NodeImpl final : public Node {
   }
   std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync) override {
+    if (tenants_.gate() != nullptr) return std::nullopt;
     return machine_.WriteNow(write, sync);
   }
   void ReadIndex(std::function<void(const Status&)> done) override;
@@ -165,6 +168,7 @@ class NodeImpl final : public Node {
     return &member_->counters.request_times;
   }
   CallerLedger* callers() override { return &callers_; }
+  Tenants* tenants() override { return &tenants_; }
   Status Stop() override;
 
  private:
@@ -185,6 +189,7 @@ class NodeImpl final : public Node {
   Alarms alarms_;
   CompactionWaiters compactions_;
   const MemberStore store_;
+  Tenants tenants_;
   Proposals proposals_;
   const std::unique_ptr<engine::WatchHub> watch_hub_;
   OwnRequests own_requests_;

@@ -9,6 +9,7 @@
 #include "server/space/space_cost.h"
 #include "server/state/entry_stamp.h"
 #include "server/state/quota.h"
+#include "server/tenants/stored_limits.h"
 
 namespace strata::server {
 namespace {
@@ -106,7 +107,7 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
 // A halted member would never apply the request, so it proposes nothing.
 StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
     const etcdserverpb::InternalRaftRequest& request) const {
-  if (!request.has_alarm() ||
+  if (!request.has_alarm() || ChangesLimits(request) ||
       request.alarm().action() != etcdserverpb::AlarmRequest::GET) {
     return member_->damage.HaltedError(
         capabilities().shares_log ? Code::kUnavailable : Code::kDataLoss);
@@ -173,6 +174,7 @@ void Proposals::RaiseNoSpace(std::function<void(Status)> done) {
       "backend quota exceeded; raising the NOSPACE alarm",
       {{"in-use-bytes", QuotaRoom::Used(*store_, store_->memtable_bytes())},
        {"quota-bytes", quota().bytes()}});
+  if (on_no_space_ != nullptr) on_no_space_();
   ProposeOwn(request, Term(), std::move(done));
 }
 

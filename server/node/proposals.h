@@ -57,6 +57,8 @@ class Proposals final : public Consensus {
                                      int64_t time_micros, std::string* data);
   // Raises the NOSPACE alarm for this member if it is not raised yet.
   void RaiseNoSpace(std::function<void(Status)> done);
+  // `call` follows each warning of that. Set it before Start.
+  void OnNoSpace(std::function<void()> call) { on_no_space_ = std::move(call); }
 
   // Consensus.
   bool elects_leader() const override { return capabilities().elects_leader; }
@@ -103,6 +105,7 @@ class Proposals final : public Consensus {
   const uint64_t max_memtable_bytes_;
   const uint64_t max_applied_gap_;
 
+  std::function<void()> on_no_space_;
   IdGenerator ids_;
   std::atomic<Replicator*> replicator_{nullptr};
 };

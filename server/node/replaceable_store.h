@@ -85,6 +85,10 @@ class ReplaceableStore final : public engine::Store {
   void SetStamp(const engine::Stamp& stamp) override {
     current_->SetStamp(stamp);
   }
+  // Holds until the next Replace.
+  void SetRowObserver(engine::RowObserver* observer) override {
+    current_->SetRowObserver(observer);
+  }
   StatusOr<PutResult> Put(const PutRequest& request) override;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override;

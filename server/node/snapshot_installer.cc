@@ -9,6 +9,7 @@
 #include "server/directory/stored_cluster.h"
 #include "server/node/member_store.h"
 #include "server/replication/incoming_snapshot.h"
+#include "server/tenants/tenants.h"
 #include "snapshot/snap_file.h"
 
 namespace strata::server {
@@ -90,6 +91,7 @@ Status SnapshotInstaller::Adopt(std::unique_ptr<engine::Store> store,
   current->Replace(std::move(store));
   member_->damage.Clear();
   RETURN_IF_ERROR(state_.alarms->Restore(*current));
+  RETURN_IF_ERROR(state_.tenants->Restore());
   RETURN_IF_ERROR(member_->cluster.Restore(*current));
   RETURN_IF_ERROR(state_.applied->Replace(snapshot.metadata));
   state_.compactions->Finished(current->compact_revision());

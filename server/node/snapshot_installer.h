@@ -19,6 +19,8 @@
 
 namespace strata::server {
 
+class Tenants;  // server/tenants/tenants.h
+
 // Replaces this member's whole state with a snapshot from another member. Bound
 // to the member's loop.
 //
@@ -37,6 +39,7 @@ class SnapshotInstaller {
     engine::WatchHub* watch_hub = nullptr;
     Peers* peers = nullptr;
     AppliedPosition* applied = nullptr;
+    Tenants* tenants = nullptr;
   };
 
   SnapshotInstaller(MemberContext* member, const State& state)

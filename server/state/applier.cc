@@ -7,6 +7,8 @@
 #include "server/state/command.h"
 #include "server/state/convert.h"
 #include "server/state/entry_stamp.h"
+#include "server/tenants/stored_limits.h"
+#include "server/tenants/tenants.h"
 
 namespace strata::server {
 namespace {
@@ -104,6 +106,11 @@ StatusOr<ApplyResult> Applier::Dispatch(
   }
   if (request.has_lease_checkpoint()) {
     return CheckpointLeases(request.lease_checkpoint());
+  }
+  if (ChangesLimits(request)) {
+    ASSIGN_OR_RETURN(const Limits limits, ApplyLimitChange(request, store_));
+    if (tenants_ != nullptr) tenants_->Install(limits);
+    return ApplyResult(AlarmResult());
   }
   if (request.has_alarm()) {
     const auto& alarm = request.alarm();

@@ -18,6 +18,8 @@
 
 namespace strata::server {
 
+class Tenants;  // server/tenants/tenants.h
+
 // The parts that entries change, which all outlive the applier, and its option.
 struct AppliedTo {
   engine::Store* store = nullptr;
@@ -29,7 +31,8 @@ struct AppliedTo {
   // Stores a lease's checkpointed remaining time in the lease table, even at
   // levels that otherwise do not.
   bool persist_lease_checkpoints = false;
-  ApplyHook* hook = nullptr;  // may be null
+  ApplyHook* hook = nullptr;   // may be null
+  Tenants* tenants = nullptr;  // may be null
 };
 
 // Turns log entries into changes of the store and the cluster: one switch, the
@@ -48,6 +51,7 @@ class Applier {
         counters_(to.counters),
         persist_lease_checkpoints_(to.persist_lease_checkpoints),
         hook_(to.hook),
+        tenants_(to.tenants),
         compacted_(std::move(compacted)) {}
 
   // Returns the request's result, or the error with which it is rejected.
@@ -105,6 +109,7 @@ class Applier {
   NodeCounters* const counters_;
   const bool persist_lease_checkpoints_;
   ApplyHook* const hook_;
+  Tenants* const tenants_;
   const std::function<void(Revision)> compacted_;
   Status damage_;
 };

@@ -48,7 +48,7 @@ FOLDERS = {
     "db": ["db", "db/guard"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/callers", "server/load",
-               "server/history", "server/state", "server/space",
+               "server/tenants", "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
                "server/replication/seed",

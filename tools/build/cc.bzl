@@ -33,6 +33,7 @@ _WITH_MESSAGES = [
     "//server:test_requests",
     "//server/auth:auth",
     "//server/space:space",
+    "//server/tenants:tenants",
     "//tests/sim:cluster",
 ]
 

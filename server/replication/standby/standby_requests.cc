@@ -10,6 +10,7 @@
 #include "engine/store/lease_table.h"
 #include "server/errors.h"
 #include "server/state/command.h"
+#include "server/tenants/stored_limits.h"
 
 namespace strata::server {
 namespace {
@@ -39,6 +40,7 @@ Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
 }  // namespace
 
 bool IsQuery(const etcdserverpb::InternalRaftRequest& request) {
+  if (ChangesLimits(request)) return false;
   if (request.has_alarm()) {
     return request.alarm().action() == etcdserverpb::AlarmRequest::GET;
   }

@@ -1,5 +1,5 @@
-#ifndef STRATA_MEMBER_CONSOLE_PREFIXES_H_
-#define STRATA_MEMBER_CONSOLE_PREFIXES_H_
+#ifndef STRATA_SERVER_TENANTS_PREFIX_SCAN_H_
+#define STRATA_SERVER_TENANTS_PREFIX_SCAN_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 
-namespace strata::console {
+namespace strata::server {
 
 // The live keys that begin with a prefix.
 struct PrefixSize {
@@ -20,6 +20,15 @@ struct PrefixSize {
   double bytes = 0;        // of their names and current values
   bool estimated = false;  // `bytes` comes from a sample
 };
+
+// The folder below `parent` that has `key`, as the console's tree of keys shows
+// it; empty if there is none. REQUIRES: `key` begins with `parent`
+std::string_view NextFolder(std::string_view key, std::string_view parent);
+inline constexpr size_t kMaxPrefixDepth = 6;
+
+// Counts the keys, and estimates their bytes from the first few.
+StatusOr<PrefixSize> MeasurePrefix(const engine::Store& store,
+                                   const std::string& prefix);
 
 struct PrefixScanOptions {
   size_t max_prefixes = 30;  // by keys, and as many by bytes
@@ -79,6 +88,6 @@ class PrefixScan {
   std::vector<PrefixSize> result_;
 };
 
-}  // namespace strata::console
+}  // namespace strata::server
 
-#endif  // STRATA_MEMBER_CONSOLE_PREFIXES_H_
+#endif  // STRATA_SERVER_TENANTS_PREFIX_SCAN_H_

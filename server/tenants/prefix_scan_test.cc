@@ -1,19 +1,20 @@
-#include "member/console/prefixes.h"
+#include "server/tenants/prefix_scan.h"
 
 #include <gtest/gtest.h>
 
-#include <future>
 #include <map>
 #include <string>
 
+#include "base/testing/fake_env.h"
 #include "proto/raft_internal.pb.h"
-#include "rpc/testing/member_testing.h"
+#include "server/testing/sim_node.h"
 
-namespace strata::console {
+namespace strata::server {
 namespace {
 
 class PrefixScanTest : public testing::Test {
  protected:
+  void SetUp() override { ASSERT_TRUE(node_.Open().ok()); }
   void Put(const std::string& key, size_t value_bytes) {
     auto* const put =
         batch_.mutable_txn()->add_success()->mutable_request_put();
@@ -23,15 +24,12 @@ class PrefixScanTest : public testing::Test {
   }
   void Commit() {
     if (!batch_.has_txn()) return;
-    std::promise<bool> done;
-    member_.node()->Propose(
-        &batch_, [&](const auto& result) { done.set_value(result.ok()); });
-    ASSERT_TRUE(done.get_future().get());
+    ASSERT_TRUE(node_.Propose(batch_).ok());
     batch_.Clear();
   }
   std::map<std::string, PrefixSize> Scan(const PrefixScanOptions& options) {
     Commit();
-    PrefixScan scan(member_.node()->store(), options);
+    PrefixScan scan(node_->store(), options);
     for (bool finished = false; !finished;) {
       const StatusOr<bool> step = scan.Step();
       EXPECT_TRUE(step.ok());
@@ -43,7 +41,8 @@ class PrefixScanTest : public testing::Test {
     return sizes;
   }
 
-  rpc::TestMember member_{Level::V3_5()};
+  FakeEnv env_;
+  SimNode node_{&env_};
   etcdserverpb::InternalRaftRequest batch_;
   uint64_t keys_read_ = 0;
 };
@@ -64,7 +63,7 @@ TEST_F(PrefixScanTest, ASmallStoreIsMeasuredExactly) {
   EXPECT_EQ(text,
             " 104 3020;/r/only/ 101 3011;/r/only/a/ 100 2000;"
             "/r/only/b/ 1 1011;\xff/ 1 5;");
-  EXPECT_EQ(member_.node()->stats().store.ranges, 0u);
+  EXPECT_EQ(node_->stats().store.ranges, 0u);
 }
 
 TEST_F(PrefixScanTest, ALargeStoreIsSampled) {
@@ -98,4 +97,4 @@ TEST_F(PrefixScanTest, KeysThatDifferOnlyAfterALongPrefixAreNotSplit) {
 }
 
 }  // namespace
-}  // namespace strata::console
+}  // namespace strata::server

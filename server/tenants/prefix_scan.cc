@@ -1,4 +1,4 @@
-#include "member/console/prefixes.h"
+#include "server/tenants/prefix_scan.h"
 
 #include <algorithm>
 #include <functional>
@@ -9,11 +9,10 @@
 #include "base/strings.h"
 #include "engine/key_value.h"
 
-namespace strata::console {
+namespace strata::server {
 namespace {
 
 constexpr int kPartsPerStep = 32;
-constexpr size_t kMaxPrefixDepth = 6;
 constexpr size_t kMaxPrefixBytes = 512;
 // Folders down to this depth get parts of their own, however small they are.
 constexpr int kSeparatedDepth = 3;
@@ -62,6 +61,29 @@ void KeepIfLarge(const PrefixSize& size, double PrefixSize::*measure,
 }
 
 }  // namespace
+
+std::string_view NextFolder(std::string_view key, std::string_view parent) {
+  // A '/' at the beginning of a name belongs to it.
+  const size_t slash = key.find('/', parent.size() + 1);
+  return key.substr(0, slash < kMaxPrefixBytes ? slash + 1 : 0);
+}
+
+StatusOr<PrefixSize> MeasurePrefix(const engine::Store& store,
+                                   const std::string& prefix) {
+  const std::shared_ptr<const engine::PinnedReader> reader = store.Pin();
+  const std::string end = PrefixEnd(prefix);
+  ASSIGN_OR_RETURN(const RangeResult sample,
+                   ReadQuietly(*reader, {.range = {prefix, end}, .limit = 16}));
+  PrefixSize size = {.prefix = prefix,
+                     .keys = static_cast<double>(sample.count),
+                     .estimated = sample.more};
+  for (const std::string_view bytes : sample.kvs) {
+    ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(bytes));
+    size.bytes += static_cast<double>(kv.key.size() + kv.value.size()) *
+                  size.keys / static_cast<double>(sample.size());
+  }
+  return size;
+}
 
 PrefixScan::PrefixScan(const engine::Store* store,
                        const PrefixScanOptions& options)
@@ -145,12 +167,10 @@ StatusOr<bool> PrefixScan::Split(const engine::PinnedReader& reader,
 void PrefixScan::Count(std::string_view key, size_t bytes, double weight) {
   while (!key.starts_with(open_.back().size.prefix)) ClosePrefix();
   while (open_.size() <= kMaxPrefixDepth) {
-    // As in the tree of keys, a '/' at the beginning of a name belongs to it.
-    const size_t slash = key.find('/', open_.back().size.prefix.size() + 1);
-    if (slash >= kMaxPrefixBytes) break;
+    const std::string_view folder = NextFolder(key, open_.back().size.prefix);
+    if (folder.empty()) break;
     ++open_.back().folders;
-    open_.push_back(
-        {.size = {.prefix = std::string(key.substr(0, slash + 1))}});
+    open_.push_back({.size = {.prefix = std::string(folder)}});
   }
   open_.back().has_key = true;
   for (OpenPrefix& each : open_) {
@@ -194,4 +214,4 @@ Status PrefixScan::Finish(const engine::PinnedReader& reader) {
   return Status::Ok();
 }
 
-}  // namespace strata::console
+}  // namespace strata::server

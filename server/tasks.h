@@ -1,5 +1,5 @@
-#ifndef STRATA_MEMBER_CONSOLE_TASKS_H_
-#define STRATA_MEMBER_CONSOLE_TASKS_H_
+#ifndef STRATA_SERVER_TASKS_H_
+#define STRATA_SERVER_TASKS_H_
 
 #include <atomic>
 #include <memory>
@@ -8,7 +8,7 @@
 #include "base/loop.h"
 #include "base/mutex.h"
 
-namespace strata::console {
+namespace strata::server {
 
 // Runs an object's functions on a loop that outlives the object. Declare it as
 // the last member, so that it stops first. Thread-safe.
@@ -50,6 +50,6 @@ class Tasks {
   const std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
-}  // namespace strata::console
+}  // namespace strata::server
 
-#endif  // STRATA_MEMBER_CONSOLE_TASKS_H_
+#endif  // STRATA_SERVER_TASKS_H_

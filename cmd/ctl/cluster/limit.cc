@@ -1,0 +1,222 @@
+#include "server/tenants/limit.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "cmd/ctl/cluster/endpoints.h"
+#include "cmd/ctl/cluster/tenant_output.h"
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+#include "server/tenants/usage.h"
+
+namespace strata::ctl {
+namespace {
+
+struct LimitFlags {
+  std::string prefix;
+  std::string caller;
+  server::PrefixLimit of_prefix;
+  server::CallerLimits of_caller;
+  bool report_only = false;
+};
+
+StatusOr<server::Limits> FetchLimits(Context& context,
+                                     const std::string& endpoint = "") {
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   CallTenants(context, server::kGetLimitsMethod, "",
+                               {.is_read = true, .endpoint = endpoint}));
+  return server::Limits::Decode(bytes);
+}
+
+Status ChangeLimits(Context& context, const server::LimitChange& change) {
+  return CallTenants(context, server::kSetLimitsMethod, change.Encode(), {})
+      .status();
+}
+
+// The one limit that the flags describe.
+StatusOr<server::Limits> NamedLimit(const Context& context, LimitFlags flags) {
+  if (!context.arguments.empty() ||
+      flags.prefix.empty() == flags.caller.empty()) {
+    return InvalidArgumentError(
+        "name either --prefix PREFIX or --caller CALLER, and no arguments");
+  }
+  if (flags.prefix.empty() && flags.of_prefix != server::PrefixLimit()) {
+    return InvalidArgumentError("--bytes and --keys limit a --prefix");
+  }
+  if (flags.caller.empty() && flags.of_caller != server::CallerLimits()) {
+    return InvalidArgumentError(
+        "--requests-per-second, --written-bytes-per-second, --watchers and "
+        "--leases limit a --caller");
+  }
+  flags.of_prefix.report_only = flags.of_caller.report_only = flags.report_only;
+  server::Limits limits;
+  if (!flags.prefix.empty()) limits.prefixes[flags.prefix] = flags.of_prefix;
+  if (!flags.caller.empty()) limits.callers[flags.caller] = flags.of_caller;
+  return limits;
+}
+
+line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
+  const StatusOr<server::Limits> limit = NamedLimit(context, flags);
+  const Status valid =
+      limit.ok() ? server::LimitChange{.set = *limit}.Check() : limit.status();
+  if (!valid.ok()) return line::Outcome::BadArguments(valid.message());
+  RETURN_IF_ERROR(ChangeLimits(context, {.set = *limit}));
+  context.output->Say(
+      "Limit of " + TenantName(flags.prefix + flags.caller) + ": " +
+      (flags.caller.empty() ? LimitText(limit->prefixes.begin()->second)
+                            : LimitText(limit->callers.begin()->second)));
+  return {};
+}
+
+line::Outcome RemoveLimit(Context& context, const LimitFlags& flags) {
+  const StatusOr<server::Limits> limit = NamedLimit(context, flags);
+  if (!limit.ok()) return line::Outcome::BadArguments(limit.status().message());
+  const std::string name = TenantName(flags.prefix + flags.caller);
+  ASSIGN_OR_RETURN(const server::Limits before, FetchLimits(context));
+  // Even if this member lacks it: another may have it.
+  RETURN_IF_ERROR(ChangeLimits(context, {.remove = *limit}));
+  if (!before.prefixes.contains(flags.prefix) &&
+      !before.callers.contains(flags.caller)) {
+    return NotFoundError(name + " has no limit; see `" + context.program +
+                         " limit list`");
+  }
+  context.output->Say("Removed the limit of " + name);
+  return {};
+}
+
+void PrintLimits(const Context& context, const server::Limits& limits,
+                 bool as_json) {
+  std::vector<Row> rows;
+  JsonWriter json(JsonWriter::Escape::kNeeded);
+  const auto add = [&](const char* kind, const char* list,
+                       const auto& by_name) {
+    json.Name(list).Begin('{');
+    for (const auto& [name, limit] : by_name) {
+      rows.push_back({kind, TenantName(name), LimitText(limit)});
+      AddLimitJson(limit, &json.Name(TenantName(name)));
+    }
+    json.End('}');
+  };
+  json.Begin('{');
+  add("prefix", "prefixes", limits.prefixes);
+  add("caller", "callers", limits.callers);
+  json.End('}');
+  if (!as_json) return PrintColumns(context, {"KIND", "NAME", "LIMIT"}, rows);
+  *context.out << json.Take() << "\n";
+}
+
+line::Outcome ListLimits(Context& context, bool all) {
+  if (!context.arguments.empty())
+    return line::Outcome::BadArguments("limit list takes no arguments");
+  ASSIGN_OR_RETURN(const bool as_json, WantsJson(context));
+  ASSIGN_OR_RETURN(const server::Limits limits, FetchLimits(context));
+  PrintLimits(context, limits, as_json);
+  if (!all) return {};
+  ASSIGN_OR_RETURN(const auto endpoints, Endpoints(context, all));
+  bool agree = true;
+  for (const std::string& endpoint : endpoints) {
+    const StatusOr<server::Limits> other = FetchLimits(context, endpoint);
+    if (other.ok() && *other == limits) continue;
+    agree = false;
+    *context.err
+        << TenantName(endpoint) << ": "
+        << (other.ok() ? "has other limits; run `" + context.program +
+                             " limit sync` on a member that has the right ones"
+                       : other.status().message())
+        << "\n";
+  }
+  return line::Outcome::Silently(
+      static_cast<int>(agree ? line::Exit::kOk : line::Exit::kError));
+}
+
+line::Outcome SyncLimits(Context& context) {
+  if (!context.arguments.empty() || context.client.endpoints.size() != 1) {
+    return line::Outcome::BadArguments(
+        "limit sync takes no arguments, and one member as --endpoints");
+  }
+  ASSIGN_OR_RETURN(const server::Limits limits, FetchLimits(context));
+  if (limits == server::Limits()) {
+    return FailedPreconditionError(
+        "this member has no limits, so all would be lost; name a member that "
+        "has them, or use `limit remove`");
+  }
+  RETURN_IF_ERROR(ChangeLimits(context, {.remove_all = true, .set = limits}));
+  context.output->Say("Copied the limits of " +
+                      context.client.endpoints.front() + " to all members");
+  return {};
+}
+
+void AddLimitNames(LimitFlags* values, Flags* flags) {
+  flags->Add("prefix", &values->prefix, "The keys that begin with this");
+  flags->Add("caller", &values->caller,
+             "user:NAME, cert:NAME or host:ADDRESS, as `usage` prints it; * "
+             "for each caller without a limit of its own");
+}
+
+void AddLimitSet(Command* group) {
+  const auto values = std::make_shared<LimitFlags>();
+  Command* const set =
+      group->Add("set", "Sets or replaces the limit of a prefix or a caller");
+  Flags& flags = set->flags;
+  AddLimitNames(values.get(), &flags);
+  flags.AddSize("bytes", &values->of_prefix.bytes,
+                "The most that the prefix may hold, with its history");
+  flags.Add("keys", &values->of_prefix.keys, "The most keys with the prefix");
+  flags.Add("requests-per-second", &values->of_caller.requests_per_second,
+            "The caller's requests to each member");
+  flags.AddSize("written-bytes-per-second",
+                &values->of_caller.written_bytes_per_second,
+                "The caller's writes through each member");
+  flags.Add("watchers", &values->of_caller.watchers,
+            "The caller's watchers on each member");
+  flags.Add("leases", &values->of_caller.leases, "The caller's leases");
+  flags.Add("report-only", &values->report_only,
+            "Count and log requests over the limit, but serve them");
+  set->notes =
+      "What is left out, or 0, is unlimited. Examples\n"
+      "  limit set --prefix /team-a/ --bytes 500MB --keys 100000\n"
+      "  limit set --caller user:alice --requests-per-second 200 --report-only";
+  set->run = [values](Context& context) {
+    return SuggestUser(SetLimit(context, *values));
+  };
+}
+
+}  // namespace
+
+void AddLimit(Command* root) {
+  Command* const group =
+      root->Add("limit <command>", "Limits what a prefix or a caller may use",
+                Group::kCluster);
+  group->yields_abbreviations = true;
+  AddLimitSet(group);
+
+  const auto names = std::make_shared<LimitFlags>();
+  Command* const remove =
+      group->Add("remove", "Removes the limit of a prefix or a caller");
+  AddLimitNames(names.get(), &remove->flags);
+  remove->notes = "Example\n  limit remove --prefix /team-a/";
+  remove->run = [names](Context& context) {
+    return SuggestUser(RemoveLimit(context, *names));
+  };
+
+  const auto all = std::make_shared<bool>(false);
+  Command* const list = group->Add("list", "Lists all limits");
+  list->flags.Add("cluster", all.get(),
+                  "Also check that every member enforces these limits");
+  list->notes = "Example\n  limit list --cluster";
+  list->run = [all](Context& context) {
+    return SuggestUser(ListLimits(context, *all));
+  };
+
+  Command* const sync = group->Add(
+      "sync", "Replaces all members' limits with those of one member");
+  sync->notes =
+      "A member misses the changes that are made while it runs etcd or an "
+      "older\n"
+      "Strata. Example\n"
+      "  limit sync --endpoints m1:2379";
+  sync->run = [](Context& context) { return SuggestUser(SyncLimits(context)); };
+}
+
+}  // namespace strata::ctl

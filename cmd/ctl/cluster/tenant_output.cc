@@ -1,0 +1,109 @@
+#include "cmd/ctl/cluster/tenant_output.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "cmd/ctl/output/text.h"
+#include "cmd/text/strings.h"
+
+namespace strata::ctl {
+namespace {
+
+struct LimitPart {
+  uint64_t max;
+  std::string text;
+};
+
+std::string JoinLimitParts(const std::vector<LimitPart>& parts,
+                           bool report_only) {
+  std::vector<std::string> words;
+  for (const LimitPart& part : parts) {
+    if (part.max > 0) words.push_back(part.text);
+  }
+  if (words.empty()) return "unlimited";
+  return text::Joined(words, ", ") + (report_only ? " (report only)" : "");
+}
+
+}  // namespace
+
+StatusOr<std::string> CallTenants(Context& context, std::string_view method,
+                                  std::string request,
+                                  const client::CallSettings& settings) {
+  StatusOr<std::string> response =
+      context.CallBytes(method, std::move(request), settings);
+  if (response.status().code() != Code::kUnimplemented) return response;
+  return UnimplementedError(
+      "the server has no limits or usage: it is etcd, a proxy, or a Strata "
+      "before 1.1.0");
+}
+
+StatusOr<bool> WantsJson(const Context& context) {
+  const Format format = context.output->options().format;
+  if (format == Format::kFields || format == Format::kProtobuf) {
+    return InvalidArgumentError(
+        "--write-out must be simple, table, json or plain");
+  }
+  return format == Format::kJson || format == Format::kPlain;
+}
+
+std::string TenantName(std::string_view name) {
+  return Printable(name, SIZE_MAX);
+}
+
+void PrintColumns(const Context& context, const Row& headers,
+                  const std::vector<Row>& rows) {
+  if (rows.empty()) return;
+  if (context.output->options().format == Format::kTable) {
+    *context.out << DrawTable(headers, rows, TableStyle::kUnwrapped);
+    return;
+  }
+  std::vector<Row> lines = rows;
+  lines.insert(lines.begin(), headers);
+  std::vector<size_t> widths(headers.size());
+  for (const Row& line : lines) {
+    for (size_t i = 0; i < line.size(); ++i)
+      widths[i] = std::max(widths[i], line[i].size());
+  }
+  for (Row& line : lines) {
+    for (size_t i = 0; i + 1 < line.size(); ++i) line[i].resize(widths[i], ' ');
+    *context.out << text::Joined(line, "  ") << "\n";
+  }
+}
+
+std::string LimitText(const server::PrefixLimit& limit) {
+  return JoinLimitParts({{limit.bytes, HumanBytes(limit.bytes)},
+                         {limit.keys, std::to_string(limit.keys) + " keys"}},
+                        limit.report_only);
+}
+
+std::string LimitText(const server::CallerLimits& limit) {
+  return JoinLimitParts(
+      {{limit.requests_per_second,
+        std::to_string(limit.requests_per_second) + " requests/s"},
+       {limit.written_bytes_per_second,
+        HumanBytes(limit.written_bytes_per_second) + "/s written"},
+       {limit.watchers, std::to_string(limit.watchers) + " watchers"},
+       {limit.leases, std::to_string(limit.leases) + " leases"}},
+      limit.report_only);
+}
+
+void AddLimitJson(const server::PrefixLimit& limit, JsonWriter* json) {
+  json->Begin('{');
+  json->Name("bytes").Add(limit.bytes);
+  json->Name("keys").Add(limit.keys);
+  json->Name("report_only").Add(limit.report_only);
+  json->End('}');
+}
+
+void AddLimitJson(const server::CallerLimits& limit, JsonWriter* json) {
+  json->Begin('{');
+  json->Name("requests_per_second").Add(limit.requests_per_second);
+  json->Name("written_bytes_per_second").Add(limit.written_bytes_per_second);
+  json->Name("watchers").Add(limit.watchers);
+  json->Name("leases").Add(limit.leases);
+  json->Name("report_only").Add(limit.report_only);
+  json->End('}');
+}
+
+}  // namespace strata::ctl

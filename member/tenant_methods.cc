@@ -1,0 +1,82 @@
+#include "member/tenant_methods.h"
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "rpc/auth/await_token.h"
+#include "server/callers/ledger.h"
+#include "server/tenants/stored_limits.h"
+#include "server/tenants/tenants.h"
+
+namespace strata::member {
+namespace {
+
+constexpr size_t kReportedCallers = 100;
+
+// Without a quorum the member's own state is still of use.
+void AfterCatchingUp(server::Node* node, const std::function<void()>& done) {
+  if (node->replication().leader == MemberId()) return done();
+  node->ReadIndex([done](const Status&) { done(); });
+}
+
+void ServeSetLimits(server::Node* node, std::string_view bytes,
+                    const rpc::Reply& reply) {
+  const StatusOr<server::LimitChange> change =
+      server::LimitChange::Decode(bytes);
+  if (!change.ok()) return reply(change.status());
+  if (Status valid = change->Check(); !valid.ok())
+    return reply(std::move(valid));
+  // The reply holds the request, which must live until then.
+  const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>(
+      server::LimitRequest(*change));
+  node->Propose(request.get(),
+                [request, reply](const StatusOr<server::ApplyResult>& result) {
+                  if (!result.ok()) return reply(result.status());
+                  reply(std::string());
+                });
+}
+
+void ServeGetLimits(server::Node* node, std::string_view /*bytes*/,
+                    const rpc::Reply& reply) {
+  AfterCatchingUp(node,
+                  [node, reply] { reply(node->tenants()->limits().Encode()); });
+}
+
+void ServeGetUsage(server::Node* node, std::string_view bytes,
+                   const rpc::Reply& reply) {
+  const auto finish = [node, reply](StatusOr<server::UsageReport> report) {
+    if (!report.ok()) return reply(report.status());
+    report->member = node->member_id();
+    report->callers = node->callers()->Usage(kReportedCallers);
+    reply(report->Encode());
+  };
+  if (bytes == server::UsageReport::kQuickRequest)
+    return finish(server::UsageReport{.limited = node->tenants()->limited()});
+  AfterCatchingUp(node, [node, finish] { node->tenants()->Measure(finish); });
+}
+
+}  // namespace
+
+void AddTenantMethods(server::Node* node,
+                      std::vector<rpc::UnaryMethod>* methods) {
+  for (const auto& method :
+       {std::pair(+server::kSetLimitsMethod, &ServeSetLimits),
+        std::pair(+server::kGetLimitsMethod, &ServeGetLimits),
+        std::pair(+server::kGetUsageMethod, &ServeGetUsage)}) {
+    const auto call = [node, serve = method.second](
+                          const server::Credentials& credentials,
+                          std::string_view request, google::protobuf::Arena*,
+                          const rpc::Reply& reply) {
+      Status allowed = node->auth()->CheckRoot(credentials);
+      if (!allowed.ok()) return reply(std::move(allowed));
+      serve(node, request, reply);
+    };
+    methods->push_back({.path = method.first, .call = call});
+    rpc::AwaitToken(node, &methods->back());
+  }
+}
+
+}  // namespace strata::member

@@ -1,0 +1,17 @@
+#ifndef STRATA_RPC_MONITOR_PREFIX_METRICS_H_
+#define STRATA_RPC_MONITOR_PREFIX_METRICS_H_
+
+#include <string>
+
+#include "server/node/node.h"
+
+namespace strata::rpc {
+
+// The metrics strata_prefix_*, for at most 120 prefixes: the fullest of those
+// with a limit, and the largest others. /metrics needs no login, so the others
+// are left out while authentication is on. Any thread.
+std::string PrefixMetricsText(server::Node* node);
+
+}  // namespace strata::rpc
+
+#endif  // STRATA_RPC_MONITOR_PREFIX_METRICS_H_

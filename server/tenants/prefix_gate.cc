@@ -1,0 +1,143 @@
+#include "server/tenants/prefix_gate.h"
+
+#include <algorithm>
+#include <functional>
+#include <iterator>
+#include <utility>
+
+#include "server/auth/access.h"
+
+namespace strata::server {
+namespace {
+
+int64_t RowBytesOf(const etcdserverpb::PutRequest& put) {
+  return static_cast<int64_t>(put.key().size() + put.value().size()) +
+         kRowOverheadBytes;
+}
+
+template <typename Visit>
+void VisitPuts(const etcdserverpb::TxnRequest& txn, const Visit& visit) {
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      if (op.has_request_put()) visit(op.request_put());
+      if (op.has_request_txn()) VisitPuts(op.request_txn(), visit);
+    }
+  }
+}
+
+template <typename Visit>
+void VisitPuts(const etcdserverpb::InternalRaftRequest& request,
+               const Visit& visit) {
+  if (request.has_put()) visit(request.put());
+  if (request.has_txn()) VisitPuts(request.txn(), visit);
+}
+
+// Leaves one charge for each account.
+template <typename Combine>
+PrefixCharges Combined(PrefixCharges charges, const Combine& combine) {
+  std::ranges::sort(charges, {}, &PrefixLedger::Charge::account);
+  PrefixCharges combined;
+  for (PrefixLedger::Charge& charge : charges) {
+    if (combined.empty() || combined.back().account != charge.account) {
+      combined.push_back(std::move(charge));
+      continue;
+    }
+    combined.back().bytes = combine(combined.back().bytes, charge.bytes);
+    combined.back().keys = combine(combined.back().keys, charge.keys);
+  }
+  return combined;
+}
+
+void AppendCharges(PrefixCharges more, PrefixCharges* charges) {
+  std::ranges::move(more, std::back_inserter(*charges));
+}
+
+}  // namespace
+
+StatusOr<PrefixCharges> PrefixGate::Reserve(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  if (HasAmpleRoom(request) || !IsPermitted(request)) return PrefixCharges();
+  PrefixCharges charges =
+      request.has_put() ? ChargesOf(request.put()) : ChargesOf(request.txn());
+  for (const PrefixLedger::Charge& charge : charges) counter_->Settle(charge);
+  RETURN_IF_ERROR(ledger_->Reserve(charges, request.header().username()));
+  return charges;
+}
+
+// Assumes that all puts create keys under the same prefix.
+bool PrefixGate::HasAmpleRoom(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  int64_t bytes = 0;
+  int64_t keys = 0;
+  VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
+    bytes += RowBytesOf(put);
+    ++keys;
+  });
+  bool ample = true;
+  VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
+    ample = ample && !put.ignore_value() &&
+            ledger_->HasAmpleRoom(put.key(), bytes, keys);
+  });
+  return ample;
+}
+
+// A request that will be denied must neither take another user's space while it
+// is in flight, nor learn that a prefix is full. If it is let through here, the
+// apply refuses it.
+bool PrefixGate::IsPermitted(
+    const etcdserverpb::InternalRaftRequest& request) const {
+  if (!auth_->enabled()) return true;
+  const Access access =
+      auth_->AccessOf({.user = request.header().username(),
+                       .revision = request.header().auth_revision()});
+  bool permitted = true;
+  VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
+    permitted = permitted && access.CheckWrite({.key = put.key()}).ok();
+  });
+  return permitted;
+}
+
+PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put) const {
+  PrefixCharges charges = ledger_->AccountsOf(put.key());
+  if (charges.empty()) return charges;
+  int64_t bytes = RowBytesOf(put);
+  if (put.ignore_value()) {
+    // The apply meets the same error.
+    store_
+        ->Visit(put.key(), Revision(),
+                [&](const KeyValue& kv) {
+                  bytes += static_cast<int64_t>(kv.value.size());
+                })
+        .IgnoreError();
+  }
+  bool creates = false;
+  if (std::ranges::any_of(charges, &PrefixLedger::Charge::limits_keys)) {
+    const auto last = store_->KeyChanges(put.key(), Revision(INT64_MAX), 1);
+    creates = last.empty() || last.front().version == 0;
+  }
+  for (PrefixLedger::Charge& charge : charges) {
+    charge.bytes = bytes;
+    charge.keys = creates ? 1 : 0;
+  }
+  return charges;
+}
+
+PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::TxnRequest& txn) const {
+  PrefixCharges charges = ChargesOf(txn.success());
+  AppendCharges(ChargesOf(txn.failure()), &charges);
+  return Combined(std::move(charges),
+                  [](int64_t a, int64_t b) { return std::max(a, b); });
+}
+
+PrefixCharges PrefixGate::ChargesOf(const Ops& branch) const {
+  PrefixCharges charges;
+  for (const etcdserverpb::RequestOp& op : branch) {
+    if (op.has_request_put())
+      AppendCharges(ChargesOf(op.request_put()), &charges);
+    if (op.has_request_txn())
+      AppendCharges(ChargesOf(op.request_txn()), &charges);
+  }
+  return Combined(std::move(charges), std::plus<>());
+}
+
+}  // namespace strata::server

@@ -1,0 +1,52 @@
+#ifndef STRATA_SERVER_TENANTS_PREFIX_GATE_H_
+#define STRATA_SERVER_TENANTS_PREFIX_GATE_H_
+
+#include <vector>
+
+#include "base/status.h"
+#include "engine/store/store.h"
+#include "proto/raft_internal.pb.h"
+#include "server/auth/auth_store.h"
+#include "server/tenants/prefix_counter.h"
+#include "server/tenants/prefix_ledger.h"
+
+namespace strata::server {
+
+using PrefixCharges = std::vector<PrefixLedger::Charge>;
+
+// Checks a request against the limits of prefixes, before it is proposed. Only
+// puts count, and a transaction costs each prefix as much as the branch that
+// costs it more. Thread-safe.
+class PrefixGate {
+ public:
+  // All outlive this object.
+  PrefixGate(PrefixLedger* ledger, PrefixCounter* counter,
+             const engine::Store* store, const AuthStore* auth)
+      : ledger_(ledger), counter_(counter), store_(store), auth_(auth) {}
+
+  // Fails with NoSpace, or returns what it has reserved, which is usually
+  // nothing. Release that before the request's response is sent.
+  StatusOr<PrefixCharges> Reserve(
+      const etcdserverpb::InternalRaftRequest& request) const;
+  void Release(const PrefixCharges& charges) const {
+    ledger_->Release(charges);
+  }
+
+ private:
+  using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
+
+  bool HasAmpleRoom(const etcdserverpb::InternalRaftRequest& request) const;
+  bool IsPermitted(const etcdserverpb::InternalRaftRequest& request) const;
+  PrefixCharges ChargesOf(const etcdserverpb::PutRequest& put) const;
+  PrefixCharges ChargesOf(const etcdserverpb::TxnRequest& txn) const;
+  PrefixCharges ChargesOf(const Ops& branch) const;
+
+  PrefixLedger* const ledger_;
+  PrefixCounter* const counter_;
+  const engine::Store* const store_;
+  const AuthStore* const auth_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_TENANTS_PREFIX_GATE_H_

@@ -1,0 +1,289 @@
+#include "server/tenants/prefix_ledger.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "base/bytes.h"
+#include "engine/store/pinned_reader.h"
+#include "server/errors.h"
+
+namespace strata::server {
+
+struct PrefixLedger::Account {
+  engine::RangeUsage usage() const { return base + written; }
+  int64_t used_bytes() const {
+    const engine::RangeUsage now = usage();
+    return now.live_bytes + now.history_bytes + now.rows * kRowOverheadBytes;
+  }
+  bool ExceedsBytes(int64_t more) const {
+    return limit.bytes > 0 &&
+           std::cmp_greater(used_bytes() + reserved_bytes + more, limit.bytes);
+  }
+  bool ExceedsKeys(int64_t more) const {
+    return limit.keys > 0 && more > 0 &&
+           std::cmp_greater(usage().keys + reserved_keys + more, limit.keys);
+  }
+
+  State state = State::kUncounted;
+  PrefixLimit limit;
+  engine::RangeUsage base;     // makes usage() agree with the last count
+  engine::RangeUsage written;  // since the account was created
+  // The revision of the last row, which reads may not see yet.
+  Revision last_revision;
+  engine::RangeUsage written_before_last;
+  int64_t reserved_bytes = 0;
+  int64_t reserved_keys = 0;
+  uint64_t compactions = 0;
+  uint64_t exceeded = 0;
+  Time next_warning = Time::min();
+  std::string prefix;  // constant
+};
+
+namespace {
+
+// Only more writes in flight than this can exceed a limit at one member.
+constexpr int64_t kAmpleWrites = 4096;
+constexpr Duration kExceededWarningPeriod = std::chrono::minutes(1);
+
+// An overwritten value is assumed to be as large as the new one, and a deleted
+// one as large as the average.
+engine::RangeUsage GrowthBy(engine::RowObserver::Kind kind, int64_t bytes,
+                            const engine::RangeUsage& now) {
+  using Kind = engine::RowObserver::Kind;
+  if (kind == Kind::kCreate) return {.keys = 1, .rows = 1, .live_bytes = bytes};
+  if (kind == Kind::kOverwrite) return {.rows = 1, .history_bytes = bytes};
+  const int64_t average = now.keys > 0 ? now.live_bytes / now.keys : 0;
+  return {.keys = -1,
+          .rows = 1,
+          .live_bytes = -average,
+          .history_bytes = bytes + average};
+}
+
+int64_t HistoryRows(const engine::RangeUsage& usage) {
+  return usage.rows - usage.keys;
+}
+
+uint64_t NotNegative(int64_t number) {
+  return static_cast<uint64_t>(std::max<int64_t>(number, 0));
+}
+
+}  // namespace
+
+PrefixLedger::PrefixLedger(const Loop* clock, Logger* logger,
+                           std::function<void(bool)> on_stale)
+    : clock_(clock), logger_(logger), on_stale_(std::move(on_stale)) {}
+
+void PrefixLedger::SetLimits(const LimitsByPrefix& limits) {
+  const MutexLock lock(&mutex_);
+  const std::vector<Entry> old = std::exchange(entries_, {});
+  auto kept = old.begin();
+  for (const auto& [prefix, limit] : limits) {
+    while (kept != old.end() && kept->prefix < prefix) ++kept;
+    Entry entry = {.prefix = prefix, .parent = Find(prefix), .account = {}};
+    if (kept != old.end() && kept->prefix == prefix) {
+      entry.account = kept->account;
+    } else {
+      entry.account = std::make_shared<Account>();
+      entry.account->prefix = prefix;
+    }
+    if (entry.account->limit != limit)
+      entry.account->next_warning = Time::min();
+    entry.account->limit = limit;
+    entries_.push_back(std::move(entry));
+  }
+}
+
+// Each prefix of `key` is also one of the last entry that is not after `key`.
+size_t PrefixLedger::Find(std::string_view key) const {
+  const auto after = std::ranges::upper_bound(
+      entries_, key, {},
+      [](const Entry& entry) { return std::string_view(entry.prefix); });
+  if (after == entries_.begin()) return kNoEntry;
+  auto at = static_cast<size_t>(after - entries_.begin() - 1);
+  while (at != kNoEntry && !key.starts_with(entries_[at].prefix)) {
+    at = entries_[at].parent;
+  }
+  return at;
+}
+
+std::vector<PrefixUsage> PrefixLedger::List() const {
+  std::vector<PrefixUsage> list;
+  const MutexLock lock(&mutex_);
+  list.reserve(entries_.size());
+  for (const Entry& entry : entries_) {
+    const engine::RangeUsage usage = entry.account->usage();
+    list.push_back({.prefix = entry.prefix,
+                    .keys = NotNegative(usage.keys),
+                    .rows = NotNegative(usage.rows),
+                    .live_bytes = NotNegative(usage.live_bytes),
+                    .history_bytes = NotNegative(usage.history_bytes),
+                    .exceeded = entry.account->exceeded,
+                    .estimated = entry.account->state != State::kExact});
+  }
+  return list;
+}
+
+void PrefixLedger::OnRow(std::string_view key, size_t value_bytes, Kind kind,
+                         Revision revision) {
+  const auto bytes = static_cast<int64_t>(key.size() + value_bytes);
+  const MutexLock lock(&mutex_);
+  for (size_t i = Find(key); i != kNoEntry; i = entries_[i].parent) {
+    Account& account = *entries_[i].account;
+    if (std::exchange(account.last_revision, revision) != revision) {
+      account.written_before_last = account.written;
+    }
+    account.written = account.written + GrowthBy(kind, bytes, account.usage());
+    if (kind != Kind::kCreate) {
+      account.state = std::max(account.state, State::kUnsplit);
+    }
+  }
+}
+
+void PrefixLedger::OnCompacted() {
+  bool any = false;
+  bool urgent = false;
+  {
+    const MutexLock lock(&mutex_);
+    for (const Entry& entry : entries_) {
+      Account& account = *entry.account;
+      if (account.state == State::kExact && HistoryRows(account.usage()) == 0) {
+        continue;
+      }
+      ++account.compactions;
+      account.state = std::max(account.state, State::kStale);
+      any = true;
+      urgent = urgent || account.ExceedsBytes(account.used_bytes());
+    }
+  }
+  if (any) on_stale_(urgent);
+}
+
+bool PrefixLedger::HasAmpleRoom(std::string_view key, int64_t bytes,
+                                int64_t keys) const {
+  const MutexLock lock(&mutex_);
+  for (size_t i = Find(key); i != kNoEntry; i = entries_[i].parent) {
+    const Account& account = *entries_[i].account;
+    if (account.state == State::kUncounted ||
+        account.ExceedsBytes(bytes * kAmpleWrites) ||
+        account.ExceedsKeys(keys * kAmpleWrites)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+std::vector<PrefixLedger::Charge> PrefixLedger::AccountsOf(
+    std::string_view key) const {
+  std::vector<Charge> charges;
+  const MutexLock lock(&mutex_);
+  for (size_t i = Find(key); i != kNoEntry; i = entries_[i].parent) {
+    const AccountPtr& account = entries_[i].account;
+    charges.push_back(
+        {.account = account, .limits_keys = account->limit.keys > 0});
+  }
+  return charges;
+}
+
+bool PrefixLedger::NeedsCount(const Charge& charge) const {
+  const MutexLock lock(&mutex_);
+  const Account& account = *charge.account;
+  return account.state == State::kUncounted ||
+         (account.state == State::kStale && account.ExceedsBytes(charge.bytes));
+}
+
+Status PrefixLedger::Reserve(std::span<const Charge> charges,
+                             std::string_view user) {
+  bool refused = false;
+  std::optional<Account> logged;
+  {
+    const MutexLock lock(&mutex_);
+    for (const Charge& charge : charges) {
+      Account& account = *charge.account;
+      if (!account.ExceedsBytes(charge.bytes) &&
+          !account.ExceedsKeys(charge.keys)) {
+        continue;
+      }
+      ++account.exceeded;
+      refused = refused || !account.limit.report_only;
+      if (const Time now = clock_->Now();
+          !logged && now >= account.next_warning) {
+        account.next_warning = now + kExceededWarningPeriod;
+        logged = account;
+      }
+    }
+    for (const Charge& charge : refused ? charges.first(0) : charges) {
+      charge.account->reserved_bytes += charge.bytes;
+      charge.account->reserved_keys += charge.keys;
+    }
+  }
+  if (logged) {
+    logger_->Warn(
+        logged->limit.report_only
+            ? "a write exceeds the limit of its prefix, which only reports"
+            : "refused a write that exceeds the limit of its prefix",
+        {{"prefix", Printable(logged->prefix, Limits::kMaxNameBytes)},
+         {"user", Printable(user)},
+         {"used-bytes", logged->used_bytes()},
+         {"limit-bytes", logged->limit.bytes},
+         {"keys", logged->usage().keys},
+         {"limit-keys", logged->limit.keys}});
+  }
+  return refused ? errors::NoSpace() : Status::Ok();
+}
+
+void PrefixLedger::Release(std::span<const Charge> charges) {
+  const MutexLock lock(&mutex_);
+  for (const Charge& charge : charges) {
+    charge.account->reserved_bytes -= charge.bytes;
+    charge.account->reserved_keys -= charge.keys;
+  }
+}
+
+PrefixLedger::State PrefixLedger::StateOf(const Account& account) const {
+  const MutexLock lock(&mutex_);
+  return account.state;
+}
+
+std::vector<PrefixLedger::Outdated> PrefixLedger::ListOutdated(
+    State least) const {
+  std::vector<Outdated> outdated;
+  const MutexLock lock(&mutex_);
+  for (const Entry& entry : entries_) {
+    const Account& account = *entry.account;
+    if (account.state < least) continue;
+    const int64_t work =
+        account.usage().rows +
+        account.used_bytes() / engine::UsageScan::kBytesPerWork;
+    outdated.push_back(
+        {entry.account, account.state == State::kUncounted ? INT64_MAX : work});
+  }
+  return outdated;
+}
+
+// While the mutex is held, the apply thread cannot finish a revision that has
+// rows for the account. So at most the last one is missing from the reader.
+PrefixLedger::Count PrefixLedger::BeginCount(const Account& account,
+                                             const engine::Store& store) const {
+  const MutexLock lock(&mutex_);
+  std::shared_ptr<const engine::PinnedReader> reader = store.Pin();
+  const bool has_last = account.last_revision <= reader->revision();
+  return {.scan = engine::UsageScan(std::move(reader), account.prefix),
+          .written = has_last ? account.written : account.written_before_last,
+          .compactions = account.compactions};
+}
+
+void PrefixLedger::EndCount(const Count& count, Account* account) {
+  const MutexLock lock(&mutex_);
+  account->base = count.scan.usage() - count.written;
+  if (account->compactions != count.compactions) {
+    account->state = State::kStale;
+  } else if (HistoryRows(account->written - count.written) != 0) {
+    account->state = State::kUnsplit;
+  } else {
+    account->state = State::kExact;
+  }
+}
+
+}  // namespace strata::server

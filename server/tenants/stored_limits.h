@@ -1,0 +1,27 @@
+#ifndef STRATA_SERVER_TENANTS_STORED_LIMITS_H_
+#define STRATA_SERVER_TENANTS_STORED_LIMITS_H_
+
+#include "base/status.h"
+#include "engine/store/store.h"
+#include "proto/raft_internal.pb.h"
+#include "server/tenants/limit.h"
+
+namespace strata::server {
+
+// The log entry for `change`. To etcd and older releases it lists the alarms.
+etcdserverpb::InternalRaftRequest LimitRequest(const LimitChange& change);
+
+inline bool ChangesLimits(const etcdserverpb::InternalRaftRequest& request) {
+  return request.has_alarm() && !request.header().limit_change().empty();
+}
+
+// Stores the entry's change, and returns all limits. A change that fails has no
+// effect. On the apply thread. REQUIRES: ChangesLimits(request)
+StatusOr<Limits> ApplyLimitChange(
+    const etcdserverpb::InternalRaftRequest& request, engine::Store* store);
+
+StatusOr<Limits> ReadLimits(const engine::Store& store);
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_TENANTS_STORED_LIMITS_H_
