@@ -25,7 +25,7 @@ struct Stamp {
   }
 
   bool known() const { return micros > 0 && micros <= kMaxStampMicros; }
-  std::optional<Timestamp> time() const {
+  auto time() const -> std::optional<Timestamp> {
     if (!known()) return std::nullopt;
     return Timestamp(std::chrono::microseconds(micros));
   }
