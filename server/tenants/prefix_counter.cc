@@ -19,6 +19,7 @@ constexpr int kCountRest = 100;
 
 void PrefixCounter::Recount(bool urgent) {
   settle_work_ = kSettleWork;
+  failed_ = false;
   const MutexLock lock(&mutex_);
   Request(State::kStale, urgent);
 }
@@ -52,16 +53,14 @@ void PrefixCounter::RefreshBriefly() {
 }
 
 void PrefixCounter::Settle(const PrefixLedger::Charge& charge) {
-  if (!ledger_->NeedsCount(charge)) return;
+  if (failed_ || !ledger_->NeedsCount(charge)) return;
   bool done = false;
-  bool worked = false;
   while (!done && settle_work_ > 0) {
     int64_t work = 0;
     done = Advance(charge.account, State::kStale, &work);
     settle_work_ += work;
-    worked = true;
   }
-  if (done || !worked) return;
+  if (done) return;
   const MutexLock lock(&mutex_);
   Request(State::kStale, /*urgent=*/true);
 }
@@ -159,7 +158,7 @@ bool PrefixCounter::Advance(const AccountPtr& account, State least,
   if (finished.ok()) {
     ledger_->EndCount(count->second, account.get());
   } else {
-    settle_work_ = 0;
+    failed_ = true;
     logger_->Warn(
         "cannot count a prefix that has a limit; its usage is an estimate",
         {{"error", finished.status()}});

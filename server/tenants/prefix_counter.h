@@ -75,6 +75,7 @@ class PrefixCounter {
   Loop* const loop_;
   Logger* const logger_;
   std::atomic<int64_t> settle_work_ = 0;
+  std::atomic<bool> failed_ = false;  // a count has, since the last Recount
 
   // Held during a step, so the apply thread takes it only to settle.
   Mutex counts_mutex_;

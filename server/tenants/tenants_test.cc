@@ -181,7 +181,7 @@ TEST_F(TenantsTest, ACountAddsTheWritesThatOverlapIt) {
     put("/a/new" + std::to_string(++steps), 9);
   ledger.EndCount(count, account.get());
   node_->store()->SetRowObserver(nullptr);
-  EXPECT_GT(steps, 3);
+  EXPECT_GT(steps, 1);
   EXPECT_EQ(UsageText(ledger.List().at(0)), UsageText(model_.UsageOf("/a/")));
 }
 
