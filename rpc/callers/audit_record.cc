@@ -2,12 +2,15 @@
 
 #include <algorithm>
 #include <array>
+#include <initializer_list>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
+#include "server/tenants/limit.h"
 
 namespace strata::rpc {
 namespace {
@@ -155,18 +158,7 @@ void AuditRecord::SetRequest(std::string_view request, Effect effect,
 
 // Decodes as the handler does, so that no encoding shows the log another key.
 void AuditRecord::Describe(std::string_view request) {
-  if (kind_->method == nullptr) {
-    // A read that is encoded by hand has its range where a RangeRequest does.
-    etcdserverpb::RangeRequest range;
-    if (effect_ == Effect::kRead &&
-        range.ParseFromArray(request.data(),
-                             static_cast<int>(request.size()))) {
-      if (!range.key().empty()) AddRequestField("key", range.key());
-      if (!range.range_end().empty())
-        AddRequestField("range_end", range.range_end());
-    }
-    return;
-  }
+  if (kind_->method == nullptr) return DescribeHandCoded(request);
   const std::unique_ptr<google::protobuf::Message> message(
       google::protobuf::MessageFactory::generated_factory()
           ->GetPrototype(kind_->method->input_type())
@@ -177,14 +169,65 @@ void AuditRecord::Describe(std::string_view request) {
   }
 }
 
-void AuditRecord::AddName(std::string_view name) {
+void AuditRecord::DescribeHandCoded(std::string_view request) {
+  if (kind_->name == "Tenants.SetLimits") {
+    const auto change = server::LimitChange::Decode(request);
+    if (!change.ok()) return;
+    if (change->remove_all) AddRaw("remove_all", "true");
+    AddLimits("remove", change->remove);
+    AddLimits("set", change->set);
+    return;
+  }
+  // A read has its range where a RangeRequest does.
+  etcdserverpb::RangeRequest range;
+  if (effect_ != Effect::kRead ||
+      !range.ParseFromArray(request.data(), static_cast<int>(request.size()))) {
+    return;
+  }
+  if (!range.key().empty()) AddRequestField("key", range.key());
+  if (!range.range_end().empty())
+    AddRequestField("range_end", range.range_end());
+}
+
+void AuditRecord::AddLimits(std::string_view name,
+                            const server::Limits& limits) {
+  if (limits == server::Limits()) return;
+  using Numbers = std::initializer_list<std::pair<const char*, uint64_t>>;
+  const auto add = [this](const char* kind, const std::string& of,
+                          bool report_only, Numbers numbers) {
+    truncated_ = truncated_ || fields_.size() > kMaxFieldsBytes;
+    if (truncated_) return;
+    fields_ += fields_.back() == '[' ? "{" : ",{";
+    AddRequestField(kind, of);
+    for (const auto& [field, number] : numbers) {
+      if (number != 0) AddRaw(field, std::to_string(number));
+    }
+    if (report_only) AddRaw("report_only", "true");
+    fields_ += '}';
+  };
+  AddRaw(name, "[");
+  for (const auto& [prefix, limit] : limits.prefixes) {
+    add("prefix", prefix, limit.report_only,
+        {{"bytes", limit.bytes}, {"keys", limit.keys}});
+  }
+  for (const auto& [caller, limit] : limits.callers) {
+    add("caller", caller, limit.report_only,
+        {{"requests_per_second", limit.requests_per_second},
+         {"written_bytes_per_second", limit.written_bytes_per_second},
+         {"watchers", limit.watchers},
+         {"leases", limit.leases}});
+  }
+  fields_ += ']';
+}
+
+void AuditRecord::AddRaw(std::string_view name, std::string_view json) {
   if (!fields_.empty() && fields_.back() != '{') fields_ += ',';
-  fields_.append("\"").append(name).append("\":");
+  fields_.append("\"").append(name).append("\":").append(json);
 }
 
 void AuditRecord::AddRequestField(std::string_view name,
                                   std::string_view bytes) {
-  AddName(name);
+  AddRaw(name, "");
   AppendText(bytes, &fields_);
 }
 
@@ -193,7 +236,7 @@ void AuditRecord::AddFields(const google::protobuf::Message& message) {
   message.GetReflection()->ListFields(message, &fields);
   for (const FieldDescriptor* const field : fields) {
     if (!IsLogged(field)) continue;
-    AddName(field->name());
+    AddRaw(field->name(), "");
     if (!field->is_repeated()) {
       AddValue(message, field, -1);
       continue;

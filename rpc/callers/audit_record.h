@@ -11,6 +11,7 @@
 #include "rpc/callers/call_kind.h"
 #include "server/callers/account.h"
 #include "server/callers/ledger.h"
+#include "server/tenants/limit.h"
 
 namespace strata::rpc {
 
@@ -40,11 +41,14 @@ class AuditRecord {
  private:
   bool IsAtLevel() const;
   void Describe(std::string_view request);
+  void DescribeHandCoded(std::string_view request);
+  void AddLimits(std::string_view name, const server::Limits& limits);
   void AddFields(const google::protobuf::Message& message);
   void AddValue(const google::protobuf::Message& message,
                 const google::protobuf::FieldDescriptor* field, int index);
   void AddLease(LeaseId id);
-  void AddName(std::string_view name);
+  // Appends a field, or the beginning of one.
+  void AddRaw(std::string_view name, std::string_view json);
   bool UsesForeignLease(std::string_view caller) const;
 
   AuditLog* const log_;

@@ -76,7 +76,7 @@ CallKind CallKind::Of(std::string_view path, bool through_log) {
   kind.is_watch = kind.name == "Watch.Watch";
   kind.grants_lease = kind.name == "Lease.LeaseGrant";
 
-  const bool of_limits = HasOneOf(service, {"Limit", "Usage", "Tenant"});
+  const bool of_limits = service == "Tenants";
   const bool is_login = kind.name == "Auth.Authenticate";
   if (of_limits || method == "Compact") {
     kind.effect = NamesRead(method) ? Effect::kRead : Effect::kAdmin;

@@ -15,6 +15,7 @@
 #include "rpc/callers/audit_log.h"
 #include "rpc/testing/member_testing.h"
 #include "server/callers/ledger.h"
+#include "server/tenants/usage.h"
 
 namespace strata::rpc {
 namespace {
@@ -333,12 +334,31 @@ TEST_F(GateTest, TheUseOfAnotherUsersLeaseIsAlwaysAudited) {
   EXPECT_LACKS(log, R"("own")");
 }
 
+TEST_F(GateTest, AChangeOfLimitsIsAuditedAndNeverLimited) {
+  Start();
+  const auto serve = [](const server::Credentials&, std::string_view,
+                        google::protobuf::Arena*,
+                        const Reply& reply) { reply(std::string()); };
+  methods_ = gate_->Wrap(std::vector<UnaryMethod>{
+      {.path = server::kSetLimitsMethod, .call = serve}});
+  ledger()->SetLimits({{"*", {.requests_per_second = 1}}});
+  const server::LimitChange change = {
+      .remove = {.prefixes = {{"/a/", {}}}},
+      .set = {.prefixes = {{"/b/", {.keys = 5}}},
+              .callers = {{"user:a", {.leases = 2, .report_only = true}}}}};
+  EXPECT_EQ(Flood("h:1", server::kSetLimitsMethod, 3, change.Encode()), 3u);
+  const std::string log = CloseAudit();
+  EXPECT_HAS(log, R"("request":{"remove":[{"prefix":"/a/"}],"set":[)"
+                  R"({"prefix":"/b/","keys":5},)"
+                  R"({"caller":"user:a","leases":2,"report_only":true}]},)");
+}
+
 TEST(CallKindTest, ANewMethodIsAdministrationUnlessItSaysOtherwise) {
   EXPECT_EQ(CallKind::Of("/new.Thing/Frob", false).effect, Effect::kAdmin);
   EXPECT_EQ(CallKind::Of("/new.Thing/Frob", true).effect, Effect::kWrite);
   EXPECT_EQ(CallKind::Of("/new.Thing/GetAll", false).effect, Effect::kRead);
   EXPECT_NE(CallKind::Of("/strata.KV/Put", true).method, nullptr);
-  const CallKind set = CallKind::Of("/strata.Limits/SetLimit", true);
+  const CallKind set = CallKind::Of("/strata.Tenants/SetLimits", true);
   EXPECT_EQ(set.effect, Effect::kAdmin);
   EXPECT_TRUE(set.exempt);
 }
