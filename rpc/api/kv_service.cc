@@ -268,9 +268,10 @@ UnaryMethod KvService::Diff() {
       AnswerDiff(node, pool.get(), credentials, *request, send);
     };
     static const std::vector<KeyRange> all = {server::Expirer::kAllKeys};
+    static const std::vector<KeyRange> none;  // the past does not expire
     Read(diff->serializable, credentials.origin,
-         AfterExpiry(node_, &all, diff->serializable, credentials.origin,
-                     std::move(answer)),
+         AfterExpiry(node_, diff->to > Revision() ? &none : &all,
+                     diff->serializable, credentials.origin, std::move(answer)),
          std::move(reply));
   };
   return {.path = kDiffMethod, .call = std::move(call)};
