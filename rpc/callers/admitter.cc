@@ -27,6 +27,7 @@ constexpr std::array<uint64_t, 2> kCapacities = {
 
 Admitter::Admitter(const GateOptions& options)
     : options_(options),
+      slow_log_(options.node->slow_log()),
       identifier_(options.node->auth(), options.node->callers()) {}
 
 Admitted Admitter::Start(const CallKind* kind,
@@ -146,8 +147,13 @@ void Admitter::Finish(const server::Credentials& credentials,
     weights_[static_cast<size_t>(charge.queue)].fetch_sub(charge.weight,
                                                           kUnordered);
     server::CallerAccount& account = *call->identity.account;
-    account.End(charge, options_.clock->Now() - call->began);
+    const Duration took = options_.clock->Now() - call->began;
+    account.End(charge, took);
     account.AddSent(response.size());
+    if (charge.writes && slow_log_->IsSlow(took) &&
+        !account.name().starts_with(server::kUserCaller)) {
+      slow_log_->CallerWaited(took, call->kind->name, account.name());
+    }
   }
   if (call->record == nullptr) return;
   if (result.reason() != Reason::kInvalidAuthToken) {

@@ -68,6 +68,7 @@ class Admitter {
   void NoteLease(std::string_view response, const Identity& owner) const;
 
   const GateOptions options_;
+  server::SlowLog* const slow_log_;
   std::deque<CallKind> kinds_;
   CallerIdentifier identifier_;
   std::array<std::atomic<uint64_t>, 2> weights_ = {};  // by server::Queue

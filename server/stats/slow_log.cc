@@ -78,4 +78,14 @@ void SlowLog::CallTook(Duration took, std::string_view method,
                 {"lines-left-out", left_out}});
 }
 
+void SlowLog::CallerWaited(Duration took, std::string_view call,
+                           std::string_view caller) {
+  uint64_t left_out = 0;
+  if (!logger_->Enabled(LogLevel::kInfo) || !Take(&left_out)) return;
+  logger_->Info("caller of a slow write", {{"duration", DurationText(took)},
+                                           {"call", call},
+                                           {"caller", Printable(caller, 256)},
+                                           {"lines-left-out", left_out}});
+}
+
 }  // namespace strata::server

@@ -48,6 +48,10 @@ class SlowLog {
                 uint64_t response_bytes, const Status& status,
                 std::string_view caller = {});
 
+  // Follows the lines of a slow write whose log entry names no user.
+  void CallerWaited(Duration took, std::string_view call,
+                    std::string_view caller);
+
   void LeaderChanged() { leader_changed_ = Now(); }
 
   uint64_t slow_applies() const {

@@ -88,11 +88,12 @@ class CallersTest(unittest.TestCase):
     def test_slow_logs_name_the_caller(self):
         self.start("--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns")
 
-        def is_logged():
-            self.kv.Range(pb.RangeRequest(key=b"k"), timeout=PATIENCE_S)
-            return all(re.search(message + r".*caller.*host:127\.0\.0\.1", self.member.log())
-                       for message in ("request stats", "read-only range"))
-        wait("the slow lines", is_logged)
+        def is_logged(message, call, request):
+            call(request, timeout=PATIENCE_S)
+            return re.search(message + r".*caller.*host:127\.0\.0\.1", self.member.log())
+        for message in ("request stats", "read-only range"):
+            wait(message, lambda: is_logged(message, self.kv.Range, pb.RangeRequest(key=b"k")))
+        wait("the write", lambda: is_logged("slow write", self.kv.Put, pb.PutRequest(key=b"k")))
 
     def test_watchers_and_leases_count_until_they_end(self):
         self.start()
