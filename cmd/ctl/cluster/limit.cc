@@ -109,7 +109,7 @@ void PrintLimits(const Context& context, const server::Limits& limits,
 line::Outcome ListLimits(Context& context, bool all) {
   if (!context.arguments.empty())
     return line::Outcome::BadArguments("limit list takes no arguments");
-  ASSIGN_OR_RETURN(const bool as_json, WantsJson(context));
+  ASSIGN_OR_RETURN(const bool as_json, IsJsonFormat(context));
   ASSIGN_OR_RETURN(const server::Limits limits, FetchLimits(context));
   PrintLimits(context, limits, as_json);
   if (!all) return {};

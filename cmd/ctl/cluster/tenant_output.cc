@@ -38,7 +38,7 @@ StatusOr<std::string> CallTenants(Context& context, std::string_view method,
       "before 1.1.0");
 }
 
-StatusOr<bool> WantsJson(const Context& context) {
+StatusOr<bool> IsJsonFormat(const Context& context) {
   const Format format = context.output->options().format;
   if (format == Format::kFields || format == Format::kProtobuf) {
     return InvalidArgumentError(

@@ -21,7 +21,7 @@ StatusOr<std::string> CallTenants(Context& context, std::string_view method,
 
 // Whether --write-out asks for JSON. Fails for a format that `usage` and
 // `limit` lack.
-StatusOr<bool> WantsJson(const Context& context);
+StatusOr<bool> IsJsonFormat(const Context& context);
 
 // A prefix or caller as text that is safe in a terminal, and unambiguous.
 std::string TenantName(std::string_view name);

@@ -205,7 +205,7 @@ std::string UsageJson(const UsageReport& report) {
 line::Outcome ShowUsage(Context& context, const UsageFlags& flags) {
   if (!context.arguments.empty())
     return line::Outcome::BadArguments("usage takes no arguments");
-  ASSIGN_OR_RETURN(const bool as_json, WantsJson(context));
+  ASSIGN_OR_RETURN(const bool as_json, IsJsonFormat(context));
   ASSIGN_OR_RETURN(const UsageReport report, GatherUsage(context, flags.all));
   if (as_json) {
     *context.out << UsageJson(report) << "\n";
