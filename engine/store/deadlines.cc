@@ -4,7 +4,6 @@
 #include <memory>
 
 #include "engine/keyspace/keyspace.h"
-#include "engine/keyspace/selection.h"
 #include "engine/work/memtable_flusher.h"
 
 namespace strata::engine {
@@ -14,6 +13,8 @@ constexpr size_t kBlockDeadlines = 256;
 // The limits of one FindDue: puts that it looks up, and bytes of keys.
 constexpr size_t kDueLookupsMax = 4 * kBlockDeadlines;
 constexpr size_t kDueBytesMax = 128 << 10;
+// A large row counts as several lookups.
+constexpr size_t kBytesPerLookup = 8 << 10;
 
 // The first row of the queue that is not before `from`.
 StatusOr<std::optional<QueuedBlock>> QueuedFrom(const ReadState& state,
@@ -161,16 +162,23 @@ StatusOr<std::optional<DeadlineTime>> Deadlines::Find(std::string_view key,
   return block.has_value() ? find(block->deadlines) : Found();
 }
 
-StatusOr<std::optional<std::string_view>> Deadlines::KeyOf(
-    const ReadState& state, ChangeId put, Revision revision) const {
-  using Key = std::optional<std::string_view>;
-  Key row;
+StatusOr<std::optional<std::string>> Deadlines::KeyOf(const ReadState& state,
+                                                      ChangeId put,
+                                                      Revision revision,
+                                                      size_t* work) const {
+  using Key = std::optional<std::string>;
+  std::shared_ptr<const View> fork;  // frees a copy of the row
+  std::optional<std::string_view> row;
   if (const Memtable* const memtable = state.MemtableOf(put.main)) {
     row = memtable->Find(put);
   } else {
+    fork = state.view->Fork();
     const RevisionKey stored(put, /*tombstone=*/false);
-    ASSIGN_OR_RETURN(row, state.view->Get(Table::kKey, stored.view()));
+    ASSIGN_OR_RETURN(
+        row,
+        (fork == nullptr ? state.view : fork)->Get(Table::kKey, stored.view()));
   }
+  *work += 1 + row.value_or("").size() / kBytesPerLookup;
   if (!row.has_value()) return Key();
   ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(*row));
   ASSIGN_OR_RETURN(const auto record, keyspace_->damage->Run([&] {
@@ -195,12 +203,11 @@ StatusOr<DeadlineTime> Deadlines::Visit(const ReadState& state,
     if (time <= search->now && search->full()) {
       search->due.more = true;
     } else if (time <= search->now) {
-      ++lookups;
       ASSIGN_OR_RETURN(const auto key,
-                       KeyOf(state, put, keyspace_->revision()));
+                       KeyOf(state, put, keyspace_->revision(), &lookups));
       if (!key.has_value()) continue;
       search->bytes += key->size();
-      search->due.keys.push_back({std::string(*key), put.main});
+      search->due.keys.push_back({*key, put.main});
     }
     next = std::min(next, time);
   }
@@ -215,7 +222,7 @@ Status Deadlines::WalkQueue(Search* search, Memtable* memtable) {
     if (tail_first_ <= search->now) Seal(memtable);
     next = tail_first_;
   }
-  const auto state = ForOneRange(keyspace_->CurrentState());
+  const auto state = keyspace_->CurrentState();
   // Rows move afterwards, so that the search meets none twice.
   std::vector<std::pair<QueuedBlock, DeadlineTime>> moves;
   for (QueuedBlock from = {.time = this->next(), .block = {}};;) {
@@ -264,12 +271,14 @@ bool Deadlines::WantsSweep() const {
 
 StatusOr<int64_t> Deadlines::SweepBlock(const ReadState& state,
                                         const Block& block, Revision compacted,
-                                        Memtable* memtable) const {
+                                        Memtable* memtable,
+                                        size_t* work) const {
   std::vector<PutDeadline> kept;
   std::optional<QueuedBlock> queued;  // if it is at a deadline that goes
   DeadlineTime probed = kNoDeadline;
   for (const PutDeadline& deadline : block.deadlines) {
-    ASSIGN_OR_RETURN(const auto key, KeyOf(state, deadline.put, compacted));
+    ASSIGN_OR_RETURN(const auto key,
+                     KeyOf(state, deadline.put, compacted, work));
     if (key.has_value()) {
       kept.push_back(deadline);
     } else if (!queued &&
@@ -304,7 +313,7 @@ Status Deadlines::SweepBlocks(Memtable* memtable) {
     Seal(memtable);
     sweep = summary_;
   }
-  const auto state = ForOneRange(keyspace_->CurrentState());
+  const auto state = keyspace_->CurrentState();
   for (size_t work = 0; work < kDueLookupsMax;) {
     ASSIGN_OR_RETURN(const auto block, BlockFrom(*state, sweep.sweep_from));
     if (!block.has_value() || block->name.main > compacted) {
@@ -318,10 +327,10 @@ Status Deadlines::SweepBlocks(Memtable* memtable) {
       break;
     }
     ASSIGN_OR_RETURN(const int64_t kept,
-                     SweepBlock(*state, *block, compacted, memtable));
+                     SweepBlock(*state, *block, compacted, memtable, &work));
     sweep.sweep_credit += sweep.sweeps_all ? kept : -kept;
     sweep.sweep_from = ChangeAfter(block->name);
-    work += 1 + block->deadlines.size();
+    ++work;
   }
   const MutexLock lock(&mutex_);
   summary_ = sweep;

@@ -102,10 +102,10 @@ class Deadlines {
 
   static StatusOr<std::optional<Block>> BlockFrom(const ReadState& state,
                                                   ChangeId put);
-  // The key of `put`, if that is its record at `revision`.
-  StatusOr<std::optional<std::string_view>> KeyOf(const ReadState& state,
-                                                  ChangeId put,
-                                                  Revision revision) const;
+  // The key of `put`, if that is its record at `revision`. Adds to `*work`.
+  StatusOr<std::optional<std::string>> KeyOf(const ReadState& state,
+                                             ChangeId put, Revision revision,
+                                             size_t* work) const;
   // Returns the time of the block's next visit.
   StatusOr<DeadlineTime> Visit(const ReadState& state, QueuedBlock queued,
                                Search* search) const;
@@ -114,7 +114,8 @@ class Deadlines {
   Status SweepBlocks(Memtable* memtable);
   // Returns how many deadlines remain.
   StatusOr<int64_t> SweepBlock(const ReadState& state, const Block& block,
-                               Revision compacted, Memtable* memtable) const;
+                               Revision compacted, Memtable* memtable,
+                               size_t* work) const;
   // Moves the tail and the summary into `memtable`.
   void Seal(Memtable* memtable) REQUIRES(mutex_);
   void AddUnsealed(Batch* rows) const REQUIRES(mutex_);

@@ -102,10 +102,7 @@ void Expirer::Start() {
         "deadlines; put the keys that were written since with their TTL again",
         {{"from-revision", foreign.value()}});
   }
-  const bool standby = deps_.role() == Role::kStandby;
   const MutexLock lock(&mutex_);
-  started_ = true;
-  standby_ = standby;
   if (deps_.on_next_deadline != nullptr) {
     deps_.on_next_deadline(
         std::min(deps_.store->deadlines()->next(), engine::kLastDeadline));
@@ -136,7 +133,7 @@ DeadlineTime Expirer::WallTime(Duration ago) const {
 void Expirer::Notice() {
   if (count() == 0 && deps_.store->deadlines()->count() == 0) return;
   const MutexLock lock(&mutex_);
-  if (started_ && !stopped_ && Refresh()) ScheduleNext();
+  if (!stopped_ && Refresh()) ScheduleNext();
 }
 
 bool Expirer::Refresh() {
@@ -157,7 +154,7 @@ bool Expirer::Refresh() {
   }
   const DeadlineTime next = deadlines.next();
   const DeadlineTime before = std::exchange(store_next_, next);
-  if (next != before && !standby_) {
+  if (next != before && !deps_.standby) {
     next_ = next;
     if (deps_.on_next_deadline != nullptr) {
       deps_.on_next_deadline(std::min(next, engine::kLastDeadline));
@@ -319,7 +316,7 @@ void Expirer::Step() {
 }
 
 bool Expirer::MayPropose(const engine::Deadlines::Due& due, bool awaited) {
-  if (due.keys.empty()) {
+  if (due.keys.empty() || deps_.standby) {
     stands_in_ = stands_in_ && due.more;
     return false;
   }
@@ -339,8 +336,6 @@ bool Expirer::MayPropose(const engine::Deadlines::Due& due, bool awaited) {
       return paced && stays;
     case Role::kLeaderless:
       return awaited;  // so that the read gets an error
-    case Role::kStandby:
-      break;
   }
   return false;
 }

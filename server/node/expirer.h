@@ -57,13 +57,14 @@ class Expirer {
 
   static constexpr KeyRange kAllKeys = {{"\0", 1}, {"\0", 1}};
 
-  enum class Role { kAlone, kLeader, kFollower, kLeaderless, kStandby };
+  enum class Role { kAlone, kLeader, kFollower, kLeaderless };
   // The pointers must be valid until Stop returns, and the loop for as long as
   // a proposal is in flight.
   struct Deps {
     Loop* loop = nullptr;
     engine::Store* store = nullptr;
     Logger* logger = nullptr;
+    bool standby = false;
     std::function<Role()> role;
     // Proposes as root. `done` gets whether the comparisons held.
     std::function<void(const Request&,
@@ -77,8 +78,9 @@ class Expirer {
   Expirer(const Expirer&) = delete;
   Expirer& operator=(const Expirer&) = delete;
 
-  // Call once, when requests can be proposed: on the loop, or before any other
-  // thread can replace the store.
+  // Takes up the deadlines that the store was opened with. Call once, when
+  // requests can be proposed: on the loop, unless nothing can replace the
+  // store.
   void Start();
   // Call on the loop after entries or a snapshot have been applied.
   void Notice();
@@ -154,9 +156,7 @@ class Expirer {
   std::atomic<bool> failing_ = false;
 
   Mutex mutex_;  // taken after the anchor's
-  bool started_ GUARDED_BY(mutex_) = false;
   bool stopped_ GUARDED_BY(mutex_) = false;
-  bool standby_ GUARDED_BY(mutex_) = false;
   engine::DeadlineTime store_next_ GUARDED_BY(mutex_) = engine::kNoDeadline;
   bool sweeping_ GUARDED_BY(mutex_) = false;
   uint64_t store_lost_ GUARDED_BY(mutex_) = 0;

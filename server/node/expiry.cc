@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "engine/store/store.h"
 #include "server/state/apply_hook.h"
 
 namespace strata::server {
@@ -30,6 +31,7 @@ Expiry::Expiry(MemberContext* member, engine::Store* store,
     : member_(member),
       proposals_(proposals),
       auth_(auth),
+      had_deadlines_(store->deadlines()->count() > 0),
       support_(member),
       expirer_(
           {.loop = member->world.loop,
@@ -46,7 +48,7 @@ Expiry::Expiry(MemberContext* member, engine::Store* store,
 // A member that is alone may have no thread yet, and needs none for this.
 void Expiry::Start() {
   if (role() == Expirer::Role::kAlone) return expirer_.Start();
-  member_->world.loop->Post([this] { expirer_.Start(); });
+  if (had_deadlines_) member_->world.loop->Post([this] { expirer_.Start(); });
 }
 
 void Expiry::Stop() {
@@ -56,7 +58,6 @@ void Expiry::Stop() {
 
 Expirer::Role Expiry::role() const {
   using Role = Expirer::Role;
-  if (member_->world.source != nullptr) return Role::kStandby;
   const Capabilities log = proposals_->capabilities();
   if (!log.shares_log) return Role::kAlone;
   const MemberId leader = proposals_->leader();

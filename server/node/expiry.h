@@ -42,6 +42,7 @@ class Expiry {
   MemberContext* const member_;
   Proposals* const proposals_;
   const Auth* const auth_;
+  const bool had_deadlines_;  // in the database, before any entry was applied
   DeadlineSupport support_;
   Expirer expirer_;
 };
