@@ -30,7 +30,8 @@ TEST(Reason, NumbersAndNamesArePermanent) {
             "timeline_required number_out_of_range response_too_large "
             "no_member_available tls_mismatch shared_log_lost damaged "
             "access_denied cold_object later_commits archive_key_missing "
-            "ambiguous_time time_not_recorded times_unsupported ");
+            "ambiguous_time time_not_recorded times_unsupported "
+            "deadlines_unsupported ");
   EXPECT_EQ(NamesFrom(70), "requirement_failed ");
   EXPECT_EQ(
       NamesFrom(100),

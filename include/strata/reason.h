@@ -70,7 +70,7 @@ enum class Reason {
   // The server is etcd or an older Strata, and keeps no times.
   kTimesUnsupported = 26,
   // A server or a member of its cluster does not support keys with a TTL.
-  kDeadlinesUnsupported = 40,
+  kDeadlinesUnsupported = 27,
   // A condition of Transaction::Require, such as a lock, does not hold.
   kRequirementFailed = 70,
 

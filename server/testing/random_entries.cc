@@ -80,6 +80,8 @@ class Setter {
         depth_(depth) {}
 
   void Set(const FieldDescriptor* field) {
+    // No key expires in a trial, because each member would log that itself.
+    if (field->name() == "strata_ttl") return;
     switch (field->cpp_type()) {
       case FieldDescriptor::CPPTYPE_INT64:
         return Put(field, &Reflection::SetInt64, &Reflection::AddInt64,
