@@ -10,6 +10,7 @@
 #include "bench/commands/workload_flags.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
+#include "bench/engines/records_suite.h"
 #include "bench/engines/suite_rows.h"
 #include "bench/report/verdicts.h"
 #include "cmd/text/strings.h"
@@ -33,6 +34,7 @@ Examples:
     stratabench run ycsb-b --rate 20k --duration 30s --json b.json
     stratabench run fillrandom readrandom --engine all --keys 1M
     stratabench run embedded --engine strata,lmdb --rows get,seek,steady
+    stratabench run embedded --engine all --data orders.jsonl
     stratabench run ycsb-c --engine rocksdb --set rocksdb.compression=zstd
     stratabench run ycsb-c --keys 10M --reuse --cold-cache
     stratabench run my-workload.yaml)";
@@ -70,6 +72,12 @@ class RunCommand {
              "For the workload embedded: rows of its table, or the groups " +
                  text::Joined(SuiteRows::Groups(), ", "))
         ->words = SuiteRows::Groups();
+    command->flags.Add("data", &data_,
+                       "For the workload embedded: use these records, which "
+                       "are JSON Lines, CSV with a header, or a folder");
+    command->flags.Add("data-key", &data_key_,
+                       "The field of --data that is the key (default: key, id, "
+                       "or the first)");
     flags_.AddTo(&command->flags);
     if (extension_.add_flags) extension_.add_flags(command);
   }
@@ -91,7 +99,9 @@ class RunCommand {
       }
       return custom.run(context, flags_.options);
     }
-    ASSIGN_OR_RETURN(Report report, Measure(context));
+    ASSIGN_OR_RETURN(Report report, command_->flags.Given("data")
+                                        ? MeasureData(context)
+                                        : Measure(context));
     AddWinners("", &report);
     return Publish(context, flags_.options.output, std::move(report));
   }
@@ -128,6 +138,42 @@ class RunCommand {
       return std::vector{std::move(measurement)};
     };
     return trial;
+  }
+
+  StatusOr<Report> MeasureData(const Context& context) const {
+    const std::string name = EmbeddedSuiteSpec().name;
+    if (context.arguments != std::vector{name}) {
+      return InvalidArgumentError("--data is only for 'run " + name + "'");
+    }
+    ASSIGN_OR_RETURN(const auto engines, Engines(/*other_targets=*/false));
+    RETURN_IF_ERROR(flags_.UseTuning(engines, context.flags));
+    context.flags->Use({"engine", "data", "data-key", "seed"});
+    context.monitor->Show("reading --data");
+    ASSIGN_OR_RETURN(const Records records, ReadRecords(data_, data_key_));
+    ASSIGN_OR_RETURN(const auto scratch,
+                     ScratchDirectory::Create(flags_.options.directory,
+                                              RecordsSpaceNeeded(records)));
+    const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
+    Report report{.title = "stratabench: " + name,
+                  .settings = flags_.DescribeStorage()};
+    report.settings.push_back(flags_.DescribeRounds());
+    std::vector<Trial> trials;
+    for (const std::string& engine : engines) {
+      report.settings.push_back({engine, DescribeStore(engine, store)});
+      trials.push_back(flags_.MakeEngineTrial(
+          engine, engine, store, EmbeddedSuiteSpec(), context.monitor));
+      trials.back().run = [&](int round) -> StatusOr<std::vector<Measurement>> {
+        ASSIGN_OR_RETURN(Measurement measurement,
+                         RunRecordsSuite(engine, store, records,
+                                         flags_.options.drive.seed + round - 1,
+                                         context.monitor));
+        return std::vector{std::move(measurement)};
+      };
+    }
+    report.settings.push_back({name, DescribeRecordsSuite(records)});
+    RETURN_IF_ERROR(
+        RunExperiment(context, trials, flags_.options.rounds, &report));
+    return report;
   }
 
   StatusOr<Report> Measure(const Context& context) const {
@@ -192,6 +238,7 @@ class RunCommand {
   const RunExtension extension_;
   std::vector<std::string> engines_ = {"strata"};
   SuiteOptions suite_;
+  std::string data_, data_key_;
   WorkloadFlags flags_;
 };
 

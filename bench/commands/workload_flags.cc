@@ -257,7 +257,6 @@ Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
                           const std::vector<std::string>& engines,
                           FlagUse* use) const {
   use->Use({"keys", "key-size", "value-size", "compressibility", "seed"});
-  if (!engines.empty()) use->Use({"dir", "set"});
   if (options.memory_limit_bytes != 0) use->Use({"cgroup"});
   for (const WorkloadSpec& spec : workloads) {
     if (spec.has_batches()) use->Use({"batch"});
@@ -268,6 +267,12 @@ Status WorkloadFlags::Use(const std::vector<WorkloadSpec>& workloads,
     if (spec.timed()) use->Use({"duration", "warm-up"});
     if (spec.share(Operation::kInsert) < 1) use->Use({"distribution"});
   }
+  return UseTuning(engines, use);
+}
+
+Status WorkloadFlags::UseTuning(const std::vector<std::string>& engines,
+                                FlagUse* use) const {
+  if (!engines.empty()) use->Use({"dir", "set"});
   for (const Setting& option : tuning_) {
     const auto has_it = [&option](const std::string& engine) {
       return std::ranges::count(OptionNames(engine), option.name) > 0;

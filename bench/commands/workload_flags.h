@@ -35,6 +35,8 @@ class WorkloadFlags {
   // engines. Fails if no engine has an option of --set.
   Status Use(const std::vector<WorkloadSpec>& workloads,
              const std::vector<std::string>& engines, FlagUse* use) const;
+  // The part of Use that depends only on the engines.
+  Status UseTuning(const std::vector<std::string>& engines, FlagUse* use) const;
 
   // For a store inside `scratch`.
   StoreOptions StoreOptionsIn(const std::string& scratch) const;

@@ -146,11 +146,12 @@ class StoreTarget : public Target {
 }  // namespace
 
 std::vector<std::string> StoreNames() {
-  return {"strata",  "strata-leveldb", "strata-mem", "strata-zstd",
-          "leveldb", "rocksdb",        "lmdb",       "sqlite"};
+  return {"strata",  "strata-leveldb",  "strata-mem", "strata-zstd", "leveldb",
+          "rocksdb", "rocksdb-history", "lmdb",       "sqlite"};
 }
 
 std::vector<std::string> OptionNames(const std::string& engine) {
+  if (engine == "rocksdb-history") return PeerOptionNames("rocksdb");
   if (!engine.starts_with("strata")) return PeerOptionNames(engine);
   return StrataOptionNames(BackendOf(engine));
 }
@@ -187,6 +188,7 @@ StatusOr<std::unique_ptr<Store>> OpenStore(const std::string& engine,
   std::filesystem::create_directories(options.directory, ignored);
   if (engine == "leveldb") return OpenLevelDb(options);
   if (engine == "rocksdb") return OpenRocksDb(options);
+  if (engine == "rocksdb-history") return OpenRocksDbWithHistory(options);
   if (engine == "lmdb") return OpenLmdb(options);
   CHECK_EQ(engine, "sqlite");
   return OpenSqlite(options);
@@ -196,6 +198,10 @@ std::string DescribeStore(const std::string& engine,
                           const StoreOptions& options) {
   if (engine == "leveldb") return DescribeLevelDb(options);
   if (engine == "rocksdb") return DescribeRocksDb(options);
+  if (engine == "rocksdb-history") {
+    return DescribeRocksDb(options) +
+           ", keeps history by user-defined timestamps";
+  }
   if (engine == "lmdb") return DescribeLmdb(options);
   if (engine == "sqlite") return DescribeSqlite(options);
   const bool zstd = engine == "strata-zstd";

@@ -4,14 +4,17 @@
 #include <leveldb/filter_policy.h>
 #include <leveldb/write_batch.h>
 #include <rocksdb/cache.h>
+#include <rocksdb/comparator.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/version.h>
 
 #include <map>
+#include <mutex>
 #include <utility>
 
+#include "base/bytes.h"
 #include "base/strings.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
@@ -126,6 +129,11 @@ template <typename Api>
 class LsmReader : public WalkingReader<LsmReader<Api>> {
  public:
   explicit LsmReader(typename Api::Db* db) : db_(db) {}
+  // Reads the versions up to a user-defined timestamp.
+  LsmReader(typename Api::Db* db, std::string timestamp)
+      : db_(db), timestamp_(std::move(timestamp)), at_(timestamp_) {
+    options_.timestamp = &at_;
+  }
 
   StatusOr<std::optional<std::string_view>> Get(std::string_view key) override {
     const auto status =
@@ -153,16 +161,19 @@ class LsmReader : public WalkingReader<LsmReader<Api>> {
 
  private:
   typename Api::Db* const db_;
-  const typename Api::ReadOptions options_ = {};
+  const std::string timestamp_;
+  const typename Api::Slice at_;
+  typename Api::ReadOptions options_ = {};
   typename Api::Value value_;
 };
 
 template <typename Api>
 class LsmStore : public Store {
  public:
-  static StatusOr<std::unique_ptr<Store>> Open(const StoreOptions& given) {
-    auto store = std::make_unique<LsmStore>();
-    typename Api::Options options;
+  template <typename Opened = LsmStore>
+  static StatusOr<std::unique_ptr<Store>> Open(
+      const StoreOptions& given, typename Api::Options options = {}) {
+    auto store = std::make_unique<Opened>();
     options.create_if_missing = true;
     const PeerOptions peer = PeerOptionsOf(Api::kName, given);
     store->api_.Tune(peer, &options);
@@ -193,11 +204,83 @@ class LsmStore : public Store {
     return std::make_unique<LsmReader<Api>>(db_.get());
   }
 
- private:
+ protected:
   Api api_;
   std::unique_ptr<typename Api::Db> db_;
   typename Api::WriteOptions write_;
   bool flush_at_close_ = false;
+};
+
+// Orders by key, and then by a timestamp of 8 bytes, the newest first. RocksDB
+// 7 does not export its own.
+class TimestampOrder final : public rocksdb::Comparator {
+ public:
+  using Slice = rocksdb::Slice;
+  static constexpr size_t kBytes = sizeof(uint64_t);
+
+  TimestampOrder() : rocksdb::Comparator(kBytes) {}
+
+  const char* Name() const override { return "stratabench.TimestampOrder"; }
+  int Compare(const Slice& a, const Slice& b) const override {
+    const int order = CompareWithoutTimestamp(a, true, b, true);
+    return order != 0 ? order : CompareTimestamp(b, a);
+  }
+  using Comparator::CompareWithoutTimestamp;
+  int CompareWithoutTimestamp(const Slice& a, bool a_has_one, const Slice& b,
+                              bool b_has_one) const override {
+    return Slice(a.data(), a.size() - (a_has_one ? kBytes : 0))
+        .compare({b.data(), b.size() - (b_has_one ? kBytes : 0)});
+  }
+  int CompareTimestamp(const Slice& a, const Slice& b) const override {
+    const uint64_t first = LoadLittle64(a.data() + a.size() - kBytes);
+    const uint64_t second = LoadLittle64(b.data() + b.size() - kBytes);
+    return first < second ? -1 : first > second ? 1 : 0;
+  }
+  void FindShortestSeparator(std::string*, const Slice&) const override {}
+  void FindShortSuccessor(std::string*) const override {}
+};
+
+// A write's timestamp is its first sequence number, which rises across restarts
+// as a revision does.
+class RocksDbWithHistory final : public LsmStore<RocksDbApi> {
+ public:
+  Status Write(std::span<const Change> changes) override {
+    rocksdb::ColumnFamilyHandle* const family = db_->DefaultColumnFamily();
+    rocksdb::WriteBatch batch;
+    const std::lock_guard in_order(mutex_);
+    const std::string now = Timestamp(db_->GetLatestSequenceNumber() + 1);
+    for (const Change& change : changes) {
+      RETURN_IF_ERROR(FromLsm(
+          change.erase ? batch.Delete(family, change.key, now)
+                       : batch.Put(family, change.key, now, change.value)));
+    }
+    return FromLsm(db_->Write(write_, &batch));
+  }
+
+  StatusOr<std::unique_ptr<StoreReader>> NewReader() override {
+    return ReaderAt(UINT64_MAX);
+  }
+  std::unique_ptr<StoreReader> NewHistoryReader() override {
+    return ReaderAt(db_->GetLatestSequenceNumber());
+  }
+  // Its compactions free the space when they come.
+  Status DiscardHistory(bool /*wait*/) override {
+    return FromLsm(db_->IncreaseFullHistoryTsLow(
+        db_->DefaultColumnFamily(), Timestamp(db_->GetLatestSequenceNumber())));
+  }
+
+ private:
+  static std::string Timestamp(uint64_t number) {
+    std::string bytes;
+    AppendLittle64(&bytes, number);
+    return bytes;
+  }
+  std::unique_ptr<StoreReader> ReaderAt(uint64_t number) const {
+    return std::make_unique<LsmReader<RocksDbApi>>(db_.get(),
+                                                   Timestamp(number));
+  }
+
+  std::mutex mutex_;  // a key's timestamps must not fall
 };
 
 std::string DescribeLsm(const std::string& name, int major, int minor,
@@ -238,6 +321,15 @@ StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options) {
 
 StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options) {
   return LsmStore<RocksDbApi>::Open(options);
+}
+
+StatusOr<std::unique_ptr<Store>> OpenRocksDbWithHistory(
+    const StoreOptions& options) {
+  static const TimestampOrder order;
+  rocksdb::Options with_timestamps;
+  with_timestamps.comparator = &order;
+  return LsmStore<RocksDbApi>::Open<RocksDbWithHistory>(options,
+                                                        with_timestamps);
 }
 
 std::string DescribeLevelDb(const StoreOptions& options) {

@@ -111,6 +111,8 @@ class Store {
 // Each creates the store if it is missing.
 StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options);
 StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options);
+StatusOr<std::unique_ptr<Store>> OpenRocksDbWithHistory(
+    const StoreOptions& options);
 StatusOr<std::unique_ptr<Store>> OpenLmdb(const StoreOptions& options);
 StatusOr<std::unique_ptr<Store>> OpenSqlite(const StoreOptions& options);
 

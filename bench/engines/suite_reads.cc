@@ -16,10 +16,6 @@ double SuiteCpuSeconds() {
   return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
 }
 
-Status WrongRead() {
-  return DataLossError("wrong result: a read differs from what was written");
-}
-
 // The lookups of one thread.
 class LookupRun {
  public:
@@ -86,6 +82,10 @@ class LookupRun {
 
 }  // namespace
 
+Status WrongReadError() {
+  return DataLossError("wrong result: a read differs from what was written");
+}
+
 CostMeter::CostMeter()
     : cpu_seconds_(SuiteCpuSeconds()), began_(Clock::now()) {}
 
@@ -116,7 +116,7 @@ StatusOr<uint64_t> SuiteReads::Verify(StoreReader* reader, uint64_t first,
   if (first > 0) data_->MakeKey(first, &from);
   const uint64_t limit = first + count == data_->keys() ? UINT64_MAX : count;
   RETURN_IF_ERROR(reader->Scan(from, /*reverse=*/false, limit, visit));
-  if (!right || number != first + count) return WrongRead();
+  if (!right || number != first + count) return WrongReadError();
   return peak - before;
 }
 
@@ -171,7 +171,7 @@ Status SuiteReads::Compare(const ValueDigest& read,
   const bool same =
       read.bytes == written.bytes &&
       (!version_.has_value() || read.last_bytes == written.last_bytes);
-  return same ? Status::Ok() : WrongRead();
+  return same ? Status::Ok() : WrongReadError();
 }
 
 }  // namespace strata::bench

@@ -13,6 +13,8 @@
 
 namespace strata::bench {
 
+Status WrongReadError();
+
 // Of one operation. CPU time is that of all threads.
 struct MeanCost {
   double seconds = 0;

@@ -1,7 +1,9 @@
 #include "bench/measure/process_stat.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/time.h>
 #include <sys/utsname.h>
 
@@ -54,6 +56,23 @@ ProcessStat ReadProcessStat() {
               ProcNumber(kThisProcess, "status", "RssAnon:") * kKilobyte,
           .rss_file_bytes =
               ProcNumber(kThisProcess, "status", "RssFile:") * kKilobyte};
+}
+
+std::optional<uint64_t> DeviceWrittenBytes(const std::string& path) {
+  constexpr int kWrittenSectorsField = 7;
+  constexpr uint64_t kSectorBytes = 512;
+  const int descriptor = open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (descriptor < 0) return std::nullopt;
+  struct stat status = {};
+  const bool synced =
+      syncfs(descriptor) == 0 && fstat(descriptor, &status) == 0;
+  close(descriptor);
+  std::ifstream in("/sys/dev/block/" + std::to_string(major(status.st_dev)) +
+                   ":" + std::to_string(minor(status.st_dev)) + "/stat");
+  uint64_t sectors = 0;
+  for (int field = 0; field < kWrittenSectorsField; ++field) in >> sectors;
+  if (!synced || !in) return std::nullopt;
+  return sectors * kSectorBytes;
 }
 
 uint64_t AllocatedBytes(const std::string& directory) {

@@ -2,6 +2,7 @@
 #define STRATA_BENCH_MEASURE_PROCESS_STAT_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace strata::bench {
@@ -21,6 +22,12 @@ ProcessStat ReadProcessStat();
 
 // The space that the files below `directory` occupy on the disk.
 uint64_t AllocatedBytes(const std::string& directory);
+
+// The bytes that all processes have written to the block device of `path`,
+// after a sync of its file system. Nullopt if it has no single device. A
+// process's own count takes a small write for a whole folio, which may be
+// megabytes.
+std::optional<uint64_t> DeviceWrittenBytes(const std::string& path);
 
 struct Mount {
   std::string type = "unknown";  // "ext4"

@@ -77,10 +77,38 @@ class ProgramTest(unittest.TestCase):
         listed -= {"scan-low-memory", "memory-limit"}
         optional = {"overwrite-written", "written-steady"}  # tmpfs counts none
         rows = self.summary("run embedded --engine all --rows all --keys 150 --rounds 1")
-        self.assertEqual(len(rows), 8)
+        self.assertEqual(len(rows), 9)
         for (_, engine), metrics in rows.items():
-            expected = {name for name in listed if engine.startswith("strata") or "history" not in name}
+            expected = {name for name in listed if re.search("strata|history", engine) or "history" not in name}
             self.assertEqual(set(metrics) - {f"{name}-cpu" for name in expected} | optional, expected, engine)
+
+    def test_every_engine_runs_on_a_users_records(self) -> None:
+        (self.folder / "rows.jsonl").write_text("".join(
+            json.dumps({"name": "x" * number, "id": number}) + "\n" for number in range(300)))
+        table = MANUAL[MANUAL.index("| Row of `--data` |"):].split("\n\n")[0]
+        listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
+        for (_, engine), metrics in self.summary("run embedded --engine all --data rows.jsonl --rounds 1").items():
+            without = set() if re.search("strata|history", engine) else {"get-old"}
+            self.assertEqual(set(metrics) | {"written"}, listed - without, engine)
+        self.assertIn("300 records, keys of 2 B", self.settings()["embedded"])
+
+    def test_records_come_as_people_have_them(self) -> None:
+        def described(name: str, content: bytes, flags: str = "") -> str:
+            (self.folder / name).parent.mkdir(exist_ok=True)
+            (self.folder / name).write_bytes(content)
+            self.summary(f"run embedded --engine lmdb --rounds 1 --data {name.split('/')[0]} {flags}")
+            return self.settings()["embedded"]
+        rows = 'Name;ID\r\n"a;""b""\r\nc";1\r\n\r\nother;2\r\nother;3'
+        self.assertIn("3 records, keys of 1 B", described("a.csv", rows.encode("utf-16")))
+        self.assertRegex(described("a.csv", rows.encode("utf-8-sig"), "--data-key name"),
+                         "^2 records, keys of 6 B.*1.* more were replaced")
+        described("files/one", b"\0binary")
+        self.assertRegex(described("files/empty", b""), "^1 records, keys of 3 B, values of 7 B.*skipped")
+        for content, error in ((b'{"id":1}\n{"id":', "line 2: not a JSON object"), (b'a,b\n"1,2\n', "line 2: a quote"),
+                               (b'{"id":1}\n{"a":2}', 'line 2: the field "id"'), (b"a,b\n", "no record"),
+                               (b"\x1f\x8b\x08\0\0", "not text")):
+            (self.folder / "bad").write_bytes(content)
+            self.assertIn(error, self.bench("run embedded --data bad", (1,)))
 
     def test_embedded_rows_can_be_selected(self) -> None:
         line = "run embedded --engine lmdb --keys 1 --rounds 1"
@@ -165,7 +193,7 @@ class ProgramTest(unittest.TestCase):
         line = "--engine all --keys 120 --operations 100 --reuse"
         self.bench(f"run ycsb-a ycsb-e {line} --rounds 1")
         loaded = {path: path.stat().st_mtime_ns for path in data.glob("*/about")}
-        self.assertEqual(len(loaded), 8)
+        self.assertEqual(len(loaded), 9)
         # Every read is verified, so a write to the original would fail these.
         self.bench(f"run ycsb-c {line} --rounds 2 --sync --cold-cache --set cache-size=1MiB")
         self.assertEqual({path: path.stat().st_mtime_ns for path in data.glob("*/about")}, loaded)
