@@ -175,9 +175,8 @@ class Clustered(unittest.TestCase):
             page.click(f"input[name={field}]")
             page.type(text)
         page.press("Enter")
-        some = r"(< 0\.1|\d+\.\d)"
-        wait_row(page, ".clients", rf"^127\.0\.0\.1 {HOSTILE} – 0 {some} 0 {HOSTILE}$")
-        wait_row(page, ".clients", rf"^127\.0\.0\.1 root – {some} 0 0 {HOSTILE}$")
+        wait_row(page, ".clients", rf"^user:{HOSTILE} 127\.0\.0\.1 .* {HOSTILE}$")
+        wait_row(page, ".clients", rf"^user:root 127\.0\.0\.1 .* {HOSTILE}(,|$)")
         page.run("location.hash = '#overview'")
         wait_row(page, ".members", f"^{HOSTILE} .* healthy ")
         wait_event(page, f"^{HOSTILE} started")

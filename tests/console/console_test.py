@@ -344,9 +344,15 @@ class Reading(Console):
     def test_usage(self) -> None:
         for name in ("a", "b", "c"):
             self.member.put(f"<img src=x>/{name}", "v" * 500_000)
+        self.member.put("<img src=x>/c", "w" * 500_000)
+        for limit in (["--prefix=<img src=x>/", "--keys=4"], ["--caller=user:<img src=y>", "--watchers=7"]):
+            subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s", "limit", "set",
+                            *limit], check=True, capture_output=True)
         self.at("#usage")
         self.page.wait_text(".prefixes", "All keys")
-        self.assertRegex(self.page.text(".prefixes tbody tr:nth-child(2)"), r"<img src=x>/\s+3\s+1.43 MiB")
+        self.assertRegex(self.page.text(".limits"),
+                         r"(?s)<img src=x>/\s+3\s.*4 keys\s+75.0 %.*user:<img src=y>\s+7 watchers")
+        self.assertRegex(self.page.text(".prefixes tbody tr:nth-child(2)"), r"<img src=x>/\s+3\s+1.43 MiB\s+488 KiB")
         self.page.wait_text(".clients", "127.0.0.1")
 
     def test_the_root_leads_a_browser_here(self) -> None:

@@ -27,11 +27,14 @@ CONTROLLERS = "statefulset,job,disruption,garbagecollector,serviceaccount,pvc-pr
 
 
 class ControlPlane:
-    """Its namespace enforces the restricted Pod Security level. With `endpoints` it starts no stratad."""
+    """Its namespace enforces the restricted Pod Security level. With `endpoints` it starts no stratad, and
+    without `controllers` only the API server."""
 
     def __init__(self, folder: pathlib.Path, stratad: pathlib.Path, controllers: str = CONTROLLERS,
-                 stratad_flags: Sequence[str] = (), endpoints: Sequence[str] = ()) -> None:
+                 stratad_flags: Sequence[str] = (), endpoints: Sequence[str] = (), port: int = PORT,
+                 server_flags: Sequence[str] = ()) -> None:
         self.folder = folder
+        self.port = port
         authority = certificates.Authority(folder / "authority")
         pair = authority.issue("server", hosts=["127.0.0.1", HOST])
         self.ca_file = authority.cert
@@ -42,7 +45,7 @@ class ControlPlane:
         config.touch(0o600)
         config.write_text(json.dumps({
             "apiVersion": "v1", "kind": "Config", "current-context": "test",
-            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{PORT}",
+            "clusters": [{"name": "test", "cluster": {"server": f"https://127.0.0.1:{port}",
                                                       "certificate-authority": str(authority.cert)}}],
             "users": [{"name": "test", "user": {"token": TOKEN}}],
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": NAMESPACE}}]}))
@@ -52,14 +55,16 @@ class ControlPlane:
         if not endpoints:
             self.start(stratad, f"--data-dir={folder}/data", "--unsafe-no-fsync", *stratad_flags)
             endpoints = ["http://127.0.0.1:2379"]
-        self.start(conda.BIN / "kube-apiserver", f"--etcd-servers={','.join(endpoints)}", f"--secure-port={PORT}",
+        self.start(conda.BIN / "kube-apiserver", f"--etcd-servers={','.join(endpoints)}", f"--secure-port={port}",
                    "--bind-address=127.0.0.1", "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
                    f"--tls-cert-file={pair.cert}", f"--tls-private-key-file={pair.key}",
                    f"--token-auth-file={folder}/tokens.csv", "--service-cluster-ip-range=10.93.0.0/24",
                    "--authorization-mode=RBAC",
                    "--service-account-issuer=test", f"--service-account-key-file={pair.cert}",
-                   f"--service-account-signing-key-file={pair.key}")
+                   f"--service-account-signing-key-file={pair.key}", *server_flags)
         self.wait_for("/readyz")
+        if not controllers:
+            return
         self.start(conda.BIN / "kube-controller-manager", f"--kubeconfig={config}", "--leader-elect=false",
                    "--secure-port=0", f"--controllers={controllers}")
         self.wait_for(f"{CORE}/serviceaccounts/default")
@@ -93,7 +98,7 @@ class ControlPlane:
     def request(self, method: str, path: str, body: Json | None = None) -> tuple[int, bytes]:
         connection, since = vars(self.connections).pop("idle", (None, 0))
         if connection is None or time.monotonic() - since > IDLE_SECONDS_MAX:
-            connection = http.client.HTTPSConnection("127.0.0.1", PORT, context=self.tls)
+            connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.tls)
         kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
         connection.request(method, path, body and json.dumps(body),
                            {"Authorization": f"Bearer {TOKEN}", "Content-Type": kind})

@@ -51,6 +51,8 @@ Some metrics are not always present:
 - `etcd_server_healthcheck` and `etcd_server_healthchecks_total` appear after the first request to
   `/livez` or `/readyz`.
 - `strata_certificate_expiry_timestamp_seconds` needs TLS.
+- `strata_prefix_` metrics cover the 100 fullest prefixes with [a limit](tenants.md) and, while authentication is off,
+  the 20 largest others.
 - The gRPC proxy serves its own metrics at `/proxy/metrics`.
 """
 # A metric belongs to the first section whose pattern matches the start of its name.
@@ -70,6 +72,8 @@ SECTIONS = {
 LABELS_WITHOUT_SAMPLES = {
     "etcd_debugging_server_alarms": ["alarm_type", "server_id"],
     "etcd_server_learner_promote_failures": ["Reason"],
+    **{f"strata_prefix_{name}": ["prefix"]
+       for name in ("keys", "live_bytes", "history_bytes", "limit_used_ratio", "limit_exceeded_total")},
 }
 
 

@@ -1,0 +1,78 @@
+"""Two real API servers share a store. One fills its limit, and the other does not notice.
+
+tenants_test.py STRATAD STRATACTL
+"""
+import json
+import os
+import pathlib
+import sys
+import unittest
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE), str(HERE.parent / "harness")]
+
+import conda
+import containers
+import server
+from containers import wait_until
+from control_plane import CORE, PORT, ControlPlane
+
+STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
+MAPS = f"{CORE}/configmaps"
+# Without the limit, the greedy one would exceed the quota.
+QUOTA, LIMIT, SIZE, WRITES = 12_000_000, 4_000_000, 400_000, 35
+# These halve the time that an API server takes to start.
+LEAN = ["--watch-cache=false", "--enable-priority-and-fairness=false", "--authorization-mode=AlwaysAllow"]
+
+
+def config_map(name, size=1):
+    return {"metadata": {"name": name}, "data": {"text": "x" * size}}
+
+
+@conda.needed
+class Tenants(unittest.TestCase):
+    def ctl(self, *arguments):
+        return containers.run(STRATACTL, f"--endpoints={self.store.endpoint}", "--command-timeout=60s", *arguments)
+
+    def control_plane(self, name, port):
+        self.ctl("limit", "set", f"--prefix=/{name}/", f"--bytes={LIMIT}")
+        (SCRATCH / name).mkdir()
+        api = ControlPlane(SCRATCH / name, STRATAD, controllers="", endpoints=[f"http://{self.store.endpoint}"],
+                           port=port, server_flags=[f"--etcd-prefix=/{name}", *LEAN])
+        self.addCleanup(api.close)
+        api.wait_for(CORE)
+        return api
+
+    def test_one_fills_its_limit(self):
+        self.store = self.enterContext(
+            server.Server(STRATAD, flags=["--unsafe-no-fsync", f"--quota-backend-bytes={QUOTA}"], level=None))
+        greedy, quiet = self.control_plane("greedy", PORT), self.control_plane("quiet", PORT + 1)
+
+        created = []
+        for number in range(WRITES):
+            name = f"map-{number}"
+            status, text = greedy.request("POST", MAPS, config_map(name, SIZE))
+            if status == 201:
+                created.append(name)
+            else:
+                self.assertIn(b"database space exceeded", text)
+            self.assertEqual(quiet.request("POST", MAPS, config_map(name))[0], 201)
+        self.assertIn(len(created), range(5, LIMIT // SIZE))
+        self.assertEqual(self.ctl("alarm", "list"), "")
+        self.assertEqual(len(quiet.get(MAPS)["items"]), WRITES)
+        quiet.wait_for("/readyz")
+        usage = {each["prefix"]: each for each in json.loads(self.ctl("usage", "-w", "json"))["prefixes"]}
+        self.assertLessEqual(usage["/greedy/"]["used_bytes"], LIMIT)
+        self.assertEqual(usage["/quiet/"]["exceeded"], 0)
+
+        self.assertEqual(len(greedy.get(MAPS)["items"]), len(created))
+        for name in created[1:]:
+            self.assertEqual(greedy.request("DELETE", f"{MAPS}/{name}")[0], 200)
+        self.ctl("compaction", self.store.revision())
+        wait_until("it writes again", lambda: greedy.request("POST", MAPS, config_map("again", SIZE))[0] == 201)
+
+
+if __name__ == "__main__":
+    if conda.INSTALLED:
+        SCRATCH = containers.enter_namespaces()
+    unittest.main(argv=sys.argv[:1], verbosity=2, warnings="ignore")
