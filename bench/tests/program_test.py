@@ -50,7 +50,7 @@ class ProgramTest(unittest.TestCase):
         (self.folder / "back.yaml").write_text("base: readreverse\nscan: 50%\ndelete: 50%\nscan-length: 5\n")
         rows = self.summary("run mix.yaml back.yaml --engine all --keys 100 --operations 400 --concurrency 4 "
                             "--rounds 1")
-        self.assertEqual(len(rows), 16)
+        self.assertEqual(len(rows), 18)
         for name, metrics in rows.items():
             for metric in ("throughput", "p50", "p99.9", "CPU time", "memory", "space amp", "delete p99",
                            "deferred time", "deferred CPU"):
