@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/limits.h"
@@ -88,6 +89,10 @@ struct StoreOptions {
   std::function<void(const Status&, bool halted)> on_damage = nullptr;
   // From Store::BeginOpen, or null. Used only by Open.
   IndexFileOpener* index_opener = nullptr;
+  // For a store that repeats the writes which another has accepted. If set, it
+  // loads and records no leases, and takes each one to exist. A revocation
+  // deletes the keys that this holds at that time. Must outlive the Store.
+  const std::vector<std::string>* revoked_keys = nullptr;
 };
 
 }  // namespace strata::engine

@@ -68,6 +68,7 @@ class PosixEnv final : public DirectoryEnv {
   int descriptor() const override { return descriptor_; }
   void Unpin() override { CloseDescriptor(descriptor_.exchange(kUnpinned)); }
   void ShareWholeFileLocks() override { shares_whole_ = true; }
+  void SetModes(FileModes modes) override { modes_ = modes; }
   Status PinIfExists();
 
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
@@ -92,7 +93,7 @@ class PosixEnv final : public DirectoryEnv {
   bool InheritsOwner(const std::string& path) const;
   bool IsOnRootDevice(Location at) const;
 
-  const FileModes modes_;
+  std::atomic<FileModes> modes_;
   const std::optional<std::string> root_;
   const std::vector<std::string> stores_;   // if there is no root_
   std::atomic<int> descriptor_ = kMissing;  // of root_
@@ -125,7 +126,7 @@ StatusOr<Location> PosixEnv::Locate(const std::string& path) {
 
 int PosixEnv::OpenAt(Location at, int flags, InChild in_child) const {
   const auto create = [&] {
-    return openat(at.directory, at.name, flags | O_CLOEXEC, modes_.file);
+    return openat(at.directory, at.name, flags | O_CLOEXEC, modes_.load().file);
   };
   return NewDescriptor(std::cref(create), in_child);
 }
@@ -157,7 +158,7 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
   }
   const int flags = OpenFlags(mode);
   const bool may_create = (flags & O_CREAT) != 0;
-  const bool sets_mode = may_create && modes_.file != FileModes().file;
+  const bool sets_mode = may_create && modes_.load().file != FileModes().file;
   const bool sets_owner = may_create && InheritsOwner(path);
   // Only O_EXCL tells whether the file is new.
   const int exclusive = sets_mode || sets_owner ? O_EXCL : 0;
@@ -167,7 +168,7 @@ StatusOr<std::unique_ptr<File>> PosixEnv::Open(const std::string& path,
     descriptor = OpenFile(at, flags);
   }
   // This fails only on a file system without modes.
-  if (created && sets_mode) fchmod(descriptor, modes_.file);
+  if (created && sets_mode) fchmod(descriptor, modes_.load().file);
   if (descriptor < 0) return ErrnoError("open " + path, errno);
   try {
     if (created && sets_owner) InheritOwner(at.directory, at.name);
@@ -216,17 +217,18 @@ Status PosixEnv::MakeDirs(const std::string& path) {
   const FaultDomain::Effect effect;
   if (effect.refused()) return AbandonedError();
   struct stat info;
-  if (mkdirat(at.directory, at.name, modes_.directory) != 0) {
+  if (mkdirat(at.directory, at.name, modes_.load().directory) != 0) {
     // Another process may have been faster; its directory will do.
     const int error = errno;
     if (!IsDirectory(at))
       return AsWriteError(ErrnoError("mkdir " + path, error));
   } else {
-    if (modes_.directory != FileModes().directory &&
+    if (modes_.load().directory != FileModes().directory &&
         fstatat(at.directory, at.name, &info, 0) == 0) {
       // This fails only on a file system without modes.
-      std::ignore = fchmodat(at.directory, at.name,
-                             modes_.directory | (info.st_mode & S_ISGID), 0);
+      std::ignore =
+          fchmodat(at.directory, at.name,
+                   modes_.load().directory | (info.st_mode & S_ISGID), 0);
     }
     if (InheritsOwner(path)) InheritOwner(at.directory, at.name);
   }

@@ -38,6 +38,8 @@ class DirectoryEnv : public Env {
   // From now on File::LockAllowingReaders takes its flock(2) shared. It still
   // excludes all other writers. REQUIRES: no call is in progress
   virtual void ShareWholeFileLocks() = 0;
+  // Applies to what is created from now on.
+  virtual void SetModes(FileModes modes) = 0;
 };
 
 // Without `create`, a missing directory is pinned as soon as it exists.

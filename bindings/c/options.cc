@@ -354,6 +354,10 @@ StatusOr<DbOptions> ParseDbOptions(const char* const* settings) {
   });
   RETURN_IF_ERROR(Apply(settings, setters));
   RETURN_IF_ERROR(UseReplication(replication, &db));
+  for (; settings != nullptr && *settings != nullptr; ++settings) {
+    const std::string_view setting = *settings;
+    db.given_options.emplace_back(setting.substr(0, setting.find('=')));
+  }
   return db;
 }
 

@@ -14,8 +14,8 @@ namespace strata::embed {
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,
                                            const DbOptions& options);
 
-// The reads of such a Db, on a store that `current` keeps up to date. Refresh
-// and Snapshot must not be called.
+// The reads of such a Db, on a store that `current` keeps up to date. Refresh,
+// Watch, Snapshot and the calls about leases must not be called.
 std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
                                   std::shared_ptr<CurrentStore> current);

@@ -1,8 +1,6 @@
 #include "db/embed/read_only_watch.h"
 
-#include <algorithm>
 #include <array>
-#include <chrono>
 #include <optional>
 #include <string>
 #include <utility>
@@ -62,8 +60,6 @@ void CurrentStore::Notify(const WatchReader* reader, Revision wanted,
 
 namespace {
 
-constexpr Duration kProgressInterval = std::chrono::minutes(10);
-
 class CurrentStoreWatch final : public WatchReader {
  public:
   CurrentStoreWatch(std::shared_ptr<CurrentStore> current,
@@ -78,18 +74,10 @@ class CurrentStoreWatch final : public WatchReader {
         prev_kv_(request.prev_kv),
         no_put_(request.no_put),
         no_delete_(request.no_delete),
-        reports_progress_(request.progress_notify && current_->is_live()),
         reader_(std::array{range}),
         next_(request.start > Revision() ? request.start
-                                         : store.revision() + 1),
-        outlasts_compactions_(current_->is_live() &&
-                              next_ > store.compact_revision()) {
-    current_->CountWatches(1);
-  }
-  ~CurrentStoreWatch() override {
-    current_->Notify(this, next_, nullptr);
-    current_->CountWatches(-1);
-  }
+                                         : store.revision() + 1) {}
+  ~CurrentStoreWatch() override { current_->Notify(this, next_, nullptr); }
 
   StatusOr<std::optional<WatchedChanges>> Next(Duration timeout) override {
     const Time deadline = clock_->Now() + BoundedDelay(timeout);
@@ -97,16 +85,11 @@ class CurrentStoreWatch final : public WatchReader {
       WatchedChanges found;
       if (error_.ok()) error_ = Read(&found);
       RETURN_IF_ERROR(error_);
-      if (found.changes.empty() && next_ <= found.revision) continue;
+      if (!found.changes.empty()) return std::optional(std::move(found));
+      if (next_ <= found.revision) continue;
       const Time now = clock_->Now();
-      const Time progress =
-          reports_progress_ ? last_response_ + kProgressInterval : Time::max();
-      if (!found.changes.empty() || now >= progress) {
-        last_response_ = now;
-        return std::optional(std::move(found));
-      }
       if (now >= deadline) break;
-      current_->Wait(next_, stopped_, std::min(deadline, progress) - now);
+      current_->Wait(next_, stopped_, deadline - now);
     }
     return std::optional<WatchedChanges>();
   }
@@ -129,9 +112,7 @@ class CurrentStoreWatch final : public WatchReader {
     const CallGate::Call call(calls_.get());
     if (call.refused()) return Status(Code::kCanceled, "the store is closed");
     ASSIGN_OR_RETURN(const CurrentStore::Pointer state, current_->Latest());
-    const bool held =
-        outlasts_compactions_ && next_ > state->stored_compaction();
-    Status read = ReadFrom(state->store(), held, found);
+    Status read = ReadFrom(state->store(), found);
     RETURN_IF_ERROR(state->CheckIntact());
     if (read.reason() == Reason::kCompacted) {
       compact_revision_ = state->store().compact_revision();
@@ -139,21 +120,19 @@ class CurrentStoreWatch final : public WatchReader {
     return read;
   }
 
-  Status ReadFrom(const engine::Store& store, bool held,
-                  WatchedChanges* found) {
+  Status ReadFrom(const engine::Store& store, WatchedChanges* found) {
     found->revision = store.revision();
     if (next_ > found->revision) return Status::Ok();
     ASSIGN_OR_RETURN(
         const engine::ChangeList list,
-        reader_.Read(
-            store, {.from = next_, .end = found->revision + 1, .held = held}));
+        reader_.Read(store, {.from = next_, .end = found->revision + 1}));
     const KeyRange range = {.key = key_, .end = end_};
     for (const engine::Change& change : list.changes) {
       if (change.tombstone ? no_delete_ : no_put_) continue;
       ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(change.kv));
       if (!range.Contains(kv.key)) continue;
       const auto event =
-          std::make_shared<const engine::WatchEvent>(change, /*live=*/held);
+          std::make_shared<const engine::WatchEvent>(change, /*live=*/false);
       if (prev_kv_) RETURN_IF_ERROR(event->ReadPrev(store));
       ASSIGN_OR_RETURN(WatchedChange watched, ToChange(event, prev_kv_));
       found->changes.push_back(std::move(watched));
@@ -172,14 +151,9 @@ class CurrentStoreWatch final : public WatchReader {
   const bool prev_kv_;
   const bool no_put_;
   const bool no_delete_;
-  const bool reports_progress_;
 
   engine::ChangeReader reader_;
   Revision next_;
-  // It reads compacted changes for as long as the store has them, as a watch of
-  // a writable Db does that keeps up.
-  const bool outlasts_compactions_;
-  Time last_response_ = clock_->Now();
   Revision compact_revision_;
   Status error_;
   std::atomic<bool> stopped_ = false;

@@ -27,10 +27,9 @@ class CurrentStore {
       : latest_(std::move(latest)) {}
 
   // The store for a read. REQUIRES: the Db is not closed
-  StatusOr<Pointer> Latest() const { return is_live() ? latest_() : Get(); }
-  bool is_live() const { return latest_ != nullptr; }
-  void CountWatches(int change) { watches_ += change; }
-  bool has_watches() const { return watches_ > 0; }
+  StatusOr<Pointer> Latest() const {
+    return latest_ != nullptr ? latest_() : Get();
+  }
 
   // Null once the Db is closed.
   Pointer Get() const;
@@ -50,7 +49,6 @@ class CurrentStore {
 
  private:
   const std::function<StatusOr<Pointer>()> latest_;
-  std::atomic<int> watches_ = 0;
 
   mutable Mutex mutex_;
   CondVar changed_;
@@ -60,8 +58,9 @@ class CurrentStore {
       GUARDED_BY(mutex_);
 };
 
-// A watch that reads the changes of whichever store is current. The arguments
-// are shared with the Db, which the reader may outlive. REQUIRES: a Call
+// A watch that reads the changes of whichever store Refresh has set. The
+// arguments are shared with the Db, which the reader may outlive. REQUIRES: a
+// Call
 StatusOr<std::unique_ptr<WatchReader>> WatchCurrentStore(
     std::shared_ptr<CurrentStore> current, std::shared_ptr<CallGate> calls,
     std::shared_ptr<const Loop> clock, const WatchRequest& request);

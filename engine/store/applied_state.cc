@@ -20,7 +20,8 @@ AppliedState::AppliedState(Worker* worker, Backend* backend,
                            const StoreOptions& options,
                            MemtableFlusher::Callback after_run,
                            std::function<void()> rebuilt, Logger* logger)
-    : flusher_(worker, backend, &keyspace_, options, std::move(after_run),
+    : revoked_keys_(options.revoked_keys),
+      flusher_(worker, backend, &keyspace_, options, std::move(after_run),
                logger),
       damage_(worker, backend, &keyspace_, options, std::move(rebuilt),
               logger) {
@@ -264,7 +265,8 @@ void AppliedState::EraseRecord(Table table, std::string_view key) {
 // --- leases, as the log has them: time is not part of the replicated state ---
 
 Status AppliedState::CheckLease(LeaseId lease) const {
-  if (lease == LeaseId(0) || leases_.Find(lease)) return Status::Ok();
+  if (lease == LeaseId(0) || revoked_keys_ != nullptr || leases_.Find(lease))
+    return Status::Ok();
   return errors::LeaseNotFound();
 }
 
@@ -274,6 +276,7 @@ Status AppliedState::GrantLease(const LeaseRecord& lease) {
     return errors::LeaseTtlTooLarge();
   }
   if (leases_.Find(lease.id)) return errors::LeaseExists();
+  if (revoked_keys_ != nullptr) return Status::Ok();
   leases_.Grant(lease);
   AddToChecksum(Table::kLease, LeaseRecordKey(lease.id), /*erased=*/false);
   PutRecord(Table::kLease, LeaseRecordKey(lease.id), EncodeLeaseRecord(lease));
@@ -284,9 +287,11 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
   RETURN_IF_ERROR(CheckLease(id));
   if (id == LeaseId(0)) return errors::LeaseNotFound();
   BeginEntry();
-  for (const std::string& key : leases_.Keys(id)) {
+  for (const std::string& key :
+       revoked_keys_ != nullptr ? *revoked_keys_ : leases_.Keys(id)) {
     if (Status status = WriteTombstone(key); !status.ok()) return Fail(status);
   }
+  if (revoked_keys_ != nullptr) return EndChanges();
   leases_.Remove(id);
   EraseRecord(Table::kLease, LeaseRecordKey(id));
   return EndChanges();

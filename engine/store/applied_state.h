@@ -6,7 +6,9 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/logger.h"
 #include "base/status.h"
@@ -116,6 +118,7 @@ class AppliedState {
 
   Keyspace keyspace_;
   LeaseTable leases_;
+  const std::vector<std::string>* const revoked_keys_;  // see StoreOptions
 
   // Written only by the apply thread.
   uint32_t changes_ = 0;          // made at the next revision

@@ -77,7 +77,9 @@ StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
   ASSIGN_OR_RETURN(const uint64_t applied,
                    ReadNumber(view, meta::kConsistentIndex));
   restored.applied = LogIndex(applied);
-  RETURN_IF_ERROR(RestoreLeases(view, leases));
+  if (options.revoked_keys == nullptr) {
+    RETURN_IF_ERROR(RestoreLeases(view, leases));
+  }
   std::optional<IndexFileOpener> own;
   const IndexFileOpener* const files = named == NamedIndexFile::kUse
                                            ? OpenNamedFiles(view, options, &own)

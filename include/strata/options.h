@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "strata/archive_options.h"
 #include "strata/env.h"
@@ -166,14 +167,17 @@ struct DbOptions {
   uint32_t directory_mode = 0;
 
   // Lets any number of processes on this machine use the directory together.
-  // All must set it, and have the same quota_bytes, max_request_bytes,
-  // auto_compaction and archive. The Db also works in a forked child. Requires
-  // the btree backend and the default `env`, and cannot be combined with
-  // in_memory, read_only or replication. See docs/processes.md.
+  // All must set it. Options that are left at their default are adopted from
+  // the processes that have the store open. The Db also works in a forked
+  // child. Requires the btree backend and the default `env`, and cannot be
+  // combined with in_memory, read_only or replication. See docs/processes.md.
   bool shared = false;
   // How long a call waits for a process that is stopped, before it returns
   // DeadlineExceeded and names it. At least half a second.
   Duration shared_timeout = std::chrono::seconds(5);
+  // With `shared`: the options that are not adopted although they have their
+  // default value, by their names in docs/c.md, such as "keep_age".
+  std::vector<std::string> given_options = {};
 };
 
 }  // namespace strata

@@ -170,13 +170,15 @@ struct ReadOnlyStore::Machine {
 ReadOnlyStore::ReadOnlyStore() = default;
 ReadOnlyStore::~ReadOnlyStore() = default;
 
-Status ReadOnlyStore::Apply(const raft::Entry& entry) {
+Status ReadOnlyStore::Apply(const raft::Entry& entry,
+                            std::vector<std::string> revoked_keys) {
   if (entry.index <= store_->applied()) return Status::Ok();
   if (!std::exchange(machine_->restored, true)) {
     RETURN_IF_ERROR(machine_->cluster.Restore(*store_));
     RETURN_IF_ERROR(machine_->alarms.Restore(*store_));
     RETURN_IF_ERROR(machine_->auth.Restore(*store_));
   }
+  revoked_keys_ = std::move(revoked_keys);
   return machine_->applier.Replay(entry);
 }
 
@@ -222,7 +224,8 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   return files;
 }
 
-Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
+Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files,
+                           const AppliedEntries& applied) {
   ASSIGN_OR_RETURN(const std::string version,
                    KeepCommitted(files.members, &files.log));
   engine::StoreOptions store;
@@ -236,6 +239,12 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   // One memtable takes all entries.
   store.batch_changes = store.batch_bytes = UINT64_MAX;
   store.index_opener = files.index.get();
+  std::optional<std::vector<AppliedEntry>> known;
+  if (applied != nullptr) {
+    const std::vector<raft::Entry>& log = files.log.entries;
+    known = log.empty() ? std::vector<AppliedEntry>() : applied(log[0].index);
+  }
+  if (known.has_value()) store.revoked_keys = &revoked_keys_;
   backend_ = files.backend.get();
   log_end_ = files.log.end;
   level_ = store.level;
@@ -244,8 +253,18 @@ Status ReadOnlyStore::Load(const ReadOnlyOptions& options, Files files) {
   stored_compaction_ = store_->compact_revision();
   machine_ = std::make_unique<Machine>(files.members, store.level,
                                        flusher_.get(), store_.get());
-  for (const raft::Entry& entry : files.log.entries) {
-    RETURN_IF_ERROR(Apply(entry));
+  return Replay(files.log.entries,
+                std::move(known).value_or(std::vector<AppliedEntry>()));
+}
+
+Status ReadOnlyStore::Replay(const std::vector<raft::Entry>& log,
+                             std::vector<AppliedEntry> applied) {
+  auto known = applied.begin();
+  for (const raft::Entry& entry : log) {
+    while (known != applied.end() && known->entry.index < entry.index) ++known;
+    RETURN_IF_ERROR(known != applied.end() && known->entry.index == entry.index
+                        ? Apply(known->entry, std::move(known->revoked_keys))
+                        : Apply(entry));
   }
   return CheckIntact();
 }
@@ -282,17 +301,19 @@ StatusOr<std::shared_ptr<const ReadOnlyStore>> ReadOnlyStore::Open(
     const StatusOr<bool> current = previous->IsCurrent(options);
     if (current.ok() && *current) return previous;
   }
-  ASSIGN_OR_RETURN(auto opened, OpenFiles(options, std::nullopt));
+  ASSIGN_OR_RETURN(auto opened, OpenFiles(options, std::nullopt, nullptr));
   return opened;
 }
 
 StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenAt(
-    const ReadOnlyOptions& options, LogIndex last) {
-  return OpenFiles(options, last);
+    const ReadOnlyOptions& options, LogIndex last,
+    const AppliedEntries& applied) {
+  return OpenFiles(options, last, applied);
 }
 
 StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
-    const ReadOnlyOptions& options, std::optional<LogIndex> last) {
+    const ReadOnlyOptions& options, std::optional<LogIndex> last,
+    const AppliedEntries& applied) {
   RETURN_IF_ERROR(CheckLayout(options));
   for (size_t attempt = 0;; ++attempt) {
     StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts, last);
@@ -302,7 +323,7 @@ StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
       continue;
     }
     std::shared_ptr<ReadOnlyStore> opened(new ReadOnlyStore());
-    RETURN_IF_ERROR(opened->Load(options, *std::move(files)));
+    RETURN_IF_ERROR(opened->Load(options, *std::move(files), applied));
     return opened;
   }
 }

@@ -1,9 +1,11 @@
 #ifndef STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
 #define STRATA_SERVER_DIRECTORY_READ_ONLY_STORE_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/env.h"
 #include "base/logger.h"
@@ -26,6 +28,17 @@ struct ReadOnlyOptions {
   std::shared_ptr<const Loop> clock = nullptr;
 };
 
+// A log entry as its writer has applied it, so that a reader need not know the
+// leases. The entry has no data if a lease may be why it was refused.
+struct AppliedEntry {
+  raft::Entry entry = {};
+  std::vector<std::string> revoked_keys = {};  // if it revokes a lease
+};
+// Returns the writer's entries with a request, in order, from `first` or
+// earlier to the last one; nothing if it no longer has them all.
+using AppliedEntries =
+    std::function<std::optional<std::vector<AppliedEntry>>(LogIndex first)>;
+
 // The state of a data directory at one moment, read without changing a file and
 // without blocking a writer: one pinned state of the database, with the
 // committed log entries after it applied in memory. Thread-safe.
@@ -40,14 +53,18 @@ class ReadOnlyStore {
       const ReadOnlyOptions& options,
       std::shared_ptr<const ReadOnlyStore> previous = nullptr);
   // Like Open, for a single member whose log is known to have committed `last`.
-  // The store has later entries only if the database has them.
+  // The store has later entries only if the database has them. If `applied`
+  // supplies the entries that the database lacks, the store has no leases, and
+  // costs nothing for them; WriteSnapshot must not be called then.
   static StatusOr<std::shared_ptr<ReadOnlyStore>> OpenAt(
-      const ReadOnlyOptions& options, LogIndex last);
+      const ReadOnlyOptions& options, LogIndex last,
+      const AppliedEntries& applied = nullptr);
   ~ReadOnlyStore();
 
   // Applies the next entry with a request, unless the store has it. One thread
   // at a time, concurrently with reads; none after an error.
-  Status Apply(const raft::Entry& entry);
+  Status Apply(const raft::Entry& entry,
+               std::vector<std::string> revoked_keys = {});
   // Whether the writer has not committed to the database since.
   bool PinsNewestState() const;
   // The database's compact revision. Later compactions remove nothing here.
@@ -55,6 +72,7 @@ class ReadOnlyStore {
 
   // Results that point into the store must not outlive this object.
   const engine::Store& store() const { return *store_; }
+  engine::Store* mutable_store() { return store_.get(); }
   // Call after each read, when its bytes have been copied. If this fails, the
   // result must be discarded.
   Status CheckIntact() const { return backend_->CheckNoForeignCommit(); }
@@ -67,14 +85,19 @@ class ReadOnlyStore {
 
   ReadOnlyStore();
   static StatusOr<std::shared_ptr<ReadOnlyStore>> OpenFiles(
-      const ReadOnlyOptions& options, std::optional<LogIndex> last);
+      const ReadOnlyOptions& options, std::optional<LogIndex> last,
+      const AppliedEntries& applied);
   static StatusOr<Files> ReadFiles(const ReadOnlyOptions& options,
                                    bool needs_index,
                                    std::optional<LogIndex> last);
-  Status Load(const ReadOnlyOptions& options, Files files);
+  Status Load(const ReadOnlyOptions& options, Files files,
+              const AppliedEntries& applied);
+  Status Replay(const std::vector<raft::Entry>& log,
+                std::vector<AppliedEntry> applied);
   StatusOr<bool> IsCurrent(const ReadOnlyOptions& options) const;
 
-  std::unique_ptr<Loop> flusher_;  // runs nothing
+  std::unique_ptr<Loop> flusher_;          // runs nothing
+  std::vector<std::string> revoked_keys_;  // of the entry being applied
   std::unique_ptr<engine::Store> store_;
   const engine::btree::PinnedBackend* backend_ = nullptr;  // owned by store_
   std::unique_ptr<Machine> machine_;

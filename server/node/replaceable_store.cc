@@ -43,7 +43,7 @@ std::shared_ptr<engine::Store> ReplaceableStore::get() const {
   return store_;
 }
 
-void ReplaceableStore::Replace(std::unique_ptr<engine::Store> next) {
+void ReplaceableStore::Replace(std::shared_ptr<engine::Store> next) {
   const MutexLock lock(&mutex_);
   next->HoldChanges(held_from_);
   gone_before_ = next->compact_revision();

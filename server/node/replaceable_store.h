@@ -18,9 +18,9 @@ namespace strata::server {
 //
 // Reads may come from any thread. Changes, Abandon and Replace are bound to the
 // apply thread.
-class ReplaceableStore final : public engine::Store {
+class ReplaceableStore : public engine::Store {
  public:
-  explicit ReplaceableStore(std::unique_ptr<engine::Store> store)
+  explicit ReplaceableStore(std::shared_ptr<engine::Store> store)
       : current_(std::move(store)), store_(current_) {}
 
   // Cancels the old content's background work, and notifies its waiters. Call
@@ -28,7 +28,7 @@ class ReplaceableStore final : public engine::Store {
   void Abandon() override { current_->Abandon(); }
   // Switches to the new content. The old one stays in memory until it has no
   // readers and DropOld() has been called.
-  void Replace(std::unique_ptr<engine::Store> next);
+  void Replace(std::shared_ptr<engine::Store> next);
   void DropOld();
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;

@@ -165,6 +165,7 @@ StatusOr<ApplyResult> Applier::GrantLease(
 }
 
 StatusOr<ApplyResult> Applier::RevokeLease(LeaseId id) {
+  if (hook_ != nullptr) hook_->OnRevoking(store_->leases().Keys(id));
   RETURN_IF_ERROR(store_->RevokeLease(id).status());
   lessor_->Revoked(id);
   Bump(&counters_->leases_revoked);

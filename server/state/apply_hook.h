@@ -1,6 +1,9 @@
 #ifndef STRATA_SERVER_STATE_APPLY_HOOK_H_
 #define STRATA_SERVER_STATE_APPLY_HOOK_H_
 
+#include <string>
+#include <vector>
+
 #include "base/status.h"
 #include "base/types.h"
 #include "proto/raft_internal.pb.h"
@@ -19,6 +22,8 @@ class ApplyHook {
   // Whether the result of a replayed request needs its key-values.
   virtual bool WantsResult(
       const etcdserverpb::InternalRaftRequest& request) const = 0;
+  // Precedes OnApplied for a lease's revocation, with the keys that it deletes.
+  virtual void OnRevoking(std::vector<std::string> keys) = 0;
   // The result is never a DeferredResult, and may be moved from. A request that
   // has met damage is not reported.
   virtual void OnApplied(const etcdserverpb::InternalRaftRequest& request,

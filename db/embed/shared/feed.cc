@@ -10,37 +10,47 @@
 namespace strata::embed::shared {
 namespace {
 
-// Precedes the data of an entry, which is padded to whole words.
+// An entry is this head, its data and its notes, each padded to whole words,
+// and then a word with the head's position.
 struct FeedHead {
   uint64_t index = 0;
   uint64_t term = 0;
+  uint64_t notes_size = 0;
   uint32_t size = 0;
   uint32_t crc = 0;
 
   char* bytes() { return reinterpret_cast<char*>(this); }
   // Includes the position, so that an entry of an earlier lap does not pass.
-  uint32_t Checksum(uint64_t position, std::string_view data) {
-    return crc32c::Extend(crc32c::Extend(static_cast<uint32_t>(position),
-                                         {bytes(), offsetof(FeedHead, crc)}),
-                          data);
+  uint32_t Checksum(uint64_t position, std::string_view data,
+                    std::string_view notes) {
+    const uint32_t head = crc32c::Extend(static_cast<uint32_t>(position),
+                                         {bytes(), offsetof(FeedHead, crc)});
+    return crc32c::Extend(crc32c::Extend(head, data), notes);
   }
 };
-static_assert(sizeof(FeedHead) == 24);
+static_assert(sizeof(FeedHead) == 32);
 
 }  // namespace
 
 void Feed::Reset() { count_ = positions_[0] = indexes_[0] = reserved_ = 0; }
 
-void Feed::Publish(LogIndex index, Term term, std::string_view data) {
-  uint64_t position = end().position;
+void Feed::Publish(LogIndex index, Term term, std::string_view data,
+                   std::string_view notes) {
+  const uint64_t start = end().position;
   FeedHead head = {.index = index.value(),
                    .term = term.value(),
+                   .notes_size = notes.size(),
                    .size = static_cast<uint32_t>(data.size())};
-  head.crc = head.Checksum(position, data);
-  Reserve(position + (sizeof head + RoundUpTo8(data.size())) / sizeof(Word));
+  head.crc = head.Checksum(start, data, notes);
+  const uint64_t bytes =
+      sizeof head + RoundUpTo8(data.size()) + RoundUpTo8(notes.size());
+  Reserve(start + bytes / sizeof(Word) + 1);
+  uint64_t position = start;
   Store(&position, {head.bytes(), sizeof head});
   Store(&position, data);
-  Commit(position, index);
+  Store(&position, notes);
+  ring_[position % kWords].store(start, std::memory_order_release);
+  Commit(position + 1, index);
 }
 
 void Feed::Skip(LogIndex index) {
@@ -77,21 +87,37 @@ Feed::End Feed::end() const {
   }
 }
 
-bool Feed::Read(uint64_t* position, raft::Entry* entry) const {
+bool Feed::Read(uint64_t* position, raft::Entry* entry,
+                std::string* notes) const {
   uint64_t next = *position;
   FeedHead head;
   Load(&next, head.bytes(), sizeof head);
-  if (head.size > kEntryBytesMax) return false;
+  if (head.size > kEntryBytesMax || head.notes_size > kEntryBytesMax)
+    return false;
   entry->data.resize(head.size);
   Load(&next, entry->data.data(), head.size);
+  notes->resize(head.notes_size);
+  Load(&next, notes->data(), notes->size());
   if (reserved_ - *position > kWords ||
-      head.crc != head.Checksum(*position, entry->data)) {
+      head.crc != head.Checksum(*position, entry->data, *notes)) {
     return false;
   }
   entry->index = LogIndex(head.index);
   entry->term = Term(head.term);
-  *position = next;
+  *position = next + 1;
   return true;
+}
+
+std::optional<uint64_t> Feed::Find(LogIndex index, uint64_t end) const {
+  uint64_t position = end;
+  while (position > 0) {
+    const uint64_t start = ring_[(position - 1) % kWords];
+    if (start >= position || end - start > kWords) return std::nullopt;
+    position = start;
+    static_assert(offsetof(FeedHead, index) == 0);
+    if (ring_[start % kWords] <= index.value()) break;
+  }
+  return position;
 }
 
 // A reader that loads one of these words also sees their reservation.

@@ -4,6 +4,8 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "base/posix/futex.h"
@@ -30,8 +32,10 @@ class Feed {
   // REQUIRES: no concurrent use
   void Reset();
 
-  // REQUIRES: data.size() <= kEntryBytesMax
-  void Publish(LogIndex index, Term term, std::string_view data);
+  // `notes` has what a reader needs besides the entry.
+  // REQUIRES: data.size() + notes.size() <= kEntryBytesMax
+  void Publish(LogIndex index, Term term, std::string_view data,
+               std::string_view notes = {});
   // Publishes all entries up to `index` without their data, by overtaking
   // every reader.
   void Skip(LogIndex index);
@@ -42,7 +46,11 @@ class Feed {
   End end() const;
   // Reads the entry at `*position`, and moves that past it. False if the entry
   // is overwritten or damaged. REQUIRES: *position < end().position
-  bool Read(uint64_t* position, raft::Entry* entry) const;
+  bool Read(uint64_t* position, raft::Entry* entry, std::string* notes) const;
+  // The position of the last entry before the position `end` whose index is at
+  // most `index`, or else of the first since Reset. It is right if Read
+  // succeeds from there up to `end`. Costs one step for each entry passed.
+  std::optional<uint64_t> Find(LogIndex index, uint64_t end) const;
   EventCount* published() { return &published_; }
 
   // Counts the times that the writer has waited for readers of old states.

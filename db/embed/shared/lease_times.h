@@ -16,9 +16,9 @@
 
 namespace strata::embed::shared {
 
-// When each lease was last granted or renewed, by the monotonic clock, in a
-// file that the next writer reads. The file is never synced, because it matters
-// only while a process has the store open. Thread-safe.
+// When each lease was last granted or renewed, by the machine's monotonic
+// clock, in a file that the next writer reads. The file is never synced,
+// because it matters only while a process has the store open. Thread-safe.
 class LeaseTimes {
  public:
   // Call once, before the other methods. Creates the file if it is missing.

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/mutex.h"
 #include "base/posix/futex.h"
 #include "base/status.h"
 #include "base/types.h"
@@ -25,18 +26,31 @@ using CallId = uint64_t;
 // Identifies a Db among those that have the store open. Below kCallers.
 using Caller = uint32_t;
 inline constexpr Caller kCallers = 1 << 29;
+// Whether a caller has closed the store, or died.
+using IsGone = std::function<bool(Caller)>;
 
 // Carries calls to the writer, and replies back. A call has a slot of shared
 // memory, which outlives both of them:
 //
-//   free -> claimed -> posted -> taken -> answered -> free
-//                                     \-> abandoned -> free
+//   free -> claimed -> posted -> taken -> answered -> claimed -> free
+//                                  |        \-> parking -> parked -> free
+//                                  |               |
+//                                  \---------------+-> abandoned -> free
 //
-// Each step is one atomic operation, and nothing is locked, so a caller that is
-// killed or stopped delays no other. Thread-safe.
+// Each step is one atomic operation, and only the side whose turn it is touches
+// the messages: the caller in `claimed`, the writer in `taken` and `parking`.
+// No lock spans processes. Slots stay available whatever a caller does:
+//
+//   killed   the next caller takes its claimed and answered slots
+//   stopped  the writer parks its replies in files, and frees the slots. It
+//            keeps the one slot that it may have claimed
+//   busy     it leaves kReservedSlots to those that have no call in progress
+//
+// Each caller uses one object. Thread-safe.
 class Mailbox {
  public:
   static constexpr size_t kSlots = 128;
+  static constexpr size_t kReservedSlots = 32;
 
   // The part that is in shared memory.
   struct Memory {
@@ -73,24 +87,27 @@ class Mailbox {
 
   // --- For a caller ---
 
-  // Claims a free slot, or else one whose caller is gone. Empty if there is
-  // neither. The call must be released.
-  std::optional<CallId> Claim(Caller self,
-                              const std::function<bool(Caller)>& is_gone);
-  // `renews` is the lease that the request renews, if any.
-  Status Post(CallId call, std::string_view request, LeaseId renews = {});
-  // Whether the call is answered. May return before `timeout`.
-  bool AwaitReply(CallId call, Duration timeout) const;
-  StatusOr<std::string> ReadReply(CallId call) const;
-  // Whether the call could be taken back before it had any effect.
-  bool Withdraw(CallId call);
-  // Ends the call, in any state.
-  void Release(CallId call) noexcept;
+  // Posts a request. Empty if there is no slot for it now. `renews` is the
+  // lease that it renews, if any. The call must be received or canceled.
+  StatusOr<std::optional<CallId>> Send(Caller self, const IsGone& is_gone,
+                                       std::string_view request,
+                                       LeaseId renews = {});
+  // Returns when the call is answered, after `timeout`, or earlier.
+  void Await(Caller self, CallId call, Duration timeout) const;
+  // Returns the reply and ends the call, or returns nothing if there is none.
+  std::optional<StatusOr<std::string>> Receive(Caller self, CallId call);
+  // Ends the call, in any state. Returns whether it has certainly had no
+  // effect.
+  bool Cancel(Caller self, CallId call) noexcept;
+  // If callers hold all slots, so that none waits for the writer: one of them.
+  std::optional<Caller> Hoarder(Caller self) const;
   // Overwrites the old messages in slot `number`. False if the slot is in use.
-  bool Wipe(size_t number, Caller self,
-            const std::function<bool(Caller)>& is_gone);
+  bool Wipe(size_t number, Caller self, const IsGone& is_gone);
+  // Removes the parked replies of callers that are gone. Returns whether no
+  // other is left.
+  bool RemoveParked(const IsGone& is_gone);
 
-  // --- For the writer. Only one thread may take or requeue calls. ---
+  // --- For the writer. Only one thread may take, park or requeue calls. ---
 
   size_t CountPosted() const;
   // The leases whose renewals are posted.
@@ -104,8 +121,10 @@ class Mailbox {
   bool IsTaken(CallId call) const;
   bool IsAbandoned(CallId call) const;
   // Does nothing unless IsTaken(call). If the reply cannot be
-  // stored, ReadReply returns an error.
+  // stored, Receive returns an error.
   void Answer(CallId call, std::string_view reply) noexcept;
+  // If many replies have waited since the last call, moves them to files.
+  void Park(const IsGone& is_gone);
   // Posts all taken calls again. REQUIRES: none of them has had an effect
   void Requeue();
 
@@ -114,8 +133,14 @@ class Mailbox {
     return memory_->slots[call % kSlots];
   }
   // With `is_gone`, also takes the slot from a caller that is gone.
-  bool ClaimSlot(size_t number, Caller self,
-                 const std::function<bool(Caller)>* is_gone);
+  bool ClaimSlot(size_t number, Caller self, const IsGone* is_gone)
+      REQUIRES(mutex_);
+  // The slot's word; nothing if the call has been parked.
+  std::optional<uint32_t> WordOf(Caller self, CallId call) const;
+  StatusOr<std::string> ReadReply(CallId call) const;
+  bool ParkSlot(Memory::Slot* slot);
+  StatusOr<std::string> TakeParked(Caller self, CallId call);
+  std::string ParkedPath(Caller caller, CallId call) const;
   std::string PathOf(const char* kind, CallId call) const;
   Status Store(const char* kind, CallId call, std::string_view message,
                std::span<char> space, Memory::Envelope* envelope) const;
@@ -128,7 +153,15 @@ class Mailbox {
   Memory* const memory_;
   Env* const env_;
   const std::string directory_;
+
+  // Held while the caller has a slot in the state `claimed`. So it has at most
+  // one, and none of its threads reuses a slot that another is examining.
+  Mutex mutex_;
+  size_t calls_in_progress_ GUARDED_BY(mutex_) = 0;
+
+  // The writer's.
   size_t next_taken_ = 0;  // the slot at which Take continues
+  std::array<CallId, kSlots> answered_ = {};  // at the last Park; 0: none
 };
 
 }  // namespace strata::embed::shared

@@ -5,11 +5,14 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/loop.h"
+#include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "db/embed/read_only_watch.h"
 #include "db/embed/shared/feed.h"
+#include "db/embed/shared/replica_watches.h"
 #include "server/directory/read_only_store.h"
 
 namespace strata::embed::shared {
@@ -25,10 +28,11 @@ class Replica {
 
   // Its Latest() has all entries that were published before that call.
   const std::shared_ptr<CurrentStore>& current() const { return current_; }
-  // A separate store with those entries, to which no more are applied.
+  // A separate store with those entries and with the leases, to which no more
+  // are applied.
   StatusOr<CurrentStore::Pointer> Freeze() const;
-  // Call after a watch was created.
-  void Wake() { wake_.Notify(); }
+  // The watch is fed in the background, and may outlive this object.
+  StatusOr<std::unique_ptr<WatchReader>> Watch(const WatchRequest& request);
 
  private:
   struct Copy {
@@ -42,6 +46,10 @@ class Replica {
 
   StatusOr<CurrentStore::Pointer> Latest();
   StatusOr<Copy> OpenCopy() const;
+  // False if the entry is no longer in the feed.
+  bool ReadFeed(uint64_t* position, server::AppliedEntry* applied) const;
+  std::optional<std::vector<server::AppliedEntry>> ReadFeedFrom(
+      LogIndex first, const Feed::End& end) const;
   // False if `copy` cannot follow the feed any more.
   bool Advance(Copy* copy) const;
   Status CatchUp() REQUIRES(mutex_);
@@ -49,6 +57,9 @@ class Replica {
 
   // These run on loop_.
   void Follow();
+  // Returns whether there are watches.
+  bool FollowOnce();
+  void TrimWatches();
   bool NeedsReplacement();
   void ReplaceIfDue();
 
@@ -56,14 +67,16 @@ class Replica {
   Feed* const feed_;
   const std::shared_ptr<CurrentStore> current_;
 
+  const std::unique_ptr<Loop> watch_feeder_ = NewLazyLoop("strata-watches");
+
   Mutex mutex_;
+  // Null while there is no watch, so that it keeps no store alive.
+  std::unique_ptr<ReplicaWatches> watches_ GUARDED_BY(mutex_);
   Copy copy_ GUARDED_BY(mutex_);     // current_ has its store
   std::atomic<uint64_t> count_ = 0;  // copy_.end.count
   std::atomic<bool> was_read_ = false;
 
-  // Bound to loop_.
-  Copy replacement_;
-  Time last_read_ = {};
+  Time last_read_ = {};  // bound to loop_
 
   std::atomic<bool> stopping_ = false;
   EventCount wake_;

@@ -18,7 +18,7 @@ namespace strata::embed::shared {
 
 // Processes must agree on it. It changes with SharedMemory, the messages, or
 // the effect of a log entry.
-inline constexpr uint32_t kStateVersion = 1;
+inline constexpr uint32_t kStateVersion = 2;
 
 // The locks of the file. Every version has these, and the first three fields.
 inline constexpr uint32_t kEntranceLock = 0;
@@ -27,6 +27,15 @@ inline constexpr uint32_t kFirstCallerLock = 2;
 
 // How long a thread sleeps before it checks whether a process has died.
 inline constexpr Duration kPollInterval = std::chrono::milliseconds(100);
+
+// Says where the holder of a lock runs, as its process ID has a meaning only
+// there.
+struct LockOrigin {
+  std::atomic<uint32_t> lock;
+  std::atomic<int32_t> process;
+  std::atomic<uint64_t> pid_namespace;
+  std::array<std::atomic<char>, 64> host;  // padded with NULs
+};
 
 // The first process resets what it must, so the file may have any content.
 struct SharedMemory {
@@ -40,8 +49,6 @@ struct SharedMemory {
   // The last attempt to become the writer has failed.
   std::atomic<uint32_t> takeover_failed;
   EventCount writer_left;
-  // Checksums of the options on which all processes must agree.
-  std::array<std::atomic<uint32_t>, 8> options;
   // The last step of a Shrink or an EraseCompacted. The latter has its
   // EraseStep in `file_bytes`, and in `live_bytes` whether it is blocked.
   struct {
@@ -55,9 +62,15 @@ struct SharedMemory {
 
   Mailbox::Memory mailbox;
   Feed feed;
+
+  // The first process's options (common_options.h). Guarded by kEntranceLock.
+  uint32_t options_size;
+  std::array<char, 32 << 10> options;
+  // By lock. Callers' locks may overwrite each other's.
+  std::array<LockOrigin, 256> origins;
 };
 static_assert(std::atomic<uint64_t>::is_always_lock_free);
-static_assert(sizeof(SharedMemory) == 6'299'904, "change kStateVersion too");
+static_assert(sizeof(SharedMemory) == 6'353'152, "change kStateVersion too");
 
 struct SharedPaths {
   explicit SharedPaths(const std::string& directory)

@@ -8,6 +8,7 @@
 
 #include "base/host/threads.h"
 #include "base/limits.h"
+#include "base/posix/namespaces.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 #include "server/node/expirer.h"
@@ -44,6 +45,7 @@ Writer::Writer(const std::string& directory, const DbOptions& options,
       env_(options.env),
       memory_(memory),
       mailbox_(&memory->mailbox, env_, SharedPaths(directory).folder),
+      clock_offset_(MonotonicOffset()),
       db_(options) {}
 
 Status Writer::Start() {
@@ -57,9 +59,11 @@ Status Writer::Start() {
   return Status::Ok();
 }
 
+Time Writer::MachineNow() const { return MonotonicNow() - clock_offset_; }
+
 // A renewal that has waited for the takeover is in time.
 void Writer::RestoreLeases() {
-  const Time now = MonotonicNow();
+  const Time now = MachineNow();
   const engine::LeaseTable& leases = db_.node()->store()->leases();
   for (const LeaseId id : mailbox_.PostedRenewals()) {
     if (leases.Find(id)) lease_times_.Set(id, now).IgnoreError();
@@ -89,41 +93,55 @@ bool Writer::WantsResult(const InternalRaftRequest& request) const {
   return mailbox_.IsTaken(request.id());
 }
 
+void Writer::OnRevoking(std::vector<std::string> keys) {
+  revoked_keys_ = Encode(keys);
+}
+
 void Writer::OnApplied(const InternalRaftRequest& request, LogIndex index,
                        Term term, StatusOr<server::ApplyResult>* result) {
   const FaultDomain::Effect effect;
   if (effect.refused()) return;
   if (index > memory_->feed.end().index) {
     if (result->ok() && request.has_lease_grant()) {
-      lease_times_.Set(LeaseId(request.lease_grant().id()), MonotonicNow())
+      lease_times_.Set(LeaseId(request.lease_grant().id()), MachineNow())
           .IgnoreError();
     } else if (result->ok() && request.has_lease_revoke()) {
       lease_times_.Erase(LeaseId(request.lease_revoke().id()));
     }
-    Publish(request, index, term);
+    Publish(request, index, term, result->status());
   }
+  revoked_keys_.clear();
   if (!WantsResult(request)) return;
   if (!waiting_after_sync_) waiting_after_sync_ = mailbox_.CountPosted();
   mailbox_.Answer(request.id(), EncodeReply(ToReply(result)));
 }
 
+// Readers know no leases (server::AppliedEntry).
 void Writer::Publish(const InternalRaftRequest& request, LogIndex index,
-                     Term term) {
+                     Term term, const Status& result) {
   if (wipes_feed_ && wipes_feed_.exchange(false)) {
     return memory_->feed.Wipe(index);
   }
+  if (result.code() == Code::kNotFound ||
+      result.code() == Code::kPermissionDenied) {
+    return memory_->feed.Publish(index, term, {});
+  }
   const auto& message = server::LoggedMessage(request);
-  if (message.ByteSizeLong() > Feed::kEntryBytesMax) {
+  if (message.ByteSizeLong() + revoked_keys_.size() > Feed::kEntryBytesMax) {
     return memory_->feed.Skip(index);
   }
   CHECK(message.SerializeToString(&entry_));
-  memory_->feed.Publish(index, term, entry_);
+  memory_->feed.Publish(index, term, entry_, revoked_keys_);
 }
 
-void Writer::Serve(const std::atomic<bool>& stopping) {
-  for (;;) {
+void Writer::Serve(const std::atomic<bool>& stopping, const IsGone& is_gone) {
+  for (Time next_parking = {};;) {
     const uint32_t seen = mailbox_.posted()->Read();
     if (stopping || FaultDomain::Current()->failed()) return;
+    if (const Time now = MonotonicNow(); now >= next_parking) {
+      Park(is_gone);
+      next_parking = now + kPollInterval;
+    }
     if (mailbox_.CountPosted() == 0) {
       mailbox_.posted()->Wait(seen, kPollInterval);
       continue;
@@ -139,6 +157,11 @@ void Writer::Serve(const std::atomic<bool>& stopping) {
     }
     if (!writes.empty()) Commit(&writes);
   }
+}
+
+void Writer::Park(const IsGone& is_gone) {
+  const FaultDomain::Effect effect;
+  if (!effect.refused()) mailbox_.Park(is_gone);
 }
 
 std::vector<CallId> Writer::Take() {
@@ -221,7 +244,7 @@ std::string Writer::Query(const Request& request) {
 StatusOr<int64_t> Writer::Renew(LeaseId id) {
   if (db_.node()->LeaseTimeLeft(id).ok()) {
     StatusOr<int64_t> ttl = db_.KeepLeaseAlive(id);
-    if (ttl.ok()) RETURN_IF_ERROR(lease_times_.Set(id, MonotonicNow()));
+    if (ttl.ok()) RETURN_IF_ERROR(lease_times_.Set(id, MachineNow()));
     if (ttl.status().code() != Code::kNotFound) return ttl;
   }
   // The caller must find the keys gone. Waiting for the node's own revocation

@@ -28,7 +28,7 @@ class Writer final : private server::ApplyHook {
   Status Start();
   // Returns when `stopping` is set and Mailbox::posted is notified, or when the
   // FaultDomain fails.
-  void Serve(const std::atomic<bool>& stopping);
+  void Serve(const std::atomic<bool>& stopping, const IsGone& is_gone);
   // Unanswered calls are left to the next writer.
   Status Close(bool has_successor);
 
@@ -41,6 +41,7 @@ class Writer final : private server::ApplyHook {
 
   bool WantsResult(
       const etcdserverpb::InternalRaftRequest& request) const override;
+  void OnRevoking(std::vector<std::string> keys) override;
   void OnApplied(const etcdserverpb::InternalRaftRequest& request,
                  LogIndex index, Term term,
                  StatusOr<server::ApplyResult>* result) override;
@@ -48,10 +49,13 @@ class Writer final : private server::ApplyHook {
     memory_->next_deadline = next;
   }
   void Publish(const etcdserverpb::InternalRaftRequest& request, LogIndex index,
-               Term term);
+               Term term, const Status& result);
 
   std::vector<CallId> Take();
   void Answer(CallId call, const std::string& reply);
+  void Park(const IsGone& is_gone);
+  // The machine's monotonic clock, which all time namespaces agree on.
+  Time MachineNow() const;
   void RestoreLeases();
   void ExtendWaitingLeases(Loop* loop);
   // Serves the call, or adds it to `writes`.
@@ -71,8 +75,10 @@ class Writer final : private server::ApplyHook {
   Env* const env_;
   SharedMemory* const memory_;
   Mailbox mailbox_;
+  const Duration clock_offset_;
   LeaseTimes lease_times_;
-  std::string entry_;                     // reused by Publish
+  std::string revoked_keys_;  // encoded, for the entry that is being applied
+  std::string entry_;         // reused by Publish
   std::atomic<bool> wipes_feed_ = false;  // in place of the next entry
   // The calls that were posted when the first of a group was answered.
   std::optional<size_t> waiting_after_sync_;

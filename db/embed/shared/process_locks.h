@@ -1,0 +1,24 @@
+#ifndef STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_
+#define STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_
+
+#include <cstdint>
+#include <string>
+
+#include "base/posix/shared_file.h"
+#include "db/embed/shared/state.h"
+
+// Names the holders of the state file's locks, for errors. Thread-safe.
+namespace strata::embed::shared {
+
+// Records where this process runs. REQUIRES: it holds `lock`, and `memory` has
+// this version's layout
+void SignLock(SharedMemory* memory, uint32_t lock);
+
+// "process 4711", and its container if that is another. Empty if no other
+// participant holds `lock`.
+StatusOr<std::string> NameHolder(const SharedFile& file,
+                                 const SharedMemory& memory, uint32_t lock);
+
+}  // namespace strata::embed::shared
+
+#endif  // STRATA_DB_EMBED_SHARED_PROCESS_LOCKS_H_
