@@ -9,6 +9,7 @@
 #include <new>
 #include <unordered_map>
 
+#include "base/host/interrupt.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
 #include "strata/version.h"
@@ -168,8 +169,8 @@ std::string TextOf(const Status& status) {
   return status.ToString().erase(0, CodeName(status.code()).size() + 2);
 }
 
-// The C++ library names an option by its struct and field. This gives it the
-// name that it has in C and Python.
+// The C++ library names an option by its struct and field, or by the programs'
+// flag. This gives it the name that it has in C and Python.
 std::string WithOptionNames(std::string message) {
   constexpr std::pair<std::string_view, std::string_view> kRenamed[] = {
       {"MemberOptions::db.", "DbOptions::"},
@@ -182,6 +183,11 @@ std::string WithOptionNames(std::string message) {
       {"DbOptions::", ""},
       {"PostgresOptions::", "replication_"},
       {"ClientOptions::", ""},
+      {"with --to-revision", "with the option to_revision"},
+      {"with --timeline", "with the option timeline"},
+      {"with --archive-key-file", "with the option archive_key_file"},
+      {"--archive-s3-sse-kms-key-id", "archive_s3_sse_kms_key_id"},
+      {"--archive-s3-sse", "archive_s3_sse"},
       {"ChangesOptions::", ""}};
   for (const auto& [from, to] : kRenamed) {
     for (size_t at = message.find(from); at != std::string::npos;
@@ -249,6 +255,10 @@ const strata_error* ToError(const std::exception& exception) noexcept {
 const char* strata_version() { return strata::kVersion; }
 
 const char* strata_source_commit() { return strata::SourceCommit(); }
+
+void strata_set_interrupt(strata_interrupt interrupt, void* context) {
+  strata::thread_interrupt = {interrupt, context};
+}
 
 void strata_free(const void* object) {
   if (object == nullptr) return;

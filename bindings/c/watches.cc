@@ -162,5 +162,16 @@ const strata_error* strata_poller_wait(strata_poller* poller,
   });
 }
 
+const strata_error* strata_poller_descriptor(strata_poller* poller,
+                                             int* descriptor) {
+  return Guard([&]() -> Status {
+    if (descriptor == nullptr) return NullError("descriptor");
+    *descriptor = 0;
+    ASSIGN_OR_RETURN(const auto queue, Find<Poller>(poller));
+    ASSIGN_OR_RETURN(*descriptor, queue->Descriptor());
+    return Status::Ok();
+  });
+}
+
 }  // extern "C"
 }  // namespace strata::c

@@ -42,6 +42,7 @@ typedef struct strata_changes strata_changes;
 typedef struct strata_diff strata_diff;
 typedef struct strata_watch strata_watch;
 typedef struct strata_poller strata_poller;
+typedef struct strata_renewer strata_renewer;
 typedef struct strata_batch strata_batch;
 typedef struct strata_loader strata_loader;
 typedef struct strata_transaction strata_transaction;
@@ -170,6 +171,16 @@ typedef void (*strata_log)(void* context, int level, const char* line);
 // no log, and prints only the warnings of its archive, to stderr. A function
 // that is replaced is not running when this returns, unless it is the caller.
 const strata_error* strata_set_logger(int level, strata_log log, void* context);
+
+// --- Interrupts ---
+
+// Returns nonzero to end the wait. It may call the library, but cannot close
+// the store.
+typedef int (*strata_interrupt)(void* context);
+// While a call of this thread waits for the writer of a shared store, it calls
+// `interrupt` at least every 0.1 s. If that ends the wait, the call
+// returns STRATA_CANCELED, and a write may still be applied. NULL removes it.
+void strata_set_interrupt(strata_interrupt interrupt, void* context);
 
 // --- Opening and closing. `options` is NULL, or a NULL-terminated array of
 // "name=value" strings; docs/c.md lists them. ---
@@ -541,6 +552,11 @@ const strata_error* strata_poller_arm(strata_poller* poller,
 const strata_error* strata_poller_wait(strata_poller* poller,
                                        int64_t timeout_ms, uint64_t* tags,
                                        size_t capacity, size_t* count);
+// For an event loop: a descriptor that is readable while there are tags. Take
+// them with a timeout of 0; do not read or close it. It is the same in every
+// call. Freeing the poller closes it, so remove it from the loop first.
+const strata_error* strata_poller_descriptor(strata_poller* poller,
+                                             int* descriptor);
 
 // --- Leases ---
 
@@ -567,6 +583,16 @@ const strata_error* strata_lease_get(strata_db* db, int64_t id,
                                      const strata_lease_info** info);
 const strata_error* strata_leases(strata_db* db,
                                   const strata_lease_list** list);
+
+// Resets the TTL now, and then from a thread of the library after each third of
+// it, also after errors, until the renewer is freed, the lease has ended or the
+// store is closed. Freeing the renewer neither waits nor revokes the lease.
+const strata_error* strata_renewer_new(strata_db* db, int64_t id,
+                                       strata_renewer** renewer);
+// How long the lease is certain to last; 0 if it may have expired. Returns
+// STRATA_NOT_FOUND once a renewal has found that it has ended. Never waits.
+const strata_error* strata_renewer_left(strata_renewer* renewer,
+                                        int64_t* left_ms);
 
 // --- Members. These return STRATA_FAILED_PRECONDITION unless `db` is from
 // strata_member_start. A negative timeout waits without limit. ---

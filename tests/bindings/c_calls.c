@@ -1,5 +1,6 @@
 // The C API, used correctly. The Python tests cover the same functions on a
 // cluster.
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -318,6 +319,58 @@ static void pollers(strata_db* db) {
   strata_free(watch);
 }
 
+static void poller_descriptor(strata_db* db) {
+  struct pollfd ready = {0, POLLIN, 0};
+  strata_poller* poller;
+  strata_watch* watches[2];
+  const strata_result* result;
+  uint64_t tag;
+  size_t count;
+  int again;
+  OK(strata_poller_new(&poller));
+  OK(strata_poller_descriptor(poller, &ready.fd));
+  OK(strata_poller_descriptor(poller, &again));
+  EXPECT(again == ready.fd);
+  for (int i = 0; i < 2; ++i) {
+    OK(strata_watch_new(db, B("k"), kNone, 0, 0, &watches[i]));
+    OK(strata_watch_next(watches[i], 0, &result));
+    OK(strata_poller_arm(poller, watches[i], 1));
+  }
+  EXPECT(poll(&ready, 1, 10) == 0);
+  OK(strata_put(db, B("k"), B("v")));
+  for (int i = 0; i < 2; ++i) {
+    EXPECT(poll(&ready, 1, 60000) == 1 && ready.revents == POLLIN);
+    OK(strata_poller_wait(poller, 0, &tag, 1, &count));
+    EXPECT(count == 1);
+  }
+  EXPECT(poll(&ready, 1, 10) == 0);
+  INVALID(strata_poller_descriptor(poller, NULL));
+  strata_free(poller);
+  INVALID(strata_poller_descriptor(poller, &again));
+  for (int i = 0; i < 2; ++i) strata_free(watches[i]);
+}
+
+static void renewers(strata_db* db) {
+  strata_renewer* renewer;
+  const strata_error* error;
+  int64_t id, before, left;
+  FAILS(STRATA_NOT_FOUND, strata_renewer_new(db, 1, &renewer));
+  OK(strata_lease_grant(db, 9, 0, &id));
+  OK(strata_renewer_new(db, id, &renewer));
+  OK(strata_renewer_left(renewer, &left));
+  EXPECT(left > 0 && left <= 9000);
+  do {  // until a renewal
+    before = left;
+    poll(NULL, 0, 10);
+    OK(strata_renewer_left(renewer, &left));
+  } while (left <= before);
+  OK(strata_lease_revoke(db, id));
+  while (!(error = strata_renewer_left(renewer, &left))) poll(NULL, 0, 10);
+  FAILS(STRATA_NOT_FOUND, error);
+  strata_free(renewer);
+  INVALID(strata_renewer_left(renewer, &left));
+}
+
 static void restore(strata_db* db) {
   char backup[4096];
   int64_t revision;
@@ -372,6 +425,8 @@ void run_call_tests(void) {
   RUN(leases);
   RUN(maintenance);
   RUN(pollers);
+  RUN(poller_descriptor);
+  RUN(renewers);
   RUN(restore);
   RUN(failing_archive);
 }
