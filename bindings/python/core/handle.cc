@@ -7,14 +7,15 @@ namespace {
 
 PyObject* Attach(PyObject* self, PyTypeObject* defining_class,
                  PyObject* const* args, Py_ssize_t count, PyObject* keywords) {
-  static constexpr const char* kNames[] = {"address", "direct"};
-  PyObject* values[2] = {};
-  if (!Parse({"_attach", kNames, 2}, args, count, keywords, values))
+  static constexpr const char* kNames[] = {"address", "direct", "shared"};
+  PyObject* values[3] = {};
+  if (!Parse({"_attach", kNames, 3}, args, count, keywords, values))
     return nullptr;
   Handle& handle = HandleOf(self);
   handle.module = static_cast<Module*>(PyType_GetModuleState(defining_class));
   handle.c_handle = PyLong_AsVoidPtr(values[0]);
   handle.direct = values[1] == Py_True;
+  handle.shared = values[2] == Py_True;
   return PyErr_Occurred() == nullptr ? Py_NewRef(Py_None) : nullptr;
 }
 

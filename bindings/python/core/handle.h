@@ -3,6 +3,7 @@
 
 #include "bindings/python/core/module.h"
 #include "bindings/python/core/records.h"
+#include "bindings/python/core/signal_scope.h"
 
 namespace strata::python {
 
@@ -19,6 +20,9 @@ struct Handle {
   // arguments and calls self._dispatch("_name", ...), which runs the second
   // half so that Ctrl-C can interrupt it (strata/_blocking.py).
   bool direct;
+  // Calls may wait for another process. Writes are dispatched, so that they can
+  // yield to other greenlets. Reads rarely wait, and only get a SignalScope.
+  bool shared;
   RecordPool records;
 };
 
@@ -34,6 +38,14 @@ inline bool CheckOpen(PyObject* self) {
   if (HandleOf(self).module != nullptr && !HandleOf(self).closed) return true;
   RaiseUnusable(self);
   return false;
+}
+
+// Returns read(), which is a new reference or null.
+template <typename Read>
+PyObject* RunRead(const Handle& handle, const Read& read) {
+  if (!handle.shared) return read();
+  SignalScope scope(*handle.module);
+  return scope.Finish(read());
 }
 
 void DeallocateHandle(PyObject* self);

@@ -51,12 +51,14 @@ PyObject* NewIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
       return source.module->view_iterator(handle, &given.scan, iterator);
     }
   };
-  strata_iterator* iterator = nullptr;
-  if (!Call(*source.module, create, static_cast<CHandle*>(source.c_handle),
-            &iterator)) {
-    return nullptr;
-  }
-  return WrapIterator(self, iterator, given.reverse);
+  return RunRead(source, [&]() -> PyObject* {
+    strata_iterator* iterator = nullptr;
+    if (!Call(*source.module, create, static_cast<CHandle*>(source.c_handle),
+              &iterator)) {
+      return nullptr;
+    }
+    return WrapIterator(self, iterator, given.reverse);
+  });
 }
 
 }  // namespace strata::python

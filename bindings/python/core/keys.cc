@@ -52,8 +52,10 @@ PyObject* DbGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_dispatch", "sOL", "_get", key.get(),
                                revision);
   }
-  return ReadRecord<strata_db>(db, db.module->read, Borrow(key.get()),
-                               revision);
+  return RunRead(db, [&] {
+    return ReadRecord<strata_db>(db, db.module->read, Borrow(key.get()),
+                                 revision);
+  });
 }
 
 template <bool kDispatched>
@@ -136,7 +138,7 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_put_with_previous", "OOLO",
                                put.key.get(), put.value.get(), put.lease, ttl);
   }
-  if (!kDispatched && !db.direct) {
+  if (!kDispatched && (!db.direct || db.shared)) {
     return PyObject_CallMethod(self, "_dispatch", "sOOLOO", "_put",
                                put.key.get(), put.value.get(), put.lease, ttl,
                                sync);

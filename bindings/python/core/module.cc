@@ -6,6 +6,7 @@
 #include "bindings/python/core/arguments.h"
 #include "bindings/python/core/handle.h"
 #include "bindings/python/core/records.h"
+#include "bindings/python/core/signal_scope.h"
 
 namespace strata::python {
 namespace {
@@ -69,6 +70,12 @@ PyObject* SetLogger(PyObject* self, PyObject* args) {
   return Py_NewRef(Py_None);
 }
 
+// call_with_signals(function): calls it in a SignalScope.
+PyObject* CallWithSignals(PyObject* self, PyObject* function) {
+  SignalScope scope(StateOf(self));
+  return scope.Finish(PyObject_CallNoArgs(function));
+}
+
 bool FindFunctions(Module* module) {
   const auto find = [module]<typename F>(const char* name, F* function) {
     const Ref address(
@@ -87,6 +94,7 @@ bool FindFunctions(Module* module) {
          find("strata_batch_put_ttl", &module->batch_put_ttl) &&
          find("strata_loader_put", &module->loader_put) &&
          find("strata_set_logger", &module->set_logger) &&
+         find("strata_set_interrupt", &module->set_interrupt) &&
          find("strata_iterator_new", &module->db_iterator) &&
          find("strata_view_iterator", &module->view_iterator) &&
          find("strata_iterator_revision", &module->iterator_revision) &&
@@ -164,6 +172,8 @@ PyMethodDef module_functions[] = {
     {"records", ConvertRecords, METH_VARARGS, nullptr},
     {"load", LoadPairs, METH_VARARGS, nullptr},
     {"set_logger", SetLogger, METH_VARARGS, nullptr},
+    {"call_with_signals", CallWithSignals, METH_O, nullptr},
+    {"defer", SignalScope::Defer, METH_O, nullptr},
     {}};
 PyModuleDef_Slot module_slots[] = {
     {Py_mod_exec, reinterpret_cast<void*>(InitializeModule)}, {}};

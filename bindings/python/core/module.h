@@ -48,6 +48,7 @@ struct Module {
   decltype(&strata_iterator_seek) seek;
   decltype(&strata_iterator_seek_for_prev) seek_for_prev;
   decltype(&strata_set_logger) set_logger;
+  decltype(&strata_set_interrupt) set_interrupt;
 
   PyObject* native;  // strata._native
   PyObject* units;   // strata._units

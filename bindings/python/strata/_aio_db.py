@@ -144,7 +144,7 @@ class View(_Reader):
 
 
 class Lease:
-    """In an `async with` block a task keeps the lease alive, and leaving the block revokes it."""
+    """In an `async with` block a thread of the library keeps the lease alive, and leaving the block revokes it."""
 
     def __init__(self, blocking: _lease.Lease, threads: Threads) -> None:
         self._blocking = blocking
@@ -160,7 +160,7 @@ class Lease:
     @property
     def lost(self) -> bool:
         """Whether it is known to have ended, or this object has not renewed it within the TTL. Never blocks."""
-        return self._blocking._ended or time.monotonic() >= self._blocking._safe_until
+        return self._blocking._may_have_ended()
 
     keep_alive = _coroutine(_lease.Lease.keep_alive, operator.attrgetter("renewals.run"))
     revoke = _coroutine(_lease.Lease.revoke, _WRITE)
@@ -168,7 +168,8 @@ class Lease:
 
     async def __aenter__(self) -> Self:
         try:
-            self._renewal = asyncio.create_task(self._renew(await self.keep_alive()))
+            self._blocking._start_renewing(await self._threads.renewals.create(
+                self._blocking._new_renewer, lib.strata_free))
         except asyncio.CancelledError:
             self._threads.writes.submit(self._blocking.revoke)
             raise
@@ -176,22 +177,13 @@ class Lease:
 
     async def __aexit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                         traceback: TracebackType | None) -> None:
-        self._renewal.cancel()
+        self._blocking._stop_renewing()
         try:
             await self._threads.await_turn()
         except asyncio.CancelledError:
             self._threads.writes.submit(self._blocking.revoke)
             raise
         await self._threads.writes.complete(lambda: self._blocking._revoke_after(exception))
-
-    async def _renew(self, ttl: int) -> None:
-        delay: float | None = ttl / _lease._RENEWALS_PER_TTL
-        while delay is not None:
-            await asyncio.sleep(delay)
-            try:
-                delay = await self._threads.renewals.run(self._blocking._renew_once)
-            except errors.ResourceExhaustedError:  # no thread could be started
-                delay = _lease._RETRY_SECONDS
 
 
 class Db(_Reader):

@@ -17,7 +17,7 @@ class Batch(_core.Batch):
         """A shallow copy: both batches share their operations until one is cleared."""
         other = type(self).__new__(type(self))
         other.__dict__.update(self.__dict__)
-        other._attach(address(self._handle), True)
+        other._attach(address(self._handle), True, False)
         other._size = self._size
         return other
 
@@ -31,5 +31,5 @@ class Batch(_core.Batch):
     def clear(self) -> None:
         # A new handle, because an interrupted write may not have read the old one yet.
         self._handle = owned("strata_batch", lib.strata_batch_new)
-        self._attach(address(self._handle), True)
+        self._attach(address(self._handle), True, False)
         self._size = 0

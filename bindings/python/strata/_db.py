@@ -50,11 +50,16 @@ class Db(_core.Db, Reader):
 
     def close(self) -> None:
         """Flushes and closes the store. Waiting calls and watches raise ClosedError. May be called again."""
-        if self._closed:
+        # A signal handler cannot wait for the call that it has interrupted.
+        if self._closed or _core.defer(self.close):
             return
-        try:
+
+        def close() -> None:
             with contextlib.suppress(errors.ForkedError):
                 check(lib.strata_close(self._owned))
+
+        try:
+            interruptibly(close)  # it may wait for the archive, or for the other members
         finally:
             self._closed = True  # the handle is freed by the collector, as other threads may be using it
 

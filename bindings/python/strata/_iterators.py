@@ -7,7 +7,8 @@ from types import TracebackType
 from typing import Any, Generic, NoReturn, cast
 
 from . import _core, errors
-from ._blocking import SIGNAL_CHECK_SECONDS, T
+from ._blocking import SIGNAL_CHECK_SECONDS, T, gevent_event, gevent_hub
+from ._greenlets import await_watch
 from ._native import Self, check, ffi, integer, lib, owned, to_seconds
 from ._resource import Resource
 from ._responses import to_changes, to_diffs
@@ -104,6 +105,12 @@ class Watch(Resource, Generator[Change, None, None]):
         self._changes: collections.deque[Change] = collections.deque()
         # The C call writes here, so its result survives an interrupt that is raised when it returns.
         self._received = ffi.new("strata_result**")
+        self._ready: Any = None  # the event that a greenlet waits for
+
+    def close(self) -> None:
+        super().close()
+        if self._ready is not None:
+            self._ready.set()
 
     def send(self, value: None) -> Change:
         """The same as next()."""
@@ -127,10 +134,21 @@ class Watch(Resource, Generator[Change, None, None]):
         """Returns the next change, or None after `timeout` seconds."""
         deadline = time.monotonic() + to_seconds(timeout)
         while self._closed or not self._changes:
-            self._receive(min(max(deadline - time.monotonic(), 0), SIGNAL_CHECK_SECONDS))
+            seconds = max(deadline - time.monotonic(), 0)
+            if seconds and (hub := gevent_hub()) is not None:
+                self._receive_yielding(hub, seconds)
+            else:
+                self._receive(min(seconds, SIGNAL_CHECK_SECONDS))
             if not self._changes and time.monotonic() >= deadline:
                 return None
         return self._changes.popleft()
+
+    def _receive_yielding(self, hub: Any, seconds: float) -> None:
+        self._receive(0)
+        if not self._changes:
+            self._ready = gevent_event()
+            await_watch(hub, self._handle, self._ready, seconds)
+            self._receive(0)
 
     def _receive(self, seconds: float) -> None:
         handle = self._handle

@@ -1,25 +1,25 @@
 """Leases."""
 import contextlib
 import os
-import threading
 import time
 from collections.abc import Callable
 from types import TracebackType
+from typing import Any
 
 from . import errors
-from ._blocking import Runner, T, start_thread
+from ._blocking import Runner, T
 from ._native import Self, check, from_c_bytes, integer, lib, owned
 from ._resource import Resource
 from ._results import LeaseInfo
 
-_RENEWALS_PER_TTL = 3
-_RETRY_SECONDS = 0.2
+# A lease stays in its block even if the program keeps no reference to it.
+_renewed: set["Lease"] = set()
 
 
 class Lease:
     """Keys that are put with a lease are deleted when it expires or is revoked.
 
-    In a `with` block a thread keeps the lease alive, and leaving the block revokes it.
+    In a `with` block a thread of the library keeps the lease alive, and leaving the block revokes it.
     """
 
     def __init__(self, store: Resource, run: Runner, id: int, safe_until: float = 0) -> None:
@@ -29,8 +29,8 @@ class Lease:
         self._ended = False
         self._safe_until = safe_until  # monotonic; the lease cannot expire before this
         self._in_block = False
-        self._renewer = 0  # the process that has entered the block
-        self._stop_renewing = threading.Event()
+        self._entered_by = 0  # a process
+        self._renewer: Any = None
 
     def __index__(self) -> int:
         return self.id
@@ -48,7 +48,18 @@ class Lease:
             with contextlib.suppress(errors.Error):
                 self.info()
                 return False
-        return self._ended or time.monotonic() >= self._safe_until
+        return self._may_have_ended()
+
+    def _may_have_ended(self) -> bool:
+        now = time.monotonic()
+        if (renewer := self._renewer) is not None:
+            try:
+                self._safe_until = max(self._safe_until, now + integer(lib.strata_renewer_left, renewer) / 1000)
+            except errors.NotFoundError:
+                self._ended = True
+            except (errors.ForkedError, errors.InvalidArgumentError):  # or another thread has freed it
+                pass
+        return self._ended or now >= self._safe_until
 
     def keep_alive(self) -> int:
         """Resets the TTL and returns it, in seconds. Raises NotFoundError if the lease has ended."""
@@ -59,7 +70,7 @@ class Lease:
 
     def revoke(self) -> None:
         """Ends the lease and deletes its keys."""
-        self._stop_renewing.set()
+        self._stop_renewing()
         self._call(lambda: check(lib.strata_lease_revoke(self._store._handle, self.id)))
         self._ended = True
 
@@ -68,16 +79,15 @@ class Lease:
         return LeaseInfo(c.ttl_seconds, c.remaining_ms / 1000, [from_c_bytes(c.keys[i]) for i in range(c.key_count)])
 
     def __enter__(self) -> Self:
-        ttl = self.keep_alive()
-        start_thread("strata-lease", lambda: self._renew(ttl))
+        self._start_renewing(self._new_renewer())
         self._in_block = True
-        self._renewer = os.getpid()
+        self._entered_by = os.getpid()
         return self
 
     def __exit__(self, kind: type[BaseException] | None, exception: BaseException | None,
                  traceback: TracebackType | None) -> None:
         self._in_block = False
-        if self._renewer == os.getpid():
+        if self._entered_by == os.getpid():
             self._revoke_after(exception)
 
     def _revoke_after(self, exception: BaseException | None) -> None:
@@ -97,16 +107,17 @@ class Lease:
             self._ended = True
             raise
 
-    def _renew(self, ttl: int) -> None:
-        delay: float | None = ttl / _RENEWALS_PER_TTL
-        while delay is not None and not self._stop_renewing.wait(min(delay, threading.TIMEOUT_MAX)):
-            delay = self._renew_once()
+    def _new_renewer(self) -> Any:
+        """It renews the lease until it is freed or collected."""
+        return self._call(lambda: owned("strata_renewer", lib.strata_renewer_new, self._store._handle, self.id))
 
-    def _renew_once(self) -> float | None:
-        """Returns the time until the next renewal, or None if the lease has ended."""
-        try:
-            return self.keep_alive() / _RENEWALS_PER_TTL
-        except (errors.NotFoundError, errors.ClosedError):
-            return None
-        except errors.Error:
-            return _RETRY_SECONDS
+    def _start_renewing(self, renewer: Any) -> None:
+        self._renewer = renewer
+        _renewed.add(self)
+
+    def _stop_renewing(self) -> None:
+        self._may_have_ended()  # keeps what the renewer knows
+        renewer, self._renewer = self._renewer, None
+        if renewer is not None:
+            lib.strata_free(renewer)
+        _renewed.discard(self)

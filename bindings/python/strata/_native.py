@@ -13,6 +13,10 @@ if sys.version_info >= (3, 11):
 else:
     Self = Any
 
+# It would crash in the extension, whose stable ABI has another layout of objects.
+if "t" in sys.abiflags:
+    raise ImportError("strata does not support free-threaded CPython; use a build with the GIL")
+
 _SONAME = "libstrata-c.so.1"
 _BUNDLED = os.path.join(os.path.dirname(os.path.abspath(__file__)), _SONAME)
 try:

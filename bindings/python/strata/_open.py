@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 
 from . import _log, errors
-from ._blocking import directly, interruptibly
+from ._blocking import across_processes, directly, interruptibly
 from ._db import Db
 from ._member import Member
 from ._native import Path, c_string, ffi, integer, lib, owned
@@ -85,7 +85,8 @@ def open(path: Path = "", *,
     if directory and not directory.startswith((b"/", b"postgres://", b"postgresql://")):
         # The store opens files later too, perhaps after the program has changed its working directory.
         directory = os.path.join(os.getcwdb(), directory)
-    return Db(_new_handle(lib.strata_open, directory, options), directly if replication is None else interruptibly)
+    run = interruptibly if replication is not None else across_processes if shared else directly
+    return Db(_new_handle(lib.strata_open, directory, options), run)
 
 
 def member(path: Path, *,

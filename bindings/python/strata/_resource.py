@@ -3,7 +3,7 @@ from types import TracebackType
 from typing import Any
 
 from . import _core, errors
-from ._blocking import Runner, directly
+from ._blocking import Runner, across_processes, directly, interruptibly
 from ._native import Self, address, lib
 
 
@@ -13,7 +13,7 @@ class Resource(_core.Handle):
     def __init__(self, handle: Any, run: Runner = directly) -> None:
         self._run = run
         self._owned = handle
-        self._attach(address(handle), run is directly)
+        self._attach(address(handle), run is not interruptibly, run is across_processes)
 
     @property
     def _handle(self) -> Any:
