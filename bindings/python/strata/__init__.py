@@ -15,11 +15,14 @@ from ._db import Db
 from ._erase import EraseProgress, EraseResult, Remnant
 from ._iterators import Changes, Diff, Iterator, Watch
 from ._lease import Lease
+from ._lock import Election, Leader, Lock
+from ._mapping import Codec, FrozenMapping, Mapping
 from ._member import Leadership, Member, MemberInfo
 from ._open import connect, member, open, restore
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
 from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
                        RecordWithDeadline, Response, Stats, TxnResult)
+from ._transaction import Transaction
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -33,6 +36,7 @@ __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Diff", "KeyDiff", "RecordWithDeadline",
+    "Transaction", "Mapping", "FrozenMapping", "Codec", "Lock", "Election", "Leader",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",

@@ -7,26 +7,30 @@ import inspect
 import operator
 import os
 import time
-import weakref
 from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Generator,
                              Iterable)
 from types import TracebackType
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
-from . import _db, _lease, _member, _view, errors
+from . import _db, _lease, _lock, _member, _view, errors
+from ._aio_mapping import Mapping
+from ._aio_recipes import Election, Lock, Transaction, acquire, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
-from ._aio_workers import Threads
+from ._aio_workers import Threads, Turns
 from ._batch import Batch
 from ._blocking import T
+from ._mapping import Codec
 from ._member import Leadership
 from ._native import Bytes, Self, integer, lib, to_bytes, to_seconds
 from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
 from ._times import Moment
+from ._transaction import ATTEMPTS, put_edited, update_attempts
+from ._units import Duration
 
 P = ParamSpec("P")
 Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
-Pairs = Iterable[tuple[Bytes, Bytes]] | AsyncIterable[tuple[Bytes, Bytes]]
+Pairs = _db.Pairs | AsyncIterable[tuple[Bytes, Bytes]]
 
 # A long wait returns its thread after this time, so that it can be canceled, and others get a turn.
 _SLICE_SECONDS = 0.5
@@ -194,7 +198,7 @@ class Db(_Reader):
     def __init__(self, blocking: _db.Db, threads: Threads) -> None:
         super().__init__(blocking, threads)
         self._poller: Poller | None = None
-        self._updating: weakref.WeakValueDictionary[bytes, asyncio.Lock] = weakref.WeakValueDictionary()
+        self._updating = Turns()
 
     def _close(self) -> None:
         try:
@@ -203,6 +207,13 @@ class Db(_Reader):
             if self._poller:
                 self._poller.close()
             self._threads.retire()
+
+    def _get_poller(self) -> Poller:
+        if self._poller is None or self._poller.pid != os.getpid():
+            self._poller = Poller()
+            if self._blocking._closed:
+                self._poller.close()
+        return self._poller
 
     get = _coroutine(_db.Db.get, _READ)
     get_with_deadline = _coroutine(_db.Db.get_with_deadline, _READ)
@@ -248,11 +259,7 @@ class Db(_Reader):
               end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
               deletes: bool = True) -> Watch:
         """Watches a key or a range, with `async for`. It has started once `await` or `async with` returns it."""
-        if self._poller is None or self._poller.pid != os.getpid():
-            self._poller = Poller()
-            if self._blocking._closed:
-                self._poller.close()
-        return Watch(self._threads, self._poller, _bind(
+        return Watch(self._threads, self._get_poller(), _bind(
             self._blocking.watch, key, prefix=prefix, begin=begin, end=end, start_revision=start_revision,
             previous=previous, puts=puts, deletes=deletes))
 
@@ -280,23 +287,59 @@ class Db(_Reader):
         call = _bind(self._blocking.execute, operation)
         return await (self._threads.reads.run(call) if isinstance(operation, Range) else self._threads.write(call))
 
+    async def transact(self, function: Callable[[Transaction], Awaitable[T]], *, attempts: int = ATTEMPTS) -> T:
+        """Like strata.Db.transact, for a coroutine function."""
+        return (await transact(self, function, attempts))[0]
+
     async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
-                     attempts: int = 1000) -> int:
+                     attempts: int = ATTEMPTS) -> int:
         """Like strata.Db.update. `edit` runs on the event loop, and may be a coroutine function."""
         name = to_bytes(key, "key")
-        # Tasks take turns: a thousand of them would otherwise use up each other's attempts.
-        async with self._updating.setdefault(name, asyncio.Lock()):
-            for _ in range(attempts):
-                current = await self.get(name)
-                edited = edit(current.value if current else None)
-                value = await edited if inspect.isawaitable(edited) else edited
-                revision = await self._threads.write(_bind(self._blocking._replace, name, current, value))
-                if revision is not None:
-                    return revision
-        raise errors.AbortedError(f"another writer changed the key in each of {attempts} attempts")
 
-    def lease(self, ttl: int, *, id: int = 0) -> Opening[Lease]:
-        """Grants a lease for `ttl` seconds. If `id` is 0, the store chooses one."""
+        async def replace(txn: Transaction) -> int | None:
+            current = await txn.get(name)
+            edited = edit(current.value if current else None)
+            return put_edited(txn._blocking, name, current, await edited if inspect.isawaitable(edited) else edited)
+
+        # Tasks take turns before they read, so that none of them calls `edit` in vain.
+        async with self._updating.of(name):
+            unchanged, written = await transact(self, replace, update_attempts(attempts))
+        return written if unchanged is None else unchanged
+
+    async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Like strata.Db.increment."""
+        name = to_bytes(key, "key")
+        return await self.transact(lambda txn: txn.increment(name, by, ttl=ttl))
+
+    def prefixed(self, prefix: Bytes) -> "Db":
+        """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""
+        return _Prefixed(self._blocking.prefixed(prefix), self)
+
+    def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:
+        """Like strata.Db.mapping."""
+        return Mapping(self._blocking.mapping(prefix, codec=codec, ttl=ttl), self)
+
+    def lock(self, name: _lock.Name, *, ttl: Duration = _lock.TTL, timeout: Duration | None = None) -> Opening[Lock]:
+        """Like strata.Db.lock. A canceled task leaves the queue."""
+        return Opening(acquire(self, Lock, _bind(_lock.request, self._blocking, name, ttl), timeout))
+
+    def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = _lock.TTL,
+                 timeout: Duration | None = None) -> Opening[Election]:
+        """Like strata.Db.campaign. A canceled task leaves the queue."""
+        return Opening(acquire(self, Election, _bind(_lock.nominate, self._blocking, name, value, ttl), timeout))
+
+    leader = _coroutine(_db.Db.leader, _READ)
+
+    async def leaders(self, name: _lock.Name) -> AsyncGenerator[_lock.Leader | None, None]:
+        """Yields leader(name), and then each change. A slow reader may miss some, but never the latest."""
+        async with self.watch(prefix=_lock.to_name(name) + b"/") as watch:
+            yield (known := await self.leader(name))
+            async for _ in watch:
+                if (now := await self.leader(name)) != known:
+                    yield (known := now)
+
+    def lease(self, ttl: Duration, *, id: int = 0) -> Opening[Lease]:
+        """Like strata.Db.lease."""
         return Opening(self._threads.writes.create(
             lambda: Lease(self._blocking.lease(ttl, id=id), self._threads), lambda lease: lease._blocking.revoke()))
 
@@ -331,6 +374,20 @@ class Db(_Reader):
             except errors.DeadlineExceededError:
                 if end == deadline:
                     raise
+
+
+class _Prefixed(Db):
+    """Uses the threads of its parent."""
+
+    def __init__(self, blocking: _db.Db, parent: Db) -> None:
+        super().__init__(blocking, parent._threads)
+        self._parent = parent
+
+    def _close(self) -> None:
+        self._blocking.close()
+
+    def _get_poller(self) -> Poller:
+        return self._parent._get_poller()
 
 
 class Member(Db):

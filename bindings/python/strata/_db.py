@@ -3,32 +3,37 @@ import contextlib
 import dataclasses
 import functools
 import time
+from collections import abc
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
-from . import _core, errors
+from . import _core, _lock, errors
 from ._batch import Batch
-from ._blocking import Runner, interruptibly
+from ._blocking import Runner, T, interruptibly
 from ._erase import EraseProgress, EraseResult, erase
 from ._iterators import Changes, Diff, Watch
 from ._keys import Scan, select
 from ._lease import Lease
+from ._mapping import Codec, Mapping
 from ._native import (Bytes, Path, address, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
-from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
+from ._results import ArchiveStatus, Change, DeleteResult, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import MOMENT_TYPES, Moment, to_microseconds
-from ._units import Duration
+from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
+from ._units import Duration, lease_seconds
 from ._view import Reader, View
+
+Pairs = abc.Mapping[bytes, Bytes] | Iterable[tuple[Bytes, Bytes]]
 
 # A bulk load passes this much at a time to its Runner, which may switch threads for each call.
 _CHUNK_BYTES = 1 << 16
 
 
-def _chunks(pairs: Iterable[tuple[Bytes, Bytes]]) -> Generator[list[tuple[bytes, bytes]], None, None]:
+def _chunks(pairs: Pairs) -> Generator[list[tuple[bytes, bytes]], None, None]:
     chunk, size = [], 0
-    for key, value in pairs:
+    for key, value in pairs.items() if isinstance(pairs, abc.Mapping) else pairs:
         pair = to_bytes(key, "key"), to_bytes(value, "value")
         chunk.append(pair)
         size += 1 + len(pair[0]) + len(pair[1])
@@ -44,6 +49,10 @@ def _load_chunk(loader: Any, chunk: list[tuple[bytes, bytes]]) -> None:
 
 class Db(_core.Db, Reader):
     """An embedded store (strata.open), a cluster member (strata.member) or a client (strata.connect). Thread-safe."""
+
+    # Of prefixed(): the Db that the collector would close, and the prefix in the whole store.
+    _parent: "Db | None" = None
+    _prefix = b""
 
     def __init__(self, handle: Any, run: Runner) -> None:
         super().__init__(handle, run, lib.strata_execute)
@@ -160,8 +169,8 @@ class Db(_core.Db, Reader):
         yield batch
         self.write(batch, sync=sync)
 
-    def load(self, pairs: Iterable[tuple[Bytes, Bytes]], *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
-        """Puts any number of keys in bounded memory, waits for the disk once, and returns the revision.
+    def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
+        """Puts a dict, or any number of pairs, in bounded memory, waits for the disk once, and returns the revision.
 
         It is not atomic: after an error the store has the pairs up to some point. A limit of 0 is the default.
         """
@@ -185,32 +194,74 @@ class Db(_core.Db, Reader):
             raise TypeError(f"operation must be a Put, Delete, Range or Txn, not {type(operation).__name__}")
         return self._execute(operation)
 
-    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = 1000) -> int:
+    def transact(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> T:
+        """Runs function(txn) as one serializable transaction, and returns its result.
+
+        If another writer changes what it has read, it is called again, so it should have no side effects. If it raises
+        an exception, nothing is written. Raises AbortedError after `attempts` conflicts.
+        """
+        return transact(self, function, attempts)[0]
+
+    def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = ATTEMPTS) -> int:
         """Stores edit(current value), and starts again if another writer changed the key.
 
-        `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease.
+        `edit` gets None for a missing key, and returns None to change nothing. The key keeps its lease and deadline.
         Returns its mod_revision, or raises AbortedError after `attempts` conflicts.
         """
-        for _ in range(attempts):
-            current = self.get(key)
-            revision = self._replace(key, current, edit(current.value if current else None))
-            if revision is not None:
-                return revision
-        raise errors.AbortedError(f"another writer changed the key in each of {attempts} attempts")
+        def replace(txn: Transaction) -> int | None:
+            current = txn.get(key)
+            return put_edited(txn, key, current, edit(current.value if current else None))
 
-    def _replace(self, key: Bytes, current: Record | None, value: Bytes | None) -> int | None:
-        """One attempt of update(); None after a conflict."""
-        seen = current.mod_revision if current else 0
-        if value is None:
-            return seen
-        result = self.txn([Compare(key, "mod_revision", "==", seen)], [Put(key, value, keep_lease=current is not None)])
-        return result.revision if result else None
+        unchanged, written = transact(self, replace, update_attempts(attempts))
+        return written if unchanged is None else unchanged
+
+    def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
+        return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))
+
+    # Prefixes, mappings, locks and elections
+
+    def prefixed(self, prefix: Bytes) -> "Db":
+        """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""
+        text = to_bytes(prefix, "prefix")
+        part = Db(owned("strata_db", lib.strata_prefixed, self._handle, c_bytes(text, "prefix")), self._run)
+        part._parent, part._prefix = self, self._prefix + text
+        return part
+
+    def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:
+        """Returns the keys that start with `prefix` as a mapping, with str keys and JSON values.
+
+        `codec` has dumps() and loads(), for another format. Each key expires `ttl` after it was last set.
+        """
+        return Mapping(self, prefix, codec=codec, ttl=ttl)
+
+    def lock(self, name: _lock.Name, *, ttl: Duration = _lock.TTL, timeout: Duration | None = None) -> _lock.Lock:
+        """Waits for a lock, in order of arrival, or raises DeadlineExceededError after `timeout`. Use it in `with`.
+
+        If this process dies, others wait for `ttl`. The lock is not reentrant. Its keys start with `name` and "/".
+        """
+        limit = _lock.to_limit(timeout)
+        return _lock.request(self, name, ttl)._acquire(limit)
+
+    def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = _lock.TTL,
+                 timeout: Duration | None = None) -> _lock.Election:
+        """Like lock(), but others can read the leader's `value`."""
+        limit = _lock.to_limit(timeout)
+        return _lock.nominate(self, name, value, ttl)._acquire(limit)
+
+    def leader(self, name: _lock.Name) -> _lock.Leader | None:
+        """Returns the leader of an election, or None."""
+        return _lock.leader(self, name)
+
+    def leaders(self, name: _lock.Name) -> Generator[_lock.Leader | None, None, None]:
+        """Yields leader(name), and then each change. A slow reader may miss some, but never the latest."""
+        return _lock.observe(self, name)
 
     # Leases
 
-    def lease(self, ttl: int, *, id: int = 0) -> Lease:
-        """Grants a lease for `ttl` seconds. If `id` is 0, the store chooses one."""
-        arguments = to_int(ttl, "ttl"), to_int(id, "id")
+    def lease(self, ttl: Duration, *, id: int = 0) -> Lease:
+        """Grants a lease. `ttl` is raised to whole seconds, and to the minimum. If `id` is 0, the store chooses one."""
+        arguments = lease_seconds(ttl), to_int(id, "id")
         sent = time.monotonic()
         granted = self._run(lambda: integer(lib.strata_lease_grant, self._handle, *arguments))
         return Lease(self, self._run, granted, safe_until=sent + arguments[0])

@@ -1,4 +1,5 @@
 """Loads the C library, and converts arguments and errors. cffi releases the GIL during each call."""
+import datetime
 import math
 import operator
 import os
@@ -28,6 +29,7 @@ _ERRORS = {kind.code: kind for kind in vars(errors).values()
            if isinstance(kind, type) and issubclass(kind, errors.Error)}
 
 Bytes = bytes | bytearray | memoryview
+Timeout = float | datetime.timedelta | None  # seconds; None is no limit
 Path = str | bytes | os.PathLike[str] | os.PathLike[bytes]
 
 
@@ -112,14 +114,16 @@ def lease_id(lease: SupportsIndex | None) -> int:
     return lease.__index__()
 
 
-def to_seconds(timeout: float | None) -> float:
+def to_seconds(timeout: Timeout) -> float:
     """Infinity for None, and never negative."""
+    if isinstance(timeout, datetime.timedelta):
+        timeout = timeout.total_seconds()
     if not isinstance(timeout, (int, float, type(None))):
-        raise TypeError(f"timeout must be a number of seconds or None, not {type(timeout).__name__}")
+        raise TypeError(f"timeout must be a number of seconds, a timedelta or None, not {type(timeout).__name__}")
     return math.inf if timeout is None else max(0, timeout)
 
 
-def to_milliseconds(timeout: float | None) -> int:
+def to_milliseconds(timeout: Timeout) -> int:
     seconds = to_seconds(timeout)
     return -1 if seconds > 1e9 else math.ceil(1000 * seconds)
 

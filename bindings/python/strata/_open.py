@@ -1,4 +1,4 @@
-"""Opens or restores a store. docs/c.md describes the options; durations are in seconds."""
+"""Opens or restores a store. docs/c.md describes the options."""
 import datetime
 import functools
 import os
@@ -10,11 +10,18 @@ from ._blocking import across_processes, directly, interruptibly
 from ._db import Db
 from ._member import Member
 from ._native import Path, c_string, ffi, integer, lib, owned
+from ._units import Duration, Size
+
+_DURATIONS = ("_timeout", "_interval", "_age", "_retention", "keepalive_time")  # how the options' names end
 
 
 def _setting(name: str, value: object) -> bytes:
     if name in ("file_mode", "directory_mode") and isinstance(value, int):
         value = f"{value:o}"
+    if isinstance(value, datetime.timedelta) and name.endswith(_DURATIONS):
+        value = value.total_seconds()
+    if isinstance(value, float) and value.is_integer():
+        value = int(value)  # as in quota_bytes=4e9
     if isinstance(value, (bool, int, float)):
         value = str(value).lower()
     if not isinstance(value, (str, bytes, os.PathLike)):
@@ -48,32 +55,32 @@ def open(path: Path = "", *,
          in_memory: bool | None = None,
          read_only: bool | None = None,
          shared: bool | None = None,
-         shared_timeout: float | None = None,
+         shared_timeout: Duration | None = None,
          replication: str | None = None,
          replication_name: str | None = None,
-         replication_timeout: float | None = None,
-         replication_snapshot_bytes: int | None = None,
+         replication_timeout: Duration | None = None,
+         replication_snapshot_bytes: Size | None = None,
          local_reads: bool | None = None,
          durability: Literal["each_write", "interval", "none"] | None = None,
-         sync_interval: float | None = None,
-         lock_timeout: float | None = None,
+         sync_interval: Duration | None = None,
+         lock_timeout: Duration | None = None,
          file_mode: int | None = None,
          directory_mode: int | None = None,
-         keep_age: float | str | None = None,
+         keep_age: Duration | None = None,
          keep_revisions: int | None = None,
-         max_request_bytes: int | None = None,
+         max_request_bytes: Size | None = None,
          max_txn_ops: int | None = None,
-         quota_bytes: int | None = None,
-         max_tail_bytes: int | None = None,
+         quota_bytes: Size | None = None,
+         max_tail_bytes: Size | None = None,
          backend: Literal["btree", "leveldb"] | None = None,
          compression: Literal["none", "zstd"] | None = None,
          level: str | None = None,
          archive_url: str | None = None,
          archive_key_file: Path | None = None,
-         archive_interval: float | None = None,
+         archive_interval: Duration | None = None,
          archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
          archive_s3_sse_kms_key_id: str | None = None,
-         archive_retention: float | str | None = None) -> Db:
+         archive_retention: Duration | None = None) -> Db:
     """Opens the store in the directory `path`, which in_memory=True does not need. None is an option's default.
 
     With replication="postgres://...", the store is shared through that database, and `path` is a local copy.
@@ -105,8 +112,8 @@ def member(path: Path, *,
            client_key_file: Path | None = None,
            client_ca_file: Path | None = None,
            local_reads: bool | None = None,
-           heartbeat_interval: float | None = None,
-           election_timeout: float | None = None,
+           heartbeat_interval: Duration | None = None,
+           election_timeout: Duration | None = None,
            snapshot_count: int | None = None,
            avoid_leadership: bool | None = None,
            auto_rejoin: bool | None = None,
@@ -123,23 +130,23 @@ def member(path: Path, *,
            audit_log_max_backups: int | None = None,
            create_if_missing: bool | None = None,
            error_if_exists: bool | None = None,
-           lock_timeout: float | None = None,
+           lock_timeout: Duration | None = None,
            file_mode: int | None = None,
            directory_mode: int | None = None,
-           keep_age: float | str | None = None,
+           keep_age: Duration | None = None,
            keep_revisions: int | None = None,
-           max_request_bytes: int | None = None,
+           max_request_bytes: Size | None = None,
            max_txn_ops: int | None = None,
-           quota_bytes: int | None = None,
-           max_tail_bytes: int | None = None,
+           quota_bytes: Size | None = None,
+           max_tail_bytes: Size | None = None,
            compression: Literal["none", "zstd"] | None = None,
            level: str | None = None,
            archive_url: str | None = None,
            archive_key_file: Path | None = None,
-           archive_interval: float | None = None,
+           archive_interval: Duration | None = None,
            archive_s3_sse: Literal["AES256", "aws:kms", "aws:kms:dsse"] | None = None,
            archive_s3_sse_kms_key_id: str | None = None,
-           archive_retention: float | str | None = None) -> Member:
+           archive_retention: Duration | None = None) -> Member:
     """Starts a cluster member in this process, with its data in the directory `path`.
 
     `peers` has the name and peer URL of every member, including this one. Does not wait for an election; see
@@ -160,12 +167,12 @@ def connect(endpoints: str | Iterable[str], *,
             key_file: Path | None = None,
             server_name: str | None = None,
             trust_any_server: bool | None = None,
-            call_timeout: float | None = None,
-            connect_timeout: float | None = None,
-            keepalive_time: float | None = None,
-            keepalive_timeout: float | None = None,
+            call_timeout: Duration | None = None,
+            connect_timeout: Duration | None = None,
+            keepalive_time: Duration | None = None,
+            keepalive_timeout: Duration | None = None,
             connections: int | None = None,
-            max_answer_bytes: int | None = None) -> Db:
+            max_answer_bytes: Size | None = None) -> Db:
     """Connects to a Strata or etcd cluster. Does not wait for it; the first call does."""
     options = dict(locals())
     del options["endpoints"]

@@ -20,9 +20,10 @@ _RELATIONS = {"==": lib.STRATA_EQUAL, "!=": lib.STRATA_NOT_EQUAL, "<": lib.STRAT
 
 
 def _choose(choices: dict[str, Any], value: str, name: str) -> Any:
-    if value not in choices:
+    choice = value.lower() if isinstance(value, str) else value
+    if choice not in choices:
         raise errors.InvalidArgumentError(f"{name} must be one of {', '.join(choices)}, not {value!r}")
-    return choices[value]
+    return choices[choice]
 
 
 def to_flags(**enabled: bool) -> int:

@@ -2,6 +2,7 @@
 import datetime
 import math
 import numbers
+import operator
 
 from . import errors
 from ._native import c_string, integer, lib
@@ -18,6 +19,8 @@ def seconds(value: Duration, name: str) -> float:
         return value.total_seconds()
     if isinstance(value, str):
         return integer(lib.strata_parse_duration, name.encode(), c_string(value, name)) / 1e9
+    if hasattr(value, "__index__") and not isinstance(value, bool):
+        return operator.index(value)
     if isinstance(value, bool) or not isinstance(value, numbers.Real):
         raise TypeError(f"{name} must be a number of seconds or a timedelta, not {type(value).__name__}")
     if value != value:
@@ -36,3 +39,8 @@ def ttl_seconds(value: Duration, name: str = "ttl") -> float:
 def ttl_milliseconds(value: Duration | None, name: str = "ttl") -> int:
     """Like ttl_seconds(), rounded up; 0 for None."""
     return 0 if value is None else max(1, math.ceil(round(1000 * ttl_seconds(value, name), 6)))
+
+
+def lease_seconds(value: Duration) -> int:
+    """Rounded up. The store raises a short TTL to its minimum, and refuses one that is too long."""
+    return math.ceil(max(0, min(seconds(value, "ttl"), 2**62)))

@@ -13,12 +13,14 @@ from typing import Any, TypeVar
 
 from . import _db, _open
 from ._aio_db import Db, Lease, Member, Opening, P, View
+from ._aio_mapping import FrozenMapping, Mapping
+from ._aio_recipes import Election, Lock, Transaction
 from ._aio_streams import Changes, Diff, Iterator, Watch
 from ._aio_workers import Threads, Workers
 from ._blocking import T
 
 __all__ = ["open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Lease",
-           "Diff"]
+           "Diff", "Transaction", "Mapping", "FrozenMapping", "Lock", "Election"]
 
 _Store = TypeVar("_Store", bound=Db)
 

@@ -1,0 +1,117 @@
+"""The mapping of strata.aio."""
+from collections.abc import AsyncIterator, Callable
+from typing import TYPE_CHECKING, Any
+
+from . import _mapping, _transaction
+from ._aio_recipes import Transaction, transact_on_worker
+from ._aio_streams import Iterator
+from ._blocking import T
+from ._native import Self
+from ._results import Record
+from ._times import Moment
+from ._units import Duration
+
+if TYPE_CHECKING:
+    from ._aio_db import Db, Opening
+
+
+class FrozenMapping:
+    """strata.FrozenMapping for asyncio, with coroutines in place of operators."""
+
+    def __init__(self, blocking: _mapping.FrozenMapping, db: "Db") -> None:
+        self._blocking = blocking
+        self._db = db
+        self._read = db._threads.reads.run
+
+    async def get(self, key: str, default: Any = None) -> Any:
+        return await self._read(lambda: self._blocking.get(key, default))
+
+    async def contains(self, key: str) -> bool:
+        return await self._read(lambda: key in self._blocking)
+
+    async def count(self) -> int:
+        return await self._read(self._blocking.__len__)
+
+    def keys(self) -> AsyncIterator[str]:
+        return self._scan(self._blocking._key_of, keys_only=True)
+
+    __aiter__ = keys
+
+    def values(self) -> AsyncIterator[Any]:
+        return self._scan(lambda record: self._blocking._item(record)[1])
+
+    def items(self) -> AsyncIterator[tuple[str, Any]]:
+        return self._scan(self._blocking._item)
+
+    async def close(self) -> None:
+        await self._db._threads.closing.complete(self._blocking.close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def _scan(self, convert: Callable[[Record], T], keys_only: bool = False) -> AsyncIterator[T]:
+        source, prefix, threads = self._blocking._source, self._blocking._prefix, self._db._threads
+        if isinstance(source, _transaction.Transaction):
+            for record in await self._read(self._blocking._scan):
+                yield convert(record)
+            return
+        reader = source
+        async with Iterator(threads, threads.reads,
+                            lambda: reader.iterator(prefix=prefix, keys_only=keys_only)) as records:
+            async for record in records:
+                yield convert(record)
+
+
+class Mapping(FrozenMapping):
+    """strata.Mapping for asyncio. All of its reads and writes are coroutines, also within a transaction."""
+
+    _blocking: _mapping.Mapping
+
+    async def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> None:
+        data = self._blocking._encode(value)  # now: the task may change the value after a cancellation
+        await self._db._threads.write(lambda: self._blocking._put(key, data, ttl))
+
+    async def delete(self, key: str) -> None:
+        """Raises KeyError if the key does not exist."""
+        await self._atomically(lambda own: own.__delitem__(key))
+
+    async def pop(self, key: str, default: Any = _mapping.MISSING) -> Any:
+        return await self._atomically(lambda own: own.pop(key, default))
+
+    async def popitem(self) -> tuple[str, Any]:
+        return await self._atomically(_mapping.Mapping.popitem)
+
+    async def setdefault(self, key: str, default: Any = None) -> Any:
+        return await self._atomically(lambda own: own.setdefault(key, default))
+
+    async def update(self, other: Any = (), /, **more: Any) -> None:
+        for key, value in dict(other, **more).items():
+            await self.set(key, value)
+
+    async def clear(self) -> None:
+        await self._db._threads.write(self._blocking.clear)
+
+    async def modify(self, key: str, function: Callable[[Any], Any], default: Any = None) -> Any:
+        """`function` is not a coroutine function, and runs on a worker."""
+        return await self._atomically(lambda own: own.modify(key, function, default))
+
+    async def increment(self, key: str, by: float = 1) -> Any:
+        return await self._atomically(lambda own: own.increment(key, by))
+
+    def view(self, revision: int = 0, *, at: Moment | None = None) -> "Opening[FrozenMapping]":
+        from ._aio_db import Opening  # which imports this module
+        return Opening(self._db._threads.reads.create(
+            lambda: FrozenMapping(self._blocking.view(revision, at=at), self._db), lambda past: past._blocking.close()))
+
+    def within(self, txn: Transaction) -> "Mapping":
+        if not isinstance(txn, Transaction):
+            raise TypeError(f"txn must be a strata.aio.Transaction, not {type(txn).__name__}")
+        return Mapping(self._blocking.within(txn._blocking), self._db)
+
+    async def _atomically(self, function: Callable[[_mapping.Mapping], T]) -> T:
+        if isinstance(self._blocking._source, _transaction.Transaction):
+            return await self._read(lambda: function(self._blocking))
+        return await transact_on_worker(self._db, lambda txn: function(self._blocking.within(txn)))

@@ -1,0 +1,172 @@
+"""The transactions and locks of strata.aio. A task that waits for its turn occupies no worker."""
+import asyncio
+import contextlib
+import functools
+from collections.abc import Awaitable, Callable
+from types import TracebackType
+from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar
+
+from . import _lock, _transaction, errors
+from ._blocking import T
+from ._native import Bytes, Self, check, lib, to_bytes
+from ._operations import Compare
+from ._results import Record
+from ._units import Duration
+
+if TYPE_CHECKING:
+    from ._aio_db import Db
+
+Held = TypeVar("Held", bound="Lock")
+
+
+class _Turn:
+    """Waits until the store's poller reports a transaction or a lock."""
+
+    def __init__(self, db: "Db", arm: Any, source: _transaction.Transaction | _lock.Lock) -> None:
+        self._ready = asyncio.Event()
+        self._poller = db._get_poller()
+        self._arm = functools.partial(arm, self._poller.handle, source._handle,
+                                      self._poller.register(self, self._ready))
+
+    async def wait(self, seconds: float) -> None:
+        self._ready.clear()
+        check(self._arm())
+        # The limit also ends a wait whose poller has been closed.
+        timer = asyncio.get_running_loop().call_later(min(seconds, 2), self._ready.set)
+        try:
+            await self._ready.wait()
+        finally:
+            timer.cancel()
+
+
+def _in_background(db: "Db", close: Callable[[], object]) -> None:
+    with contextlib.suppress(errors.ResourceExhaustedError):  # the collector then closes it
+        db._threads.writes.submit(close)
+
+
+class Transaction:
+    """strata.Transaction for asyncio. Reads are coroutines. Writes are not, as they are only buffered."""
+
+    def __init__(self, blocking: _transaction.Transaction, db: "Db") -> None:
+        self._blocking = blocking
+        self._threads = db._threads
+
+    async def get(self, key: Bytes) -> Record | None:
+        return await self._threads.reads.run(functools.partial(self._blocking.get, to_bytes(key, "key")))
+
+    async def contains(self, key: Bytes) -> bool:
+        return await self.get(key) is not None
+
+    async def range(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                    limit: int = 0, reverse: bool = False) -> list[Record]:
+        return await self._threads.reads.run(functools.partial(
+            self._blocking.range, prefix=prefix, begin=begin, end=end, limit=limit, reverse=reverse))
+
+    async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
+        return await self._threads.reads.run(
+            functools.partial(self._blocking.increment, to_bytes(key, "key"), by, ttl=ttl))
+
+    def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, ttl: Duration | None = None,
+            keep_lease: bool = False) -> None:
+        self._blocking.put(key, value, lease=lease, ttl=ttl, keep_lease=keep_lease)
+
+    def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
+               end: Bytes | None = None) -> None:
+        self._blocking.delete(key, prefix=prefix, begin=begin, end=end)
+
+    def require(self, condition: Compare | _transaction.Fence) -> None:
+        self._blocking.require(condition)
+
+
+async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int) -> tuple[T, int]:
+    """Like _transaction.transact."""
+    txn, turn = _transaction.Transaction(db._blocking, attempts), None
+    try:
+        while True:
+            try:
+                result = await function(Transaction(txn, db))
+            except Exception:
+                if not txn._outdated:
+                    raise
+            while (commit := await db._threads.write(txn._commit)).state == lib.STRATA_WAITING:
+                turn = turn or _Turn(db, lib.strata_poller_arm_transaction, txn)
+                await turn.wait(commit.pause_ms / 1000)
+            if commit.state == lib.STRATA_COMMITTED:
+                txn.close()
+                return result, commit.revision
+    finally:
+        if not txn._closed:
+            txn._closed = True
+            _in_background(db, txn.close)
+
+
+async def transact_on_worker(db: "Db", function: Callable[[_transaction.Transaction], T]) -> T:
+    def attempt(txn: Transaction) -> Awaitable[T]:
+        return db._threads.reads.run(lambda: function(txn._blocking))
+
+    return (await transact(db, attempt, _transaction.ATTEMPTS))[0]
+
+
+class Lock:
+    """strata.Lock for asyncio. It is released at the end of `async with`, even if the task is canceled."""
+
+    def __init__(self, blocking: _lock.Lock, db: "Db") -> None:
+        self._blocking = blocking
+        self._threads = db._threads
+        self.key, self.token, self._stored_key = blocking.key, blocking.token, blocking._stored_key
+
+    def __repr__(self) -> str:
+        return f"<strata.aio.{type(self).__name__} {self._blocking._name!r}>"
+
+    @property
+    def lost(self) -> bool:
+        """Whether it has been released, or its lease may have expired. Never blocks."""
+        return self._blocking.lost
+
+    def still_held(self) -> Compare:
+        return self._blocking.still_held()
+
+    async def release(self) -> None:
+        await self.__aexit__(None, None, None)
+
+    close = release
+
+    async def __aenter__(self) -> Self:
+        self._blocking.__enter__()
+        return self
+
+    async def __aexit__(self, kind: type[BaseException] | None, exception: BaseException | None,
+                        traceback: TracebackType | None) -> None:
+        async def release() -> None:
+            await self._threads.await_turn()  # a canceled write of the block must not follow the release
+            await self._threads.writes.complete(lambda: self._blocking._close_after(exception))
+
+        await asyncio.shield(release())
+
+
+class Election(Lock):
+    """strata.Election for asyncio."""
+
+    _blocking: _lock.Election
+
+    async def proclaim(self, value: Bytes) -> None:
+        await self._threads.write(functools.partial(self._blocking.proclaim, to_bytes(value, "value")))
+
+    resign = Lock.release
+
+
+async def acquire(db: "Db", kind: type[Held], request: Callable[[], _lock.Lock], timeout: Duration | None) -> Held:
+    limit, loop, turn = _lock.to_limit(timeout), asyncio.get_running_loop(), None
+    lock = await db._threads.writes.create(request, _lock.Lock.close)
+    deadline = loop.time() + limit
+    try:
+        while not lock._poll():
+            if loop.time() >= deadline:
+                await db._threads.writes.complete(lock.close)
+                raise lock._timed_out(limit)
+            turn = turn or _Turn(db, lib.strata_poller_arm_lock, lock)
+            await turn.wait(deadline - loop.time())
+    except BaseException:
+        _in_background(db, lock.close)
+        raise
+    return kind(lock, db)

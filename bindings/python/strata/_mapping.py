@@ -1,0 +1,233 @@
+"""The keys under a prefix as a mapping, with str keys and encoded values."""
+import collections.abc as abc
+import copy
+import json
+from collections.abc import Callable, Iterable, Iterator
+from typing import TYPE_CHECKING, Any, Protocol, cast
+
+from ._blocking import T
+from ._native import Self
+from ._results import Record
+from ._times import Moment
+from ._transaction import Transaction
+from ._units import Duration, ttl_seconds
+from ._view import View
+
+if TYPE_CHECKING:
+    from ._db import Db
+
+MISSING: Any = object()
+
+
+class Codec(Protocol):
+    """Converts values. Modules such as json, orjson, msgpack and pickle are codecs."""
+
+    def dumps(self, value: Any, /) -> bytes | str: ...
+
+    def loads(self, data: bytes, /) -> Any: ...
+
+
+class _Json:
+    """Strict and compact, so that any language can read it."""
+
+    dumps = staticmethod(json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode)
+    loads = staticmethod(json.loads)
+
+
+class _Items(abc.ItemsView[str, Any]):
+    _mapping: "FrozenMapping"
+
+    def __iter__(self) -> Iterator[tuple[str, Any]]:
+        return map(self._mapping._item, self._mapping._scan())
+
+
+class _Values(abc.ValuesView[Any]):
+    _mapping: "FrozenMapping"
+
+    def __iter__(self) -> Iterator[Any]:
+        return (value for _, value in self._mapping.items())
+
+    def __contains__(self, value: object) -> bool:
+        return value in iter(self)
+
+
+class FrozenMapping(abc.Mapping[str, Any]):
+    """A Mapping at one revision, from Mapping.view. Close it, or use `with`, so that compaction can free space."""
+
+    def __init__(self, source: "Db | View | Transaction", prefix: bytes, codec: Codec) -> None:
+        self._source = source
+        self._prefix = prefix
+        self._codec = codec
+
+    def __repr__(self) -> str:
+        return f"<strata.{type(self).__name__} {self._prefix.decode(errors='replace')!r}>"
+
+    def __getitem__(self, key: str) -> Any:
+        if (value := self.get(key, MISSING)) is MISSING:
+            raise KeyError(key)
+        return value
+
+    def get(self, key: str, default: Any = None) -> Any:
+        record = self._record(key)
+        return self._codec.loads(record.value) if record else default
+
+    def __contains__(self, key: object) -> bool:
+        return self._record(cast(str, key)) is not None
+
+    def __iter__(self) -> Iterator[str]:
+        """In the order of the keys' UTF-8, at one revision."""
+        return (self._key_of(record) for record in self._scan(keys_only=True))
+
+    def __len__(self) -> int:
+        if isinstance(self._source, Transaction):
+            return len(self._source.range(prefix=self._prefix))
+        return self._source.range(prefix=self._prefix, count_only=True).count
+
+    def __bool__(self) -> bool:
+        return bool(self._source.range(prefix=self._prefix, limit=1))
+
+    def items(self) -> abc.ItemsView[str, Any]:
+        return _Items(self)
+
+    def values(self) -> abc.ValuesView[Any]:
+        return _Values(self)
+
+    def close(self) -> None:
+        """Releases a view's revision. Does nothing for a Mapping."""
+        if isinstance(self._source, View):
+            self._source.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def _stored(self, key: str) -> bytes:
+        if not isinstance(key, str):
+            raise TypeError(f"key must be a str, not {type(key).__name__}")
+        return self._prefix + key.encode(errors="surrogateescape")
+
+    def _key_of(self, record: Record) -> str:
+        return record.key[len(self._prefix):].decode(errors="surrogateescape")
+
+    def _item(self, record: Record) -> tuple[str, Any]:
+        return self._key_of(record), self._codec.loads(record.value)
+
+    def _record(self, key: str) -> Record | None:
+        stored = self._stored(key)
+        return self._source.get(stored) if stored else None  # the store has no empty key
+
+    def _scan(self, keys_only: bool = False) -> Iterable[Record]:
+        if isinstance(self._source, Transaction):
+            return self._source.range(prefix=self._prefix)
+        return self._source.iterator(prefix=self._prefix, keys_only=keys_only)
+
+
+class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
+    """From Db.mapping. Each call goes to the store, and is atomic, except update(), which puts one key at a time.
+
+    A value that you read is a copy: after changing it, store it again, or use modify().
+    """
+
+    _source: "Db | Transaction"
+
+    def __init__(self, db: "Db", prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> None:
+        if not isinstance(prefix, str):
+            raise TypeError(f"prefix must be a str, not {type(prefix).__name__}")
+        if codec is not None and not (hasattr(codec, "dumps") and hasattr(codec, "loads")):
+            raise TypeError(f"codec must have dumps() and loads(), as the module json has, not {codec!r}")
+        super().__init__(db, prefix.encode(), cast(Codec, _Json) if codec is None else codec)
+        self._ttl = None if ttl is None else ttl_seconds(ttl)
+
+    def __setitem__(self, key: str, value: Any) -> None:
+        self.set(key, value)
+
+    def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> None:
+        """Stores a value that expires after `ttl`, or else after the mapping's."""
+        self._put(key, self._encode(value), ttl)
+
+    def __delitem__(self, key: str) -> None:
+        self._atomically(lambda own, txn: txn.delete(own._existing(key).key))
+
+    def pop(self, key: str, default: Any = MISSING) -> Any:
+        def take(own: Mapping, txn: Transaction) -> Any:
+            if default is not MISSING and key not in own:
+                return default
+            return own._take(txn, own._existing(key))[1]
+
+        return self._atomically(take)
+
+    def popitem(self) -> tuple[str, Any]:
+        """Removes and returns the first item in key order."""
+        def take(own: Mapping, txn: Transaction) -> tuple[str, Any]:
+            for record in txn.range(prefix=own._prefix, limit=1):
+                return own._take(txn, record)
+            raise KeyError("popitem(): the mapping is empty")
+
+        return self._atomically(take)
+
+    def setdefault(self, key: str, default: Any = None) -> Any:
+        def ensure(own: Mapping, _: Transaction) -> Any:
+            if (value := own.get(key, MISSING)) is not MISSING:
+                return value
+            own.set(key, default)
+            return default
+
+        return self._atomically(ensure)
+
+    def clear(self) -> None:
+        self._source.delete(prefix=self._prefix)
+
+    def modify(self, key: str, function: Callable[[Any], Any], default: Any = None) -> Any:
+        """Stores and returns function(value), or function(default) for a missing key. The key keeps its deadline.
+
+        After a conflict it calls `function` again.
+        """
+        def replace(own: Mapping, txn: Transaction) -> Any:
+            record = own._record(key)
+            value = function(own._codec.loads(record.value) if record else copy.deepcopy(default))
+            txn.put(own._stored(key), own._encode(value), keep_lease=bool(record), ttl=None if record else own._ttl)
+            return value
+
+        return self._atomically(replace)
+
+    def increment(self, key: str, by: float = 1) -> Any:
+        """Adds to a number, and returns the sum. A missing key counts as 0."""
+        return self.modify(key, lambda number: number + by, 0)
+
+    def view(self, revision: int = 0, *, at: Moment | None = None) -> FrozenMapping:
+        """Returns the mapping at a revision, at a datetime, or a timedelta ago; by default as it is now."""
+        if isinstance(self._source, Transaction):
+            raise TypeError("a mapping within a transaction has no views")
+        return FrozenMapping(self._source.view(revision, at=at), self._prefix, self._codec)
+
+    def within(self, txn: Transaction) -> Self:
+        """Returns the same mapping as part of a transaction of its store."""
+        if not isinstance(txn, Transaction):
+            raise TypeError(f"txn must be a strata.Transaction, not {type(txn).__name__}")
+        own = copy.copy(self)
+        own._source, own._prefix = txn, txn._local(self._source._prefix + self._prefix)
+        return own
+
+    def _encode(self, value: Any) -> bytes:
+        data = self._codec.dumps(value)
+        return data.encode() if isinstance(data, str) else data
+
+    def _put(self, key: str, data: bytes, ttl: Duration | None) -> None:
+        self._source.put(self._stored(key), data, ttl=self._ttl if ttl is None else ttl)
+
+    def _existing(self, key: str) -> Record:
+        if (record := self._record(key)) is None:
+            raise KeyError(key)
+        return record
+
+    def _take(self, txn: Transaction, record: Record) -> tuple[str, Any]:
+        item = self._item(record)  # first: a value that cannot be decoded stays
+        txn.delete(record.key)
+        return item
+
+    def _atomically(self, function: Callable[["Mapping", Transaction], T]) -> T:
+        if isinstance(self._source, Transaction):
+            return function(self, self._source)
+        return self._source.transact(lambda txn: function(self.within(txn), txn))

@@ -1,0 +1,151 @@
+"""Transactions that read, decide and write. The library validates them, and decides whose turn it is."""
+import functools
+import inspect
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Protocol, SupportsIndex
+
+from . import errors
+from ._blocking import T, in_slices
+from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned, to_int
+from ._operations import Compare, Delete, Operation, Put, Range
+from ._resource import Resource
+from ._responses import _records
+from ._results import Record
+from ._units import Duration, ttl_milliseconds
+
+if TYPE_CHECKING:
+    from ._db import Db
+
+ATTEMPTS = 1000
+
+
+class Fence(Protocol):
+    """A Lock or an Election, of strata or strata.aio."""
+
+    @property
+    def token(self) -> int: ...
+
+    @property
+    def _stored_key(self) -> bytes: ...
+
+
+class Transaction(Resource):
+    """What the function of Db.transact gets. It reads one revision and its own writes, which are buffered."""
+
+    def __init__(self, store: "Db", attempts: int) -> None:
+        if to_int(attempts, "attempts") < 1:
+            raise errors.InvalidArgumentError(f"attempts must be at least 1, not {attempts}")
+        handle = owned("strata_transaction", lib.strata_transaction_new, store._handle, min(attempts, 2**31 - 1))
+        super().__init__(handle, store._run)
+        self._store = store
+        self._prefix = store._prefix
+        self._outdated = False  # a compaction has overtaken this attempt
+
+    def get(self, key: Bytes) -> Record | None:
+        """Returns the key's record, or None. A record that this transaction has put has no revisions yet."""
+        return next(iter(self._range(Range(key))), None)
+
+    def __contains__(self, key: Bytes) -> bool:
+        return self.get(key) is not None
+
+    def range(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None, limit: int = 0,
+              reverse: bool = False) -> list[Record]:
+        """Reads a range. Adding, changing or deleting one of its keys, up to `limit`, is a conflict."""
+        return self._range(Range(prefix=prefix, begin=begin, end=end, limit=limit, reverse=reverse))
+
+    def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, ttl: Duration | None = None,
+            keep_lease: bool = False) -> None:
+        """With keep_lease, the key must exist, and keeps its lease and its deadline."""
+        self._buffer(Put(key, value, lease=lease, ttl=ttl, keep_lease=keep_lease))
+
+    def delete(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
+               end: Bytes | None = None) -> None:
+        """Deletes a key or a range."""
+        self._buffer(Delete(key, prefix=prefix, begin=begin, end=end))
+
+    def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
+        """Like Db.increment."""
+        if not -2**63 <= to_int(by, "by") < 2**63:
+            raise errors.InvalidArgumentError(f"by must fit into 64 bits, not {by}")
+        arguments = c_bytes(key, "key"), by, ttl_milliseconds(ttl)
+        return self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
+
+    def require(self, condition: Compare | Fence) -> None:
+        """Unless the compare holds, or the lock or election is still held, at the commit, nothing is written.
+
+        Db.transact then raises FailedPreconditionError, with the reason "requirement_failed".
+        """
+        if not isinstance(condition, Compare):
+            if not hasattr(condition, "_stored_key"):
+                raise TypeError(f"condition must be a Compare, Lock or Election, not {type(condition).__name__}")
+            condition = Compare(self._local(condition._stored_key), "create_revision", "==", condition.token)
+        check(lib.strata_transaction_require(self._handle, ffi.new("strata_compare*", condition._fields)))
+
+    def _local(self, stored_key: bytes) -> bytes:
+        if not stored_key.startswith(self._prefix):
+            raise errors.InvalidArgumentError(
+                f"{stored_key!r} is outside the transaction's prefix {self._prefix!r}; "
+                "call transact() on a Db that contains both")
+        return stored_key[len(self._prefix):]
+
+    def _read(self, call: Callable[[], T]) -> T:
+        try:
+            return self._run(call)
+        except errors.CompactedError:
+            self._outdated = True
+            raise
+
+    def _range(self, read: Range) -> list[Record]:
+        return _records(self._read(
+            lambda: owned("strata_result", lib.strata_transaction_execute, self._handle, read._to_c())))
+
+    def _buffer(self, write: Operation) -> None:
+        check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL))
+
+    def _commit(self, milliseconds: int = 0) -> Any:
+        self._outdated = False
+        commit = ffi.new("strata_commit*")
+        check(lib.strata_transaction_commit(self._handle, milliseconds, commit))
+        return commit
+
+    def _commit_in_turn(self, milliseconds: int) -> Any:
+        commit = self._commit(milliseconds)
+        return None if commit.state == lib.STRATA_WAITING else commit
+
+
+def transact(store: "Db", function: Callable[[Transaction], T], attempts: int) -> tuple[T, int]:
+    """Returns the function's last result, and the revision of the commit."""
+    txn = Transaction(store, attempts)
+    try:
+        while True:
+            try:
+                result = function(txn)
+            except Exception:
+                if not txn._outdated:
+                    raise
+            else:
+                if inspect.iscoroutine(result):
+                    result.close()
+                    raise TypeError("for a coroutine function, open the store with strata.aio")
+            commit = txn._run(functools.partial(txn._commit_in_turn, 0)) or in_slices(txn._commit_in_turn, None)
+            assert commit is not None
+            if commit.state == lib.STRATA_COMMITTED:
+                txn.close()
+                return result, commit.revision
+    finally:
+        if not txn._closed:
+            txn._run(txn.close)  # may give up a lease
+
+
+def put_edited(txn: Transaction, key: Bytes, current: Record | None, value: Bytes | None) -> int | None:
+    """The write of update(). Without one, returns the key's mod_revision."""
+    if value is None:
+        return current.mod_revision if current else 0
+    txn.put(key, value, keep_lease=current is not None)
+    return None
+
+
+def update_attempts(attempts: int) -> int:
+    if attempts < 1:
+        raise errors.AbortedError(f"cannot update a key in {attempts} attempts")
+    return attempts
