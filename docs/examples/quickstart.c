@@ -50,6 +50,20 @@ static void swap_and_list(strata_db* db) {
   strata_free(iterator);
 }
 
+static void transfer(strata_db* db) {
+  strata_transaction* txn;
+  strata_commit commit;
+  check(strata_transaction_new(db, 0, &txn));
+  do {
+    int64_t left;
+    check(strata_transaction_increment(txn, STRATA_LITERAL("a"), -1, 0, &left));
+    if (left < 0) break;  // nothing is written
+    check(strata_transaction_increment(txn, STRATA_LITERAL("b"), 1, 0, NULL));
+    check(strata_transaction_commit(txn, -1, &commit));
+  } while (commit.state == STRATA_RETRY);
+  strata_free(txn);
+}
+
 int main(int argc, char** argv) {
   if (argc != 2) return 2;
   strata_db* db;
@@ -62,6 +76,8 @@ int main(int argc, char** argv) {
   strata_free(result);
 
   swap_and_list(db);
+  check(strata_increment(db, STRATA_LITERAL("a"), 10, 0, NULL));
+  transfer(db);
   check(strata_close(db));
   strata_free(db);
   return 0;

@@ -1,9 +1,11 @@
-// A conditional transaction and a read-modify-write.
+// A conditional transaction, a read-modify-write, and a transaction that reads
+// before it decides.
 //
 //   bazel run //docs/examples:txn -- /tmp/strata-example
 #include "strata/txn.h"
 
 #include <strata/db.h>
+#include <strata/transaction.h>
 
 #include <cstdio>
 #include <optional>
@@ -21,6 +23,16 @@ using strata::Version;
 int Fail(const strata::Status& status) {
   std::fprintf(stderr, "%s\n", status.ToString().c_str());
   return 1;
+}
+
+strata::Status Transfer(strata::Db* db) {
+  const auto transfer = [](strata::Transaction& txn) -> strata::Status {
+    STRATA_ASSIGN_OR_RETURN(auto frozen, txn.Get("frozen"));
+    STRATA_ASSIGN_OR_RETURN(auto left, txn.Increment("account/ann", -10));
+    if (frozen || left < 0) return strata::FailedPreconditionError("refused");
+    return txn.Increment("account/bob", 10).status();
+  };
+  return strata::Transact(db, transfer).status();
 }
 
 int Run(const std::string& directory) {
@@ -49,6 +61,7 @@ int Run(const std::string& directory) {
         return std::to_string(std::stoi(std::string(now.value_or("0"))) + 5);
       });
   if (!paid.ok()) return Fail(paid.status());
+  if (strata::Status done = Transfer(db); !done.ok()) return Fail(done);
   auto ann = db->Get("account/ann");
   if (!ann.ok()) return Fail(ann.status());
   std::printf("ann has %s\n", std::string((**ann)->value).c_str());

@@ -58,6 +58,7 @@ int main(void) {
   EXPECT(getenv("TEST_TMPDIR") != NULL);
   run_call_tests();
   run_history_tests();
+  run_recipe_tests();
   run_member_tests();
   run_misuse_tests();
   return 0;

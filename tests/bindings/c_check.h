@@ -30,5 +30,6 @@ void run_call_tests(void);
 void run_history_tests(void);
 void run_member_tests(void);
 void run_misuse_tests(void);
+void run_recipe_tests(void);
 
 #endif  // STRATA_TESTS_BINDINGS_C_CHECK_H_

@@ -266,7 +266,7 @@ class AnyStore:
             "value must be bytes, not int": lambda: db.put(b"k", 5),
             "prefix must be bytes": lambda: db.iterator(prefix="p"),
             "revision must be an int, not str": lambda: db.get(b"k", revision="1"),
-            "ttl must be an int, not float": lambda: db.lease(2.5),
+            "ttl must be a number of seconds or a timedelta, not list": lambda: db.lease([2]),
             "lease must be a Lease or its id": lambda: db.put(b"k", b"", lease="1"),
             "either a key, or a range": db.delete,
             "pass either": lambda: db.watch(b"k", prefix=b"k"),

@@ -467,6 +467,17 @@ TEST(CommandLineTest, UnknownFlags) {
             "1: 'true' is not a valid flag. See 'stratad --help'.\n");
 }
 
+TEST(CommandLineTest, ChoicesInAnyLetterCase) {
+  for (const char* flag :
+       {"--backend-compression=ZSTD", "--backend=LevelDB", "--log-format=JSON",
+        "--initial-cluster-state=New", "--metrics=Extensive", "--logger=Zap",
+        "--auto-compaction-mode=Periodic", "--tls-min-version=tls1.3",
+        "--auth-token=Simple", "--backend-bbolt-freelist-type=ARRAY"}) {
+    EXPECT_TRUE(Serving({flag}).warnings.empty()) << flag;
+  }
+  EXPECT_TRUE(Serving({"--metrics=EXTENSIVE"}).handling_times);
+}
+
 TEST(CommandLineTest, SizesTakeUnits) {
   const CommandLine line = ParseCommandLine(
       {"--quota-backend-bytes=8GiB", "--backend-page-size=8Ki"},

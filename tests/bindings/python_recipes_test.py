@@ -1,0 +1,373 @@
+"""Transactions, prefixes, locks, elections and mappings, blocking and in asyncio, on each kind of Db."""
+import asyncio
+import concurrent.futures
+import datetime
+import multiprocessing
+import pickle
+import subprocess
+import sys
+import threading
+import time
+import uuid
+from test import mapping_tests
+
+import stores  # sets sys.path
+
+import postgres
+import server
+import strata
+import strata.aio
+
+HOUR = datetime.timedelta(hours=1)
+LONG = {"ttl": HOUR}  # so that a stalled test loses no lock
+
+
+class AnyStore:
+    """`connect` returns a Db, from strata or strata.aio. Each test has a prefix of its own."""
+
+    def setUp(self):
+        super().setUp()
+        self.prefix = uuid.uuid4().hex.encode() + b"/"
+
+    def open(self):
+        self.root = self.enterContext(self.connect(strata))
+        return self.root.prefixed(self.prefix)
+
+    def run_async(self, test):
+        async def main():
+            async with self.connect(strata.aio) as root:
+                await asyncio.wait_for(test(root.prefixed(self.prefix)), stores.PATIENCE)
+
+        asyncio.run(main())
+
+    def test_a_transaction_starts_again_after_a_phantom(self):
+        db, seen = self.open(), []
+        db.load({b"job/1": b"a", b"job/2": b"b"})
+
+        def finish(txn):
+            seen.append([job.value for job in txn.range(prefix=b"job/")])
+            if len(seen) == 1:
+                db.put(b"job/3", b"c")
+            txn.delete(prefix=b"job/")
+            txn.put(b"job/next", b"".join(seen[-1]))
+            self.assertNotIn(b"job/1", txn)
+            return txn
+
+        ended = db.transact(finish)
+        self.assertEqual([[b"a", b"b"], [b"a", b"b", b"c"]], seen)
+        self.assertEqual([(b"job/next", b"abc")], [record[:2] for record in db.iterator()])
+        self.assertRaises(strata.ClosedError, ended.get, b"k")
+        self.assertRaises(ZeroDivisionError, db.transact, lambda txn: (txn.put(b"k", b"v"), 1 / 0))
+        self.assertNotIn(b"k", db)
+
+    def test_threads_take_turns(self):
+        db = self.open()
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            self.assertEqual(list(range(1, 41)), sorted(pool.map(lambda _: db.increment(b"n"), range(40))))
+
+    def test_a_prefix_applies_to_times_diffs_and_deadlines(self):
+        db = self.open()
+        first = db.put(b"k", b"1", ttl=HOUR).revision
+        self.root.put(b"outside", b"")
+        deadline = db.get_with_deadline(b"k").deadline
+        self.assertEqual(2, db.increment(b"k", ttl=5 * HOUR))
+        db.update(b"k", lambda old: old + b"0")
+        self.assertEqual((b"k", deadline), (db.get_with_deadline(b"k").record.key, db.get_with_deadline(b"k").deadline))
+        with db.batch() as batch:
+            batch.put(b"batch", b"", ttl=HOUR)
+        db.transact(lambda txn: txn.put(b"txn", b"", ttl=HOUR))
+        db.increment(b"new", ttl=HOUR)
+        self.assertNotIn(None, [db.get_with_deadline(key).deadline for key in (b"k", b"batch", b"txn", b"new")])
+        self.assertEqual([b"batch", b"k", b"new", b"txn"], [each.key for each in db.diff(first)])
+        when = db.history(b"k")[-1].time
+        self.assertEqual(self.root.revision_at(when), db.revision_at(when))
+        with db.view(at=when) as past:
+            self.assertEqual([(b"k", b"1")], [record[:2] for record in past.iterator()])
+        db.close()
+        self.assertEqual(b"20", self.root.get(self.prefix + b"k").value)
+
+    def test_a_lock_excludes_and_fences(self):
+        db = self.open()
+        with db.lock("l", **LONG) as first:
+            self.assertRaises(TimeoutError, db.lock, "l", timeout=0, **LONG)
+            self.assertRaises(strata.DeadlineExceededError, db.lock, b"l", timeout=0.05, **LONG)
+            self.assertEqual([first.key], [record.key for record in db.iterator()])
+            self.root.transact(lambda txn: (txn.require(first), txn.put(self.prefix + b"k", b"first")))
+            self.assertTrue(db.txn([first.still_held()]) and not first.lost)
+            self.assertRaisesRegex(ValueError, "outside", db.prefixed(b"x").transact, lambda txn: txn.require(first))
+            db.get_lease(db.get(first.key).lease).revoke()  # as if it had expired
+            with db.lock("l", timeout=0, **LONG) as second:
+                self.assertGreater(second.token, first.token)
+                with self.assertRaises(strata.FailedPreconditionError) as caught:
+                    db.transact(lambda txn: (txn.require(first), txn.put(b"k", b"late")))
+        self.assertEqual(("requirement_failed", b"first"), (caught.exception.reason, db.get(b"k").value))
+        self.assertTrue(second.lost)
+        self.assertRaises(strata.ClosedError, second.__enter__)
+
+    def test_an_election_has_one_leader_at_a_time(self):
+        db = self.open()
+        leaders = db.leaders("e")
+        self.assertIsNone(next(leaders))
+        with concurrent.futures.ThreadPoolExecutor() as pool, db.campaign("e", b"first", **LONG) as first:
+            waiting = pool.submit(db.campaign, "e", b"second", **LONG)
+            self.wait_until(lambda: db.range().count == 2)
+            first.proclaim(b"moved")
+            self.assertEqual(strata.Leader(first.key, b"moved", first.token), next(leaders))
+        with waiting.result():
+            self.assertEqual(b"second", next(leaders).value)
+        self.assertIsNone(next(leaders))
+
+    def test_a_mapping_has_ttls_and_a_past(self):
+        db = self.open()
+        things = db.mapping("things/", ttl=HOUR)
+        things["é"] = {"list": [1, None]}
+        self.assertEqual(b'{"list":[1,null]}', db.get("things/é".encode()).value)
+        written = db.history("things/é".encode())[0]
+        things.set("brief", 1, ttl=0.01)
+        self.assertEqual([1, 2], [things.increment("n"), things.increment("n")])
+        self.assertIsNotNone(db.get_with_deadline(b"things/n").deadline)
+        del things["é"]
+        self.wait_until(lambda: things == {"n": 2})
+        for point in [{"revision": written.revision}, {"at": written.time}]:
+            with things.view(**point) as past:
+                self.assertEqual({"é": {"list": [1, None]}}, dict(past))
+                self.assertFalse(hasattr(past, "__setitem__"))
+        self.root.transact(lambda txn: things.within(txn).update(m=things.within(txn).pop("n")))
+        self.assertEqual([("m", 2)], list(things.items()))
+
+    def test_tasks_take_turns(self):
+        async def test(db):
+            counters = db.mapping("c/")
+            sums = await asyncio.gather(*(db.increment(b"c/n") if i % 2 else counters.increment("n")
+                                          for i in range(50)))  # more than there are workers
+            self.assertEqual(list(range(1, 51)), sorted(sums))
+
+            async def move(txn):
+                txn.put(b"c/m", (await txn.get(b"c/n")).value)
+                await counters.within(txn).delete("n")
+                return [record.key for record in await txn.range()], [key async for key in counters.within(txn)]
+
+            async with counters.view() as before:
+                self.assertEqual(([b"c/m"], ["m"]), await db.transact(move))
+                self.assertEqual([("n", 50)], [item async for item in before.items()])
+            await counters.set("k", [], ttl=HOUR)
+            self.assertEqual(([], 2), (await counters.setdefault("k", 1), await counters.count()))
+            self.assertEqual((("k", []), 50, 0), (await counters.popitem(), await counters.pop("m"),
+                                                  await counters.get("m", 0)))
+
+        self.run_async(test)
+
+    def test_tasks_queue_for_a_lock_and_may_be_canceled(self):
+        async def queued(db, count):
+            while (await db.range(prefix=b"l/")).count != count:
+                await asyncio.sleep(0.01)
+
+        async def test(db):
+            order = []
+
+            async def hold(number):
+                async with db.lock("l", **LONG):
+                    order.append(number)
+
+            async with db.campaign("l", b"v", **LONG) as election:
+                await election.proclaim(b"w")
+                self.assertEqual(b"w", (await anext(db.leaders("l"))).value)
+                tasks = []
+                for number in range(3):
+                    tasks.append(asyncio.create_task(hold(number)))
+                    await queued(db, number + 2)
+                tasks.pop(1).cancel()
+                await queued(db, 3)
+                with self.assertRaises(strata.DeadlineExceededError):
+                    await db.lock("l", timeout=0.01, **LONG)
+            await asyncio.gather(*tasks)
+            self.assertEqual(([0, 2], True, None), (order, election.lost, await db.leader("l")))
+
+        self.run_async(test)
+
+
+class EmbeddedTest(AnyStore, stores.Case):
+
+    def connect(self, module):
+        return module.open(self.folder, durability="none")
+
+
+def _count_until(db, stop):
+    while not stop.is_set():
+        db.increment(b"n")
+        time.sleep(0.005)
+
+
+class SharedTest(AnyStore, stores.Case):
+
+    def connect(self, module):
+        return module.open(self.folder, shared=True, shared_timeout=stores.PATIENCE, durability="none")
+
+    def test_other_processes_do_not_starve_a_slow_transaction(self):
+        db, context = self.open(), multiprocessing.get_context("fork")
+        db.increment(b"n")  # the children must not inherit the queue of turns
+        stop = context.Event()
+        children = [context.Process(target=_count_until, args=(db, stop)) for _ in range(2)]
+        for child in children:
+            child.start()
+            self.addCleanup(child.join)
+        self.addCleanup(stop.set)
+        self.wait_until(lambda: int(db.get(b"n").value) > 5)
+
+        def slow(txn):
+            txn.increment(b"n", 1_000_000)
+            time.sleep(0.1)
+
+        db.transact(slow, attempts=40)
+        stop.set()
+        for child in children:
+            child.join()
+        self.assertEqual([0, 0], [child.exitcode for child in children])
+        self.assertEqual(db.get(b"n").version + 999_999, int(db.get(b"n").value))
+
+
+class MemberTest(AnyStore, stores.Case):
+
+    def connect(self, module):
+        return module.member(self.folder)
+
+
+class RemoteTest(AnyStore, stores.Case):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(server.Server(stores.STRATAD))
+
+    def connect(self, module):
+        return module.connect(self.server.endpoint, call_timeout=stores.PATIENCE)
+
+
+class PostgresTest(AnyStore, stores.Case):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.database = cls.enterClassContext(postgres.Postgres())
+
+    def connect(self, module):
+        return module.open(self.folder / "db", replication=f"postgres://postgres@127.0.0.1:{self.database.port}",
+                           replication_timeout=stores.PATIENCE)
+
+
+class OneStoreTest(stores.Case):
+
+    def setUp(self):
+        super().setUp()
+        self.db = self.enterContext(strata.open(in_memory=True))
+
+    def test_arguments_as_people_write_them(self):
+        with strata.open(self.folder, shared=1, keep_age=HOUR, quota_bytes="4GiB", max_tail_bytes=1e8,
+                         max_request_bytes="2 kb", compression="ZSTD", durability="None", lock_timeout="1m") as db:
+            self.assertRaisesRegex(ValueError, "max_request_bytes", db.put, b"k", bytes(2001))
+        self.assertEqual([60, 61, 3600, 90], [self.db.lease(ttl).info().ttl for ttl in (60.0, 60.1, HOUR, "1m30s")])
+        self.assertEqual([2] * 3, [self.db.lease(ttl).keep_alive() for ttl in (0.5, 0, -5)])
+        self.assertIsNone(self.db.watch(b"k").poll(datetime.timedelta(milliseconds=1)))
+        self.db.load({b"ab": b"2", b"cd": b"1"})
+        self.assertEqual([b"cd", b"ab"], [record.key for record in self.db.range(sort_by="VALUE")])
+
+    def test_arguments_that_are_refused(self):
+        db = self.db
+        for call in [lambda: db.mapping(ttl=0), lambda: db.mapping().set("k", 1, ttl=-HOUR),
+                     lambda: db.lock("l", ttl=float("inf")), lambda: db.lock("l", timeout=-1), lambda: db.lock(""),
+                     lambda: db.lease(float("nan")), lambda: db.lease("soon"), lambda: db.increment(b"n", 2**63),
+                     lambda: db.transact(print, attempts=0), lambda: db.mapping().set("k", float("nan")),
+                     lambda: db.transact(lambda txn: txn.range(limit=-1)),
+                     lambda: strata.open(self.folder, quota_bytes="4 gigs"), lambda: strata.open(self.folder, shared=2)]:
+            self.assertRaises(ValueError, call)
+        for call in [lambda: db.mapping(b"p"), lambda: db.mapping(codec="pickle"), lambda: db.mapping()[1],
+                     lambda: db.mapping().set("k", {1, 2}), lambda: db.lease(True), lambda: db.transact(asyncio.sleep),
+                     lambda: strata.open(self.folder, quota_bytes=HOUR)]:
+            self.assertRaises(TypeError, call)
+        self.assertEqual((1, []), (db.revision(), db.leases()))
+
+    def test_another_codec_only_on_request(self):
+        self.db.mapping(codec=pickle)["k"] = {1, 2}
+        self.assertEqual({1, 2}, self.db.mapping(codec=pickle)["k"])
+        self.assertRaises(ValueError, self.db.mapping().pop, "k")
+        self.assertEqual((["k"], False), (list(self.db.mapping()), "" in self.db.mapping()))
+
+    def test_a_compaction_does_not_fail_a_transaction(self):
+        def read(txn):
+            txn.get(b"a")
+            self.db.compact(self.db.put(b"b", b"v").revision)
+            return txn.get(b"b").value
+
+        self.assertEqual(b"v", self.db.transact(read, attempts=2))
+
+    def test_event_loops_share_a_store(self):
+        async def count(db):
+            await asyncio.gather(*(call for _ in range(10) for call in (
+                db.update(b"n", lambda old: b"%d" % (int(old or 0) + 1)), db.increment(b"n"))))
+
+        db = asyncio.run(strata.aio.open(in_memory=True))
+        threads = [threading.Thread(target=asyncio.run, args=(count(db),)) for _ in range(3)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        self.assertEqual(b"60", asyncio.run(db.get(b"n")).value)
+        asyncio.run(db.close())
+
+    def test_the_examples(self):
+        for name, expected in {"recipes": "{'city': 'Oslo'} {'city': 'Rome'}\n{'ann': 70, 'bob': 130}\nTrue\n",
+                               "async_recipes": "{'ann': 70, 'bob': 130}\n"}.items():
+            printed = subprocess.check_output([sys.executable, "-B", stores.ROOT / f"docs/examples/{name}.py"],
+                                              cwd=self.folder, env={"PYTHONPATH": stores.PACKAGE_PATH}, text=True)
+            self.assertEqual(expected, printed)
+
+
+def new_mapping():
+    return strata.open(in_memory=True).mapping("m/")
+
+
+class BasicProtocolTest(mapping_tests.BasicTestMappingProtocol):
+    """CPython's tests for mappings such as os.environ and shelve."""
+
+    type2test = staticmethod(new_mapping)
+
+    def _reference(self):
+        return {"1": "2", "key1": "value1", "key2": 2.5}  # JSON has no tuples
+
+
+class AnyKeys(strata.Mapping):
+    """What CPython's tests for dict-like classes need: int keys, and dict's ways to create a new object."""
+
+    store = None
+
+    def __init__(self, **items):
+        super().__init__(self.store, uuid.uuid4().hex)
+        self.update(items)
+
+    def _stored(self, key):
+        return super()._stored(self._codec.dumps(key))
+
+    def _key_of(self, record):
+        return self._codec.loads(super()._key_of(record))
+
+    def copy(self):
+        other = type(self)()
+        other.update(self)
+        return other
+
+
+class ProtocolTest(mapping_tests.TestMappingProtocol):
+    type2test = AnyKeys
+    _reference = BasicProtocolTest._reference
+    test_fromkeys = None  # a mapping belongs to a store, so its class cannot create one
+
+    def setUp(self):
+        AnyKeys.store = self.enterContext(strata.open(in_memory=True))
+
+    def test_setdefault(self):
+        """CPython's also changes a stored list in place, which no mapping that encodes its values can offer."""
+        mapping_tests.BasicTestMappingProtocol.test_setdefault(self)
+        empty = self._empty_mapping()
+        self.assertEqual([None, None], [empty.setdefault("key"), empty.setdefault("key", [])])
+
+
+if __name__ == "__main__":
+    stores.main()
