@@ -21,7 +21,7 @@ from ._batch import Batch
 from ._blocking import T
 from ._mapping import Codec
 from ._member import Leadership
-from ._native import Bytes, Self, integer, lib, to_bytes, to_seconds
+from ._native import Bytes, Self, Timeout, integer, lib, to_bytes, to_seconds
 from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
 from ._times import Moment
@@ -350,7 +350,7 @@ class Db(_Reader):
     async def leases(self) -> list[Lease]:
         return [Lease(each, self._threads) for each in await self._threads.reads.run(self._blocking.leases)]
 
-    async def wait_archived(self, revision: int = 0, *, timeout: float | None = None) -> None:
+    async def wait_archived(self, revision: int = 0, *, timeout: Timeout = None) -> None:
         """Like strata.Db.wait_archived."""
         deadline = time.monotonic() + to_seconds(timeout)
         # Revision 0 also covers changes to leases, but amid writes each slice would wait for a later revision.
@@ -406,11 +406,11 @@ class Member(Db):
     remove_member = _coroutine(_member.Member.remove_member, _WRITE)
     move_leader = _coroutine(_member.Member.move_leader, _WRITE)
 
-    async def wait_ready(self, timeout: float | None = None) -> None:
+    async def wait_ready(self, timeout: Timeout = None) -> None:
         """Waits until there is a leader and this member has caught up with it, or raises DeadlineExceededError."""
         await self._wait(self._blocking.wait_ready, time.monotonic() + to_seconds(timeout))
 
-    async def leadership(self, known: Leadership | None = None, timeout: float | None = None) -> Leadership:
+    async def leadership(self, known: Leadership | None = None, timeout: Timeout = None) -> Leadership:
         """Returns the leadership. With `known`, first waits until it differs from that, or for `timeout`."""
         if known is None:
             return await self._threads.watches.run(self._blocking.leadership)

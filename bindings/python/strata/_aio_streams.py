@@ -13,7 +13,7 @@ from typing import Any, Generic, TypeVar, cast
 from . import _core, _iterators, errors
 from ._aio_workers import Job, Threads, Workers, call_soon
 from ._blocking import start_thread
-from ._native import Bytes, Self, check, ffi, lib, output, owned, to_bytes, to_seconds
+from ._native import Bytes, Self, Timeout, check, ffi, lib, output, owned, to_bytes, to_seconds
 from ._resource import Resource
 from ._results import Change, KeyDiff, Record
 
@@ -236,7 +236,7 @@ class Watch(_Stream[_iterators.Watch, Change]):
             raise
         return change
 
-    async def poll(self, timeout: float | None = None) -> Change | None:
+    async def poll(self, timeout: Timeout = None) -> Change | None:
         """Returns the next change, or None after `timeout` seconds."""
         loop = asyncio.get_running_loop()
         deadline = loop.time() + to_seconds(timeout)

@@ -15,7 +15,7 @@ from ._iterators import Changes, Diff, Watch
 from ._keys import Scan, select
 from ._lease import Lease
 from ._mapping import Codec, Mapping
-from ._native import (Bytes, Path, address, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
+from ._native import (Bytes, Path, Timeout, address, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
@@ -300,7 +300,7 @@ class Db(_core.Db, Reader):
         error = from_c_error(c.error) if c.error else None
         return ArchiveStatus(c.revision, c.lag_ms / 1000, c.backlog_bytes, c.gaps, error)
 
-    def wait_archived(self, revision: int = 0, *, timeout: float | None = None) -> None:
+    def wait_archived(self, revision: int = 0, *, timeout: Timeout = None) -> None:
         """Uploads now, and waits until `revision` (0: the current one) can be restored from the archive.
 
         After `timeout` seconds, raises DeadlineExceededError with the archive's error.

@@ -9,7 +9,7 @@ from typing import Any, Generic, NoReturn, cast
 from . import _core, errors
 from ._blocking import SIGNAL_CHECK_SECONDS, T, gevent_event, gevent_hub
 from ._greenlets import await_watch
-from ._native import Self, check, ffi, integer, lib, owned, to_seconds
+from ._native import Self, Timeout, check, ffi, integer, lib, owned, to_seconds
 from ._resource import Resource
 from ._responses import to_changes, to_diffs
 from ._results import Change, KeyDiff
@@ -130,7 +130,7 @@ class Watch(Resource, Generator[Change, None, None]):
         error = kind if value is None else value if isinstance(value, BaseException) else cast(Any, kind)(value)
         raise (error() if isinstance(error, type) else error).with_traceback(traceback)
 
-    def poll(self, timeout: float | None = None) -> Change | None:
+    def poll(self, timeout: Timeout = None) -> Change | None:
         """Returns the next change, or None after `timeout` seconds."""
         deadline = time.monotonic() + to_seconds(timeout)
         while self._closed or not self._changes:

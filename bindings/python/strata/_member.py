@@ -6,7 +6,7 @@ from typing import Any
 from . import errors
 from ._blocking import interruptibly
 from ._db import Db
-from ._native import c_string, check, ffi, lib, output, owned, to_int, to_milliseconds
+from ._native import Timeout, c_string, check, ffi, lib, output, owned, to_int, to_milliseconds
 from ._operations import to_flags
 
 
@@ -53,12 +53,12 @@ class Member(Db):
     def id(self) -> int:
         return int(output("uint64_t", lib.strata_member_id, self._handle))
 
-    def wait_ready(self, timeout: float | None = None) -> None:
+    def wait_ready(self, timeout: Timeout = None) -> None:
         """Waits until there is a leader and this member has caught up with it, or raises DeadlineExceededError."""
         limit = to_milliseconds(timeout)
         self._run(lambda: check(lib.strata_member_wait_ready(self._handle, limit)))
 
-    def leadership(self, known: Leadership | None = None, timeout: float | None = None) -> Leadership:
+    def leadership(self, known: Leadership | None = None, timeout: Timeout = None) -> Leadership:
         """Returns the leadership. With `known`, first waits until it differs from that, or for `timeout`."""
         if not isinstance(known, (Leadership, type(None))):
             raise TypeError(f"known must be a strata.Leadership or None, not {type(known).__name__}")
