@@ -7,6 +7,7 @@ import inspect
 import operator
 import os
 import time
+import weakref
 from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Generator,
                              Iterable)
 from types import TracebackType
@@ -16,7 +17,7 @@ from . import _db, _lease, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
 from ._aio_recipes import Election, Lock, Transaction, acquire, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
-from ._aio_workers import Threads, Turns
+from ._aio_workers import Threads
 from ._batch import Batch
 from ._blocking import T
 from ._mapping import Codec
@@ -198,7 +199,8 @@ class Db(_Reader):
     def __init__(self, blocking: _db.Db, threads: Threads) -> None:
         super().__init__(blocking, threads)
         self._poller: Poller | None = None
-        self._updating = Turns()
+        # By event loop and key, as a lock works in only one loop.
+        self._updating: weakref.WeakValueDictionary[tuple[object, bytes], asyncio.Lock] = weakref.WeakValueDictionary()
 
     def _close(self) -> None:
         try:
@@ -302,7 +304,7 @@ class Db(_Reader):
             return put_edited(txn._blocking, name, current, await edited if inspect.isawaitable(edited) else edited)
 
         # Tasks take turns before they read, so that none of them calls `edit` in vain.
-        async with self._updating.of(name):
+        async with self._updating.setdefault((asyncio.get_running_loop(), name), asyncio.Lock()):
             unchanged, written = await transact(self, replace, update_attempts(attempts))
         return written if unchanged is None else unchanged
 
