@@ -316,16 +316,42 @@ Status UseReplication(const ReplicationSettings& given, DbOptions* db) {
   return Status::Ok();
 }
 
+// Parses `text` into `field`, for a function whose output is `output`.
+template <typename Field>
+const strata_error* ParseArgument(const char* name, const char* text,
+                                  Field field, int64_t* output) {
+  return Guard([&]() -> Status {
+    if (output == nullptr) return NullError("the output argument");
+    *output = 0;
+    if (name == nullptr || text == nullptr) return NullError("name or text");
+    const Status parsed = Parse(text, field);
+    if (parsed.ok()) return parsed;
+    *output = 0;
+    return InvalidArgumentError(std::string(name) + " must be " +
+                                parsed.message() + ", not " +
+                                QuotedShort(text));
+  });
+}
+
 }  // namespace
 
-StatusOr<Duration> ParseDurationArgument(std::string_view name,
-                                         std::string_view text) {
-  Duration duration{};
-  const Status parsed = Parse(text, &duration);
-  if (parsed.ok()) return duration;
-  return InvalidArgumentError(std::string(name) + " must be " +
-                              parsed.message() + ", not " + QuotedShort(text));
+extern "C" {
+
+const strata_error* strata_parse_duration(const char* name, const char* text,
+                                          int64_t* nanoseconds) {
+  Duration parsed{};
+  const strata_error* const error =
+      ParseArgument(name, text, &parsed, nanoseconds);
+  if (error == nullptr) *nanoseconds = parsed.count();
+  return error;
 }
+
+const strata_error* strata_parse_size(const char* name, const char* text,
+                                      int64_t* bytes) {
+  return ParseArgument(name, text, ByteSize(bytes), bytes);
+}
+
+}  // extern "C"
 
 Status CheckLocation(const char* name, const char* location) {
   if (location == nullptr) return NullError(name);

@@ -21,10 +21,6 @@ StatusOr<RestoreBackupOptions> ParseRestoreOptions(const char* const* settings);
 // file or into an error.
 Status CheckLocation(const char* name, const char* location);
 
-// Parses `text` as the value of an option that is a duration.
-StatusOr<Duration> ParseDurationArgument(std::string_view name,
-                                         std::string_view text);
-
 }  // namespace strata::c
 
 #endif  // STRATA_BINDINGS_C_OPTIONS_H_

@@ -62,19 +62,6 @@ const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
       });
 }
 
-const strata_error* strata_parse_duration(const char* name, const char* text,
-                                          int64_t* nanoseconds) {
-  return Guard([&]() -> Status {
-    if (nanoseconds == nullptr) return NullError("the output argument");
-    *nanoseconds = 0;
-    if (name == nullptr) return NullError("name");
-    if (text == nullptr) return NullError("text");
-    ASSIGN_OR_RETURN(const Duration parsed, ParseDurationArgument(name, text));
-    *nanoseconds = parsed.count();
-    return Status::Ok();
-  });
-}
-
 const strata_error* strata_close(strata_db* db) {
   return Guard([&]() -> Status {
     ASSIGN_OR_RETURN(const StorePtr store, Find<Store>(db));

@@ -5,9 +5,9 @@
 Then open http://127.0.0.1:8000 in two windows. Each open page keeps one request in progress, so
 use workers with gevent or with threads (--threads 32).
 """
-import http.cookies
 import json
 import os
+import re
 import secrets
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
@@ -77,8 +77,8 @@ def app(environ: dict[str, Any], start_response: Callable[..., object]) -> Itera
             cookie = f"session={log_in(name.decode(errors='replace'))}; HttpOnly; SameSite=Strict"
             return respond("200 OK", "text/plain", [b"logged in"], ("Set-Cookie", cookie))
         case "POST", "/click":
-            token = http.cookies.SimpleCookie(environ.get("HTTP_COOKIE", "")).get("session")
-            if session := token and click(token.value):
+            token = re.search(r"\bsession=([\w-]+)", environ.get("HTTP_COOKIE", ""))
+            if session := token and click(token[1]):
                 return respond("200 OK", "application/json", [json.dumps(session).encode()])
             return respond("403 Forbidden", "text/plain", [b"log in first"])
     return respond("404 Not Found", "text/plain", [b"not found"])

@@ -206,10 +206,12 @@ const strata_error* strata_close(strata_db* db);
 const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
                                     strata_db** prefixed);
 
-// Parses a duration as options do: "0.5", "90m", "7 days". The error calls it
-// `name`.
+// These parse text as options do: "0.5", "90m" or "7 days"; "4096" or "4GiB".
+// An error calls it `name`.
 const strata_error* strata_parse_duration(const char* name, const char* text,
                                           int64_t* nanoseconds);
+const strata_error* strata_parse_size(const char* name, const char* text,
+                                      int64_t* bytes);
 
 // --- Single keys. A `revision` of 0 is the current one. ---
 

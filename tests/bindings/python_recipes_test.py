@@ -266,7 +266,7 @@ class OneStoreTest(stores.Case):
         self.assertEqual([60, 61, 3600, 90], [self.db.lease(ttl).info().ttl for ttl in (60.0, 60.1, HOUR, "1m30s")])
         self.assertEqual([2] * 3, [self.db.lease(ttl).keep_alive() for ttl in (0.5, 0, -5)])
         self.assertIsNone(self.db.watch(b"k").poll(datetime.timedelta(milliseconds=1)))
-        self.db.load({b"ab": b"2", b"cd": b"1"})
+        self.db.load({b"ab": b"2", b"cd": b"1"}, batch_bytes="1MiB")
         self.assertEqual([b"cd", b"ab"], [record.key for record in self.db.range(sort_by="VALUE")])
 
     def test_arguments_that_are_refused(self):
@@ -276,7 +276,8 @@ class OneStoreTest(stores.Case):
                      lambda: db.lease(float("nan")), lambda: db.lease("soon"), lambda: db.increment(b"n", 2**63),
                      lambda: db.transact(print, attempts=0), lambda: db.mapping().set("k", float("nan")),
                      lambda: db.transact(lambda txn: txn.range(limit=-1)),
-                     lambda: strata.open(self.folder, quota_bytes="4 gigs"), lambda: strata.open(self.folder, shared=2)]:
+                     lambda: strata.open(self.folder, quota_bytes="4 gigs"),
+                     lambda: db.load({}, batch_bytes="1 cup"), lambda: strata.open(self.folder, shared=2)]:
             self.assertRaises(ValueError, call)
         for call in [lambda: db.mapping(b"p"), lambda: db.mapping(codec="pickle"), lambda: db.mapping()[1],
                      lambda: db.mapping().set("k", {1, 2}), lambda: db.lease(True), lambda: db.transact(asyncio.sleep),

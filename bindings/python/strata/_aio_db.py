@@ -27,7 +27,7 @@ from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
 from ._times import Moment
 from ._transaction import ATTEMPTS, put_edited, update_attempts
-from ._units import Duration
+from ._units import Duration, Size
 
 P = ParamSpec("P")
 Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
@@ -272,7 +272,7 @@ class Db(_Reader):
         yield batch
         await self.write(batch, sync=sync)
 
-    async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
+    async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
         loader = self._blocking._new_loader(batch_puts, batch_bytes)
         async for chunk in _chunks(pairs):
@@ -301,7 +301,8 @@ class Db(_Reader):
         async def replace(txn: Transaction) -> int | None:
             current = await txn.get(name)
             edited = edit(current.value if current else None)
-            return put_edited(txn._blocking, name, current, await edited if inspect.isawaitable(edited) else edited)
+            value = await edited if inspect.isawaitable(edited) else edited
+            return put_edited(txn._blocking, name, current, cast(Bytes | None, value))
 
         # Tasks take turns before they read, so that none of them calls `edit` in vain.
         async with self._updating.setdefault((asyncio.get_running_loop(), name), asyncio.Lock()):

@@ -22,7 +22,7 @@ from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import MOMENT_TYPES, Moment, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
-from ._units import Duration, lease_seconds
+from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
 
 Pairs = abc.Mapping[bytes, Bytes] | Iterable[tuple[Bytes, Bytes]]
@@ -169,7 +169,7 @@ class Db(_core.Db, Reader):
         yield batch
         self.write(batch, sync=sync)
 
-    def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: int = 0) -> int:
+    def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, or any number of pairs, in bounded memory, waits for the disk once, and returns the revision.
 
         It is not atomic: after an error the store has the pairs up to some point. A limit of 0 is the default.
@@ -179,8 +179,8 @@ class Db(_core.Db, Reader):
             self._run(functools.partial(_load_chunk, loader, chunk))
         return self._run(lambda: integer(lib.strata_loader_finish, loader))
 
-    def _new_loader(self, batch_puts: int, batch_bytes: int) -> Any:
-        limits = to_int(batch_puts, "batch_puts"), to_int(batch_bytes, "batch_bytes")
+    def _new_loader(self, batch_puts: int, batch_bytes: Size) -> Any:
+        limits = to_int(batch_puts, "batch_puts"), to_size(batch_bytes, "batch_bytes")
         return owned("strata_loader", lib.strata_loader_new, self._handle, *limits)
 
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),

@@ -5,7 +5,7 @@ import numbers
 import operator
 
 from . import errors
-from ._native import c_string, integer, lib
+from ._native import c_string, integer, lib, to_int
 
 Duration = float | datetime.timedelta | str  # seconds, or text such as "90s", "1h30m" or "7 days"
 Size = int | str  # bytes, or text such as "512MB" or "4GiB"
@@ -39,6 +39,12 @@ def ttl_seconds(value: Duration, name: str = "ttl") -> float:
 def ttl_milliseconds(value: Duration | None, name: str = "ttl") -> int:
     """Like ttl_seconds(), rounded up; 0 for None."""
     return 0 if value is None else max(1, math.ceil(round(1000 * ttl_seconds(value, name), 6)))
+
+
+def to_size(value: Size, name: str) -> int:
+    if isinstance(value, str):
+        return integer(lib.strata_parse_size, name.encode(), c_string(value, name))
+    return to_int(value, name)
 
 
 def lease_seconds(value: Duration) -> int:
