@@ -70,8 +70,10 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env,
       server::layout::InMember(directory, server::layout::kProcesses);
   if (!IsLockHeld(db.status()) || !env->Exists(meeting_place)) return db;
   // The options that are not set are those of the running store.
-  return Db::Open(directory,
-                  {.env = env, .create_if_missing = false, .shared = true});
+  return Db::Open(directory, {.env = env,
+                              .create_if_missing = false,
+                              .archive = {.s3 = {.driver = GetS3Driver()}},
+                              .shared = true});
 }
 
 Status PutKey(const Context& context, const WriteArguments& arguments,
