@@ -63,7 +63,7 @@ Status CheckStoreIsNotLost(const ServerOptions& options,
       "archive " +
       options.archive.url +
       " has data. Restore it with `stratautl archive restore` and `stratautl "
-      "replication import` (docs/postgres-migrate.md). To start without that "
+      "replication import` (docs/migrate.md). To start without that "
       "data, use another archive, or set --archive-bootstrap=ignore");
 }
 

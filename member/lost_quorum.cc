@@ -52,7 +52,7 @@ Isolation FindIsolation(const QuorumDeps& deps) {
   const std::string& name = deps.options->node.name;
   if (running > voters / 2) {
     return {.text = name + " has no leader, because it is refused by " +
-                    JoinCommas(refusing) + " (docs/identity.md): " + why,
+                    JoinCommas(refusing) + " (docs/recovery.md): " + why,
             .refused = true};
   }
   missing.insert(missing.end(), refusing.begin(), refusing.end());

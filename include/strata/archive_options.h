@@ -36,7 +36,7 @@ struct S3Options {
   // A file in the format of ~/.aws/credentials, which is reread when it
   // changes. Empty: $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and
   // $AWS_SESSION_TOKEN, then $AWS_SHARED_CREDENTIALS_FILE, then a web identity
-  // or container credentials, as the variables describe them (docs/s3.md).
+  // or container credentials, as the variables describe them (docs/backup.md).
   std::string credentials_file = {};
   // Db::Open requires GetS3Driver() here. A Member has it already.
   const S3Driver* driver = nullptr;

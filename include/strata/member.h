@@ -83,7 +83,7 @@ struct MemberOptions {
   // Transfers leadership to another member whenever possible.
   bool avoid_leadership = false;
   // If the directory is lost or damaged, rejoins the cluster under a new id.
-  // Set it on all members. See docs/rejoin.md.
+  // Set it on all members. See docs/operate.md.
   bool auto_rejoin = false;
   // Removes all other members at the start. For a cluster that has permanently
   // lost its majority; writes that this member had not received are lost.

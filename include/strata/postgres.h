@@ -11,7 +11,7 @@
 
 // Replication through a PostgreSQL database. This is a separate library:
 // strata-postgres for pkg-config, Strata::postgres for CMake, and
-// //plugins/postgres for Bazel. docs/replication.md is the manual.
+// //plugins/postgres for Bazel. docs/postgres.md is the manual.
 namespace strata {
 
 struct PostgresOptions {

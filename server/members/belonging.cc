@@ -23,7 +23,7 @@ constexpr char kReplaceAdvice[] =
     ". Its data is unchanged. If the peers have the right data, move this "
     "member's data directory away and "
     "replace the member; with --auto-rejoin a restart then does that. "
-    "Otherwise see docs/identity.md";
+    "Otherwise see docs/recovery.md";
 constexpr char kCopyAdvice[] =
     "To run copied volumes as a cluster of their own, use --recover-from and "
     "--recovery-id (docs/recovery.md#copied-volumes)";

@@ -143,7 +143,7 @@ void DivergenceCheck::Blame(const Agreement& agreement, std::string_view what) {
          {"advice",
           "confirm with `stratactl endpoint hashkv --cluster`, replace the "
           "member that differs, then run `stratactl alarm disarm`; "
-          "see docs/identity.md"}});
+          "see docs/recovery.md"}});
     raise_(id);
   }
 }

@@ -100,7 +100,7 @@ bool HistoryGuard::TakeGreeting(const raft::Message& message) {
         {{"leader", DescribeHistory(theirs)},
          {"local", DescribeHistory(member_->history.history())},
          {"advice",
-          "if this persists, disks were rolled back; see docs/identity.md"}});
+          "if this persists, disks were rolled back; see docs/recovery.md"}});
     return false;
   }
   if (message.type == raft::MessageType::kHeartbeatResponse) {

@@ -303,7 +303,7 @@ void PeerGate::Warn(MemberId member, const Status& why) {
                                {"error", why},
                                {"advice",
                                 "stop the process that has the wrong data "
-                                "directory; see docs/identity.md"}});
+                                "directory; see docs/recovery.md"}});
 }
 
 // A compaction during a rolling upgrade makes the hashes incomparable, so that

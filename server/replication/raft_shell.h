@@ -30,10 +30,11 @@
 
 namespace strata::server {
 
-// Carries out the outputs of one raft::Raft, by the rules of docs/raft.md ("How
-// the shell drives it"): sends its messages, writes its log, applies committed
-// entries and replies to the waiting requests. RaftReplicator gives raft its
-// inputs; HandleOutputs() must follow each of them before the loop continues.
+// Carries out the outputs of one raft::Raft, by the rules of raft/README.md
+// ("How the shell drives it"): sends its messages, writes its log, applies
+// committed entries and replies to the waiting requests. RaftReplicator gives
+// raft its inputs; HandleOutputs() must follow each of them before the loop
+// continues.
 //
 // Bound to the node's loop; only status() may be called on any thread. The log
 // is written on a loop of its own (log_writer.h), so that neither ticks nor

@@ -1,4 +1,4 @@
-"""docs/s3.md, with MinIO's Object Lock, KMS and STS, in a network that has only loopback.
+"""The S3 part of docs/backup.md, with MinIO's Object Lock, KMS and STS, in a network that has only loopback.
 
 bucket_test.py STRATAD STRATAUTL [TEST...]
 """
