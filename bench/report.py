@@ -19,6 +19,7 @@ import sys
 from collections.abc import Callable
 
 import backup_table
+import cost_plot
 import embedded_table
 import postgres_compare
 import postgres_kubernetes
@@ -67,8 +68,7 @@ def headline(tables: ServerTables, name: str, text: str) -> str:
     """What the README says about a section, if anything."""
     if name == "embedded":
         return embedded_table.headline(text)
-    summarize = {"cost": tables.cost_headline, "kubernetes": tables.kubernetes_headline}.get(name)
-    return summarize(etcd_version(tables.args)) if summarize and tables.args.etcd else ""
+    return tables.cost_headline(etcd_version(tables.args)) if name == "cost" and tables.args.etcd else ""
 
 
 def write_section(path: pathlib.Path, name: str, text: str) -> None:
@@ -131,6 +131,8 @@ def main() -> None:
         (args.out / "benchmarks.md").write_text(report, encoding="utf-8")
         if args.write:
             write_section(args.page, name, text)
+            if name == "cost" and args.etcd:
+                args.page.with_name("cost.svg").write_text(cost_plot.draw(text), encoding="utf-8")
             if summary := headline(tables, name, text):
                 write_section(args.readme, name, summary)
     if args.write:

@@ -34,10 +34,16 @@ class ReportTest(unittest.TestCase):
         old, new = sections(before), sections(page.read_text())
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
+        self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
-        self.assertRegex(sections(readme.read_text())["kubernetes"], r"30 pods(.|\n)*etcd 3\.5")
         self.assertEqual(*(re.search(r"get`?, µs +\| +(\S+)", text["embedded"])[1]
                            for text in (new, sections(readme.read_text()))))
+
+    def test_the_plot_shows_the_table_of_the_page(self) -> None:
+        sys.path.insert(0, str(TOP / "bench"))
+        import cost_plot
+        table = (TOP / "docs/benchmarks.md").read_text().split("<!-- begin cost -->")[1].split("<!-- end")[0]
+        self.assertEqual((TOP / "docs/cost.svg").read_text(), cost_plot.draw(table))
 
     def test_it_merges_embedded_reports(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

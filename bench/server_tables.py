@@ -3,7 +3,6 @@ import argparse
 import dataclasses
 import hashlib
 import json
-import os
 import pathlib
 import shutil
 import subprocess
@@ -102,7 +101,6 @@ class ServerTables:
     def __init__(self, args: argparse.Namespace) -> None:
         self.args = args
         self.loads: dict[Load, dict[str, dict[str, float]]] = {}
-        self.searches: dict[int, dict[str, Search]] = {}
 
     def measure(self, load: Load) -> dict[str, dict[str, float]]:
         if load not in self.loads:
@@ -180,8 +178,8 @@ class ServerTables:
         rows = []
         first = self.args.nodes
         for title, members, starts in (("One member", 1, first[:2]), ("Three members", 3, first[2:])):
-            found = self.searches[members] = {name: self.search(name, members, nodes)
-                                              for name, nodes in zip(servers(self.args), starts)}
+            found = {name: self.search(name, members, nodes)
+                     for name, nodes in zip(servers(self.args), starts)}
             ours, theirs = found["Strata"], found.get("etcd", Search())
             rows.append([title, *ours.cells(), *theirs.cells(),
                          f"{ours.passed / theirs.passed:.1f}" if ours.passed and theirs.passed else "-"])
@@ -216,12 +214,3 @@ class ServerTables:
         return (f"With {CLIENTS_OF_HEADLINE} stock gRPC clients, each on its own connection, and {self.args.keys:,} "
                 f"keys, one member takes {share('put')} of the\nCPU time of etcd "
                 f"{etcd_version} for a put, and {share('get')} for a linearizable get.")
-
-    def kubernetes_headline(self, etcd_version: str) -> str:
-        """For the README. REQUIRES: etcd has run, and so has the section."""
-        one, three = self.searches[1], self.searches[3]
-        return (f"With {PODS_PER_NODE} pods on each node, for {self.args.step_seconds:g} seconds with "
-                f"{COMPACTIONS_PER_RUN} compactions, one member holds the simulated Kubernetes load of\n"
-                f"{one['Strata'].passed:,} nodes, and three members that of {three['Strata'].passed:,}. "
-                f"etcd {etcd_version} holds {one['etcd'].passed:,} and {three['etcd'].passed:,}.\n"
-                f"The servers and the generator share {os.cpu_count()} cores and one disk.")

@@ -30,7 +30,7 @@ std::string DescribeEmbeddedSuite(const WorkloadSpec& spec,
 // The free space that it needs.
 uint64_t SuiteSpaceNeeded(const WorkloadSpec& spec, const SuiteOptions& suite);
 
-// Measures the selected rows; docs/stratabench.md defines them. A wrong result
+// Measures the selected rows; bench/README.md defines them. A wrong result
 // is DataLoss. Ignores options.sync, and removes options.directory.
 // REQUIRES: this process has no other thread
 StatusOr<Measurement> RunEmbeddedSuite(const std::string& engine,

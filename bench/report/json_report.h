@@ -9,7 +9,7 @@
 
 namespace strata::bench {
 
-// The format "stratabench 1", which docs/stratabench.md describes.
+// The format "stratabench 1", which bench/README.md describes.
 std::string JsonReport(const Report& report);
 
 // The inverse. Returns InvalidArgument for anything else.

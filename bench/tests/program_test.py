@@ -1,4 +1,4 @@
-"""stratabench as its users run it: program_test.py STRATABENCH MANUAL"""
+"""stratabench as its users run it: program_test.py STRATABENCH MANUAL REFERENCE"""
 
 import json
 import os
@@ -18,7 +18,7 @@ sys.path.insert(0, "tests/checks")
 import docs_check  # noqa: E402
 
 PROGRAM = os.path.abspath(sys.argv.pop(1))
-MANUAL = pathlib.Path(sys.argv.pop(1)).read_text()
+MANUAL = pathlib.Path(sys.argv.pop(1)).read_text() + "\n" + pathlib.Path(sys.argv.pop(1)).read_text()
 SMALL = "--keys 120 --operations 40 --rounds 1"
 
 

@@ -66,7 +66,7 @@ def main():
             wait_until_healthy(process, env)
             text = tree.read(ROOT, "README.md").replace("127.0.0.1:2379", endpoint)
             # tests/postgres/manual_test.py runs this section.
-            text = re.sub(r"## The server on PostgreSQL\n.*?(?=\n## )", "", text, flags=re.DOTALL)
+            text = re.sub(r"#### The server on PostgreSQL\n.*?(?=\n##)", "", text, flags=re.DOTALL)
             found = list(console.problems("README.md", text, ROOT, env))
             found += hinted_problems(printed.read_text(errors="replace"))
         finally:

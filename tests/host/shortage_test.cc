@@ -170,7 +170,7 @@ class Scenario {
     if (errors_ > 0) return;
     const auto seen = (*watch)->Next(Duration::max());
     EXPECT_TRUE(!Note(seen) || (*seen)->changes.size() == 1);
-    // docs/host.md states this limit: LevelDB keeps its mutex locked after an
+    // A limit in base/host/README.md: LevelDB keeps its mutex locked after an
     // exception, so the watch's thread could block the reads below.
     if (kind_ == Kind::kLevelDb) watch->reset();
     const auto lease = db->GrantLease(600);

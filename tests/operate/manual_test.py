@@ -14,6 +14,7 @@ happens there:
     <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
     <!-- test: postgres -->  db.example:5432 runs PostgreSQL
     <!-- test: kine -->      it gets the database kubernetes, with kine's table
+    <!-- test: reset -->     everything so far ends, and its files are gone
 """
 import os
 import pathlib
@@ -62,6 +63,10 @@ class World:
     """The machines of the page, and a shell of somebody who works with them."""
 
     def __init__(self, *programs: str) -> None:
+        self.programs = programs
+        self.begin()
+
+    def begin(self) -> None:
         self.root = server.scratch("strata-manual-")
         self.running: dict[str, subprocess.Popen[bytes]] = {}  # by name
         self.s3: s3_server.S3Server | None = None
@@ -75,7 +80,7 @@ class World:
             self.places[address] = "127.0.0.1"
         for folder in ("bin", "data", "backup", "etc"):
             (self.root / folder).mkdir()
-        for program in programs:
+        for program in self.programs:
             (self.root / "bin" / os.path.basename(program)).symlink_to(program)
         path = f"{self.root}/bin:{os.path.dirname(server.ETCD)}:{os.environ['PATH']}"
         self.variables = {**server.clean_environment(), "PATH": path}
@@ -149,6 +154,9 @@ class World:
             self.places["db.example:5432"] = f"127.0.0.1:{self.database.port}"
         elif what == "kine":
             self.fill_kine()
+        elif what == "reset":
+            self.close()
+            self.begin()
         for name in names:
             self.end(name, signal.SIGKILL if what == "lost" else signal.SIGTERM)
             if what == "lost":

@@ -1,6 +1,6 @@
 """The examples of docs/replication.md do what the page says.
 
-examples_test.py docs/replication.md POSTGRES_EXAMPLE DIRECTORY_LOG_EXAMPLE
+examples_test.py docs/replication.md kit/README.md POSTGRES_EXAMPLE DIRECTORY_LOG_EXAMPLE
 """
 import os
 import pathlib
@@ -15,7 +15,7 @@ sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parents[1] / "har
 from postgres import Postgres
 from server import scratch
 
-PAGE, POSTGRES, DIRECTORY_LOG = sys.argv[1:]
+PAGE, KIT, POSTGRES, DIRECTORY_LOG = sys.argv[1:]
 
 
 def run(*command: object) -> subprocess.CompletedProcess[str]:
@@ -44,7 +44,8 @@ class ExamplesTest(unittest.TestCase):
 
     def test_the_minimal_plugin_passes_the_rules_that_the_page_lists(self) -> None:
         done = run(DIRECTORY_LOG, self.folder / "check")
-        rules = re.findall(r"^\| `(\w+)` \|", self.page.partition("## The conformance kit")[2], re.MULTILINE)
+        table = pathlib.Path(KIT).read_text(encoding="utf-8").partition("## The rules")[2]
+        rules = re.findall(r"^\| `(\w+)` \|", table, re.MULTILINE)
         self.assertEqual(done.stdout, "".join(f"ok     {rule}\n" for rule in rules), done.stderr)
         self.assertEqual(done.returncode, 0)
 

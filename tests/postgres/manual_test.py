@@ -61,7 +61,7 @@ class Manual(unittest.TestCase):
         cluster.wait(command, prints_it, 60 if command.startswith(("etcdctl", "curl")) else 0, lambda: printed[-1])
 
     def test_readme(self):
-        section = (TOP / "README.md").read_text().split("## The server on PostgreSQL\n")[1].split("\n## ")[0]
+        section = (TOP / "README.md").read_text().split("## The server on PostgreSQL\n")[1].split("\n##")[0]
         self.assertEqual(len(commands(section)), 3)
         for command, expected in commands(section):
             self.run_command(command, expected)
