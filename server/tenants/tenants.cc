@@ -16,6 +16,8 @@ namespace {
 // A start has other work to do.
 constexpr Duration kFirstSurveyDelay = std::chrono::minutes(1);
 constexpr Duration kSurveyPeriod = std::chrono::minutes(5);
+// Regular surveys take at most one part in this many of the time.
+constexpr int kSurveyRest = 1000;
 constexpr Duration kLargestWarningPeriod = std::chrono::minutes(1);
 constexpr size_t kWarnedPrefixes = 5;
 
@@ -95,7 +97,14 @@ UsageReport Tenants::Glance() {
     const MutexLock lock(&mutex_);
     due = TakeTurn(&next_survey_, kSurveyPeriod);
   }
-  if (due) survey_.Run([](const PrefixSurvey::Result&) {});
+  // With auth on, /metrics does not show them.
+  if (due && !deps_.auth->enabled()) {
+    survey_.Run([this, began = deps_.loop->Now()](const PrefixSurvey::Result&) {
+      const Duration took = deps_.loop->Now() - began;
+      const MutexLock lock(&mutex_);
+      next_survey_ = std::max(next_survey_, began + kSurveyRest * took);
+    });
+  }
   counter_.RefreshBriefly();
   return {
       .limits = limits(), .limited = ledger_.List(), .largest = survey_.last()};
