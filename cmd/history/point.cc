@@ -52,8 +52,8 @@ Status ExplainPoint(const Status& error, const Db& db, const Point& point,
     case Reason::kAmbiguousTime:
     case Reason::kTimeNotRecorded:
     case Reason::kTimesUnsupported:
-      return error.WithMessage(error.message() + "; pass a revision to " +
-                               point.flag);
+      return error.WithMessage(error.message() + " (" + point.flag +
+                               " takes a revision too)");
     default:
       return error;
   }

@@ -67,6 +67,9 @@ void AddDbTtl(Command* db) {
 
 StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
                                           const LiveTarget& target) {
+  if (!target.file.empty() && !context.env->Exists(target.file)) {
+    return NotFoundError(target.file + " does not exist");
+  }
   ASSIGN_OR_RETURN(const std::string data_dir, LiveDataDir(context, target));
   return embed::OpenGuarded(
       data_dir, {.env = context.env, .read_only = true},

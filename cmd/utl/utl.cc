@@ -138,9 +138,10 @@ line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   root.flags.Add("write-out,w", &format, {"simple", "json", "table", "fields"},
                  "Format: simple, json, table or fields; in JSON a list has "
                  "one object per line");
-  root.flags.Add("timeout", &timeout,
-                 "How long to wait for a locked file; 0 is no limit. db, wal "
-                 "and auth wait only if this flag is given");
+  root.flags.Add(
+      "timeout", &timeout,
+      "How long to wait for a locked file; 0 is no limit. db, wal "
+      "and auth wait only if this flag is given, except db put and del");
   AddCommands(&root);
   line::ParsedLine parsed = Parse(&root, words);
   if (parsed.version) parsed.command = root.Find("version");
@@ -156,7 +157,11 @@ line::Outcome Dispatch(const std::vector<std::string>& words, Context context) {
   context.format = ParseFormat(format);
   if (command.group() != kEtcdutlGroup) {
     if (context.format == Format::kUnsupported) return UnsupportedFormat();
-    if (!root.flags.Given("timeout")) return RunOnce(command, context);
+    // Scripts that write concurrently take turns.
+    const bool writes = command.name() == "put" || command.name() == "del";
+    if (!writes && !root.flags.Given("timeout")) {
+      return RunOnce(command, context);
+    }
   }
   return RunWhenUnlocked(command, context, timeout);
 }

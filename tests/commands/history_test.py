@@ -71,7 +71,7 @@ class OnStrata(Case):
         for arguments, status, error in [
                 (("diff", "--from", "1h"), 1, "has been compacted: the history begins at revision 4"),
                 (("diff", "--from", 9), 1, "revision 9 is in the future: the store is at revision 6"),
-                (("diff", "/a/"), 1, "--from"),
+                (("diff", "/a/"), 1, '"from" not set'),
                 (("history", "--since", 6, "--until", 5), 1, "--since is later than --until"),
                 (("history", "--since", "soon"), 1, "is not a valid time"),
                 (("history", ""), 1, "the key is empty"),
@@ -111,7 +111,8 @@ class OnStrata(Case):
             self.assertEqual(objects(self.utl("ttl", "/a/session", member.data_dir, "-w", "json"))[0]["deadline"],
                              deadline)
             if member.process.poll() is None:
-                self.assertIn("stop that process", self.utl("put", "k", "v", member.data_dir, status=1))
+                self.assertIn("stop that process",
+                              self.utl("put", "k", "v", "--timeout=1ms", member.data_dir, status=1))
                 member.stop()
         self.assertRegex(self.utl("history", "/a/text", member.data_dir), r"^REVISION +CHANGE +CREATE REVISION")
 
@@ -179,9 +180,9 @@ class OnEtcd(Case):
         self.assertEqual(self.ctl("history", "/a/text", "-n", 1), "6  -  -         deleted  /a/text\n")
         self.assertEqual(self.ctl("diff", "/a/text", "--from", 2, "--to", 3),
                          "from revision 2 to revision 3\n\nchanged /a/text\n@@ -1 +1 @@\n-one\n+two\n")
-        for *command, advice in [("history", "--since", "1h", "pass a revision to --since"),
+        for *command, advice in [("history", "--since", "1h", "--since takes a revision"),
                                  ("history", "--user", "root", "cannot select changes by user"),
-                                 ("get", "/b", "--at", "1h", "pass a revision to --at"),
+                                 ("get", "/b", "--at", "1h", "--at takes a revision"),
                                  ("undo", "--all", "--to-time", "1h", "pass --to-revision N or --archive"),
                                  ("put", "k", "v", "--ttl", "1h", "use a lease"),
                                  ("ttl", "/b", "TTL")]:

@@ -134,18 +134,17 @@ void AddPutFlags(PutOptions* options, Flags* flags) {
   flags->Add("prev-kv", &options->prev_kv, "Print the previous key-value pair");
   flags->Add("ignore-value", &options->ignore_value, "Keep the current value");
   flags->Add("ignore-lease", &options->ignore_lease, "Keep the current lease");
-  flags->AddCustom(
-      "ttl", "", "Delete the key after this time, such as 90s or 14d",
-      [options](const std::string& text) {
-        const StatusOr<Duration> ttl = line::ParseDuration(text);
-        if (!ttl.ok() || *ttl <= Duration::zero()) {
-          return InvalidArgumentError(
-              "it must be positive and have a unit, as in 90s");
-        }
-        options->ttl = *ttl;
-        return Status::Ok();
-      },
-      line::Kind::kDuration);
+  flags->AddCustom("ttl", "",
+                   "Delete the key after this time, such as 90s or 14d",
+                   [options](const std::string& text) {
+                     const StatusOr<Duration> ttl = line::ParseDuration(text);
+                     if (!ttl.ok() || *ttl <= Duration::zero()) {
+                       return InvalidArgumentError(
+                           "it must be positive and have a unit, as in 90s");
+                     }
+                     options->ttl = *ttl;
+                     return Status::Ok();
+                   });
 }
 
 void AddDelFlags(DelOptions* options, Flags* flags) {

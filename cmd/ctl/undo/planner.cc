@@ -81,8 +81,8 @@ class Planner {
         error.reason() == Reason::kTimeNotRecorded ||
         error.reason() == Reason::kTimesUnsupported) {
       return error.WithMessage(error.message() +
-                               "; pass --to-revision N or --archive URL, or "
-                               "--before-deletion for a namespace");
+                               " (pass --to-revision N or --archive URL, or "
+                               "--before-deletion for a namespace)");
     }
     ASSIGN_OR_RETURN(header_.target, found);
     return ReadPresent();  // it must not be older than the target
