@@ -6,7 +6,7 @@ import strata.aio
 
 async def watch_workers(db: strata.aio.Db) -> None:
     async with db.watch(prefix=b"workers/") as watch:
-        async with db.lease(ttl=10) as lease:  # renewed by a task, revoked at the end
+        async with db.lease(ttl=10) as lease:  # renewed in the background, revoked at the end
             await db.put(b"workers/1", b"ready", lease=lease)
         async for change in watch:
             print("left" if change.deleted else "joined")

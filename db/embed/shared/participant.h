@@ -45,10 +45,11 @@ namespace strata::embed::shared {
 //    feed are in the shared memory, the leases' times in a file, and the
 //    options are those of the founder. The writer's own threads use the mailbox
 //    too.
-// 5. No wait for a process that has stopped is unbounded. Waiters count up
-//    `pings`, and a thread of the writer that waits for nothing else copies
-//    that to `pongs`. After shared_timeout without one, the error names the
-//    holder of the lock. Locks are never broken: a stopped writer may continue.
+// 5. No wait for another process is unbounded. Waiters count up `pings`, and a
+//    thread of the writer that waits for nothing else copies that to `pongs`.
+//    After shared_timeout without one, or a multiple of it without a reply, the
+//    error names the holder of the lock. Locks are never broken, because a
+//    stopped writer may continue.
 //
 // Must be used inside a FaultDomain; if that fails, the participant leaves as a
 // killed process does.
@@ -88,7 +89,8 @@ class Participant {
   StatusOr<CallId> Send(const Request& request, Patience* patience);
   bool HasLeft(Caller caller) const;
   // The error for a wait in which the holder of `lock` has not responded.
-  Status Timeout(uint32_t lock, const std::string& outcome);
+  Status Timeout(const Patience& patience, uint32_t lock,
+                 const std::string& outcome);
 
   void StandBy();  // on writer_loop_
   void Pulse();    // on pulse_loop_
