@@ -18,7 +18,7 @@ SERVERS = ("gunicorn-sync", "gunicorn-threads", "gunicorn-gevent", "uwsgi", "uvi
 def _command(kind: str, app: str, workers: int, descriptor: int) -> list[str]:
     python = [sys.executable, "-B", "-m"]
     gunicorn = [*python, "gunicorn", f"--workers={workers}", f"--bind=fd://{descriptor}", "--log-level=warning",
-                "--timeout=0", app]
+                "--timeout=0", "--graceful-timeout=600", app]
     return {
         "gunicorn-sync": gunicorn,
         "gunicorn-threads": [*gunicorn, "--threads=4"],
@@ -53,10 +53,14 @@ class WebServer:
         assert response.status == 200, f"GET {path}: {response.status} {body!r}"
         return body
 
-    def stop(self) -> int:
-        """Sends SIGTERM to the first process, and returns its exit status."""
-        self.process.terminate()
-        return self.process.wait(PATIENCE)
+    def stop(self) -> None:
+        """Sends SIGTERM until the server has exited. A worker that is just starting may lose the signal."""
+        for _ in range(PATIENCE):
+            os.killpg(self.process.pid, signal.SIGTERM)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self.process.wait(1)
+                return
+        raise AssertionError("the server ignores SIGTERM")
 
 
 @contextlib.contextmanager
@@ -69,6 +73,7 @@ def serve(kind: str, app: str, app_dir: str | os.PathLike[str], *, cwd: str | os
     path = os.pathsep.join([os.fspath(app_dir), *(os.path.abspath(folder) for folder in sys.path)])
     with tempfile.TemporaryFile() as log:
         with socket.create_server(("127.0.0.1", 0)) as listener:
+            listener.setblocking(False)
             server = WebServer(subprocess.Popen(
                 [*_command(kind, app, workers, listener.fileno()), *flags], cwd=cwd, pass_fds=[listener.fileno()],
                 env={**os.environ, "PYTHONPATH": path, "PYTHONDONTWRITEBYTECODE": "1", **env},

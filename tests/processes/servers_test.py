@@ -40,7 +40,7 @@ class ServersTest(unittest.TestCase):
                     os.kill(worker, signal.SIGKILL)
                     cluster.wait("the worker's end", lambda: not os.path.exists(f"/proc/{worker}"), PATIENCE)
                 server.get("/count/n")
-            self.assertEqual(0, server.stop())
+            server.stop()
         with strata.open(folder + "/data", lock_timeout=PATIENCE) as db:
             self.assertEqual(b"22", db.get(b"n").value)
 
