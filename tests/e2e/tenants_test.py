@@ -77,8 +77,8 @@ class Case(unittest.TestCase):
         for key, value in (("/a/1", "old"), ("/a/1", "first"), ("/a/2", "other")):
             member.put(key, value)
 
-    def check_full(self, member):
-        member.wait("the usage of /a/", lambda: sizes(member, "/a/") == (2, 18, 7, False), 60)
+    def check_full(self, member, history=7):
+        cluster.wait("the usage of /a/", lambda: sizes(member, "/a/") == (2, 18, history, False), 60)
         self.fails(member, FULL, "put", "/a/3", "x")
 
 
@@ -147,7 +147,7 @@ class OneMember(Case):
         self.addCleanup(gateway.connection.close)
         while gateway.call("POST", "/v3/kv/put", {"key": encoded("/hog/k"), "value": encoded("x" * 50_000)})[0] == 200:
             pass
-        member.wait("the warning", lambda: re.search(r"NOSPACE: .*/hog/ \(live 50006, .*/quiet/", member.log()), 60)
+        cluster.wait("the warning", lambda: re.search(r"NOSPACE: .*/hog/ \(live 50006, .*/quiet/", member.log()), 60)
         self.assertGreater(usage(member, "/hog/")["history_bytes"], 1_000_000)
         self.must(member, "limit", "set", "--prefix=/hog/", "--bytes=1MB")
 
@@ -159,17 +159,18 @@ class OneMember(Case):
         primary.must("snapshot", "save", str(primary.root / "backup"))
         harness.wait_archived(primary)
         primary.stop()
-        for number, command in enumerate((["snapshot", "restore", primary.root / "backup"],
-                                          ["archive", "restore", archive.url])):
-            restored = primary.root / f"restored{number}"
+        # A restore from an archive compacts the history, and so does a promotion.
+        for command, history in ((["snapshot", "restore", primary.root / "backup"], 7),
+                                 (["archive", "restore", archive.url], 0)):
+            restored = primary.root / command[0]
             subprocess.run([STRATAUTL, *command, "--data-dir", restored], check=True, capture_output=True)
-            self.check_full(self.start(data_dir=restored))
+            self.check_full(self.start(data_dir=restored), history)
         standby = self.start(f"--standby-of={archive.url}")
-        standby.wait("the writes", lambda: "/a/2" in ctl(standby, "get", "/a/2").stdout, 60)
+        cluster.wait("the writes", lambda: "/a/2" in ctl(standby, "get", "/a/2").stdout, 60)
         self.assertEqual(sizes(standby, "/a/"), (2, 18, 7, False))
         self.fails(standby, "standby", "limit", "remove", "--prefix=/a/")
         self.must(standby, "standby", "promote")
-        self.check_full(standby)
+        self.check_full(standby, history=0)
 
 
 class SeveralMembers(Case):

@@ -21,7 +21,7 @@ STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 MAPS = f"{CORE}/configmaps"
 # Without the limit, the greedy one would exceed the quota.
 QUOTA, LIMIT, SIZE, WRITES = 12_000_000, 4_000_000, 400_000, 35
-# These halve the time that an API server takes to start.
+# For a quicker start.
 LEAN = ["--watch-cache=false", "--enable-priority-and-fairness=false", "--authorization-mode=AlwaysAllow"]
 
 
