@@ -51,6 +51,22 @@ StatusOr<DbOptions> ExclusiveOptions(Env* env, const std::string& directory,
   return options;
 }
 
+// Adopts the options of the running store. The others may have left by now, so
+// `file_mode` is given, unless they are running with another one.
+StatusOr<std::unique_ptr<Db>> JoinSharedStore(Env* env,
+                                              const std::string& directory,
+                                              uint32_t file_mode) {
+  const DbOptions adopting = {.env = env,
+                              .create_if_missing = false,
+                              .archive = {.s3 = {.driver = GetS3Driver()}},
+                              .shared = true};
+  DbOptions with_mode = adopting;
+  with_mode.file_mode = file_mode;
+  auto db = Db::Open(directory, with_mode);
+  if (db.status().code() != Code::kFailedPrecondition) return db;
+  return Db::Open(directory, adopting);
+}
+
 StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env,
                                           const WriteArguments& arguments) {
   const auto& [file, data_dir] = arguments.target;
@@ -69,11 +85,7 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env,
   const std::string meeting_place =
       server::layout::InMember(directory, server::layout::kProcesses);
   if (!IsLockHeld(db.status()) || !env->Exists(meeting_place)) return db;
-  // The options that are not set are those of the running store.
-  return Db::Open(directory, {.env = env,
-                              .create_if_missing = false,
-                              .archive = {.s3 = {.driver = GetS3Driver()}},
-                              .shared = true});
+  return JoinSharedStore(env, directory, options.file_mode);
 }
 
 Status PutKey(const Context& context, const WriteArguments& arguments,

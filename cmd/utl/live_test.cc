@@ -1,4 +1,5 @@
 #include <gtest/gtest.h>
+#include <sys/stat.h>
 
 #include <chrono>
 #include <memory>
@@ -112,6 +113,8 @@ TEST(SharedStoreTest, PutAndDelJoinIt) {
   ASSERT_TRUE(found.has_value());
   EXPECT_EQ(found->record->value, "v");
   EXPECT_TRUE(found->deadline.has_value());
+  // The file's mode need not be the store's option.
+  ASSERT_EQ(chmod((data + "/member/snap/db").c_str(), 0666), 0);
   EXPECT_EQ(RunLine(Env::Posix(), {"db", "del", "k", data}).out, "1\n");
   EXPECT_FALSE((*db)->Get("k").value().has_value());
 }
