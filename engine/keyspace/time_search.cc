@@ -97,6 +97,11 @@ void TimeSearch::EndEarlyRun(const Run& run, std::optional<int64_t> next) {
 }
 
 TimeBounds TimeSearch::Finish(Revision after, Revision last) {
+  // A last time in the future is a step back that no write has shown yet.
+  if (run_.has_value() && run_->all.last_time - kDisorderMicros > now_ &&
+      time_ - kDisorderMicros <= now_) {
+    Add(TimeSpan::Of(last + 1, std::max(now_, time_) + 1));
+  }
   if (run_.has_value()) EndRun(*run_, std::nullopt);
   const Revision early = last_early_.value_or(after);
   const Revision before_late = first_late_ ? *first_late_ - 1 : last;

@@ -90,6 +90,12 @@ TEST(TimeSearchTest, AClockThatIsStillBehindHidesNoWrite) {
   EXPECT_EQ(Search(times, -kDay, /*now=*/40), "ambiguous 1-4");
 }
 
+TEST(TimeSearchTest, AWriteFromTheFutureIsNotLeftOutSilently) {
+  const std::vector<double> times = {10, 20, 30 + kYear};
+  EXPECT_EQ(Search(times, 15, /*now=*/40), "2");
+  EXPECT_EQ(Search(times, 40, /*now=*/40), "ambiguous 3-4");
+}
+
 TEST(TimeSearchTest, AClockThatWasAheadFromTheStartSpoilsNoLaterTime) {
   const std::vector<double> times = {kYear, kYear + 10, 30, 40};
   EXPECT_EQ(Search(times, 25, /*now=*/50), "ambiguous 1-3");
