@@ -56,7 +56,7 @@ void AppendCharges(PrefixCharges more, PrefixCharges* charges) {
 
 StatusOr<PrefixCharges> PrefixGate::Reserve(
     const etcdserverpb::InternalRaftRequest& request) const {
-  if (HasAmpleRoom(request) || !IsPermitted(request)) return PrefixCharges();
+  if (TakeAmpleRoom(request) || !IsPermitted(request)) return PrefixCharges();
   PrefixCharges charges =
       request.has_put() ? ChargesOf(request.put()) : ChargesOf(request.txn());
   for (const PrefixLedger::Charge& charge : charges) counter_->Settle(charge);
@@ -64,19 +64,12 @@ StatusOr<PrefixCharges> PrefixGate::Reserve(
   return charges;
 }
 
-// Assumes that all puts create keys under the same prefix.
-bool PrefixGate::HasAmpleRoom(
+bool PrefixGate::TakeAmpleRoom(
     const etcdserverpb::InternalRaftRequest& request) const {
-  int64_t bytes = 0;
-  int64_t keys = 0;
-  VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
-    bytes += RowBytesOf(put);
-    ++keys;
-  });
   bool ample = true;
   VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
     ample = ample && !put.ignore_value() &&
-            ledger_->HasAmpleRoom(put.key(), bytes, keys);
+            ledger_->TakeAmpleRoom(put.key(), RowBytesOf(put));
   });
   return ample;
 }

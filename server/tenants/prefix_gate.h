@@ -35,7 +35,7 @@ class PrefixGate {
  private:
   using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
 
-  bool HasAmpleRoom(const etcdserverpb::InternalRaftRequest& request) const;
+  bool TakeAmpleRoom(const etcdserverpb::InternalRaftRequest& request) const;
   bool IsPermitted(const etcdserverpb::InternalRaftRequest& request) const;
   PrefixCharges ChargesOf(const etcdserverpb::PutRequest& put) const;
   PrefixCharges ChargesOf(const etcdserverpb::TxnRequest& txn) const;

@@ -1,6 +1,7 @@
 #include "server/tenants/prefix_ledger.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -11,11 +12,11 @@
 
 namespace strata::server {
 
-struct PrefixLedger::Account {
-  engine::RangeUsage usage() const { return base + written; }
+// Each write reads the first fields.
+struct alignas(64) PrefixLedger::Account {
   int64_t used_bytes() const {
-    const engine::RangeUsage now = usage();
-    return now.live_bytes + now.history_bytes + now.rows * kRowOverheadBytes;
+    return usage.live_bytes + usage.history_bytes +
+           usage.rows * kRowOverheadBytes;
   }
   bool ExceedsBytes(int64_t more) const {
     return limit.bytes > 0 &&
@@ -23,18 +24,22 @@ struct PrefixLedger::Account {
   }
   bool ExceedsKeys(int64_t more) const {
     return limit.keys > 0 && more > 0 &&
-           std::cmp_greater(usage().keys + reserved_keys + more, limit.keys);
+           std::cmp_greater(usage.keys + reserved_keys + more, limit.keys);
   }
 
   State state = State::kUncounted;
   PrefixLimit limit;
-  engine::RangeUsage base;     // makes usage() agree with the last count
-  engine::RangeUsage written;  // since the account was created
-  // The revision of the last row, which reads may not see yet.
-  Revision last_revision;
-  engine::RangeUsage written_before_last;
+  engine::RangeUsage usage;
   int64_t reserved_bytes = 0;
   int64_t reserved_keys = 0;
+  // Taken as ample room, and given back by the next rows. A write that fails
+  // leaves too much here, which only makes others reserve.
+  int64_t unreserved_bytes = 0;
+  int64_t unreserved_puts = 0;
+  // The revision of the last row, which reads may not see yet.
+  Revision last_revision;
+  engine::RangeUsage before_last;
+
   uint64_t compactions = 0;
   uint64_t exceeded = 0;
   Time next_warning = Time::min();
@@ -43,8 +48,9 @@ struct PrefixLedger::Account {
 
 namespace {
 
-// Only more writes in flight than this can exceed a limit at one member.
-constexpr int64_t kAmpleWrites = 4096;
+// Writes in flight may take one part in this many of the room that is left
+// without a reservation, so a limit may be exceeded by as much.
+constexpr int64_t kAmpleShare = 32;
 constexpr Duration kExceededWarningPeriod = std::chrono::minutes(1);
 
 // An overwritten value is assumed to be as large as the new one, and a deleted
@@ -59,6 +65,13 @@ engine::RangeUsage GrowthBy(engine::RowObserver::Kind kind, int64_t bytes,
           .rows = 1,
           .live_bytes = -average,
           .history_bytes = bytes + average};
+}
+
+// Ordered as the strings are, except that different ones may be equal.
+uint64_t HeadOf(std::string_view text) {
+  std::array<char, sizeof(uint64_t)> head = {};
+  text.copy(head.data(), head.size());
+  return LoadBig64(head.data());
 }
 
 int64_t HistoryRows(const engine::RangeUsage& usage) {
@@ -81,7 +94,9 @@ void PrefixLedger::SetLimits(const LimitsByPrefix& limits) {
   auto kept = old.begin();
   for (const auto& [prefix, limit] : limits) {
     while (kept != old.end() && kept->prefix < prefix) ++kept;
-    Entry entry = {.prefix = prefix, .parent = Find(prefix), .account = {}};
+    Entry entry = {.prefix = prefix,
+                   .parent = FindAmong(entries_.size(), prefix),
+                   .account = {}};
     if (kept != old.end() && kept->prefix == prefix) {
       entry.account = kept->account;
     } else {
@@ -93,15 +108,34 @@ void PrefixLedger::SetLimits(const LimitsByPrefix& limits) {
     entry.account->limit = limit;
     entries_.push_back(std::move(entry));
   }
+  heads_.clear();
+  if (entries_.empty()) return;
+  const std::string& first = entries_.front().prefix;
+  common_.assign(first.begin(),
+                 std::ranges::mismatch(first, entries_.back().prefix).in1);
+  for (const Entry& entry : entries_) {
+    heads_.push_back(
+        HeadOf(std::string_view(entry.prefix).substr(common_.size())));
+  }
+}
+
+size_t PrefixLedger::Find(std::string_view key) const {
+  if (heads_.empty() || !key.starts_with(common_)) return kNoEntry;
+  const uint64_t head = HeadOf(key.substr(common_.size()));
+  const auto end = std::ranges::upper_bound(heads_, head);
+  auto after = entries_.begin() + (end - heads_.begin());
+  if (end != heads_.begin() && end[-1] == head) {
+    const auto equal = std::lower_bound(heads_.begin(), end, head);
+    after = std::ranges::upper_bound(
+        after - (end - equal), after, key, {},
+        [](const Entry& entry) { return std::string_view(entry.prefix); });
+  }
+  return FindAmong(static_cast<size_t>(after - entries_.begin()), key);
 }
 
 // Each prefix of `key` is also one of the last entry that is not after `key`.
-size_t PrefixLedger::Find(std::string_view key) const {
-  const auto after = std::ranges::upper_bound(
-      entries_, key, {},
-      [](const Entry& entry) { return std::string_view(entry.prefix); });
-  if (after == entries_.begin()) return kNoEntry;
-  auto at = static_cast<size_t>(after - entries_.begin() - 1);
+size_t PrefixLedger::FindAmong(size_t count, std::string_view key) const {
+  size_t at = count == 0 ? kNoEntry : count - 1;
   while (at != kNoEntry && !key.starts_with(entries_[at].prefix)) {
     at = entries_[at].parent;
   }
@@ -113,7 +147,7 @@ std::vector<PrefixUsage> PrefixLedger::List() const {
   const MutexLock lock(&mutex_);
   list.reserve(entries_.size());
   for (const Entry& entry : entries_) {
-    const engine::RangeUsage usage = entry.account->usage();
+    const engine::RangeUsage usage = entry.account->usage;
     list.push_back({.prefix = entry.prefix,
                     .keys = NotNegative(usage.keys),
                     .rows = NotNegative(usage.rows),
@@ -132,9 +166,14 @@ void PrefixLedger::OnRow(std::string_view key, size_t value_bytes, Kind kind,
   for (size_t i = Find(key); i != kNoEntry; i = entries_[i].parent) {
     Account& account = *entries_[i].account;
     if (std::exchange(account.last_revision, revision) != revision) {
-      account.written_before_last = account.written;
+      account.before_last = account.usage;
     }
-    account.written = account.written + GrowthBy(kind, bytes, account.usage());
+    account.usage = account.usage + GrowthBy(kind, bytes, account.usage);
+    if (kind != Kind::kDelete) {
+      account.unreserved_bytes -=
+          std::min(account.unreserved_bytes, bytes + kRowOverheadBytes);
+      account.unreserved_puts -= std::min<int64_t>(account.unreserved_puts, 1);
+    }
     if (kind != Kind::kCreate) {
       account.state = std::max(account.state, State::kUnsplit);
     }
@@ -148,7 +187,7 @@ void PrefixLedger::OnCompacted() {
     const MutexLock lock(&mutex_);
     for (const Entry& entry : entries_) {
       Account& account = *entry.account;
-      if (account.state == State::kExact && HistoryRows(account.usage()) == 0) {
+      if (account.state == State::kExact && HistoryRows(account.usage) == 0) {
         continue;
       }
       ++account.compactions;
@@ -160,16 +199,21 @@ void PrefixLedger::OnCompacted() {
   if (any) on_stale_(urgent);
 }
 
-bool PrefixLedger::HasAmpleRoom(std::string_view key, int64_t bytes,
-                                int64_t keys) const {
+bool PrefixLedger::TakeAmpleRoom(std::string_view key, int64_t bytes) {
   const MutexLock lock(&mutex_);
-  for (size_t i = Find(key); i != kNoEntry; i = entries_[i].parent) {
+  const size_t longest = Find(key);
+  for (size_t i = longest; i != kNoEntry; i = entries_[i].parent) {
     const Account& account = *entries_[i].account;
     if (account.state == State::kUncounted ||
-        account.ExceedsBytes(bytes * kAmpleWrites) ||
-        account.ExceedsKeys(keys * kAmpleWrites)) {
+        account.ExceedsBytes((account.unreserved_bytes + bytes) *
+                             kAmpleShare) ||
+        account.ExceedsKeys((account.unreserved_puts + 1) * kAmpleShare)) {
       return false;
     }
+  }
+  for (size_t i = longest; i != kNoEntry; i = entries_[i].parent) {
+    entries_[i].account->unreserved_bytes += bytes;
+    ++entries_[i].account->unreserved_puts;
   }
   return true;
 }
@@ -227,7 +271,7 @@ Status PrefixLedger::Reserve(std::span<const Charge> charges,
          {"user", Printable(user)},
          {"used-bytes", logged->used_bytes()},
          {"limit-bytes", logged->limit.bytes},
-         {"keys", logged->usage().keys},
+         {"keys", logged->usage.keys},
          {"limit-keys", logged->limit.keys}});
   }
   return refused ? errors::NoSpace() : Status::Ok();
@@ -254,7 +298,7 @@ std::vector<PrefixLedger::Outdated> PrefixLedger::ListOutdated(
     const Account& account = *entry.account;
     if (account.state < least) continue;
     const int64_t work =
-        account.usage().rows +
+        account.usage.rows +
         account.used_bytes() / engine::UsageScan::kBytesPerWork;
     outdated.push_back(
         {entry.account, account.state == State::kUncounted ? INT64_MAX : work});
@@ -270,16 +314,19 @@ PrefixLedger::Count PrefixLedger::BeginCount(const Account& account,
   std::shared_ptr<const engine::PinnedReader> reader = store.Pin();
   const bool has_last = account.last_revision <= reader->revision();
   return {.scan = engine::UsageScan(std::move(reader), account.prefix),
-          .written = has_last ? account.written : account.written_before_last,
+          .assumed = has_last ? account.usage : account.before_last,
           .compactions = account.compactions};
 }
 
 void PrefixLedger::EndCount(const Count& count, Account* account) {
   const MutexLock lock(&mutex_);
-  account->base = count.scan.usage() - count.written;
+  const engine::RangeUsage written = account->usage - count.assumed;
+  const engine::RangeUsage error = count.scan.usage() - count.assumed;
+  account->usage = account->usage + error;
+  account->before_last = account->before_last + error;
   if (account->compactions != count.compactions) {
     account->state = State::kStale;
-  } else if (HistoryRows(account->written - count.written) != 0) {
+  } else if (HistoryRows(written) != 0) {
     account->state = State::kUnsplit;
   } else {
     account->state = State::kExact;

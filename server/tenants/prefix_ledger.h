@@ -52,7 +52,7 @@ class PrefixLedger final : public engine::RowObserver {
   // A count in progress.
   struct Count {
     engine::UsageScan scan;
-    engine::RangeUsage written;  // of the account, at the scan's revision
+    engine::RangeUsage assumed;  // by the account, at the scan's revision
     uint64_t compactions = 0;
   };
   struct Outdated {
@@ -76,9 +76,9 @@ class PrefixLedger final : public engine::RowObserver {
 
   // --- writes ---
 
-  // Whether thousands of such writes would fit into each account of `key`, so
-  // that this one needs no reservation.
-  bool HasAmpleRoom(std::string_view key, int64_t bytes, int64_t keys) const;
+  // Whether a put of `bytes`, and all such puts in flight, take so little of
+  // the room in each account of `key` that they need no reservation.
+  bool TakeAmpleRoom(std::string_view key, int64_t bytes);
   // An empty charge for each account of `key`.
   std::vector<Charge> AccountsOf(std::string_view key) const;
   // Whether a count could change the verdict of Reserve.
@@ -107,6 +107,8 @@ class PrefixLedger final : public engine::RowObserver {
 
   // The longest prefix of `key`.
   size_t Find(std::string_view key) const REQUIRES(mutex_);
+  // The same, given the number of entries that are not after `key`.
+  size_t FindAmong(size_t count, std::string_view key) const REQUIRES(mutex_);
 
   const Loop* const clock_;
   Logger* const logger_;
@@ -115,6 +117,10 @@ class PrefixLedger final : public engine::RowObserver {
   // Also guards the accounts. Taken before the store's locks.
   mutable Mutex mutex_;
   std::vector<Entry> entries_ GUARDED_BY(mutex_);  // sorted
+  // What all prefixes begin with, and the next eight bytes of each. A search of
+  // these touches far fewer cache lines than one of the strings.
+  std::string common_ GUARDED_BY(mutex_);
+  std::vector<uint64_t> heads_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::server

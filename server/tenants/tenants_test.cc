@@ -254,6 +254,18 @@ TEST_F(TenantsTest, WritesInFlightCount) {
   }
   node_.RunFor(std::chrono::seconds(1));
   EXPECT_EQ(written, 5);
+  // The first few need no reservation.
+  Limit("/b/", {.bytes = 100'000});
+  puts.assign(200, Sized("/b/k", 1000));
+  Measure();
+  written = 0;
+  for (Request& put : puts) {
+    node_->Propose(&put,
+                   [&](const auto& result) { written += result.ok() ? 1 : 0; });
+  }
+  node_.RunFor(std::chrono::seconds(1));
+  EXPECT_GE(written, 100);
+  EXPECT_LE(written, 103);
 }
 
 TEST_F(TenantsTest, ALimitThatOnlyReportsCountsAndServes) {
@@ -307,6 +319,33 @@ TEST_F(TenantsTest, ASampleFindsTheHistoryOfDeletedKeys) {
   EXPECT_NEAR(sample.SizeOf("/big/").bytes, 300 * 1006, 300 * 1006 * 0.2);
   EXPECT_EQ(UsageText(Measure().largest.at(1)),
             "/big/ keys 0 rows 301 live 0 history 301806");
+}
+
+TEST(PrefixLedgerTest, AKeyCountsForEachOfItsPrefixes) {
+  SimWorld world;
+  const auto clock = world.NewLoop("clock");
+  Random random(3);
+  const auto name = [&] {
+    const std::vector<std::string> parts = {"a", std::string(1, '\0'), "\xff",
+                                            "/longer/"};
+    std::string text = "/";
+    for (uint64_t i = random.Next() % 6; i > 0; --i)
+      text += parts[random.Next() % parts.size()];
+    return text;
+  };
+  for (int round = 0; round < 50; ++round) {
+    PrefixLedger ledger(clock.get(), Logger::Null(), [](bool) {});
+    LimitsByPrefix limits;
+    for (int i = 0; i < round; ++i) limits[name()] = {};
+    ledger.SetLimits(limits);
+    for (int i = 0; i < 100; ++i) {
+      const std::string key = name();
+      size_t expected = 0;
+      for (const auto& each : limits)
+        expected += key.starts_with(each.first) ? 1 : 0;
+      ASSERT_EQ(ledger.AccountsOf(key).size(), expected) << round;
+    }
+  }
 }
 
 TEST(LimitsTest, TheStoredFormatIsAsDocumented) {
