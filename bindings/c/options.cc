@@ -86,9 +86,12 @@ Status Parse(std::string_view text, Duration* field) {
     *field = std::chrono::nanoseconds(*nanos);
     return Status::Ok();
   }
+  const bool in_ms = Lower(text).ends_with("ms");
+  if (in_ms) text.remove_suffix(2);
   double seconds = 0;
-  if (!ParseNumber(text, &seconds) ||
-      !(seconds >= 0 && seconds <= kSecondsMax)) {
+  const bool is_number = ParseNumber(Trimmed(text), &seconds);
+  if (in_ms) seconds /= 1000;
+  if (!is_number || !(seconds >= 0 && seconds <= kSecondsMax)) {
     return InvalidArgumentError(
         "a number of seconds from 0 to 1e9, or a time such as 7d");
   }

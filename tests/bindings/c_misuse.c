@@ -206,8 +206,8 @@ static void invalid_operations(strata_db* db) {
 static void invalid_options(strata_db* db) {
   const char* const settings[] = {
       "colour=blue",       "durability",        "durability=maybe",
-      "quota_bytes=1G",    "sync_interval=nan", "sync_interval=-1",
-      "max_tail_bytes=-1", "read_only=1",       "level=2"};
+      "quota_bytes=1X",    "sync_interval=nan", "sync_interval=-1",
+      "max_tail_bytes=-1", "read_only=2",       "level=2"};
   for (size_t i = 0; i < sizeof settings / sizeof *settings; ++i) {
     const char* const options[] = {settings[i], NULL};
     INVALID(strata_open(test_path("other"), options, &db));

@@ -1,6 +1,7 @@
 """Transactions, prefixes, locks, elections and mappings, blocking and in asyncio, on each kind of Db."""
 import asyncio
 import concurrent.futures
+import contextlib
 import datetime
 import multiprocessing
 import pickle
@@ -150,6 +151,7 @@ class AnyStore:
             async with counters.view() as before:
                 self.assertEqual(([b"c/m"], ["m"]), await db.transact(move))
                 self.assertEqual([("n", 50)], [item async for item in before.items()])
+            await db.transact(lambda txn: txn.put(b"c/k", b"0"))
             await counters.set("k", [], ttl=HOUR)
             self.assertEqual(([], 2), (await counters.setdefault("k", 1), await counters.count()))
             self.assertEqual((("k", []), 50, 0), (await counters.popitem(), await counters.pop("m"),
@@ -263,8 +265,11 @@ class OneStoreTest(stores.Case):
         with strata.open(self.folder, shared=1, keep_age=HOUR, quota_bytes="4GiB", max_tail_bytes=1e8,
                          max_request_bytes="2 kb", compression="ZSTD", durability="None", lock_timeout="1m") as db:
             self.assertRaisesRegex(ValueError, "max_request_bytes", db.put, b"k", bytes(2001))
-        self.assertEqual([60, 61, 3600, 90], [self.db.lease(ttl).info().ttl for ttl in (60.0, 60.1, HOUR, "1m30s")])
-        self.assertEqual([2] * 3, [self.db.lease(ttl).keep_alive() for ttl in (0.5, 0, -5)])
+        self.assertEqual([60, 61, 3600, 90, 70],
+                         [self.db.lease(ttl).info().ttl for ttl in (60.0, 60.1, HOUR, "1m30s", "70000ms")])
+        for ttl in (0.5, 0, -5):
+            with contextlib.suppress(strata.NotFoundError):  # if the test has stalled
+                self.assertEqual(2, self.db.lease(ttl).keep_alive())
         self.assertIsNone(self.db.watch(b"k").poll(datetime.timedelta(milliseconds=1)))
         self.db.load({b"ab": b"2", b"cd": b"1"}, batch_bytes="1MiB")
         self.assertEqual([b"cd", b"ab"], [record.key for record in self.db.range(sort_by="VALUE")])

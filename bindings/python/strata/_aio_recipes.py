@@ -2,9 +2,10 @@
 import asyncio
 import contextlib
 import functools
+import inspect
 from collections.abc import Awaitable, Callable
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar
+from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar, cast
 
 from . import _lock, _transaction, errors
 from ._blocking import T
@@ -84,7 +85,9 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
     try:
         while True:
             try:
-                result = await function(Transaction(txn, db))
+                called = function(Transaction(txn, db))
+                # A function that only writes has nothing to await.
+                result: T = await called if inspect.isawaitable(called) else cast(T, called)
             except Exception:
                 if not txn._outdated:
                     raise

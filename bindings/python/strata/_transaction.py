@@ -43,7 +43,8 @@ class Transaction(Resource):
 
     def get(self, key: Bytes) -> Record | None:
         """Returns the key's record, or None. A record that this transaction has put has no revisions yet."""
-        return next(iter(self._range(Range(key))), None)
+        read = Operation({"type": lib.STRATA_RANGE, "key": c_bytes(key, "key")})  # cheaper than Range(key)
+        return next(iter(self._range(read)), None)
 
     def __contains__(self, key: Bytes) -> bool:
         return self.get(key) is not None
@@ -95,7 +96,7 @@ class Transaction(Resource):
             self._outdated = True
             raise
 
-    def _range(self, read: Range) -> list[Record]:
+    def _range(self, read: Operation) -> list[Record]:
         return _records(self._read(
             lambda: owned("strata_result", lib.strata_transaction_execute, self._handle, read._to_c())))
 
