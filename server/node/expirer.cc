@@ -29,6 +29,7 @@ constexpr Duration kExpiryRetry = std::chrono::milliseconds(500);
 // full memtable would block other writes.
 constexpr uint64_t kExpiryMemtableBytes = 8 << 20;
 constexpr Duration kFlushPause = std::chrono::milliseconds(10);
+constexpr Duration kWritersTurnMax = std::chrono::milliseconds(10);
 constexpr Duration kLossReportInterval = std::chrono::minutes(1);
 // A read of more keys does not look at each of them.
 constexpr int64_t kCheckedKeysMax = 256;
@@ -361,12 +362,27 @@ void Expirer::Propose(std::vector<DueKey> keys) {
   }
   in_flight_ = true;
   proposed_at_ = deps_.loop->Now();
+  // While others write, a backlog leaves the loop to them for about as long as
+  // finding and deleting these keys has taken.
+  const auto pause = [this, revision = deps_.store->revision()] {
+    const bool others_write = deps_.store->revision() > revision + 1;
+    if (!backlog_ || !others_write) return Duration::zero();
+    return std::min(2 * (deps_.loop->Now() - *proposed_at_), kWritersTurnMax);
+  };
   // Posted, because the reply may come at once, or in the middle of a batch.
-  deps_.propose(request, [loop = deps_.loop,
-                          anchor = anchor_](const StatusOr<bool>& deleted) {
-    loop->Post([anchor, deleted] {
+  deps_.propose(request, [loop = deps_.loop, anchor = anchor_,
+                          pause](const StatusOr<bool>& deleted) {
+    const auto resume = [anchor, deleted] {
       const MutexLock lock(&anchor->mutex);
       if (anchor->expirer != nullptr) anchor->expirer->Proposed(deleted);
+    };
+    loop->Post([loop, anchor, pause, resume] {
+      MutexLock lock(&anchor->mutex);
+      if (anchor->expirer == nullptr) return;
+      const Duration delay = pause();
+      lock.Unlock();
+      if (delay == Duration::zero()) return resume();
+      loop->After(delay, resume);
     });
   });
 }

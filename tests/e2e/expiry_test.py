@@ -1,6 +1,6 @@
 """Keys with a TTL next to etcd, and through backups: expiry_test.py STRATAD STRATACTL STRATAUTL [TEST...]
 
-A TTL is either an hour or over at once, so no step has to be quick.
+No test needs a key with a short TTL to be still there, so no step has to be quick.
 """
 import os
 import pathlib
@@ -24,21 +24,28 @@ def ctl(member, *arguments):
                           capture_output=True, text=True, env=server.clean_environment())
 
 
+def must(member, *arguments):
+    """Retries, because a leader may be missing."""
+    def succeeded():
+        done = ctl(member, *arguments)
+        return done if done.returncode == 0 else None
+    return cluster.wait(" ".join(arguments), succeeded, 60, member.log_tail).stdout
+
+
 def put(member, key, ttl):
-    member.wait("a put with a TTL", lambda: ctl(member, "put", key, "v", f"--ttl={ttl}").returncode == 0, 60)
+    must(member, "put", key, "v", f"--ttl={ttl}")
 
 
 def deadline(member, key):
     """None if the key has none."""
-    done = member.wait("a deadline", lambda: (lambda d: d.returncode == 0 and d)(ctl(member, "ttl", key)), 60)
-    return done.stdout.partition(", at ")[2] or None
+    return must(member, "ttl", key).partition(", at ")[2] or None
 
 
 def await_gone(member, key):
     def gone():
         done = member.ctl("get", key)
         return done.returncode == 0 and not done.stdout
-    member.wait(f"the expiry of {key}", gone, 60)
+    cluster.wait(f"the expiry of {key}", gone, 60, member.log_tail)
 
 
 class ExpiryTest(unittest.TestCase):
