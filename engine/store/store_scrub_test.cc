@@ -24,7 +24,7 @@ using std::chrono::seconds;
 constexpr char kPath[] = "d/db";
 constexpr int kKeys = 1000;
 
-class StoreScrubTest : public testing::Test {
+class StoreScrubTest : public ::testing::Test {
  protected:
   StoreScrubTest() : flusher_(world_.NewLoop("flusher")) {
     CHECK_OK(env_.MakeDirs("d"));

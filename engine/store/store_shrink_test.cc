@@ -20,7 +20,7 @@ using std::chrono::seconds;
 
 constexpr int kKeys = 3000;
 
-class StoreShrinkTest : public testing::Test {
+class StoreShrinkTest : public ::testing::Test {
  protected:
   StoreShrinkTest() { CHECK_OK(env_.MakeDirs("d")); }
   ~StoreShrinkTest() override {
