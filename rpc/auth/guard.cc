@@ -141,7 +141,8 @@ bool HasLegacyErrors(std::string_view path, Level level) {
 Status LegacyError(const Status& refusal) {
   const std::string_view text(refusal.message());
   return Status(Code::kUnknown,
-                "auth" + std::string(text.substr(text.find(':'))));
+                "auth" + std::string(text.substr(text.find(':'))),
+                refusal.reason());
 }
 
 class CallerCheck {

@@ -33,15 +33,16 @@ Admitter::Admitter(const GateOptions& options)
 Admitted Admitter::Start(const CallKind* kind,
                          const server::Credentials& credentials) {
   const Time now = options_.clock->Now();
-  return Start(kind, identifier_.Identify(credentials, now), now);
+  return Start(kind, credentials, identifier_.Identify(credentials, now), now);
 }
 
-Admitted Admitter::Start(const CallKind* kind, Identity identity,
-                         Time now) const {
+Admitted Admitter::Start(const CallKind* kind,
+                         const server::Credentials& credentials,
+                         Identity identity, Time now) const {
   Admitted call = {.kind = kind, .identity = std::move(identity), .began = now};
   if (options_.audit != nullptr) {
-    call.record = std::make_shared<AuditRecord>(options_.audit,
-                                                options_.node->callers(), kind);
+    call.record = std::make_shared<AuditRecord>(
+        options_.audit, options_.node->callers(), kind, credentials);
   }
   return call;
 }
@@ -138,8 +139,7 @@ void Admitter::NoteLease(std::string_view response,
   }
 }
 
-void Admitter::Finish(const server::Credentials& credentials,
-                      const Status& result, std::string_view response,
+void Admitter::Finish(const Status& result, std::string_view response,
                       Admitted* call) {
   const server::Charge& charge = call->charge;
   if (charge.grants_lease && result.ok()) NoteLease(response, call->identity);
@@ -157,10 +157,9 @@ void Admitter::Finish(const server::Credentials& credentials,
   }
   if (call->record == nullptr) return;
   if (result.reason() != Reason::kInvalidAuthToken) {
-    Confirm(credentials, &call->identity);
+    Confirm(call->record->credentials(), &call->identity);
   }
-  call->record->Finish(call->identity.account->name(), credentials.peer, result,
-                       response);
+  call->record->Finish(call->identity.account->name(), result, response);
 }
 
 }  // namespace strata::rpc

@@ -51,7 +51,8 @@ class Admitter {
 
   // Identifies the caller, unless a stream has done that before.
   Admitted Start(const CallKind* kind, const server::Credentials& credentials);
-  Admitted Start(const CallKind* kind, Identity identity, Time now) const;
+  Admitted Start(const CallKind* kind, const server::Credentials& credentials,
+                 Identity identity, Time now) const;
   // Replaces a provisional identity, if the token has become known.
   void Confirm(const server::Credentials& credentials, Identity* identity);
 
@@ -59,8 +60,7 @@ class Admitter {
   // it counts toward overload until Finish.
   Status Admit(std::string_view request, bool waits, Admitted* call);
   // Ends a call, whether it was refused or not.
-  void Finish(const server::Credentials& credentials, const Status& result,
-              std::string_view response, Admitted* call);
+  void Finish(const Status& result, std::string_view response, Admitted* call);
 
  private:
   void Weigh(Effect effect, Admitted* call);

@@ -93,6 +93,8 @@ bool IsRefusal(const Status& result) {
   return result.code() == Code::kPermissionDenied ||
          result.code() == Code::kUnauthenticated ||
          result.code() == Code::kResourceExhausted ||
+         result.reason() == Reason::kPermissionDenied ||
+         result.reason() == Reason::kInvalidAuthToken ||
          result.reason() == Reason::kUserEmpty ||
          result.reason() == Reason::kAuthOldRevision ||
          result.reason() == Reason::kTooManyRequests ||
@@ -310,15 +312,15 @@ bool AuditRecord::UsesForeignLease(std::string_view caller) const {
          (several_owners_ || lease_owner_ != caller);
 }
 
-void AuditRecord::Finish(std::string_view caller, std::string_view address,
-                         const Status& result, std::string_view response) {
+void AuditRecord::Finish(std::string_view caller, const Status& result,
+                         std::string_view response) {
   const bool foreign_lease = UsesForeignLease(caller);
   const bool refusal = !verdict_.refused && IsRefusal(result);
   if (!IsAtLevel() && !foreign_lease && !refusal && !verdict_.audit) return;
   if (!undescribed_.empty()) Describe(undescribed_);
   std::string line = "\"caller\":";
   AppendText(caller, &line);
-  AppendTextField("address", address, &line);
+  AppendTextField("address", credentials_.peer, &line);
   AppendTextField("call", kind_->name, &line);
   line.append(",\"request\":{").append(fields_).append("}");
   if (truncated_) line += ",\"truncated\":true";

@@ -9,6 +9,7 @@
 #include "base/status.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/callers/call_kind.h"
+#include "server/auth/credentials.h"
 #include "server/callers/account.h"
 #include "server/callers/ledger.h"
 #include "server/tenants/limit.h"
@@ -22,10 +23,17 @@ namespace strata::rpc {
 // printable ASCII.
 class AuditRecord {
  public:
-  // All outlive this object.
+  // All outlive this object, and what the credentials refer to lasts until
+  // Finish.
   AuditRecord(AuditLog* log, const server::CallerLedger* ledger,
-              const CallKind* kind)
-      : log_(log), ledger_(ledger), kind_(kind), effect_(kind->effect) {}
+              const CallKind* kind, const server::Credentials& credentials)
+      : log_(log),
+        ledger_(ledger),
+        kind_(kind),
+        credentials_(credentials),
+        effect_(kind->effect) {}
+
+  const server::Credentials& credentials() const { return credentials_; }
 
   // Call before the request is served, while its leases still have their
   // owners. `by_user`: the caller is, or may turn out to be, a user.
@@ -35,8 +43,8 @@ class AuditRecord {
   void SetVerdict(const server::Verdict& verdict) { verdict_ = verdict; }
 
   // Adds the line to the log, if its level asks for it.
-  void Finish(std::string_view caller, std::string_view address,
-              const Status& result, std::string_view response);
+  void Finish(std::string_view caller, const Status& result,
+              std::string_view response);
 
  private:
   bool IsAtLevel() const;
@@ -54,6 +62,7 @@ class AuditRecord {
   AuditLog* const log_;
   const server::CallerLedger* const ledger_;
   const CallKind* const kind_;
+  const server::Credentials credentials_;
   Effect effect_;
   server::Verdict verdict_;
   std::string undescribed_;  // the request, if it is unlikely to be logged

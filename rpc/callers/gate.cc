@@ -1,6 +1,7 @@
 #include "rpc/callers/gate.h"
 
-#include <functional>
+#include <memory>
+#include <new>
 #include <utility>
 
 #include "rpc/callers/admitter.h"
@@ -14,18 +15,32 @@ namespace {
 // The reply of a unary call, which first settles its charge.
 struct MeteredReply {
   Admitter* admitter;
-  server::Credentials credentials;
   Admitted call;
   Reply reply;
 
-  void operator()(StatusOr<std::string> answer) {
-    admitter->Finish(credentials, answer.status(),
+  void Settle(const StatusOr<std::string>& answer) {
+    admitter->Finish(answer.status(),
                      answer.ok() ? *answer : std::string_view(), &call);
-    // The reply may free the arena, and this object with it.
-    const Reply send = std::move(reply);
-    send(std::move(answer));
+  }
+  void operator()(StatusOr<std::string> answer) {
+    Settle(answer);
+    reply(std::move(answer));
   }
 };
+
+// Keeps `metered` on the arena, so that the Reply needs no allocation. It is
+// destroyed on the thread that has just used it, before the arena can be freed.
+Reply OnArena(MeteredReply&& metered, google::protobuf::Arena* arena) {
+  static_assert(alignof(MeteredReply) <= 8);  // as the arena aligns
+  auto* const kept = new (google::protobuf::Arena::CreateArray<char>(
+      arena, sizeof(MeteredReply))) MeteredReply(std::move(metered));
+  return [kept](StatusOr<std::string> answer) {
+    kept->Settle(answer);
+    const Reply reply = std::move(kept->reply);
+    std::destroy_at(kept);
+    reply(std::move(answer));
+  };
+}
 
 }  // namespace
 
@@ -44,7 +59,7 @@ std::vector<UnaryMethod> CallerGate::Wrap(std::vector<UnaryMethod> methods) {
          serve = std::move(method.call)](
             const server::Credentials& given, std::string_view request,
             google::protobuf::Arena* arena, Reply reply) {
-          MeteredReply metered = {admitter, given, admitter->Start(kind, given),
+          MeteredReply metered = {admitter, admitter->Start(kind, given),
                                   std::move(reply)};
           Status admitted =
               admitter->Admit(request, /*waits=*/true, &metered.call);
@@ -61,8 +76,7 @@ std::vector<UnaryMethod> CallerGate::Wrap(std::vector<UnaryMethod> methods) {
             return serve(credentials, request, arena, std::move(metered));
           }
           serve(credentials, request, arena,
-                std::ref(*google::protobuf::Arena::Create<MeteredReply>(
-                    arena, std::move(metered))));
+                OnArena(std::move(metered), arena));
         };
   }
   return methods;

@@ -59,7 +59,7 @@ class MeteredExchange : public HttpSink {
     const MutexLock lock(&mutex_);
     if (std::exchange(ended_, true)) return;
     if (!body_.empty()) AuditKeys();
-    admitter_->Finish(settings_.credentials(), result, response, &call_);
+    admitter_->Finish(result, response, &call_);
   }
 
   void Reply(HttpResponse response) override {

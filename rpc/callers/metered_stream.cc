@@ -72,7 +72,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
         (status.ok() || status.code() == Code::kCanceled)) {
       return;
     }
-    admitter_->Finish(credentials_, status, response_, &call_);
+    admitter_->Finish(status, response_, &call_);
   }
 
   Status Admit(std::string_view request, const Status& allowed) override {
@@ -101,12 +101,12 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
   Status Serve(std::string_view request, const server::Charge& charge,
                const Status& allowed) REQUIRES(mutex_) {
     if (call_.identity.provisional) Confirm();
-    Admitted one = admitter_->Start(kind_, call_.identity,
+    Admitted one = admitter_->Start(kind_, credentials_, call_.identity,
                                     admitter_->options().clock->Now());
     one.charge = charge;
     const Status admitted = admitter_->Admit(request, /*waits=*/false, &one);
     const Status& result = admitted.ok() ? allowed : admitted;
-    admitter_->Finish(credentials_, result, "", &one);
+    admitter_->Finish(result, "", &one);
     return result;
   }
 

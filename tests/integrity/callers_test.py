@@ -85,6 +85,16 @@ class CallersTest(unittest.TestCase):
         for secret in ("secret", encoded("secret"), ann, root):
             self.assertNotIn(secret, self.audit.read_text())
 
+    def test_the_default_level_has_refusals_even_in_the_words_of_old_releases(self):
+        self.start()
+        ann = [("token", self.enable_auth()[1])]
+        self.kv.Put(pb.PutRequest(key=b"/ann/a"), metadata=ann, timeout=PATIENCE_S)
+        with self.assertRaises(grpc.RpcError):
+            pb.MaintenanceStub(self.channel).Hash(pb.HashRequest(), metadata=ann, timeout=PATIENCE_S)
+        self.assertEqual([("Maintenance.Hash", "Unknown", "permission_denied")],
+                         [(each["call"], each["result"], each["reason"])
+                          for each in self.records() if each["caller"] == "user:ann"])
+
     def test_slow_logs_name_the_caller(self):
         self.start("--warning-apply-duration=1ns", "--warning-unary-request-duration=1ns")
 
