@@ -60,6 +60,20 @@ class RestoreTest(stores.Case):
                         {"to_revision": 2, "to_time": between}):
             self.assertRaises(strata.InvalidArgumentError, self.restored, url, **options)
 
+    def test_an_unknown_time_is_refused_in_the_names_of_this_module(self) -> None:
+        (self.folder / "archive").mkdir()
+        url = f"file://{self.folder}/archive"
+        with strata.open(self.folder / "db", archive_url=url) as db:
+            db.wait_archived(db.put(b"k", b"").revision, timeout=stores.PATIENCE)
+        strata.restore(url, self.folder / "next")
+        with strata.open(self.folder / "next") as db:
+            db.put(b"k", b"not archived")
+            between = time.time()
+        with strata.open(self.folder / "next", archive_url=url) as db:
+            db.wait_archived(db.put(b"k", b"").revision, timeout=stores.PATIENCE)
+        self.assertRaisesRegex(strata.FailedPreconditionError, "with the option to_revision$", self.restored, url,
+                               to_time=between)
+
 
 class ReportTest(stores.Case):
 

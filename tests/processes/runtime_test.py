@@ -198,6 +198,18 @@ class RuntimeTest(unittest.TestCase):
             assert all(isinstance(reader.exception, strata.ClosedError) for reader in readers[1:])
             """, GEVENT + "gevent.get_hub().exception_stream = None\n")
 
+    def test_asyncio_works_under_gevent(self) -> None:
+        self.run_script("""
+            import asyncio, strata.aio
+            async def main():
+                async with strata.aio.open("data", shared=True) as db, db.watch(b"k") as watch:
+                    for i in range(20):
+                        step = asyncio.ensure_future(anext(watch))
+                        await asyncio.sleep(0.005)
+                        assert (await db.put(b"k", b"")).revision == (await step).revision
+            asyncio.run(main())
+            """, GEVENT)
+
     def test_a_lease_keeps_its_time_in_a_process_with_another_clock(self) -> None:
         first = Program(self, 'db.put(b"session", b"", lease=db.lease(600, id=1)); print("granted"); input()')
         self.assertEqual("granted", first.line())

@@ -20,8 +20,7 @@ struct Handle {
   // arguments and calls self._dispatch("_name", ...), which runs the second
   // half so that Ctrl-C can interrupt it (strata/_blocking.py).
   bool direct;
-  // Calls may wait for another process. Writes are dispatched, so that they can
-  // yield to other greenlets. Reads rarely wait, and only get a SignalScope.
+  // Calls may wait for another process, so direct ones need a SignalScope.
   bool shared;
   RecordPool records;
 };
@@ -40,12 +39,12 @@ inline bool CheckOpen(PyObject* self) {
   return false;
 }
 
-// Returns read(), which is a new reference or null.
-template <typename Read>
-PyObject* RunRead(const Handle& handle, const Read& read) {
-  if (!handle.shared) return read();
+// Returns call(), which is a new reference or null.
+template <typename Body>
+PyObject* RunDirectly(const Handle& handle, const Body& call) {
+  if (!handle.shared) return call();
   SignalScope scope(*handle.module);
-  return scope.Finish(read());
+  return scope.Finish(call());
 }
 
 void DeallocateHandle(PyObject* self);

@@ -51,7 +51,7 @@ PyObject* NewIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
       return source.module->view_iterator(handle, &given.scan, iterator);
     }
   };
-  return RunRead(source, [&]() -> PyObject* {
+  return RunDirectly(source, [&]() -> PyObject* {
     strata_iterator* iterator = nullptr;
     if (!Call(*source.module, create, static_cast<CHandle*>(source.c_handle),
               &iterator)) {

@@ -52,7 +52,7 @@ PyObject* DbGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_dispatch", "sOL", "_get", key.get(),
                                revision);
   }
-  return RunRead(db, [&] {
+  return RunDirectly(db, [&] {
     return ReadRecord<strata_db>(db, db.module->read, Borrow(key.get()),
                                  revision);
   });
@@ -138,12 +138,15 @@ PyObject* DbPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
     return PyObject_CallMethod(self, "_put_with_previous", "OOLO",
                                put.key.get(), put.value.get(), put.lease, ttl);
   }
-  if (!kDispatched && (!db.direct || db.shared)) {
+  // Only a dispatched call can yield to other greenlets.
+  const bool may_yield =
+      db.shared && PyDict_GetItemString(PyImport_GetModuleDict(), "gevent");
+  if (!kDispatched && (!db.direct || may_yield)) {
     return PyObject_CallMethod(self, "_dispatch", "sOOLOO", "_put",
                                put.key.get(), put.value.get(), put.lease, ttl,
                                sync);
   }
-  return PutKey(db, put, sync);
+  return RunDirectly(db, [&] { return PutKey(db, put, sync); });
 }
 
 struct BatchObject {

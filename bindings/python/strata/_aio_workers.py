@@ -101,7 +101,7 @@ class Workers:
         with self._changed:
             if self._busy + len(self._queue) >= self._threads and self._threads < self._limit:
                 try:
-                    start_thread("strata-aio", self._work)
+                    start_thread("strata-aio", self._work, uses_threading=True)
                     self._threads += 1
                 except errors.ResourceExhaustedError:
                     if self._threads == 0:

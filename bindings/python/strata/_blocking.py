@@ -43,10 +43,15 @@ def _unpatched_thread_module() -> Any:
     return module
 
 
-def start_thread(name: str, function: Callable[[], object]) -> None:
-    """Starts a daemon thread that takes none of the program's signals. It is a real one also under gevent."""
+def start_thread(name: str, function: Callable[[], object], uses_threading: bool = False) -> None:
+    """Starts a daemon thread that takes none of the program's signals.
+
+    It is a real one also if gevent has patched `threading`, unless it uses that module's locks.
+    """
     if isinstance(_thread.start_new_thread, types.BuiltinFunctionType):
         start = threading.Thread(target=function, name=name, daemon=True).start
+    elif uses_threading:
+        return threading.Thread(target=function, name=name, daemon=True).start()
     else:
         start = functools.partial(_unpatched_thread_module().start_new_thread, function, ())
     before = signal.pthread_sigmask(signal.SIG_BLOCK, ())
