@@ -143,6 +143,18 @@ class StandbyTest(unittest.TestCase):
         self.assertLess(metric(standby, "strata_standby_lag_seconds"), 30)
         self.fails(primary, "is not a standby", "standby", "promote")
 
+    def test_has_the_times_of_its_primary(self):
+        primary = self.primary()
+        primary.put("a", "1")
+        harness.wait_archived(primary)
+        standby = self.standby()
+        primary.put("a", "2")
+        standby.wait("the second put", lambda: revision(standby) == 3)
+        history = self.must(primary, "history", "a", "-w", "plain")
+        self.assertEqual(self.must(standby, "history", "a", "-w", "plain"), history)
+        first = json.loads(history.splitlines()[1])["time"]
+        self.assertEqual(self.must(standby, "get", "a", "--at", first), "a\n1\n")
+
     def test_follows_a_cluster_through_crashes_and_leader_changes(self):
         with cluster.Cluster([STRATAD] * 3, flags=self.archiving, level="3.6") as primary:
             standby = self.standby()
