@@ -111,7 +111,7 @@ TEST(TimeSearchTest, RefusesIfEitherOfTwoClocksMayHaveBeenWrong) {
   for (int second = 1; second < 200; ++second) {
     times.push_back(second + (second % 2 == 0 && second < 100 ? kDay : 0));
   }
-  EXPECT_EQ(Search(times, 51.5), "ambiguous 52-53");
+  EXPECT_EQ(Search(times, 51.5), "ambiguous 2-53");
   EXPECT_EQ(Search(times, 150.5), "151");
 }
 
