@@ -140,7 +140,8 @@ StatusOr<std::unique_ptr<ClientPorts>> ClientPorts::Open(
   return ports;
 }
 
-std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
+std::vector<rpc::UnaryMethod> ClientPorts::Methods(
+    const ServerOptions& options) {
   std::vector<rpc::UnaryMethod> methods =
       calls_.Observe(parts_.services->Methods());
   if (parts_.archive != nullptr) {
@@ -151,19 +152,18 @@ std::vector<rpc::UnaryMethod> ClientPorts::Methods() {
   if (parts_.extension != nullptr) {
     parts_.extension->Extend(parts_.node, &methods);
   }
+  methods.push_back(EraseMethod(parts_.node, options.archive));
+  AddTenantMethods(parts_.node, &methods);
+  for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
+    methods.push_back(std::move(method));
+  }
   return methods;
 }
 
 Status ClientPorts::Start(const ServerOptions& options,
                           rpc::Listeners listeners) {
   server::Node* const node = parts_.node;
-  std::vector<rpc::UnaryMethod> methods = Methods();
-  methods.push_back(EraseMethod(node, options.archive));
-  AddTenantMethods(node, &methods);
-  for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
-    methods.push_back(std::move(method));
-  }
-  methods = gate_.Wrap(std::move(methods));
+  const std::vector<rpc::UnaryMethod> methods = gate_.Wrap(Methods(options));
   const std::vector<rpc::StreamMethod> streams =
       gate_.Wrap(calls_.Observe(parts_.services->Streams()));
   parts_.recorder->SetCalls(&calls_);

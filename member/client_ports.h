@@ -82,7 +82,7 @@ class ClientPorts {
  private:
   ClientPorts(const ServerOptions& options, const Parts& parts);
 
-  std::vector<rpc::UnaryMethod> Methods();
+  std::vector<rpc::UnaryMethod> Methods(const ServerOptions& options);
   Status Start(const ServerOptions& options, rpc::Listeners listeners);
   std::vector<rpc::PortMuxAddress> Addresses(
       const ServerOptions& options) const;

@@ -124,7 +124,7 @@ class MeteredBody : public HttpHandler {
 
 std::shared_ptr<HttpHandler> OpenMeteredRoute(
     Admitter* admitter, const CallKind* kind,
-    const decltype(HttpRoute::open)& open, HttpRequest request,
+    const decltype(HttpRoute::open)& begin, HttpRequest request,
     std::shared_ptr<HttpSink> sink) {
   StatusOr<CallSettings> settings = ReadCallSettings(request);
   auto exchange = std::make_shared<MeteredExchange>(
@@ -137,7 +137,7 @@ std::shared_ptr<HttpHandler> OpenMeteredRoute(
       /*exempt=*/request.method == "GET" && !node->auth()->store().enabled());
   std::shared_ptr<HttpHandler> handler =
       admitted.ok()
-          ? open(std::move(request), exchange)
+          ? begin(std::move(request), exchange)
           : ReplyAfterBody(exchange, GatewayError(admitted, node->level()));
   return std::make_shared<MeteredBody>(std::move(exchange), std::move(handler));
 }

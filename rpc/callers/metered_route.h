@@ -8,11 +8,11 @@
 
 namespace strata::rpc {
 
-// Charges an exchange of the console as one read, and begins it with `open`
+// Charges an exchange of the console as one read, and calls `begin`
 // unless it is refused.
 std::shared_ptr<HttpHandler> OpenMeteredRoute(
     Admitter* admitter, const CallKind* kind,
-    const decltype(HttpRoute::open)& open, HttpRequest request,
+    const decltype(HttpRoute::open)& begin, HttpRequest request,
     std::shared_ptr<HttpSink> sink);
 
 }  // namespace strata::rpc

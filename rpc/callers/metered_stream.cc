@@ -165,10 +165,10 @@ class MeteredHandler : public StreamHandler {
 
 std::shared_ptr<StreamHandler> OpenMeteredStream(
     Admitter* admitter, const CallKind* kind,
-    const decltype(StreamMethod::open)& open,
+    const decltype(StreamMethod::open)& begin,
     std::shared_ptr<StreamSink> sink) {
   auto metered = std::make_shared<MeteredSink>(admitter, kind, std::move(sink));
-  std::shared_ptr<StreamHandler> handler = open(metered);
+  std::shared_ptr<StreamHandler> handler = begin(metered);
   return std::make_shared<MeteredHandler>(std::move(metered),
                                           std::move(handler));
 }

@@ -8,12 +8,13 @@
 
 namespace strata::rpc {
 
-// Begins a call with `open`, and charges each of its messages as a request. A
+// Opens a call with `begin`, and charges each of its messages as a request. A
 // refusal ends a call that has only one; on a watch stream it affects only the
 // new watcher. Streams do not count toward overload, as they may last for days.
 std::shared_ptr<StreamHandler> OpenMeteredStream(
     Admitter* admitter, const CallKind* kind,
-    const decltype(StreamMethod::open)& open, std::shared_ptr<StreamSink> sink);
+    const decltype(StreamMethod::open)& begin,
+    std::shared_ptr<StreamSink> sink);
 
 }  // namespace strata::rpc
 
