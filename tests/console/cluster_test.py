@@ -175,7 +175,7 @@ class Clustered(unittest.TestCase):
             page.click(f"input[name={field}]")
             page.type(text)
         page.press("Enter")
-        wait_row(page, ".clients", rf"^user:{HOSTILE} 127\.0\.0\.1 .* {HOSTILE}$")
+        wait_row(page, ".clients", rf"^user:{HOSTILE} 127\.0\.0\.1 .* {HOSTILE}(,|$)")
         wait_row(page, ".clients", rf"^user:root 127\.0\.0\.1 .* {HOSTILE}(,|$)")
         page.run("location.hash = '#overview'")
         wait_row(page, ".members", f"^{HOSTILE} .* healthy ")
