@@ -42,7 +42,9 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
       }
       ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kvs.front()));
     }
-    ASSIGN_OR_RETURN(change.stamp, stamps.At(listed.revision));
+    const StatusOr<Stamp> stamp = stamps.At(listed.revision);
+    if (!stamp.ok()) reader->keyspace()->damage->ReportBackend(stamp.status());
+    ASSIGN_OR_RETURN(change.stamp, stamp);
     if (!take(change)) return at;
     if (is_last) return Revision();
     at = listed.revision - 1;
