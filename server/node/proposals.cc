@@ -55,7 +55,8 @@ void Proposals::Propose(Term required_term,
   proposal->required_term = required_term;
   proposal->sync = sync;
   proposal->vital = request->has_lease_revoke() || request->has_compaction() ||
-                    request->has_alarm() || request->has_lease_checkpoint();
+                    request->has_alarm() || request->has_lease_checkpoint() ||
+                    IsExpiry(*request);
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
