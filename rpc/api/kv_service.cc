@@ -195,6 +195,26 @@ StatusOr<std::string> ReadWithDeadline(
   return response;
 }
 
+// Like a plain get, a large value waits for its connection's other responses.
+void AnswerWithDeadline(server::Node* node, server::ReadPool* pool,
+                        const server::Credentials& credentials,
+                        const etcdserverpb::RangeRequest* request,
+                        const Reply& reply) {
+  using Next = server::ReadPool::Next;
+  StatusOr<std::string> response =
+      ReadWithDeadline(node, credentials, *request);
+  const server::CallBudget* const budget = credentials.budget;
+  if (budget == nullptr ||
+      response.status().reason() != Reason::kTooManyRequests) {
+    return reply(std::move(response));
+  }
+  pool->Add(budget->account(), [node, credentials, budget, request, reply] {
+    if (!budget->cancelled() && !budget->WithinShare()) return Next::kWait;
+    reply(ReadWithDeadline(node, credentials, *request));
+    return Next::kDone;
+  });
+}
+
 void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
                    const server::Credentials& credentials,
                    const etcdserverpb::TxnRequest* request,
@@ -299,8 +319,9 @@ void KvService::GetWithDeadline(const server::Credentials& credentials,
                                 Reply reply) {
   if (request->key().empty()) return reply(errors::EmptyKey());
   request->clear_range_end();
-  auto answer = [node = node_, credentials, request](const Reply& send) {
-    send(ReadWithDeadline(node, credentials, *request));
+  auto answer = [node = node_, pool = pool_, credentials,
+                 request](const Reply& send) {
+    AnswerWithDeadline(node, pool.get(), credentials, request, send);
   };
   Read(request->serializable(), credentials.origin,
        AfterExpiry(node_, request, request->serializable(), credentials.origin,
