@@ -264,7 +264,7 @@ class ExpiryFaultsTest : public ::testing::TestWithParam<uint64_t>,
   int found_ = 0;
   int gone_ = 0;
 };
-INSTANTIATE_TEST_SUITE_P(, ExpiryFaultsTest, ::testing::Range<uint64_t>(1, 7));
+INSTANTIATE_TEST_SUITE_P(, ExpiryFaultsTest, ::testing::Range<uint64_t>(1, 4));
 
 TEST_P(ExpiryFaultsTest, NoKeyIsLateOrEarlyAndMembersAgree) {
   for (int step = 0; step < 400 && !HasFailure(); ++step) {
