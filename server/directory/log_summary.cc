@@ -8,6 +8,7 @@
 
 #include "server/directory/first_log.h"
 #include "server/state/command.h"
+#include "server/tenants/stored_limits.h"
 #include "wal/format.h"
 #include "wal/reader.h"
 
@@ -20,6 +21,7 @@ constexpr size_t kSummaryNumbers = 7;  // without `removed`
 bool MayBeWrite(const Command& command) {
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+  if (request != nullptr && ChangesLimits(*request)) return true;
   return request != nullptr && !request->has_v2() && !request->has_range() &&
          !request->has_compaction() && !request->has_alarm() &&
          !request->has_lease_checkpoint() && !request->has_authenticate() &&
