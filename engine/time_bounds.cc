@@ -12,7 +12,8 @@ StatusOr<Revision> TimeBounds::Exact() const {
   const std::string why =
       ambiguous
           ? "ambiguous, because a clock jumped or members' clocks differed"
-          : "unknown, because etcd or an older Strata wrote without times";
+          : "unknown, because etcd or an older Strata wrote without times, "
+            "or a restore skipped revisions";
   const std::string last = std::to_string(latest.value());
   const std::string range = earliest < compacted
                                 ? "revision " + last + " or an earlier one"

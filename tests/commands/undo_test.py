@@ -200,6 +200,14 @@ class OnStrata(AnyServer, UndoCase):
         self.assertEqual(listed(report), [("keep", "new"), ("change", "old")])
         self.assertEqual(store.values(), {"old": "1", "new": "2"})
 
+    def test_an_exact_key_leaves_longer_ones_alone(self):
+        store = self.serve()
+        target = store.put_all({"a": "1", "a2": "1"})
+        store.delete_all()
+        report = self.undo_json("--exact", "a", "--to-revision", target, "--yes")
+        self.assertEqual(listed(report), [("create", "a")])
+        self.assertEqual(store.values(), {"a": "1"})
+
     def test_keys_are_printed_as_safe_text(self):
         prefix = "it's\x1b[2J\n$(false) \\"
         key = prefix.encode() + b"\xff"
@@ -218,7 +226,7 @@ class OnStrata(AnyServer, UndoCase):
     def test_mistakes_in_the_arguments(self):
         self.serve().put("a", "1")
         for pattern, status, *arguments in [
-                ("needs --prefix, --namespace or --all", 128, "--to-revision=1"),
+                ("needs --exact, --prefix, --namespace or --all", 128, "--to-revision=1"),
                 ("needs one of --to-revision", 128, "--all"),
                 ("remove --all", 128, "--all", "--namespace=a", "--to-revision=1", "--yes"),
                 ("remove --all", 128, "--all", "--prefix=b", "--to-revision=1", "--yes"),

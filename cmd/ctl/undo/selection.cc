@@ -52,12 +52,14 @@ std::vector<Interval> Merged(std::vector<Interval> intervals) {
 }  // namespace
 
 std::string Selection::AnyKey() const {
-  return space.empty() ? Interval::OfPrefix(prefixes.front()).begin
-                       : NamespaceKey();
+  if (!space.empty()) return NamespaceKey();
+  return keys.empty() ? Interval::OfPrefix(prefixes.front()).begin
+                      : keys.front();
 }
 
 std::string Selection::Arguments() const {
   std::string text;
+  for (const std::string& key : keys) text += " --exact " + ShellWord(key);
   for (const std::string& prefix : prefixes) {
     text += prefix.empty() ? " --all" : " --prefix " + ShellWord(prefix);
   }
@@ -69,7 +71,10 @@ std::string Selection::Arguments() const {
 StatusOr<std::vector<Interval>> Selection::Intervals(State past,
                                                      State now) const {
   std::vector<Interval> intervals;
-  intervals.reserve(prefixes.size());
+  intervals.reserve(keys.size() + prefixes.size());
+  for (const std::string& key : keys) {
+    intervals.push_back({.begin = key, .end = key + '\0'});
+  }
   for (const std::string& prefix : prefixes) {
     intervals.push_back(Interval::OfPrefix(prefix));
   }
@@ -87,6 +92,7 @@ StatusOr<std::vector<Interval>> Selection::Intervals(State past,
 }
 
 bool Selection::Contains(const KeyValue& kv) const {
+  if (std::ranges::find(keys, kv.key()) != keys.end()) return true;
   for (const std::string& prefix : prefixes) {
     if (kv.key().starts_with(prefix)) return true;
   }

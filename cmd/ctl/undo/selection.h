@@ -10,14 +10,15 @@
 
 namespace strata::ctl::undo {
 
-// The keys that an undo covers: those with one of the prefixes, and those of
-// the Kubernetes namespace.
+// The keys that an undo covers: the named ones, those with one of the prefixes,
+// and those of the Kubernetes namespace.
 struct Selection {
   static constexpr char kDefaultRoot[] = "/registry/";
 
   std::vector<std::string> prefixes = {};  // "" selects all keys
   std::string space = {};                  // the namespace; empty: none
   std::string root = kDefaultRoot;         // --etcd-prefix, with a final slash
+  std::vector<std::string> keys = {};
 
   std::string NamespaceKey() const { return root + "namespaces/" + space; }
   // A key that a user who may read the selection may read.

@@ -26,6 +26,14 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
   undo::Selection* const selection = &undo->session.request.selection;
   flags->Group("Which keys");
   flags->AddCustom(
+      "exact", "", "This key, and no longer one; may be repeated",
+      [selection](const std::string& key) {
+        if (key.empty()) return InvalidArgumentError("it is empty");
+        selection->keys.push_back(key);
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->AddCustom(
       "prefix", "", "The keys with this prefix; may be repeated",
       [selection](const std::string& prefix) {
         // It may come from an unset shell variable.
@@ -121,13 +129,15 @@ std::string CheckResumeFlags(const Flags& flags) {
 
 std::string CheckPlanFlags(const Flags& flags, bool all,
                            const undo::PlanRequest& request) {
-  if (request.selection.prefixes.empty() && request.selection.space.empty()) {
-    return "undo needs --prefix, --namespace or --all";
+  if (request.selection.prefixes.empty() && request.selection.space.empty() &&
+      request.selection.keys.empty()) {
+    return "undo needs --exact, --prefix, --namespace or --all";
   }
   // To kubectl, --all --namespace means all objects of that namespace.
-  if (all && (flags.Given("prefix") || flags.Given("namespace"))) {
+  if (all && (flags.Given("exact") || flags.Given("prefix") ||
+              flags.Given("namespace"))) {
     return "--all selects every key of the cluster, so it does not go with "
-           "--prefix or --namespace; remove --all";
+           "--exact, --prefix or --namespace; remove --all";
   }
   const int points = int{flags.Given("to-revision")} +
                      int{flags.Given("to-time")} + int{request.before_deletion};
@@ -186,7 +196,7 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
                             : CheckPlanFlags(flags, undo->all, session.request);
   if (!context.arguments.empty()) {
     problem = "undo takes no arguments; select keys with --prefix " +
-              ShellWord(context.arguments[0]);
+              ShellWord(context.arguments[0]) + ", or one key with --exact";
   }
   if (problem.empty() && session.json && !session.yes && !session.dry_run) {
     problem = "with JSON output, undo needs --yes or --dry-run";
@@ -215,7 +225,7 @@ void AddUndo(Command* root) {
       "the\n"
       "meantime is never overwritten. Exits with 5 if it was declined or\n"
       "interrupted, and with 7 if some keys were not written. Examples\n"
-      "  undo --prefix /app/ --to-revision 1200\n"
+      "  undo --exact /app/config --to-revision 1200\n"
       "  undo --prefix /app/ --to-time 10m\n"
       "  undo --namespace shop --before-deletion\n"
       "  undo --prefix /app/ --to-time '2 days ago' --archive "
