@@ -240,7 +240,7 @@ class RuntimeTest(unittest.TestCase):
         for _ in range(30_000):
             db.lease(600)
         db.shrink()  # flushes
-        # Loading them would take 4 MiB.
+        # Loading them would take over 3 MiB.
         self.assertLess(int(Program(self, script).line()), 2000)
 
     def test_options_are_adopted_and_a_conflict_names_the_value(self) -> None:
