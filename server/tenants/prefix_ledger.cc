@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -74,6 +75,16 @@ uint64_t HeadOf(std::string_view text) {
   return LoadBig64(head.data());
 }
 
+// Like upper_bound, without branches that random keys would mispredict.
+// REQUIRES: !heads.empty()
+size_t CountUpToHead(std::span<const uint64_t> heads, uint64_t head) {
+  size_t first = 0;
+  for (size_t left = heads.size(); left > 1; left -= left / 2) {
+    first += left / 2 * static_cast<size_t>(heads[first + left / 2] <= head);
+  }
+  return first + static_cast<size_t>(heads[first] <= head);
+}
+
 int64_t HistoryRows(const engine::RangeUsage& usage) {
   return usage.rows - usage.keys;
 }
@@ -122,15 +133,25 @@ void PrefixLedger::SetLimits(const LimitsByPrefix& limits) {
 size_t PrefixLedger::Find(std::string_view key) const {
   if (heads_.empty() || !key.starts_with(common_)) return kNoEntry;
   const uint64_t head = HeadOf(key.substr(common_.size()));
-  const auto end = std::ranges::upper_bound(heads_, head);
-  auto after = entries_.begin() + (end - heads_.begin());
-  if (end != heads_.begin() && end[-1] == head) {
-    const auto equal = std::lower_bound(heads_.begin(), end, head);
-    after = std::ranges::upper_bound(
-        after - (end - equal), after, key, {},
+  const size_t count = CountUpToHead(heads_, head);
+  if (count == 0) return kNoEntry;
+  if (count > 1 && heads_[count - 2] == head) {
+    const auto equal = std::ranges::lower_bound(heads_, head) - heads_.begin();
+    const auto after = std::ranges::upper_bound(
+        entries_.begin() + equal,
+        entries_.begin() + static_cast<ptrdiff_t>(count), key, {},
         [](const Entry& entry) { return std::string_view(entry.prefix); });
+    return FindAmong(static_cast<size_t>(after - entries_.begin()), key);
   }
-  return FindAmong(static_cast<size_t>(after - entries_.begin()), key);
+  // The head usually has the whole rest of the prefix, which saves reading it.
+  const Entry& last = entries_[count - 1];
+  __builtin_prefetch(last.account.get());
+  const size_t rest = last.prefix.size() - common_.size();
+  const auto same =
+      static_cast<size_t>(std::countl_zero(head ^ heads_[count - 1])) / 8;
+  if (rest <= same && last.prefix.size() <= key.size()) return count - 1;
+  // If `last` is after `key`, they share the head, and so the shorter prefixes.
+  return FindAmong(count, key);
 }
 
 // Each prefix of `key` is also one of the last entry that is not after `key`.
