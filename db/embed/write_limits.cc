@@ -26,7 +26,8 @@ Status NameLimit(const Status& error,
   if (error.reason() == Reason::kNoSpace) {
     return error.WithHint(
         "the store has reached DbOptions::quota_bytes, or its disk is full; "
-        "delete keys and compact, or raise the option");
+        "delete keys and compact, or raise the option. In a Member, a prefix "
+        "may have reached its limit");
   }
   return error;
 }
