@@ -14,7 +14,7 @@ from typing import Any
 
 import strata
 
-db = strata.open("data", shared=True, keep_age="1h")  # without keep_age, the history only grows
+db = strata.open("data", shared=True, shared_timeout="20s", keep_age="1h")  # without keep_age, the history only grows
 sessions = db.mapping("sessions/", ttl=os.environ.get("SESSION_TTL", "30m"))
 counters = db.mapping("counters/")
 

@@ -1,4 +1,4 @@
-"""Runs a Python web application under the servers that real ones use, with their default options."""
+"""Runs a Python web application under the servers that real ones use, with timeouts that outlast a stall."""
 import contextlib
 import http.client
 import os
@@ -18,13 +18,14 @@ SERVERS = ("gunicorn-sync", "gunicorn-threads", "gunicorn-gevent", "uwsgi", "uvi
 def _command(kind: str, app: str, workers: int, descriptor: int) -> list[str]:
     python = [sys.executable, "-B", "-m"]
     gunicorn = [*python, "gunicorn", f"--workers={workers}", f"--bind=fd://{descriptor}", "--log-level=warning",
-                "--timeout=0", "--graceful-timeout=600", app]
+                "--timeout=0", "--graceful-timeout=600", f"--keep-alive={PATIENCE}", app]
     return {
         "gunicorn-sync": gunicorn,
         "gunicorn-threads": [*gunicorn, "--threads=4"],
         "gunicorn-gevent": [*gunicorn, "--worker-class=gevent"],
         "uwsgi": ["/usr/bin/uwsgi-core", "--plugin=python3", "--master", "--die-on-term", "--need-app",
-                  "--disable-logging", f"--processes={workers}", f"--http-socket=fd://{descriptor}", f"--module={app}"],
+                  "--disable-logging", f"--socket-timeout={PATIENCE}", f"--processes={workers}",
+                  f"--http-socket=fd://{descriptor}", f"--module={app}"],
         "uvicorn": [*python, "uvicorn", f"--workers={workers}", f"--fd={descriptor}", "--lifespan=off",
                     "--log-level=warning", app],
     }[kind]

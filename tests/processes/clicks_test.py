@@ -50,7 +50,7 @@ class ClicksTest(unittest.TestCase):
     def test_a_session_expires(self):
         with self.serve("gunicorn-sync", SESSION_TTL="0.2s") as server:
             user = log_in(server, b"ann")
-            with strata.open(self.folder + "/data", shared=True) as db:
+            with strata.open(self.folder + "/data", shared=True, shared_timeout=web_servers.PATIENCE) as db:
                 cluster.wait("the expiry", lambda: not db.mapping("sessions/"), web_servers.PATIENCE)
                 self.assertEqual([False, True], [change.deleted for change in db.changes(prefix=b"sessions/")])
             self.assertEqual(403, server.request("POST", "/click", headers=user)[0].status)

@@ -61,6 +61,7 @@ class RuntimeTest(unittest.TestCase):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(dir="/tmp"))
 
     def open(self, **options: object) -> strata.Db:
+        options.setdefault("shared_timeout", PATIENCE)
         return self.enterContext(strata.open(self.folder + "/data", shared=True, **options))
 
     def run_script(self, script: str, prelude: str = "") -> None:
@@ -91,7 +92,7 @@ class RuntimeTest(unittest.TestCase):
             self.assertEqual("busy", program.line())
             program.stop()
         writer.resume()
-        db = self.open(shared_timeout=PATIENCE)
+        db = self.open()
         db.put(b"mine", b"")
         folder = self.folder + "/data/member/processes"
         cluster.wait("parked replies", lambda: any(name.startswith("parked") for name in os.listdir(folder)), PATIENCE)
@@ -119,14 +120,15 @@ class RuntimeTest(unittest.TestCase):
     def test_a_handler_that_raises_nothing_lets_the_write_finish_and_may_close_the_store(self) -> None:
         writer = self.stopped_writer()
         program = Program(self, """
+            import operator
             def handle(*_):
                 db.get(b"k")
                 db.close()
                 print("handled")
             signal.signal(signal.SIGALRM, handle)
             input()
-            signal.setitimer(signal.ITIMER_REAL, 1)
-            db.put(b"k", b"v")
+            # No bytecode runs between the two calls, so the handler cannot run before the put.
+            list(map(operator.call, [signal.setitimer, db.put], [signal.ITIMER_REAL, b"k"], [0.05, b"v"]))
             try:
                 db.get(b"k")
             except strata.ClosedError:
@@ -241,7 +243,8 @@ class RuntimeTest(unittest.TestCase):
             db.lease(600)
         db.shrink()  # flushes
         # Loading them would take over 3 MiB.
-        self.assertLess(int(Program(self, script).line()), 2000)
+        no_huge_pages = "import ctypes; ctypes.CDLL(None).prctl(41, 1, 0, 0, 0)\n"  # PR_SET_THP_DISABLE; one has 2 MiB
+        self.assertLess(int(Program(self, script, no_huge_pages).line()), 2000)
 
     def test_options_are_adopted_and_a_conflict_names_the_value(self) -> None:
         self.open(keep_age=3600, max_txn_ops=200)

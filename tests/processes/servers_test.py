@@ -25,7 +25,7 @@ class ServersTest(unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor(waits + 4) as clients, \
                 web_servers.serve(kind, app, HERE, cwd=folder, workers=workers, flags=flags) as server:
             server.get("/count/n")
-            with strata.open(folder + "/data", shared=True) as db:
+            with strata.open(folder + "/data", shared=True, shared_timeout=PATIENCE) as db:
                 waiting = [clients.submit(server.get, f"/wait/{i}") for i in range(waits)]
                 cluster.wait("the waits", lambda: db.range(prefix=b"waiting/").count == waits, PATIENCE)
                 pids = set(clients.map(server.get, ["/count/n"] * 20))
@@ -33,7 +33,9 @@ class ServersTest(unittest.TestCase):
                 for i, request in enumerate(waiting):
                     db.put(b"%d" % i, b"news %d" % i)
                     self.assertEqual(b"news %d" % i, request.result(PATIENCE))
-                self.assertEqual(([], b"21"), (db.leases(), db.get(b"n").value))
+                self.assertEqual(b"21", db.get(b"n").value)
+                # A transaction that has stalled leaves the lease of its priority to expire.
+                cluster.wait("the end of the leases", lambda: not db.leases(), PATIENCE)
 
                 if kind != "uvicorn":  # which starts no other worker
                     worker = int(pids.pop())

@@ -5,7 +5,7 @@ import signal
 import strata
 import strata.aio
 
-db = strata.open("data", shared=True, durability="none")
+db = strata.open("data", shared=True, shared_timeout=60, durability="none")
 
 
 def increment(old):
@@ -52,7 +52,7 @@ async def respond_async(db, action, key):
 
 
 async def asgi(scope, receive, send):
-    async with strata.aio.open("data", shared=True, durability="none") as db:
+    async with strata.aio.open("data", shared=True, shared_timeout=60, durability="none") as db:
         body = await respond_async(db, *scope["path"].encode().split(b"/")[1:])
     await send({"type": "http.response.start", "status": 200, "headers": []})
     await send({"type": "http.response.body", "body": body})
