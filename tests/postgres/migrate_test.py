@@ -481,7 +481,7 @@ class Archive(Case):
         b.put("new", "1")
         harness.wait_archived(b)
         for target in ([], ["--to-revision=3"]):
-            with self.assertRaisesRegex(server.ServerError, "2 histories"):
+            with self.assertRaisesRegex(server.ServerError, "2 lineages"):
                 self.tool.state(*target)
         self.assertEqual([list(self.tool.state(f"--timeline={timeline}").keys) for timeline in self.tool.timelines()],
                          [[encoded("kept"), encoded("lost")], [encoded("kept"), encoded("new")]])
