@@ -61,6 +61,9 @@ void TimeSearch::EndLateRun(const Run& run, std::optional<int64_t> next) {
     late_left_ =
         late_fits_ && CameBack(*run.before, *next, run.all.lowest_time - *next);
     if (late_left_) return Doubt();
+    // The time before it is that of an excursion, so fitting there means
+    // nothing.
+    if (first_late_ && last_early_ < first_late_) late_fits_ = false;
   }
   if (first_late_.has_value()) return;
   // Revisions that were ahead by the size of the step may really be early.

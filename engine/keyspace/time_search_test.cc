@@ -74,6 +74,18 @@ TEST(TimeSearchTest, AnExcursionSpoilsOnlyItsInterval) {
   }
 }
 
+TEST(TimeSearchTest, ExcursionsOfDifferentSizesSpoilNoOtherTime) {
+  for (const double first : {kDay, kYear, -kDay, -kYear}) {
+    for (const double second : {kDay, kYear, -kDay, -kYear}) {
+      const std::vector<double> times = {10, 20,          30 + first, 40,
+                                         50, 60 + second, 70,         80};
+      EXPECT_EQ(Search(times, 15), "2") << first << " " << second;
+      EXPECT_EQ(Search(times, 45), "5") << first << " " << second;
+      EXPECT_EQ(Search(times, 75), "8") << first << " " << second;
+    }
+  }
+}
+
 TEST(TimeSearchTest, AnIntervalThatTheClockShowedTwiceIsAmbiguous) {
   const std::vector<double> times = {100, 200, 300, 400, 210, 310, 410, 700};
   EXPECT_EQ(Search(times, 150), "2");
