@@ -1,12 +1,12 @@
 #ifndef STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
 #define STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <string>
-#include <atomic>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "base/mutex.h"
