@@ -63,7 +63,7 @@ void TimeSearch::EndLateRun(const Run& run, std::optional<int64_t> next) {
     if (late_left_) return Doubt();
     // The time before it is that of an excursion, so fitting there means
     // nothing.
-    if (first_late_ && last_early_ < first_late_) late_fits_ = false;
+    if (first_late_ ? last_early_ < first_late_ : doubts_) late_fits_ = false;
   }
   if (first_late_.has_value()) return;
   // Revisions that were ahead by the size of the step may really be early.
@@ -92,6 +92,8 @@ void TimeSearch::EndEarlyRun(const Run& run, std::optional<int64_t> next) {
                              *run.before - run.all.highest_time))) {
     return Doubt();
   }
+  // The bounds are about to cross, and must keep what was in doubt before.
+  if (last_early_ && last_early_ < first_late_) first_late_ = *last_early_ + 1;
   // Revisions that are behind by the size of the step may really be late.
   const std::optional<Step>& step = run.last_step;
   doubts_ = step && run.tail.highest_time < step->from - kDisorderMicros &&

@@ -80,6 +80,8 @@ TEST(TimeSearchTest, ExcursionsOfDifferentSizesSpoilNoOtherTime) {
       const std::vector<double> times = {10, 20,          30 + first, 40,
                                          50, 60 + second, 70,         80};
       EXPECT_EQ(Search(times, 15), "2") << first << " " << second;
+      EXPECT_TRUE(Search(times, 35).starts_with("ambiguous 3-"))
+          << first << " " << second;
       EXPECT_EQ(Search(times, 45), "5") << first << " " << second;
       EXPECT_EQ(Search(times, 75), "8") << first << " " << second;
     }

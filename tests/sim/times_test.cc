@@ -63,7 +63,7 @@ class ClockJumpTest : public testing::TestWithParam<uint64_t> {
   Cluster cluster_{{.seed = GetParam(), .node = FrequentSnapshots()}};
   std::vector<Moment> moments_;
 };
-INSTANTIATE_TEST_SUITE_P(Seeds, ClockJumpTest, testing::Range<uint64_t>(1, 6));
+INSTANTIATE_TEST_SUITE_P(Seeds, ClockJumpTest, testing::Range<uint64_t>(1, 9));
 
 TEST_P(ClockJumpTest, OnlyTheTimesOfAWrongClockAreRefused) {
   ASSERT_EQ(cluster_.StartAll(), Status::Ok());
@@ -71,6 +71,16 @@ TEST_P(ClockJumpTest, OnlyTheTimesOfAWrongClockAreRefused) {
   for (int round = 0; round < 4; ++round) RunRound();
   for (size_t i = 0; i < cluster_.size(); ++i) {
     const auto reader = cluster_.member(i)->store()->Pin();
+    engine::StampReader stamps(*reader->keyspace());
+    std::string times = "revisions, and their seconds:";
+    for (Revision at(2); at <= reader->revision(); ++at) {
+      const int64_t nanos = stamps.At(at).value().micros * 1000;
+      times +=
+          " " + std::to_string(at.value()) + "=" +
+          std::to_string(
+              static_cast<double>(nanos - SimOptions().wall_start_ns) / 1e9);
+    }
+    SCOPED_TRACE(times);
     for (const Moment& moment : moments_) {
       const engine::TimeBounds bounds =
           engine::BoundsAt(*reader->keyspace(), moment.time).value();
