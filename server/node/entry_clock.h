@@ -10,7 +10,7 @@
 namespace strata::server {
 
 // Gives the wall-clock time to a caller that has just read the monotonic clock.
-// A second reading would cost an unsynced put about 2 %, so the distance of the
+// A second reading would slow every unsynced put, so the distance of the two
 // clocks is reused briefly. Used by one thread at a time.
 class EntryClock {
  public:
