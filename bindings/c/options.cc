@@ -327,7 +327,7 @@ const strata_error* ParseArgument(const char* name, const char* text,
     if (output == nullptr) return NullError("the output argument");
     *output = 0;
     if (name == nullptr || text == nullptr) return NullError("name or text");
-    const Status parsed = Parse(text, field);
+    Status parsed = Parse(text, field);
     if (parsed.ok()) return parsed;
     *output = 0;
     return InvalidArgumentError(std::string(name) + " must be " +
