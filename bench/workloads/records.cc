@@ -172,9 +172,9 @@ Status ReadCsv(std::string_view rest, const std::string& key_field,
                RecordSet* records) {
   std::string_view header = rest.substr(rest.find_first_not_of("\r\n"));
   header = header.substr(0, header.find_first_of("\r\n"));
-  const char separator = std::ranges::max({',', ';', '\t'}, {}, [&](char c) {
-    return std::ranges::count(header, c);
-  });
+  const char separator =
+      std::ranges::max(std::string_view(",;\t"), {},
+                       [&](char c) { return std::ranges::count(header, c); });
   size_t key = SIZE_MAX;
   for (uint64_t line = 1; !rest.empty(); ++line) {
     const auto named = [line](const Status& status) {

@@ -350,7 +350,7 @@ void Expirer::Propose(std::vector<DueKey> keys) {
   }
   keys.resize(count);
   std::ranges::sort(keys);
-  keys.erase(std::ranges::unique(keys).begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   etcdserverpb::TxnRequest* const txn = request->mutable_txn();
   for (DueKey& due : keys) {
     etcdserverpb::Compare* const compare = txn->add_compare();

@@ -11,9 +11,9 @@
 namespace strata::server {
 namespace {
 
-enum class Verdict { kKeep, kRemove, kReport };
+enum class Fate { kKeep, kRemove, kReport };
 using Judge =
-    std::function<Verdict(std::string_view name, const std::string& path)>;
+    std::function<Fate(std::string_view name, const std::string& path)>;
 
 bool HasEntries(Env* env, const std::string& path) {
   const auto names = env->List(path);
@@ -30,9 +30,9 @@ Status Sweep(Env* env, const std::string& directory, const Judge& judge,
   bool removed = false;
   for (const std::string& name : names) {
     const std::string path = JoinPath(directory, name);
-    const Verdict verdict = judge(name, path);
-    if (verdict == Verdict::kReport) reported->push_back(path);
-    if (verdict != Verdict::kRemove) continue;
+    const Fate fate = judge(name, path);
+    if (fate == Fate::kReport) reported->push_back(path);
+    if (fate != Fate::kRemove) continue;
     RETURN_IF_ERROR(env->RemoveAll(path));
     removed = true;
   }
@@ -40,18 +40,18 @@ Status Sweep(Env* env, const std::string& directory, const Judge& judge,
 }
 
 // In member/snap, beside the database.
-Verdict JudgeSnapEntry(std::string_view name) {
+Fate JudgeSnapEntry(std::string_view name) {
   // The log for a snapshot's receiver is empty while it has this name.
-  if (name == "db.tmp.log") return Verdict::kKeep;
+  if (name == "db.tmp.log") return Fate::kKeep;
   // From an interrupted defragmentation or transfer, also of etcd.
   if (name.starts_with("db.tmp") || name.starts_with("tmp")) {
-    return Verdict::kRemove;
+    return Fate::kRemove;
   }
   // Raft snapshots have only the members.
   for (const char* end : {".snap", ".snap.tmp", ".snap.broken"}) {
-    if (name.ends_with(end)) return Verdict::kKeep;
+    if (name.ends_with(end)) return Fate::kKeep;
   }
-  return Verdict::kReport;
+  return Fate::kReport;
 }
 
 // In place, because a process that is opening the store may have it mapped.
@@ -80,19 +80,19 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
 
   const Judge in_member = [&](std::string_view, const std::string& path) {
     if (path == paths.index && options.index_file.changes == 0) {
-      return Verdict::kRemove;
+      return Fate::kRemove;
     }
     const bool used = path == paths.snap || path == paths.index ||
                       path == processes ||
                       (has_log && (wal + "/").starts_with(path + "/"));
-    return used || !HasEntries(env, path) ? Verdict::kKeep : Verdict::kReport;
+    return used || !HasEntries(env, path) ? Fate::kKeep : Fate::kReport;
   };
   const Judge in_snap = [&](std::string_view name, const std::string& path) {
-    return path == paths.database ? Verdict::kKeep : JudgeSnapEntry(name);
+    return path == paths.database ? Fate::kKeep : JudgeSnapEntry(name);
   };
   // Spare segments have no records. etcd keeps a log that it has repaired.
   const Judge in_wal = [](std::string_view name, const std::string&) {
-    return name.ends_with(".broken") ? Verdict::kReport : Verdict::kKeep;
+    return name.ends_with(".broken") ? Fate::kReport : Fate::kKeep;
   };
   RETURN_IF_ERROR(Sweep(env, paths.member, in_member, &left));
   RETURN_IF_ERROR(Sweep(env, paths.snap, in_snap, &left));
@@ -102,8 +102,8 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   if (world.apply_hook == nullptr) {
     const Judge in_processes = [](std::string_view name, const std::string&) {
       return name.starts_with("request-") || name.starts_with("reply-")
-                 ? Verdict::kRemove
-                 : Verdict::kKeep;
+                 ? Fate::kRemove
+                 : Fate::kKeep;
     };
     RETURN_IF_ERROR(Sweep(env, processes, in_processes, &left));
     RETURN_IF_ERROR(OverwriteWithZeros(env, JoinPath(processes, "state")));

@@ -21,8 +21,8 @@ uint64_t BytesOf(const raft::Message& message) {
 }
 
 // Returns false if the queue has no room for `message`.
-bool Queue(raft::Message message, std::vector<raft::Message>* queue,
-           uint64_t* queue_bytes) {
+bool QueueMessage(raft::Message message, std::vector<raft::Message>* queue,
+                  uint64_t* queue_bytes) {
   const uint64_t bytes = BytesOf(message);
   if (queue->size() >= kMaxMessages ||
       *queue_bytes + bytes > kMaxMessageBytes) {
@@ -125,14 +125,16 @@ bool RaftInbox::Receive(raft::Message message) {
   if (stopped_) return true;
   if (message.type == raft::MessageType::kPropose) {
     const size_t entries = message.entries.size();
-    if (!Queue(std::move(message), &requests_.forwarded, &forwarded_bytes_)) {
+    if (!QueueMessage(std::move(message), &requests_.forwarded,
+                      &forwarded_bytes_)) {
       return false;
     }
     requests_.proposals += entries;
     if (ProposalsAreDue()) Wake();
     return true;
   }
-  if (!Queue(std::move(message), &work_.messages, &work_.message_bytes)) {
+  if (!QueueMessage(std::move(message), &work_.messages,
+                    &work_.message_bytes)) {
     return false;
   }
   Wake();
