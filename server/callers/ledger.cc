@@ -126,8 +126,10 @@ std::vector<CallerUsage> CallerLedger::Usage(size_t max_callers) const {
 void CallerLedger::LeaseGranted(LeaseId id,
                                 std::shared_ptr<CallerAccount> owner) {
   const MutexLock lock(&leases_mutex_);
-  const auto [at, added] = owners_.try_emplace(id, std::move(owner));
-  if (added) at->second->AddLeases(1);
+  const auto [at, added] = owners_.try_emplace(id);
+  if (!added) return;
+  at->second = std::move(owner);
+  at->second->AddLeases(1);
 }
 
 void CallerLedger::LeaseEnded(LeaseId id) {
