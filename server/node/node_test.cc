@@ -130,7 +130,8 @@ TEST_F(NodeTest, ReleasesOldSegmentsAndStartsFromTheSnapshot) {
     node_.RunFor(std::chrono::milliseconds(20));
   }
   const auto segments = env_.List("data/member/wal").value();
-  EXPECT_LE(segments.size(), 4u);
+  // Of 13. The number depends on where in a segment the last snapshot falls.
+  EXPECT_LE(segments.size(), 5u);
   EXPECT_EQ(segments.front().find("0000000000000000-"), std::string::npos);
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(node_->store()->revision(), Revision(401));
