@@ -171,7 +171,7 @@ class OfOneMember(Case):
     def test_max_txn_compare_keys(self):
         def txn():
             whole = {"key": encoded("compared/"), "range_end": encoded("compared0"), "result": "GREATER"}
-            return Gateway(self.subject.port).must(
+            return Gateway(self.subject.client_port).must(
                 "/v3/kv/txn", {"compare": [whole, whole], "success": [{"request_put": {"key": encoded("x")}}]})
         for number in range(2):
             self.put(f"compared/{number}")
