@@ -201,7 +201,7 @@ class ProgramTest(unittest.TestCase):
         next(data.glob("lmdb-*/store/data.mdb")).unlink()
         self.assertIn("is missing", self.bench(line, (1,)))
         self.bench(f"{line} --seed 2")
-        self.assertEqual(len(list(data.iterdir())), 9)
+        self.assertEqual(len(list(data.iterdir())), 10)
         shutil.rmtree(data)
 
     def test_a_cold_cache_is_read_from_the_disk(self) -> None:
@@ -243,6 +243,8 @@ class ProgramTest(unittest.TestCase):
     def test_the_manuals_commands_work(self):
         blocks = [(language, text) for language, _, text in docs_check.blocks(MANUAL)]
         (self.folder / "sessions.yaml").write_text(next(text for _, text in blocks if text.startswith("# sessions")))
+        orders = (json.dumps({"id": number, "item": "x" * number}) + "\n" for number in range(120))
+        (self.folder / "orders.jsonl").write_text("".join(orders))
         smaller = {"run": SMALL, "sweep": SMALL, "disk": "--duration 30ms --rounds 1", "compare": ""}
         said = {}
         for line in (line for language, text in blocks if language == "sh" for line in text.splitlines()):
@@ -252,6 +254,8 @@ class ProgramTest(unittest.TestCase):
                 small = smaller[command]
                 if " embedded " in line or "--duration" in line:
                     small = small.replace("--operations 40", "" if " embedded " in line else "--duration 20ms")
+                if " --data " in line:
+                    small = "--rounds 1"
                 said[command] = self.bench(f"{line.split(maxsplit=1)[1]} {small}", (0, 2))
         shutil.rmtree(self.folder / "stratabench-data")
         self.assertRegex(said["disk"], "(Yes: this disk is|No: this disk is not) good enough")
