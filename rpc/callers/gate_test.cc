@@ -52,7 +52,7 @@ class WatchSink : public StreamSink {
   void Finish(const Status&) override { ADD_FAILURE() << "the stream ended"; }
 };
 
-// The gate's clock stands still, so no rate recovers.
+// The gate's clock is stopped, so no rate recovers.
 class GateTest : public testing::Test {
  protected:
   void Start(AuditLevel level = AuditLevel::kAdmin) {

@@ -43,7 +43,7 @@ struct CallerUsage {
   std::string caller = {};
   std::string address = {};  // the host of a recent call
 
-  // Totals since the member started, or since the caller was last listed anew.
+  // Totals since the member started, or since the caller last entered the list.
   uint64_t requests = 0;  // calls, and messages sent on streams
   uint64_t received_bytes = 0;
   uint64_t written_bytes = 0;  // part of the received bytes

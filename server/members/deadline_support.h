@@ -21,7 +21,7 @@ namespace strata::server {
 // asked at the first put with a TTL, and regularly from then on.
 //
 // Only evidence refuses a put: a member counts as what it last said, and one
-// that has never responded is trusted, because it may be down for good. If it
+// that has never responded is trusted, because it may never return. If it
 // turns out to be etcd, it drops the deadlines and still applies the deletes.
 //
 // Thread-safe.

@@ -143,7 +143,7 @@ class RuntimeTest(unittest.TestCase):
     def test_calls_work_after_a_fork_from_c(self) -> None:
         self.run_script("""
             import ctypes
-            time.sleep(0.2)  # lets the idle worker release the GIL for good
+            time.sleep(0.2)  # lets the idle worker release the GIL and stay idle
             if ctypes.PyDLL(None).fork() == 0:
                 db.snapshot("backup")
                 with strata.open("other", shared=True) as other, other.lease(600):
