@@ -178,6 +178,11 @@ struct DbOptions {
   // With `shared`: the options that are not adopted although they have their
   // default value, by their names in docs/c.md, such as "keep_age".
   std::vector<std::string> given_options = {};
+
+  // The most memory for what gets and iterators remember: where they found
+  // values in the file and, with compression, the decompressed values. It is
+  // taken as they read. 0: an eighth of the memory; negative: none.
+  int64_t cache_bytes = 0;
 };
 
 }  // namespace strata
