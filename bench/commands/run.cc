@@ -75,9 +75,12 @@ class RunCommand {
     command->flags.Add("data", &data_,
                        "For the workload embedded: use these records, which "
                        "are JSON Lines, CSV with a header, or a folder");
-    command->flags.Add("data-key", &data_key_,
+    command->flags.Add("data-key", &data_fields_.key,
                        "The field of --data that is the key (default: key, id, "
                        "or the first)");
+    command->flags.Add("data-value", &data_fields_.value,
+                       "The field of --data that is the value (default: the "
+                       "whole line or row)");
     flags_.AddTo(&command->flags);
     if (extension_.add_flags) extension_.add_flags(command);
   }
@@ -91,7 +94,11 @@ class RunCommand {
     suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
     suite_.cgroup = flags_.options.cgroup;
     suite_.json_values = !command_->flags.Given("compressibility");
-    RETURN_IF_ERROR(SuiteRows::Validate(suite_.rows).WithContext("--rows"));
+    const bool has_data = command_->flags.Given("data");
+    if (has_data && !command_->flags.Given("rows")) suite_.rows = {"all"};
+    RETURN_IF_ERROR((has_data ? ValidateRecordsRows(suite_.rows)
+                              : SuiteRows::Validate(suite_.rows))
+                        .WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {
       if (std::ranges::count(context.arguments, custom.name) == 0) continue;
       if (context.arguments.size() > 1) {
@@ -99,9 +106,8 @@ class RunCommand {
       }
       return custom.run(context, flags_.options);
     }
-    ASSIGN_OR_RETURN(Report report, command_->flags.Given("data")
-                                        ? MeasureData(context)
-                                        : Measure(context));
+    ASSIGN_OR_RETURN(Report report,
+                     has_data ? MeasureData(context) : Measure(context));
     AddWinners("", &report);
     return Publish(context, flags_.options.output, std::move(report));
   }
@@ -147,9 +153,10 @@ class RunCommand {
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(/*other_targets=*/false));
     RETURN_IF_ERROR(flags_.UseTuning(engines, context.flags));
-    context.flags->Use({"engine", "data", "data-key", "seed"});
+    context.flags->Use(
+        {"engine", "data", "data-key", "data-value", "rows", "seed"});
     context.monitor->Show("reading --data");
-    ASSIGN_OR_RETURN(const Records records, ReadRecords(data_, data_key_));
+    ASSIGN_OR_RETURN(const Records records, ReadRecords(data_, data_fields_));
     ASSIGN_OR_RETURN(const auto scratch,
                      ScratchDirectory::Create(flags_.options.directory,
                                               RecordsSpaceNeeded(records)));
@@ -164,7 +171,7 @@ class RunCommand {
           engine, engine, store, EmbeddedSuiteSpec(), context.monitor));
       trials.back().run = [&](int round) -> StatusOr<std::vector<Measurement>> {
         ASSIGN_OR_RETURN(Measurement measurement,
-                         RunRecordsSuite(engine, store, records,
+                         RunRecordsSuite(engine, store, records, suite_.rows,
                                          flags_.options.drive.seed + round - 1,
                                          context.monitor));
         return std::vector{std::move(measurement)};
@@ -238,7 +245,8 @@ class RunCommand {
   const RunExtension extension_;
   std::vector<std::string> engines_ = {"strata"};
   SuiteOptions suite_;
-  std::string data_, data_key_;
+  std::string data_;
+  RecordFields data_fields_;
   WorkloadFlags flags_;
 };
 

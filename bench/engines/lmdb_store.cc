@@ -43,6 +43,7 @@ class LmdbReader : public WalkingReader<LmdbReader> {
     if (result != MDB_NOTFOUND) RETURN_IF_ERROR(FromLmdb(result));
     return found;
   }
+  bool GetCopies() const override { return true; }
 
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {

@@ -12,6 +12,7 @@
 
 #include <map>
 #include <mutex>
+#include <type_traits>
 #include <utility>
 
 #include "base/bytes.h"
@@ -141,6 +142,9 @@ class LsmReader : public WalkingReader<LsmReader<Api>> {
     if (status.IsNotFound()) return std::optional<std::string_view>();
     RETURN_IF_ERROR(FromLsm(status));
     return std::optional(ViewOfSlice(value_));
+  }
+  bool GetCopies() const override {
+    return std::is_same_v<typename Api::Value, std::string>;
   }
 
   Status Walk(std::string_view from, bool reverse, uint64_t limit,

@@ -1,7 +1,9 @@
 #include "bench/engines/records_suite.h"
 
 #include <algorithm>
+#include <array>
 #include <functional>
+#include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
@@ -10,13 +12,23 @@
 
 #include "base/env.h"
 #include "base/random.h"
+#include "base/text.h"
 #include "bench/engines/engines.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/process_stat.h"
+#include "cmd/text/strings.h"
 
 namespace strata::bench {
 namespace {
 
+// In the order of the report, which ranks the engines by the first.
+constexpr std::array kRecordsRows = {"get",  "seek",       "scan",    "load",
+                                     "edit", "queue",      "get-old", "written",
+                                     "disk", "disk-edited"};
+// A pass of reads may take only milliseconds, which one stall would spoil.
+constexpr size_t kReadPasses = 3;
+// With less, an engine's fixed costs outweigh those of the records.
+constexpr uint64_t kFewRecordsBytes = 8 << 20;
 constexpr size_t kLoadBatch = 50;
 // Leaves room for the keys and a request's own bytes in Strata's limit.
 constexpr uint64_t kLoadBatchBytes = 256 << 10;
@@ -24,13 +36,14 @@ constexpr uint64_t kMaxSeeks = 20'000, kSeekRows = 10;
 constexpr uint64_t kEditPasses = 3, kCompactionsPerPass = 4;
 constexpr uint64_t kMaxJobs = 50'000, kWaitingJobs = 1000;
 
-// Copies each value, as its user would: otherwise a store that returns pointers
-// into a mapped file is not charged for reading it.
+// Copies each value once, as its user would: otherwise a store that returns
+// pointers into a mapped file is not charged for reading it.
 class ValueSink {
  public:
   void Add(std::string_view value) {
     digest_.Add({buffer_.data(), value.copy(buffer_.data(), buffer_.size())});
   }
+  void AddCopy(std::string_view copy) { digest_.Add(copy); }
   // Compares with the values added since the last call.
   Status Expect(const ValueDigest& written) {
     const ValueDigest read = std::exchange(digest_, {});
@@ -47,9 +60,10 @@ class ValueSink {
 class RecordsSuite {
  public:
   RecordsSuite(std::string engine, StoreOptions options, const Records& records,
-               uint64_t seed, Monitor* monitor)
+               std::vector<std::string> rows, uint64_t seed, Monitor* monitor)
       : engine_(std::move(engine)),
-        raw_bytes_(static_cast<double>(records.bytes())),
+        rows_(std::move(rows)),
+        raw_bytes_(records.bytes()),
         monitor_(monitor),
         options_(std::move(options)),
         records_(records.all),
@@ -63,21 +77,39 @@ class RecordsSuite {
   StatusOr<Measurement> Run() {
     RETURN_IF_ERROR(MeasureLoad());
     RETURN_IF_ERROR(WithStore([this] { return MeasureReads(); }));
-    RETURN_IF_ERROR(MeasureEdits());
-    RETURN_IF_ERROR(WithStore([this] { return MeasureOldReads(); }));
-    RETURN_IF_ERROR(Env::Posix()->RemoveAll(options_.directory));
-    RETURN_IF_ERROR(WithStore([this] { return MeasureQueue(); }));
-    // Rows of time first: reports rank by the first metric.
-    const auto get = std::ranges::find(metrics_, "get", &Metric::name);
-    std::rotate(metrics_.begin(), get, get + 1);
-    return Measurement{.target = engine_,
-                       .workload = "embedded",
-                       .metrics = metrics_,
-                       .notes = notes_};
+    if (Wants("edit") || Wants("written") || Wants("disk-edited")) {
+      RETURN_IF_ERROR(MeasureEdits());
+      RETURN_IF_ERROR(WithStore([this] { return VerifyStore(); }));
+    }
+    if (Wants("get-old")) {
+      RETURN_IF_ERROR(WithStore([this] { return MeasureOldReads(); }));
+    }
+    if (Wants("queue")) {
+      RETURN_IF_ERROR(Env::Posix()->RemoveAll(options_.directory));
+      RETURN_IF_ERROR(WithStore([this] { return MeasureQueue(); }));
+    }
+    if (raw_bytes_ < kFewRecordsBytes) {
+      notes_.emplace_back(
+          "With so little data, load, edit and the rows of bytes mostly show "
+          "what it costs to open a store.");
+    }
+    Measurement result{
+        .target = engine_, .workload = "embedded", .notes = notes_};
+    for (const char* const row : kRecordsRows) {
+      if (Wants(row) && metrics_.contains(row)) {
+        result.metrics.push_back(metrics_[row]);
+      }
+    }
+    return result;
   }
 
  private:
   using Work = std::function<Status()>;
+
+  bool Wants(const std::string& row) const {
+    return std::ranges::count(rows_, row) > 0 ||
+           std::ranges::count(rows_, "all") > 0;
+  }
 
   Status WithStore(const Work& work) {
     RETURN_IF_ERROR(monitor_->CheckInterrupt());
@@ -91,8 +123,21 @@ class RecordsSuite {
     monitor_->Show(row);
     const CostMeter meter;
     RETURN_IF_ERROR(work());
-    metrics_.push_back({row, "µs", meter.Per(operations).seconds * 1e6});
+    metrics_[row] = {row, "µs", meter.Per(operations).seconds * 1e6};
     return monitor_->CheckInterrupt();
+  }
+
+  // Each call of `pass` times `row`. Keeps the median.
+  Status Repeat(const std::string& row, const Work& pass) {
+    if (!Wants(row)) return Status::Ok();
+    std::array<double, kReadPasses> times = {};
+    for (double& time : times) {
+      RETURN_IF_ERROR(pass());
+      time = metrics_[row].value;
+    }
+    std::ranges::sort(times);
+    metrics_[row].value = times[kReadPasses / 2];
+    return Status::Ok();
   }
 
   void Shuffle() {
@@ -117,7 +162,8 @@ class RecordsSuite {
   }
 
   void AddPerByte(const std::string& row, double bytes) {
-    metrics_.push_back({row, "bytes/byte", bytes / raw_bytes_});
+    metrics_[row] = {row, "bytes/byte",
+                     bytes / static_cast<double>(raw_bytes_)};
   }
 
   Status Load() {
@@ -164,6 +210,11 @@ class RecordsSuite {
     return right && next == records_.size() ? Status::Ok() : WrongReadError();
   }
 
+  Status VerifyStore() {
+    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
+    return Verify(reader.get());
+  }
+
   Status TimeGets(const std::string& row, StoreReader* reader) {
     Shuffle();
     // Contiguous, so that the clock does not count cache misses on the keys.
@@ -173,11 +224,13 @@ class RecordsSuite {
       keys += records_[number].key;
       sizes.push_back(records_[number].key.size());
     }
+    const bool copied = reader->GetCopies();
     RETURN_IF_ERROR(Time(row, sizes.size(), [&] {
       const char* at = keys.data();
       for (const uint16_t size : sizes) {
         ASSIGN_OR_RETURN(const auto value, reader->Get({at, size}));
-        sink_.Add(value.value_or(""));
+        const std::string_view bytes = value.value_or("");
+        copied ? sink_.AddCopy(bytes) : sink_.Add(bytes);
         at += size;
       }
       return Status::Ok();
@@ -191,10 +244,7 @@ class RecordsSuite {
         [this](std::string_view, std::string_view value) { sink_.Add(value); });
   }
 
-  Status MeasureReads() {
-    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
-    RETURN_IF_ERROR(Verify(reader.get()));
-    RETURN_IF_ERROR(TimeGets("get", reader.get()));
+  Status TimeSeeks(StoreReader* reader) {
     std::vector<std::string> starts;
     ValueDigest sought;
     while (starts.size() < std::min<uint64_t>(kMaxSeeks, records_.size())) {
@@ -206,14 +256,26 @@ class RecordsSuite {
     }
     RETURN_IF_ERROR(Time("seek", starts.size(), [&] {
       for (const std::string& from : starts) {
-        RETURN_IF_ERROR(Scan(reader.get(), from, kSeekRows));
+        RETURN_IF_ERROR(Scan(reader, from, kSeekRows));
       }
       return Status::Ok();
     }));
-    RETURN_IF_ERROR(sink_.Expect(sought));
+    return sink_.Expect(sought);
+  }
+
+  Status TimeScan(StoreReader* reader) {
     RETURN_IF_ERROR(Time("scan", records_.size(),
-                         [&] { return Scan(reader.get(), "", UINT64_MAX); }));
+                         [&] { return Scan(reader, "", UINT64_MAX); }));
     return sink_.Expect(DigestOf(0, records_.size()));
+  }
+
+  Status MeasureReads() {
+    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
+    RETURN_IF_ERROR(Verify(reader.get()));
+    RETURN_IF_ERROR(
+        Repeat("get", [&] { return TimeGets("get", reader.get()); }));
+    RETURN_IF_ERROR(Repeat("seek", [&] { return TimeSeeks(reader.get()); }));
+    return Repeat("scan", [&] { return TimeScan(reader.get()); });
   }
 
   // Adds `step` to one byte of each record, and writes it.
@@ -262,16 +324,15 @@ class RecordsSuite {
     return Status::Ok();
   }
 
+  // Leaves the store one edit ahead of records_.
   Status MeasureOldReads() {
-    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
-    RETURN_IF_ERROR(Verify(reader.get()));
     const std::unique_ptr<StoreReader> old = store_->NewHistoryReader();
     if (old == nullptr) return Status::Ok();
     RETURN_IF_ERROR(EditAll(1, /*compacts=*/false));
     for (auto& [key, value] : records_) --value[value.size() / 2];
     RETURN_IF_ERROR(AwaitQuiet(options_.directory, *monitor_).status());
     RETURN_IF_ERROR(Verify(old.get()));
-    return TimeGets("get-old", old.get());
+    return Repeat("get-old", [&] { return TimeGets("get-old", old.get()); });
   }
 
   Status MeasureQueue() {
@@ -310,7 +371,8 @@ class RecordsSuite {
   }
 
   const std::string engine_;
-  const double raw_bytes_;
+  const std::vector<std::string> rows_;
+  const uint64_t raw_bytes_;
   Monitor* const monitor_;
   StoreOptions options_;
   std::vector<DataRecord> records_;  // in key order, with their edits
@@ -318,15 +380,27 @@ class RecordsSuite {
   Random random_;
   std::unique_ptr<Store> store_;
   ValueSink sink_;
-  std::vector<Metric> metrics_;
+  std::map<std::string, Metric> metrics_;  // by name
   std::vector<std::string> notes_;
 };
 
 }  // namespace
 
+Status ValidateRecordsRows(const std::vector<std::string>& rows) {
+  std::vector<std::string> known(kRecordsRows.begin(), kRecordsRows.end());
+  known.emplace_back("all");
+  if (rows.empty()) return InvalidArgumentError("name a row");
+  for (const std::string& row : rows) {
+    if (std::ranges::count(known, row) > 0) continue;
+    return InvalidArgumentError("--data has no row " + Quoted(row) +
+                                "; choose from " + text::Joined(known, ", "));
+  }
+  return Status::Ok();
+}
+
 std::string DescribeRecordsSuite(const Records& records) {
   return DescribeRecords(records) +
-         "; means for each record or seek; each read copies its value; no "
+         "; means for each record or seek; each read copies its value once; no "
          "write is synced; load and edit include Open and Close";
 }
 
@@ -339,10 +413,11 @@ uint64_t RecordsSpaceNeeded(const Records& records) {
 
 StatusOr<Measurement> RunRecordsSuite(const std::string& engine,
                                       const StoreOptions& options,
-                                      const Records& records, uint64_t seed,
-                                      Monitor* monitor) {
+                                      const Records& records,
+                                      const std::vector<std::string>& rows,
+                                      uint64_t seed, Monitor* monitor) {
   StatusOr<Measurement> measurement =
-      RecordsSuite(engine, options, records, seed, monitor).Run();
+      RecordsSuite(engine, options, records, rows, seed, monitor).Run();
   RETURN_IF_ERROR(Env::Posix()->RemoveAll(options.directory));
   return measurement;
 }

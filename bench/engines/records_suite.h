@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "bench/engines/store.h"
@@ -13,16 +14,19 @@
 // The workload "embedded" on a user's own records (--data).
 namespace strata::bench {
 
+// Returns InvalidArgument unless there is a name, and each is a row or "all".
+Status ValidateRecordsRows(const std::vector<std::string>& rows);
 std::string DescribeRecordsSuite(const Records& records);
 // The free space that it needs.
 uint64_t RecordsSpaceNeeded(const Records& records);
 
-// Measures the rows that docs/stratabench.md defines. A wrong result is
+// Measures `rows`, which docs/stratabench.md defines. A wrong result is
 // DataLoss. Ignores options.sync, and removes options.directory.
 StatusOr<Measurement> RunRecordsSuite(const std::string& engine,
                                       const StoreOptions& options,
-                                      const Records& records, uint64_t seed,
-                                      Monitor* monitor);
+                                      const Records& records,
+                                      const std::vector<std::string>& rows,
+                                      uint64_t seed, Monitor* monitor);
 
 }  // namespace strata::bench
 

@@ -108,6 +108,7 @@ class SqliteReader : public WalkingReader<SqliteReader> {
         [&](auto, std::string_view value) { found = copy_.assign(value); }));
     return found;
   }
+  bool GetCopies() const override { return true; }
 
   Status Walk(std::string_view from, bool reverse, uint64_t limit,
               const auto& visit) {

@@ -62,6 +62,8 @@ class StoreReader {
   // Returns nullopt for a missing key. The value is valid until the next call.
   virtual StatusOr<std::optional<std::string_view>> Get(
       std::string_view key) = 0;
+  // Whether Get returns the reader's own copy, and not the store's memory.
+  virtual bool GetCopies() const { return false; }
   // Visits up to `limit` keys from `from` on, in ascending order, or with
   // `reverse` in descending order. REQUIRES: `from` is not empty if `reverse`
   virtual Status Scan(std::string_view from, bool reverse, uint64_t limit,

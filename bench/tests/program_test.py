@@ -92,23 +92,41 @@ class ProgramTest(unittest.TestCase):
             self.assertEqual(set(metrics) | {"written"}, listed - without, engine)
         self.assertIn("300 records, keys of 2 B", self.settings()["embedded"])
 
+    def test_rows_of_a_users_records_can_be_selected(self) -> None:
+        (self.folder / "rows.csv").write_text("id\n1\n2\n")
+        line = "run embedded --data rows.csv --rounds 1 --rows"
+        for rows in ("get,scan", "get-old", "queue", "disk-edited"):
+            chosen, = self.summary(f"{line} {rows}").values()
+            self.assertEqual(list(chosen), rows.split(","))
+        self.assertIn('no row "put"; choose from get,', self.bench(f"{line} put", (1,)))
+
     def test_records_come_as_people_have_them(self) -> None:
         def described(name: str, content: bytes, flags: str = "") -> str:
             (self.folder / name).parent.mkdir(exist_ok=True)
             (self.folder / name).write_bytes(content)
-            self.summary(f"run embedded --engine lmdb --rounds 1 --data {name.split('/')[0]} {flags}")
+            self.summary(f"run embedded --engine lmdb --rounds 1 --rows get --data {name.split('/')[0]} {flags}")
             return self.settings()["embedded"]
         rows = 'Name;ID\r\n"a;""b""\r\nc";1\r\n\r\nother;2\r\nother;3'
         self.assertIn("3 records, keys of 1 B", described("a.csv", rows.encode("utf-16")))
         self.assertRegex(described("a.csv", rows.encode("utf-8-sig"), "--data-key name"),
-                         "^2 records, keys of 6 B.*1.* more were replaced")
+                         "^2 records, keys of 6 B.*replaced by a later one.*: 1 record;")
+        for content in (b'text , id \n"a, b", 10\n  \n "c, d" , 20\n,\n', b"sep=;\ntext;id;\na, b;10;\nc, d;20;\n",
+                        b'"text"|"id"|"x,y,z,w"\ra, b|10\rc, d|20',
+                        b'{"text":"a\\n\\tb","id":10}\r{"id":"20","text":"c, d"}'):
+            self.assertIn('2 records, keys of 2 B, values of 4 B; the key is the field "id"; means',
+                          described("a", content, "--data-value TEXT"))
         described("files/one", b"\0binary")
-        self.assertRegex(described("files/empty", b""), "^1 records, keys of 3 B, values of 7 B.*skipped")
+        self.assertRegex(described("files/empty", b""), "^1 record, keys of 3 B, values of 7 B; skipped")
         for content, error in ((b'{"id":1}\n{"id":', "line 2: not a JSON object"), (b'a,b\n"1,2\n', "line 2: a quote"),
-                               (b'{"id":1}\n{"a":2}', 'line 2: the field "id"'), (b"a,b\n", "no record"),
-                               (b"\x1f\x8b\x08\0\0", "not text")):
+                               (b'{"id":1}\n{"a":2}', 'line 2: the field "id" is missing'), (b"a,b\n", "no record"),
+                               (b"\x1f\x8b\x08\0\0", "not text"), (b'{"id":"\xe9"}', "line 1: not UTF-8"),
+                               (b"Orders,,\n\nname,id\na,1", 'line 3: there are 2 fields, but the header "Orders,,"'),
+                               (b"# Orders\nname;id\na;1", "line 2: there are 2 fields"), (b"", "is empty")):
             (self.folder / "bad").write_bytes(content)
             self.assertIn(error, self.bench("run embedded --data bad", (1,)))
+        piped = subprocess.check_output([PROGRAM, *"run embedded --rounds 1 --rows get --data /dev/stdin".split()],
+                                        input="id\n1\n2\n", cwd=self.folder, text=True)
+        self.assertIn("2 records", piped)
 
     def test_embedded_rows_can_be_selected(self) -> None:
         line = "run embedded --engine lmdb --keys 1 --rounds 1"

@@ -25,24 +25,31 @@ struct Records {
   std::vector<DataRecord> all = {};  // in key order; no key twice; never empty
   uint64_t key_bytes = 0;
   uint64_t value_bytes = 0;
-  uint64_t replaced = 0;  // by a later record with the same key
-  uint64_t skipped = 0;   // an empty key or value, or one over the limits
+  uint64_t replaced = 0;       // by a later record with the same key
+  uint64_t skipped = 0;        // an empty key or value, or one over the limits
+  std::string key_field = {};  // as the file spells it; empty for a folder
 
   uint64_t bytes() const { return key_bytes + value_bytes; }
+};
+
+// The fields of a line or row that make a record. Letter case is ignored.
+struct RecordFields {
+  std::string key = {};    // empty: "key" or "id", or else the first
+  std::string value = {};  // empty: the whole line or row
 };
 
 // Reads one of:
 //
 //   a folder    each file is a value, and its path below the folder the key
-//   JSON Lines  each line is a value, and must be an object
-//   CSV         each row after the header is a value; with , ; or tabs
+//   JSON Lines  each line is a record, and must be an object
+//   CSV         each row after the header is a record; with , ; | or tabs
 //
-// The key of a line or row is its field `key_field`. If that is empty, it is
-// the field "key" or "id", or else the first. Errors name the file and line.
+// The last two may be a pipe. Errors name the file and line.
 StatusOr<Records> ReadRecords(const std::string& path,
-                              const std::string& key_field);
+                              const RecordFields& fields);
 
-// "66559 records, keys of 35 B, values of 789 B", and what was left out.
+// "66,559 records, keys of 35 B, values of 789 B"; then the key's field, and
+// what was left out.
 std::string DescribeRecords(const Records& records);
 
 }  // namespace strata::bench
