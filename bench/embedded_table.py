@@ -1,23 +1,21 @@
-"""The tables of docs/benchmarks.md that compare embedded stores, from reports of `stratabench run embedded`."""
+"""The full tables of embedded stores on generated records, from reports of `stratabench run embedded`."""
 import argparse
 import collections
 import json
 import pathlib
 import statistics
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from server_tables import number, stratabench_report
 from tables import table
 
 STORES = {"strata": "Strata", "strata-zstd": "Strata, zstd", "leveldb": "LevelDB", "rocksdb": "RocksDB",
-          "lmdb": "LMDB", "sqlite": "SQLite"}
+          "rocksdb-history": "RocksDB with history", "lmdb": "LMDB", "sqlite": "SQLite"}
 # The other CPU times are only in the reports.
 CPU_ROWS = ("overwrite-cpu", "put-cpu", "put-batch-cpu", "put-steady-cpu")
 # A setting, of which less is not better.
 UNRANKED = "memory-limit"
-README_ROWS = {"get": "get, µs", "seek": "seek and ten rows, µs", "scan": "scan, µs per key",
-               "put-sync": "synced put, µs", "put": "put without sync, µs",
-               "overwrite-written": "bytes written per overwrite", "disk": "bytes on disk per key"}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -44,52 +42,60 @@ class Sheet:
                 row = self.rows.setdefault((metric["name"], metric["unit"]), {})
                 row.setdefault(column, []).append(metric["value"])
 
-    def text(self, title: str) -> str:
+    def lines(self, label: Callable[[str, str], str]) -> list[list[str]]:
+        """`label` gets the name and the unit of a row."""
         lines = []
         for (name, unit), rounds in self.rows.items():
             medians = {column: statistics.median(values) for column, values in rounds.items()}
             best = min(medians.values()) if len(medians) > 1 and name != UNRANKED else None
             cells = {column: f"**{cell(value)}**" if value == best else cell(value)
                      for column, value in medians.items()}
-            lines.append([f"`{name}`, {unit}", *(cells.get(column, "-") for column in self.columns)])
-        return table(lines, [title, *self.columns])
+            lines.append([label(name, unit), *(cells.get(column, "-") for column in self.columns)])
+        return lines
+
+    def text(self, title: str) -> str:
+        return table(self.lines(lambda name, unit: f"`{name}`, {unit}"), [title, *self.columns])
 
 
 def cell(value: float) -> str:
     return f"{value:.3f}" if value < 0.1 else number(value)
 
 
-def render(reports: list[tuple[str, Any]]) -> str:
-    """Takes labels and reports. Returns one table for each size, then the stores' settings and the skipped rows."""
-    sheets: dict[str, Sheet] = collections.defaultdict(Sheet)
+def settings_of(report: Any) -> dict[str, str]:
+    return {setting["name"]: setting["value"] for setting in report["settings"]}
+
+
+def rounds_of(report: Any) -> list[Any]:
+    return [one for one in report["measurements"] if one["workload"] == "embedded"]
+
+
+def remarks(reports: Iterable[Any]) -> list[str]:
+    """The stores' settings, and then why rows are missing."""
     stores, notes = [], []
-    for label, report in reports:
-        settings = {setting["name"]: setting["value"] for setting in report["settings"]}
-        for one in report["measurements"]:
-            if one["workload"] != "embedded":
-                continue
-            target = one["target"]
-            column = STORES.get(target, target) + (f", {label}" if label else "")
-            sheets[settings["embedded"].split(";")[0]].add(column, one["metrics"])
-            stores.append(settings.get(f"{target} in embedded", settings[target]) + ".")
+    for report in reports:
+        settings = settings_of(report)
+        for one in rounds_of(report):
+            stores.append(settings.get(f"{one['target']} in embedded", settings[one["target"]]) + ".")
             notes += one.get("notes", [])
-    remarks = "\n".join(f"- {remark}" for remark in dict.fromkeys(stores + notes))
-    return "\n\n".join([*(sheet.text(title) for title, sheet in sheets.items()), remarks])
+    return list(dict.fromkeys(stores + notes))
 
 
-def headline(section: str) -> str:
-    """The main rows of the first table that `render` returned."""
-    head, _, *rows = ([text.strip() for text in line.strip("|").split("|")]
-                      for line in section.split("\n\n")[0].splitlines())
-    cells = {row[0].split("`")[1]: row[1:] for row in rows}
-    return table([[label, *cells[name]] for name, label in README_ROWS.items() if name in cells], head)
+def render(reports: list[tuple[str, Any]]) -> str:
+    """Takes labels and reports. Returns one table for each size, then the remarks."""
+    sheets: dict[str, Sheet] = collections.defaultdict(Sheet)
+    for label, report in reports:
+        for one in rounds_of(report):
+            column = STORES.get(one["target"], one["target"]) + (f", {label}" if label else "")
+            sheets[settings_of(report)["embedded"].split(";")[0]].add(column, one["metrics"])
+    notes = "\n".join(f"- {remark}" for remark in remarks(report for _, report in reports))
+    return "\n\n".join([*(sheet.text(title) for title, sheet in sheets.items()), notes])
 
 
 def read(argument: str) -> tuple[str, Any]:
     label, _, path = ("", "", argument) if pathlib.Path(argument).exists() else argument.rpartition("=")
     try:
         report = json.loads(pathlib.Path(path).read_text(encoding="utf-8"))
-        if any(one["workload"] == "embedded" for one in report["measurements"]):
+        if rounds_of(report):
             return label, report
     except OSError as error:
         raise SystemExit(f"--embedded-json: {error}") from None

@@ -23,6 +23,7 @@ import cost_plot
 import embedded_table
 import postgres_compare
 import postgres_kubernetes
+import records_table
 import server_process
 from server_tables import ServerTables, stratabench
 
@@ -58,6 +59,8 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "failover": ServerTables.failover,
     "large store": ServerTables.large_store,
     "backup": lambda tables: backup_table.measure(tables.args),
+    "records": lambda tables: records_table.measure(tables.args),
+    "value sizes": lambda tables: records_table.measure_sizes(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
     "kubernetes on postgres": lambda tables: postgres_kubernetes.measure(tables.args),
@@ -66,8 +69,8 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
 
 def headline(tables: ServerTables, name: str, text: str) -> str:
     """What the README says about a section, if anything."""
-    if name == "embedded":
-        return embedded_table.headline(text)
+    if name == "records":
+        return records_table.headline(text)
     return tables.cost_headline(etcd_version(tables.args)) if name == "cost" and tables.args.etcd else ""
 
 
@@ -96,6 +99,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--stratabench", default=str(TOP / "bazel-bin/bench/stratabench"))
     parser.add_argument("--stratautl", default=str(TOP / "bazel-bin/cmd/stratautl"))
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
+    records_table.add_arguments(parser)
     embedded_table.add_arguments(parser)
     parser.add_argument("--nodes", type=int, nargs=4, default=[20_000, 4000, 8000, 1600],
                         help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
@@ -129,8 +133,12 @@ def main() -> None:
         report += section
         # After each section, so that a later failure loses nothing.
         (args.out / "benchmarks.md").write_text(report, encoding="utf-8")
-        if args.write:
+        if args.write and name == "embedded":
+            print(f"The section embedded is too long for the page; it is in {args.out}/benchmarks.md.", file=sys.stderr)
+        elif args.write:
             write_section(args.page, name, text)
+            if name == "value sizes":
+                args.page.with_name(records_table.PLOT).write_bytes((args.out / records_table.PLOT).read_bytes())
             if name == "cost" and args.etcd:
                 args.page.with_name("cost.svg").write_text(cost_plot.draw(text), encoding="utf-8")
             if summary := headline(tables, name, text):

@@ -10,12 +10,18 @@ import tempfile
 import unittest
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(TOP / "bench"))
+import cost_plot  # noqa: E402
+import real_records  # noqa: E402
+import records_table  # noqa: E402
+import size_plot  # noqa: E402
+
 PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
             for flag, path in zip(["stratabench", "stratad", "stratautl", "echo"], sys.argv[1:])]
 SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes", *["10"] * 4,
          "--search-steps=1", "--step-seconds=0.2", "--failovers=1"]
 # The other sections with servers use the same code as the cost.
-SECTIONS = ["setup", "cost", "kubernetes", "failover", "large store", "backup", "embedded"]
+SECTIONS = ["setup", "cost", "kubernetes", "failover", "large store", "backup"]
 
 
 class ReportTest(unittest.TestCase):
@@ -36,12 +42,8 @@ class ReportTest(unittest.TestCase):
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
-        self.assertEqual(*(re.search(r"get`?, µs +\| +(\S+)", text["embedded"])[1]
-                           for text in (new, sections(readme.read_text()))))
 
     def test_the_plot_shows_the_table_of_the_page(self) -> None:
-        sys.path.insert(0, str(TOP / "bench"))
-        import cost_plot
         table = (TOP / "docs/benchmarks.md").read_text().split("<!-- begin cost -->")[1].split("<!-- end")[0]
         self.assertEqual((TOP / "docs/cost.svg").read_text(), cost_plot.draw(table))
 
@@ -64,6 +66,65 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(text.count("scan-low-memory was skipped"), 1)
         refused = subprocess.run([*command, f"--embedded-json={TOP / 'README.md'}"], capture_output=True, text=True)
         self.assertIn("README.md is not a report", refused.stderr)
+
+
+class RecordsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_it_publishes_real_records_and_only_prints_generated_ones(self) -> None:
+        page = pathlib.Path(shutil.copyfile(TOP / "docs/benchmarks.md", self.folder / "page.md"))
+        readme = pathlib.Path(shutil.copyfile(TOP / "README.md", self.folder / "README.md"))
+        for name in real_records.MAKERS:
+            real_records.write(self.folder / f"records/{name}-20.jsonl", ((f"{i:03}", "é\n" + name) for i in range(20)))
+        command = [sys.executable, str(TOP / "bench/report.py"), PROGRAMS[0], "--rounds=1", "--records-limit=20",
+                   "--value-sizes", "16", "65536", "--write", f"--page={page}", f"--readme={readme}",
+                   f"--scratch={self.folder}", f"--out={self.folder}", "--only=records", "--only=value sizes"]
+        printed = subprocess.check_output([*command, "--only=embedded", "--embedded-keys=10", "--embedded-rows=get"],
+                                          text=True)
+        self.assertIn("`get`, µs", printed)
+        self.assertNotIn("`get`, µs", page.read_text())
+        self.assertIn("- files: 20 records, keys of 3 B, values of 8 B.", page.read_text())
+        self.assertIn("values of 64 KiB", (self.folder / "value-size-65536.json").read_text())
+        self.assertEqual((self.folder / "value-sizes.svg").read_text().count("<circle"), 2 * 2 * 5)
+
+        # Strata takes 2 µs in every row and its peers 3, except that LMDB scans in 1.
+        for path in self.folder.glob("records-*.json"):
+            report = json.loads(path.read_text())
+            for one in report["measurements"]:
+                for metric in one["metrics"]:
+                    wins = (one["target"], metric["name"]) == ("lmdb", "scan")
+                    metric["value"] = 1 if wins else 2 if one["target"] == "strata" else 3
+            path.write_text(json.dumps(report))
+        subprocess.run([*command, "--reuse-reports"], check=True, capture_output=True)
+        in_page, in_readme = (" ".join(path.read_text().split()) for path in (page, readme))
+        scan = "| scan, µs | 2.00 |" + " 3.00 |" * 4 + " **1.00** | 3.00 |"
+        self.assertEqual((in_page.count(scan), in_readme.count(scan)), (3, 1))
+        self.assertIn("ahead of all peers in 15. LMDB is faster in 3. <!--", in_readme)
+
+    def test_the_readme_shows_the_table_of_the_page(self) -> None:
+        page, readme = ((TOP / name).read_text().split("<!-- begin records -->\n")[1].split("\n<!-- end")[0]
+                        for name in ("docs/benchmarks.md", "README.md"))
+        self.assertEqual(readme, records_table.headline(page))
+
+    def test_the_plot_has_logarithmic_axes(self) -> None:
+        plot = size_plot.draw({"get": {"Strata": {16: 1, 1024: 2, 65536: 4}}})
+        (x1, y1), (x2, y2), (x3, y3) = (map(float, at) for at in re.findall(r'cx="(.*?)" cy="(.*?)"', plot))
+        self.assertTrue(x1 < x2 and y1 > y2)
+        self.assertAlmostEqual(x2 - x1, x3 - x2, delta=0.2)
+        self.assertAlmostEqual(y2 - y1, y3 - y2, delta=0.2)
+
+    def test_the_data_sets_are_even_samples_of_a_machines_files(self) -> None:
+        for name, size in (("a.py", 100), ("b.py", 99), ("c.txt", 200), ("d/e.h", 65_536), ("d/f.h", 65_537)):
+            (self.folder / name).parent.mkdir(exist_ok=True)
+            (self.folder / name).write_text("x" * size)
+        (self.folder / "link.py").symlink_to("a.py")
+        (self.folder / "loop").symlink_to(".")
+        roots = [str(self.folder), str(self.folder / "missing")]
+        self.assertEqual([len(text) for _, text in real_records.documents(roots, 10)], [100, 65_536])
+        self.assertEqual([json.loads(text)["size"] for _, text in real_records.files(roots, 2)], [100, 200])
+        self.assertEqual(real_records.packages(["Package: a\nSize: 1\n\n", "Package: a\n\n"], 10),
+                         [("/suite/0/packages/a", "Package: a\nSize: 1"), ("/suite/1/packages/a", "Package: a")])
 
 
 if __name__ == "__main__":
