@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "base/mutex.h"
@@ -36,6 +37,17 @@ constexpr Duration kCompactionCheckInterval = std::chrono::milliseconds(100);
 bool InKeyOrder(const etcdserverpb::RangeRequest& request) {
   return request.sort_target() == etcdserverpb::RangeRequest::KEY &&
          request.sort_order() != etcdserverpb::RangeRequest::DESCEND;
+}
+
+// How many keys like those of `piece` fill a piece. A scan selects keys before
+// it knows the sizes of their values, and selecting kPieceKeys for each few
+// large values would cost more than reading those.
+int64_t KeysPerPiece(const RangeResult& piece) {
+  uint64_t bytes = 1;
+  for (const std::string_view kv : piece.kvs) bytes += kv.size();
+  const auto keys =
+      static_cast<int64_t>(kPieceBytes * piece.kvs.size() / bytes);
+  return std::clamp<int64_t>(keys, 1, kPieceKeys);
 }
 
 class RangeStream : public StreamHandler,
@@ -214,6 +226,7 @@ class RangeStream : public StreamHandler,
       ASSIGN_OR_RETURN(const KeyValue last,
                        engine::DecodeKeyValue(piece.kvs.back()));
       if (!listing_) from_.assign(last.key).push_back('\0');
+      piece_keys_ = KeysPerPiece(piece);
       sink_->Write(StreamMessage(EncodeRangePiece(piece, nullptr)));
       return true;
     }
@@ -235,8 +248,8 @@ class RangeStream : public StreamHandler,
     RangeRequest piece = server::FromProto(request_);
     piece.max_bytes = kPieceBytes;
     piece.limit = request_.limit() > 0
-                      ? std::min(request_.limit() - taken_, kPieceKeys)
-                      : kPieceKeys;
+                      ? std::min(request_.limit() - taken_, piece_keys_)
+                      : piece_keys_;
     if (!first_read_) return piece;
     piece.range.key = from_;
     piece.uncounted = true;
@@ -259,8 +272,9 @@ class RangeStream : public StreamHandler,
   bool first_read_ = false;
   Revision first_revision_;  // the store's revision at the first piece
   int64_t count_ = 0;
-  std::string from_;   // where the next piece begins
-  int64_t taken_ = 0;  // key-values so far
+  std::string from_;                 // where the next piece begins
+  int64_t taken_ = 0;                // key-values so far
+  int64_t piece_keys_ = kPieceKeys;  // the limit of the next piece
 
   Mutex mutex_;
   bool begun_ GUARDED_BY(mutex_) = false;
