@@ -54,13 +54,25 @@ class StrataCaller : public Caller {
 
   void Subscribe(std::string_view method, std::string request,
                  Done each) override {
-    streams_.push_back(
-        channel_->Open(method, {.needs_leader = true},
-                       std::make_shared<Subscriber>(std::move(each))));
-    streams_.back()->Write(std::move(request));
+    Open(method, {.needs_leader = true}, std::move(each))
+        ->Write(std::move(request));
+  }
+
+  void CallStreaming(std::string_view method, std::string request,
+                     Done each) override {
+    client::Stream* const stream = Open(method, terms_, std::move(each));
+    stream->Write(std::move(request));
+    stream->EndWrites();
   }
 
  private:
+  client::Stream* Open(std::string_view method,
+                       const client::CallSettings& settings, Done each) {
+    streams_.push_back(channel_->Open(
+        method, settings, std::make_shared<Subscriber>(std::move(each))));
+    return streams_.back().get();
+  }
+
   void Begin() {
     if (load_ == nullptr) return;
     const Clock::time_point next = load_->begin();

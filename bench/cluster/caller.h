@@ -55,6 +55,9 @@ class Caller {
   // error if the stream ends, as it does at a member without a leader.
   virtual void Subscribe(std::string_view method, std::string request,
                          Done each) = 0;
+  // The same for a method that takes only one request, and needs no leader.
+  virtual void CallStreaming(std::string_view method, std::string request,
+                             Done each) = 0;
 
  protected:
   const Load* load_ = nullptr;  // null outside Run

@@ -131,6 +131,18 @@ StatusOr<std::string> Cluster::StatusOf(const std::string& endpoint) {
       {.timeout = kProbeTimeout * 2, .is_read = true, .endpoint = endpoint});
 }
 
+StatusOr<size_t> Cluster::FindLeader() {
+  constexpr uint32_t kHeader = 1, kMemberId = 2, kLeader = 4;
+  const std::vector<std::string>& endpoints = spec_.caller.cluster.endpoints;
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    ASSIGN_OR_RETURN(const std::string status, StatusOf(endpoints[i]));
+    const int64_t id =
+        client::NumberIn(client::BytesIn(status, kHeader), kMemberId);
+    if (id == client::NumberIn(status, kLeader)) return i;
+  }
+  return UnavailableError("the cluster has no leader; run the command again");
+}
+
 void Cluster::ReadQuota() {
   const ClientOptions& options = spec_.caller.cluster;
   if (const auto status = StatusOf(options.endpoints.front()); status.ok()) {
@@ -249,6 +261,12 @@ Status Cluster::CheckFits(uint64_t bytes, uint64_t keys,
   return QuotaError("this load writes about " +
                     FormatBytes(bytes + static_cast<uint64_t>(for_keys)) +
                     ", which");
+}
+
+uint64_t Cluster::StoredPodBytes(uint64_t bytes) const {
+  constexpr uint64_t kLeastRatio = 5;
+  return spec_.servers && spec_.servers->compresses() ? bytes / kLeastRatio
+                                                      : bytes;
 }
 
 Status Cluster::Charge(uint64_t bytes) {

@@ -68,6 +68,8 @@ class Cluster {
                               bool serializable = false);
   // The member's StatusResponse.
   StatusOr<std::string> StatusOf(const std::string& endpoint);
+  // The leader's index among the endpoints.
+  StatusOr<size_t> FindLeader();
   // Returns an ID to grant, which Close revokes. One thread at a time.
   int64_t NewLease();
 
@@ -85,6 +87,8 @@ class Cluster {
   // keys, would take the database beyond four fifths of its quota. A full one
   // refuses everyone's writes. `key_bytes` is the size of one key.
   Status CheckFits(uint64_t bytes, uint64_t keys, size_t key_bytes) const;
+  // A cautious estimate of what remains of `bytes` of pods in the database.
+  uint64_t StoredPodBytes(uint64_t bytes) const;
   // Counts a write that is about to be sent. Thread-safe.
   Status Charge(uint64_t bytes);
   // Reserves the space that Close needs to delete keys. Call it before Charge,

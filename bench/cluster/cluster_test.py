@@ -100,7 +100,10 @@ class Tamperer:
             return  # not a whole response
         if self.hide_size and (version := re.search(rb"\x12.3\.\d+\.\d+\x18", payload)):
             payload[version.end() - 1] = 15 << 3
-        for start, number, stop in list(fields(payload, 5, end)):
+        found = list(fields(payload, 5, end))
+        if len(found) == 1 and end > 200:  # a piece of RangeStream, which wraps a RangeResponse
+            found = list(fields(payload, 8, end)) if end < 1 << 14 else []
+        for start, number, stop in found:
             if number == self.number and stop - start > 200:
                 self.left -= 1
                 if self.left == 0 and self.drop:
@@ -228,6 +231,61 @@ class Measuring(Case):
             self.assertGreater(self.metrics(one)["peak memory"], 1)
             self.assertGreater(self.metrics(one)["database"] * 2**20, 6e6)
 
+    def test_a_large_store_is_measured_under_a_write_load(self) -> None:
+        steps = ["list", "steady", "first compaction", "next compaction", "backup", "restore"]
+        report = self.measure("run", "large", "--size=8MB", "--history=50%", "--rate=100", "--warm-up=0s",
+                              "--steps=list,compactions,backup,restore,copy,codec", "--compact-every=200ms",
+                              "--dir=data", f"--server=strata={STRATAD} --backend-compression=zstd",
+                              f"--server=etcd={server.ETCD_3_5}")
+        self.assertIn("400 values of 10000 bytes, 128 puts in flight; 400 old revisions", str(report["settings"]))
+        self.assertIn("without RangeStream was listed in pages", str(report["conclusions"]))
+        found = {target: {one["workload"]: self.metrics(one) for one in report["measurements"]
+                          if one["target"] == target} for target in SERVERS}
+        for target, rows in found.items():
+            self.assertEqual(list(rows), ["fill", *steps, "copy", "codec"])
+            for step in steps:
+                self.assertGreater(rows[step]["write p99"], 0, step)
+            for step in ("first compaction", "next compaction"):
+                self.assertGreater(rows[step]["revisions"], 0)
+                self.assertTrue(0 <= rows[step]["CPU share"] <= 100 and 0 <= rows[step]["written share"] <= 100)
+            self.assertGreater(rows["backup"]["file"] * 2**20, 7e6)  # plain, and with its history
+            self.assertGreater(rows["restore"]["new database"], 0.5)
+        self.assertLess(found["strata"]["fill"]["database"], found["etcd"]["fill"]["database"] / 2)
+        self.assertEqual(list(self.data.iterdir()), [])
+
+    def test_writes_go_on_during_a_restart_and_a_join(self) -> None:
+        report = self.measure("run", "large", "--keys=5", "--rate=100", "--warm-up=0s", "--members=3",
+                              "--steps=restart,join", f"--server={STRATAD}")
+        self.assertEqual([one["workload"] for one in report["measurements"]], ["fill", "restart", "join"])
+        for one in report["measurements"][1:]:
+            self.assertEqual([check["name"] for check in one["checks"]],
+                             ["writes succeed, with p99 under 50 ms", "no election"])
+
+    def test_slow_writes_fail_a_step(self) -> None:
+        slow = Tamperer(self.serve().client_port, ROW, nth=0, delay=0.06)
+        run = self.start("run", "large", "--keys=1", "--rate=10", "--warm-up=0s", f"--endpoints={slow.endpoint}")
+        self.assertRegex(self.finish(run, statuses=[CHECK_FAILED]), "FAIL +writes succeed, with p99 under 50 ms")
+
+    def test_a_list_streams_or_falls_back_to_pages(self) -> None:
+        for client in ("strata", "grpc"):
+            for target, program in SERVERS.items():
+                report = self.measure("run", "large", "--keys=10001", "--value-size=30", "--steps=list",
+                                      f"--client={client}", f"--server={program}")
+                listed = report["measurements"][1]
+                responses = round(self.metrics(listed)["throughput"] * listed["seconds"])
+                self.assertEqual("listed in pages" in str(report["conclusions"]), target == "etcd")
+                self.assertTrue(responses == 2 if target == "etcd" else responses > 2, responses)
+
+    def test_a_preloaded_history_is_compacted_at_the_start(self) -> None:
+        member = self.serve()
+        report = self.measure(*KUBERNETES, "--duration=200ms", "--compact-every=20s", "--preload-history", "--keep",
+                              f"--endpoints={member.endpoint}")
+        self.assertIn("preload-history", str(report["settings"]))
+        # 300 creates, and then 407 writes in each interval.
+        self.assertAlmostEqual(member.revision(), 301 + 2 * 407, delta=10)
+        self.assertIn(b"compacted", member.ctl("get", "/a", "--rev=700").stderr)
+        member.must("get", "/a", "--rev=720")
+
     def test_a_large_store_is_counted_and_defragmented_under_a_limit(self) -> None:
         (self.data / "cgroup.subtree_control").write_text("memory\n")  # a directory stands in for the cgroup
         report = self.measure("run", "large", "--size=1MB", "--steps=defragment,count", "--memory-limit=1GiB",
@@ -291,6 +349,9 @@ class Measuring(Case):
         self.fails("no-such-flag", "run", "kubernetes", f"--server={STRATAD} --no-such-flag")
         self.fails("two targets are called", "run", "put", f"--server={STRATAD}", f"--server={STRATAD}")
         self.fails("--nodes has no effect", "run", "put", "--nodes=5", f"--server={STRATAD}")
+        self.fails("needs --compact-every", "run", "kubernetes", "--preload-history", f"--server={STRATAD}")
+        self.fails("compactions needs a --rate", "run", "large", "--steps=compactions", f"--server={STRATAD}")
+        self.fails("--history.*at most 99%", "run", "large", "--history=100%", f"--server={STRATAD}")
         self.fails("--nodes must be", "run", "kubernetes", "--nodes=0", f"--server={STRATAD}")
         nobody = f"--endpoints=127.0.0.1:{server.free_port()}"
         self.fails("restart needs --server", "run", "large", "--steps=restart", nobody)
@@ -567,6 +628,7 @@ class Manual(Case):
                 words[1] = "example"
             words += ["--duration=10ms"] if words[0] == "record" else smaller.get(words[1], [])
             words += ["--max-steps=1"] if "--find-max" in words else []
+            words += ["--compact-every=100ms", "--rate=10", "--warm-up=0s"] if "--rate" in words else []
             self.finish(self.start(*words))
 
 

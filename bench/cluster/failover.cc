@@ -11,7 +11,6 @@
 
 #include "base/mutex.h"
 #include "bench/cluster/messages.h"
-#include "client/store/codec.h"
 
 namespace strata::bench {
 namespace {
@@ -52,18 +51,6 @@ class Outage {
   std::atomic<bool> ended_ = false;
 };
 
-StatusOr<size_t> FindLeader(Cluster* cluster) {
-  constexpr uint32_t kHeader = 1, kMemberId = 2, kLeader = 4;
-  const std::vector<std::string> endpoints = cluster->servers()->endpoints();
-  for (size_t i = 0; i < endpoints.size(); ++i) {
-    ASSIGN_OR_RETURN(const std::string status, cluster->StatusOf(endpoints[i]));
-    const int64_t id =
-        client::NumberIn(client::BytesIn(status, kHeader), kMemberId);
-    if (id == client::NumberIn(status, kLeader)) return i;
-  }
-  return UnavailableError("the cluster has no leader; run the command again");
-}
-
 // Returns after `limit`, or earlier once `done` is true.
 Status WaitAtMost(Duration limit, const Monitor& monitor,
                   const std::function<bool()>& done = nullptr) {
@@ -99,7 +86,7 @@ void SendPuts(const std::string& prefix, const std::stop_token& stop,
 
 StatusOr<Measurement> RunFailover(Cluster* cluster) {
   using std::chrono::seconds;
-  ASSIGN_OR_RETURN(const size_t leader, FindLeader(cluster));
+  ASSIGN_OR_RETURN(const size_t leader, cluster->FindLeader());
   Outage outage;
   ASSIGN_OR_RETURN(const auto caller,
                    cluster->NewCaller(/*in_flight=*/1, /*skipped=*/leader));
@@ -109,7 +96,7 @@ StatusOr<Measurement> RunFailover(Cluster* cluster) {
   Monitor& monitor = *cluster->monitor();
   monitor.Show("writing");
   RETURN_IF_ERROR(WaitAtMost(seconds(1), monitor));
-  ASSIGN_OR_RETURN(const size_t still_leader, FindLeader(cluster));
+  ASSIGN_OR_RETURN(const size_t still_leader, cluster->FindLeader());
   if (still_leader != leader)
     return UnavailableError(
         "the leader changed before it was killed; run the command again");

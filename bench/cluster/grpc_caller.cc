@@ -142,8 +142,14 @@ class GrpcCaller : public Caller {
                  Done each) override {
     Rpc* const rpc = Add(method, ToBuffer(request), std::move(each));
     rpc->context.AddMetadata("hasleader", "true");
-    rpc->stream = NextStub().PrepareCall(&rpc->context, rpc->method, &queue_);
-    rpc->stream->StartCall(rpc);
+    StartStream(rpc);
+  }
+
+  void CallStreaming(std::string_view method, std::string request,
+                     Done each) override {
+    Rpc* const rpc = Add(method, ToBuffer(request), std::move(each));
+    rpc->write_options.set_last_message();
+    StartStream(rpc);
   }
 
  private:
@@ -162,6 +168,7 @@ class GrpcCaller : public Caller {
     std::unique_ptr<grpc::GenericClientAsyncResponseReader> reader;
     std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream;
     Step step = Step::kStart;  // of a stream
+    grpc::WriteOptions write_options;
   };
 
   static grpc::ByteBuffer ToBuffer(const std::string& bytes) {
@@ -211,6 +218,11 @@ class GrpcCaller : public Caller {
     rpc->reader->Finish(&rpc->response, &rpc->status, rpc);
   }
 
+  void StartStream(Rpc* rpc) {
+    rpc->stream = NextStub().PrepareCall(&rpc->context, rpc->method, &queue_);
+    rpc->stream->StartCall(rpc);
+  }
+
   void EndCall(Rpc* rpc) {
     const Status status = FromGrpc(rpc->status);
     if (status.ok()) {
@@ -237,7 +249,7 @@ class GrpcCaller : public Caller {
       rpc->stream->Finish(&rpc->status, rpc);
     } else if (rpc->step == Rpc::Step::kStart) {
       rpc->step = Rpc::Step::kWrite;
-      rpc->stream->Write(rpc->request, rpc);
+      rpc->stream->Write(rpc->request, rpc->write_options, rpc);
     } else {
       if (rpc->step == Rpc::Step::kRead) Deliver(rpc->response, rpc->done);
       rpc->step = Rpc::Step::kRead;

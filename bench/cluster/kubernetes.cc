@@ -23,6 +23,7 @@ constexpr double kLongRunGrowthLimit = 0.05;
 constexpr double kNegligibleGrowthBytes = 1 << 20;
 // The history reaches its full size after two compactions, and the freed pages
 // are reused after the third.
+constexpr int kHistoryIntervals = 2;
 constexpr int kCompactionsToReuse = 3;
 constexpr int kCompactionsToJudge = 5;
 constexpr uint32_t kCreatesInFlight = 128;
@@ -71,6 +72,28 @@ void CheckLatencies(PaceResult* result) {
                                 .badness = Seconds(lag)});
 }
 
+// Creates the nodes and pods, and their history if that is wanted.
+Status Populate(Cluster* cluster, Caller* caller,
+                const KubernetesOptions& options, KubernetesTraffic* traffic) {
+  const auto run = [&](const std::string& activity) -> Status {
+    ASSIGN_OR_RETURN(const PaceResult result,
+                     Pacer::Run(cluster, caller, traffic,
+                                {.activity = activity,
+                                 .in_flight = kCreatesInFlight,
+                                 .series = KubernetesTraffic::SeriesNames(),
+                                 .repeat_refused = true}));
+    return result.overload.WithContext(activity);
+  };
+  RETURN_IF_ERROR(run("creating nodes and pods"));
+  RETURN_IF_ERROR(traffic->StartWrites());
+  for (int i = 1; options.preload_history && i <= kHistoryIntervals; ++i) {
+    traffic->PreloadInterval();
+    RETURN_IF_ERROR(run("writing history " + std::to_string(i) + "/" +
+                        std::to_string(kHistoryIntervals)));
+  }
+  return Status::Ok();
+}
+
 }  // namespace
 
 double LateGrowth(const std::vector<std::pair<double, double>>& sizes,
@@ -86,9 +109,10 @@ double LateGrowth(const std::vector<std::pair<double, double>>& sizes,
 }
 
 bool JudgesGrowth(const KubernetesOptions& options, const DriveOptions& drive) {
+  const int preloaded = options.preload_history ? kHistoryIntervals : 0;
   return options.compact_every > Duration::zero() &&
          drive.warm_up + drive.duration >=
-             kCompactionsToJudge * options.compact_every;
+             (kCompactionsToJudge - preloaded) * options.compact_every;
 }
 
 double GrowthLimit(const KubernetesOptions& options,
@@ -106,30 +130,28 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   KubernetesTraffic traffic(cluster, options, drive);
   Duration history = drive.warm_up + drive.duration;
   if (options.compact_every > Duration::zero()) {
-    history = std::min(history, 2 * options.compact_every);
+    const Duration kept = kHistoryIntervals * options.compact_every;
+    history = options.preload_history ? kept : std::min(history, kept);
   }
   RETURN_IF_ERROR(cluster->CheckFits(
-      traffic.initial_bytes() +
-          static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history)),
+      cluster->StoredPodBytes(
+          traffic.initial_bytes() +
+          static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history))),
       traffic.initial_keys(), traffic.key_bytes()));
 
-  PaceOptions pace{.activity = "creating nodes and pods",
-                   .in_flight = kCreatesInFlight,
-                   .series = KubernetesTraffic::SeriesNames(),
-                   .repeat_refused = true};
   ASSIGN_OR_RETURN(const auto caller, cluster->NewCaller(kRequestsInFlight));
-  ASSIGN_OR_RETURN(const PaceResult created,
-                   Pacer::Run(cluster, caller.get(), &traffic, pace));
-  RETURN_IF_ERROR(created.overload.WithContext(pace.activity));
-  RETURN_IF_ERROR(traffic.StartLoad());
+  RETURN_IF_ERROR(Populate(cluster, caller.get(), options, &traffic));
+  traffic.StartLoad();
 
-  pace.activity = std::to_string(options.nodes) + " nodes";
-  pace.repeat_refused = false;
-  pace.warm_up = drive.warm_up;
-  pace.duration = drive.duration;
-  pace.in_flight =
-      drive.concurrency != 0 ? drive.concurrency : kRequestsInFlight;
+  PaceOptions pace{.activity = std::to_string(options.nodes) + " nodes",
+                   .warm_up = drive.warm_up,
+                   .duration = drive.duration,
+                   .in_flight = drive.concurrency != 0 ? drive.concurrency
+                                                       : kRequestsInFlight,
+                   .series = KubernetesTraffic::SeriesNames()};
   if (options.fail_early) {
+    pace.fatal_series = KubernetesTraffic::kWatchLag;
+    pace.fatal = kLagLimit;
     pace.slow = kP99Limit;
     pace.slow_max = static_cast<uint64_t>(traffic.requests_per_second() *
                                           Seconds(drive.duration) / 100);

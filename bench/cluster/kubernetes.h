@@ -20,7 +20,10 @@ struct KubernetesOptions {
   uint32_t api_servers = 5;     // each watches every kind of object
   Duration compact_every = {};  // 0: never
   bool relist = false;          // one API server lists everything at half time
-  bool fail_early = false;      // ends as soon as the p99 cannot pass any more
+  bool fail_early = false;      // ends as soon as it cannot pass any more
+  // Two intervals of writes precede the run, as fast as the cluster takes them,
+  // so that it begins with a compaction of full size. REQUIRES: compact_every
+  bool preload_history = false;
 };
 
 struct KubernetesResult {

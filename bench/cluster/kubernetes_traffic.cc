@@ -20,7 +20,7 @@ constexpr uint64_t kPodWrites = 6;  // a create, four updates and a delete
 constexpr std::array<KindModel, 4> kKindModels = {{
     {"leases/kube-node-lease/", 600, 1.0 / 10},
     {"minions/", 8000, 1.0 / 300},
-    {"pods/default/", 10'000, kPodRate* kPodWrites},
+    {"pods/default/", kPodBytes, kPodRate* kPodWrites},
     {"events/default/", 700, kPodRate * 4},
 }};
 constexpr double kGetRate = 0.05;
@@ -102,25 +102,19 @@ std::chrono::seconds KubernetesTraffic::LeaseTtl(
 }
 
 void KubernetesTraffic::AddStream(decltype(Stream::send) send,
-                                  double per_second) {
-  streams_.push_back({.send = send, .interval_ns = 1e9 / per_second});
+                                  double per_second, Duration delay) {
+  streams_.push_back({.send = send,
+                      .interval_ns = 1e9 / per_second,
+                      .first = preloaded_ + delay});
 }
 
-Status KubernetesTraffic::StartLoad() {
+Status KubernetesTraffic::StartWrites() {
   using Self = KubernetesTraffic;
   const double nodes = options_.nodes;
   AddStream(&Self::RenewLease, nodes * kKindModels[kNodeLease].writes);
   AddStream(&Self::UpdateNode, nodes * kKindModels[kNode].writes);
   AddStream(&Self::ChangePod, nodes * kKindModels[kPod].writes);
   AddStream(&Self::CreateEvent, nodes * kKindModels[kEvent].writes);
-  AddStream(&Self::Get, nodes * kGetRate);
-  if (options_.compact_every > Duration::zero()) {
-    AddStream(&Self::Compact, 1 / Seconds(options_.compact_every));
-  }
-  if (options_.relist) {
-    AddStream(&Self::Relist, 1 / Seconds(drive_.warm_up + drive_.duration));
-    streams_.back().due = drive_.warm_up + drive_.duration / 2;
-  }
   lease_ = cluster_->NewLease();
   lease_granted_ = Clock::now();
   return cluster_
@@ -128,9 +122,30 @@ Status KubernetesTraffic::StartLoad() {
       .status();
 }
 
+void KubernetesTraffic::PreloadInterval() {
+  phase_ = Phase::kPreload;
+  preloaded_ += options_.compact_every;
+  compact_to_ = revision_;
+}
+
+void KubernetesTraffic::StartLoad() {
+  using Self = KubernetesTraffic;
+  phase_ = Phase::kLoad;
+  AddStream(&Self::Get, options_.nodes * kGetRate);
+  if (options_.compact_every > Duration::zero()) {
+    // The compaction of a preloaded history belongs to the measured time.
+    AddStream(&Self::Compact, 1 / Seconds(options_.compact_every),
+              options_.preload_history ? drive_.warm_up : Duration::zero());
+  }
+  if (options_.relist) {
+    AddStream(&Self::Relist, 1 / Seconds(drive_.warm_up + drive_.duration),
+              drive_.warm_up + drive_.duration / 2);
+  }
+}
+
 void KubernetesTraffic::Begin(Pacer* pacer) {
   pacer_ = pacer;
-  if (streams_.empty()) return;
+  if (phase_ != Phase::kLoad) return;
   for (Kind& kind : kinds_) {
     for (uint32_t i = 0; i < options_.api_servers; ++i) {
       kind.audit.Watch(pacer, revision_ + 1);
@@ -139,20 +154,23 @@ void KubernetesTraffic::Begin(Pacer* pacer) {
 }
 
 Duration KubernetesTraffic::NextDue() {
-  if (streams_.empty()) {
+  if (phase_ == Phase::kCreate) {
+    progress_ = 1.0 * kinds_[kPod].end() / pods_;
     return kinds_[kPod].end() < pods_ ? kClosedLoop : kEnded;
   }
   for (size_t i = 0; i < streams_.size(); ++i) {
-    if (streams_[i].due < streams_[next_stream_].due) next_stream_ = i;
+    if (streams_[i].due() < streams_[next_stream_].due()) next_stream_ = i;
   }
-  return streams_[next_stream_].due;
+  const Duration due = streams_[next_stream_].due() - preloaded_;
+  if (phase_ == Phase::kLoad) return due;
+  progress_ = 1 + Seconds(due) / Seconds(options_.compact_every);
+  return due < Duration::zero() ? kClosedLoop : kEnded;
 }
 
 void KubernetesTraffic::SendNext(Pacer*, Clock::time_point due) {
-  if (streams_.empty()) return CreateNext(due);
+  if (phase_ == Phase::kCreate) return CreateNext(due);
   Stream& stream = streams_[next_stream_];
   (this->*stream.send)(stream.step++, due);
-  stream.due = Duration(static_cast<int64_t>(stream.step * stream.interval_ns));
 }
 
 void KubernetesTraffic::CreateNext(Clock::time_point due) {
@@ -225,7 +243,8 @@ void KubernetesTraffic::Submit(Kind* kind, const Write& write) {
     AppendTxnPut({.key = key,
                   .value_bytes = kind->value_bytes,
                   .stamp = StampOf(write.due),
-                  .lease = kind->series == kEvent ? lease_ : 0},
+                  .lease = kind->series == kEvent ? lease_ : 0,
+                  .content = Content::kPod},
                  &txn);
   }
   pacer_->Send(kind->series, write.due, kTxnMethod, std::move(txn),
@@ -248,7 +267,8 @@ Status KubernetesTraffic::Written(Kind* kind, const Write& write,
   object.stamp = write.erase ? 0 : StampOf(write.due);
   object.busy = false;
   revision_ = std::max(revision_, revision);
-  if (!streams_.empty()) kind->audit.Acknowledged(key, revision, object.stamp);
+  if (phase_ == Phase::kLoad)
+    kind->audit.Acknowledged(key, revision, object.stamp);
 
   const auto next = kind->waiting.lower_bound(write.number);
   if (next != kind->waiting.end() && next->first == write.number) {
@@ -292,7 +312,7 @@ Status KubernetesTraffic::VerifyGet(Kind* kind, uint64_t number,
         "a linearizable get did not return the acknowledged write of " +
         Describe({.key = key, .mod_revision = before.mod_revision}));
   }
-  return VerifyRow(row, kind->value_bytes);
+  return VerifyRow(row, kind->value_bytes, Content::kPod);
 }
 
 // Like Kubernetes, it compacts to the revision that it saw one interval ago.
@@ -310,13 +330,18 @@ void KubernetesTraffic::Relist(uint64_t, Clock::time_point due) {
     const size_t bytes = kind.value_bytes;
     listers_
         .emplace_back(kind.prefix, bytes, Pacer::kUntimed,
-                      [bytes](const Row& row) { return VerifyRow(row, bytes); })
+                      [bytes](const Row& row) {
+                        return VerifyRow(row, bytes, Content::kPod);
+                      })
         .SendNext(pacer_, due);
   }
 }
 
 bool KubernetesTraffic::Settled(Pacer* pacer) {
-  if (streams_.empty()) return true;
+  if (phase_ != Phase::kLoad) return true;
+  for (Lister& lister : listers_) {
+    if (!lister.Settled(pacer)) return false;
+  }
   const Clock::time_point now = Clock::now();
   if (settling_since_ == Clock::time_point()) settling_since_ = now;
   for (const Kind& kind : kinds_) {

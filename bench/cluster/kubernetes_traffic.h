@@ -2,6 +2,7 @@
 #define STRATA_BENCH_CLUSTER_KUBERNETES_TRAFFIC_H_
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -18,9 +19,12 @@
 
 namespace strata::bench {
 
-// The requests of Kubernetes' API servers. It is run twice: the first run
-// creates the nodes and pods in a closed loop, and the second, after StartLoad,
-// is the load.
+// The requests of Kubernetes' API servers. It is run several times:
+//
+//   kCreate   the nodes and pods, in a closed loop; then call StartWrites
+//   kPreload  after each PreloadInterval: the writes of the next compaction
+//             interval, in their order but in a closed loop, and not watched
+//   kLoad     after StartLoad: the load, which continues those writes
 class KubernetesTraffic : public Traffic {
  public:
   // The pacer's series. The first four are also the kinds of objects.
@@ -40,14 +44,18 @@ class KubernetesTraffic : public Traffic {
   size_t key_bytes() const { return key_bytes_; }  // of the longest key
 
   // Grants the first lease for events. Blocks.
-  Status StartLoad();
+  Status StartWrites();
+  void PreloadInterval();
+  void StartLoad();
 
   void Begin(Pacer* pacer) override;
   Duration NextDue() override;
   void SendNext(Pacer* pacer, Clock::time_point due) override;
   bool Settled(Pacer* pacer) override;
+  double Progress() const override { return progress_; }
 
  private:
+  enum class Phase { kCreate, kPreload, kLoad };
   struct Write {
     uint64_t number = 0;  // of the object
     bool erase = false;
@@ -77,11 +85,16 @@ class KubernetesTraffic : public Traffic {
   struct Stream {
     void (KubernetesTraffic::*send)(uint64_t step, Clock::time_point due);
     double interval_ns;
+    Duration first = {};  // counted from the start of the first write stream
     uint64_t step = 0;
-    Duration due = {};
+
+    Duration due() const {
+      return first + Duration(static_cast<int64_t>(step * interval_ns));
+    }
   };
 
-  void AddStream(decltype(Stream::send) send, double per_second);
+  void AddStream(decltype(Stream::send) send, double per_second,
+                 Duration delay = {});
   void CreateNext(Clock::time_point due);
   void RenewLease(uint64_t step, Clock::time_point due);
   void UpdateNode(uint64_t step, Clock::time_point due);
@@ -107,8 +120,11 @@ class KubernetesTraffic : public Traffic {
   Random random_;
   Pacer* pacer_ = nullptr;
   std::deque<Kind> kinds_;
-  std::vector<Stream> streams_;  // empty before StartLoad
-  size_t next_stream_ = 0;       // the one that NextDue chose
+  Phase phase_ = Phase::kCreate;
+  Duration preloaded_ = {};  // the streams' time at which kPreload ends
+  std::atomic<double> progress_ = 0;
+  std::vector<Stream> streams_;
+  size_t next_stream_ = 0;  // the one that NextDue chose
   std::deque<Lister> listers_;
 
   int64_t revision_ = 0;    // the highest that was acknowledged

@@ -32,9 +32,12 @@ void ForEachPiece(const GeneratedPut& put, Each each) {
   const bool stamped = put.value_bytes >= kStampBytes;
   const uint64_t identity =
       uint64_t{crc32c::Value(put.key)} << 32 | put.value_bytes;
-  size_t offset =
-      Scatter(Scatter(identity) + (stamped ? put.stamp : 0)) % kPoolBytes;
-  for (size_t left = put.value_bytes - (stamped ? kStampBytes : 0); left > 0;) {
+  const uint64_t version = stamped ? put.stamp : 0;
+  size_t left = put.value_bytes - (stamped ? kStampBytes : 0);
+  if (put.content == Content::kPod)
+    return ForEachPodPiece(identity, version, left, each);
+  size_t offset = Scatter(Scatter(identity) + version) % kPoolBytes;
+  while (left > 0) {
     const std::string_view piece = ValuePool().substr(offset, left);
     each(piece);
     left -= piece.size();
@@ -100,11 +103,12 @@ std::string EncodeGuard(std::string_view key, int64_t mod_revision) {
 }
 
 std::string EncodeRange(std::string_view key, std::string_view end,
-                        uint64_t limit) {
+                        uint64_t limit, int64_t revision) {
   std::string request;
   wire::AppendBytes(&request, 1, key);
   if (!end.empty()) wire::AppendBytes(&request, 2, end);
   if (limit != 0) wire::AppendUint(&request, 3, limit);
+  if (revision != 0) wire::AppendInt(&request, 4, revision);
   return request;
 }
 
@@ -152,16 +156,18 @@ Row DecodeRow(std::string_view key_value) {
   return row;
 }
 
-Status VerifyRow(const Row& row, size_t value_bytes) {
+Status VerifyRow(const Row& row, size_t value_bytes, Content content) {
   bool same = row.value.size() == value_bytes;
   if (same) {
     size_t at = value_bytes < kStampBytes ? 0 : kStampBytes;
-    ForEachPiece(
-        {.key = row.key, .value_bytes = value_bytes, .stamp = row.stamp()},
-        [&](std::string_view piece) {
-          same = same && row.value.substr(at, piece.size()) == piece;
-          at += piece.size();
-        });
+    ForEachPiece({.key = row.key,
+                  .value_bytes = value_bytes,
+                  .stamp = row.stamp(),
+                  .content = content},
+                 [&](std::string_view piece) {
+                   same = same && row.value.substr(at, piece.size()) == piece;
+                   at += piece.size();
+                 });
   }
   if (same) return Status::Ok();
   return DataLossError("the server returned a wrong value for " +
@@ -187,10 +193,8 @@ Status WatchCancellation(std::string_view response) {
       QuotedShort(client::BytesIn(response, 6), 200));
 }
 
-uint64_t Scatter(uint64_t number) {  // the finalizer of splitmix64
-  number = (number ^ (number >> 30)) * 0xbf58476d1ce4e5b9;
-  number = (number ^ (number >> 27)) * 0x94d049bb133111eb;
-  return number ^ (number >> 31);
+Status ListCompactedError() {
+  return Status(Code::kAborted, "a list fell behind the compaction");
 }
 
 std::string NumberedKey(std::string_view prefix, uint64_t number) {

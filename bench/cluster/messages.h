@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "base/wire.h"
+#include "bench/cluster/objects.h"
 
 // The load's requests and responses in protobuf's wire format
 // (proto/rpc.proto). The generator may share its cores with the servers, so a
@@ -14,6 +15,8 @@
 namespace strata::bench {
 
 inline constexpr std::string_view kRangeMethod = "/etcdserverpb.KV/Range";
+inline constexpr std::string_view kRangeStreamMethod =
+    "/etcdserverpb.KV/RangeStream";
 inline constexpr std::string_view kPutMethod = "/etcdserverpb.KV/Put";
 inline constexpr std::string_view kTxnMethod = "/etcdserverpb.KV/Txn";
 inline constexpr std::string_view kDeleteMethod =
@@ -26,14 +29,18 @@ inline constexpr std::string_view kGrantMethod =
 inline constexpr std::string_view kEchoMethod = "/strata.bench.Echo/Echo";
 inline constexpr std::string_view kDiscardMethod = "/strata.bench.Echo/Discard";
 
+// Incompressible bytes, or the start of a pod, of at most kPodBytes.
+enum class Content { kRandom, kPod };
+
 // A put of a generated value. The value begins with `stamp`, if it has 8 bytes
-// or more. The rest is incompressible, and follows from the key, the stamp and
-// the size, so that a reader can verify any value without knowing its history.
+// or more. The rest follows from the key, the stamp and the size, so that a
+// reader can verify any value without knowing its history.
 struct GeneratedPut {
   std::string_view key = {};
   size_t value_bytes = 0;
   uint64_t stamp = 0;
   int64_t lease = 0;
+  Content content = Content::kRandom;
 };
 
 std::string EncodePut(const GeneratedPut& put);
@@ -43,9 +50,10 @@ void AppendTxnDelete(std::string_view key, std::string* txn);
 // The rest of a transaction as Kubernetes sends it: it succeeds if `key` has
 // `mod_revision`, and otherwise gets the key.
 std::string EncodeGuard(std::string_view key, int64_t mod_revision);
-// A RangeRequest or a DeleteRangeRequest. Only the former has a `limit`.
+// A RangeRequest or a DeleteRangeRequest. Only the former has a `limit` and a
+// `revision`.
 std::string EncodeRange(std::string_view key, std::string_view end = {},
-                        uint64_t limit = 0);
+                        uint64_t limit = 0, int64_t revision = 0);
 std::string EncodeWatch(std::string_view prefix, int64_t start_revision,
                         bool previous_values);
 std::string EncodeGrant(int64_t lease, int64_t ttl_seconds);
@@ -65,7 +73,8 @@ struct Row {
 
 Row DecodeRow(std::string_view key_value);
 // DataLoss unless the row has a generated value of this size for its key.
-Status VerifyRow(const Row& row, size_t value_bytes);
+Status VerifyRow(const Row& row, size_t value_bytes,
+                 Content content = Content::kRandom);
 // "key K at revision R", for errors.
 std::string Describe(const Row& row);
 
@@ -73,6 +82,8 @@ int64_t RevisionOf(std::string_view response);
 // The error with which a WatchResponse cancels its watch, or OK. Aborted if the
 // watch fell behind a compaction.
 Status WatchCancellation(std::string_view response);
+// Aborted, for a list whose revision was compacted before its end.
+Status ListCompactedError();
 
 inline constexpr uint32_t kRowsField = 2;     // of a RangeResponse
 inline constexpr uint32_t kEventsField = 11;  // of a WatchResponse
@@ -88,8 +99,6 @@ Status ForEachField(std::string_view message, uint32_t number, Each each) {
                      : DataLossError("the server sent a malformed response");
 }
 
-// A bijection that scatters consecutive numbers.
-uint64_t Scatter(uint64_t number);
 // `prefix` and 16 hexadecimal digits. Consecutive numbers are not neighbors.
 std::string NumberedKey(std::string_view prefix, uint64_t number);
 

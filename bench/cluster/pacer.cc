@@ -165,6 +165,8 @@ void Pacer::Call(int series, Clock::time_point due, std::string_view method,
         // A later compaction, perhaps another client's, came first.
         if (method == kCompactMethod && status.code() == Code::kOutOfRange)
           return;
+        if (method == kRangeMethod && status.code() == Code::kOutOfRange)
+          return Fail(ListCompactedError());
         if (status.ok()) Complete(series, due);
         Fail(status.ok() ? verify(response) : status);
       });
@@ -187,6 +189,11 @@ void Pacer::Record(int series, Clock::time_point due, Clock::time_point now) {
   if (due < begin_) return;
   result_.measurement.series[static_cast<size_t>(series)].recorder.Add(
       now - begin_, now - due);
+  if (series == options_.fatal_series && now - due >= options_.fatal) {
+    Fail(Status(Code::kAborted, options_.series[static_cast<size_t>(series)] +
+                                    " reached " +
+                                    DurationText(options_.fatal)));
+  }
 }
 
 void Pacer::Fail(const Status& status) {
@@ -223,7 +230,10 @@ Pacer::Sample Pacer::SampleUntilEnd(const std::future<void>& load) {
       state += ", database " + FormatBytes(*sample.usage.disk_bytes);
     }
     if (last) return sample;
-    cluster_->monitor()->Show(state);
+    const double share = options_.duration > Duration::zero()
+                             ? seconds / Seconds(options_.duration)
+                             : traffic_->Progress();
+    cluster_->monitor()->Show(state + ProgressText(share, sample.at - begin_));
     if (sizes.size() == kMaxSizes) {
       for (size_t i = 0; i < kMaxSizes / 2; ++i) sizes[i] = sizes[2 * i];
       sizes.resize(kMaxSizes / 2);
@@ -254,6 +264,15 @@ void Pacer::AddUsageMetrics(const Sample& first, const Sample& last) {
                            requests});
   }
   AddSpaceMetrics(peak_, &result_.measurement);
+}
+
+std::string ProgressText(double share, Duration elapsed) {
+  if (!(share > 0 && share < 1)) return "";
+  const double left = Seconds(elapsed) * (1 - share) / share;
+  return ", " + FormatNumber(std::floor(100 * share)) + "%, about " +
+         (left < 120 ? FormatNumber(std::ceil(left)) + " s"
+                     : FormatNumber(std::round(left / 60)) + " min") +
+         " left";
 }
 
 void KeepPeak(const Usage& usage, Usage* peak) {

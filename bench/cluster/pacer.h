@@ -36,6 +36,8 @@ class Traffic {
   virtual void SendNext(Pacer* pacer, Clock::time_point due) = 0;
   // Polled after the last response, until it returns true or calls Fail.
   virtual bool Settled(Pacer*) { return true; }
+  // The share that is done, or 0 if it is unknown. Called on another thread.
+  virtual double Progress() const { return 0; }
 };
 
 struct PaceOptions {
@@ -51,6 +53,9 @@ struct PaceOptions {
   // The run is cut short once more than `slow_max` requests took `slow`.
   Duration slow = Duration::max();
   uint64_t slow_max = 0;
+  // And once a time in `fatal_series` reaches `fatal`.
+  int fatal_series = 0;
+  Duration fatal = Duration::max();
   // If set, the use of resources includes the commit of the last writes, which
   // makes the database at least this large. The time does not include it.
   std::optional<uint64_t> committed_bytes = {};
@@ -90,6 +95,8 @@ class Pacer {
   // `method` must outlive the call.
   void Send(int series, Clock::time_point due, std::string_view method,
             std::string request, Verify verify);
+  // Counts a response that did not come through Send, as a stream's messages.
+  void Complete(int series, Clock::time_point due);
   // Adds the time since `due` to a series, without counting it as a request.
   void Record(int series, Clock::time_point due, Clock::time_point now);
   // Counts requests that the traffic holds back as being in flight.
@@ -98,6 +105,7 @@ class Pacer {
   void Fail(const Status& status);
   bool failed() const { return !error_.ok() || !result_.overload.ok(); }
   Caller* caller() const { return caller_; }
+  Duration timeout() const { return cluster_->timeout(); }
 
  private:
   struct Sample {
@@ -113,7 +121,6 @@ class Pacer {
   bool IsOver();
   void Call(int series, Clock::time_point due, std::string_view method,
             std::string request, Verify verify);
-  void Complete(int series, Clock::time_point due);
 
   Sample TakeSample(bool scrape);
   Sample SampleUntilEnd(const std::future<void>& load);
@@ -143,6 +150,9 @@ class Pacer {
   // Owned by the sampling thread.
   Usage peak_;
 };
+
+// ", 25%, about 90 s left", or nothing unless `share` is between 0 and 1.
+std::string ProgressText(double share, Duration elapsed);
 
 // Raises the memory and size in `peak` to those in `usage`.
 void KeepPeak(const Usage& usage, Usage* peak);

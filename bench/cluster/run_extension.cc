@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cmath>
 #include <memory>
 #include <string>
 #include <thread>
@@ -15,6 +16,7 @@
 #include "bench/cluster/large_store.h"
 #include "bench/cluster/node_search.h"
 #include "bench/cluster/trials.h"
+#include "bench/workloads/workload_file.h"
 
 namespace strata::bench {
 namespace {
@@ -26,7 +28,10 @@ constexpr uint64_t kGreedyKeys = 100'000;
 constexpr int kCompactionsPerRun = 6;
 constexpr uint64_t kRequestsForP99 = 1000;
 constexpr uint32_t kMaxApiServers = 100, kMaxPodsPerNode = 250;
-constexpr uint64_t kLargeValueBytes = 10'000;
+constexpr Duration kKubernetesCompaction = std::chrono::minutes(5);
+constexpr double kMaxHistory = 0.99;
+constexpr uint64_t kMaxLargeRate = 1'000'000;
+constexpr const char* kPodValues = "pods that compress";
 constexpr uint32_t kLargeInFlight = 128, kDefaultInFlight = 64;
 
 // "passes", or "fails 'p99 under 50 ms' (63.0 ms)" and why.
@@ -42,6 +47,19 @@ std::string PassOrFail(const KubernetesResult& result) {
                      ? ". The generator was short of CPU time, so the cluster "
                        "may hold more"
                      : ". The generator was not the limit");
+}
+
+std::string DescribeLarge(const LargeStoreOptions& large) {
+  std::string text = std::to_string(large.keys) + " values of " +
+                     std::to_string(large.value_bytes) + " bytes, " +
+                     std::to_string(large.in_flight) + " puts in flight";
+  if (large.old_revisions != 0)
+    text += "; " + std::to_string(large.old_revisions) + " old revisions";
+  if (large.rate != 0)
+    text += "; then " + std::to_string(large.rate) + " updates a second";
+  if (std::ranges::count(large.steps, "compactions") > 0)
+    text += "; compact-every=" + DurationText(large.compact_every);
+  return text;
 }
 
 // For a search that --max-steps has ended.
@@ -69,7 +87,11 @@ class ClusterRun {
                "Pods of 10 KB that exist at any time, per node");
     flags->Add("compact-every", &kubernetes_.compact_every,
                "Compact the whole cluster at this interval (default: never "
-               "with --endpoints, six times per run with --server)");
+               "with --endpoints, six times per run with --server; 5m in "
+               "the workload large)");
+    flags->Add("preload-history", &kubernetes_.preload_history,
+               "First write two intervals of --compact-every at full speed, "
+               "so that the run begins with a compaction of full size");
     flags->Add("relist", &kubernetes_.relist,
                "List all objects at half time, as a restarted API server does");
     flags->Add("find-max", &find_max_,
@@ -78,10 +100,18 @@ class ClusterRun {
     flags->Group("Workload large");
     flags->AddSize("size", &large_bytes_,
                    "Bytes of values to write, unless --keys is given");
+    flags->AddCustom(
+        "history", "", "The share of the values that are old revisions, as 50%",
+        [this](const std::string& text) -> Status {
+          ASSIGN_OR_RETURN(history_, ParseFraction(text, /*any_scale=*/false));
+          if (history_ <= kMaxHistory) return Status::Ok();
+          return InvalidArgumentError("it must be at most 99%");
+        },
+        line::Kind::kText);
     flags->Add("steps", &steps_,
-               "After the fill: list, count, compact, defragment, restart, "
-               "join (default: list with --endpoints; list, compact, restart "
-               "and join with --server)");
+               "After the fill: " + LargeStoreStepNames() +
+                   " (default: list with --endpoints; list, compact, restart "
+                   "and join with --server)");
   }
 
   StatusOr<std::vector<TargetSpec>> Targets(const Context& context,
@@ -106,7 +136,11 @@ class ClusterRun {
     ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
     context.flags->Use({"nodes", "api-servers", "pods-per-node",
                         "compact-every", "relist", "find-max", "duration",
-                        "warm-up", "concurrency", "seed"});
+                        "warm-up", "concurrency", "seed", "preload-history"});
+    if (kubernetes_.preload_history &&
+        kubernetes_.compact_every == Duration::zero()) {
+      return InvalidArgumentError("--preload-history needs --compact-every");
+    }
     if (find_max_) context.flags->Use({"max-steps"});
     if (!flags_->Given("duration")) {
       options.drive.duration =
@@ -119,6 +153,7 @@ class ClusterRun {
                      DurationText(options.drive.warm_up) + ", " +
                      std::to_string(kubernetes_.api_servers) + " API servers"});
     report.settings.push_back({"model", DescribeModel(options.drive)});
+    report.settings.push_back({"values", kPodValues});
     for (const ClusterSpec& spec : specs) {
       if (JudgesGrowth(ModelFor(spec, options.drive), options.drive)) continue;
       report.conclusions.push_back(
@@ -139,21 +174,12 @@ class ClusterRun {
 
   line::Outcome Large(const Context& context, RunOptions options) {
     ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
-    context.flags->Use({options.keys != 0 ? "keys" : "size", "steps",
-                        "value-size", "concurrency"});
-    const uint64_t bytes =
-        options.value_bytes != 0 ? options.value_bytes : kLargeValueBytes;
-    const LargeStoreOptions large{
-        .keys = options.keys != 0 ? options.keys
-                                  : std::max<uint64_t>(1, large_bytes_ / bytes),
-        .value_bytes = bytes,
-        .in_flight = InFlight(options, kLargeInFlight),
-        .steps = steps_};
-    Report report{.title = "large"};
-    report.settings.push_back(
-        {"load", std::to_string(large.keys) + " values of " +
-                     std::to_string(bytes) + " bytes, " +
-                     std::to_string(large.in_flight) + " puts in flight"});
+    ASSIGN_OR_RETURN(const LargeStoreOptions large,
+                     LargeOptions(context, options));
+    Report report{.title = "large",
+                  .settings = {{"load", DescribeLarge(large)}}};
+    if (large.content == Content::kPod)
+      report.settings.push_back({"values", kPodValues});
     RETURN_IF_ERROR(RunOnClusters(
         context, specs, options.rounds,
         [&](const ClusterSpec& spec, Measurements* finished) {
@@ -244,6 +270,40 @@ class ClusterRun {
     return specs;
   }
 
+  StatusOr<LargeStoreOptions> LargeOptions(const Context& context,
+                                           const RunOptions& options) const {
+    const bool pods = options.value_bytes == 0;
+    LargeStoreOptions large{
+        .value_bytes = pods ? kPodBytes : options.value_bytes,
+        .content = pods ? Content::kPod : Content::kRandom,
+        .in_flight = InFlight(options, kLargeInFlight),
+        .rate = options.drive.rate,
+        .warm_up = options.drive.warm_up,
+        .compact_every = flags_->Given("compact-every")
+                             ? kubernetes_.compact_every
+                             : kKubernetesCompaction,
+        .steps = steps_};
+    const auto times = [](uint64_t count, double factor) {
+      return static_cast<uint64_t>(std::round(count * factor));
+    };
+    const uint64_t values = large_bytes_ / large.value_bytes;
+    large.keys = options.keys != 0
+                     ? options.keys
+                     : std::max<uint64_t>(1, times(values, 1 - history_));
+    large.old_revisions = times(large.keys, history_ / (1 - history_));
+    context.flags->Use({options.keys != 0 ? "keys" : "size", "steps", "history",
+                        "value-size", "concurrency", "rate"});
+    if (large.rate > kMaxLargeRate)
+      return InvalidArgumentError("--rate must be at most 1000000");
+    if (large.rate != 0) context.flags->Use({"warm-up"});
+    if (std::ranges::count(steps_, "compactions") == 0) return large;
+    context.flags->Use({"compact-every"});
+    if (large.rate != 0 && large.compact_every != Duration::zero())
+      return large;
+    return InvalidArgumentError(
+        "--steps: compactions needs a --rate and a --compact-every above 0");
+  }
+
   // For `compare`, which derives the same text from older reports.
   std::string DescribeModel(const DriveOptions& drive) const {
     std::string text = "nodes=";
@@ -253,6 +313,7 @@ class ClusterRun {
       text += "; compact-every=" + DurationText(kubernetes_.compact_every);
     }
     if (kubernetes_.relist) text += "; relist";
+    if (kubernetes_.preload_history) text += "; preload-history";
     if (drive.concurrency != 0) {
       text += "; concurrency=" + std::to_string(drive.concurrency);
     }
@@ -380,6 +441,7 @@ class ClusterRun {
   bool find_max_ = false;
   uint32_t max_steps_ = 8;
   uint64_t large_bytes_ = 1'000'000'000;
+  double history_ = 0;
   std::vector<std::string> steps_;
 };
 
@@ -399,7 +461,7 @@ RunExtension ClusterRunExtension() {
             [run](Context& context, const RunOptions& options) {
               return run->Kubernetes(context, options);
             }},
-           {"large", "fill a cluster to --size; list, compact, restart, join",
+           {"large", "fill a cluster to --size; list, back up, restart, join",
             [run](Context& context, const RunOptions& options) {
               return run->Large(context, options);
             }},

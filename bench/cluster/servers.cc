@@ -99,6 +99,13 @@ StatusOr<pid_t> Spawn(std::vector<std::string> command, const std::string& log,
 
 }  // namespace
 
+bool ServerOptions::compresses() const {
+  constexpr std::string_view kFlag = "--backend-compression=";
+  return std::ranges::any_of(flags, [&](const std::string& flag) {
+    return flag.starts_with(kFlag) && flag.substr(kFlag.size()) != "none";
+  });
+}
+
 LocalServers::LocalServers(ServerOptions options)
     : options_(std::move(options)) {}
 
@@ -118,7 +125,9 @@ StatusOr<std::unique_ptr<LocalServers>> LocalServers::Start(
     RETURN_IF_ERROR(servers->Add().status());
   }
   for (Member& member : servers->members_) {
-    RETURN_IF_ERROR(servers->Launch(&member, "new"));
+    RETURN_IF_ERROR(servers->options_.snapshot.empty()
+                        ? servers->Launch(&member, "new")
+                        : servers->LaunchRestore(&member));
   }
   return servers;
 }
@@ -135,6 +144,10 @@ std::vector<std::string> LocalServers::endpoints() const {
   urls.reserve(members_.size());
   for (const Member& member : members_) urls.push_back(member.client_url);
   return urls;
+}
+
+std::string LocalServers::DatabaseFolder(size_t index) const {
+  return directory_ + "/" + members_.at(index).name + "/member/snap";
 }
 
 bool LocalServers::Listens(const std::string& endpoint) {
@@ -219,6 +232,26 @@ Status LocalServers::Launch(Member* member, const std::string& state) {
   return Status::Ok();
 }
 
+Status LocalServers::LaunchRestore(Member* member) {
+  std::filesystem::path program(options_.program);
+  std::vector<std::string> command = CommandOf(*member, "new");
+  command.push_back("--restore-snapshot=" + options_.snapshot);
+  member->restoring = program.filename().string().starts_with("etcd");
+  if (member->restoring) {
+    command = {program.replace_filename("etcdutl"),
+               "snapshot",
+               "restore",
+               options_.snapshot,
+               "--name=" + member->name,
+               "--data-dir=" + directory_ + "/" + member->name,
+               "--initial-advertise-peer-urls=" + member->peer_url,
+               "--initial-cluster=" + member->name + "=" + member->peer_url};
+  }
+  ASSIGN_OR_RETURN(member->pid, Spawn(std::move(command), LogOf(*member),
+                                      member->cgroup.get()));
+  return Status::Ok();
+}
+
 void LocalServers::Kill(Member* member) {
   if (member->pid == 0) return;
   AddCounters(member->pid, &of_ended_);
@@ -228,9 +261,9 @@ void LocalServers::Kill(Member* member) {
   member->pid = 0;
 }
 
-Status LocalServers::Restart() {
-  Kill(&members_.front());
-  return Launch(&members_.front(), "existing");
+Status LocalServers::Restart(size_t index) {
+  Crash(index);
+  return Launch(&members_.at(index), "existing");
 }
 
 Status LocalServers::CheckRunning() {
@@ -238,8 +271,11 @@ Status LocalServers::CheckRunning() {
     int status = 0;
     if (member.pid == 0 || waitpid(member.pid, &status, WNOHANG) <= 0) continue;
     member.pid = 0;
+    const bool restored = std::exchange(member.restoring, false);
+    if (restored && status == 0) return Launch(&member, "new");
     return FailedPreconditionError(
-        "--server " + options_.program + " ended with " +
+        (restored ? "etcdutl next to --server " : "--server ") +
+        options_.program + " ended with " +
         (WIFEXITED(status) ? "status " + std::to_string(WEXITSTATUS(status))
                            : "signal " + std::to_string(WTERMSIG(status))) +
         LogTail(LogOf(member)));

@@ -29,7 +29,11 @@ struct ServerOptions {
   // If not 0, each member runs with this limit, in a new cgroup below `cgroup`.
   uint64_t memory_limit_bytes = 0;
   std::string cgroup = {};
+  // If set, the cluster starts from this snapshot file. A program whose name
+  // begins with "etcd" needs etcdutl next to it. REQUIRES: members == 1
+  std::string snapshot = {};
 
+  bool compresses() const;  // as far as the flags tell
   bool is_echo() const { return program.ends_with("echo_server"); }
 };
 
@@ -42,19 +46,23 @@ class LocalServers {
   static StatusOr<std::unique_ptr<LocalServers>> Start(ServerOptions options);
   ~LocalServers();
 
+  const ServerOptions& options() const { return options_; }
   const std::string& directory() const { return directory_; }
+  // The folder with the database of the member at this index of endpoints().
+  std::string DatabaseFolder(size_t index) const;
   std::vector<std::string> endpoints() const;
   // Whether a process accepts connections at one of endpoints().
   static bool Listens(const std::string& endpoint);
-  // Fails, with the end of its log, if a server has exited.
+  // Fails, with the end of its log, if a server has exited. Starts a server
+  // whose directory etcdutl has restored.
   Status CheckRunning();
   // CPU time and writes are sums; memory is that of the largest process.
   Usage ReadUsage() const;
 
   // Ends the member at this index of endpoints() with SIGKILL.
   void Crash(size_t index) { Kill(&members_.at(index)); }
-  // Ends the first member with SIGKILL and starts it again.
-  Status Restart();
+  // The same, and starts it again.
+  Status Restart(size_t index);
   // Prepares one more member, and returns its peer URL. Announce that to the
   // cluster, then call StartAdded.
   StatusOr<std::string> Add();
@@ -67,6 +75,7 @@ class LocalServers {
     std::string peer_url = {};
     pid_t pid = 0;                              // 0: it does not run
     std::unique_ptr<MemoryCgroup> cgroup = {};  // null without a limit
+    bool restoring = false;                     // the process is etcdutl
   };
 
   explicit LocalServers(ServerOptions options);
@@ -74,6 +83,7 @@ class LocalServers {
   std::vector<std::string> CommandOf(const Member& member,
                                      const std::string& state) const;
   Status Launch(Member* member, const std::string& state);
+  Status LaunchRestore(Member* member);
   void Kill(Member* member);
   std::string LogOf(const Member& member) const;
 

@@ -61,7 +61,8 @@ Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
     RecordDeleteLag(pacer, row.key);
     return Status::Ok();
   }
-  RETURN_IF_ERROR(VerifyRow(row, options_.value_bytes).WithContext("watch"));
+  RETURN_IF_ERROR(
+      VerifyRow(row, options_.value_bytes, Content::kPod).WithContext("watch"));
   pacer->Record(options_.lag_series, Clock::time_point(Duration(row.stamp())),
                 last_event_);
   return Status::Ok();
@@ -83,7 +84,8 @@ Status WatchAudit::VerifyPrevious(const Row& row,
     return DataLossError("a watch delivered " + Describe(row) +
                          " without its previous value");
   }
-  return VerifyRow(before, options_.value_bytes).WithContext("watch");
+  return VerifyRow(before, options_.value_bytes, Content::kPod)
+      .WithContext("watch");
 }
 
 bool WatchAudit::CaughtUp() const {

@@ -22,7 +22,7 @@ class WatchAudit {
  public:
   struct Options {
     std::string prefix = {};
-    size_t value_bytes = 0;
+    size_t value_bytes = 0;  // of Content::kPod
     // Deletes come from leases, not from the load. Their previous values are
     // verified, but a missing or repeated one is not detected.
     bool keys_expire = false;

@@ -7,11 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "bench/cluster/bulk_work.h"
 #include "bench/cluster/kubernetes.h"
 #include "bench/cluster/messages.h"
 #include "bench/cluster/node_search.h"
+#include "bench/cluster/pacer.h"
 #include "bench/cluster/recording.h"
 #include "client/store/codec.h"
+#include "engine/btree/zstd/codec.h"
 
 namespace strata::bench {
 namespace {
@@ -30,6 +33,63 @@ TEST(GeneratedValues, AnyChangeIsDetected) {
       EXPECT_FALSE(VerifyRow({.key = "key", .value = changed}, size).ok());
     }
   }
+}
+
+std::string Pod(uint64_t number, uint64_t stamp, size_t bytes = kPodBytes) {
+  const std::string put = EncodePut({.key = NumberedKey("", number),
+                                     .value_bytes = bytes,
+                                     .stamp = stamp,
+                                     .content = Content::kPod});
+  return std::string(client::BytesIn(put, 2));
+}
+
+TEST(Pods, AnyChangeIsDetected) {
+  const std::string key = NumberedKey("", 1), other = NumberedKey("", 2);
+  for (const size_t size : {600, 700, 8000, 10'000}) {
+    std::string pod = Pod(1, 42, size);
+    const auto verifies = [&](const std::string& as) {
+      return VerifyRow({.key = as, .value = pod}, size, Content::kPod).ok();
+    };
+    EXPECT_TRUE(verifies(key));
+    EXPECT_FALSE(verifies(other));
+    // Only a whole pod is sure to have fields that follow from the stamp.
+    for (size_t at = size == kPodBytes ? 0 : 8; at < size; at += 7) {
+      pod[at] ^= 1;
+      ASSERT_FALSE(verifies(key)) << size << " " << at;
+      pod[at] ^= 1;
+    }
+  }
+}
+
+TEST(Pods, AnUpdateChangesAboutOnePercent) {
+  for (uint64_t number = 0; number < 100; ++number) {
+    const std::string before = Pod(number, 1), after = Pod(number, 2);
+    ASSERT_EQ(after.size(), kPodBytes);
+    int changed = 0;
+    for (size_t i = 0; i < kPodBytes; ++i) changed += before[i] != after[i];
+    EXPECT_GT(changed, 20);
+    EXPECT_LT(changed, 100);
+  }
+}
+
+// README.md has the ratios of real ones.
+TEST(Pods, CompressAsRealOnesDo) {
+  engine::btree::RowCompressor alone(engine::btree::DictionaryId::kNone, "");
+  double bytes = 0;
+  std::string buffer;
+  for (uint64_t number = 0; number < 100; ++number)
+    bytes += alone.Compress(Pod(number, 1), &buffer).value().size();
+  EXPECT_NEAR(100 * kPodBytes / bytes, 3.7, 0.5);
+  const auto pod = [](uint64_t number) { return Pod(number, number); };
+  EXPECT_NEAR(MeasureCodec(pod, 300).value().ratio, 8, 1);
+}
+
+TEST(ProgressText, EstimatesTheRest) {
+  using std::chrono::seconds;
+  EXPECT_EQ(ProgressText(0.25, seconds(30)), ", 25%, about 90 s left");
+  EXPECT_EQ(ProgressText(0.5, seconds(600)), ", 50%, about 10 min left");
+  EXPECT_EQ(ProgressText(0, seconds(1)), "");
+  EXPECT_EQ(ProgressText(1.1, seconds(1)), "");
 }
 
 TEST(NodeSearch, BracketsTheLimitInFewSteps) {

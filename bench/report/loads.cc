@@ -76,7 +76,7 @@ Clauses LoadOf(const Report& report, const std::string& workload) {
     if (timed) load.push_back(rounds[1]);
     load.push_back(rounds[2]);
   }
-  for (const char* const name : {"load", "model", "memory"}) {
+  for (const char* const name : {"load", "model", "values", "memory"}) {
     Clauses more = ClausesOf(report, name);
     if (more.empty() && name == std::string("model") &&
         report.title == "kubernetes") {
