@@ -21,6 +21,7 @@ from collections.abc import Callable
 import backup_table
 import cost_plot
 import embedded_table
+import pods_table
 import postgres_compare
 import postgres_kubernetes
 import records_table
@@ -54,6 +55,7 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "setup": lambda tables: setup(tables.args),
     "cost": ServerTables.cost,
     "kubernetes": ServerTables.kubernetes,
+    "pods": lambda tables: pods_table.measure(tables.args),
     "one member": ServerTables.one_member,
     "three members": ServerTables.three_members,
     "failover": ServerTables.failover,
@@ -103,11 +105,16 @@ def parse() -> argparse.Namespace:
     embedded_table.add_arguments(parser)
     parser.add_argument("--nodes", type=int, nargs=4, default=[20_000, 4000, 8000, 1600],
                         help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
-    parser.add_argument("--search-steps", type=int, default=6, help="the most runs of one Kubernetes search")
-    parser.add_argument("--step-seconds", type=float, default=300, help="the length of each of those runs")
-    parser.add_argument("--kubernetes-flags", default="", help="for both servers in those runs")
+    parser.add_argument("--search-steps", type=int, default=6, help="the most trials, and long runs, of one search")
+    parser.add_argument("--trial-seconds", type=float, default=30, help="the length of a trial; 0: only long runs")
+    parser.add_argument("--step-seconds", type=float, default=900, help="the length of a long run")
+    parser.add_argument("--compact-seconds", type=float, default=300,
+                        help="the interval of compactions in the sections kubernetes and pods")
+    parser.add_argument("--kubernetes-flags", default="", help="for both servers in the section kubernetes")
+    parser.add_argument("--kubernetes-strata-flags", default="", help="for only Strata there")
+    pods_table.add_arguments(parser)
     parser.add_argument("--resume", action="store_true",
-                        help="reuse those runs from --out, if they had the same programs and settings")
+                        help="reuse those sections' runs in --out that had the same programs and settings")
     parser.add_argument("--failovers", type=int, default=3, help="how often the leader is killed")
     parser.add_argument("--skip", action="append", default=[], choices=SECTIONS, help="leave out a section")
     parser.add_argument("--only", action="append", choices=SECTIONS, help="measure only this section; may be repeated")

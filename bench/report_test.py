@@ -1,4 +1,5 @@
 """report.py writes its tables from stratabench's results: report_test.py STRATABENCH STRATAD STRATAUTL ECHO_SERVER"""
+import argparse
 import json
 import os
 import pathlib
@@ -14,14 +15,16 @@ sys.path.insert(0, str(TOP / "bench"))
 import cost_plot  # noqa: E402
 import real_records  # noqa: E402
 import records_table  # noqa: E402
+import server_tables  # noqa: E402
 import size_plot  # noqa: E402
 
 PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
             for flag, path in zip(["stratabench", "stratad", "stratautl", "echo"], sys.argv[1:])]
 SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes", *["10"] * 4,
+         "--trial-seconds=0.1", "--compact-seconds=0.1", "--pods-size=1MB", "--pods-etcd-size", "--pods-rate=100",
          "--search-steps=1", "--step-seconds=0.2", "--failovers=1"]
 # The other sections with servers use the same code as the cost.
-SECTIONS = ["setup", "cost", "kubernetes", "failover", "large store", "backup"]
+SECTIONS = ["setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
 
 
 class ReportTest(unittest.TestCase):
@@ -46,6 +49,21 @@ class ReportTest(unittest.TestCase):
     def test_the_plot_shows_the_table_of_the_page(self) -> None:
         table = (TOP / "docs/benchmarks.md").read_text().split("<!-- begin cost -->")[1].split("<!-- end")[0]
         self.assertEqual((TOP / "docs/cost.svg").read_text(), cost_plot.draw(table))
+
+    def test_only_a_long_run_sets_the_most_nodes(self) -> None:
+        tables = server_tables.ServerTables(argparse.Namespace(search_steps=6, trial_seconds=30, step_seconds=900,
+                                                               compact_seconds=300))
+        for long_limit, long_runs, failed in ((1200, [1200], 1500), (800, [1200, 960, 770], 960)):
+            runs = []
+
+            def try_nodes(name, members, nodes, load):
+                if "--preload-history" in load:
+                    runs.append(nodes)
+                return {"nodes": nodes <= (long_limit if runs else 1300), "generator limit": 0}
+
+            tables.try_nodes = try_nodes
+            found = tables.search("Strata", 1, 1000)
+            self.assertEqual((runs, found.passed, found.failed), (long_runs, long_runs[-1], failed))
 
     def test_it_merges_embedded_reports(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

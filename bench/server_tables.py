@@ -16,8 +16,6 @@ Results = dict[tuple[str, str], dict[str, float]]
 CLIENTS = {"grpc": "stock", "strata": "Strata's"}
 CLIENTS_OF_HEADLINE = 64
 PODS_PER_NODE = 30
-# Enough for the events to expire and the file to reach its final size, in a run of five minutes.
-COMPACTIONS_PER_RUN = 30
 NODES_STEP = 1.25
 
 
@@ -41,6 +39,18 @@ def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
 def stratabench(args: argparse.Namespace, *words: str) -> Results:
     return {(row["workload"], row["target"]): {name: metric["median"] for name, metric in row["metrics"].items()}
             for row in stratabench_report(args, *words)["summary"]}
+
+
+def resumable(args: argparse.Namespace, program: str, *words: str) -> dict[str, dict[str, float]]:
+    """The results of a long run on one server, by workload. --resume reuses those of an equal run."""
+    identity = hashlib.sha256(" ".join(words).encode())
+    for path in (program, args.stratabench):
+        identity.update(pathlib.Path(shutil.which(path) or path).read_bytes())
+    saved = args.out / f"{words[1]}-{identity.hexdigest()[:16]}.json"
+    if not (args.resume and saved.exists()):
+        results = {workload: metrics for (workload, _), metrics in stratabench(args, *words).items()}
+        saved.write_text(json.dumps(results), encoding="utf-8")
+    return dict(json.loads(saved.read_text(encoding="utf-8")))
 
 
 def servers(args: argparse.Namespace) -> dict[str, str]:
@@ -95,6 +105,10 @@ class Search:
         return [passed, failed + ("*" if self.generator_was_limit else "")]
 
 
+def next_nodes(nodes: float) -> int:
+    return max(1, int(float(f"{nodes:.2g}")))
+
+
 class ServerTables:
     """Measures each load once, however many tables show it."""
 
@@ -115,35 +129,36 @@ class ServerTables:
             self.loads[load] = {name: results[load.request, name] for name in servers(args) | floor}
         return self.loads[load]
 
-    def try_nodes(self, name: str, members: int, nodes: int) -> dict[str, float]:
+    def try_nodes(self, name: str, members: int, nodes: int, load: list[str]) -> dict[str, float]:
         """A search of one step, because that ends as soon as the run cannot pass any more."""
         args = self.args
         program = servers(args)[name]
-        words = ["run", "kubernetes", f"--server={name}={program} {args.kubernetes_flags}".strip(),
-                 f"--members={members}", "--find-max", "--max-steps=1", f"--nodes={nodes}",
-                 f"--pods-per-node={PODS_PER_NODE}", f"--duration={args.step_seconds}s",
-                 f"--compact-every={max(0.1, args.step_seconds / COMPACTIONS_PER_RUN)}s"]
-        identity = hashlib.sha256(" ".join(words).encode())
-        for path in (program, args.stratabench):
-            identity.update(pathlib.Path(shutil.which(path) or path).read_bytes())
-        saved = args.out / f"kubernetes-{identity.hexdigest()[:16]}.json"
-        if not (args.resume and saved.exists()):
-            saved.write_text(json.dumps(stratabench(args, *words)["kubernetes", name]), encoding="utf-8")
-        return dict(json.loads(saved.read_text(encoding="utf-8")))
+        flags = f"{args.kubernetes_flags} {args.kubernetes_strata_flags if name == 'Strata' else ''}"
+        return resumable(args, program, "run", "kubernetes", f"--server={name}={program} {flags}".strip(),
+                         f"--members={members}", "--find-max", "--max-steps=1", f"--nodes={nodes}",
+                         f"--pods-per-node={PODS_PER_NODE}", *load)["kubernetes"]
 
-    def search(self, name: str, members: int, nodes: int) -> Search:
+    def bracket(self, name: str, members: int, nodes: int, load: list[str], found: Search) -> Search:
         """Moves up or down from `nodes` until one run has passed and one has failed."""
-        found = Search()
         for _ in range(self.args.search_steps):
-            result = self.try_nodes(name, members, nodes)
+            result = self.try_nodes(name, members, nodes, load)
             if result["nodes"]:
                 found.passed = nodes
             else:
                 found.failed, found.generator_was_limit = nodes, bool(result["generator limit"])
             if found.passed and found.failed:
                 break
-            nodes = max(1, int(float(f"{nodes * NODES_STEP if found.passed else nodes / NODES_STEP:.2g}")))
+            nodes = next_nodes(nodes * NODES_STEP if found.passed else nodes / NODES_STEP)
         return found
+
+    def search(self, name: str, members: int, nodes: int) -> Search:
+        """Short trials without compactions find a load that is too high. Only a long run can pass."""
+        args, found = self.args, Search()
+        if args.trial_seconds:
+            self.bracket(name, members, nodes, [f"--duration={args.trial_seconds}s", "--compact-every=0s"], found)
+            nodes, found.passed = found.passed or next_nodes(found.failed / NODES_STEP), 0
+        load = [f"--duration={args.step_seconds}s", f"--compact-every={args.compact_seconds}s", "--preload-history"]
+        return self.bracket(name, members, nodes, load, found)
 
     def load_table(self, loads: list[Load]) -> str:
         columns = {"throughput": "Requests/s", "p50": "p50, µs", "p99": "p99, µs", "CPU time": "CPU time, µs"}
@@ -183,8 +198,13 @@ class ServerTables:
             ours, theirs = found["Strata"], found.get("etcd", Search())
             rows.append([title, *ours.cells(), *theirs.cells(),
                          f"{ours.passed / theirs.passed:.1f}" if ours.passed and theirs.passed else "-"])
-        return table(rows, [f"Most nodes for {self.args.step_seconds:g} s", "Strata", "Failed at", "etcd", "Failed at",
-                            "Ratio"])
+        args = self.args
+        flags = [f" {who} `{text}`." for who, text in (("Both servers have", args.kubernetes_flags),
+                                                       ("Strata has", args.kubernetes_strata_flags)) if text]
+        return (table(rows, [f"Most nodes for {args.step_seconds:g} s", "Strata", "Failed at", "etcd", "Failed at",
+                             "Ratio"])
+                + f"\n\nThe pods compress as real ones do. The load compacts every {args.compact_seconds:g} s, and "
+                + "begins with a compaction of two\nintervals of history." + "".join(flags))
 
     def failover(self) -> str:
         args = self.args
