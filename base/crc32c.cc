@@ -90,26 +90,25 @@ STRATA_CRC_TARGET uint32_t AddByte(uint32_t sum, char byte) {
 #if defined(STRATA_CRC_TARGET)
 
 // The instruction has a latency of three cycles, but one can start every cycle.
-// Three interleaved lanes of kLaneBytes keep it busy.
-constexpr size_t kLaneBytes = 256;
+// Three interleaved lanes keep it busy. Short ones take what long ones leave.
+constexpr size_t kLongLaneBytes = 256;
+constexpr size_t kShortLaneBytes = 64;
 
-// kShift[i][b]: the contribution of byte b at position i of a CRC, after
-// kLaneBytes zeros.
+// kShift[i][b]: the contribution of byte b at position i of a CRC, after a lane
+// of zeros.
 using ShiftTables = std::array<std::array<uint32_t, 256>, 4>;
 
-constexpr uint32_t AfterZeros(uint32_t crc) {
-  for (size_t i = 0; i < kLaneBytes; ++i) {
-    crc = crc >> 8 ^ kTables[0][crc & 255];
-  }
+constexpr uint32_t AfterZeros(uint32_t crc, size_t bytes) {
+  for (size_t i = 0; i < bytes; ++i) crc = crc >> 8 ^ kTables[0][crc & 255];
   return crc;
 }
 
-constexpr ShiftTables MakeShiftTables() {
+constexpr ShiftTables MakeShiftTables(size_t lane_bytes) {
   ShiftTables tables{};
   for (size_t place = 0; place < tables.size(); ++place) {
     for (uint32_t bit = 1; bit < 256; bit *= 2) {
       // Sums are linear: a byte's is the sum of its bits'.
-      const uint32_t sum = AfterZeros(bit << (8 * place));
+      const uint32_t sum = AfterZeros(bit << (8 * place), lane_bytes);
       for (uint32_t b = 0; b < bit; ++b) {
         tables[place][bit + b] = tables[place][b] ^ sum;
       }
@@ -118,34 +117,54 @@ constexpr ShiftTables MakeShiftTables() {
   return tables;
 }
 
-constexpr ShiftTables kShift = MakeShiftTables();
+template <size_t kLaneBytes>
+constexpr ShiftTables kShift = MakeShiftTables(kLaneBytes);
 
-uint32_t ShiftByLane(uint64_t crc) {
-  return kShift[0][crc & 255] ^ kShift[1][crc >> 8 & 255] ^
-         kShift[2][crc >> 16 & 255] ^ kShift[3][crc >> 24 & 255];
+uint32_t Shift(const ShiftTables& shift, uint64_t crc) {
+  return shift[0][crc & 255] ^ shift[1][crc >> 8 & 255] ^
+         shift[2][crc >> 16 & 255] ^ shift[3][crc >> 24 & 255];
 }
 
+template <size_t kLaneBytes>
 STRATA_CRC_TARGET uint64_t ThreeLanes(uint64_t sum, const char* p) {
   uint64_t second = 0;
   uint64_t third = 0;
+#pragma GCC unroll 8
   for (size_t i = 0; i < kLaneBytes; i += 8) {
     sum = AddWord(sum, p + i);
     second = AddWord(second, p + i + kLaneBytes);
     third = AddWord(third, p + i + 2 * kLaneBytes);
   }
-  return ShiftByLane(ShiftByLane(sum) ^ second) ^ third;
+  const ShiftTables& shift = kShift<kLaneBytes>;
+  return Shift(shift, Shift(shift, sum) ^ second) ^ third;
 }
 
 STRATA_CRC_TARGET uint32_t ExtendHardware(uint32_t crc, std::string_view data) {
   uint64_t sum = static_cast<uint32_t>(~crc);
   const char* p = data.data();
   size_t n = data.size();
-  constexpr size_t kStep = 3 * kLaneBytes;
-  for (; n >= kStep; p += kStep, n -= kStep) sum = ThreeLanes(sum, p);
+  for (constexpr size_t kStep = 3 * kLongLaneBytes; n >= kStep;
+       p += kStep, n -= kStep) {
+    sum = ThreeLanes<kLongLaneBytes>(sum, p);
+  }
+  for (constexpr size_t kStep = 3 * kShortLaneBytes; n >= kStep;
+       p += kStep, n -= kStep) {
+    sum = ThreeLanes<kShortLaneBytes>(sum, p);
+  }
   for (; n >= 8; p += 8, n -= 8) sum = AddWord(sum, p);
   auto tail = static_cast<uint32_t>(sum);
-  for (; n > 0; ++p, --n) tail = AddByte(tail, *p);
-  return ~tail;
+  if (data.size() < 8) {
+    for (; n > 0; ++p, --n) tail = AddByte(tail, *p);
+    return ~tail;
+  }
+  // Without a loop, whose length no branch predictor knows. Zeros before the
+  // last bytes change nothing once the sum so far is folded into those.
+  const size_t bits = 8 * n;
+  const uint64_t last = LoadLittle64(p + n - 8) >> (63 - bits) >> 1;
+  std::array<char, 8> word;
+  StoreLittle64(word.data(), (last ^ tail) << (63 - bits) << 1);
+  return ~static_cast<uint32_t>(AddWord(0, word.data()) ^
+                                (uint64_t{tail} >> bits));
 }
 
 #endif
