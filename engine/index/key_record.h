@@ -87,7 +87,7 @@ struct KeyRecord {
   const Layer* layer = nullptr;
 };
 
-// Memory for the verified copy of one record.
+// Memory for the verified copy of one record, and of those stored with it.
 class RecordBuffer {
  public:
   // Invalidates the previous result.
@@ -98,7 +98,7 @@ class RecordBuffer {
   }
 
  private:
-  std::array<char, 320> small_;
+  std::array<char, 704> small_;
   std::vector<char> large_;
 };
 

@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_INDEX_KEY_SLOTS_H_
 
 #include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <string_view>
@@ -59,6 +60,10 @@ inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
 inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
   const size_t n = std::min(a.size(), b.size());
   size_t i = 0;
+  for (; i + 8 <= n; i += 8) {
+    const uint64_t differ = LoadLittle64(&a[i]) ^ LoadLittle64(&b[i]);
+    if (differ != 0) return i + std::countr_zero(differ) / 8;
+  }
   while (i < n && a[i] == b[i]) ++i;
   return i;
 }

@@ -17,24 +17,27 @@ MergeCursor::MergeCursor(LayerSpan layers, bool reverse, Recency since)
 
 inline void MergeCursor::Reorder(size_t i, bool valid) {
   for (; i + 1 < valid_; ++i) {
-    if (valid) {
-      const int order = CompareKeys((*this)[i].key, (*this)[i + 1].key);
-      if (order == 0 ? sources_[i].layer > sources_[i + 1].layer
-                     : (order < 0) != reverse_) {
-        return;
-      }
+    const int order = valid ? CompareKeys((*this)[i].key, (*this)[i + 1].key)
+                      : reverse_ ? -1
+                                 : 1;
+    const bool equal = order == 0;
+    if (equal ? sources_[i].layer > sources_[i + 1].layer
+              : (order < 0) != reverse_) {
+      sources_[i].equals_next = equal;
+      return;
     }
     sources_[i].cursor.swap(sources_[i + 1].cursor);
     std::swap(sources_[i].layer, sources_[i + 1].layer);
+    // If it equals its old successor, the moving source equals or passes both.
+    sources_[i].equals_next = equal || sources_[i + 1].equals_next;
   }
+  sources_[i].equals_next = false;
   if (!valid) --valid_;
 }
 
 inline void MergeCursor::CountMatches() {
   matches_ = std::min<size_t>(1, valid_);
-  while (matches_ < valid_ && CompareKeys((*this)[matches_].key, key()) == 0) {
-    ++matches_;
-  }
+  while (matches_ < valid_ && sources_[matches_ - 1].equals_next) ++matches_;
 }
 
 Status MergeCursor::Seek(std::string_view key) {
@@ -49,6 +52,12 @@ Status MergeCursor::Seek(std::string_view key) {
 }
 
 Status MergeCursor::Next() {
+  if (valid_ == 1 && matches_ == 1) {
+    matches_ = 0;
+    ASSIGN_OR_RETURN(const bool valid, sources_[0].cursor->Next());
+    valid_ = matches_ = valid ? 1 : 0;
+    return Status::Ok();
+  }
   for (size_t i = std::exchange(matches_, 0); i-- > 0;) {
     ASSIGN_OR_RETURN(const bool valid, sources_[i].cursor->Next());
     Reorder(i, valid);

@@ -37,6 +37,7 @@ class MergeCursor {
   struct Source {
     std::unique_ptr<LayerCursor> cursor;
     size_t layer;
+    bool equals_next = false;  // it is at the same key as the next source
   };
 
   // Sorts source `i`, which has moved, into those after it.

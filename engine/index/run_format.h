@@ -35,6 +35,10 @@ inline constexpr uint8_t kDetailMask = 3;
 inline constexpr uint8_t kHasVersion = 4;
 inline constexpr uint8_t kHasLease = 8;
 inline constexpr uint8_t kHasOlder = 16;
+inline constexpr uint8_t kSharesKey = 32;
+// Without these two, the value is the rest of the block.
+inline constexpr uint8_t kHasValueSize = 64;
+inline constexpr uint8_t kNoValue = 128;
 
 struct [[gnu::packed]] OlderChange {
   uint32_t checksum;
@@ -63,7 +67,7 @@ struct Leaf {
   uint32_t live;        // a bit for each slot
   uint32_t live_before;
   std::array<uint32_t, kSlots> heads;    // unused ones have all bits set
-  std::array<uint16_t, kSlots> offsets;  // from `begin`
+  std::array<uint16_t, kSlots> offsets;  // of blocks, from `begin`
   // The low byte of each key's hash, which tells most equal heads apart.
   std::array<uint8_t, kSlots> fingerprints;
 };
@@ -74,6 +78,10 @@ static_assert(sizeof(Leaf) == 264);
 struct Node {
   static constexpr int kFanoutBits = 4;
   static constexpr size_t kFanout = 1 << kFanoutBits;
+  // In `common`, if heads would not tell the children apart, as with paths. The
+  // first two heads are then the offset and the size of the node's separators.
+  static constexpr uint32_t kHasSeparators = uint32_t{1} << 31;
+  static constexpr size_t kMaxSeparatorBytes = 2048;
 
   uint32_t checksum;
   uint32_t common;
@@ -99,7 +107,11 @@ struct LeasedSlots {
 
 struct Footer {
   // Increment on every change that a reader of this version would misread.
-  static constexpr uint32_t kVersion = 3;
+  static constexpr uint32_t kVersion = 4;
+  // Version 3 is the same without shared keys and separators.
+  static bool IsReadable(uint64_t version) {
+    return version == 3 || version == kVersion;
+  }
 
   // Equals leased_at if the file has no RecencyNodes.
   uint64_t recency_at() const { return table_at + leaves * sizeof(uint64_t); }

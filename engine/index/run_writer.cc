@@ -13,12 +13,42 @@ namespace {
 
 // With the default piece a write is 2 MiB, the size of a large page.
 constexpr uint64_t kPiecesPerWrite = 4;
+// More older changes end their block, so that a long history needs no memory.
+constexpr size_t kMaxWaitingChanges = 32;
 
 // Rounded up to four significant bits, so that the filter can be halved.
 uint64_t FilterLinesFor(uint64_t keys) {
   const uint64_t lines = keys / FilterLine::kKeys + 1;
   const uint64_t unit = std::max<uint64_t>(1, std::bit_floor(lines) / 8);
   return (lines + unit - 1) / unit * unit;
+}
+
+// Whether two of the keys that bound a node's children have the same head.
+bool HasEqualHeads(const std::vector<std::string>& keys, std::string_view bound,
+                   size_t common) {
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const std::string_view next = i + 1 < keys.size() ? keys[i + 1] : bound;
+    if (keys[i] != next &&
+        HeadOfKey(keys[i], common) == HeadOfKey(next, common))
+      return true;
+  }
+  return false;
+}
+
+// Leaves room for the checksum.
+std::string EncodeSeparators(const std::vector<std::string>& keys,
+                             size_t common) {
+  std::string part(run_format::kChecksumBytes, '\0');
+  std::string_view previous;
+  for (size_t child = 1; child < keys.size(); ++child) {
+    const auto key = std::string_view(keys[child]).substr(common);
+    const size_t shared = CommonOfKeys(previous, key);
+    AppendVarint64(&part, shared);
+    AppendVarint64(&part, key.size() - shared);
+    part += key.substr(shared);
+    previous = key;
+  }
+  return part;
 }
 
 }  // namespace
@@ -72,6 +102,7 @@ Status RunWriter::WritePieces() {
 // --- leaves ---
 
 Status RunWriter::Add(const KeyRecord& record) {
+  if (!block_.Accepts(record)) RETURN_IF_ERROR(EndBlock());
   if (leaf_.size == leaf_.heads.size() || bytes() - leaf_.begin > UINT16_MAX) {
     RETURN_IF_ERROR(EndLeaf(record.key));
   }
@@ -96,7 +127,8 @@ Status RunWriter::Add(const KeyRecord& record) {
   } else {
     newest_ = record.newest;
   }
-  return AppendRecord(record);
+  block_.Add(record);
+  return Status::Ok();
 }
 
 void RunWriter::NoteChange(const KeyState& change) {
@@ -109,48 +141,30 @@ Status RunWriter::AddOlder(const KeyState& change) {
   NoteChange(change);
   if (--older_left_ == 0) NoteChange(newest_);
   footer_.summary.first = std::min(footer_.summary.first, change.id.main);
-  return Append(
-      run_format::OlderChange{.checksum = 0,
-                              .row_checksum = change.checksum,
-                              .sub = change.id.sub,
-                              .main = change.id.main.value(),
-                              .create = change.create_revision.value(),
-                              .version = change.version});
+  block_older_.push_back({.checksum = 0,
+                          .row_checksum = change.checksum,
+                          .sub = change.id.sub,
+                          .main = change.id.main.value(),
+                          .create = change.create_revision.value(),
+                          .version = change.version});
+  return block_.empty() || block_older_.size() > kMaxWaitingChanges
+             ? EndBlock()
+             : Status::Ok();
 }
 
-Status RunWriter::AppendRecord(const KeyRecord& record) {
-  const KeyState& state = record.newest;
-  std::array<char, 80> fields;  // five bytes and at most seven varints
-  auto flags = static_cast<uint8_t>(record.detail);
-  StoreLittle32(&fields[1], state.checksum);
-  char* end =
-      wire::StoreVarint(&fields[1 + sizeof(uint32_t)], state.id.main.value());
-  end = wire::StoreVarint(end, state.id.sub);
-  if (state.version != 1 || state.create_revision != state.id.main) {
-    flags |= run_format::kHasVersion;
-    end = wire::StoreVarint(
-        wire::StoreVarint(end, state.create_revision.value()), state.version);
+Status RunWriter::EndBlock() {
+  if (const std::string_view records = block_.bytes(); !records.empty()) {
+    const size_t bytes = run_format::kChecksumBytes +
+                         VarintSize(records.size()) + records.size();
+    records.copy(wire::StoreVarint(Extend(bytes) + run_format::kChecksumBytes,
+                                   records.size()),
+                 records.size());
+    block_.Clear();
+    RETURN_IF_ERROR(Seal(bytes));
   }
-  if (record.lease != LeaseId()) {
-    flags |= run_format::kHasLease;
-    end = wire::StoreVarint(end, record.lease.value());
-  }
-  if (record.older > 0) {
-    flags |= run_format::kHasOlder;
-    end = wire::StoreVarint(end, record.older);
-  }
-  end = wire::StoreVarint(end, record.key.size());
-  fields[0] = static_cast<char>(flags);
-
-  const size_t body =
-      end - fields.data() + record.key.size() + record.value.size();
-  const size_t bytes = run_format::kChecksumBytes + VarintSize(body) + body;
-  char* to =
-      wire::StoreVarint(Extend(bytes) + run_format::kChecksumBytes, body);
-  to = std::copy(fields.data(), end, to);
-  to += record.key.copy(to, record.key.size());
-  record.value.copy(to, record.value.size());
-  return Seal(bytes);
+  for (const auto& change : block_older_) RETURN_IF_ERROR(Append(change));
+  block_older_.clear();
+  return Status::Ok();
 }
 
 std::string_view RunWriter::KeyOfSlot(size_t slot) const {
@@ -159,6 +173,7 @@ std::string_view RunWriter::KeyOfSlot(size_t slot) const {
 }
 
 Status RunWriter::EndLeaf(std::string_view bound) {
+  RETURN_IF_ERROR(EndBlock());
   leaf_.number = static_cast<uint32_t>(table_.size());
   leaf_.common = static_cast<uint32_t>(CommonOfKeys(KeyOfSlot(0), bound));
   leaf_.heads.fill(UINT32_MAX);
@@ -199,6 +214,14 @@ void RunWriter::EndNode(size_t level, std::string_view bound) {
   for (size_t child = 1; child < keys.size(); ++child) {
     node.heads[child - 1] = HeadOfKey(keys[child], node.common);
   }
+  if (HasEqualHeads(keys, bound, node.common)) {
+    const std::string part = EncodeSeparators(keys, node.common);
+    if (part.size() <= run_format::Node::kMaxSeparatorBytes) {
+      node.common |= run_format::Node::kHasSeparators;
+      node.heads = {separators_.size(), part.size()};
+      separators_ += part;
+    }
+  }
   std::string first_key = std::move(keys[0]);
   keys.clear();
   AddChild(level + 1, std::move(first_key));
@@ -236,16 +259,42 @@ Status RunWriter::AppendRecency() {
   return Status::Ok();
 }
 
-Status RunWriter::AppendSections(std::string_view last_key) {
-  const size_t padding = -bytes() % sizeof(run_format::Node);
-  std::fill_n(Extend(padding), padding, '\0');
+Status RunWriter::AppendDirectory(std::string_view last_key) {
+  using run_format::Node;
+  const auto pad = [this] {
+    const size_t padding = -bytes() % sizeof(Node);
+    std::fill_n(Extend(padding), padding, '\0');
+  };
+  pad();
   footer_.directory_at = bytes();
-  for (size_t level = 0, children = table_.size(); children > 1; ++level) {
-    EndNode(level, last_key);
-    for (const auto& node : directory_[level].nodes)
-      RETURN_IF_ERROR(Append(node));
-    children = directory_[level].nodes.size();
+  uint64_t separators_at = bytes();
+  size_t levels = 0;
+  for (size_t children = table_.size(); children > 1; ++levels) {
+    EndNode(levels, last_key);
+    children = directory_[levels].nodes.size();
+    separators_at += children * sizeof(Node);
   }
+  std::vector<std::pair<uint64_t, uint64_t>> parts;
+  for (size_t level = 0; level < levels; ++level) {
+    for (Node node : directory_[level].nodes) {
+      if ((node.common & Node::kHasSeparators) != 0) {
+        parts.emplace_back(node.heads[0], node.heads[1]);
+        node.heads[0] = separators_at;
+        separators_at += node.heads[1];
+      }
+      RETURN_IF_ERROR(Append(node));
+    }
+  }
+  for (const auto& [offset, size] : parts) {
+    separators_.copy(Extend(size), size, offset);
+    RETURN_IF_ERROR(Seal(size));
+  }
+  pad();
+  return Status::Ok();
+}
+
+Status RunWriter::AppendSections(std::string_view last_key) {
+  RETURN_IF_ERROR(AppendDirectory(last_key));
   ShrinkFilter();
   footer_.filter_at = bytes();
   footer_.filter_lines = filter_.size();

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "engine/index/run_block.h"
 #include "engine/index/run_format.h"
 #include "engine/index/sorted_run.h"
 
@@ -21,8 +22,8 @@ struct RunOutput {
   bool paced = false;
 };
 
-// Writes a SortedRun from front to back. Needs about three bytes of memory for
-// each key. Used by one thread; unusable after an error.
+// Writes a SortedRun from front to back. Needs three to five bytes of memory
+// for each key. Used by one thread; unusable after an error.
 class RunWriter {
  public:
   // `max_keys` sizes the filter.
@@ -32,6 +33,7 @@ class RunWriter {
   // REQUIRES: the key is greater than all before
   Status Add(const KeyRecord& record);
   Status AddOlder(const KeyState& change);
+  // Without the open block.
   uint64_t bytes() const { return written_ + pending_; }
   // On OK the file is durable, but its directory entry may not be.
   StatusOr<SortedRun::Pointer> Finish(Revision last);
@@ -48,7 +50,8 @@ class RunWriter {
   template <typename Part>
   Status Append(const Part& part);
   Status WritePieces();
-  Status AppendRecord(const KeyRecord& record);
+  // Appends the open block, and the older changes that wait for it.
+  Status EndBlock();
   std::string_view KeyOfSlot(size_t slot) const;
   // `bound` is the next key, or the last one of the run.
   Status EndLeaf(std::string_view bound);
@@ -57,6 +60,7 @@ class RunWriter {
   void ShrinkFilter();
   // Call for each change of a key, oldest first.
   void NoteChange(const KeyState& change);
+  Status AppendDirectory(std::string_view last_key);
   Status AppendRecency();
   Status AppendSections(std::string_view last_key);
 
@@ -64,6 +68,9 @@ class RunWriter {
   std::string buffer_;
   size_t pending_ = 0;  // bytes of buffer_ in use
   uint64_t written_ = 0;
+
+  BlockBuilder block_;
+  std::vector<run_format::OlderChange> block_older_;
 
   // The open leaf.
   run_format::Leaf leaf_ = {};
@@ -80,6 +87,7 @@ class RunWriter {
   bool live_ = false;
 
   std::vector<DirectoryLevel> directory_;
+  std::string separators_;  // of all nodes, which have offsets into this
   std::vector<FilterLine> filter_;
   std::vector<uint64_t> table_;
   std::vector<Recency> recency_;  // of each leaf

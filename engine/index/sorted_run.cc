@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "base/posix/disk_reads.h"
 #include "engine/index/read_probe.h"
+#include "engine/index/run_block.h"
 
 namespace strata::engine {
 namespace {
@@ -16,8 +17,8 @@ using run_format::kChecksumBytes;
 using run_format::Node;
 constexpr size_t kLeafSlots = run_format::Leaf::kSlots;
 
-// The amounts to prefetch for one record, and ahead of a cursor.
-constexpr size_t kRecordWarmBytes = 192;
+// The amounts to prefetch for one block, and ahead of a cursor.
+constexpr size_t kBlockWarmBytes = 256;
 constexpr size_t kCursorWarmBytes = 1024;
 
 // Levels of the directory with at most this many nodes are kept in memory.
@@ -25,36 +26,31 @@ constexpr uint64_t kCachedNodes = 256;
 // Smaller search sections are read by ordinary page faults.
 constexpr uint64_t kMinLoadedSectionBytes = kHugeReadBytes / 2;
 
-// REQUIRES: the bytes are verified
-[[gnu::always_inline]] inline uint64_t TakeVarint(const char** at) {
-  uint64_t value = 0;
-  for (int shift = 0;; shift += 7) {
-    const auto byte = static_cast<uint8_t>(*(*at)++);
-    value |= uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80) return value;
+// The number of a node's separators that are at most `key`. Both leave out the
+// node's common prefix. Each separator has only the bytes in which it differs
+// from the previous one, and most are passed without a look at those.
+size_t CountSeparators(std::string_view separators, std::string_view key) {
+  size_t count = 0;
+  size_t matched = 0;  // bytes that the previous separator shares with the key
+  const char* const end = separators.data() + separators.size();
+  for (const char* at = separators.data(); at != end; ++count) {
+    const uint64_t shared = TakeVarint(&at);
+    if (shared < matched) break;
+    const uint64_t size = TakeVarint(&at);
+    const char* const own = std::exchange(at, at + size);
+    if (shared > matched) continue;
+    if (matched == key.size()) break;
+    size_t same = 0;
+    if (*own == key[matched]) {
+      same = CommonOfKeys({own, size}, {&key[matched], key.size() - matched});
+      matched += same;
+      if (same == size) continue;
+      if (matched == key.size()) break;
+    }
+    if (static_cast<uint8_t>(key[matched]) < static_cast<uint8_t>(own[same]))
+      break;
   }
-}
-
-void DecodeRecord(const char* at, const char* end, KeyRecord* record) {
-  const auto flags = static_cast<uint8_t>(*at);
-  record->detail = static_cast<RowDetail>(flags & run_format::kDetailMask);
-  KeyState& state = record->newest;
-  state.checksum = LoadLittle32(at + 1);
-  at += 1 + sizeof(uint32_t);
-  state.id.main = Revision(static_cast<int64_t>(TakeVarint(&at)));
-  state.id.sub = static_cast<uint32_t>(TakeVarint(&at));
-  state.create_revision = state.id.main;
-  state.version = 1;
-  if ((flags & run_format::kHasVersion) != 0) {
-    state.create_revision = Revision(static_cast<int64_t>(TakeVarint(&at)));
-    state.version = static_cast<int64_t>(TakeVarint(&at));
-  }
-  const bool leased = (flags & run_format::kHasLease) != 0;
-  record->lease = LeaseId(leased ? static_cast<int64_t>(TakeVarint(&at)) : 0);
-  record->older = (flags & run_format::kHasOlder) != 0 ? TakeVarint(&at) : 0;
-  const uint64_t key_bytes = TakeVarint(&at);
-  record->key = {at, key_bytes};
-  record->value = {at + key_bytes, end};
+  return count;
 }
 
 // The range of the first `size` heads that equal `head`.
@@ -81,6 +77,10 @@ template <typename Head, size_t kCapacity>
 
 struct SortedRun::Leaf : run_format::Leaf {
   uint64_t end;  // of its records
+  // The block that was read last; `next` is 0 before the first.
+  BlockReader block;
+  size_t first = 0;  // its first slot
+  size_t next = 0;   // the slot that block.Next() returns
 };
 
 struct SortedRun::Slot {
@@ -154,7 +154,7 @@ class SortedRun::Cursor final : public LayerCursor {
       return MoveTo(reverse_ ? run_->footer_.leaves - 1 : 0);
     }
     Slot slot;
-    if (!run_->Search(key, reverse_ ? kRecordWarmBytes : kCursorWarmBytes,
+    if (!run_->Search(key, reverse_ ? kBlockWarmBytes : kCursorWarmBytes,
                       &leaf_, &slot, &buffer_, &record_)) {
       return run_->damage();
     }
@@ -171,7 +171,15 @@ class SortedRun::Cursor final : public LayerCursor {
 
   StatusOr<bool> Next() override {
     if (gap_ == (reverse_ ? 0 : leaf_.size)) return MoveTo(next_leaf());
-    if (!run_->ReadRecord(leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
+    // Most steps of a scan stay in their block.
+    if (!reverse_ && gap_ == leaf_.next && gap_ > 0 &&
+        leaf_.offsets[gap_] == leaf_.offsets[gap_ - 1]) {
+      leaf_.block.Next(&record_);
+      record_.live_before = (leaf_.live_before >> gap_ & 1) != 0;
+      leaf_.next = ++gap_;
+      return true;
+    }
+    if (!run_->ReadRecord(&leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
                           &record_)) {
       return run_->damage();
     }
@@ -185,11 +193,12 @@ class SortedRun::Cursor final : public LayerCursor {
   }
   // A walk's first records have been prefetched by its search.
   void WarmRecords() const {
+    if (leaf_.next != leaf_.first + 1) return;  // once for each block
     const uint64_t ahead =
         reverse_ ? record_.older_at - kCursorWarmBytes
-                 : record_.older_at + kCursorWarmBytes - kRecordWarmBytes;
+                 : record_.older_at + kCursorWarmBytes - kBlockWarmBytes;
     if (ahead < run_->bytes())
-      PrefetchLines(&run_->bytes_[ahead], kRecordWarmBytes);
+      PrefetchLines(&run_->bytes_[ahead], kBlockWarmBytes);
   }
   void WarmNextLeaf() const {
     if (next_leaf() >= run_->footer_.leaves) return;
@@ -256,25 +265,37 @@ StatusOr<SortedRun::Pointer> SortedRun::InMemory(std::string bytes,
 Status SortedRun::ReadFooter() {
   if (!Copy(bytes() - sizeof(footer_), sizeof(footer_), &footer_))
     return damage();
-  if (footer_.version != run_format::Footer::kVersion || footer_.id != id_) {
+  if (!run_format::Footer::IsReadable(footer_.version) || footer_.id != id_) {
     return DataLossError(path_ + ": unexpected version or file id");
   }
   summary_ = footer_.summary;
   uint64_t offset = footer_.directory_at;
   for (uint64_t nodes = footer_.leaves; nodes > 1;) {
-    levels_.push_back({offset, nodes, {}});
+    levels_.push_back({offset, nodes, {}, {}});
     nodes = (nodes + Node::kFanout - 1) / Node::kFanout;
-    std::vector<Node>& cached = levels_.back().nodes;
-    cached.resize(nodes <= kCachedNodes ? nodes : 0);
-    for (size_t i = 0; i < cached.size(); ++i) {
-      if (!Copy(offset + i * sizeof(Node), sizeof(Node), &cached[i]))
-        return damage();
-    }
+    if (nodes <= kCachedNodes && !CacheLevel(nodes, &levels_.back()))
+      return damage();
     offset += nodes * sizeof(Node);
   }
   if (footer_.leaves == 0) return Status::Ok();
   RETURN_IF_ERROR(KeyAt(0, &smallest_));
   return KeyAt(positions() - 1, &largest_);
+}
+
+bool SortedRun::CacheLevel(size_t nodes, DirectoryLevel* level) const {
+  level->nodes.resize(nodes);
+  std::string& separators = level->separators;
+  for (size_t i = 0; i < nodes; ++i) {
+    Node& node = level->nodes[i];
+    if (!Copy(level->offset + i * sizeof(Node), sizeof(Node), &node))
+      return false;
+    if ((node.common & Node::kHasSeparators) == 0) continue;
+    const size_t at = separators.size();
+    separators.resize(at + node.heads[1]);
+    if (!Copy(std::exchange(node.heads[0], at), node.heads[1], &separators[at]))
+      return false;
+  }
+  return true;
 }
 
 std::optional<uint64_t> SortedRun::file_id() const {
@@ -340,25 +361,39 @@ uint64_t SortedRun::LeafOffset(uint64_t leaf) const {
 // The table needs no checksum, because a leaf has its own number.
 bool SortedRun::ReadLeaf(uint64_t number, Leaf* leaf) const {
   leaf->end = LeafOffset(number);
+  leaf->next = 0;
   run_format::Leaf* const stored = leaf;
   return Copy(leaf->end, sizeof(*stored), stored) &&
          (leaf->number == number || Fail(TableOffset(number)));
 }
 
-bool SortedRun::ReadRecord(const Leaf& leaf, size_t slot, RecordBuffer* buffer,
-                           KeyRecord* record) const {
-  const uint64_t offset = leaf.begin + leaf.offsets[slot];
-  std::string_view rest(&bytes_[offset + kChecksumBytes], &bytes_[leaf.end]);
-  uint64_t body_bytes = 0;
-  if (!ConsumeVarint64(&rest, &body_bytes) || body_bytes > rest.size()) {
-    return Fail(offset);
-  }
-  const size_t bytes = rest.data() + body_bytes - &bytes_[offset];
-  char* const copy = buffer->Reserve(bytes);
+bool SortedRun::ReadBlock(uint64_t offset, Leaf* leaf,
+                          RecordBuffer* buffer) const {
+  std::string_view rest(&bytes_[offset + kChecksumBytes], &bytes_[leaf->end]);
+  uint64_t size = 0;
+  if (!ConsumeVarint64(&rest, &size) || size > rest.size()) return Fail(offset);
+  const size_t bytes = rest.data() + size - &bytes_[offset];
+  char* const copy = buffer->Reserve(bytes + BlockReader::KeyRoom(size));
   if (!Copy(offset, bytes, copy)) return false;
-  DecodeRecord(copy + bytes - body_bytes, copy + bytes, record);
-  record->live_before = (leaf.live_before >> slot & 1) != 0;
-  record->older_at = offset + bytes;
+  leaf->block.Open(copy + bytes - size, size, offset + bytes);
+  return true;
+}
+
+bool SortedRun::ReadRecord(Leaf* leaf, size_t slot, RecordBuffer* buffer,
+                           KeyRecord* record) const {
+  const uint16_t offset = leaf->offsets[slot];
+  size_t next = std::exchange(leaf->next, 0);
+  if (next == 0 || leaf->offsets[leaf->first] != offset) {
+    if (!ReadBlock(leaf->begin + offset, leaf, buffer)) return false;
+    for (next = slot; next > 0 && leaf->offsets[next - 1] == offset;) --next;
+    leaf->first = next;
+  } else if (slot + 1 < next) {
+    leaf->block.Rewind();
+    next = leaf->first;
+  }
+  for (; next <= slot; ++next) leaf->block.Next(record);
+  leaf->next = next;
+  record->live_before = (leaf->live_before >> slot & 1) != 0;
   record->layer = this;
   return true;
 }
@@ -368,7 +403,7 @@ bool SortedRun::ReadAt(uint64_t position, RecordBuffer* buffer,
   Leaf leaf;
   if (!ReadLeaf(position / kLeafSlots, &leaf)) return false;
   const size_t slot = std::min<size_t>(position % kLeafSlots, leaf.size - 1);
-  return ReadRecord(leaf, slot, buffer, record);
+  return ReadRecord(&leaf, slot, buffer, record);
 }
 
 StatusOr<KeyState> SortedRun::OlderChange(uint64_t older_at,
@@ -428,41 +463,71 @@ bool SortedRun::FindRecentLeaf(Recency since, bool reverse,
   return true;
 }
 
+bool SortedRun::FindAmongSeparators(std::string_view key,
+                                    const DirectoryLevel& level,
+                                    const Node& node, size_t* child) const {
+  const uint64_t offset = node.heads[0];
+  const uint64_t size = node.heads[1];
+  std::array<char, Node::kMaxSeparatorBytes> copy;
+  if (level.nodes.empty()) {
+    PrefetchLines(&bytes_[Load(offset)], size);
+    if (!Copy(offset, size, copy.data())) return false;
+  }
+  const char* const part =
+      level.nodes.empty() ? copy.data() : &level.separators[offset];
+  *child = CountSeparators({part + kChecksumBytes, part + size},
+                           key.substr(node.common & ~Node::kHasSeparators));
+  return true;
+}
+
 // A key that reaches a node is within the node's bounds, so it has their common
 // prefix. Only equal heads need a look at a whole key.
+[[gnu::always_inline]] inline bool SortedRun::FindChild(std::string_view key,
+                                                        size_t level,
+                                                        uint64_t* at) const {
+  const uint64_t first = *at * Node::kFanout;
+  const DirectoryLevel& nodes = levels_[level];
+  Node copy;
+  if (nodes.nodes.empty() &&
+      !Copy(nodes.offset + *at * sizeof(copy), sizeof(copy), &copy))
+    return false;
+  const Node& node = nodes.nodes.empty() ? copy : nodes.nodes[*at];
+  if ((node.common & Node::kHasSeparators) != 0) {
+    size_t child = 0;
+    if (!FindAmongSeparators(key, nodes, node, &child)) return false;
+    *at = first + child;
+    return true;
+  }
+  const size_t children = std::min(Node::kFanout, nodes.children - first);
+  auto [low, high] =
+      EqualHeads(node.heads, children - 1, HeadOfKey(key, node.common));
+  while (low < high) {
+    const size_t child = (low + high + 1) / 2;
+    const uint64_t leaf = (first + child) << (Node::kFanoutBits * level);
+    RecordBuffer buffer;
+    KeyRecord record;
+    WarmLeaf(leaf, kBlockWarmBytes);
+    if (!ReadAt(leaf * kLeafSlots, &buffer, &record)) return false;
+    if (record.key <= key) {
+      low = child;
+    } else {
+      high = child - 1;
+    }
+  }
+  *at = first + low;
+  return true;
+}
+
 bool SortedRun::FindLeaf(std::string_view key, uint64_t* number) const {
   uint64_t at = 0;
   for (size_t level = levels_.size(); level-- > 0;) {
-    const uint64_t first = at * Node::kFanout;
     if (level == 0) {
       PrefetchLines(&bytes_[Load(levels_[0].offset + at * sizeof(Node))],
                     sizeof(Node));
-      PrefetchLines(&bytes_[Load(TableOffset(first))], sizeof(Node));
+      PrefetchLines(&bytes_[Load(TableOffset(at * Node::kFanout))],
+                    sizeof(Node));
     }
-    const std::vector<Node>& cached = levels_[level].nodes;
-    Node copy;
-    if (cached.empty() &&
-        !Copy(levels_[level].offset + at * sizeof(copy), sizeof(copy), &copy))
-      return false;
-    const Node& node = cached.empty() ? copy : cached[at];
-    const size_t children =
-        std::min(Node::kFanout, levels_[level].children - first);
-    auto [low, high] =
-        EqualHeads(node.heads, children - 1, HeadOfKey(key, node.common));
-    while (low < high) {
-      const size_t child = (low + high + 1) / 2;
-      const uint64_t leaf = (first + child) << (Node::kFanoutBits * level);
-      RecordBuffer buffer;
-      KeyRecord record;
-      WarmLeaf(leaf, 2 * kRecordWarmBytes);
-      if (!ReadAt(leaf * kLeafSlots, &buffer, &record)) return false;
-      if (record.key <= key) {
-        low = child;
-      } else {
-        high = child - 1;
-      }
-    }
-    at = first + low;
+    if (!FindChild(key, level, &at)) return false;
   }
   *number = at;
   return true;
@@ -481,11 +546,14 @@ bool SortedRun::Search(std::string_view key, size_t warm_bytes, Leaf* leaf,
   if (!FindLeaf(key, leaf)) return false;
   auto [low, high] = EqualHeads(leaf->heads, leaf->size, leaf->HeadOf(key));
   if (low < leaf->size) {
-    PrefetchLines(&bytes_[leaf->begin + leaf->offsets[low]], warm_bytes);
+    const size_t equal_bytes =
+        leaf->offsets[std::max(low + 1, high) - 1] - leaf->offsets[low];
+    PrefetchLines(&bytes_[leaf->begin + leaf->offsets[low]],
+                  warm_bytes + std::min(equal_bytes, kCursorWarmBytes));
   }
   while (low < high) {
     const size_t middle = (low + high) / 2;
-    if (!ReadRecord(*leaf, middle, buffer, record)) return false;
+    if (!ReadRecord(leaf, middle, buffer, record)) return false;
     const int order = CompareKeys(record->key, key);
     if (order == 0) {
       *slot = {.number = middle, .equal = true};
@@ -514,8 +582,8 @@ StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
     if (leaf.fingerprints[slot] != static_cast<uint8_t>(key.hash)) continue;
     PrefetchLines(
         &bytes_[leaf.begin + leaf.offsets[slot]],
-        kRecordWarmBytes + std::min(key.key.size(), kRecordWarmBytes));
-    if (!ReadRecord(leaf, slot, buffer, record)) return damage();
+        kBlockWarmBytes + std::min(key.key.size(), kBlockWarmBytes) / 2);
+    if (!ReadRecord(&leaf, slot, buffer, record)) return damage();
     if (CompareKeys(record->key, key.key) == 0) return true;
   }
   return false;
@@ -563,7 +631,7 @@ Status SortedRun::ForEachLeased(
     }
     ahead.At(leaf.begin);
     for (uint32_t slots = leased.slots; slots != 0; slots &= slots - 1) {
-      if (!ReadRecord(leaf, std::countr_zero(slots), &buffer, &record)) {
+      if (!ReadRecord(&leaf, std::countr_zero(slots), &buffer, &record)) {
         return damage();
       }
       RETURN_IF_ERROR(visit(record));
@@ -611,7 +679,7 @@ size_t SortedRun::Warm(std::span<HashedKey> keys, bool from_disk) const {
     if (!ReadLeaf(number, &leaf)) break;
     for (size_t slot = 0; slot < leaf.size; ++slot) {
       if (leaf.fingerprints[slot] != static_cast<uint8_t>(key.hash)) continue;
-      PrefetchLines(&bytes_[leaf.begin + leaf.offsets[slot]], kRecordWarmBytes);
+      PrefetchLines(&bytes_[leaf.begin + leaf.offsets[slot]], kBlockWarmBytes);
     }
   }
   return lacking;

@@ -54,11 +54,13 @@ class SortedRun final : public Layer {
     uint64_t offset;
     uint64_t children;                    // of all its nodes
     std::vector<run_format::Node> nodes;  // verified; only of a small level
+    std::string separators;  // of those nodes, which have offsets into this
   };
   static constexpr uint64_t kUndamaged = UINT64_MAX;
 
   explicit SortedRun(uint64_t id) : id_(id) {}
   Status ReadFooter();
+  bool CacheLevel(size_t nodes, DirectoryLevel* level) const;
   bool Spans(std::string_view key) const;
   // Every search needs the directory, the filter and the table, which are a
   // hundredth of the file. So they are read in large parts. Returns `offset`.
@@ -73,12 +75,18 @@ class SortedRun final : public Layer {
   bool Fail(uint64_t offset) const;
   bool Copy(uint64_t offset, size_t bytes, void* to) const;
   bool ReadLeaf(uint64_t number, Leaf* leaf) const;
-  bool ReadRecord(const Leaf& leaf, size_t slot, RecordBuffer* buffer,
+  bool ReadBlock(uint64_t offset, Leaf* leaf, RecordBuffer* buffer) const;
+  // All calls for one read of a leaf must have the same `buffer` and `record`.
+  bool ReadRecord(Leaf* leaf, size_t slot, RecordBuffer* buffer,
                   KeyRecord* record) const;
   bool ReadAt(uint64_t position, RecordBuffer* buffer, KeyRecord* record) const;
   // Advances `*number`, in the direction, to the first leaf that may reach
   // `since`, or to the number of leaves.
   bool FindRecentLeaf(Recency since, bool reverse, uint64_t* number) const;
+  // Replaces `*at`, a node of `level`, with its child that leads to `key`.
+  bool FindChild(std::string_view key, size_t level, uint64_t* at) const;
+  bool FindAmongSeparators(std::string_view key, const DirectoryLevel& level,
+                           const run_format::Node& node, size_t* child) const;
   // The last leaf whose first key is <= `key`. REQUIRES: Spans(key)
   bool FindLeaf(std::string_view key, uint64_t* number) const;
   bool FindLeaf(std::string_view key, Leaf* leaf) const;

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c_copy.h"
+#include "engine/index/read_probe.h"
 #include "engine/testing/index_model.h"
 #include "tests/plants/planted.h"
 
@@ -14,11 +15,19 @@ constexpr int kRunKeys = 70;
 
 std::string RunKey(int number) { return "key" + std::to_string(number); }
 
+// Like a path: long, and with the same first bytes as many of its neighbors.
+std::string PathKey(int number) {
+  return "/usr/" +
+         std::string(number % 5 == 0 ? "lib" : "share/documentation") +
+         "/\303\251dition-of-a-package-" + std::to_string(number / 9 % 40) +
+         "/examples/" + std::to_string(number);
+}
+
 // Three leaves, with leases, histories and tombstones.
-void FillSmallRun(IndexModel* model) {
-  for (int i = 0; i < kRunKeys; ++i) model->Put(RunKey(i), "a", LeaseId(i % 2));
-  for (int i = 0; i < kRunKeys; i += 7) model->Put(RunKey(i), "b");
-  for (int i = 0; i < kRunKeys; i += 9) model->Delete(RunKey(i));
+void FillSmallRun(IndexModel* model, std::string (*key)(int) = RunKey) {
+  for (int i = 0; i < kRunKeys; ++i) model->Put(key(i), "a", LeaseId(i % 2));
+  for (int i = 0; i < kRunKeys; i += 7) model->Put(key(i), "b");
+  for (int i = 0; i < kRunKeys; i += 9) model->Delete(key(i));
   model->MergeAll();
 }
 
@@ -26,11 +35,18 @@ std::string ContentOf(IndexModel* model) {
   return ReadFile(&model->env, model->path(), 1 << 30).value();
 }
 
-// File 1 as release 1.0 wrote it.
-std::string WithoutRecency(const std::string& file) {
+run_format::Footer FooterOf(const std::string& file) {
   run_format::Footer footer;
+  file.copy(reinterpret_cast<char*>(&footer), sizeof(footer),
+            file.size() - sizeof(footer));
+  return footer;
+}
+
+// File 1 with the version and the sections that release 1.0 wrote.
+std::string AsVersion3(const std::string& file) {
+  run_format::Footer footer = FooterOf(file);
   const size_t footer_at = file.size() - sizeof(footer);
-  file.copy(reinterpret_cast<char*>(&footer), sizeof(footer), footer_at);
+  footer.version = 3;
   std::string old = file.substr(0, footer.recency_at());
   const auto append = [&old](std::string part) {
     StoreLittle32(part.data(), crc32c::ExtendPortable(
@@ -48,9 +64,9 @@ std::string WithoutRecency(const std::string& file) {
 }
 
 // Flips a bit in each byte of an open file, and counts the wrong results.
-int WrongResultsAfterFlips() {
+int WrongResultsAfterFlips(std::string (*key)(int) = RunKey) {
   IndexModel model;
-  FillSmallRun(&model);
+  FillSmallRun(&model, key);
   const size_t size = ContentOf(&model).size();
   int wrong = 0;
   size_t noticed = 0;
@@ -62,12 +78,12 @@ int WrongResultsAfterFlips() {
     };
     model.env.FlipBit(model.path(), offset, static_cast<int>(offset % 8));
     for (const Revision at : {model.revision(), Revision(kRunKeys + 1)}) {
-      for (int i = 0; i <= kRunKeys; ++i) check(model.GetAgrees(RunKey(i), at));
+      for (int i = 0; i <= kRunKeys; ++i) check(model.GetAgrees(key(i), at));
       check(model.WalkAgrees("", at, /*reverse=*/offset % 2 == 0));
     }
-    check(model.CountAgrees({"key2", "key68"}));
-    check(model.CountAgrees({"key2", "key68"}, EndOf(Revision(kRunKeys)), 100));
-    model.index.Warm(std::vector<std::string_view>{"key1", "key5"},
+    check(model.CountAgrees({key(2), key(68)}));
+    check(model.CountAgrees({key(2), key(68)}, EndOf(Revision(kRunKeys)), 100));
+    model.index.Warm(std::vector<std::string_view>{key(1), key(5)},
                      offset % 2 == 0);
     model.env.FlipBit(model.path(), offset, static_cast<int>(offset % 8));
     if (error.ok()) continue;
@@ -81,6 +97,7 @@ int WrongResultsAfterFlips() {
 
 TEST(SortedRunTest, NoFlippedBitChangesAResult) {
   EXPECT_EQ(WrongResultsAfterFlips(), 0);
+  EXPECT_EQ(WrongResultsAfterFlips(PathKey), 0);
   const planted::Scope bug("runs/trust_filter");
   EXPECT_GT(WrongResultsAfterFlips(), 0);
 }
@@ -108,19 +125,33 @@ TEST(SortedRunTest, OpenReadsOnlyTheEnds) {
 
 TEST(SortedRunTest, TheFormatIsThatOfItsVersion) {
   IndexModel model;
-  FillSmallRun(&model);
-  EXPECT_EQ(run_format::Footer::kVersion, 3u);
-  EXPECT_EQ(HashedKey(ContentOf(&model)).hash, 6617267428919738139u)
+  FillSmallRun(&model, PathKey);
+  EXPECT_EQ(run_format::Footer::kVersion, 4u);
+  EXPECT_EQ(HashedKey(ContentOf(&model)).hash, 16968379334740886097u)
       << "increment the version";
-  EXPECT_EQ(HashedKey(WithoutRecency(ContentOf(&model))).hash,
-            17504424812854439665u);
+}
+
+// Each record of such a file is a block of its own, and ends with its value.
+TEST(SortedRunTest, ABlockOfVersion3IsRead) {
+  for (const std::string value : {"b", ""}) {
+    std::string block = std::string("\2sum.\5\0\1a", 9) + value;
+    const size_t size = block.size();
+    block.resize(size + BlockReader::KeyRoom(size));
+    BlockReader reader;
+    reader.Open(block.data(), size, /*older_at=*/0);
+    KeyRecord record;
+    reader.Next(&record);
+    EXPECT_EQ(record.key, "a");
+    EXPECT_EQ(record.value, value);
+    EXPECT_EQ(record.newest.id.main, Revision(5));
+  }
 }
 
 TEST(SortedRunTest, AFileWithoutRecencyIsReadInFull) {
   IndexModel model;
   FillSmallRun(&model);
   model.index.Reset(
-      {SortedRun::InMemory(WithoutRecency(ContentOf(&model)), 1).value()}, {});
+      {SortedRun::InMemory(AsVersion3(ContentOf(&model)), 1).value()}, {});
   for (Revision at(1); at <= model.revision(); ++at) {
     ASSERT_TRUE(model.Agrees("key3", at)) << at;
   }
@@ -143,15 +174,54 @@ TEST(SortedRunTest, ALargeDirectoryIsVerifiedAtEachUse) {
   for (int i = 100'000; i < 240'000; ++i) model.Put(RunKey(i));
   model.MergeAll();
   model.index.Check();
-  const std::string file = ContentOf(&model);
-  run_format::Footer footer;
-  file.copy(reinterpret_cast<char*>(&footer), sizeof(footer),
-            file.size() - sizeof(footer));
+  const run_format::Footer footer = FooterOf(ContentOf(&model));
   model.env.FlipBit(model.path(), footer.directory_at + 15, 7);
   EXPECT_EQ(
       model.GetAgrees(RunKey(100'040), model.revision()).status().message(),
       "1 offset " + std::to_string(footer.directory_at) +
           ": checksum mismatch");
+}
+
+TEST(SortedRunTest, LongKeysShareTheirPrefixes) {
+  IndexModel model;
+  size_t key_bytes = 0;
+  for (int i = 0; i < 5000; ++i) {
+    model.Put(PathKey(i));
+    key_bytes += PathKey(i).size();
+  }
+  model.MergeAll();
+  EXPECT_LT(model.index.file_bytes(), key_bytes * 2 / 3);
+}
+
+// The lowest level's separators are read from the file, and others from memory.
+TEST(SortedRunTest, PathsAreFoundWithoutReadingOtherLeaves) {
+  IndexModel model;
+  for (int i = 0; i < 140'000; ++i) model.Put(PathKey(i));
+  model.MergeAll();
+  model.index.Check();
+  static int parts = 0;
+  read_probe = [] { ++parts; };
+  for (int i = 0; i < 140'000; i += 140) {
+    EXPECT_TRUE(*model.GetAgrees(PathKey(i), model.revision()));
+  }
+  read_probe = nullptr;
+  EXPECT_LT(parts, 6 * 1000);  // filter, node, separators, leaf and block
+}
+
+TEST(SortedRunTest, SeeksAmongPathsMatchTheModel) {
+  IndexModel model;
+  Random random(1);
+  for (int i = 0; i < 1500; ++i) model.Put(PathKey(i));
+  // Histories that wait for the end of their block, and that end it.
+  for (int i = 0; i < 600; ++i)
+    model.Put(PathKey(random.Below(i % 2 == 0 ? 4 : 1500)));
+  model.MergeAll();
+  for (int i = 0; i < 60; ++i) {
+    std::string key = PathKey(random.Below(1500));
+    key.resize(key.size() - random.Below(i % 2 == 0 ? 2 : key.size()));
+    if (random.OneIn(3)) key += static_cast<char>(random.Next());
+    ASSERT_TRUE(model.Agrees(key, model.ReadableRevision(&random))) << key;
+  }
 }
 
 TEST(SortedRunTest, ScansReadAheadAndGetsDoNot) {

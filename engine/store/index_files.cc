@@ -48,7 +48,7 @@ std::string IndexManifest::Encode() const {
 
 std::optional<IndexManifest> IndexManifest::Decode(std::string_view bytes) {
   const std::vector<uint64_t> words = DecodeWords(bytes);
-  if (words.size() < 5 || words[0] != run_format::Footer::kVersion) {
+  if (words.size() < 5 || !run_format::Footer::IsReadable(words[0])) {
     return std::nullopt;
   }
   return IndexManifest{
