@@ -14,14 +14,8 @@
 namespace strata {
 
 Record Record::Copy(const KeyValue& kv) {
-  auto bytes = std::make_shared_for_overwrite<char[]>(kv.key.size() +
-                                                      kv.value.size() + 1);
-  char* const value = bytes.get() + kv.key.copy(bytes.get(), kv.key.size());
-  value[kv.value.copy(value, kv.value.size())] = '\0';
-  Record copy(kv, std::move(bytes));
-  copy.kv_.key = {value - kv.key.size(), kv.key.size()};
-  copy.kv_.value = {value, kv.value.size()};
-  return copy;
+  engine::KeyCopy copy = engine::KeyCopy::Of(kv);
+  return {copy.kv, std::move(copy.bytes)};
 }
 
 KeyValue RangeResult::operator[](size_t index) const {

@@ -43,6 +43,47 @@ bool StoreField(const wire::Field& field, KeyValue* kv) {
   }
 }
 
+// Takes the fields of a message in an expected order. A field that is not the
+// next one is not taken.
+class OrderedFields {
+ public:
+  explicit OrderedFields(std::string_view bytes)
+      : at_(bytes.data()), end_(at_ + bytes.size()) {}
+
+  bool done() const { return at_ == end_; }
+  [[gnu::always_inline]] bool Number(Field field, uint64_t* number,
+                                     wire::Type type = wire::Type::kVarint) {
+    const auto tag =
+        static_cast<char>(field << 3 | static_cast<uint32_t>(type));
+    if (done() || *at_ != tag) return false;
+    uint64_t value = 0;
+    const char* at = at_ + 1;
+    for (int shift = 0; at != end_ && shift < 64; shift += 7) {
+      const auto byte = static_cast<uint8_t>(*at++);
+      value |= uint64_t{byte & 0x7fU} << shift;
+      if (byte >= 0x80) continue;
+      *number = value;
+      at_ = at;
+      return true;
+    }
+    return false;
+  }
+  [[gnu::always_inline]] bool Bytes(Field field, std::string_view* bytes) {
+    OrderedFields rest = *this;
+    uint64_t size = 0;
+    if (!rest.Number(field, &size, wire::Type::kBytes) ||
+        size > static_cast<uint64_t>(end_ - rest.at_))
+      return false;
+    *bytes = {rest.at_, size};
+    at_ = rest.at_ + size;
+    return true;
+  }
+
+ private:
+  const char* at_;
+  const char* end_;
+};
+
 }  // namespace
 
 bool ParseRevisionKey(std::string_view bytes, ChangeId* id, bool* tombstone) {
@@ -84,8 +125,43 @@ std::string EncodeKeyValue(const KeyValue& kv) {
   return bytes;
 }
 
+bool DecodeUsualKeyValue(std::string_view bytes, KeyValue* kv) {
+  uint64_t create = 0;
+  uint64_t mod = 0;
+  uint64_t version = 0;
+  uint64_t lease = 0;
+  OrderedFields fields(bytes);
+  if (!fields.Bytes(kKey, &kv->key) ||
+      !fields.Number(kCreateRevision, &create) ||
+      !fields.Number(kModRevision, &mod) ||
+      !fields.Number(kVersion, &version)) {
+    return false;
+  }
+  if (!fields.Bytes(kValue, &kv->value)) kv->value = {};
+  fields.Number(kLease, &lease);
+  if (!fields.done()) return false;
+  kv->create_revision = Revision(static_cast<int64_t>(create));
+  kv->mod_revision = Revision(static_cast<int64_t>(mod));
+  kv->version = static_cast<int64_t>(version);
+  kv->lease = LeaseId(static_cast<int64_t>(lease));
+  return true;
+}
+
+KeyCopy KeyCopy::Of(const KeyValue& kv) {
+  auto bytes = std::make_shared_for_overwrite<char[]>(kv.key.size() +
+                                                      kv.value.size() + 1);
+  char* const value = bytes.get() + kv.key.copy(bytes.get(), kv.key.size());
+  value[kv.value.copy(value, kv.value.size())] = '\0';
+  KeyCopy copy = {kv, std::move(bytes)};
+  copy.kv.key = {value - kv.key.size(), kv.key.size()};
+  copy.kv.value = {value, kv.value.size()};
+  return copy;
+}
+
 StatusOr<KeyValue> DecodeKeyValue(std::string_view bytes) {
   KeyValue kv;
+  if (DecodeUsualKeyValue(bytes, &kv)) return kv;
+  kv = {};
   wire::Reader reader(bytes);
   wire::Field field;
   bool known = true;

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -63,6 +64,18 @@ std::string EncodeKeyValue(const KeyValue& kv);
 
 // The result points into `bytes`. DataLoss if they are not a valid KeyValue.
 StatusOr<KeyValue> DecodeKeyValue(std::string_view bytes);
+
+// The same, but false unless the fields are in the order in which we and etcd
+// write them, and of a put.
+bool DecodeUsualKeyValue(std::string_view bytes, KeyValue* kv);
+
+// A key and its value that point into `bytes`. A zero byte follows the value.
+struct KeyCopy {
+  static KeyCopy Of(const KeyValue& kv);
+
+  KeyValue kv = {};
+  std::shared_ptr<const void> bytes = nullptr;  // null: there is no such key
+};
 
 // The key alone, the first field of what we and etcd write: without it the key
 // is empty. It points into `bytes`. False if they are no KeyValue.

@@ -93,6 +93,8 @@ struct StoreOptions {
   // loads and records no leases, and takes each one to exist. A revocation
   // deletes the keys that this holds at that time. Must outlive the Store.
   const std::vector<std::string>* revoked_keys = nullptr;
+  // The limit of the RowCache, which CopyKey and a RangeCursor fill.
+  uint64_t cache_bytes = 0;
 };
 
 }  // namespace strata::engine

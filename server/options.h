@@ -123,6 +123,7 @@ struct NodeOptions {
   // DataPaths decides where the index files are. With changes = 0 there are no
   // such files, and each start rebuilds the index.
   engine::IndexFileOptions index_file = {};
+  uint64_t cache_bytes = 0;                          // see StoreOptions
   uint64_t snapshot_count = limits::kSnapshotCount;  // 0: the default
   uint64_t snapshot_bytes = uint64_t{512} << 20;     // log bytes; 0: no limit
   // 0: the default.

@@ -258,6 +258,7 @@ Setters StoreSetters(DbOptions* db) {
       {"archive_retention", &archive->retention},
       {"archive_s3_sse", &archive->s3.sse},
       {"archive_s3_sse_kms_key_id", &archive->s3.sse_kms_key_id},
+      {"cache_bytes", ByteSize(&db->cache_bytes)},
       {"compression", &db->compression},
       {"create_if_missing", &db->create_if_missing},
       {"directory_mode", OctalMode{&db->directory_mode}},

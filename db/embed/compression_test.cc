@@ -55,6 +55,15 @@ TEST_F(DbCompressionTest, CanBeTurnedOnAndOff) {
   ExpectAllKeys(Open({.read_only = true}).get());
 }
 
+TEST_F(DbCompressionTest, ReadsAreRightWithACacheOfAnySize) {
+  Add(Compression::kZstd);
+  for (const int64_t cache_bytes : {-1, 1, 100'000, 0}) {
+    const auto db = Open({.cache_bytes = cache_bytes});
+    ExpectAllKeys(db.get());
+    ExpectAllKeys(db.get());
+  }
+}
+
 TEST_F(DbCompressionTest, TheQuotaCountsPlainBytes) {
   ASSERT_LT(Add(Compression::kZstd), 100000u);
   EXPECT_EQ(Open({.quota_bytes = 300000})->Put("k", "v").status().code(),

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/memory.h"
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
 #include "server/directory/data_dir.h"
@@ -140,6 +141,14 @@ Status CheckDbOptions(const DbOptions& options) {
                        "kNone unless the backend is kBtree");
 }
 
+uint64_t CacheBytes(const DbOptions& options) {
+  if (options.cache_bytes != 0)
+    return std::max<int64_t>(0, options.cache_bytes);
+  // Read once, so that an Open reads no file for it.
+  static const uint64_t memory_bytes = AvailableMemoryBytes();
+  return memory_bytes / 8;
+}
+
 // The files of an in-memory store are in an Env of its own.
 void KeepInMemory(server::NodeOptions* node) {
   node->data_dir = "/memory";
@@ -230,6 +239,7 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
     node.replication_timeout = options.replication_timeout;
   }
   node.index_file.write_on_close = true;
+  node.cache_bytes = CacheBytes(options);
   if (options.in_memory) KeepInMemory(&node);
   return node;
 }

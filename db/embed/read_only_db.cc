@@ -220,16 +220,10 @@ Status ReadOnlyDb::Refresh() {
 
 StatusOr<std::optional<Record>> ReadOnlyDb::Get(std::string_view key,
                                                 Revision revision) {
-  using Found = std::optional<Record>;
   if (key.empty()) return errors::EmptyKey();
-  return Read<Found>(
-      [&](const CurrentStore::Pointer& state) -> StatusOr<Found> {
-        Found found;
-        RETURN_IF_ERROR(state->store().Visit(
-            key, revision,
-            [&](const KeyValue& kv) { found = Record::Copy(kv); }));
-        return found;
-      });
+  return Read<std::optional<Record>>([&](const CurrentStore::Pointer& state) {
+    return ReadRecord(state->store(), key, revision);
+  });
 }
 
 StatusOr<std::optional<RecordWithDeadline>> ReadOnlyDb::GetWithDeadline(

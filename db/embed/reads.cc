@@ -37,10 +37,7 @@ StatusOr<std::optional<Record>> NodeDb::Get(std::string_view key,
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   RETURN_IF_ERROR(BeforeRead({.key = key}, revision));
-  std::optional<Record> record;
-  RETURN_IF_ERROR(node_->store()->Visit(
-      key, revision, [&](const KeyValue& kv) { record = Record::Copy(kv); }));
-  return record;
+  return ReadRecord(*node_->store(), key, revision);
 }
 
 StatusOr<std::optional<RecordWithDeadline>> NodeDb::GetWithDeadline(

@@ -96,6 +96,14 @@ StatusOr<std::vector<WatchedChange>> ReadHistory(
   return history;
 }
 
+StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
+                                           std::string_view key,
+                                           Revision revision) {
+  ASSIGN_OR_RETURN(engine::KeyCopy copy, store.CopyKey(key, revision));
+  if (copy.bytes == nullptr) return std::optional<Record>();
+  return std::optional<Record>(std::in_place, copy.kv, std::move(copy.bytes));
+}
+
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time) {
   return engine::RevisionAt(*store.Pin()->keyspace(), time);
 }

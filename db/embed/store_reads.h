@@ -17,6 +17,9 @@
 // and the read-only Db. The caller holds a Call.
 namespace strata::embed {
 
+StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
+                                           std::string_view key,
+                                           Revision revision);
 StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
                                                  std::string_view key,
                                                  const HistoryOptions& options);

@@ -60,4 +60,29 @@ std::unique_ptr<View::Iterator> StateView::NewIterator(Table table) const {
                                   &state_->table(table));
 }
 
+std::string_view StateView::bytes() const {
+  const PageSource& source = state_->source();
+  return {source.at(PageId(0)), source.at(source.high_water())};
+}
+
+// A value that is on an overflow page finds no header there, or by chance one
+// that leads to wrong rows. Parse keeps those within the page.
+void StateView::VisitNeighbors(std::string_view value,
+                               const VisitRow& visit) const {
+  const PageSource& source = state_->source();
+  if (value.size() > source.page_size() / 2) return;
+  const PageId id((value.data() - source.at(PageId(0))) / source.page_size());
+  Page page;
+  const char* reason = source.CheckExtent(id);
+  if (reason != nullptr ||
+      !Page::Parse({source.at(id), source.page_size()}, &page, &reason) ||
+      !page.is_leaf()) {
+    return;
+  }
+  Item item;
+  for (int i = 0; i < page.count() && page.Get(i, &item); ++i) {
+    if (item.value.data() != value.data()) visit(item.key, item.value);
+  }
+}
+
 }  // namespace strata::engine::btree

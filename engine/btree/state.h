@@ -64,7 +64,7 @@ class State {
 };
 
 // Pins a state. See View.
-class StateView : public View {
+class StateView : public MappedView {
  public:
   // REQUIRES: `state` is pinned for this view.
   explicit StateView(State* state) : state_(state) {}
@@ -78,6 +78,9 @@ class StateView : public View {
                          std::span<std::string_view> values) const override;
   void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
+  std::string_view bytes() const override;
+  void VisitNeighbors(std::string_view value,
+                      const VisitRow& visit) const override;
 
   const State& state() const { return *state_; }
 

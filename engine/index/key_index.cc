@@ -25,10 +25,6 @@ StatusOr<bool> FindIn(LayerSpan layers, const HashedKey& key, ChangeId at,
   return false;
 }
 
-void WarmFilters(LayerSpan layers, const HashedKey& key) {
-  for (const auto& layer : layers) layer->WarmFilter(key);
-}
-
 // Walks at least the keys that were created or deleted after `at`, in the
 // layers that a read at `at` uses.
 MergeCursor ToggledAfter(const KeyIndex& index, ChangeId at, bool reverse) {
@@ -77,7 +73,7 @@ void KeyIndex::BeginChange(ChangeId id) {
 template <typename Complete>
 Status KeyIndex::Add(KeyRecord* change, const Complete& complete) {
   const HashedKey key(change->key);
-  WarmFilters(layers_, key);
+  WarmFilters(key);
   Delta::Place place = delta_->Locate(key.key);
   KeyState previous;
   if (const KeyState* const known = place.newest()) {
@@ -149,9 +145,17 @@ LayerSpan KeyIndex::LayersBetween(Revision from, Revision at) const {
 StatusOr<bool> KeyIndex::Find(std::string_view key, ChangeId at,
                               RecordBuffer* buffer, KeyRecord* record) const {
   const HashedKey hashed(key);
-  const LayerSpan layers = LayersUpTo(at.main);
-  if (layers.size() > 1) WarmFilters(layers, hashed);
-  return FindIn(layers, hashed, at, buffer, record);
+  WarmFilters(hashed);
+  return Find(hashed, at, buffer, record);
+}
+
+void KeyIndex::WarmFilters(const HashedKey& key) const {
+  for (const auto& layer : layers_) layer->WarmFilter(key);
+}
+
+StatusOr<bool> KeyIndex::Find(const HashedKey& key, ChangeId at,
+                              RecordBuffer* buffer, KeyRecord* record) const {
+  return FindIn(LayersUpTo(at.main), key, at, buffer, record);
 }
 
 StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,
@@ -169,7 +173,7 @@ void KeyIndex::Warm(std::span<const std::string_view> keys,
   size_t count = 0;
   for (const std::string_view key : keys) {
     hashed[count] = HashedKey(key);
-    WarmFilters(layers_, hashed[count++]);
+    WarmFilters(hashed[count++]);
   }
   if (!from_disk) delta_->WarmPlaces(keys);
   for (size_t i = layers_.size(); i-- > 0;) {

@@ -77,6 +77,10 @@ class KeyIndex {
   // tombstone. False if there is none.
   StatusOr<bool> Find(std::string_view key, ChangeId at, RecordBuffer* buffer,
                       KeyRecord* record) const;
+  // The same in two steps, for a caller that has work to do in between.
+  void WarmFilters(const HashedKey& key) const;
+  StatusOr<bool> Find(const HashedKey& key, ChangeId at, RecordBuffer* buffer,
+                      KeyRecord* record) const;
   // Nothing if the key does not exist at `at`.
   StatusOr<std::optional<KeyState>> Get(std::string_view key,
                                         Revision at) const;

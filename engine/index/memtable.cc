@@ -158,7 +158,8 @@ uint64_t ReadState::memtable_bytes() const {
   return bytes;
 }
 
-ReadState::Located ReadState::Locate(std::span<const KeyState> keys) const {
+ReadState::Located ReadState::Locate(std::span<const KeyState> keys,
+                                     const MappedView* mapped) const {
   CHECK_LE(keys.size(), kLocateKeys);
   Located located = {};
   const Revision end = first_in_memtables();
@@ -171,8 +172,9 @@ ReadState::Located ReadState::Locate(std::span<const KeyState> keys) const {
     names[stored.size() - 1] = stored.back().view();
   }
   size_t count = stored.size();
-  view->GetManyUnverified(Table::kKey, std::span(names).first(count),
-                          std::span(located).first(count));
+  const View& source = mapped != nullptr ? *mapped : *view;
+  source.GetManyUnverified(Table::kKey, std::span(names).first(count),
+                           std::span(located).first(count));
   // Moves each result to the place of its key.
   for (size_t i = keys.size(); i > count; --i) {
     located[i - 1] = keys[i - 1].id.main < end ? located[--count] : "";

@@ -11,10 +11,12 @@
 #include "base/thread_annotations.h"
 #include "base/types.h"
 #include "engine/index/key_index.h"
+#include "engine/index/layer_merge.h"
 #include "engine/index/memtable.h"
 #include "engine/keyspace/compaction_hash.h"
 #include "engine/keyspace/damage_recovery.h"
 #include "engine/keyspace/history_pins.h"
+#include "engine/keyspace/row_cache.h"
 #include "engine/keyspace/rw_lock.h"
 
 namespace strata::engine {
@@ -69,6 +71,10 @@ struct Keyspace {
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
   mutable HistoryPins pins;
+  mutable RowCache cache{[this] {
+    const ReaderLock shared(&lock);
+    return Total(index.frozen()).changes + index.delta().summary().changes;
+  }};
 
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};

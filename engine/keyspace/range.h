@@ -31,10 +31,9 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 std::optional<Revision> current,
                                 std::optional<Revision> compacted = {});
 
-// See Store::Visit.
-Status VisitKey(const Keyspace& keyspace, std::string_view key,
-                Revision revision,
-                const std::function<void(const KeyValue&)>& visit);
+// See Store::CopyKey.
+StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
+                              Revision revision);
 
 // A range that is read in steps, so that its reader can take turns with others,
 // account for the memory, and stop. It first selects keys in the index, then

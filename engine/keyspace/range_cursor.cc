@@ -3,37 +3,47 @@
 #include <algorithm>
 
 #include "base/limits.h"
-#include "engine/key_value.h"
-#include "engine/keyspace/selection.h"
 
 namespace strata::engine {
+namespace {
+
+// The bytes from the key table after which the first page ends, as the head of
+// a queue is often all that is wanted, and the least for a later page.
+constexpr size_t kFirstRowBytes = 768;
+constexpr size_t kLaterRowBytes = 3072;
+
+}  // namespace
 
 StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
                                  std::vector<KeyValue>* page) {
   keyspace_->CountRanges(1);
-  StatusOr<bool> more =
-      keyspace_->damage->Run([&] { return Select(range, reverse, page); },
-                             DamageRecovery::Wait::kIfShort);
-  if (!more.ok()) return more;
-  limit_ = std::min(kPageKeys, 2 * limit_);
-  if (unread_.empty()) return more;
-  positioned_ = false;
-  ASSIGN_OR_RETURN(const bool whole, ReadRows(page));
-  positioned_ = whole && *more;
-  // Keys that are selected but do not fit are wasted work.
-  limit_ =
-      std::clamp<size_t>(kPageBytes * page->size() / (bytes_ + 1), 1, limit_);
-  return *more || !whole;
+  if (next_ == selected_.size()) {
+    StatusOr<bool> more =
+        keyspace_->damage->Run([&] { return Select(range, reverse, page); },
+                               DamageRecovery::Wait::kIfShort);
+    if (!more.ok()) return more;
+    limit_ = std::min(kPageKeys, 2 * limit_);
+    if (unread_.empty()) return more;
+    more_ = *more;
+    selected_.swap(*page);
+    next_ = next_unread_ = located_ = 0;
+    places_.resize(unread_.size());
+    keyspace_->cache.Find(unread_, places_);
+  }
+  if (const Status status = ReadRows(page); !status.ok()) {
+    Restart();
+    return status;
+  }
+  return more_ || next_ < selected_.size();
 }
 
 StatusOr<bool> RangeCursor::Select(const KeyRange& range, bool reverse,
                                    std::vector<KeyValue>* page) {
   page->clear();
-  page->reserve(std::max(limit_, 2 * kFirstPageKeys));
+  page->reserve(std::max(limit_, 4 * kFirstPageKeys));
   arena_.Clear();
   bytes_ = 0;
   unread_.clear();
-  unread_slots_.clear();
   std::string_view from = range.key;
   if (reverse) from = range.open_ended() ? std::string_view() : range.end;
   for (std::string resume;; from = resume) {
@@ -75,9 +85,10 @@ Status RangeCursor::Position(std::string_view from, bool reverse) {
 StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
                                               std::vector<KeyValue>* page) {
   KeyCursor& keys = *keys_;
+  const bool bounded = !range.open_ended();
   for (size_t steps = 0; keys.Valid(); ++steps) {
     if (reverse_ ? keys.key() < range.key
-                 : !range.open_ended() && keys.key() >= range.end) {
+                 : bounded && keys.key() >= range.end) {
       break;
     }
     if (steps == limits::kRangeChunkKeys) return Stop::kPause;
@@ -85,8 +96,8 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
     if (record != nullptr && record->Serves(keys_only_)) {
       Keep(&(page->emplace_back() = record->ToKeyValue(keys_only_)));
     } else if (record != nullptr) {
-      unread_.push_back(record->newest);
-      unread_slots_.push_back(page->size());
+      if (unread_.empty()) unread_.reserve(page->capacity());
+      unread_.push_back(WantedRow::Of(*record, WantedRow::TagOf(record->key)));
       page->emplace_back();
     }
     if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
@@ -95,30 +106,30 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
   return Stop::kEnd;
 }
 
-StatusOr<bool> RangeCursor::ReadRows(std::vector<KeyValue>* page) {
-  const std::shared_ptr<const ReadState> current = keyspace_->CurrentState();
-  std::shared_ptr<const ReadState> state;
-  ReadState::Located located;
-  for (size_t i = 0; i < unread_.size(); ++i) {
-    if (i > 0 && bytes_ >= kPageBytes) {
-      page->resize(unread_slots_[i]);
-      return false;
+Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
+  // At most a fifth of the bytes that a long walk copies are in vain.
+  const size_t max_bytes =
+      row_bytes_ == 0
+          ? kFirstRowBytes
+          : std::clamp<uint64_t>(row_bytes_ / 4, kLaterRowBytes, kPageBytes);
+  page->clear();
+  page->reserve(selected_.capacity());
+  rows_.arena.Clear();
+  RowReader reader(*keyspace_, keyspace_->CurrentState(),
+                   std::span(unread_).subspan(next_unread_),
+                   std::span(places_).subspan(next_unread_), &rows_, max_bytes);
+  for (; next_ < selected_.size() && !reader.full(); ++next_) {
+    KeyValue& kv = page->emplace_back(selected_[next_]);
+    if (kv.key.data() != nullptr) continue;
+    if (next_unread_++ == located_) {
+      reader.Locate(ReadState::kLocateKeys);
+      located_ += ReadState::kLocateKeys;
     }
-    if (i % located.size() == 0) {
-      state = ForOneRange(current);
-      located = state->Locate(std::span(unread_).subspan(
-          i, std::min(located.size(), unread_.size() - i)));
-    }
-    ASSIGN_OR_RETURN(
-        const std::string_view row,
-        keyspace_->Value(*state, unread_[i], located[i % located.size()]));
-    KeyValue& kv = (*page)[unread_slots_[i]];
-    ASSIGN_OR_RETURN(kv, DecodeKeyValue(row));
-    // A dropped value counts too, because the view may hold a copy of it.
-    if (keys_only_) bytes_ += std::exchange(kv.value, {}).size();
-    Keep(&kv);
+    RETURN_IF_ERROR(reader.Next(&kv));
+    if (keys_only_) kv.value = {};
   }
-  return true;
+  row_bytes_ += reader.bytes();
+  return Status::Ok();
 }
 
 }  // namespace strata::engine

@@ -10,6 +10,7 @@
 #include "engine/arena.h"
 #include "engine/index/key_cursor.h"
 #include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/row_reader.h"
 #include "engine/requests.h"
 
 namespace strata::engine {
@@ -19,13 +20,18 @@ namespace strata::engine {
 // store: it delays no flush or shrink, and may outlive the store. It continues
 // from its place in the index, and searches again only if that has changed.
 //
+// It selects a number of keys in the index, with the values that are there. If
+// there are others, it hands the selection out in shorter pages, so that it
+// copies few rows that the caller will not read.
+//
 // Used by one thread at a time.
 class RangeCursor {
  public:
-  // A page has at most this many keys, and ends with the key that passes this
-  // many bytes. It stays in the CPU cache until the caller has read it.
+  // A page has at most this many keys. Its bytes from the index, and those from
+  // the key table, each end with the key that passes this many. It stays in the
+  // CPU cache until the caller has read it.
   static constexpr size_t kPageKeys = 256;
-  static constexpr size_t kPageBytes = 256 << 10;
+  static constexpr size_t kPageBytes = 64 << 10;
 
   // The caller holds `revision` against compaction (PinnedReader).
   RangeCursor(const Keyspace* keyspace, Revision revision, bool keys_only)
@@ -36,6 +42,9 @@ class RangeCursor {
   void Restart() {
     limit_ = kFirstPageKeys;
     positioned_ = false;
+    selected_.clear();
+    next_ = 0;
+    row_bytes_ = 0;
   }
 
   // Replaces `*page` with the first keys of `range` in ascending order or, with
@@ -48,6 +57,11 @@ class RangeCursor {
  private:
   static constexpr size_t kFirstPageKeys = 4;
   enum class Stop { kEnd, kFull, kPause };
+  struct RowMemory final : RowReader::Memory {
+    char* Allocate(size_t size) override { return arena.Allocate(size); }
+
+    Arena arena;
+  };
 
   StatusOr<bool> Select(const KeyRange& range, bool reverse,
                         std::vector<KeyValue>* page);
@@ -55,29 +69,39 @@ class RangeCursor {
       REQUIRES_SHARED(keyspace_->lock);
   StatusOr<Stop> Walk(const KeyRange& range, std::vector<KeyValue>* page)
       REQUIRES_SHARED(keyspace_->lock);
-  // Returns false if it has cut the page short.
-  StatusOr<bool> ReadRows(std::vector<KeyValue>* page);
+  // Moves the next keys of selected_ to the page.
+  Status ReadRows(std::vector<KeyValue>* page);
   void Keep(KeyValue* kv);
 
   const Keyspace* const keyspace_;
   const Revision revision_;
   const bool keys_only_;
-  size_t limit_ = kFirstPageKeys;  // of the next page
+  size_t limit_ = kFirstPageKeys;  // of the next selection
 
   std::optional<KeyCursor> keys_;
   bool reverse_ = false;
-  // Whether keys_ is at the page's last key, given that the index still has
-  // this generation and number of changes.
+  // Whether keys_ is at the selection's last key, given that the index still
+  // has this generation and number of changes.
   bool positioned_ = false;
   uint64_t generation_ = 0;
   uint64_t changes_ = 0;
 
-  // The page's bytes, and its rows that must be read from the key table.
+  // The selection's bytes.
   std::array<char, 1024> first_bytes_;
   Arena arena_;
   size_t bytes_ = 0;
-  std::vector<KeyState> unread_;
-  std::vector<size_t> unread_slots_;
+
+  // A selection that needs the key table. A null key stands for the next of
+  // unread_.
+  std::vector<KeyValue> selected_;
+  size_t next_ = 0;
+  bool more_ = false;  // after the selection
+  std::vector<WantedRow> unread_;
+  std::vector<RowPlace> places_;  // of those
+  size_t next_unread_ = 0;
+  size_t located_ = 0;  // RowReader::Locate has seen the rows before this one
+  RowMemory rows_;
+  uint64_t row_bytes_ = 0;  // since Restart
 };
 
 }  // namespace strata::engine

@@ -16,6 +16,7 @@
 #include "base/testing/sim_loop.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/index_bed.h"
+#include "tests/plants/planted.h"
 
 namespace strata::engine {
 namespace {
@@ -28,6 +29,13 @@ using testing::index_bed::kDirectory;
 
 using Model = std::map<std::string, std::string>;
 using Pairs = std::vector<std::pair<std::string, std::string>>;
+
+StoreOptions WithCache(Env* env) {
+  StoreOptions options =
+      testing::index_bed::MakeOptions(env, /*index_files=*/true);
+  options.cache_bytes = 1 << 20;
+  return options;
+}
 
 // A store, and what it held at each revision.
 class RangeCursorTest : public ::testing::Test {
@@ -104,7 +112,7 @@ class RangeCursorTest : public ::testing::Test {
   }
 
   FakeEnv env_;
-  Bed bed_{&env_, /*index_files=*/true};
+  Bed bed_{&env_, WithCache(&env_)};
   Random random_{1};
   std::map<Revision, Model> models_ = {{Revision(1), {}}};
 };
@@ -136,6 +144,9 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
     const auto got = Walk(&cursor, begin, end, round % 2 == 1, disturb);
     ASSERT_TRUE(got.ok()) << round << ": " << got.ToString();
     ASSERT_EQ(*got, expected) << round;
+    for (const auto& [key, value] : models_.rbegin()->second) {
+      ASSERT_EQ(store()->CopyKey(key, Revision()).value().kv.value, value);
+    }
   }
   EXPECT_GT(store()->stats().index_rebuilds, 0u);
   EXPECT_GT(store()->compact_revision(), Revision(1));
@@ -203,6 +214,76 @@ TEST_F(RangeCursorTest, ARowThatIsDamagedAfterItsFirstUseIsAnError) {
     EXPECT_EQ(status.code(), Code::kDataLoss);
     EXPECT_THAT(status.message(), ::testing::HasSubstr("db offset "));
   }
+  EXPECT_EQ(store()->CopyKey("k170", Revision()).status().code(),
+            Code::kDataLoss);
+  const planted::Scope bug("rows/trust_cached_place");
+  EXPECT_TRUE(store()->CopyKey("k170", Revision()).ok());
+}
+
+TEST_F(RangeCursorTest, OneSearchPlacesTheRowsOfItsLeaf) {
+  const std::string value(200, 'v');
+  Write({{"k1", value}, {"k2", value}, {"k3", value}});
+  bed_.Work(seconds(1));
+  const auto placed = [&] {
+    return store()
+        ->Pin()
+        ->keyspace()
+        ->cache.Find(WantedRow::TagOf("k3"))
+        .known();
+  };
+  EXPECT_FALSE(placed());
+  ASSERT_TRUE(store()->CopyKey("k1", Revision()).ok());
+  EXPECT_TRUE(placed());
+}
+
+// Each compaction moves the rows that stay, and later ones reuse their pages.
+TEST_F(RangeCursorTest, RowsAreFoundAfterTheyHaveMoved) {
+  for (int round = 0; round < 30; ++round) {
+    Model keys;
+    for (int i = 0; i < 60; ++i) {
+      keys[RandomKey()] =
+          std::to_string(random_.Next()) + std::string(200, 'v');
+    }
+    Write(keys);
+    bed_.Compact(0);
+    if (round % 10 == 9) store()->Shrink(nullptr, [](const auto&) {});
+    bed_.Work(seconds(1));
+    const Model& model = models_.rbegin()->second;
+    ASSERT_EQ(WalkAll(round % 2 == 0, [](const auto&) {}).value(),
+              Pairs(model.begin(), model.end()));
+  }
+}
+
+TEST_F(RangeCursorTest, ACopiedValueEndsWithAZeroByte) {
+  ASSERT_TRUE(store()->GrantLease({.id = LeaseId(7), .ttl_seconds = 60}).ok());
+  for (const size_t size : {0, 1, 128, 129, 5000}) {
+    const std::string value(size, 'v');
+    ASSERT_TRUE(
+        store()->Put({.key = "k", .value = value, .lease = LeaseId(7)}).ok());
+    const Revision put = store()->revision();
+    Write({{"k", "later"}});
+    for (int read = 0; read < 3; ++read) {
+      const auto [kv, bytes] = store()->CopyKey("k", put).value();
+      EXPECT_EQ(std::string_view(kv.value.data(), size + 1), value + '\0');
+      EXPECT_EQ(kv.key, "k");
+      EXPECT_EQ(kv.lease, LeaseId(7));
+      bed_.Work(seconds(1));
+    }
+  }
+}
+
+TEST_F(RangeCursorTest, AShortWalkCopiesFewLargeRows) {
+  Model keys;
+  for (int i = 0; i < 100; ++i)
+    keys["k" + std::to_string(i)] = std::string(8000, 'v');
+  Write(keys);
+  size_t copied = 0;
+  const auto check = [&](const std::vector<KeyValue>& page) {
+    EXPECT_LE(page.size(), 2 + copied / 4);
+    copied += page.size();
+  };
+  ASSERT_TRUE(WalkAll(/*reverse=*/false, check).ok());
+  EXPECT_EQ(copied, 100u);
 }
 
 TEST(PinnedReaderTest, ACompactionThatItBlocksSeldomWakesUp) {

@@ -47,6 +47,14 @@ Status Store::Visit(std::string_view key, Revision revision,
   return Status::Ok();
 }
 
+StatusOr<KeyCopy> Store::CopyKey(std::string_view key,
+                                 Revision revision) const {
+  KeyCopy copy;
+  RETURN_IF_ERROR(Visit(key, revision,
+                        [&](const KeyValue& kv) { copy = KeyCopy::Of(kv); }));
+  return copy;
+}
+
 StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
                      const StoreOptions& options, Logger* logger)
     : backend_(std::move(backend)),
@@ -85,6 +93,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
   CHECK(options.flusher != nullptr);
+  keyspace().cache.set_limit(options.cache_bytes);
 }
 
 StoreImpl::~StoreImpl() { worker_.Stop(); }
@@ -107,11 +116,10 @@ StatusOr<RangeResult> StoreImpl::Range(const RangeRequest& request) const {
   return ReadRange(keyspace(), request, std::nullopt);
 }
 
-Status StoreImpl::Visit(
-    std::string_view key, Revision revision,
-    const std::function<void(const KeyValue&)>& visit) const {
+StatusOr<KeyCopy> StoreImpl::CopyKey(std::string_view key,
+                                     Revision revision) const {
   keyspace().CountRanges(1);
-  return VisitKey(keyspace(), key, revision, visit);
+  return ReadKeyCopy(keyspace(), key, revision);
 }
 
 std::shared_ptr<PinnedReader> StoreImpl::Pin() const {

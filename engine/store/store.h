@@ -14,6 +14,7 @@
 #include "base/types.h"
 #include "engine/backend.h"
 #include "engine/changes.h"
+#include "engine/key_value.h"
 #include "engine/requests.h"
 #include "engine/store_options.h"
 #include "engine/store_stats.h"
@@ -63,10 +64,12 @@ class Store {
   // --- reads: any thread ---
 
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
-  // Like Range for one key, but quicker. Calls `visit` if the key exists. It
-  // may run under the store's lock, so it should only copy what it needs.
+  // Like Range for one key. Calls `visit` if the key exists.
   virtual Status Visit(std::string_view key, Revision revision,
                        const std::function<void(const KeyValue&)>& visit) const;
+  // The same for a caller that would copy the key and its value, but quicker.
+  virtual StatusOr<KeyCopy> CopyKey(std::string_view key,
+                                    Revision revision) const;
   // For reads that take several calls, and must survive a compaction.
   virtual std::shared_ptr<PinnedReader> Pin() const = 0;
   // Hashes the changes up to `revision` (0: now). At a compaction's revision,

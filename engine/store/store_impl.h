@@ -44,9 +44,8 @@ class StoreImpl final : public Store {
   Status Restore(const StoreOptions& options, Logger* logger);
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
-  Status Visit(
-      std::string_view key, Revision revision,
-      const std::function<void(const KeyValue&)>& visit) const override;
+  StatusOr<KeyCopy> CopyKey(std::string_view key,
+                            Revision revision) const override;
   std::shared_ptr<PinnedReader> Pin() const override;
   StatusOr<HashKvResult> HashKv(Revision revision) const override;
   std::vector<HashKvResult> CompactionHashes() const override;

@@ -35,6 +35,7 @@ engine::StoreOptions MakeStoreOptions(MemberContext* member) {
   options.scrub = member->options.scrub;
   options.shrink = member->options.shrink;
   options.index_file = IndexFilesOf(*member);
+  options.cache_bytes = member->options.cache_bytes;
   options.flusher = member->world.flusher;
   options.helper = member->world.helper;
   options.on_fatal = [member](const Status& status) { member->Fail(status); };

@@ -32,10 +32,9 @@ class ReplaceableStore : public engine::Store {
   void DropOld();
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
-  Status Visit(
-      std::string_view key, Revision revision,
-      const std::function<void(const KeyValue&)>& visit) const override {
-    return get()->Visit(key, revision, visit);
+  StatusOr<engine::KeyCopy> CopyKey(std::string_view key,
+                                    Revision revision) const override {
+    return get()->CopyKey(key, revision);
   }
   std::shared_ptr<engine::PinnedReader> Pin() const override;
   StatusOr<engine::HashKvResult> HashKv(Revision revision) const override;

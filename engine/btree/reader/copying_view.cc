@@ -131,6 +131,7 @@ class CopyingView final : public View {
   std::shared_ptr<const View> Fork() const override {
     return NewCopyingView(state_);
   }
+  const MappedView* mapped() const override { return &in_place_; }
 
  private:
   std::string_view Keep(std::string_view bytes) const {

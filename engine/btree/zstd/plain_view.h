@@ -36,6 +36,7 @@ class PlainView final : public View {
   void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
   std::shared_ptr<const View> Fork() const override;
+  bool decompresses() const override { return true; }
 
   const State& state() const { return *state_; }
   // Returns the plain form of the key table's row `key`: `stored` itself, or

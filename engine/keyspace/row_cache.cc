@@ -1,0 +1,267 @@
+#include "engine/keyspace/row_cache.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <memory>
+#include <mutex>
+
+namespace strata::engine {
+namespace {
+
+constexpr size_t kWays = 5;
+constexpr uint64_t kFirstBuckets = 128;
+// The size of a huge page, which saves the reads most of their TLB misses.
+constexpr uint64_t kMaxSegmentBytes = 2 << 20;
+// Offsets of copies wrap around.
+constexpr uint64_t kSegmentNumbers = RowPlace::kOffsetEnd / kMaxSegmentBytes;
+constexpr uint64_t kOffsetUnit = RowPlace::kSizeEnd;
+constexpr uint64_t kMarkUnit = kOffsetUnit * RowPlace::kOffsetEnd;
+constexpr uint64_t kCopyBit = kMarkUnit * RowPlace::kMarkEnd;
+
+uint64_t Pack(const RowPlace& place) {
+  return (place.copy != nullptr ? kCopyBit : 0) | place.mark * kMarkUnit |
+         place.offset * kOffsetUnit | place.size;
+}
+
+// At this load, one row in 200 finds both of its buckets full.
+uint64_t RowsThatFit(uint64_t buckets) { return buckets * kWays / 2; }
+
+// Lets a std::unique_lock try to take a Mutex.
+struct TriedMutex {
+  bool try_lock() const NO_THREAD_SAFETY_ANALYSIS { return mutex->TryLock(); }
+  void unlock() const NO_THREAD_SAFETY_ANALYSIS { mutex->Unlock(); }
+
+  Mutex* mutex;
+};
+
+}  // namespace
+
+// One cache line. A reader may see the tag of one entry with the place of
+// another, which is just a wrong hint.
+struct alignas(64) RowCache::Bucket {
+  std::array<std::atomic<uint64_t>, kWays> places = {};  // filled in order
+  std::array<std::atomic<uint32_t>, kWays> tags = {};
+};
+
+RowCache::Table RowCache::Table::WithBuckets(uint64_t count) {
+  // The CPU fetches aligned pairs of lines. A large buffer is aligned.
+  constexpr size_t kPairBytes = 2 * sizeof(Bucket);
+  const size_t bytes = count * sizeof(Bucket);
+  size_t space = bytes < kMaxSegmentBytes ? bytes + kPairBytes : bytes;
+  Table table = {.memory = NewLargeBuffer(space)};
+  void* start = table.memory.get();
+  if (start == nullptr || !std::align(kPairBytes, bytes, start, space)) {
+    return {};
+  }
+  table.buckets = static_cast<Bucket*>(start);
+  table.count = count;
+  std::uninitialized_default_construct_n(table.buckets, count);
+  return table;
+}
+
+inline RowCache::Bucket* RowCache::Table::BucketOf(uint32_t tag) const {
+  return &buckets[tag * count >> 32];
+}
+
+inline uint64_t RowCache::Table::Find(uint32_t tag) const {
+  const size_t home = BucketOf(tag) - buckets;
+  for (const size_t number : {home, home ^ 1}) {
+    const Bucket& bucket = buckets[number];
+    // Without branches, which would be mispredicted for nearly every row.
+    size_t found = kWays;
+#pragma GCC unroll 5
+    for (size_t way = kWays; way-- > 0;) {
+      found =
+          bucket.tags[way].load(std::memory_order_relaxed) == tag ? way : found;
+    }
+    if (found < kWays) {
+      return bucket.places[found].load(std::memory_order_acquire);
+    }
+    if (bucket.places.back().load(std::memory_order_relaxed) == 0) break;
+  }
+  return 0;
+}
+
+bool RowCache::Table::Put(uint32_t tag, uint64_t packed, bool replaces,
+                          uint64_t turn) const {
+  const auto store = [&](Bucket* bucket, size_t way) {
+    bucket->tags[way].store(tag, std::memory_order_relaxed);
+    bucket->places[way].store(packed, std::memory_order_release);
+  };
+  const size_t home = BucketOf(tag) - buckets;
+  for (const size_t number : {home, home ^ 1}) {
+    Bucket& bucket = buckets[number];
+    for (size_t way = 0; way < kWays; ++way) {
+      const bool free = bucket.places[way].load(std::memory_order_relaxed) == 0;
+      if (free || bucket.tags[way].load(std::memory_order_relaxed) == tag) {
+        if (free || replaces) store(&bucket, way);
+        return free;
+      }
+    }
+  }
+  store(&buckets[home], turn % kWays);
+  return true;
+}
+
+inline const char* RowCache::SegmentOf(uint64_t offset) const {
+  const uint64_t index =
+      (offset / kMaxSegmentBytes - first_segment_) % kSegmentNumbers;
+  return index < segments_.size() ? segments_[index].get() : nullptr;
+}
+
+inline RowPlace RowCache::Unpack(uint64_t packed) const {
+  RowPlace place = {
+      .offset = packed / kOffsetUnit % RowPlace::kOffsetEnd,
+      .size = static_cast<uint32_t>(packed % RowPlace::kSizeEnd),
+      .mark = static_cast<uint32_t>(packed / kMarkUnit % RowPlace::kMarkEnd)};
+  if ((packed & kCopyBit) == 0) return place;
+  const char* const segment = SegmentOf(place.offset);
+  if (segment == nullptr) return {};
+  place.copy = segment + place.offset % kMaxSegmentBytes;
+  return place;
+}
+
+RowPlace RowCache::Find(uint32_t tag) const {
+  const ReaderLock lock(&lock_);
+  return table_.count == 0 ? RowPlace() : Unpack(table_.Find(tag));
+}
+
+void RowCache::Find(std::span<const WantedRow> rows,
+                    std::span<RowPlace> places) const {
+  constexpr size_t kAheadRows = 16;
+  const ReaderLock lock(&lock_);
+  if (table_.count == 0) {
+    std::ranges::fill(places, RowPlace());
+    return;
+  }
+  for (size_t i = 0; i < std::min(kAheadRows, rows.size()); ++i) {
+    PrefetchLines(table_.BucketOf(rows[i].tag), 1);
+  }
+  for (size_t i = 0; i < rows.size(); ++i) {
+    if (i + kAheadRows < rows.size())
+      PrefetchLines(table_.BucketOf(rows[i + kAheadRows].tag), 1);
+    places[i] = Unpack(table_.Find(rows[i].tag));
+    if (places[i].mark != RowPlace::MarkOf(rows[i].state.id)) places[i] = {};
+  }
+}
+
+void RowCache::ReadCopies(std::span<const RowPlace> places,
+                          const std::function<void()>& read) const {
+  const ReaderLock lock(&lock_);
+  for (const RowPlace& place : places) {
+    if (SegmentOf(place.offset) == nullptr) return;
+  }
+  read();
+}
+
+// The analysis does not follow a std::unique_lock.
+void RowCache::AddPlaces(std::span<const Entry> entries)
+    NO_THREAD_SAFETY_ANALYSIS {
+  if (limit_ < kMinLimit) return;
+  TriedMutex adding{&adding_};
+  if (const std::unique_lock lock(adding, std::try_to_lock); lock) Add(entries);
+}
+
+void RowCache::AddCopy(const WantedRow& wanted,
+                       std::string_view row) NO_THREAD_SAFETY_ANALYSIS {
+  if (limit_ < kMinLimit ||
+      row.size() >= std::min(RowPlace::kSizeEnd, segment_bytes() / 4))
+    return;
+  TriedMutex adding{&adding_};
+  const std::unique_lock lock(adding, std::try_to_lock);
+  if (!lock || (row.size() > free_bytes_ && !BeginSegment())) return;
+  const Entry entry = {wanted.tag,
+                       {.offset = free_offset_,
+                        .copy = free_,
+                        .size = static_cast<uint32_t>(row.size()),
+                        .mark = RowPlace::MarkOf(wanted.state.id)}};
+  free_ += row.copy(free_, row.size());
+  free_offset_ += row.size();
+  free_bytes_ -= row.size();
+  ++copies_;
+  copied_bytes_ += row.size();
+  Add({&entry, 1});
+}
+
+void RowCache::Add(std::span<const Entry> entries) {
+  if (added_ >= next_growth_) GrowTable();
+  const ReaderLock lock(&lock_);
+  if (table_.count == 0) return;
+  for (const Entry& entry : entries) {
+    PrefetchLines(table_.BucketOf(entry.tag), 1);
+  }
+  for (const Entry& entry : entries) {
+    added_ += table_.Put(entry.tag, Pack(entry.place), entry.replaces, added_)
+                  ? 1
+                  : 0;
+  }
+}
+
+// Readers keep using the old table until the new one has its entries. The two
+// together take at most three eighths of the limit.
+void RowCache::GrowTable() {
+  const uint64_t rows = count_rows_();
+  Table grown;
+  {
+    const ReaderLock lock(&lock_);
+    const uint64_t count = std::max(kFirstBuckets, 2 * table_.count);
+    const bool allowed = count * sizeof(Bucket) <= limit_ / 4;
+    if (allowed && RowsThatFit(table_.count) <= rows) {
+      grown = Table::WithBuckets(count);
+    }
+    crowded_.store(grown.count == 0, std::memory_order_relaxed);
+    if (grown.count == 0) {
+      next_growth_ = added_ + count / 8;
+      return;
+    }
+    added_ = 0;
+    for (const Bucket& bucket : std::span(table_.buckets, table_.count)) {
+      for (size_t way = 0; way < kWays && bucket.places[way] != 0; ++way) {
+        grown.Put(bucket.tags[way], bucket.places[way], /*replaces=*/true,
+                  added_++);
+      }
+    }
+  }
+  next_growth_ = RowsThatFit(grown.count);
+  const WriterLock lock(&lock_);
+  std::swap(table_, grown);
+  empty_.store(false, std::memory_order_relaxed);
+}
+
+uint64_t RowCache::segment_bytes() const {
+  return std::min(kMaxSegmentBytes, limit_ / 8);
+}
+
+bool RowCache::BeginSegment() {
+  const uint64_t mean_bytes = copied_bytes_ / std::max<uint64_t>(1, copies_);
+  // With room for segments' unused ends, and for rows that are larger than
+  // those so far.
+  const uint64_t all_rows = count_rows_() * mean_bytes * 3 / 2;
+  const uint64_t wanted = std::min(all_rows / segment_bytes() + 2,
+                                   limit_ / 8 * 5 / segment_bytes());
+  const WriterLock lock(&lock_);
+  LargeBuffer segment;
+  if (segments_.size() < wanted) segment = NewLargeBuffer(segment_bytes());
+  if (segment == nullptr && segments_.empty()) return false;
+  // First, because it may throw.
+  segments_.emplace_back();
+  if (segment == nullptr) {
+    segment = std::move(segments_.front());
+    segments_.pop_front();
+    ++first_segment_;
+  }
+  free_ = segment.get();
+  free_bytes_ = segment_bytes();
+  free_offset_ = (first_segment_ + segments_.size() - 1) % kSegmentNumbers *
+                 kMaxSegmentBytes;
+  segments_.back() = std::move(segment);
+  return true;
+}
+
+uint64_t RowCache::bytes() const {
+  const ReaderLock lock(&lock_);
+  return table_.count * sizeof(Bucket) + segments_.size() * segment_bytes();
+}
+
+}  // namespace strata::engine

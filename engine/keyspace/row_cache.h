@@ -1,0 +1,155 @@
+#ifndef STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_
+#define STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <span>
+#include <string_view>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "base/memory.h"
+#include "base/mutex.h"
+#include "base/thread_annotations.h"
+#include "engine/index/key_filter.h"
+#include "engine/index/key_record.h"
+#include "engine/keyspace/rw_lock.h"
+
+namespace strata::engine {
+
+// Where a row of the key table was last seen.
+struct RowPlace {
+  // Larger rows and offsets have no place: beside such a copy, a search is
+  // cheap.
+  static constexpr uint64_t kSizeEnd = uint64_t{1} << 17;
+  static constexpr uint64_t kOffsetEnd = uint64_t{1} << 40;
+  static constexpr uint32_t kMarkEnd = 1 << 6;
+
+  // Tells most changes of one key apart, before any byte is copied.
+  static uint32_t MarkOf(ChangeId id) {
+    return HashedKey::Mix(static_cast<uint64_t>(id.main.value())) % kMarkEnd;
+  }
+  bool known() const { return size > 0; }
+
+  uint64_t offset = 0;         // in the database file, or among the copies
+  const char* copy = nullptr;  // null: the row is in the file
+  uint32_t size = 0;
+  uint32_t mark = 0;
+};
+
+// A row to be read, and its name in the cache.
+struct WantedRow {
+  // A key's newest row is named after the key alone. So a get can fetch it
+  // while it searches the index, and an overwrite leaves no entry behind.
+  static uint32_t TagOf(std::string_view key) {
+    return static_cast<uint32_t>(HashedKey::Mix(crc32c::Value(key)) >> 16);
+  }
+  static WantedRow Of(const KeyRecord& record, uint32_t key_tag) {
+    // That is all the index has of an older change.
+    if (record.detail == RowDetail::kState) {
+      key_tag ^= record.newest.checksum;
+    }
+    return {record.newest, key_tag};
+  }
+
+  KeyState state;
+  uint32_t tag;
+};
+
+// Saves reads the search of the key table, and the decompression. It maps tags
+// to the places of their rows in the file, or to plain copies.
+//
+// A place is only a hint, so nothing ever invalidates one: a commit may have
+// moved the row, or be overwriting its page, and two keys may share a tag.
+// The reader copies the bytes, and uses them only if they have the checksum
+// that the index recorded (row_reader.h).
+//
+// Memory is taken as rows are added. It stays within the limit, and within what
+// all of the store's rows would need, so that overwritten rows do not fill it.
+//
+// Thread-safe. A thread that finds another one adding adds nothing.
+class RowCache {
+ public:
+  struct Entry {
+    uint32_t tag;
+    RowPlace place;
+    bool replaces = true;  // an entry with the same tag
+  };
+
+  // `count_rows` estimates the rows of the store. The methods that add call it.
+  explicit RowCache(std::function<uint64_t()> count_rows)
+      : count_rows_(std::move(count_rows)) {}
+
+  // Call before any other method. Without it, nothing is cached.
+  void set_limit(uint64_t bytes) { limit_ = bytes; }
+
+  bool empty() const { return empty_.load(std::memory_order_relaxed); }
+  // Returns the place of any row with this tag.
+  RowPlace Find(uint32_t tag) const;
+  // Leaves out the places that have another change's mark.
+  // REQUIRES: places.size() == rows.size()
+  void Find(std::span<const WantedRow> rows, std::span<RowPlace> places) const;
+  // Calls `read`, unless one of these copies has been evicted.
+  void ReadCopies(std::span<const RowPlace> places,
+                  const std::function<void()>& read) const;
+
+  void AddPlaces(std::span<const Entry> entries);
+  void AddCopy(const WantedRow& wanted, std::string_view row);
+  // Whether more rows fit without evicting others.
+  bool has_room() const {
+    return limit_ >= kMinLimit && !crowded_.load(std::memory_order_relaxed);
+  }
+  uint64_t bytes() const;
+
+ private:
+  struct Bucket;
+  // A hash table whose buckets come in pairs: a row is in the bucket that its
+  // tag selects or, if that was full, in the other one.
+  struct Table {
+    static Table WithBuckets(uint64_t count);
+    Bucket* BucketOf(uint32_t tag) const;
+    uint64_t Find(uint32_t tag) const;  // 0 if it is missing
+    // Returns whether the tag is new. `turn` chooses the entry to evict.
+    bool Put(uint32_t tag, uint64_t packed, bool replaces, uint64_t turn) const;
+
+    LargeBuffer memory;
+    Bucket* buckets = nullptr;
+    uint64_t count = 0;
+  };
+  static constexpr uint64_t kMinLimit = 64 << 10;
+
+  uint64_t segment_bytes() const;
+  const char* SegmentOf(uint64_t offset) const REQUIRES_SHARED(lock_);
+  RowPlace Unpack(uint64_t packed) const REQUIRES_SHARED(lock_);
+  void Add(std::span<const Entry> entries) REQUIRES(adding_);
+  void GrowTable() REQUIRES(adding_);
+  bool BeginSegment() REQUIRES(adding_);
+
+  const std::function<uint64_t()> count_rows_;
+  uint64_t limit_ = 0;
+  std::atomic<bool> empty_ = true;
+  std::atomic<bool> crowded_ = false;
+
+  Mutex adding_;
+  uint64_t added_ GUARDED_BY(adding_) = 0;  // distinct tags
+  uint64_t next_growth_ GUARDED_BY(adding_) = 0;
+  uint64_t copies_ GUARDED_BY(adding_) = 0;  // ever made
+  uint64_t copied_bytes_ GUARDED_BY(adding_) = 0;
+  char* free_ GUARDED_BY(adding_) = nullptr;  // in the last segment
+  uint64_t free_offset_ GUARDED_BY(adding_) = 0;
+  uint64_t free_bytes_ GUARDED_BY(adding_) = 0;
+
+  // Held alone only to replace the table or a segment, by the adding thread.
+  mutable RwLock lock_;
+  Table table_ GUARDED_BY(lock_);
+  // The copies, oldest first. A segment is reused, but never freed, so the
+  // address of a copy may always be prefetched.
+  std::deque<LargeBuffer> segments_ GUARDED_BY(lock_);
+  uint64_t first_segment_ GUARDED_BY(lock_) = 0;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_ROW_CACHE_H_
