@@ -90,9 +90,11 @@ StatusOr<server::RestoreOptions> SoleMember(Env* env,
       // cluster with another ID.
       .cluster_salt = Random::SeedFromSystem() | 1,
       .in_place = true,
-      .add_files = [env, orders](const std::string& data_dir) {
-        return WriteOrders(env, data_dir, orders);
-      }};
+      .add_files =
+          [env, orders](const std::string& data_dir) {
+            return WriteOrders(env, data_dir, orders);
+          },
+      .compression = node.compression};
 }
 
 }  // namespace

@@ -162,15 +162,16 @@ Status StandbyServer::OpenSource() {
                                 .logger = logger_,
                                 .random_seed = Random::SeedFromSystem(),
                                 .variables = EnvironmentVariables("AWS_")}));
-  ASSIGN_OR_RETURN(
-      source_, archive::ArchiveSource::New(
-                   std::move(store),
-                   {.env = options_.env,
-                    .clock = reader_.get(),
-                    .logger = logger_,
-                    .key_file = options_.archive.key_file,
-                    .timeline = options_.standby.timeline,
-                    .max_poll_interval = MaxPollInterval(options_.standby)}));
+  ASSIGN_OR_RETURN(source_,
+                   archive::ArchiveSource::New(
+                       std::move(store),
+                       {.env = options_.env,
+                        .clock = reader_.get(),
+                        .logger = logger_,
+                        .key_file = options_.archive.key_file,
+                        .timeline = options_.standby.timeline,
+                        .max_poll_interval = MaxPollInterval(options_.standby),
+                        .compression = options_.node.compression}));
   return Status::Ok();
 }
 

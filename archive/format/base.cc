@@ -5,6 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/btree/zstd/image_writer.h"
+
 namespace strata::archive {
 namespace {
 
@@ -145,15 +147,23 @@ Status ReadBase(const Archive& archive, const Manifest& manifest,
 
 Status DownloadBase(const Archive& archive, const Manifest& manifest, Env* env,
                     const std::string& path,
-                    const std::function<Status(uint64_t)>& progress) {
+                    const std::function<Status(uint64_t)>& progress,
+                    Compression compression) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(path, OpenMode::kCreateNew));
+  const auto writer = engine::btree::ImageWriter::New(
+      {.compression = compression,
+       .write = std::bind_front(&File::WriteAt, file.get()),
+       .env = env,
+       .scratch_path = path + ".part",
+       .name = archive.UrlOf(manifest.name.ToString())});
   uint64_t offset = 0;
   Status status = ReadBase(archive, manifest, [&](std::string_view piece) {
-    RETURN_IF_ERROR(file->WriteAt(offset, piece));
+    RETURN_IF_ERROR(writer->Write(piece));
     offset += piece.size();
     return progress == nullptr ? Status::Ok() : progress(offset);
   });
+  if (status.ok()) status = writer->Finish();
   if (!status.ok()) env->Remove(path).IgnoreError();
   return status;
 }

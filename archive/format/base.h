@@ -10,6 +10,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "snapshot/db_snapshot.h"
+#include "strata/storage_options.h"
 
 // Bases: ordinary etcd snapshots, stored in parts (format.md). These functions
 // block, and hold at most two parts in memory.
@@ -48,10 +49,11 @@ Status ReadBase(const Archive& archive, const Manifest& manifest,
 
 // The same into a new file, which is not synced, and is removed after an error.
 // `progress`, if set, gets the bytes so far, and can end the call with an
-// error.
+// error. With `compression`, the database is compressed as it arrives.
 Status DownloadBase(const Archive& archive, const Manifest& manifest, Env* env,
                     const std::string& path,
-                    const std::function<Status(uint64_t)>& progress = nullptr);
+                    const std::function<Status(uint64_t)>& progress = nullptr,
+                    Compression compression = Compression::kNone);
 
 }  // namespace strata::archive
 

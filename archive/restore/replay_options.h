@@ -7,6 +7,7 @@
 
 #include "base/env.h"
 #include "base/status.h"
+#include "strata/storage_options.h"
 
 namespace strata::archive {
 
@@ -28,6 +29,8 @@ struct ReplayOptions {
   // The key index of a larger base is kept in a file. 0: a quarter of the
   // memory.
   uint64_t resident_bytes = 0;
+  // Of the database that the base and the entries are written to.
+  Compression compression = Compression::kNone;
 
   Status Report(const Progress& now) const {
     return progress == nullptr ? Status::Ok() : progress(now);

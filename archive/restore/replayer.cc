@@ -104,9 +104,11 @@ StatusOr<std::unique_ptr<Replayer>> Replayer::Open(
   std::unique_ptr<Replayer> replayer(
       new Replayer(archive, manifest, directory, options));
   RETURN_IF_ERROR(DownloadBase(
-      archive, manifest, options.env, replayer->database_, [&](uint64_t bytes) {
+      archive, manifest, options.env, replayer->database_,
+      [&](uint64_t bytes) {
         return options.Report({"downloading the base", bytes, manifest.bytes});
-      }));
+      },
+      options.compression));
   const std::string url = archive.UrlOf(base.ToString());
   RETURN_IF_ERROR(replayer->OpenStore(directory).WithContext(
       "cannot open the snapshot of " + url));
@@ -123,9 +125,10 @@ StatusOr<std::unique_ptr<Replayer>> Replayer::Open(
 }
 
 Status Replayer::OpenStore(const std::string& directory) {
-  ASSIGN_OR_RETURN(std::unique_ptr<engine::Backend> backend,
-                   engine::OpenBtreeBackend(options_.env, database_,
-                                            kScratchBtree, Logger::Null()));
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<engine::Backend> backend,
+      engine::OpenBtreeBackend(options_.env, database_, kScratchBtree,
+                               Logger::Null(), options_.compression));
   snapshot::Membership membership;
   raft::ConfState conf_state;
   {

@@ -53,9 +53,10 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
   Database database{.path = replayer->database(),
                     .restored = {plan.timeline, position,
                                  std::max(new_revision, position.revision)}};
-  ASSIGN_OR_RETURN(database.backend,
-                   engine::OpenBtreeBackend(options.env, database.path,
-                                            kScratchBtree, Logger::Null()));
+  ASSIGN_OR_RETURN(
+      database.backend,
+      engine::OpenBtreeBackend(options.env, database.path, kScratchBtree,
+                               Logger::Null(), options.compression));
   engine::Batch batch;
   {
     ASSIGN_OR_RETURN(const auto view, database.backend->NewView());
@@ -146,9 +147,10 @@ StatusOr<Restored> RestoreDataDir(const Archive& archive,
                                                member.initial_cluster_token));
   ASSIGN_OR_RETURN(const std::unique_ptr<server::Staging> staging,
                    server::BeginRestore(env, member));
-  ASSIGN_OR_RETURN(
-      Database database,
-      MakeDatabase(archive, plan, new_revision, staging->scratch(), options));
+  ReplayOptions replay = options;
+  replay.compression = member.compression;
+  ASSIGN_OR_RETURN(Database database, MakeDatabase(archive, plan, new_revision,
+                                                   staging->scratch(), replay));
   database.backend.reset();
   Restored restored = database.restored;
   Origin origin{plan.timeline, restored.position, new_revision};

@@ -285,7 +285,8 @@ Status ArchiveSource::Download(const BaseName& base,
                         {{"url", archive_->UrlOf(base.ToString())},
                          {"revision", base.position.revision.value()},
                          {"bytes", manifest.bytes}});
-  RETURN_IF_ERROR(DownloadBase(*archive_, manifest, options_.env, path));
+  RETURN_IF_ERROR(DownloadBase(*archive_, manifest, options_.env, path, nullptr,
+                               options_.compression));
   ASSIGN_OR_RETURN(const auto file,
                    options_.env->Open(path, OpenMode::kReadWrite));
   return file->Sync();

@@ -17,6 +17,7 @@
 #include "base/loop.h"
 #include "base/status.h"
 #include "server/replication/entry_source.h"
+#include "strata/storage_options.h"
 
 namespace strata::archive {
 
@@ -35,6 +36,7 @@ class ArchiveSource final : public server::EntrySource {
     std::string timeline = {};
     // The longest pause between two reads that find nothing new.
     Duration max_poll_interval = std::chrono::seconds(15);
+    Compression compression = Compression::kNone;  // of a fetched database
   };
 
   // Does not contact the archive.

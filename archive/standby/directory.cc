@@ -270,7 +270,8 @@ Status StandbyDirectory::Restore() {
            .initial_cluster_token = member_.initial_cluster_token,
            .initial_advertise_peer_urls = member_.initial_advertise_peer_urls,
            .skip_hash_check = true,
-           .new_revision = state_.new_revision},
+           .new_revision = state_.new_revision,
+           .compression = member_.compression},
           logger_));
   ASSIGN_OR_RETURN(
       const server::DatabaseSummary database,

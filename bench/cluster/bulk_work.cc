@@ -105,15 +105,16 @@ StatusOr<CodecSpeed> MeasureCodec(
   const auto take = [&](uint64_t most_bytes) {
     std::vector<std::string> rows;
     for (bytes = 0; rows.size() < count && bytes < most_bytes;) {
-      // A row begins with a protobuf tag, as the codec requires.
-      bytes += rows.emplace_back("\n" + value(next++)).size();
+      bytes += rows.emplace_back(value(next++)).size();
     }
     return rows;
   };
+  btree::Samples samples;
+  for (const std::string& row : take(kCodecTrainingBytes)) samples.Add({}, row);
   btree::RowCompressor compressor(btree::DictionaryId::kNone, "");
   btree::RowDecompressor::Dictionaries dictionaries;
-  if (const auto trained = btree::TrainBetterDictionary(
-          take(kCodecTrainingBytes), &compressor)) {
+  if (const auto trained =
+          btree::DictionaryTrainer().TrainBetter(samples, &compressor)) {
     constexpr btree::DictionaryId kId{1};
     compressor = btree::RowCompressor(kId, *trained);
     ASSIGN_OR_RETURN(dictionaries[kId],
@@ -121,18 +122,19 @@ StatusOr<CodecSpeed> MeasureCodec(
   }
   const btree::RowDecompressor decompressor(std::move(dictionaries));
   std::vector<std::string> rows = take(kCodecSampleBytes);
-  std::string buffer;
-  uint64_t stored_bytes = 0;
+  std::vector<btree::StoredRow> stored;
+  stored.reserve(rows.size());
+  uint64_t stored_bytes = 1;  // never divides by zero
   const Clock::time_point start = Clock::now();
   for (std::string& row : rows) {
-    ASSIGN_OR_RETURN(const std::string_view stored,
-                     compressor.Compress(row, &buffer));
-    stored_bytes += row.assign(stored).size();
+    ASSIGN_OR_RETURN(btree::StoredRow made, compressor.Compress({}, row));
+    made.bytes = row.assign(made.bytes);
+    stored_bytes += stored.emplace_back(made).bytes.size();
   }
   const Clock::time_point compressed = Clock::now();
-  for (const std::string& row : rows) {
-    if (btree::IsCompressedRow(row))
-      RETURN_IF_ERROR(decompressor.Decompress(row, &buffer));
+  std::string buffer;
+  for (const btree::StoredRow& row : stored) {
+    RETURN_IF_ERROR(decompressor.Decompress(row, &buffer).status());
   }
   const auto per_second = [bytes](Duration time) {
     return static_cast<double>(bytes) / Seconds(std::max(time, Duration(1)));

@@ -460,6 +460,7 @@ StatusOr<RestoreBackupOptions> ParseRestoreOptions(
                                   .logger = ProgramLogger()};
   const Setters setters = {
       {"archive_key_file", &restore.archive_key_file},
+      {"compression", &restore.compression},
       {"directory_mode", OctalMode{&restore.directory_mode}},
       {"file_mode", OctalMode{&restore.file_mode}},
       {"keep_revision", &restore.keep_revision},

@@ -56,7 +56,8 @@ Status CheckRestoreFlags(const line::Flags& flags,
   if (flags.Given("snapshot") &&
       (options.snapshot.empty() ||
        given({"data-dir", "wal-dir", "name", "initial-cluster",
-              "initial-cluster-token", "initial-advertise-peer-urls"}) > 0)) {
+              "initial-cluster-token", "initial-advertise-peer-urls",
+              "compression"}) > 0)) {
     return InvalidArgumentError(
         "--snapshot needs a file name, and takes none of the flags for a data "
         "directory; pass those to `snapshot restore` later");

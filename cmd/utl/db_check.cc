@@ -57,8 +57,18 @@ void Check::LookAt(const engine::btree::PageSource& source,
   engine::btree::Item item;
   for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
     if (item.flags != 0) continue;
-    ++records_;
-    if (changes) LookAtChange(source, visit.id, i, item);
+    if (!changes) {
+      ++records_;
+      continue;
+    }
+    const Status read =
+        decoder_->ForEachRow(item.key, item.value, [&](auto key, auto row) {
+          ++records_;
+          LookAtChange(source, visit.id, i, {0, key, row, {}});
+          return true;
+        });
+    // A damaged dictionary is reported once, not for each row.
+    if (!read.ok() && decoder_->catalog().ok()) Add(read);
   }
 }
 
@@ -76,13 +86,7 @@ void Check::LookAtChange(const engine::btree::PageSource& source,
     return;
   }
   revision_ = std::max(revision_, id.main.value());
-  const auto plain = decoder_->Plain(item.value);
-  if (!plain.ok()) {
-    // A damaged dictionary is reported once, not for each row.
-    if (decoder_->catalog().ok()) Add(plain.status());
-    return;
-  }
-  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(*plain);
+  const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
   if (!kv.ok()) {
     fault("the value is not a valid KeyValue");
   } else if (!tombstone && kv->mod_revision != id.main) {

@@ -119,10 +119,14 @@ void DbReader::ForEach(std::string_view bucket,
   }
   engine::btree::RowDecoder decoder(tree_.raw, tree_.meta);
   ForEachStored(bucket, [&](const Record& record) {
-    const auto plain = decoder.Plain(record.value);
-    if (!plain.ok()) faults_.Add(plain.status());
-    return !plain.ok() ||
-           visit({record.page, record.element, record.key, *plain});
+    bool more = true;
+    const Status read =
+        decoder.ForEachRow(record.key, record.value, [&](auto key, auto row) {
+          more = visit({record.page, record.element, key, row});
+          return more;
+        });
+    if (!read.ok()) faults_.Add(read);
+    return more;
   });
 }
 

@@ -31,7 +31,7 @@ class FaultLog {
 };
 
 // One record of a bucket. `key` and `value` point into the file, except for a
-// decompressed value, which is valid only during the visit.
+// compressed row, whose bytes are valid only during the visit.
 struct Record {
   engine::btree::PageId page;
   int element;

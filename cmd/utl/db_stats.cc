@@ -8,6 +8,7 @@
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/group.h"
 
 namespace strata::utl {
 namespace {
@@ -81,11 +82,17 @@ void Stats::Visit(const engine::btree::Checker::Visit& visit) {
   engine::btree::Item item;
   for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
     if (item.flags != 0) continue;
-    ++bucket.records;
-    if (bucket.largest.size() < top_ ||
-        (top_ > 0 && item.value.size() > bucket.largest.back().bytes)) {
-      Keep(&bucket,
-           {item.value.size(), visit.id.value(), DescribeKey(name, item.key)});
+    // The rows of a compressed file's key table share elements.
+    const bool grouped = name == engine::TableName(engine::Table::kKey) &&
+                         engine::btree::IsGroup(item.value);
+    for (engine::btree::ElementRows rows(item.key, item.value, grouped);
+         rows.Valid(); rows.Next()) {
+      ++bucket.records;
+      const uint64_t bytes = rows.row().bytes.size();
+      if (bucket.largest.size() < top_ ||
+          (top_ > 0 && bytes > bucket.largest.back().bytes)) {
+        Keep(&bucket, {bytes, visit.id.value(), DescribeKey(name, rows.key())});
+      }
     }
   }
 }

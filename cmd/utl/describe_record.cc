@@ -3,7 +3,7 @@
 #include "base/wire.h"
 #include "cmd/utl/describe.h"
 #include "engine/backend.h"
-#include "engine/btree/zstd/codec.h"
+#include "engine/btree/zstd/group.h"
 #include "engine/index/time_block.h"
 #include "engine/meta.h"
 #include "server/history/history.h"
@@ -18,10 +18,16 @@ std::string QuotedField(std::string_view bytes) {
 }
 
 std::string DescribeKeyValue(std::string_view value) {
-  if (const auto row = engine::btree::ParseCompressedRow(value)) {
-    return "a KeyValue of " + std::to_string(row->plain_bytes) +
-           " bytes, compressed with dictionary " +
-           std::to_string(static_cast<uint64_t>(row->dictionary));
+  if (engine::btree::IsCompressedElement(value)) {
+    uint64_t count = 0;
+    uint64_t bytes = 0;
+    auto rows = engine::btree::ElementRows::OfGroup(value);
+    for (; rows.Valid(); rows.Next(), ++count)
+      bytes += rows.row().plain_bytes();
+    if (rows.status().ok()) {
+      return std::to_string(count) + (count == 1 ? " KeyValue" : " KeyValues") +
+             " of " + std::to_string(bytes) + " bytes, compressed";
+    }
   }
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(value);
   if (!kv.ok())

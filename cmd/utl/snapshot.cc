@@ -36,18 +36,18 @@ class Summer {
     if (!visit.page.is_leaf()) return;
     engine::btree::Item item;
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
-      if (bucket_ == engine::TableName(engine::Table::kKey)) Decompress(&item);
-      status_.hash = crc32c::Extend(status_.hash, item.key);
-      // For a nested bucket, only the name is hashed.
-      if (item.flags == 0) {
-        status_.hash = crc32c::Extend(status_.hash, item.value);
+      if (bucket_ != engine::TableName(engine::Table::kKey)) {
+        AddRecord(item);
+        continue;
       }
-      ++status_.records;
-      if (bucket_ == engine::TableName(engine::Table::kKey)) AddChange(item);
-      if (bucket_ == engine::TableName(engine::Table::kMeta) &&
-          item.key == engine::meta::kStorageVersion) {
-        status_.version = Printable(item.value);
-      }
+      const Status read =
+          decoder_.ForEachRow(item.key, item.value, [&](auto key, auto row) {
+            const engine::btree::Item change = {item.flags, key, row, {}};
+            AddRecord(change);
+            AddChange(change);
+            return true;
+          });
+      if (fault_.ok()) fault_ = read;
     }
   }
 
@@ -56,10 +56,17 @@ class Summer {
   const Status& fault() const { return fault_; }
 
  private:
-  void Decompress(engine::btree::Item* item) {
-    const auto plain = decoder_.Plain(item->value);
-    if (plain.ok()) item->value = *plain;
-    if (fault_.ok()) fault_ = plain.status();
+  void AddRecord(const engine::btree::Item& item) {
+    status_.hash = crc32c::Extend(status_.hash, item.key);
+    // For a nested bucket, only the name is hashed.
+    if (item.flags == 0) {
+      status_.hash = crc32c::Extend(status_.hash, item.value);
+    }
+    ++status_.records;
+    if (bucket_ == engine::TableName(engine::Table::kMeta) &&
+        item.key == engine::meta::kStorageVersion) {
+      status_.version = Printable(item.value);
+    }
   }
 
   void AddChange(const engine::btree::Item& item) {

@@ -58,6 +58,16 @@ void AddNewMemberFlags(server::RestoreOptions* restore, line::Flags* flags) {
              "Token that makes the new cluster's IDs unique");
   flags->Add("initial-advertise-peer-urls",
              &restore->initial_advertise_peer_urls, "Peer URLs of this member");
+  flags->AddCustom("compression", "none",
+                   "none, or zstd for a member with --backend-compression=zstd",
+                   [restore](const std::string& word) {
+                     if (word != "none" && word != "zstd") {
+                       return InvalidArgumentError("expected one of none,zstd");
+                     }
+                     restore->compression = word == "zstd" ? Compression::kZstd
+                                                           : Compression::kNone;
+                     return Status::Ok();
+                   });
 }
 
 void AddRestoreFlags(RestoreArguments* options, line::Flags* flags) {

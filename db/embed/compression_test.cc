@@ -5,6 +5,7 @@
 
 #include "base/testing/fake_env.h"
 #include "strata/db.h"
+#include "strata/restore.h"
 
 namespace strata {
 namespace {
@@ -48,8 +49,9 @@ class DbCompressionTest : public testing::Test {
 
 TEST_F(DbCompressionTest, CanBeTurnedOnAndOff) {
   const uint64_t plain = Add(Compression::kNone);
-  EXPECT_LT(Add(Compression::kZstd), plain + plain / 8);
-  EXPECT_GT(Add(Compression::kNone), plain + plain * 7 / 8);
+  const uint64_t mixed = Add(Compression::kZstd);
+  EXPECT_LT(mixed, plain + plain / 8);
+  EXPECT_GT(Add(Compression::kNone), mixed + plain * 3 / 4);
   const auto writer = Open({});
   ExpectAllKeys(writer.get());
   ExpectAllKeys(Open({.read_only = true}).get());
@@ -62,6 +64,26 @@ TEST_F(DbCompressionTest, ReadsAreRightWithACacheOfAnySize) {
     ExpectAllKeys(db.get());
     ExpectAllKeys(db.get());
   }
+}
+
+TEST_F(DbCompressionTest, ShrinkCompressesExistingValues) {
+  const uint64_t plain = Add(Compression::kNone);
+  const auto db = Open({.compression = Compression::kZstd});
+  ASSERT_EQ(db->Shrink().status(), Status::Ok());
+  EXPECT_LT(db->GetStats()->live_bytes, plain / 4);
+  ExpectAllKeys(db.get());
+}
+
+TEST_F(DbCompressionTest, ARestoreCompresses) {
+  const uint64_t plain = Add(Compression::kNone);
+  ASSERT_EQ(Open({})->Snapshot("/backup"), Status::Ok());
+  ASSERT_EQ(env_.RemoveAll("/store"), Status::Ok());
+  ASSERT_TRUE(RestoreBackup("/backup", "/store",
+                            {.env = &env_, .compression = Compression::kZstd})
+                  .ok());
+  const auto db = Open({});
+  EXPECT_LT(db->GetStats()->live_bytes, plain / 4);
+  ExpectAllKeys(db.get());
 }
 
 TEST_F(DbCompressionTest, TheQuotaCountsPlainBytes) {

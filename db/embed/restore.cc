@@ -75,12 +75,12 @@ class BackupRestore {
       : options_(std::move(options)),
         posix_env_(NewPosixEnv(modes)),
         env_(options_.env == Env::Posix() ? posix_env_.get() : options_.env),
-        member_{
-            .name = node.name,
-            .data_dir = node.data_dir,
-            .initial_cluster =
-                node.name + "=" + node.initial_advertise_peer_urls.front(),
-            .initial_advertise_peer_urls = node.initial_advertise_peer_urls} {}
+        member_{.name = node.name,
+                .data_dir = node.data_dir,
+                .initial_cluster =
+                    node.name + "=" + node.initial_advertise_peer_urls.front(),
+                .initial_advertise_peer_urls = node.initial_advertise_peer_urls,
+                .compression = node.compression} {}
 
   Status Run(const std::string& source) {
     if (!server::CheckRestoreOptions(env_, member_).ok()) {
@@ -165,6 +165,7 @@ StatusOr<Revision> RestoreInDomain(const std::string& source,
   RETURN_IF_ERROR(CheckRestorePoint(source, options));
   const DbOptions db = {.env = options.env,
                         .logger = options.logger,
+                        .compression = options.compression,
                         .file_mode = options.file_mode,
                         .directory_mode = options.directory_mode};
   ASSIGN_OR_RETURN(const auto node, ToNodeOptions(directory, db));

@@ -124,7 +124,8 @@ StatusOr<std::optional<Node>> TreeMerge::MergeLeaf(
     if (change.erase) {
       node.shrunk |= found;
     } else {
-      node.grown = true;
+      const bool smaller = found && change.value.size() < item.value.size();
+      (smaller ? node.shrunk : node.grown) = true;
       node.items.push_back({change.flags, change.key, change.value, {}});
     }
   }

@@ -85,6 +85,8 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
+      conversion_(&worker_, backend_.get(), state_.flusher(), &shrinker_,
+                  logger),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
                     state_.flusher(), &pacer_, options.index_file, logger),
       purger_(&worker_, state_.keyspace(), state_.flusher(), &index_keeper_,
@@ -106,6 +108,7 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   RETURN_IF_ERROR(compactor_.Open(restored.finished_compaction,
                                   restored.scheduled_compaction));
   scrub_.Start();
+  conversion_.Start();
   return Status::Ok();
 }
 

@@ -18,6 +18,7 @@
 #include "engine/store/purger.h"
 #include "engine/store/store.h"
 #include "engine/work/compactor.h"
+#include "engine/work/conversion.h"
 #include "engine/work/scrub.h"
 #include "engine/work/shrink_scheduler.h"
 #include "engine/work/worker.h"
@@ -165,6 +166,7 @@ class StoreImpl final : public Store {
   ShrinkScheduler shrinker_;
   Compactor compactor_;
   Scrub scrub_;
+  RowConversion conversion_;
   IndexKeeper index_keeper_;
   Purger purger_;
 

@@ -149,11 +149,11 @@ struct DbOptions {
   // Failures are logged as warnings; without a `logger`, to stderr.
   ArchiveOptions archive = {};
 
-  // With kZstd, new values are compressed in the database file, and etcd and
-  // older versions of Strata refuse the directory. Either setting opens any
-  // store, and leaves its existing values as they are; `stratautl db rewrite`
-  // converts them. Snapshots, the archive and quota_bytes use the uncompressed
-  // data. Requires the btree backend. See docs/compression.md.
+  // With kZstd, values are compressed in the database file, and etcd and older
+  // versions of Strata refuse the directory. Existing values are compressed in
+  // the background, or by Shrink(). Either setting opens any store. Snapshots,
+  // the archive and quota_bytes use the uncompressed data. Requires the btree
+  // backend. See docs/compression.md.
   Compression compression = Compression::kNone;
 
   // How long Open waits while another Db or process has the directory open,

@@ -10,6 +10,7 @@
 #include "strata/env.h"
 #include "strata/logger.h"
 #include "strata/status.h"
+#include "strata/storage_options.h"
 #include "strata/types.h"
 
 namespace strata {
@@ -39,6 +40,9 @@ struct RestoreBackupOptions {
   uint32_t directory_mode = 0;
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
+  // With kZstd the store is compressed while it is written, so the disk needs
+  // no space for its plain size. Open it with the same setting.
+  Compression compression = Compression::kNone;
 };
 
 // Creates a store in `directory` from `source`: the path of a snapshot file, or

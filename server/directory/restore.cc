@@ -1,12 +1,14 @@
 #include "server/directory/restore.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/text.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/btree/zstd/image_writer.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 #include "proto/rpc.pb.h"
@@ -97,13 +99,19 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   const uint64_t bytes = has_hash ? size - snapshot::kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(to, OpenMode::kCreateNew));
+  const auto writer = engine::btree::ImageWriter::New(
+      {.compression = options.compression,
+       .write = std::bind_front(&File::WriteAt, file.get()),
+       .env = env,
+       .scratch_path = to + ".part",
+       .name = options.snapshot});
   snapshot::Sha256 checksum;
   std::string piece;
   for (uint64_t at = 0; at < bytes; at += piece.size()) {
     piece.resize(std::min(kPieceBytes, bytes - at));
     RETURN_IF_ERROR(from->ReadAt(at, piece.size(), piece.data()));
     checksum.Update(piece);
-    RETURN_IF_ERROR(file->WriteAt(at, piece));
+    RETURN_IF_ERROR(writer->Write(piece));
   }
   if (has_hash && !options.skip_hash_check) {
     std::string expected(snapshot::kSha256Bytes, '\0');
@@ -114,6 +122,7 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
                            ByteList(found));
     }
   }
+  RETURN_IF_ERROR(writer->Finish());
   return file->Sync();
 }
 
@@ -148,8 +157,9 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                            std::vector<std::string>* alarms) {
   BtreeOptions btree;
   btree.initial_mmap_bytes = 0;
-  ASSIGN_OR_RETURN(const auto backend,
-                   engine::OpenBtreeBackend(env, path, btree, logger));
+  ASSIGN_OR_RETURN(
+      const auto backend,
+      engine::OpenBtreeBackend(env, path, btree, logger, options.compression));
   RETURN_IF_ERROR(CheckPages(backend.get(), path));
   engine::Batch batch;
   Revision newest;

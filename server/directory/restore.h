@@ -53,6 +53,9 @@ struct RestoreOptions {
   bool in_place = false;
   // Adds durable files to the staged data directory, before it is installed.
   std::function<Status(const std::string& data_dir)> add_files = nullptr;
+  // With kZstd, a plain snapshot is compressed while it is copied, so the disk
+  // never holds its plain size. A moved file stays as it is.
+  Compression compression = Compression::kNone;
 };
 
 struct RestoredMember {

@@ -255,6 +255,7 @@ void Replicators::MakeRaft(RaftReplicatorOptions options,
   options.avoid_leadership = given.avoid_leadership;
   options.election_tick_advance = given.initial_election_tick_advance;
   options.random_seed = parts_.proposals->ids()->Next() ^ world.random_seed;
+  options.compression = given.compression;
   options.max_wals = given.max_wals;
   options.max_log_bytes = given.max_log_bytes;
   options.snap_directory = DataPaths(given).snap;

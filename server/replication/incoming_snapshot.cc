@@ -1,9 +1,11 @@
 #include "server/replication/incoming_snapshot.h"
 
+#include <functional>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/numbers.h"
+#include "engine/btree/zstd/image_writer.h"
 
 namespace strata::server {
 namespace {
@@ -19,7 +21,7 @@ class DatabaseFile final : public IncomingSnapshot {
   DatabaseFile(Env* env, const Loop* clock, NodeCounters* counters,
                std::string path, std::string directory, std::string part,
                std::unique_ptr<File> file, std::function<void()> finished,
-               std::function<void()> disk_full)
+               std::function<void()> disk_full, Compression compression)
       : env_(env),
         clock_(clock),
         counters_(counters),
@@ -29,7 +31,14 @@ class DatabaseFile final : public IncomingSnapshot {
         part_(std::move(part)),
         file_(std::move(file)),
         finished_(std::move(finished)),
-        disk_full_(std::move(disk_full)) {}
+        disk_full_(std::move(disk_full)),
+        // RemoveIncoming() finds the temporary files by their ending.
+        writer_(engine::btree::ImageWriter::New(
+            {.compression = compression,
+             .write = std::bind_front(&DatabaseFile::WriteAt, this),
+             .env = env,
+             .scratch_path = part_ + std::string(kUnfinished),
+             .name = path_})) {}
 
   ~DatabaseFile() override {
     if (file_ == nullptr) return;
@@ -38,18 +47,11 @@ class DatabaseFile final : public IncomingSnapshot {
   }
 
   Status Write(std::string_view bytes) override {
-    if (Status status = file_->WriteAt(size_, bytes); !status.ok()) {
-      if (status.code() == Code::kResourceExhausted && disk_full_) disk_full_();
-      return status;
-    }
-    size_ += bytes.size();
-    unsynced_ += bytes.size();
-    if (unsynced_ < kUnsyncedBytes) return Status::Ok();
-    unsynced_ = 0;
-    return Sync();
+    return NoteFullDisk(writer_->Write(bytes));
   }
 
   Status Finish() override {
+    RETURN_IF_ERROR(NoteFullDisk(writer_->Finish()));
     RETURN_IF_ERROR(Sync());
     RETURN_IF_ERROR(env_->Rename(part_, path_));
     RETURN_IF_ERROR(env_->SyncDir(directory_));
@@ -61,6 +63,22 @@ class DatabaseFile final : public IncomingSnapshot {
   }
 
  private:
+  Status NoteFullDisk(Status status) const {
+    if (status.code() == Code::kResourceExhausted &&
+        status.reason() != Reason::kOutOfMemory && disk_full_) {
+      disk_full_();
+    }
+    return status;
+  }
+
+  Status WriteAt(uint64_t offset, std::string_view bytes) {
+    RETURN_IF_ERROR(file_->WriteAt(offset, bytes));
+    unsynced_ += bytes.size();
+    if (unsynced_ < kUnsyncedBytes) return Status::Ok();
+    unsynced_ = 0;
+    return Sync();
+  }
+
   Status Sync() {
     const Time began = clock_->Now();
     RETURN_IF_ERROR(file_->Sync());
@@ -78,7 +96,7 @@ class DatabaseFile final : public IncomingSnapshot {
   std::unique_ptr<File> file_;
   const std::function<void()> finished_;
   const std::function<void()> disk_full_;
-  uint64_t size_ = 0;
+  const std::unique_ptr<engine::btree::ImageWriter> writer_;
   uint64_t unsynced_ = 0;
   Duration syncing_ = {};  // total time spent in Sync()
 };
@@ -93,7 +111,8 @@ std::string IncomingDatabasePath(const std::string& snap_directory,
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,
-    std::function<void()> finished, std::function<void()> disk_full) {
+    std::function<void()> finished, std::function<void()> disk_full,
+    Compression compression) {
   const std::string part = JoinPath(
       snap_directory, Hex16(index.value()) + "." + std::to_string(number) +
                           std::string(kUnfinished));
@@ -102,7 +121,7 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
   return std::unique_ptr<IncomingSnapshot>(std::make_unique<DatabaseFile>(
       env, clock, counters, IncomingDatabasePath(snap_directory, index),
       snap_directory, part, std::move(file), std::move(finished),
-      std::move(disk_full)));
+      std::move(disk_full), compression));
 }
 
 Status RemoveIncoming(Env* env, const std::string& snap_directory,

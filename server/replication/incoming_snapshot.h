@@ -11,6 +11,7 @@
 #include "base/types.h"
 #include "server/replication/transport.h"
 #include "server/stats/node_stats.h"
+#include "strata/storage_options.h"
 
 namespace strata::server {
 
@@ -24,11 +25,13 @@ std::string IncomingDatabasePath(const std::string& snap_directory,
 // unfinished file has a temporary name, and is removed. The current and the
 // previous leader may both be sending, so `number` must be unique per call.
 // Finish() records the time taken, measured by `clock`. `disk_full`, which may
-// be null, is called if the database does not fit.
+// be null, is called if the database does not fit. With `compression`, the
+// database is compressed as it arrives (engine::btree::ImageWriter).
 StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveDatabase(
     Env* env, const Loop* clock, NodeCounters* counters,
     const std::string& snap_directory, LogIndex index, uint64_t number,
-    std::function<void()> finished, std::function<void()> disk_full = nullptr);
+    std::function<void()> finished, std::function<void()> disk_full = nullptr,
+    Compression compression = Compression::kNone);
 
 // Removes unfinished files, and all received databases except the one at index
 // `keep`.

@@ -171,7 +171,8 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> RaftReceiver::ReceiveSnapshot(
       [space] {
         if (space == nullptr) return;
         space->gate()->SetStall(SpaceGate::Stall::kBehind, true);
-      });
+      },
+      options_->compression);
 }
 
 void RaftReceiver::Unreachable(MemberId member) {

@@ -15,6 +15,7 @@
 #include "raft/types.h"
 #include "server/replication/transport.h"
 #include "server/stats/node_stats.h"
+#include "strata/storage_options.h"
 
 namespace strata::server {
 
@@ -43,7 +44,8 @@ struct RaftReplicatorOptions {
   uint64_t max_wals = 5;
   std::string snap_directory = {};
   bool conf_state_in_log = true;
-  bool avoid_leadership = false;  // see leadership/preference.h
+  bool avoid_leadership = false;                 // see leadership/preference.h
+  Compression compression = Compression::kNone;  // of a received database
 
   // The election timeout in ticks, of which there is one per heartbeat.
   uint32_t election_ticks() const {

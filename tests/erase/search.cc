@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "engine/btree/page/meta.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/group.h"
 
 namespace strata::erase_testing {
 namespace {
@@ -64,7 +65,7 @@ void Search::Walk(const std::string& path, const std::string& text,
   CHECK_OK(bytes);
   if (path.ends_with("/db")) ReadDictionaries(path, text);
   const std::string unpacked =
-      path.ends_with(".ldb") ? TableRows(*bytes) : Frames(*bytes);
+      path.ends_with(".ldb") ? TableRows(*bytes) : CompressedRows(*bytes);
   if (bytes->find(text) != std::string::npos ||
       unpacked.find(text) != std::string::npos) {
     found->insert(path);
@@ -97,28 +98,28 @@ void Search::ReadDictionaries(const std::string& path,
   }
 }
 
-std::string Search::Frames(const std::string& bytes) const {
-  constexpr std::string_view kMagic = "\x28\xb5\x2f\xfd";
-  const std::unique_ptr<ZSTD_DCtx, engine::btree::ZstdDeleter> context(
-      ZSTD_createDCtx());
-  std::string frames;
-  std::string plain(1 << 16, '\0');
-  for (size_t at = bytes.find(kMagic, 2); at != std::string::npos;
-       at = bytes.find(kMagic, at + 1)) {
-    const size_t size =
-        ZSTD_findFrameCompressedSize(&bytes[at], bytes.size() - at);
-    if (ZSTD_isError(size)) continue;
-    // The row's header ends with the dictionary's id and the plain size.
-    size_t id_at = at - 2;
-    while (id_at > 0 && (bytes[id_at] & 0x80) != 0) --id_at;
-    const auto known = dictionaries_.find(
-        engine::btree::DictionaryId{static_cast<uint8_t>(bytes[id_at])});
-    const size_t length = ZSTD_decompress_usingDDict(
-        context.get(), plain.data(), plain.size(), &bytes[at], size,
-        known == dictionaries_.end() ? nullptr : known->second.get());
-    if (!ZSTD_isError(length)) frames.append(plain, 0, length);
+// Decompresses the groups in anything that looks like a leaf, free or not.
+std::string Search::CompressedRows(const std::string& bytes) const {
+  namespace btree = engine::btree;
+  const btree::RowDecompressor decompressor(dictionaries_);
+  std::string found;
+  std::string buffer;
+  for (size_t at = 0; at < bytes.size(); at += btree::kMinPageSize) {
+    btree::Page page;
+    btree::Item item;
+    const char* reason = nullptr;
+    const std::string_view rest = std::string_view(bytes).substr(at);
+    if (!btree::Page::Parse(rest, &page, &reason) || !page.is_leaf()) continue;
+    for (int i = 0; i < page.count() && page.Get(i, &item); ++i) {
+      if (!btree::IsGroup(item.value)) continue;
+      for (btree::ElementRows rows(item.key, item.value); rows.Valid();
+           rows.Next()) {
+        const auto plain = decompressor.Decompress(rows.row(), &buffer);
+        if (plain.ok()) found += *plain;
+      }
+    }
   }
-  return frames;
+  return found;
 }
 
 }  // namespace strata::erase_testing

@@ -25,7 +25,7 @@ class Search {
   void Walk(const std::string& path, const std::string& text,
             std::set<std::string>* found);
   void ReadDictionaries(const std::string& path, const std::string& text);
-  std::string Frames(const std::string& bytes) const;
+  std::string CompressedRows(const std::string& bytes) const;
 
   Env* const env_;
   engine::btree::RowDecompressor::Dictionaries dictionaries_;

@@ -26,7 +26,7 @@ from gateway import encoded
 STRATAD, STRATAUTL, STORED, *OLDER = sys.argv[1:]
 ZSTD = "--backend-compression=zstd"
 DATABASE = "member/snap/db"
-PLAIN, COMPRESSED = [2, 2], [1002, 1002]
+PLAIN, COMPRESSED = [2, 2], [1003, 1003]
 VALUES = {f"k{key:03}": json.dumps([{"id": key * item, "state": "running"} for item in range(40)])
           for key in range(200)}
 
@@ -46,6 +46,10 @@ def versions(database: pathlib.Path) -> list[int]:
     data = database.read_bytes()
     (page_size,) = struct.unpack_from("<I", data, 24)
     return [struct.unpack_from("<I", data, page + 20)[0] for page in (0, page_size)]
+
+
+def saved_bytes(database: pathlib.Path) -> int:
+    return int(json.loads(utl("db", "stats", "-w", "json", database)).get("saved_bytes", 0))
 
 
 def contents(folder: pathlib.Path) -> dict[pathlib.Path, int]:
@@ -96,7 +100,7 @@ class DirectoryTest(unittest.TestCase):
                 self.addCleanup(other.close)
                 other.launch()
                 self.assertFalse(other.serves())
-                self.assertRegex(other.log(), "version mismatch|invalid database|version 1002")
+                self.assertRegex(other.log(), "version mismatch|invalid database|version 1003")
                 self.assertEqual(before, contents(data))
 
     def test_to_etcd_and_back(self) -> None:
@@ -139,9 +143,10 @@ class DirectoryTest(unittest.TestCase):
                     utl("snapshot", "status", self.database).split(",")[:3],
                     [json.loads(line)["value"] for line in dump.splitlines()]]
         compressed = outputs()
-        self.assertGreater(json.loads(utl("db", "stats", "-w", "json", self.database))["saved_bytes"], 200_000)
-        self.rewrite("none")
-        self.assertEqual(compressed, outputs())
+        self.assertGreater(saved_bytes(self.database), 200_000)
+        for compression in ("none", "zstd"):
+            self.rewrite(compression)
+            self.assertEqual(compressed, outputs())
 
     def test_tools_that_write_keep_the_format(self) -> None:
         utl("db", "compact", "--rev=100", self.database)
@@ -166,12 +171,53 @@ class DirectoryTest(unittest.TestCase):
             member.must("snapshot", "restore", str(self.work / "backup"), f"--data-dir={self.work}/restored")
         self.check_serves(server.ETCD, self.work / "restored")
 
+    def test_a_member_compresses_its_existing_data(self) -> None:
+        self.rewrite("none")
+        with server.Server(STRATAD, data_dir=self.data, flags=[ZSTD]) as member:
+            cluster.wait("the conversion", lambda: "compressed the existing data" in member.log(), 60, member.log_tail)
+            self.assertEqual(VALUES, values(member))
+            member.stop()
+        self.assertGreater(saved_bytes(self.database), 200_000)
+
+    def test_a_restore_compresses_a_snapshot_of_etcd(self) -> None:
+        backup = self.work / "backup"
+        with server.Server(server.ETCD) as etcd:
+            fill(etcd)
+            fill(etcd)
+            etcd.must("compact", "--physical", "300")
+            etcd.must("snapshot", "save", str(backup))
+        for compression in ("none", "zstd"):
+            utl("snapshot", "restore", backup, "--compression", compression, "--data-dir", self.work / compression)
+        plain, compressed = self.work / "none" / DATABASE, self.work / "zstd" / DATABASE
+        self.assertLess(compressed.stat().st_size, plain.stat().st_size / 3)
+        self.assertEqual(*[utl("snapshot", "status", file).split(",")[:3] for file in (plain, compressed)])
+        self.check_serves(STRATAD, self.work / "zstd")
+
+        data = self.work / "started"
+        with server.Server(STRATAD, data_dir=data, flags=[ZSTD, f"--restore-snapshot={backup}"]) as member:
+            self.assertEqual(VALUES, values(member))
+            member.stop()
+            self.assertNotIn("existing data", member.log())
+        self.assertGreater(saved_bytes(data / DATABASE), 200_000)
+
+        backup.write_bytes(backup.read_bytes()[:-32] + bytes(32))
+        self.assertIn("expected sha256", utl("snapshot", "restore", backup, "--compression=zstd", "--data-dir",
+                                             self.work / "refused", code=1))
+
     def test_the_archive_is_plain(self) -> None:
         (self.work / "archive").mkdir()
         url = f"file://{self.work}/archive"
         with server.Server(STRATAD, data_dir=self.data, flags=[ZSTD, f"--archive-url={url}"]) as member:
             restore = [STRATAUTL, "archive", "restore", url, f"--data-dir={self.work}/restored"]
             cluster.wait("a restore", lambda: subprocess.run(restore).returncode == 0, 30, member.log_tail)
+            utl("archive", "restore", url, "--compression=zstd", "--data-dir", self.work / "compressed")
+            data = self.work / "standby"
+            with server.Server(STRATAD, data_dir=data, flags=[ZSTD, f"--standby-of={url}"]) as standby:
+                standby.stop()
+                self.assertNotIn("existing data", standby.log())
+            self.assertGreater(saved_bytes(data / "standby" / DATABASE), 200_000)
+        self.assertGreater(saved_bytes(self.work / "compressed" / DATABASE), 200_000)
+        self.check_serves(STRATAD, self.work / "compressed")
         self.assertEqual(PLAIN, versions(self.work / "restored" / DATABASE))
         self.check_serves(STRATAD, self.work / "restored")
 
@@ -203,6 +249,8 @@ class ClusterTest(unittest.TestCase):
             self.assertEqual(1, len(set(members.hashes(2 * len(VALUES) + 1).values())))
             follower.stop()
             self.assertEqual(COMPRESSED, versions(follower.data_dir / DATABASE))
+            self.assertGreater(saved_bytes(follower.data_dir / DATABASE), 200_000)
+            self.assertNotIn("existing data", follower.log())
 
 
 if __name__ == "__main__":

@@ -191,7 +191,8 @@ def restore(source: Path, path: Path, *,
             keep_revision: bool | None = None,
             archive_key_file: Path | None = None,
             file_mode: int | None = None,
-            directory_mode: int | None = None) -> int:
+            directory_mode: int | None = None,
+            compression: Literal["none", "zstd"] | None = None) -> int:
     """Creates a store in the new or empty directory `path`, from a snapshot file or an archive's URL.
 
     Returns the revision that the restored state had. `to_time` is a datetime with a time zone, or a time.time().

@@ -63,7 +63,7 @@ void AddBtreeFlags(server::NodeOptions* node, line::Flags* flags) {
                                        {"auto", MmapPopulate::kAuto}})));
   flags->AddCustom(
       "backend-compression", "none",
-      "Strata only: compression of new values: none, or zstd (which etcd "
+      "Strata only: compression of all values: none, or zstd (which etcd "
       "cannot read).",
       line::Store(&node->compression,
                   OneOf<Compression>({{"none", Compression::kNone},

@@ -13,7 +13,9 @@ namespace strata::engine::btree {
 inline constexpr uint32_t kMagic = 0xED0CDAED;
 inline constexpr uint32_t kVersion = 2;
 // Of a file that may have compressed rows. Far from bbolt's own numbers.
-inline constexpr uint32_t kCompressedVersion = 1002;
+inline constexpr uint32_t kCompressedVersion = 1003;
+// Of such a file that has no groups of rows. It is read, and upgraded.
+inline constexpr uint32_t kUngroupedVersion = 1002;
 // In place of the freelist's page: there is none, scan the tree.
 inline constexpr uint64_t kNoFreelist = ~uint64_t{0};
 
@@ -30,7 +32,9 @@ struct Meta {
   uint64_t tx = 0;
   uint64_t checksum = 0;  // FNV-1a, 64 bits, of the bytes before it
 
-  bool compressed() const { return version == kCompressedVersion; }
+  bool compressed() const {
+    return version == kCompressedVersion || version == kUngroupedVersion;
+  }
 };
 static_assert(sizeof(Meta) == 64);
 

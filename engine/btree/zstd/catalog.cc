@@ -10,8 +10,21 @@
 namespace strata::engine::btree {
 namespace {
 
-uint64_t SavedBytes(const CompressedRow& row, std::string_view stored) {
-  return row.plain_bytes - std::min<uint64_t>(row.plain_bytes, stored.size());
+constexpr std::string_view kUsageKey = "usage";
+constexpr std::string_view kPlainFromKey = "plain";
+
+// Calls `count` with the dictionary of each compressed row of the element.
+// Returns by how much its rows would be larger as plain elements.
+template <typename Count>
+uint64_t CountRows(std::string_view key, std::string_view value,
+                   const Count& count) {
+  uint64_t plain = 0;
+  for (ElementRows rows(key, value); rows.Valid(); rows.Next()) {
+    plain += kElementBytes + rows.key().size() + rows.row().plain_bytes();
+    if (rows.row().codec != RowCodec::kNone) count(rows.row().dictionary);
+  }
+  const uint64_t stored = kElementBytes + key.size() + value.size();
+  return plain - std::min(plain, stored);
 }
 
 std::optional<CompressionUsage> DecodeUsage(std::string_view bytes) {
@@ -34,9 +47,17 @@ Status ReadUsage(const PageSource& source, PageId root,
   ASSIGN_OR_RETURN(const auto item, Find(source, bucket, kUsageKey));
   if (!item) return Status::Ok();
   catalog->usage = DecodeUsage(item->value);
-  if (catalog->usage) return Status::Ok();
-  return ErrorAt(source, item->value,
-                 DataLossError("the compression totals are damaged"));
+  if (!catalog->usage) {
+    return ErrorAt(source, item->value,
+                   DataLossError("the compression totals are damaged"));
+  }
+  ASSIGN_OR_RETURN(const auto plain, Find(source, bucket, kPlainFromKey));
+  if (!plain) {
+    catalog->usage->plain_from.emplace();
+  } else if (!plain->value.empty()) {
+    catalog->usage->plain_from.emplace(plain->value.substr(1));
+  }
+  return Status::Ok();
 }
 
 StatusOr<RowDecompressor::Dictionaries> ReadDictionaries(
@@ -64,23 +85,20 @@ StatusOr<RowDecompressor::Dictionaries> ReadDictionaries(
 
 }  // namespace
 
-void CompressionUsage::Add(std::string_view stored) {
-  const std::optional<CompressedRow> row = ParseCompressedRow(stored);
-  if (!row) return;
-  saved_bytes += SavedBytes(*row, stored);
-  ++rows[row->dictionary];
+void CompressionUsage::Add(std::string_view key, std::string_view value) {
+  saved_bytes += CountRows(key, value, [this](DictionaryId id) { ++rows[id]; });
 }
 
 // A damaged row stays counted, which only keeps its dictionary for longer.
-void CompressionUsage::Remove(std::string_view stored) {
-  const std::optional<CompressedRow> row = ParseCompressedRow(stored);
-  if (!row) return;
-  saved_bytes -= std::min(saved_bytes, SavedBytes(*row, stored));
-  const auto count = rows.find(row->dictionary);
-  if (count != rows.end() && --count->second == 0) rows.erase(count);
+void CompressionUsage::Remove(std::string_view key, std::string_view value) {
+  const uint64_t saved = CountRows(key, value, [this](DictionaryId id) {
+    const auto count = rows.find(id);
+    if (count != rows.end() && --count->second == 0) rows.erase(count);
+  });
+  saved_bytes -= std::min(saved_bytes, saved);
 }
 
-std::string CompressionUsage::Encode() const {
+std::map<std::string, std::string> CompressionUsage::Encode() const {
   std::string bytes;
   AppendVarint64(&bytes, written_bytes);
   AppendVarint64(&bytes, saved_bytes);
@@ -88,7 +106,8 @@ std::string CompressionUsage::Encode() const {
     AppendVarint64(&bytes, static_cast<uint64_t>(id));
     AppendVarint64(&bytes, count);
   }
-  return bytes;
+  return {{std::string(kPlainFromKey), plain_from ? '\1' + *plain_from : ""},
+          {std::string(kUsageKey), bytes}};
 }
 
 std::string DictionaryKey(DictionaryId id) {
@@ -129,12 +148,20 @@ RowDecoder::RowDecoder(const PageSource& source, const Meta& meta)
       compressed_(meta.compressed()),
       catalog_(CompressionCatalog::Read(source, meta)) {}
 
-StatusOr<std::string_view> RowDecoder::Plain(std::string_view stored) {
-  if (!compressed_ || !IsCompressedRow(stored)) return stored;
-  RETURN_IF_ERROR(catalog_.status());
-  const Status status = catalog_->decompressor->Decompress(stored, &buffer_);
-  if (!status.ok()) return ErrorAt(source_, stored, status);
-  return std::string_view(buffer_);
+Status RowDecoder::ForEachRow(std::string_view key, std::string_view value,
+                              const Visit& visit) {
+  ElementRows rows(key, value, compressed_);
+  for (; rows.Valid(); rows.Next()) {
+    StatusOr<std::string_view> plain = rows.row().bytes;
+    if (rows.row().codec != RowCodec::kNone) {
+      RETURN_IF_ERROR(catalog_.status());
+      plain = catalog_->decompressor->Decompress(rows.row(), &buffer_);
+    }
+    if (!plain.ok()) return ErrorAt(source_, value, plain.status());
+    if (!visit(rows.key(), *plain)) break;
+  }
+  const Status status = rows.status();
+  return status.ok() ? status : ErrorAt(source_, value, status);
 }
 
 }  // namespace strata::engine::btree

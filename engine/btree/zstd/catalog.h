@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_BTREE_ZSTD_CATALOG_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -10,13 +11,13 @@
 
 #include "engine/btree/page/meta.h"
 #include "engine/btree/zstd/codec.h"
+#include "engine/btree/zstd/group.h"
 
 // The two buckets that a compressed file has in addition to its tables.
 namespace strata::engine::btree {
 
 inline constexpr std::string_view kDictionaryBucket = "zstdDictionaries";
 inline constexpr std::string_view kUsageBucket = "zstdUsage";
-inline constexpr std::string_view kUsageKey = "usage";
 inline constexpr size_t kMaxDictionaries = 64;
 
 inline bool IsCatalogBucket(std::string_view name) {
@@ -25,15 +26,18 @@ inline bool IsCatalogBucket(std::string_view name) {
 
 // Totals of the key table, updated by each commit that changes it.
 struct CompressionUsage {
-  // Count a stored row in or out. Plain rows change nothing.
-  void Add(std::string_view stored);
-  void Remove(std::string_view stored);
-  std::string Encode() const;
+  // Count an element in or out. A plain one changes nothing.
+  void Add(std::string_view key, std::string_view value);
+  void Remove(std::string_view key, std::string_view value);
+  // Returns the records of kUsageBucket.
+  std::map<std::string, std::string> Encode() const;
   bool operator==(const CompressionUsage&) const = default;
 
   uint64_t written_bytes = 0;  // plain bytes ever written with compression on
   uint64_t saved_bytes = 0;    // by the rows that exist
   std::map<DictionaryId, uint64_t> rows = {};  // no count is zero
+  // Rows from this key on may have been written without compression.
+  std::optional<std::string> plain_from = std::nullopt;
 };
 
 // A record of kDictionaryBucket.
@@ -45,7 +49,7 @@ struct CompressionCatalog {
   static StatusOr<CompressionCatalog> Read(const PageSource& source,
                                            const Meta& meta);
 
-  // Unset until both metas have kCompressedVersion.
+  // Unset until both metas are those of a compressed file.
   std::optional<CompressionUsage> usage;
   // Shared with views, which may outlive the catalog.
   std::shared_ptr<const RowDecompressor> decompressor;
@@ -64,8 +68,11 @@ class RowDecoder {
   RowDecoder(const PageSource& source, const Meta& meta);
 
   const StatusOr<CompressionCatalog>& catalog() const { return catalog_; }
-  // `stored` points into the file. The result is valid until the next call.
-  StatusOr<std::string_view> Plain(std::string_view stored);
+  // Visits the rows of an element, until `visit` returns false. `value` points
+  // into the file. A row's bytes are valid during its visit.
+  using Visit = std::function<bool(std::string_view key, std::string_view row)>;
+  Status ForEachRow(std::string_view key, std::string_view value,
+                    const Visit& visit);
 
  private:
   const PageSource source_;

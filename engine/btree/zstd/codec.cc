@@ -4,24 +4,35 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cmath>
+#include <cstring>
 
 #include "base/bytes.h"
-#include "base/crc32c.h"
-#include "engine/backend.h"
 
 namespace strata::engine::btree {
 namespace {
 
-// The zero byte and the checksum.
-constexpr size_t kRowPrefixBytes = 5;
-// With the typical varints and the headers of the frame.
-constexpr size_t kRowOverheadBytes = 16;
+// A compressed row's share of its group, and the headers in its block.
+constexpr size_t kRowOverheadBytes = 8;
 // A shorter row cannot make up for the headers.
-constexpr size_t kMinCompressedBytes = 32;
+constexpr size_t kMinCompressedBytes = 24;
 // A context has about 100 KiB.
 constexpr size_t kMaxIdleContexts = 16;
+// The samples of one training, and the most that one row adds to them.
+constexpr size_t kTrainingBytes = 1 << 20;
+constexpr size_t kSampleBytes = 16 << 10;
 // One sample in this many is left out of the training, to judge its result.
 constexpr size_t kTestSampleStride = 7;
+
+// RFC 8878: the magic number, no optional fields, and a window of 128 KiB.
+constexpr std::string_view kFrameHeader("\x28\xb5\x2f\xfd\x00\x38", 6);
+constexpr size_t kBlockHeaderBytes = 3;
+
+// The protobuf tags of a KeyValue's key, and of its RowRevisions.
+constexpr char kKeyTag = 0x0a;
+constexpr char kCreateTag = 0x10;
+constexpr char kModTag = 0x18;
+constexpr char kVersionTag = 0x20;
 
 bool SavesEnough(size_t before, size_t after) {
   return after + before / 16 < before;
@@ -32,48 +43,145 @@ Status ZstdOutOfMemory() {
                 Reason::kOutOfMemory);
 }
 
+bool ConsumeField(std::string_view* in, char tag, uint64_t* number) {
+  if (!in->starts_with(tag)) return false;
+  in->remove_prefix(1);
+  return ConsumeVarint64(in, number);
+}
+
+// The size of the field with the key at the front of a KeyValue; 0 without one.
+size_t KeyFieldBytes(std::string_view row) {
+  std::string_view rest = row;
+  uint64_t bytes = 0;
+  if (!ConsumeField(&rest, kKeyTag, &bytes) || bytes > rest.size()) return 0;
+  return row.size() - rest.size() + bytes;
+}
+
+// Returns `plain` without its revisions, in `buffer`; or all of `plain`, unless
+// PasteRevisions() can restore it exactly.
+std::string_view CutRevisions(std::string_view key, std::string_view plain,
+                              RowRevisions* revisions, std::string* buffer) {
+  const std::optional<KeyParts> parts = KeyParts::Of(key);
+  const size_t head = KeyFieldBytes(plain);
+  std::string_view tail = plain.substr(head);
+  RowRevisions cut;
+  const bool usual = parts && head > 0 &&
+                     ConsumeField(&tail, kCreateTag, &cut.create) &&
+                     ConsumeField(&tail, kModTag, &cut.mod) &&
+                     ConsumeField(&tail, kVersionTag, &cut.version) &&
+                     cut.mod == parts->main && cut.create <= cut.mod &&
+                     std::max(cut.mod, cut.version) <= uint64_t{INT64_MAX} &&
+                     head + cut.encoded_bytes() + tail.size() == plain.size();
+  if (!usual) return plain;
+  *revisions = cut;
+  return buffer->assign(plain.substr(0, head)).append(tail);
+}
+
+// `row` begins with space for the revisions. False if no key follows that.
+bool PasteRevisions(const RowRevisions& revisions, std::string* row) {
+  const size_t gap = revisions.encoded_bytes();
+  if (gap == 0) return true;
+  const size_t head = KeyFieldBytes(std::string_view(*row).substr(gap));
+  std::memmove(row->data(), row->data() + gap, head);
+  char* out = row->data() + head;
+  for (auto [tag, number] : {std::pair(kCreateTag, revisions.create),
+                             std::pair(kModTag, revisions.mod),
+                             std::pair(kVersionTag, revisions.version)}) {
+    *out++ = tag;
+    for (; number >= 0x80; number >>= 7) {
+      *out++ = static_cast<char>(number | 0x80);
+    }
+    *out++ = static_cast<char>(number);
+  }
+  return head > 0;
+}
+
+// The header of a frame's last block, which is compressed and has `bytes`.
+uint32_t LastBlockHeader(size_t bytes) {
+  return static_cast<uint32_t>(bytes << 3 | 2 << 1 | 1);
+}
+
+// Returns the content of the frame's block, if FrameOfBlock() can restore the
+// frame from it.
+std::optional<std::string_view> OnlyBlock(std::string_view frame) {
+  constexpr size_t kHeaders = kFrameHeader.size() + kBlockHeaderBytes;
+  if (frame.size() <= kHeaders || frame.size() > ZSTD_BLOCKSIZE_MAX ||
+      !frame.starts_with(kFrameHeader.substr(0, kFrameHeader.size() - 1))) {
+    return std::nullopt;
+  }
+  const uint32_t header =
+      LoadLittle32(frame.data() + kFrameHeader.size()) & 0xffffff;
+  if (header != LastBlockHeader(frame.size() - kHeaders)) return std::nullopt;
+  return frame.substr(kHeaders);
+}
+
+std::string_view FrameOfBlock(std::string_view block, std::string* buffer) {
+  char header[sizeof(uint32_t)];
+  StoreLittle32(header, LastBlockHeader(block.size()));
+  return buffer->assign(kFrameHeader)
+      .append(header, kBlockHeaderBytes)
+      .append(block);
+}
+
 // Compressing all rows together shows about what a dictionary could achieve, in
 // a small part of the time that training takes.
 bool IsWorthTraining(std::string_view joined, size_t rows) {
-  std::string buffer;
-  const auto stored =
-      RowCompressor(DictionaryId::kNone, "").Compress(joined, &buffer);
-  return stored.ok() &&
-         SavesEnough(joined.size(), stored->size() + rows * kRowOverheadBytes);
+  const auto row = RowCompressor(DictionaryId::kNone, "").Compress({}, joined);
+  return row.ok() && SavesEnough(joined.size(),
+                                 row->bytes.size() + rows * kRowOverheadBytes);
 }
 
-size_t CompressedTestBytes(std::span<const std::string> samples,
-                           RowCompressor* compressor) {
-  size_t bytes = 0;
-  std::string buffer;
-  for (size_t i = 0; i < samples.size(); i += kTestSampleStride) {
-    const auto stored = compressor->Compress(samples[i], &buffer);
-    bytes += stored.ok() ? stored->size() : samples[i].size();
+// Stored bytes for each plain byte of the samples that no training sees.
+double TestRatio(const Samples& samples, RowCompressor* compressor) {
+  size_t plain = 1;
+  size_t stored = 1;
+  for (size_t i = 0; i < samples.rows().size(); i += kTestSampleStride) {
+    const std::string& sample = samples.rows()[i];
+    const auto row = compressor->Compress({}, sample);
+    plain += sample.size();
+    stored += row.ok() ? row->bytes.size() : sample.size();
   }
-  return bytes;
+  return static_cast<double>(stored) / static_cast<double>(plain);
+}
+
+std::optional<std::string> TrainDictionary(const Samples& samples) {
+  std::string joined;
+  std::vector<size_t> sizes;
+  for (size_t i = 0; i < samples.rows().size(); ++i) {
+    if (i % kTestSampleStride == 0) continue;
+    joined += samples.rows()[i];
+    sizes.push_back(samples.rows()[i].size());
+  }
+  if (!IsWorthTraining(joined, sizes.size())) return std::nullopt;
+  std::string dictionary(std::min(joined.size() / 8, kMaxDictionaryBytes), 0);
+  const size_t bytes =
+      ZDICT_trainFromBuffer(dictionary.data(), dictionary.size(), joined.data(),
+                            sizes.data(), static_cast<unsigned>(sizes.size()));
+  if (ZDICT_isError(bytes)) return std::nullopt;  // as with too few samples
+  dictionary.resize(bytes);
+  return dictionary;
 }
 
 }  // namespace
 
-std::optional<CompressedRow> ParseCompressedRow(std::string_view stored) {
-  if (!IsCompressedRow(stored) || stored.size() < kRowPrefixBytes) return {};
-  std::string_view rest = stored.substr(kRowPrefixBytes);
-  if (LoadLittle32(stored.data() + 1) != crc32c::Value(rest)) return {};
-  uint64_t id = 0;
-  uint64_t bytes = 0;
-  if (!ConsumeVarint64(&rest, &id) || !ConsumeVarint64(&rest, &bytes))
-    return {};
-  // A block of a frame takes at least four bytes.
-  const uint64_t possible = rest.size() / 4 * uint64_t{ZSTD_BLOCKSIZE_MAX};
-  if (bytes > std::min(possible, kMaxBackendValueBytes)) return {};
-  return CompressedRow{DictionaryId{id}, bytes, rest};
+std::optional<KeyParts> KeyParts::Of(std::string_view key) {
+  const bool tombstone = key.size() == kBytes + 1 && key.back() == 't';
+  if ((key.size() != kBytes && !tombstone) || key[8] != '_') {
+    return std::nullopt;
+  }
+  return KeyParts{LoadBig64(key.data()), LoadBig64(key.data() + 9), tombstone};
+}
+
+size_t RowRevisions::encoded_bytes() const {
+  if (mod == 0) return 0;
+  return 3 + VarintSize(create) + VarintSize(mod) + VarintSize(version);
 }
 
 RowCompressor::RowCompressor(DictionaryId id, std::string_view dictionary)
     : id_(id), context_(ZSTD_createCCtx()) {
   ZSTD_CCtx* const context = context_.get();
   if (context == nullptr) return;
-  // The row's header has both.
+  // The row's entry in its group has both.
   ZSTD_CCtx_setParameter(context, ZSTD_c_contentSizeFlag, 0);
   ZSTD_CCtx_setParameter(context, ZSTD_c_dictIDFlag, 0);
   const size_t loaded =
@@ -81,24 +189,25 @@ RowCompressor::RowCompressor(DictionaryId id, std::string_view dictionary)
   if (ZSTD_isError(loaded)) context_.reset();
 }
 
-StatusOr<std::string_view> RowCompressor::Compress(std::string_view plain,
-                                                   std::string* buffer) {
-  const bool may_stay_plain = !IsCompressedRow(plain);
-  if (may_stay_plain && plain.size() < kMinCompressedBytes) return plain;
+StatusOr<StoredRow> RowCompressor::Compress(std::string_view key,
+                                            std::string_view plain) {
+  if (plain.size() < kMinCompressedBytes) return StoredRow::Plain(plain);
   if (context_ == nullptr) return ZstdOutOfMemory();
-  buffer->assign(kRowPrefixBytes, '\0');
-  AppendVarint64(buffer, static_cast<uint64_t>(id_));
-  AppendVarint64(buffer, plain.size());
-  const size_t header = buffer->size();
-  buffer->resize(header + ZSTD_compressBound(plain.size()));
-  const size_t frame =
-      ZSTD_compress2(context_.get(), buffer->data() + header,
-                     buffer->size() - header, plain.data(), plain.size());
-  if (ZSTD_isError(frame)) return ZstdOutOfMemory();
-  const std::string_view row(buffer->data(), header + frame);
-  if (may_stay_plain && !SavesEnough(plain.size(), row.size())) return plain;
-  StoreLittle32(buffer->data() + 1, crc32c::Value(row.substr(kRowPrefixBytes)));
-  return row;
+  StoredRow row = {.dictionary = id_};
+  const std::string_view input =
+      CutRevisions(key, plain, &row.revisions, &input_);
+  const size_t bound = ZSTD_compressBound(input.size());
+  if (output_.size() < bound) output_.resize(bound);
+  const size_t bytes = ZSTD_compress2(context_.get(), output_.data(), bound,
+                                      input.data(), input.size());
+  if (ZSTD_isError(bytes)) return ZstdOutOfMemory();
+  const std::string_view frame(output_.data(), bytes);
+  const std::optional<std::string_view> block = OnlyBlock(frame);
+  row.codec = block ? RowCodec::kBlock : RowCodec::kFrame;
+  row.size = input.size();
+  row.bytes = block.value_or(frame);
+  return SavesEnough(input.size(), row.bytes.size()) ? row
+                                                     : StoredRow::Plain(plain);
 }
 
 StatusOr<std::shared_ptr<ZSTD_DDict>> RowDecompressor::LoadDictionary(
@@ -114,64 +223,77 @@ StatusOr<std::shared_ptr<ZSTD_DDict>> RowDecompressor::LoadDictionary(
   return DataLossError("a compression dictionary is damaged");
 }
 
-Status RowDecompressor::Decompress(std::string_view stored,
-                                   std::string* plain) const {
-  const std::optional<CompressedRow> row = ParseCompressedRow(stored);
-  if (!row) return DataLossError("a compressed row is damaged");
+StatusOr<std::string_view> RowDecompressor::Decompress(
+    const StoredRow& row, std::string* buffer) const {
+  if (row.codec == RowCodec::kNone) return row.bytes;
   const ZSTD_DDict* dictionary = nullptr;
-  if (row->dictionary != DictionaryId::kNone) {
-    const auto found = dictionaries_.find(row->dictionary);
+  if (row.dictionary != DictionaryId::kNone) {
+    const auto found = dictionaries_.find(row.dictionary);
     if (found == dictionaries_.end()) {
       return DataLossError("the dictionary of a compressed row is missing");
     }
     dictionary = found->second.get();
   }
-  Context context = TakeContext();
-  if (context == nullptr) return ZstdOutOfMemory();
-  plain->resize(row->plain_bytes);
+  std::unique_ptr<Context> context = TakeContext();
+  if (context->zstd == nullptr) return ZstdOutOfMemory();
+  const std::string_view frame = row.codec == RowCodec::kBlock
+                                     ? FrameOfBlock(row.bytes, &context->frame)
+                                     : row.bytes;
+  buffer->resize(row.plain_bytes());
   const size_t bytes = ZSTD_decompress_usingDDict(
-      context.get(), plain->data(), plain->size(), row->frame.data(),
-      row->frame.size(), dictionary);
+      context->zstd.get(), buffer->data() + (buffer->size() - row.size),
+      row.size, frame.data(), frame.size(), dictionary);
   ReturnContext(std::move(context));
-  if (bytes == row->plain_bytes) return Status::Ok();
+  if (bytes == row.size && PasteRevisions(row.revisions, buffer)) {
+    return std::string_view(*buffer);
+  }
   return DataLossError("a row does not decompress to its recorded size of " +
-                       std::to_string(row->plain_bytes) + " bytes");
+                       std::to_string(row.plain_bytes()) + " bytes");
 }
 
-RowDecompressor::Context RowDecompressor::TakeContext() const {
+std::unique_ptr<RowDecompressor::Context> RowDecompressor::TakeContext() const {
   const MutexLock lock(&mutex_);
-  if (idle_.empty()) return Context(ZSTD_createDCtx());
-  Context context = std::move(idle_.back());
+  if (idle_.empty()) return std::make_unique<Context>();
+  std::unique_ptr<Context> context = std::move(idle_.back());
   idle_.pop_back();
   return context;
 }
 
-void RowDecompressor::ReturnContext(Context context) const {
+void RowDecompressor::ReturnContext(std::unique_ptr<Context> context) const {
   const MutexLock lock(&mutex_);
   if (idle_.size() < kMaxIdleContexts) idle_.push_back(std::move(context));
 }
 
-std::optional<std::string> TrainBetterDictionary(
-    std::span<const std::string> samples, RowCompressor* current) {
-  std::string joined;
-  std::vector<size_t> sizes;
-  for (size_t i = 0; i < samples.size(); ++i) {
-    if (i % kTestSampleStride == 0) continue;
-    joined += samples[i];
-    sizes.push_back(samples[i].size());
+size_t Samples::Stride(size_t rows, uint64_t bytes) {
+  const uint64_t usable = std::min<uint64_t>(bytes, rows * kSampleBytes);
+  return std::max<uint64_t>(usable / kTrainingBytes, 1);
+}
+
+void Samples::Add(std::string_view key, std::string_view plain) {
+  RowRevisions revisions;
+  std::string buffer;
+  rows_.emplace_back(
+      CutRevisions(key, plain.substr(0, kSampleBytes), &revisions, &buffer));
+  bytes_ += sizeof(std::string) + rows_.back().size();
+}
+
+bool Samples::full() const { return bytes_ >= kTrainingBytes; }
+
+std::optional<std::string> DictionaryTrainer::TrainBetter(
+    const Samples& samples, RowCompressor* current) {
+  const double before = TestRatio(samples, current);
+  if (std::abs(before - ratio_) < ratio_ / 8) return std::nullopt;
+  std::optional<std::string> dictionary = TrainDictionary(samples);
+  double after = before;
+  if (dictionary) {
+    RowCompressor candidate(DictionaryId{1}, *dictionary);
+    after = TestRatio(samples, &candidate);
   }
-  if (!IsWorthTraining(joined, sizes.size())) return std::nullopt;
-  std::string dictionary(std::min(joined.size() / 8, kMaxDictionaryBytes), 0);
-  const size_t bytes =
-      ZDICT_trainFromBuffer(dictionary.data(), dictionary.size(), joined.data(),
-                            sizes.data(), static_cast<unsigned>(sizes.size()));
-  if (ZDICT_isError(bytes)) return std::nullopt;  // as with too few samples
-  dictionary.resize(bytes);
-  RowCompressor candidate(DictionaryId{1}, dictionary);
-  if (!SavesEnough(CompressedTestBytes(samples, current),
-                   CompressedTestBytes(samples, &candidate))) {
-    return std::nullopt;
+  if (after > before - before / 16) {
+    dictionary.reset();
+    after = before;
   }
+  ratio_ = samples.bytes() >= kTrainingBytes * 3 / 4 ? after : 0;
   return dictionary;
 }
 

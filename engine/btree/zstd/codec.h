@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,19 +23,47 @@ enum class DictionaryId : uint64_t { kNone = 0 };
 
 inline constexpr size_t kMaxDictionaryBytes = 64 << 10;
 
-// No protobuf message starts with a zero byte, so no plain KeyValue does.
-inline bool IsCompressedRow(std::string_view stored) {
-  return stored.starts_with('\0');
-}
+// The parts of a key that has the form of engine::RevisionKey.
+struct KeyParts {
+  static constexpr size_t kBytes = 17;  // without a tombstone's mark
 
-struct CompressedRow {
-  DictionaryId dictionary;
-  uint64_t plain_bytes;
-  std::string_view frame;
+  static std::optional<KeyParts> Of(std::string_view key);
+
+  uint64_t main = 0;
+  uint64_t sub = 0;
+  bool tombstone = false;
 };
 
-// Returns nullopt unless `stored` is a compressed row with a valid checksum.
-std::optional<CompressedRow> ParseCompressedRow(std::string_view stored);
+// Three fields of a KeyValue that differ in every row, and so compress badly.
+struct RowRevisions {
+  size_t encoded_bytes() const;
+
+  uint64_t create = 0;
+  uint64_t mod = 0;  // 0: the fields were not taken out of the row
+  uint64_t version = 0;
+};
+
+enum class RowCodec : uint8_t {
+  kNone,
+  kBlock,  // the content of a frame's only block
+  kFrame,
+};
+
+// A row as the file has it. Borrows its bytes.
+struct StoredRow {
+  static StoredRow Plain(std::string_view row) {
+    return {.size = row.size(), .bytes = row};
+  }
+
+  uint64_t plain_bytes() const { return size + revisions.encoded_bytes(); }
+
+  RowCodec codec = RowCodec::kNone;
+  // Only a compressed row has these two.
+  DictionaryId dictionary = DictionaryId::kNone;
+  RowRevisions revisions = {};
+  uint64_t size = 0;  // of `bytes` when they are decompressed
+  std::string_view bytes = {};
+};
 
 struct ZstdDeleter {
   void operator()(ZSTD_CCtx* context) const { ZSTD_freeCCtx(context); }
@@ -50,14 +77,16 @@ class RowCompressor {
   // Copies `dictionary`, which is empty for DictionaryId::kNone.
   RowCompressor(DictionaryId id, std::string_view dictionary);
 
-  // Returns the bytes to store: a compressed row in `buffer`, or `plain` if
-  // compression saves too little. Fails only if memory is short.
-  StatusOr<std::string_view> Compress(std::string_view plain,
-                                      std::string* buffer);
+  // Returns the row to store at `key`. It is valid until the next call, or
+  // borrows `plain` if compression saves too little. Fails only if memory is
+  // short.
+  StatusOr<StoredRow> Compress(std::string_view key, std::string_view plain);
 
  private:
   DictionaryId id_;
   std::unique_ptr<ZSTD_CCtx, ZstdDeleter> context_;  // null: out of memory
+  std::string input_;
+  std::string output_;
 };
 
 // Decompresses the rows of a fixed set of dictionaries. Thread-safe.
@@ -75,25 +104,55 @@ class RowDecompressor {
 
   const Dictionaries& dictionaries() const { return dictionaries_; }
 
-  // Allocates and writes no more than the row's recorded size. Damage is
+  // Returns the plain row: the bytes of `row` if it is not compressed, or else
+  // `*buffer`. Allocates and writes no more than the recorded size. Damage is
   // DataLoss, to which the caller adds the file and the offset.
-  Status Decompress(std::string_view stored, std::string* plain) const;
+  StatusOr<std::string_view> Decompress(const StoredRow& row,
+                                        std::string* buffer) const;
 
  private:
-  using Context = std::unique_ptr<ZSTD_DCtx, ZstdDeleter>;
+  struct Context {
+    std::unique_ptr<ZSTD_DCtx, ZstdDeleter> zstd{ZSTD_createDCtx()};
+    std::string frame;
+  };
 
-  Context TakeContext() const;
-  void ReturnContext(Context context) const;
+  std::unique_ptr<Context> TakeContext() const;
+  void ReturnContext(std::unique_ptr<Context> context) const;
 
   const Dictionaries dictionaries_;
   mutable Mutex mutex_;
-  mutable std::vector<Context> idle_ GUARDED_BY(mutex_);
+  mutable std::vector<std::unique_ptr<Context>> idle_ GUARDED_BY(mutex_);
 };
 
-// Trains a dictionary on some of `samples`. Returns it if it compresses the
-// others clearly better than `current` does.
-std::optional<std::string> TrainBetterDictionary(
-    std::span<const std::string> samples, RowCompressor* current);
+// The rows on which a dictionary is trained: about 1 MiB of them.
+class Samples {
+ public:
+  // Adding one row in this many spreads the samples over `rows` rows, which
+  // have `bytes` in all.
+  static size_t Stride(size_t rows, uint64_t bytes);
+
+  void Add(std::string_view key, std::string_view plain);
+  bool full() const;
+  size_t bytes() const { return bytes_; }
+  const std::vector<std::string>& rows() const { return rows_; }
+
+ private:
+  std::vector<std::string> rows_;
+  size_t bytes_ = 0;
+};
+
+// Trains the successive dictionaries of one stream of rows. Used by one thread.
+class DictionaryTrainer {
+ public:
+  // Trains a dictionary on some of `samples`. Returns it if it compresses the
+  // others clearly better than `current` does. A training takes about 0.1 s,
+  // so it is skipped while rows compress as they did after the last one.
+  std::optional<std::string> TrainBetter(const Samples& samples,
+                                         RowCompressor* current);
+
+ private:
+  double ratio_ = 0;  // after the last training on enough samples
+};
 
 }  // namespace strata::engine::btree
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,16 +15,15 @@
 #include "engine/btree/zstd/catalog.h"
 #include "engine/btree/zstd/plain_image.h"
 #include "engine/btree/zstd/plain_view.h"
+#include "engine/btree/zstd/row_merge.h"
 #include "engine/btree/zstd/walk.h"
+#include "engine/convertible.h"
 
 namespace strata::engine::btree {
 namespace {
 
 constexpr uint64_t kFirstTrainingBytes = 32 << 10;
 constexpr uint64_t kTrainingIntervalBytes = 128 << 20;
-// The samples of one training, and the most that one row adds to them.
-constexpr size_t kTrainingBytes = 1 << 20;
-constexpr size_t kSampleBytes = 16 << 10;
 // After this many bytes of incompressible rows in sequence, only one row for
 // each kProbeBytes is tried.
 constexpr uint64_t kMissedBytesMax = 64 << 10;
@@ -38,25 +38,22 @@ uint64_t TrainingsDue(uint64_t written) {
 }
 
 // Samples `rows`, which have `bytes` in all, and then the newest stored rows.
-std::vector<std::string> SampleRows(const std::vector<Change>& rows,
-                                    uint64_t bytes, const PlainView& view) {
-  std::vector<std::string> samples;
-  size_t total = 0;
-  const auto add = [&](std::string_view row) {
-    total += sizeof(std::string) +
-             samples.emplace_back(row.substr(0, kSampleBytes)).size();
-  };
-  const size_t stride =
-      std::min<uint64_t>(bytes, rows.size() * kSampleBytes) / kTrainingBytes +
-      1;
-  for (size_t i = 0; i < rows.size() && total < kTrainingBytes; i += stride) {
-    if (!rows[i].erase) add(rows[i].value);
+Samples SampleRows(const std::vector<Change>& rows, uint64_t bytes,
+                   const PlainView& view) {
+  Samples samples;
+  const size_t stride = Samples::Stride(rows.size(), bytes);
+  for (size_t i = 0; i < rows.size() && !samples.full(); i += stride) {
+    if (!rows[i].erase) samples.Add(rows[i].key, rows[i].value);
   }
   std::string buffer;
   const auto visit = [&](PageId /*leaf*/, const Item& item) -> Status {
-    if (total >= kTrainingBytes) return Status(Code::kCanceled, "enough");
-    ASSIGN_OR_RETURN(const auto row, view.Plain(item.key, item.value, &buffer));
-    add(row);
+    for (ElementRows stored(item.key, item.value); stored.Valid();
+         stored.Next()) {
+      if (samples.full()) return Status(Code::kCanceled, "enough");
+      ASSIGN_OR_RETURN(const auto row,
+                       view.Plain(stored.key(), stored.row(), &buffer));
+      samples.Add(stored.key(), row);
+    }
     return Status::Ok();
   };
   // Damage only ends the sampling: the write does not depend on these rows.
@@ -70,17 +67,68 @@ const State& StateOf(const View& stored) {
   return dynamic_cast<const StateView&>(stored).state();
 }
 
-class CompressedBackend final : public Backend {
+// The totals of a file that has none yet.
+CompressionUsage FirstUsage(const View& stored) {
+  CompressionUsage usage;
+  const auto row = stored.NewIterator(Table::kKey);
+  row->SeekToFirst();
+  if (row->Valid() || !row->status().ok()) usage.plain_from.emplace();
+  return usage;
+}
+
+uint64_t RevisionOfKey(std::string_view key) {
+  return KeyParts::Of(key).value_or(KeyParts()).main;
+}
+
+// The rows that one step compresses again, in their plain form.
+struct Recoding {
+  Arena arena;
+  std::vector<Change> rows;
+  uint64_t bytes = 0;
+  std::optional<std::string> next;  // where the next step begins, if any
+};
+
+// Collects the wanted rows from `from` on, until it has read `max_bytes`.
+Status CollectRows(const PlainView& view, std::string_view from,
+                   uint64_t max_bytes,
+                   const std::function<bool(const RowCursor&)>& wanted,
+                   Recoding* out) {
+  RowCursor row(&view);
+  std::string buffer;
+  uint64_t skipped = 0;
+  for (row.Seek(from); row.Valid(); row.Next()) {
+    if (out->bytes + skipped > max_bytes) {
+      out->next = row.key();
+      break;
+    }
+    skipped += row.key().size();
+    if (!wanted(row)) {
+      skipped += row.row().bytes.size();
+      continue;
+    }
+    ASSIGN_OR_RETURN(const std::string_view plain,
+                     view.Plain(row.key(), row.row(), &buffer));
+    out->rows.push_back(
+        {.key = out->arena.Copy(row.key()), .value = out->arena.Copy(plain)});
+    out->bytes += plain.size();
+  }
+  return row.status();
+}
+
+class CompressedBackend final : public Backend, public Convertible {
  public:
   using Report = std::function<void(const std::string&)>;
 
   CompressedBackend(std::unique_ptr<FileBackend> file, Compression compression,
-                    const CompressionCatalog& catalog, Logger* logger)
+                    const CompressionCatalog& catalog, const View& stored,
+                    Logger* logger)
       : file_(std::move(file)),
         enabled_(compression == Compression::kZstd),
         logger_(logger),
-        upgraded_(catalog.usage.has_value()),
-        usage_(catalog.usage.value_or(CompressionUsage())),
+        has_catalog_(catalog.usage.has_value()),
+        upgraded_(has_catalog_ &&
+                  StateOf(stored).meta().version == kCompressedVersion),
+        usage_(catalog.usage ? *catalog.usage : FirstUsage(stored)),
         trainings_(TrainingsDue(usage_.written_bytes)),
         dictionaries_(catalog.decompressor->dictionaries()),
         newest_(catalog.newest),
@@ -125,6 +173,9 @@ class CompressedBackend final : public Backend {
   }
   std::vector<OldView> OldViews() const override { return file_->OldViews(); }
 
+  uint64_t RevisionsToConvert() override;
+  Status ConvertStep(uint64_t max_bytes) override;
+
  private:
   StatusOr<std::shared_ptr<const PlainView>> NewPlainView();
   Status TryWrite(const Batch& batch);
@@ -133,10 +184,10 @@ class CompressedBackend final : public Backend {
   Status Train(const std::vector<Change>& rows, uint64_t bytes);
   Status RetireDictionaries();
   Status RecompressSome(uint64_t max_bytes);
-  // Adds `rows` to `stored` in their stored form, and updates `usage`.
-  Status EncodeRows(const std::vector<Change>& rows, Batch* stored,
-                    CompressionUsage* usage);
-  StatusOr<std::string_view> Encode(std::string_view row, std::string* buffer);
+  // Adds sorted `rows` to `stored` in their stored form, and updates `usage`.
+  Status EncodeRows(const std::vector<Change>& rows, bool compress,
+                    Batch* stored, CompressionUsage* usage);
+  StatusOr<StoredRow> Encode(const Change& row);
   Status Commit(const Batch& stored, CompressionUsage usage);
   void PublishDictionaries();
 
@@ -146,13 +197,16 @@ class CompressedBackend final : public Backend {
 
   // Used by the writing thread.
   Status failed_;
-  bool upgraded_;  // both metas have kCompressedVersion
+  const bool has_catalog_;  // when the file was opened
+  bool upgraded_;           // both metas have kCompressedVersion
   CompressionUsage usage_;
   uint64_t trainings_;
   uint64_t missed_bytes_ = 0;  // since the last row that was compressed
   RowDecompressor::Dictionaries dictionaries_;
   DictionaryId newest_;
   RowCompressor compressor_;
+  DictionaryTrainer trainer_;
+  std::optional<uint64_t> last_to_convert_;  // a revision
   // A dictionary has pieces of the rows that it was trained on. So a purge
   // retires all of them if a row may have been erased since the last one.
   bool has_erased_ = true;
@@ -193,15 +247,21 @@ Status CompressedBackend::TryWrite(const Batch& batch) {
   if (enabled_) {
     RETURN_IF_ERROR(TrainIfDue(rows, bytes));
     usage.written_bytes += bytes;
+  } else if (const auto put = std::ranges::find(rows, false, &Change::erase);
+             put != rows.end() &&
+             (!usage.plain_from || put->key < *usage.plain_from)) {
+    usage.plain_from = put->key;
   }
-  RETURN_IF_ERROR(EncodeRows(rows, &stored, &usage));
+  RETURN_IF_ERROR(EncodeRows(rows, enabled_, &stored, &usage));
   return Commit(stored, std::move(usage));
 }
 
 // bbolt falls back to the other meta if it does not know the version of one.
 // So two commits that change no table give both metas the new version.
 Status CompressedBackend::UpgradeFormat() {
-  RETURN_IF_ERROR(file_->WriteCompressed({}, {{kDictionaryBucket, {}}}));
+  RETURN_IF_ERROR(has_catalog_
+                      ? Commit({}, usage_)
+                      : file_->WriteCompressed({}, {{kDictionaryBucket, {}}}));
   RETURN_IF_ERROR(Commit({}, usage_));
   upgraded_ = true;
   logger_->Info(
@@ -224,7 +284,7 @@ Status CompressedBackend::Train(const std::vector<Change>& rows,
                                 uint64_t bytes) {
   ASSIGN_OR_RETURN(const auto view, NewPlainView());
   const std::optional<std::string> dictionary =
-      TrainBetterDictionary(SampleRows(rows, bytes, *view), &compressor_);
+      trainer_.TrainBetter(SampleRows(rows, bytes, *view), &compressor_);
   if (!dictionary) return Status::Ok();
   auto loaded = RowDecompressor::LoadDictionary(*dictionary);
   if (!loaded.ok()) return Status::Ok();
@@ -244,38 +304,34 @@ Status CompressedBackend::Train(const std::vector<Change>& rows,
 }
 
 Status CompressedBackend::EncodeRows(const std::vector<Change>& rows,
-                                     Batch* stored, CompressionUsage* usage) {
+                                     bool compress, Batch* stored,
+                                     CompressionUsage* usage) {
   ASSIGN_OR_RETURN(const auto view, file_->NewView());
-  std::string buffer;
+  const State& state = StateOf(*view);
+  RowMerge merge(&state.verifying_source(), &state.table(Table::kKey), stored,
+                 usage);
   for (const Change& row : rows) {
-    // A compressed row has a checksum of its own.
-    ASSIGN_OR_RETURN(const auto old, view->GetUnverified(Table::kKey, row.key));
-    if (old) usage->Remove(*old);
     if (row.erase) {
-      stored->Erase(Table::kKey, row.key);
       has_erased_ = true;
-      continue;
-    }
-    ASSIGN_OR_RETURN(const std::string_view value, Encode(row.value, &buffer));
-    if (IsCompressedRow(value)) {
-      usage->Add(value);
-      stored->Put(Table::kKey, row.key, value);
+      RETURN_IF_ERROR(merge.Erase(row.key));
+    } else if (compress) {
+      ASSIGN_OR_RETURN(const StoredRow encoded, Encode(row));
+      RETURN_IF_ERROR(merge.Put(row.key, encoded));
     } else {
-      stored->PutBorrowed(Table::kKey, row.key, value);
+      RETURN_IF_ERROR(merge.PutPlain(row.key, row.value));
     }
   }
-  return Status::Ok();
+  return merge.Finish();
 }
 
-StatusOr<std::string_view> CompressedBackend::Encode(std::string_view row,
-                                                     std::string* buffer) {
-  const bool skip = missed_bytes_ > kMissedBytesMax &&
-                    missed_bytes_ % kProbeBytes + row.size() < kProbeBytes;
-  missed_bytes_ += row.size();
-  // A row that looks compressed cannot be stored as it is.
-  if ((!enabled_ || skip) && !IsCompressedRow(row)) return row;
-  ASSIGN_OR_RETURN(const auto stored, compressor_.Compress(row, buffer));
-  if (IsCompressedRow(stored)) missed_bytes_ = 0;
+StatusOr<StoredRow> CompressedBackend::Encode(const Change& row) {
+  const bool skip =
+      missed_bytes_ > kMissedBytesMax &&
+      missed_bytes_ % kProbeBytes + row.value.size() < kProbeBytes;
+  missed_bytes_ += row.value.size();
+  if (skip) return StoredRow::Plain(row.value);
+  StatusOr<StoredRow> stored = compressor_.Compress(row.key, row.value);
+  if (stored.ok() && stored->codec != RowCodec::kNone) missed_bytes_ = 0;
   return stored;
 }
 
@@ -291,10 +347,14 @@ Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
     const std::string_view key = keys.Copy(DictionaryKey(entry.first));
     erased.push_back({.key = key, .value = {}, .erase = true});
   }
-  const std::string totals = usage.Encode();
+  const std::map<std::string, std::string> records = usage.Encode();
+  std::vector<Change> totals;
+  totals.reserve(records.size());
+  for (const auto& [key, value] : records) {
+    totals.push_back({.key = key, .value = value});
+  }
   RETURN_IF_ERROR(file_->WriteCompressed(
-      stored, {{kDictionaryBucket, erased},
-               {kUsageBucket, {{.key = kUsageKey, .value = totals}}}}));
+      stored, {{kDictionaryBucket, erased}, {kUsageBucket, totals}}));
   if (std::erase_if(dictionaries_, unused) > 0) PublishDictionaries();
   std::erase_if(retired_, [&](auto id) { return !dictionaries_.contains(id); });
   usage_ = std::move(usage);
@@ -309,12 +369,13 @@ StatusOr<ShrinkProgress> CompressedBackend::PurgeStep(uint64_t max_bytes) {
     RETURN_IF_ERROR(RetireDictionaries());
     recompress_from_.emplace();
   }
-  if (retired_.empty()) {
+  if (retired_.empty() && RevisionsToConvert() == 0) {
     ASSIGN_OR_RETURN(ShrinkProgress progress, file_->PurgeStep(max_bytes));
     if (progress.done) EndShrink();
     return progress;
   }
-  RETURN_IF_ERROR(RecompressSome(max_bytes));
+  RETURN_IF_ERROR(retired_.empty() ? ConvertStep(max_bytes)
+                                   : RecompressSome(max_bytes));
   const BackendSizes sizes = file_->Sizes();
   return ShrinkProgress{.file_bytes = sizes.file_bytes,
                         .live_bytes = sizes.in_use_bytes - sizes.pending_bytes};
@@ -322,9 +383,11 @@ StatusOr<ShrinkProgress> CompressedBackend::PurgeStep(uint64_t max_bytes) {
 
 Status CompressedBackend::RetireDictionaries() {
   if (!has_erased_ || dictionaries_.empty()) return Status::Ok();
+  if (!upgraded_) RETURN_IF_ERROR(UpgradeFormat());
   for (const auto& entry : dictionaries_) retired_.insert(entry.first);
   newest_ = DictionaryId::kNone;
   compressor_ = RowCompressor(newest_, {});
+  trainer_ = {};
   if (dictionaries_.size() < kMaxDictionaries) RETURN_IF_ERROR(Train({}, 0));
   has_erased_ = false;
   return Status::Ok();
@@ -332,36 +395,64 @@ Status CompressedBackend::RetireDictionaries() {
 
 // Rows stay compressed even if compression is off, so the file does not grow.
 Status CompressedBackend::RecompressSome(uint64_t max_bytes) {
-  ASSIGN_OR_RETURN(const auto file, file_->NewView());
   ASSIGN_OR_RETURN(const auto view, NewPlainView());
-  const auto row = file->NewIterator(Table::kKey);
+  Recoding step;
+  RETURN_IF_ERROR(CollectRows(
+      *view, recompress_from_.value_or(""), max_bytes,
+      [this](const RowCursor& at) {
+        return retired_.contains(at.row().dictionary);
+      },
+      &step));
   CompressionUsage usage = usage_;
   Batch stored;
-  std::string plain_buffer;
-  std::string buffer;
-  row->Seek(recompress_from_.value_or(""));
-  for (uint64_t bytes = 0; row->Valid() && bytes <= max_bytes; row->Next()) {
-    bytes += row->key().size() + row->value().size();
-    if (!IsCompressedRow(row->value())) continue;
-    const auto parsed = ParseCompressedRow(row->value());
-    if (parsed && !retired_.contains(parsed->dictionary)) continue;
-    ASSIGN_OR_RETURN(const std::string_view plain,
-                     view->Plain(row->key(), row->value(), &plain_buffer));
-    ASSIGN_OR_RETURN(const auto value, compressor_.Compress(plain, &buffer));
-    bytes += plain.size();
-    usage.Remove(row->value());
-    usage.Add(value);
-    stored.Put(Table::kKey, row->key(), value);
-  }
-  RETURN_IF_ERROR(row->status());
-  const bool at_end = !row->Valid();
+  RETURN_IF_ERROR(EncodeRows(step.rows, /*compress=*/true, &stored, &usage));
   // The counts include damaged rows that have been erased.
-  if (at_end) {
+  if (!step.next) {
     for (const DictionaryId id : retired_) usage.rows.erase(id);
   }
-  if (at_end || !stored.empty()) RETURN_IF_ERROR(Commit(stored, usage));
-  if (!at_end) recompress_from_ = row->key();
+  if (!step.next || !stored.empty()) RETURN_IF_ERROR(Commit(stored, usage));
+  if (step.next) recompress_from_ = step.next;
   return Status::Ok();
+}
+
+uint64_t CompressedBackend::RevisionsToConvert() {
+  if (!enabled_ || !usage_.plain_from) return 0;
+  // The next step reports any error.
+  const auto view = file_->NewView();
+  if (!view.ok()) return 1;
+  if (!last_to_convert_) {
+    const State& state = StateOf(**view);
+    const auto last = FindFloor(state.source(), state.table(Table::kKey),
+                                std::string(KeyParts::kBytes, '\xff'));
+    last_to_convert_ = last.ok() && *last ? RevisionOfKey((*last)->key) : 0;
+  }
+  const auto row = (*view)->NewIterator(Table::kKey);
+  row->Seek(*usage_.plain_from);
+  if (!row->Valid()) return 1;
+  const uint64_t last = last_to_convert_.value_or(0);
+  return last - std::min(last, RevisionOfKey(row->key())) + 1;
+}
+
+Status CompressedBackend::ConvertStep(uint64_t max_bytes) {
+  RETURN_IF_ERROR(failed_);
+  if (!enabled_ || !usage_.plain_from) return Status::Ok();
+  const std::string from = *usage_.plain_from;
+  if (!upgraded_) RETURN_IF_ERROR(UpgradeFormat());
+  ASSIGN_OR_RETURN(const auto view, NewPlainView());
+  Recoding step;
+  RETURN_IF_ERROR(
+      CollectRows(*view, from, max_bytes, &RowCursor::is_plain, &step));
+  if (step.rows.empty() && step.next) {
+    usage_.plain_from = step.next;  // stored by the next commit
+    return Status::Ok();
+  }
+  RETURN_IF_ERROR(TrainIfDue(step.rows, step.bytes));
+  CompressionUsage usage = usage_;
+  usage.written_bytes += step.bytes;
+  usage.plain_from = step.next;
+  Batch stored;
+  RETURN_IF_ERROR(EncodeRows(step.rows, /*compress=*/true, &stored, &usage));
+  return Commit(stored, std::move(usage));
 }
 
 void CompressedBackend::PublishDictionaries() {
@@ -381,12 +472,20 @@ Status CompressedBackend::Check(const Report& report) {
   ASSIGN_OR_RETURN(const auto view, file_->NewView());
   const State& state = StateOf(*view);
   RowDecoder decoder(state.verifying_source(), state.meta());
-  CompressionUsage counted = {.written_bytes = usage_.written_bytes};
+  CompressionUsage counted = {.written_bytes = usage_.written_bytes,
+                              .plain_from = usage_.plain_from};
+  std::string last;
+  const auto check_order = [&](std::string_view key, std::string_view) {
+    if (key <= last) fault(state.source().path() + ": groups of rows overlap");
+    last = key;
+    return true;
+  };
   const auto row = view->NewIterator(Table::kKey);
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
-    const auto plain = decoder.Plain(row->value());
-    if (!plain.ok()) fault(plain.status().message());
-    counted.Add(row->value());
+    const Status read =
+        decoder.ForEachRow(row->key(), row->value(), check_order);
+    if (!read.ok()) fault(read.message());
+    counted.Add(row->key(), row->value());
   }
   RETURN_IF_ERROR(row->status());
   if (intact && counted != usage_) {
@@ -410,7 +509,7 @@ StatusOr<std::unique_ptr<Backend>> WithCompression(
       CompressionCatalog::Read(state.verifying_source(), state.meta()));
   std::unique_ptr<FileBackend> owned(static_cast<FileBackend*>(file.release()));
   return std::make_unique<CompressedBackend>(std::move(owned), compression,
-                                             catalog, logger);
+                                             catalog, *view, logger);
 }
 
 }  // namespace strata::engine::btree

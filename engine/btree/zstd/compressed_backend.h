@@ -11,9 +11,10 @@ namespace strata::engine::btree {
 
 // Returns a backend whose views and snapshots have the plain rows of `file`,
 // and which writes new rows of the key table with `compression`. That is `file`
-// itself if it is plain and stays so. With kZstd, the first Write() changes the
-// file's version, and etcd then refuses it. DataLoss if a dictionary is
-// damaged. REQUIRES: OpenDatabase() returned `file`
+// itself if it is plain and stays so. With kZstd it is Convertible, and a purge
+// finishes the conversion; the first commit changes the file's version, and
+// etcd then refuses it. DataLoss if a dictionary is damaged.
+// REQUIRES: OpenDatabase() returned `file`
 StatusOr<std::unique_ptr<Backend>> WithCompression(
     std::unique_ptr<Backend> file, Compression compression, Logger* logger);
 

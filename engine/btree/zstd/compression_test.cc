@@ -18,6 +18,7 @@
 #include "engine/btree/pinned_backend.h"
 #include "engine/btree/testing/file_testing.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/convertible.h"
 #include "tests/plants/planted.h"
 
 namespace strata::engine::btree {
@@ -34,7 +35,34 @@ StatusOr<std::unique_ptr<Backend>> Open(
   return OpenBtreeBackend(env, kPath, kOptions, Logger::Null(), compression);
 }
 
-std::string Key(uint64_t number) { return std::to_string(100000 + number); }
+uint64_t RevisionOf(uint64_t number) { return 200 + number / 3; }
+
+// Like an engine::RevisionKey, with a few of another form.
+std::string Key(uint64_t number) {
+  std::string key;
+  AppendBig64(&key, RevisionOf(number));
+  key += '_';
+  AppendBig64(&key, number % 3);
+  if (number % 7 == 6) key += number % 5 == 0 ? "other" : "t";
+  return key;
+}
+
+std::string KeyValueOf(uint64_t create, uint64_t mod, uint64_t version,
+                       const std::string& value) {
+  std::string row = "\x0a\x03key";
+  for (const auto& [tag, number] : {std::pair('\x10', create),
+                                    {'\x18', mod},
+                                    {'\x20', version},
+                                    {'\x2a', value.size()}}) {
+    row += tag;
+    AppendVarint64(&row, number);
+  }
+  return row + value;
+}
+
+Convertible& Converter(Backend* backend) {
+  return dynamic_cast<Convertible&>(*backend);
+}
 
 std::string Noise(Random* random, size_t bytes) {
   std::string noise(bytes, '\0');
@@ -235,21 +263,134 @@ TEST_F(CompressionTest, ReadersRunWhileDictionariesChange) {
   EXPECT_EQ(CatalogOf(env_).newest, DictionaryId{3});
 }
 
+TEST_F(CompressionTest, ASmallRowTakesFewBytesBesidesItsContent) {
+  Random random(1);
+  const std::string shared = Noise(&random, 100);
+  for (uint64_t number = 0; number < 6000;) {
+    Batch batch;
+    for (uint64_t i = number == 0 ? 1000 : 10; i > 0; --i, ++number) {
+      const uint64_t revision = RevisionOf(number);
+      batch.Put(Table::kKey, Key(number),
+                KeyValueOf(revision, revision, 1, shared + Noise(&random, 20)));
+    }
+    CHECK_OK(backend_->Write(batch));
+  }
+  const auto live = [this] {
+    return backend_->Sizes().in_use_bytes - backend_->Sizes().pending_bytes;
+  };
+  const uint64_t full = live();
+  EXPECT_LT(full, 6000 * (20 + 24u));
+  // Groups that lose their rows one at a time share pages again.
+  for (uint64_t i = 0; i < 6000; i += 4) {
+    Batch batch;
+    for (uint64_t j = 0; j < 3; ++j) {
+      batch.Erase(Table::kKey, Key(i * 7 % 6000 + j));
+    }
+    CHECK_OK(backend_->Write(batch));
+  }
+  EXPECT_LT(live(), full * 2 / 3);
+}
+
+// Returns whether a view of an erased row blocks a purge.
+bool PurgeWaitsForView() {
+  FakeEnv env(kDisk);
+  const auto backend = Open(&env).value();
+  Rows rows;
+  CHECK_OK(backend->Write(Append(0, 3, &rows)));
+  const auto view = backend->NewView().value();
+  Batch batch;
+  batch.Erase(Table::kKey, Key(1));
+  CHECK_OK(backend->Write(batch));
+  for (int steps = 0; steps < 100; ++steps) {
+    if (backend->PurgeStep(1 << 20).value().done) return false;
+  }
+  return true;
+}
+
+TEST_F(CompressionTest, APurgeWaitsForAViewOfARowErasedFromAGroup) {
+  EXPECT_TRUE(PurgeWaitsForView());
+  const planted::Scope bug("compression/erasure_not_noticed");
+  EXPECT_FALSE(PurgeWaitsForView());
+}
+
+TEST_F(CompressionTest, AConversionResumesAndReusesThePagesThatItFrees) {
+  backend_.reset();
+  CHECK_OK(
+      Open(&env_, Compression::kNone).value()->Write(Append(1, 3000, &rows_)));
+  backend_ = Open(&env_).value();
+  const uint64_t plain = backend_->Sizes().file_bytes;
+  for (uint64_t left = UINT64_MAX; left > 0;) {
+    CHECK_OK(Converter(backend_.get()).ConvertStep(40'000));
+    backend_.reset();
+    backend_ = Open(&env_).value();
+    const uint64_t before =
+        std::exchange(left, Converter(backend_.get()).RevisionsToConvert());
+    ASSERT_LT(left, before);
+  }
+  EXPECT_EQ(Holds(backend_.get(), rows_), Status::Ok());
+  EXPECT_LT(backend_->Sizes().in_use_bytes, plain / 4);
+  EXPECT_LT(backend_->Sizes().file_bytes, plain + plain / 8);
+}
+
+TEST_F(CompressionTest, APurgeConvertsWhatWasWrittenWhileCompressionWasOff) {
+  EXPECT_EQ(Converter(backend_.get()).RevisionsToConvert(), 0u);
+  CHECK_OK(backend_->Write(Append(1, 300, &rows_)));
+  backend_.reset();
+  backend_ = Open(&env_, Compression::kNone).value();
+  CHECK_OK(backend_->Write(Append(1, 300, &rows_)));
+  EXPECT_EQ(Converter(backend_.get()).RevisionsToConvert(), 0u);
+  backend_.reset();
+  backend_ = Open(&env_).value();
+  EXPECT_EQ(Converter(backend_.get()).RevisionsToConvert(), 101u);
+  while (!backend_->PurgeStep(10'000).value().done) continue;
+  EXPECT_EQ(Converter(backend_.get()).RevisionsToConvert(), 0u);
+  EXPECT_GT(backend_->Sizes().saved_bytes, 600 * 170u);
+  EXPECT_EQ(Holds(backend_.get(), rows_), Status::Ok());
+}
+
+// The element is a single row, as version 1002 has them.
 TEST(RowCodecTest, TheRecordedSizeBoundsDecompression) {
-  std::string buffer;
-  const std::string_view stored =
-      RowCompressor(DictionaryId::kNone, "")
-          .Compress(std::string(100000, 'x'), &buffer)
-          .value();
+  const std::string plain(100000, 'x');
+  std::string frame(1000, '\0');
+  frame.resize(
+      ZSTD_compress(frame.data(), frame.size(), plain.data(), plain.size(), 3));
   for (const uint64_t size : {0, 10, 99999, 100000, 100001, 1 << 30}) {
-    std::string row(6, '\0');
-    AppendVarint64(&row, size);
-    row += ParseCompressedRow(stored)->frame;
-    StoreLittle32(row.data() + 1, crc32c::Value(row.substr(5)));
-    std::string plain;
-    EXPECT_EQ(RowDecompressor({}).Decompress(row, &plain).code(),
-              size == 100000 ? Code::kOk : Code::kDataLoss);
-    EXPECT_LE(plain.size(), std::min<uint64_t>(size, 100001));
+    std::string element(6, '\0');
+    AppendVarint64(&element, size);
+    element += frame;
+    StoreLittle32(element.data() + 1, crc32c::Value(element.substr(5)));
+    const ElementRows rows("key", element);
+    std::string buffer;
+    const Status status =
+        rows.Valid()
+            ? RowDecompressor({}).Decompress(rows.row(), &buffer).status()
+            : rows.status();
+    EXPECT_EQ(status.code(), size == 100000 ? Code::kOk : Code::kDataLoss);
+    EXPECT_LE(buffer.size(), std::min<uint64_t>(size, 100001));
+  }
+}
+
+TEST(RowCodecTest, EveryRowComesBackExactly) {
+  const std::string value(300, 'v');
+  const uint64_t mod = RevisionOf(0);
+  std::string long_varint = KeyValueOf(1, mod, 1, value);
+  long_varint.replace(6, 1, "\x81\x00", 2);
+  RowCompressor compressor(DictionaryId::kNone, "");
+  for (const std::string& plain :
+       {KeyValueOf(mod, mod, 1, value), KeyValueOf(mod, mod, 2, value),
+        KeyValueOf(0, mod, 0, value), KeyValueOf(1, mod, INT64_MAX, value),
+        KeyValueOf(1, mod, UINT64_MAX, value), KeyValueOf(1, mod + 1, 1, value),
+        KeyValueOf(mod + 1, mod, 1, value), long_varint,
+        KeyValueOf(1, mod, 2, std::string(ZSTD_BLOCKSIZE_MAX - 9, 'v')),
+        KeyValueOf(1, mod, 2, std::string(1 << 20, 'v'))}) {
+    GroupBuilder group;
+    group.Add(Key(0), compressor.Compress(Key(0), plain).value());
+    const ElementRows rows(Key(0), group.Finish());
+    ASSERT_TRUE(rows.Valid());
+    EXPECT_LT(group.bytes(), plain.size() / 2);
+    std::string buffer;
+    EXPECT_TRUE(RowDecompressor({}).Decompress(rows.row(), &buffer).value() ==
+                plain);
   }
 }
 
@@ -258,8 +399,14 @@ TEST(RowCodecTest, TheRecordedSizeBoundsDecompression) {
 Batch RandomBatch(uint64_t kind, Random* random, Rows* rows) {
   Batch batch = EraseFirst(random->OneIn(8) ? 100 : 0, rows);
   for (uint64_t i = random->Below(80); i > 0; --i) {
-    const std::string key = Key(random->Below(500));
+    const uint64_t number = random->Below(500);
+    const std::string key = Key(number);
     std::string value = RowOfKind(kind, random);
+    if (random->OneIn(2)) {
+      value = KeyValueOf(RevisionOf(number) - random->Below(2),
+                         RevisionOf(number), 1 + random->Below(2), value);
+    }
+    if (random->OneIn(50)) value = "\n" + Noise(random, 3000);
     if (random->OneIn(10)) value = Noise(random, random->Below(50));
     if (random->OneIn(20)) value.insert(0, 1, '\0');  // looks compressed
     if (random->OneIn(50)) value.append(random->Below(5000), '.');
@@ -285,6 +432,10 @@ Status RunRandomOperations(uint64_t seed) {
     for (int i = 0; i < 5; ++i) {
       RETURN_IF_ERROR(backend->Write(RandomBatch(run, &random, &rows)));
       if (random.OneIn(3)) RETURN_IF_ERROR(backend->ShrinkStep(9999).status());
+      if (random.OneIn(15)) RETURN_IF_ERROR(backend->PurgeStep(9999).status());
+      if (random.OneIn(3)) {
+        RETURN_IF_ERROR(Converter(backend.get()).ConvertStep(9999));
+      }
       RETURN_IF_ERROR(Holds(backend.get(), rows));
     }
     RETURN_IF_ERROR(Shows(*old_view, old_rows));
@@ -300,9 +451,10 @@ TEST(CompressionPropertyTest, BehavesLikeAMap) {
 }
 
 TEST(CompressionPropertyTest, FindsInjectedBugs) {
-  for (const char* name : {"compression/dictionary_dropped_early",
-                           "compression/overwrite_not_counted",
-                           "compression/snapshot_not_plain"}) {
+  for (const char* name :
+       {"compression/dictionary_dropped_early",
+        "compression/group_spans_element", "compression/overwrite_not_counted",
+        "compression/snapshot_not_plain"}) {
     const planted::Scope bug(name);
     EXPECT_FALSE(RunRandomOperations(1).ok()) << name;
   }
@@ -310,8 +462,9 @@ TEST(CompressionPropertyTest, FindsInjectedBugs) {
 
 // --- power losses ---
 
-// Turns compression on, trains two dictionaries, and removes one. Returns the
-// acknowledged rows, and those of the write that was in flight.
+// Turns compression on, converts rows, trains two dictionaries, and removes
+// one. Returns the acknowledged rows, and those of the write that was in
+// flight.
 std::pair<Rows, Rows> WriteUntilPowerLoss(FakeEnv* env, uint64_t point) {
   Rows rows;
   CHECK_OK(Open(env, Compression::kNone).value()->Write(Append(0, 5, &rows)));
@@ -325,8 +478,8 @@ std::pair<Rows, Rows> WriteUntilPowerLoss(FakeEnv* env, uint64_t point) {
   };
   Batch first;
   first.Put(Table::kKey, Key(0), rows[Key(0)] = std::string(500, 'x'));
-  if (write(first) && write(Append(1, 200, &rows)) &&
-      write(Append(2, 400, &rows))) {
+  if (write(first) && Converter(backend.get()).ConvertStep(500).ok() &&
+      write(Append(1, 200, &rows)) && write(Append(2, 400, &rows))) {
     write(EraseFirst(300, &rows));
   }
   return {acknowledged, rows};
@@ -435,7 +588,7 @@ TEST_F(CompressionFlipTest, EveryFlipInAUsedPageIsReported) {
 
 TEST_F(CompressionFlipTest, RowsAndDictionariesHaveTheirOwnChecksums) {
   const std::string dictionary = CatalogOf(env_).newest_dictionary;
-  ASSERT_TRUE(IsCompressedRow(row_) && !dictionary.empty());
+  ASSERT_TRUE(IsGroup(row_) && !dictionary.empty());
   EXPECT_EQ(MissedUnderValidPageChecksum(row_), 0);
   EXPECT_EQ(MissedUnderValidPageChecksum(DictionaryValue(dictionary)), 0);
 }

@@ -1,43 +1,40 @@
 #include "engine/btree/zstd/plain_view.h"
 
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/walk.h"
 
 namespace strata::engine::btree {
 namespace {
 
 class PlainIterator final : public View::Iterator {
  public:
-  PlainIterator(const PlainView* view, std::unique_ptr<View::Iterator> stored)
-      : view_(view), stored_(std::move(stored)) {}
+  explicit PlainIterator(const PlainView* view) : view_(view), rows_(view) {}
 
-  void SeekToFirst() override {
-    stored_->SeekToFirst();
-    Decode();
-  }
+  void SeekToFirst() override { Seek({}); }
   void Seek(std::string_view key) override {
-    stored_->Seek(key);
+    rows_.Seek(key);
     Decode();
   }
   void Next() override {
-    stored_->Next();
+    rows_.Next();
     Decode();
   }
-  bool Valid() const override { return value_.ok() && stored_->Valid(); }
-  std::string_view key() const override { return stored_->key(); }
+  bool Valid() const override { return value_.ok() && rows_.Valid(); }
+  std::string_view key() const override { return rows_.key(); }
   std::string_view value() const override { return *value_; }
   Status status() const override {
-    return value_.ok() ? stored_->status() : value_.status();
+    return value_.ok() ? rows_.status() : value_.status();
   }
   bool stays() const override { return false; }
 
  private:
   void Decode() {
-    value_ = stored_->Valid() ? view_->Plain(key(), stored_->value(), &buffer_)
-                              : std::string_view();
+    value_ = rows_.Valid() ? view_->Plain(key(), rows_.row(), &buffer_)
+                           : std::string_view();
   }
 
   const PlainView* const view_;
-  const std::unique_ptr<View::Iterator> stored_;
+  RowCursor rows_;
   std::string buffer_;
   StatusOr<std::string_view> value_ = std::string_view();
 };
@@ -46,14 +43,14 @@ class PlainIterator final : public View::Iterator {
 
 StatusOr<std::optional<std::string_view>> PlainView::Get(
     Table table, std::string_view key) const {
-  ASSIGN_OR_RETURN(const auto stored, stored_->Get(table, key));
-  return KeepPlain(table, key, stored);
+  if (!IsCompressed(table)) return stored_->Get(table, key);
+  return GetRow(state_->verifying_source(), key);
 }
 
 StatusOr<std::optional<std::string_view>> PlainView::GetUnverified(
     Table table, std::string_view key) const {
-  ASSIGN_OR_RETURN(const auto stored, stored_->GetUnverified(table, key));
-  return KeepPlain(table, key, stored);
+  if (!IsCompressed(table)) return stored_->GetUnverified(table, key);
+  return GetRow(state_->source(), key);
 }
 
 // Decompresses nothing, because the caller may not need all of the rows.
@@ -69,8 +66,8 @@ void PlainView::Warm(Table table,
 }
 
 std::unique_ptr<View::Iterator> PlainView::NewIterator(Table table) const {
-  if (table != Table::kKey) return stored_->NewIterator(table);
-  return std::make_unique<PlainIterator>(this, stored_->NewIterator(table));
+  if (!IsCompressed(table)) return stored_->NewIterator(table);
+  return std::make_unique<PlainIterator>(this);
 }
 
 std::shared_ptr<const View> PlainView::Fork() const {
@@ -81,30 +78,81 @@ std::shared_ptr<const View> PlainView::Fork() const {
 }
 
 StatusOr<std::string_view> PlainView::Plain(std::string_view key,
-                                            std::string_view stored,
+                                            const StoredRow& row,
                                             std::string* buffer) const {
-  if (!IsCompressedRow(stored) || !state_->meta().compressed()) return stored;
-  const Status status = decompressor_->Decompress(stored, buffer);
-  if (status.ok()) return std::string_view(*buffer);
-  // `stored` may be a copy. This search finds the row, or the damaged page.
-  const PageSource& source = state_->verifying_source();
-  ASSIGN_OR_RETURN(const std::optional<Item> item,
-                   Find(source, state_->table(Table::kKey), key));
-  if (!item) return status.WithContext(source.path());
-  return ErrorAt(source, item->value, status);
+  StatusOr<std::string_view> plain = decompressor_->Decompress(row, buffer);
+  if (!plain.ok()) return ErrorOfRow(key, plain.status());
+  return plain;
 }
 
-StatusOr<std::optional<std::string_view>> PlainView::KeepPlain(
-    Table table, std::string_view key,
-    std::optional<std::string_view> stored) const {
-  if (table != Table::kKey || !stored || !IsCompressedRow(*stored)) {
-    return stored;
+// The caller's bytes may be a copy. This search finds the element in the file,
+// or the damaged page.
+Status PlainView::ErrorOfRow(std::string_view key, const Status& error) const {
+  const PageSource& source = state_->verifying_source();
+  ASSIGN_OR_RETURN(const std::optional<Item> item,
+                   FindFloor(source, state_->table(Table::kKey), key));
+  if (!item) return error.WithContext(source.path());
+  return ErrorAt(source, item->value, error);
+}
+
+StatusOr<std::optional<std::string_view>> PlainView::GetRow(
+    const PageSource& source, std::string_view key) const {
+  constexpr std::optional<std::string_view> kMissing;
+  ASSIGN_OR_RETURN(const std::optional<Item> item,
+                   FindFloor(source, state_->table(Table::kKey), key));
+  if (!item) return kMissing;
+  ElementRows rows(item->key, item->value);
+  while (rows.Valid() && KeyLess(rows.key(), key)) rows.Next();
+  if (!rows.Valid() || rows.key() != key) {
+    if (!rows.status().ok()) return ErrorOfRow(key, rows.status());
+    return kMissing;
+  }
+  if (rows.row().codec == RowCodec::kNone) {
+    return std::optional(rows.row().bytes);
   }
   std::forward_list<std::string> buffer(1);
-  ASSIGN_OR_RETURN(const auto plain, Plain(key, *stored, &buffer.front()));
+  ASSIGN_OR_RETURN(const auto plain, Plain(key, rows.row(), &buffer.front()));
   const MutexLock lock(&mutex_);
   kept_.splice_after(kept_.before_begin(), buffer);
   return std::optional(plain);
+}
+
+RowCursor::RowCursor(const PlainView* view)
+    : view_(view), element_(view->stored().NewIterator(Table::kKey)) {}
+
+void RowCursor::Seek(std::string_view key) {
+  const State& state = view_->state();
+  const auto floor =
+      FindFloor(state.verifying_source(), state.table(Table::kKey), key);
+  rows_ = {};
+  status_ = floor.status();
+  if (!floor.ok()) return;
+  element_->Seek(floor->has_value() ? (*floor)->key : key);
+  OpenElement();
+  while (Valid() && KeyLess(rows_.key(), key)) Next();
+}
+
+void RowCursor::Next() {
+  rows_.Next();
+  if (rows_.Valid()) return;
+  if (!rows_.status().ok()) {
+    status_ = view_->ErrorOfRow(element_->key(), rows_.status());
+    return;
+  }
+  element_->Next();
+  OpenElement();
+}
+
+void RowCursor::OpenElement() {
+  if (!element_->Valid()) {
+    status_ = element_->status();
+    return;
+  }
+  rows_ = ElementRows(element_->key(), element_->value(),
+                      view_->state().meta().compressed());
+  if (!rows_.Valid()) {
+    status_ = view_->ErrorOfRow(element_->key(), rows_.status());
+  }
 }
 
 }  // namespace strata::engine::btree

@@ -13,6 +13,7 @@
 #include "engine/backend.h"
 #include "engine/btree/state.h"
 #include "engine/btree/zstd/codec.h"
+#include "engine/btree/zstd/group.h"
 
 namespace strata::engine::btree {
 
@@ -39,22 +40,50 @@ class PlainView final : public View {
   bool decompresses() const override { return true; }
 
   const State& state() const { return *state_; }
-  // Returns the plain form of the key table's row `key`: `stored` itself, or
+  const View& stored() const { return *stored_; }
+  // Returns the plain form of the key table's row `key`: the bytes of `row`, or
   // bytes in `buffer`. Damage is DataLoss with file and offset.
-  StatusOr<std::string_view> Plain(std::string_view key,
-                                   std::string_view stored,
+  StatusOr<std::string_view> Plain(std::string_view key, const StoredRow& row,
                                    std::string* buffer) const;
+  // Adds the file and the offset of the element that has the row `key`.
+  Status ErrorOfRow(std::string_view key, const Status& error) const;
 
  private:
-  StatusOr<std::optional<std::string_view>> KeepPlain(
-      Table table, std::string_view key,
-      std::optional<std::string_view> stored) const;
+  bool IsCompressed(Table table) const {
+    return table == Table::kKey && state_->meta().compressed();
+  }
+  StatusOr<std::optional<std::string_view>> GetRow(const PageSource& source,
+                                                   std::string_view key) const;
 
   const std::shared_ptr<const View> stored_;
   const State* const state_;
   const std::shared_ptr<const RowDecompressor> decompressor_;
   mutable Mutex mutex_;
   mutable std::forward_list<std::string> kept_ GUARDED_BY(mutex_);
+};
+
+// Walks the rows of a view's key table without decompressing them. Otherwise
+// like a View::Iterator whose bytes do not stay.
+class RowCursor {
+ public:
+  explicit RowCursor(const PlainView* view);
+
+  void Seek(std::string_view key);
+  bool Valid() const { return rows_.Valid(); }
+  void Next();
+  std::string_view key() const { return rows_.key(); }
+  const StoredRow& row() const { return rows_.row(); }
+  // Whether the row is an element of its own, as in etcd's format.
+  bool is_plain() const { return !IsCompressedElement(element_->value()); }
+  const Status& status() const { return status_; }
+
+ private:
+  void OpenElement();
+
+  const PlainView* const view_;
+  const std::unique_ptr<View::Iterator> element_;
+  ElementRows rows_;
+  Status status_;
 };
 
 }  // namespace strata::engine::btree

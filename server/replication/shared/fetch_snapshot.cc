@@ -15,11 +15,13 @@ namespace {
 
 // Writes the database to the path of index 0. Returns the plug-in's index.
 StatusOr<uint64_t> Download(Replication* log, const NodeDeps& world,
-                            const std::string& snap_directory) {
+                            const std::string& snap_directory,
+                            Compression compression) {
   const auto counters = std::make_unique<NodeCounters>();
   ASSIGN_OR_RETURN(const auto file,
-                   ReceiveDatabase(world.env, world.loop, counters.get(),
-                                   snap_directory, LogIndex(), 0, [] {}));
+                   ReceiveDatabase(
+                       world.env, world.loop, counters.get(), snap_directory,
+                       LogIndex(), 0, [] {}, nullptr, compression));
   snapshot::Sha256 checksum;
   std::string tail;  // the last bytes so far, which may be the checksum
   Status written;
@@ -62,8 +64,10 @@ StatusOr<LogState> StateOfFile(const NodeDeps& world, const std::string& path) {
 }  // namespace
 
 StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
-                                 const std::string& snap_directory) {
-  ASSIGN_OR_RETURN(const uint64_t index, Download(log, world, snap_directory));
+                                 const std::string& snap_directory,
+                                 Compression compression) {
+  ASSIGN_OR_RETURN(const uint64_t index,
+                   Download(log, world, snap_directory, compression));
   const std::string path = IncomingDatabasePath(snap_directory, LogIndex());
   StatusOr<LogState> state = StateOfFile(world, path);
   if (!state.ok() || state->index().value() != index) {

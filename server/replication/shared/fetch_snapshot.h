@@ -14,7 +14,8 @@ namespace strata::server {
 // Returns its state; the file is at IncomingDatabasePath of the state's index.
 // NotFound if the log has no snapshot. Blocks.
 StatusOr<LogState> FetchDatabase(Replication* log, const NodeDeps& world,
-                                 const std::string& snap_directory);
+                                 const std::string& snap_directory,
+                                 Compression compression);
 
 // Removes what FetchDatabase has left in `snap_directory`.
 Status RemoveFetched(Env* env, const std::string& snap_directory);

@@ -250,7 +250,8 @@ void LogFollower::Fetch() {
         const NodeDeps& world = *context->deps.world;
         const std::string snap = DataPaths(*context->deps.options).snap;
         ASSIGN_OR_RETURN(LogState state,
-                         FetchDatabase(&context->log, world, snap));
+                         FetchDatabase(&context->log, world, snap,
+                                       context->deps.options->compression));
         const Status follows = state.CheckFollows(mine);
         if (!follows.ok() || state.index() == mine.index()) {
           RETURN_IF_ERROR(RemoveFetched(world.env, snap));

@@ -174,7 +174,8 @@ StatusOr<FirstEntry> SharedDirOpener::BeginLog(const Envelope& header,
 }
 
 Status SharedDirOpener::Copy() {
-  const StatusOr<LogState> fetched = FetchDatabase(&log_, world_, paths_.snap);
+  const StatusOr<LogState> fetched =
+      FetchDatabase(&log_, world_, paths_.snap, options_.compression);
   if (fetched.ok()) {
     dir_.backend.reset();
     RETURN_IF_ERROR(world_.env->Rename(
