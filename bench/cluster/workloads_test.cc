@@ -76,9 +76,8 @@ TEST(Pods, AnUpdateChangesAboutOnePercent) {
 TEST(Pods, CompressAsRealOnesDo) {
   engine::btree::RowCompressor alone(engine::btree::DictionaryId::kNone, "");
   double bytes = 0;
-  std::string buffer;
   for (uint64_t number = 0; number < 100; ++number)
-    bytes += alone.Compress(Pod(number, 1), &buffer).value().size();
+    bytes += alone.Compress({}, Pod(number, 1)).value().bytes.size();
   EXPECT_NEAR(100 * kPodBytes / bytes, 3.7, 0.5);
   const auto pod = [](uint64_t number) { return Pod(number, number); };
   EXPECT_NEAR(MeasureCodec(pod, 300).value().ratio, 8, 1);
