@@ -28,10 +28,12 @@ struct QuorumRecord {
 
   MemberId member = {};
   uint64_t saved = 0;        // when the record was made
-  LogIndex last_index = {};  // of the log at that time
+  LogIndex last_index = {};  // of the entries that `wrote` covers
   uint64_t wrote = 0;        // the last write of a client
   uint64_t disproved = 0;  // the id of a forced lineage that this one outlived
   std::vector<Span> spans = {};  // the oldest first
+  // The most that a peer's clock was seen to be ahead, in milliseconds.
+  uint64_t clock_lead = 0;
 
   friend bool operator==(const QuorumRecord&, const QuorumRecord&) = default;
 };

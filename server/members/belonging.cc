@@ -60,7 +60,7 @@ Status PeerGate::CheckForcings() {
     const uint64_t lineage = process.greeting.history.lineage.id;
     // To force the stray member again gives up none of this side's members.
     const uint64_t parent = process.greeting.history.lineage.parent;
-    if (parent != 0 && parent == witness_->disproved())
+    if (parent != 0 && witness_->HasDisproved(parent))
       witness_->Disprove(lineage);
     // This member may have been down, while a majority continued without it.
     for (const auto& [other, peer] : processes_) {
@@ -70,7 +70,6 @@ Status PeerGate::CheckForcings() {
     }
     const QuorumWitness::Verdict verdict =
         witness_->Judge(lineage, now - process.forced.value_or(now));
-    disproved_ = witness_->disproved();
     if (verdict != QuorumWitness::Verdict::kYield) continue;
     return SupersededError(
         "a peer was forced into a new cluster without this member: " +

@@ -33,6 +33,8 @@ class HistoryGuard final : public MessageGuard {
 
   // Call once, while the member opens and after its history is loaded.
   void Start(const DataDir& dir);
+  // Blocks for the disk. Any thread, after raft has stopped.
+  void Stop() { witness_.Stop(); }
   PeerReport Report() const { return gate_.Report(); }  // any thread
 
   // MessageGuard.

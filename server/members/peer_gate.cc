@@ -210,6 +210,8 @@ void PeerGate::Promised(MemberId member, Term term) {
 Status PeerGate::Judge(MemberId member, const Greeting& theirs) {
   const Greeting own = Own(member);
   Relation relation = Relate(own, theirs);
+  if (relation != Relation::kForeign && theirs.wall_millis > own.wall_millis)
+    clock_lead_ = std::max(clock_lead_, theirs.wall_millis - own.wall_millis);
   const auto known = processes_.find(member);
   if (known != processes_.end() &&
       known->second.greeting.process == theirs.process) {
@@ -336,7 +338,8 @@ void PeerGate::SetPosition(Term term, LogIndex last_index) {
   const MutexLock lock(&mutex_);
   term_ = term;
   last_index_ = last_index;
-  disproved_ = witness_->disproved();
+  disproved_ = witness_->announced();
+  witness_->NoteClockLead(clock_lead_);
 }
 
 Status PeerGate::Tick(MemberId leader) {

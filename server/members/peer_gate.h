@@ -143,7 +143,8 @@ class PeerGate final : public Handshake {
   LogIndex last_index_ GUARDED_BY(mutex_);
   std::optional<Time> last_tick_ GUARDED_BY(mutex_);  // only with raft
   bool has_leader_ GUARDED_BY(mutex_) = false;
-  uint64_t disproved_ GUARDED_BY(mutex_) = 0;  // the witness's
+  uint64_t disproved_ GUARDED_BY(mutex_) = 0;   // the witness's
+  uint64_t clock_lead_ GUARDED_BY(mutex_) = 0;  // for the witness
   std::optional<Rival> rival_ GUARDED_BY(mutex_);
   std::optional<Time> leader_seen_ GUARDED_BY(mutex_);
   std::optional<Time> warned_ GUARDED_BY(mutex_);

@@ -1,22 +1,27 @@
 #include "server/members/quorum_witness.h"
 
 #include <algorithm>
+#include <atomic>
 #include <string>
+#include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "base/env.h"
+#include "base/mutex.h"
+#include "base/wire.h"
+#include "proto/raft_internal.pb.h"
 #include "server/layout.h"
 #include "server/space/disk_space.h"
-#include "server/state/command.h"
 
 namespace strata::server {
 namespace {
 
 constexpr uint64_t kMaxQuorumRecordBytes = 64 << 10;
-// How often a complete cluster notes a write.
+// How often a complete cluster stores the time of a write.
 constexpr uint64_t kCompleteWriteMillis = 10'000;
+// A smaller change of the peers' clocks is not worth a write of its own.
+constexpr uint64_t kClockToleranceMillis = 100;
 // In election timeouts: an election with a split vote is shorter.
 constexpr int kElectionTimeouts = 3;
 
@@ -25,46 +30,142 @@ std::string QuorumPath(const NodeOptions& options) {
 }
 
 // Members revoke leases and compact by themselves, so those do not count.
-bool IsClientWrite(const raft::Entry& entry) {
-  const StatusOr<Command> command = DecodeCommand(entry);
-  const auto* const request =
-      command.ok() ? std::get_if<etcdserverpb::InternalRaftRequest>(&*command)
-                   : nullptr;
-  if (request == nullptr) return false;
-  return request->has_put() || request->has_delete_range() ||
-         request->has_txn() || request->has_lease_grant() ||
-         request->has_auth_enable() || request->has_auth_disable() ||
-         request->has_auth_user_add() || request->has_auth_user_delete() ||
-         request->has_auth_user_change_password() ||
-         request->has_auth_user_grant_role() ||
-         request->has_auth_user_revoke_role() || request->has_auth_role_add() ||
-         request->has_auth_role_delete() ||
-         request->has_auth_role_grant_permission() ||
-         request->has_auth_role_revoke_permission();
+bool IsWriteField(uint32_t number) {
+  using Request = etcdserverpb::InternalRaftRequest;
+  switch (number) {
+    case Request::kPutFieldNumber:
+    case Request::kDeleteRangeFieldNumber:
+    case Request::kTxnFieldNumber:
+    case Request::kLeaseGrantFieldNumber:
+    case Request::kAuthEnableFieldNumber:
+    case Request::kAuthDisableFieldNumber:
+    case Request::kAuthUserAddFieldNumber:
+    case Request::kAuthUserDeleteFieldNumber:
+    case Request::kAuthUserChangePasswordFieldNumber:
+    case Request::kAuthUserGrantRoleFieldNumber:
+    case Request::kAuthUserRevokeRoleFieldNumber:
+    case Request::kAuthRoleAddFieldNumber:
+    case Request::kAuthRoleDeleteFieldNumber:
+    case Request::kAuthRoleGrantPermissionFieldNumber:
+    case Request::kAuthRoleRevokePermissionFieldNumber:
+      return true;
+    default:
+      return false;
+  }
+}
+
+// The first one with that number, or an empty one with the number 0.
+wire::Field FindField(std::string_view message, uint32_t number) {
+  wire::Reader reader(message);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == number) return field;
+  }
+  return {};
+}
+
+// Members also delete expired keys by themselves. A client's transaction has a
+// count of deadlines only if it puts a key.
+bool IsExpiry(std::string_view header, std::string_view txn) {
+  using Txn = etcdserverpb::TxnRequest;
+  constexpr uint32_t kCount =
+      etcdserverpb::RequestHeader::kStrataDeadlineCountFieldNumber;
+  constexpr uint32_t kDelete =
+      etcdserverpb::RequestOp::kRequestDeleteRangeFieldNumber;
+  if (FindField(header, kCount).number == 0) return false;
+  wire::Reader reader(txn);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number != Txn::kCompareFieldNumber &&
+        FindField(field.bytes, kDelete).number == 0)
+      return false;
+  }
+  return true;
+}
+
+// If `entry` is a client's write, returns its proposer's wall clock, or 0 if it
+// has none. Copies nothing, because it runs for each batch of entries.
+std::optional<uint64_t> ClientWriteMillis(const raft::Entry& entry) {
+  using Request = etcdserverpb::InternalRaftRequest;
+  if (entry.type != raft::EntryType::kNormal) return std::nullopt;
+  wire::Field header;  // a request of API v2 has none
+  wire::Field write;
+  wire::Reader reader(entry.data);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == Request::kHeaderFieldNumber) header = field;
+    if (IsWriteField(field.number)) write = field;
+  }
+  if (header.number == 0 || write.number == 0 ||
+      (write.number == Request::kTxnFieldNumber &&
+       IsExpiry(header.bytes, write.bytes)))
+    return std::nullopt;
+  constexpr uint32_t kTime =
+      etcdserverpb::RequestHeader::kTimeMicrosFieldNumber;
+  const auto micros =
+      static_cast<int64_t>(FindField(header.bytes, kTime).varint);
+  return static_cast<uint64_t>(std::max<int64_t>(micros, 0)) / 1000;
 }
 
 // Entries of earlier terms may be old ones that a returning member lacked.
-bool HasClientWrite(const std::vector<raft::Entry>& entries, Term term,
-                    LogIndex after = {}) {
-  return std::any_of(entries.rbegin(), entries.rend(), [&](const auto& entry) {
-    return entry.term == term && entry.index > after && IsClientWrite(entry);
-  });
+std::optional<uint64_t> LastClientWrite(const std::vector<raft::Entry>& entries,
+                                        Term term, LogIndex after = {}) {
+  for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
+    if (entry->term != term || entry->index <= after) continue;
+    if (const auto millis = ClientWriteMillis(*entry)) return millis;
+  }
+  return std::nullopt;
 }
 
 }  // namespace
+
+// Shared with the tasks that write it, which may outlive the witness.
+class QuorumWitness::RecordFile {
+ public:
+  explicit RecordFile(const MemberContext& member)
+      : env_owner_(member.space),
+        env_(member.world.env),
+        path_(QuorumPath(member.options)) {}
+
+  // Does nothing if a later version was first.
+  void Write(uint64_t version, std::string_view bytes) {
+    const MutexLock lock(&mutex_);
+    if (version <= attempted_) return;
+    failed_ = !WriteFileAtomically(env_, path_, bytes).ok();
+    attempted_ = version;
+  }
+  // The last version that was written, or that failed.
+  uint64_t attempted() const { return attempted_; }
+  bool failed() const { return failed_; }
+
+ private:
+  const std::shared_ptr<DiskSpace> env_owner_;
+  Env* const env_;
+  const std::string path_;
+  Mutex mutex_;  // held during a write
+  std::atomic<uint64_t> attempted_ = 0;
+  std::atomic<bool> failed_ = false;
+};
 
 uint64_t QuorumWitness::WallMillis() const {
   return ToWallMillis(member_->world.loop->WallNow());
 }
 
+// A time in the future shows that a clock has jumped, and so proves nothing.
+uint64_t QuorumWitness::ToLocalMillis(uint64_t proposed) const {
+  const uint64_t local = proposed - std::min(proposed, record_.clock_lead);
+  return local <= WallMillis() ? local : 0;
+}
+
 void QuorumWitness::Load(const DataDir& dir) {
+  file_ = std::make_shared<RecordFile>(*member_);
   const std::string path = QuorumPath(member_->options);
   const auto bytes = ReadFile(member_->world.env, path, kMaxQuorumRecordBytes);
   const auto stored = bytes.ok() ? DecodeQuorumRecord(*bytes) : std::nullopt;
   if (stored && stored->member == member_->self) {
     record_ = *stored;
-    if (HasClientWrite(dir.entries, dir.last_term, record_.last_index))
-      record_.wrote = std::max(record_.wrote, record_.saved);
+    if (const auto proposed =
+            LastClientWrite(dir.entries, dir.last_term, record_.last_index)) {
+      record_.wrote =
+          std::max({record_.wrote, record_.saved, ToLocalMillis(*proposed)});
+    }
   } else if (!stored && bytes.status().code() != Code::kNotFound) {
     member_->world.logger->Warn(
         "cannot read when this member last had a quorum, so it will not yield "
@@ -74,8 +175,18 @@ void QuorumWitness::Load(const DataDir& dir) {
     record_.wrote = WallMillis();
   }
   record_.member = member_->self;
+  record_.last_index = log_end_ = dir.last_index;
+  record_.clock_lead = 0;  // the clocks may have been corrected
+  announced_ = record_.disproved;
+  posted_ = record_;
   // Dates the entries that follow, should the process crash before it saves.
   unsaved_ = true;
+}
+
+void QuorumWitness::NoteClockLead(uint64_t millis) {
+  if (millis <= record_.clock_lead) return;
+  record_.clock_lead = millis;
+  if (millis > posted_.clock_lead + kClockToleranceMillis) SaveSoon();
 }
 
 bool QuorumWitness::HasStalled(Time now) const {
@@ -86,21 +197,27 @@ bool QuorumWitness::HasStalled(Time now) const {
 // counts once it is logged. But after a pause its sockets deliver old messages.
 void QuorumWitness::Observe(const raft::Output& output) {
   if (output.soft_state) {
+    // A leader that has lost its quorum holds entries that must not count.
+    if (Leads() && output.soft_state->role != raft_.role) SaveSoon();
     raft_ = *output.soft_state;
     if (raft_.leader != MemberId()) NoteLeader();
   }
-  const bool leads = raft_.role == raft::RoleName::kLeader;
-  const auto& entries = leads ? output.committed : output.entries;
+  if (!output.entries.empty()) log_end_ = output.entries.back().index;
+  const auto& entries = Leads() ? output.committed : output.entries;
   if (entries.empty()) return;
-  if (!peer_absent_ && WallMillis() < record_.wrote + kCompleteWriteMillis)
-    return;
+  record_.last_index = Leads()
+                           ? std::max(record_.last_index, entries.back().index)
+                           : entries.back().index;
+  const std::optional<uint64_t> proposed = LastClientWrite(entries, raft_.term);
+  if (!proposed) return;
+  const uint64_t wall = WallMillis();
+  NoteClockLead(*proposed - std::min(*proposed, wall));
   const Time now = member_->world.loop->Now();
   const bool stale =
       HasStalled(now) ||
       (resumed_ && now - *resumed_ < member_->options.election_timeout);
-  if ((stale && !leads) || !HasClientWrite(entries, raft_.term)) return;
-  record_.wrote = std::max(record_.wrote, WallMillis());
-  unsaved_ = true;
+  record_.wrote = std::max(record_.wrote,
+                           stale && !Leads() ? ToLocalMillis(*proposed) : wall);
 }
 
 void QuorumWitness::Tick(MemberId leader, LogIndex last_index,
@@ -114,7 +231,16 @@ void QuorumWitness::Tick(MemberId leader, LogIndex last_index,
     if (peer_absent && !confirming_ && now >= next_confirmation_)
       ConfirmQuorum();
   }
-  if (unsaved_ || *disk_ == Disk::kFailed) Save(last_index);
+  log_end_ = last_index;
+  if (!Leads()) record_.last_index = log_end_;
+  unsaved_ |=
+      record_.wrote > posted_.wrote + (peer_absent ? 0 : kCompleteWriteMillis);
+  if (file_->attempted() < version_) return;
+  announced_ = posted_.disproved;
+  // A full disk must not stop the member, so a failure is only retried.
+  if (now < next_save_ || !(unsaved_ || file_->failed())) return;
+  next_save_ = now + member_->options.election_timeout / 2;
+  member_->world.background->Post(NewSave());
 }
 
 void QuorumWitness::NoteLeader() {
@@ -154,22 +280,23 @@ void QuorumWitness::Confirmed(QuorumRecord::Span span) {
   unsaved_ = true;
 }
 
-// A full disk must not stop the member, so a failure is only retried.
-void QuorumWitness::Save(LogIndex last_index) {
-  const Time now = member_->world.loop->Now();
-  if (now < next_save_ || *disk_ == Disk::kWriting) return;
-  next_save_ = now + member_->options.election_timeout / 2;
+void QuorumWitness::SaveSoon() {
+  unsaved_ = true;
+  next_save_ = {};
+}
+
+Loop::Function QuorumWitness::NewSave() {
   unsaved_ = false;
   record_.saved = WallMillis();
-  record_.last_index = last_index;
-  *disk_ = Disk::kWriting;
-  member_->world.background->Post([disk = disk_, env_owner = member_->space,
-                                   env = member_->world.env,
-                                   path = QuorumPath(member_->options),
-                                   bytes = EncodeQuorumRecord(record_)] {
-    const bool written = WriteFileAtomically(env, path, bytes).ok();
-    *disk = written ? Disk::kIdle : Disk::kFailed;
-  });
+  posted_ = record_;
+  return [file = file_, version = ++version_,
+          bytes = EncodeQuorumRecord(record_)] { file->Write(version, bytes); };
+}
+
+void QuorumWitness::Stop() {
+  if (file_ == nullptr) return;
+  record_.last_index = log_end_;  // nothing more will be acknowledged
+  NewSave()();
 }
 
 QuorumWitness::Verdict QuorumWitness::Judge(uint64_t lineage, Duration age) {
@@ -181,7 +308,7 @@ QuorumWitness::Verdict QuorumWitness::Judge(uint64_t lineage, Duration age) {
       })) {
     Disprove(lineage);
   }
-  if (record_.disproved == lineage) return Verdict::kDisproved;
+  if (HasDisproved(lineage)) return Verdict::kDisproved;
   const bool may_confirm =
       leader_seen_ && span_begin_ < forced &&
       member_->world.loop->Now() - *leader_seen_ <=
@@ -192,9 +319,7 @@ QuorumWitness::Verdict QuorumWitness::Judge(uint64_t lineage, Duration age) {
 }
 
 void QuorumWitness::Disprove(uint64_t lineage) {
-  if (std::exchange(record_.disproved, lineage) == lineage) return;
-  unsaved_ = true;
-  next_save_ = {};
+  if (std::exchange(record_.disproved, lineage) != lineage) SaveSoon();
 }
 
 }  // namespace strata::server

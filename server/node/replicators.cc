@@ -328,6 +328,7 @@ void Replicators::Stop() {
     parts_.workers->StopChecker();
   }
   parts_.proposals->replicator()->Stop();
+  if (raft_ != nullptr) parts_.workers->guard()->Stop();
   if (shared_ != nullptr || standby_ != nullptr) {
     RunAndWait(member_->world.loop, [this] { member_->timers.Stop(); });
   }

@@ -21,8 +21,16 @@ def copy(source: pathlib.Path, target: pathlib.Path) -> None:
     subprocess.run(["cp", "-a", "--sparse=always", source, target], check=True)
 
 
+def insist(member: cluster.Member, *arguments: str) -> str:
+    """Repeats a call that a stalled process or an election may fail."""
+    def succeeded() -> subprocess.CompletedProcess[bytes] | None:
+        done = member.ctl(*arguments)
+        return done if done.returncode == 0 else None
+    return cluster.wait(" ".join(arguments), succeeded, 60, member.log_tail).stdout.decode()
+
+
 def value(member: cluster.Member) -> str:
-    return member.must("get", "key", "--print-value-only").strip()
+    return insist(member, "get", "key", "--print-value-only").strip()
 
 
 def stratactl(member: cluster.Member, *arguments: str) -> str:
@@ -65,7 +73,7 @@ class IdentityTest(unittest.TestCase):
         shutil.rmtree(third.data_dir, ignore_errors=True)
         (third.root / "old").rename(third.data_dir)
         self.expect_refusal(third, found)
-        self.assertEqual((value(second), second.must("alarm", "list")), ("new", ""))
+        self.assertEqual((value(second), insist(second, "alarm", "list")), ("new", ""))
         third.flags.append("--force-new-cluster")
         third.start()
         self.assertEqual(value(third), "old")
@@ -120,8 +128,9 @@ class IdentityTest(unittest.TestCase):
         moved.start()
         leader = self.some.leader()
         notice = f"cannot be reached at {original.peer_url}"
-        leader.wait("the warning", lambda: notice in stratactl(leader, "endpoint", "status") and notice in leader.log())
-        moved.must("member", "update", f"{member_id:x}", f"--peer-urls={moved.peer_url}")
+        leader.wait("the warning", lambda: notice in stratactl(leader, "endpoint", "status") and notice in leader.log(),
+                    60)
+        insist(moved, "member", "update", f"{member_id:x}", f"--peer-urls={moved.peer_url}")
         leader.wait("no warning", lambda: notice not in stratactl(leader, "endpoint", "status"))
         self.assertEqual(value(moved), "first")
 
@@ -132,9 +141,11 @@ class IdentityTest(unittest.TestCase):
         clone.launch()
         clone.wait("the refusal", lambda: "lists only peers that are not in the cluster" in clone.log(), 60)
         for command in (["endpoint", "status"], ["cluster", "recover", "--dry-run"]):
-            said = stratactl(clone, *command)
-            self.assertIn("because it is refused by", said)
-            self.assertNotIn("quorum is lost", said)
+            # A refusal is reported only while it is recent, and a stalled peer sends none.
+            def explained(command: list[str] = command) -> bool:
+                said = stratactl(clone, *command)
+                return "because it is refused by" in said and "quorum is lost" not in said
+            clone.wait("the explanation", explained, 60)
         self.assertNotIn("leader", clone.must_status())
         original.start()
         self.assertEqual(value(original), "first")
@@ -143,8 +154,13 @@ class IdentityTest(unittest.TestCase):
         forced, second, third = self.members
         forced.stop()
         forced.flags.append("--force-new-cluster")
+        # The others would rightly yield if they heard of it after a stall, and before the write.
+        port, forced.peer_port = forced.peer_port, server.free_port()
         forced.start()
-        second.wait("a write", lambda: second.ctl("put", "key", "since").returncode == 0)
+        insist(second, "put", "key", "since")
+        forced.stop()
+        forced.peer_port = port
+        forced.start()
         for member in self.members:
             member.wait("the error", lambda: "there are two clusters" in member.log(), 60)
         for member in (second, third):
@@ -172,7 +188,7 @@ class IdentityTest(unittest.TestCase):
         member.log_path.unlink()
         member.become(STRATAD)
         member.wait("its identity", lambda: "this member has lineage" in member.log())
-        self.assertIn('"result":"equal"', member.log())
+        member.wait("the comparison", lambda: '"result":"equal"' in member.log())
         self.assertEqual(value(member), "etcd")
 
 
