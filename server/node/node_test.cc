@@ -129,10 +129,26 @@ TEST_F(NodeTest, ReleasesOldSegmentsAndStartsFromTheSnapshot) {
     ASSERT_TRUE(node_.Put("k" + std::to_string(i), big).ok());
     node_.RunFor(std::chrono::milliseconds(20));
   }
-  const auto segments = env_.List("data/member/wal").value();
-  // Of 13. The number depends on where in a segment the last snapshot falls.
-  EXPECT_LE(segments.size(), 5u);
-  EXPECT_EQ(segments.front().find("0000000000000000-"), std::string::npos);
+  // The names of both kinds of file have an index after the dash.
+  const auto indexes = [this](const std::string& kind) {
+    std::vector<uint64_t> found;
+    for (const std::string& name : env_.List("data/member/" + kind).value()) {
+      if (name.ends_with("." + kind))
+        found.push_back(std::stoull(name.substr(17, 16), nullptr, 16));
+    }
+    return found;
+  };
+  const std::vector<uint64_t> snapshots = indexes("snap");
+  const std::vector<uint64_t> segments = indexes("wal");
+  ASSERT_EQ(snapshots.size(), 2u);
+  const uint64_t last = snapshots.back();
+  EXPECT_LE(node_->store()->applied().value(), last + 50);
+  // Only a snapshot releases segments, so later ones add to max_wals.
+  EXPECT_EQ(std::ranges::count_if(
+                segments, [last](uint64_t first) { return first <= last + 1; }),
+            2);
+  EXPECT_LE(segments.at(0), last - 10);
+  EXPECT_LE(env_.List("data/member/wal")->size(), segments.size() + 1);
   ASSERT_TRUE(node_.Open().ok());
   EXPECT_EQ(node_->store()->revision(), Revision(401));
   EXPECT_EQ(node_.Get("k0"), big);
