@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_API_DEADLINE_CALL_H_
 #define STRATA_RPC_API_DEADLINE_CALL_H_
 
+#include <cstddef>
 #include <cstdint>
 
 // The service strata.KV, for keys that expire. etcd, Strata 1.0 and proxies
@@ -16,6 +17,11 @@ inline constexpr char kTxnWithTtlMethod[] = "/strata.KV/Txn";
 // has a deadline: a varint, in nanoseconds since 1970.
 inline constexpr char kGetWithDeadlineMethod[] = "/strata.KV/GetWithDeadline";
 inline constexpr uint32_t kDeadlineField = 9020;
+// A request with a revision may list keys in this repeated field, `key` first.
+// The response then has no record, and one kDeadlineField for each of those
+// keys, in order; 0: none.
+inline constexpr uint32_t kDeadlineKeysField = 9021;
+inline constexpr size_t kMaxDeadlineKeys = 1024;
 
 }  // namespace strata::rpc
 

@@ -1,5 +1,7 @@
 #include "rpc/api/kv_service.h"
 
+#include <google/protobuf/unknown_field_set.h>
+
 #include <algorithm>
 #include <functional>
 #include <memory>
@@ -175,11 +177,53 @@ void AnswerRange(server::Node* node, server::ReadPool* pool,
       });
 }
 
+std::vector<std::string_view> DeadlineKeysOf(
+    const etcdserverpb::RangeRequest& request) {
+  std::vector<std::string_view> keys;
+  const auto& fields =
+      etcdserverpb::RangeRequest::GetReflection()->GetUnknownFields(request);
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const google::protobuf::UnknownField& field = fields.field(i);
+    if (field.number() == int{kDeadlineKeysField} &&
+        field.type() == google::protobuf::UnknownField::TYPE_LENGTH_DELIMITED) {
+      keys.emplace_back(field.length_delimited());
+    }
+  }
+  return keys;
+}
+
+StatusOr<std::string> ReadListedDeadlines(
+    server::Node* node, const server::Access& access,
+    const std::vector<std::string_view>& keys, Revision revision) {
+  if (keys.size() > kMaxDeadlineKeys || revision <= Revision()) {
+    return InvalidArgumentError(
+        "a request for deadlines needs a revision, and "
+        "at most " +
+        std::to_string(kMaxDeadlineKeys) + " keys");
+  }
+  std::string response = EncodeRangeResponse(CurrentHeader(node), {});
+  for (const std::string_view key : keys) {
+    if (key.empty()) return errors::EmptyKey();
+    RETURN_IF_ERROR(access.CheckRead({.key = key}));
+    ASSIGN_OR_RETURN(const std::optional<Timestamp> deadline,
+                     node->store()->ReadDeadline(key, revision));
+    wire::AppendInt(
+        &response, kDeadlineField,
+        deadline ? Duration(deadline->time_since_epoch()).count() : 0);
+  }
+  RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
+  return response;
+}
+
 StatusOr<std::string> ReadWithDeadline(
     server::Node* node, const server::Credentials& credentials,
     const etcdserverpb::RangeRequest& request) {
   ASSIGN_OR_RETURN(const server::Access access,
                    AccessToRead(node, credentials, request));
+  if (const auto keys = DeadlineKeysOf(request); !keys.empty()) {
+    return ReadListedDeadlines(node, access, keys,
+                               Revision(request.revision()));
+  }
   ASSIGN_OR_RETURN(const engine::RangeWithDeadline found,
                    engine::ReadKeyWithDeadline(*node->store(), request.key(),
                                                Revision(request.revision())));

@@ -156,6 +156,25 @@ class OnStrata(Case):
         moved = datetime.datetime.fromisoformat(after) - datetime.datetime.fromisoformat(before)
         self.assertLess(abs(moved.total_seconds()), 60)
 
+    def test_undo_reads_deadlines_in_batches(self):
+        member = self.serve()
+        for first in range(0, 600, 100):
+            puts = [{"request_put": {"key": server.encoded(f"k{n:03}")}} for n in range(first, first + 100)]
+            member.ask("kv/txn", {"success": puts})
+        expiring = ["k000", "k255", "k256", "k599"]
+        for key in expiring:
+            self.ctl("put", key, "x", "--ttl", "1h")
+        revision = member.revision()
+        self.ctl("del", "k", "--prefix")
+        self.ctl("undo", "--all", "--to-revision", revision, "--yes")
+        member_id = int(member.ask("maintenance/status", {})["header"]["member_id"])
+        callers = json.loads(member.page(f"/console/clients?member={member_id:x}")[1])["callers"]
+        self.assertIn(sum(caller["requests"] for caller in callers), range(10, 300))
+        for key in expiring:
+            self.assertIn("expires in", self.ctl("ttl", key))
+        for key in ("k001", "k257"):
+            self.assertEqual(self.ctl("ttl", key), "no deadline\n")
+
     def test_users_and_permissions(self):
         self.serve()
         eve = "eve\x1b[2J"

@@ -125,7 +125,7 @@ class OneMember(Case):
         self.assertRegex(self.must(member, ROOT, "usage"), r"\nuser:ann .* 0 +1 +1 +127\.0\.0\.1\n")
         member.stop()
         member.start()
-        self.assertIn("1 leases", self.must(member, ROOT, "limit", "list"))
+        self.assertRegex(self.must(member, ROOT, "limit", "list"), r"\b1 lease\b")
 
     def test_mistakes_are_explained_and_names_stay_text(self):
         member = self.start()

@@ -10,6 +10,11 @@
 namespace strata::ctl {
 namespace {
 
+// "1 key", "2 keys"
+std::string CountText(uint64_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
+}
+
 struct LimitPart {
   uint64_t max;
   std::string text;
@@ -73,18 +78,18 @@ void PrintColumns(const Context& context, const Row& headers,
 
 std::string LimitText(const server::PrefixLimit& limit) {
   return JoinLimitParts({{limit.bytes, HumanBytes(limit.bytes)},
-                         {limit.keys, std::to_string(limit.keys) + " keys"}},
+                         {limit.keys, CountText(limit.keys, "key")}},
                         limit.report_only);
 }
 
 std::string LimitText(const server::CallerLimits& limit) {
   return JoinLimitParts(
       {{limit.requests_per_second,
-        std::to_string(limit.requests_per_second) + " requests/s"},
+        CountText(limit.requests_per_second, "request") + "/s"},
        {limit.written_bytes_per_second,
         HumanBytes(limit.written_bytes_per_second) + "/s written"},
-       {limit.watchers, std::to_string(limit.watchers) + " watchers"},
-       {limit.leases, std::to_string(limit.leases) + " leases"}},
+       {limit.watchers, CountText(limit.watchers, "watcher")},
+       {limit.leases, CountText(limit.leases, "lease")}},
       limit.report_only);
 }
 

@@ -8,7 +8,6 @@
 #include "base/wire.h"
 #include "client/refusals.h"
 #include "client/store/diff.h"
-#include "client/waiter.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
@@ -26,6 +25,8 @@ constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
 // catch up every 100 ms, so this many reports in a row leave them time to.
 constexpr int kProgressReports = 10;
 constexpr int64_t kFingerprintKeys = 128;
+// Twice this is within the overhead that every server allows a request.
+constexpr size_t kDeadlineKeyBytes = 128 << 10;
 
 enum FingerprintField : uint32_t {
   kPrefixField = 1,
@@ -39,6 +40,17 @@ StatusOr<etcdserverpb::RangeResponse> FirstKeys(State state,
   request.set_keys_only(true);
   request.set_limit(kFingerprintKeys);
   return state.source->Range(request);
+}
+
+// Returns the end of the keys from `first` on that fit into one call.
+size_t EndOfDeadlineCall(const std::vector<std::string>& keys, size_t first) {
+  size_t end = first + 1;
+  for (size_t bytes = keys[first].size();
+       end < keys.size() && end - first < rpc::kMaxDeadlineKeys; ++end) {
+    bytes += keys[end].size();
+    if (bytes > kDeadlineKeyBytes) break;
+  }
+  return end;
 }
 
 // The user may not read the keys, or they are too long for one response.
@@ -101,34 +113,38 @@ StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
   return CallTxn(context_, request);
 }
 
-// The calls are concurrent, as there is one for each key.
 StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
                                            int64_t revision) {
   Deadlines deadlines;
-  if (lacks_deadlines_) return deadlines;
+  // Not CallBytes: --max-request-bytes is for writes, and may be very small.
   ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
-  std::vector<client::Waiter<std::string>> calls(keys.size());
-  for (size_t i = 0; i < keys.size(); ++i) {
+  for (size_t next = 0; next < keys.size() && !lacks_deadlines_;) {
+    const size_t end = EndOfDeadlineCall(keys, next);
     etcdserverpb::RangeRequest request;
-    request.set_key(keys[i]);
+    request.set_key(keys[next]);
     request.set_revision(revision);
-    channel->Call(rpc::kGetWithDeadlineMethod, request.SerializeAsString(),
-                  {.is_read = true}, calls[i].taker());
-  }
-  for (size_t i = 0; i < keys.size(); ++i) {
-    const StatusOr<std::string> response = calls[i].Wait();
-    if (response.status().code() == Code::kUnimplemented ||
-        response.status().reason() == Reason::kDeadlinesUnsupported) {
-      lacks_deadlines_ = true;
-      continue;
-    }
+    std::string bytes = request.SerializeAsString();
+    // A single key may be too long to be sent twice.
+    for (size_t i = next; i < end && end - next > 1; ++i)
+      wire::AppendBytes(&bytes, rpc::kDeadlineKeysField, keys[i]);
+    const StatusOr<std::string> response = channel->CallAndWait(
+        rpc::kGetWithDeadlineMethod, std::move(bytes), {.is_read = true});
+    lacks_deadlines_ =
+        response.status().code() == Code::kUnimplemented ||
+        response.status().reason() == Reason::kDeadlinesUnsupported;
+    if (lacks_deadlines_) break;
     RETURN_IF_ERROR(AsEtcdctl(response.status()));
+    size_t at = next;
     wire::Reader reader(*response);
-    for (wire::Field field; reader.Next(&field);) {
-      if (field.number == rpc::kDeadlineField) {
-        deadlines[keys[i]] = static_cast<int64_t>(field.varint);
-      }
+    for (wire::Field field; at < end && reader.Next(&field);) {
+      if (field.number != rpc::kDeadlineField) continue;
+      if (field.varint != 0)
+        deadlines[keys[at]] = static_cast<int64_t>(field.varint);
+      ++at;
     }
+    if (at != end && end - next > 1)
+      return InternalError("the server has not returned all deadlines");
+    next = end;
   }
   return deadlines;
 }

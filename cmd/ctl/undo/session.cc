@@ -158,7 +158,8 @@ class Session {
     if (writes > 0) {
       *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
     }
-    utl::Progress progress(terminal_, "writing", "keys", writes);
+    utl::Progress progress(terminal_, "writing", writes == 1 ? "key" : "keys",
+                           writes);
     Status status =
         ApplyPlan(&cluster_, plan_.get(), [&](const Change& change, Fate fate) {
           if (fate != Fate::kWritten) {

@@ -18,6 +18,8 @@ const refusal = (error, what) => error.status === 403 ?
 
 const about = ({estimated}, bytes) => (estimated ? '≈ ' : '') + size(bytes);
 
+const counted = (count, noun) => `${whole(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
+
 function share(part) {
   const bar = h('span', {});
   bar.style.width = `${Math.min(100, part * 100)}%`;
@@ -55,16 +57,16 @@ function limitedRows(limited) {
       .map((row) => [
         keyName(row.prefix), whole(row.keys), about(row, row.bytes), about(row, row.history_bytes),
         about(row, row.used_bytes),
-        limitText([[row.max_bytes, size], [row.max_keys, (max) => `${whole(max)} keys`]], row.report_only),
+        limitText([[row.max_bytes, size], [row.max_keys, (max) => counted(max, 'key')]], row.report_only),
         percent(row.full), whole(row.exceeded)]);
 }
 
 function callerLimitRows(limits) {
   return limits.slice(0, SHOWN_LIMITED).map((each) => [keyName(fromText(each.caller)), limitText([
-    [each.requests_per_second, (max) => `${whole(max)} requests/s`],
+    [each.requests_per_second, (max) => `${counted(max, 'request')}/s`],
     [each.written_bytes_per_second, (max) => `${size(max)}/s written`],
-    [each.watchers, (max) => `${whole(max)} watchers`],
-    [each.leases, (max) => `${whole(max)} leases`]], each.report_only)]);
+    [each.watchers, (max) => counted(max, 'watcher')],
+    [each.leases, (max) => counted(max, 'lease')]], each.report_only)]);
 }
 
 // Adds up the members' tables. Each member counts all leases of a user.
