@@ -8,6 +8,7 @@
 
 #include "archive/restore/plan.h"
 #include "archive/restore/restore.h"
+#include "base/long_step.h"
 #include "base/posix/environment.h"
 #include "base/random.h"
 #include "base/strings.h"
@@ -290,10 +291,18 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
                                   .member = member};
   if (source.new_revision) request.new_revision.emplace(*source.new_revision);
   if (source.keep_revision) request.new_revision.emplace();
+  std::optional<LongStep> step;
+  std::string phase;
   const archive::ReplayOptions replay{
       .env = options_.env,
       .progress =
-          [this](const archive::Progress&) {
+          [&](const archive::Progress& progress) {
+            if (!progress.phase.empty() && progress.phase != phase) {
+              phase = progress.phase;
+              step.emplace(logger_, "restoring the archive, " + phase,
+                           LongStep::Unit::kItems, progress.total);
+            }
+            if (step && !progress.phase.empty()) step->Set(progress.done);
             return canceled_ ? Status(Code::kCanceled, "stopped")
                              : Status::Ok();
           },

@@ -90,7 +90,7 @@ std::vector<StreamMethod> Services::Streams() {
   std::vector<StreamMethod> streams = {
       watch_.Watch(), RangeStreamMethod(node_, reads_, loops_.worker),
       LeaseKeepAliveMethod(node_),
-      SnapshotMethod(node_, loops_.copier, linearizable_snapshots_),
+      SnapshotMethod(node_, loops_.copier, linearizable_snapshots_, logger_),
       HealthWatchMethod()};
   for (auto& more : {lock_.Streams(), election_.Streams()}) {
     streams.insert(streams.end(), more.begin(), more.end());

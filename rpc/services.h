@@ -44,6 +44,7 @@ class Services {
       : node_(node),
         loops_(loops),
         linearizable_snapshots_(linearizable_snapshots),
+        logger_(logger),
         reads_(NewReadPool(loops)),
         kv_(node, reads_, options),
         lease_(node),
@@ -69,6 +70,7 @@ class Services {
   server::Node* const node_;
   const ServiceLoops loops_;
   const bool linearizable_snapshots_;
+  Logger* const logger_;
   const std::shared_ptr<server::ReadPool> reads_;
   KvService kv_;
   LeaseService lease_;

@@ -9,8 +9,8 @@
 
 namespace strata::utl {
 
-// "checking: 12345 of 99999 pages, 12%" on stderr, if that is a terminal;
-// erased when the work is done.
+// "checking: 12345 of 99999 pages, 12%, about 9s left" on stderr, if that is a
+// terminal; erased when the work is done.
 class Progress {
  public:
   Progress(const Context& context, std::string what, std::string unit,
@@ -33,6 +33,7 @@ class Progress {
   const uint64_t total_;
   uint64_t done_ = 0;
   bool shown_ = false;
+  const Clock::time_point began_ = Clock::now();
   Clock::time_point next_;
 };
 

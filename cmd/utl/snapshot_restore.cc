@@ -1,12 +1,46 @@
 #include "cmd/utl/snapshot_restore.h"
 
+#include <chrono>
+
 #include "base/bytes.h"
+#include "base/long_step.h"
 #include "base/posix/owner.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/output.h"
+#include "cmd/utl/progress.h"
 
 namespace strata::utl {
 namespace {
+
+// Shows the lines of a LongStep, which have the field "done".
+class StepLineLogger final : public Logger {
+ public:
+  explicit StepLineLogger(const Context& context)
+      : line_(context, "progress", "", 0) {}
+
+  bool Enabled(LogLevel level) const override {
+    return level == LogLevel::kInfo;
+  }
+  void Log(LogLevel, std::string_view message,
+           std::initializer_list<LogField> fields) override {
+    if (fields.size() == 0 || fields.begin()->name != "done") return;
+    const MutexLock lock(&mutex_);
+    line_.Say(std::string(message));
+  }
+
+ private:
+  Mutex mutex_;
+  Progress line_ GUARDED_BY(mutex_);
+};
+
+StatusOr<server::RestoredMember> RestoreAndShow(
+    const Context& context, const server::RestoreOptions& options) {
+  StepLineLogger terminal(context);
+  StepBoard steps(&terminal, [] {
+    return Time(std::chrono::steady_clock::now().time_since_epoch());
+  });
+  return server::RestoreSnapshot(context.env, options, &steps);
+}
 
 line::Outcome Restore(const Context& context, RestoreArguments options) {
   if (context.arguments.size() != 1) {
@@ -18,9 +52,8 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
         "--mark-compacted required if --revision-bump > 0");
   }
   options.restore.snapshot = context.arguments[0];
-  ASSIGN_OR_RETURN(
-      const server::RestoredMember made,
-      server::RestoreSnapshot(context.env, options.restore, Logger::Null()));
+  ASSIGN_OR_RETURN(const server::RestoredMember made,
+                   RestoreAndShow(context, options.restore));
   *context.err << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir,
                                 options.restore.wal_dir);

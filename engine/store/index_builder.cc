@@ -3,8 +3,11 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "base/bytes.h"
+#include "base/long_step.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
 #include "engine/index/layer_merge.h"
@@ -12,7 +15,6 @@
 namespace strata::engine {
 namespace {
 
-constexpr Duration kProgressInterval = std::chrono::seconds(5);
 // Each row is looked up in all runs, but merges delay the start too.
 constexpr size_t kMaxUnmergedRuns = 16;
 
@@ -64,6 +66,24 @@ Status ReadDuring(const Work& work, Loop* helper, View::Iterator* iterator,
   return worked;
 }
 
+// REQUIRES: iterator.Valid(), in the key table
+uint64_t RevisionAtRow(const View::Iterator& iterator) {
+  const std::string_view key = iterator.key();
+  return key.size() < sizeof(uint64_t) ? 0 : LoadBig64(key.data());
+}
+
+// For showing progress. An iterator cannot seek to the end, so this bisects.
+uint64_t LastRowRevision(const View& view) {
+  const auto iterator = view.NewIterator(Table::kKey);
+  int64_t last = 0;
+  for (int64_t bit = int64_t{1} << 62; bit > 0; bit >>= 1) {
+    iterator->Seek(
+        RevisionKey({Revision(last | bit), 0}, /*tombstone=*/false).view());
+    if (iterator->Valid()) last |= bit;
+  }
+  return static_cast<uint64_t>(last);
+}
+
 }  // namespace
 
 IndexBuilder::IndexBuilder(const StoreOptions& options, KeyIndex* index,
@@ -73,8 +93,7 @@ IndexBuilder::IndexBuilder(const StoreOptions& options, KeyIndex* index,
       leases_(leases),
       logger_(logger),
       directory_(options.index_file, options.flusher, /*reclaim_on=*/nullptr),
-      to_files_(options.index_file.env != nullptr),
-      logged_at_(options.flusher->Now()) {}
+      to_files_(options.index_file.env != nullptr) {}
 
 // An attempt that fails leaves keys attached to leases. The next one corrects
 // that, as it reads the last row of each of those keys.
@@ -153,7 +172,15 @@ Status IndexBuilder::AddRowsAfter(const View& view, Revision revision) {
   const size_t value_bytes = index_->options().value_bytes;
   std::array batches = {RestoreBatch(value_bytes), RestoreBatch(value_bytes)};
   RETURN_IF_ERROR(batches[0].Read(iterator.get(), RestoreBatch::kUsualRows));
+  std::optional<LongStep> step;
+  const uint64_t first = iterator->Valid() ? RevisionAtRow(*iterator) : 0;
+  if (iterator->Valid()) {
+    step.emplace(logger_, "building the key index", LongStep::Unit::kRevisions,
+                 std::max(LastRowRevision(view), first) - first,
+                 [loop = options_.flusher] { return loop->Now(); });
+  }
   for (size_t turn = 0; !batches[turn].empty(); turn ^= 1) {
+    if (step && iterator->Valid()) step->Set(RevisionAtRow(*iterator) - first);
     RETURN_IF_ERROR(ReadDuring([&] { return AddBatch(batches[turn]); },
                                options_.helper, iterator.get(),
                                &batches[turn ^ 1]));
@@ -173,11 +200,6 @@ Status IndexBuilder::AddBatch(const RestoreBatch& batch) {
       leases_->Attach(batch[i].key, batch[i].lease);  // a tombstone has none
       RETURN_IF_ERROR(index_->Restore(batch[i]));
     }
-  }
-  if (options_.flusher->Now() - logged_at_ >= kProgressInterval) {
-    logged_at_ = options_.flusher->Now();
-    logger_->Info("still building the key index",
-                  {{"changes-read", index_->changes()}});
   }
   read_bytes_ += batch.bytes();
   const bool full =

@@ -49,7 +49,6 @@ class IndexBuilder {
   bool has_written_ = false;  // a run
   bool write_failed_ = false;
   uint64_t read_bytes_ = 0;
-  Time logged_at_;
 };
 
 }  // namespace strata::engine

@@ -202,6 +202,7 @@ void Compactor::Step() {
   }
   const Time began = worker_->loop()->Now();
   if (!job->began) job->began = began;
+  ShowProgress(*job);
   // The hash may read the whole key table.
   const bool behind = pacer_->IsBehind(kCompacting);
   if (behind) job->hasher = CompactionHasher();
@@ -426,7 +427,25 @@ void Compactor::EndSlice(Compaction* job) {
   if (job->erased_all) on_erased_();
 }
 
+// A stage counts by the share of its changes that have been erased.
+void Compactor::ShowProgress(const Compaction& job) {
+  const auto after_swept = [swept = progress_.swept](Revision revision) {
+    return static_cast<uint64_t>(std::max<int64_t>(revision - swept, 0));
+  };
+  uint64_t left = after_swept(job.at);
+  if (!shown_)
+    shown_.emplace(logger_, "compacting", LongStep::Unit::kRevisions, left);
+  if (slice_.listed && slice_.is_last && slice_.changes > 0) {
+    const double erased = 1 - static_cast<double>(slice_.removed.size()) /
+                                  static_cast<double>(slice_.changes);
+    const auto stage = static_cast<double>(after_swept(progress_.stage));
+    left -= std::min(left, static_cast<uint64_t>(erased * stage));
+  }
+  shown_->Set(shown_->total() - std::min(shown_->total(), left));
+}
+
 void Compactor::Finish(Compaction* job) {
+  shown_.reset();
   logger_->Debug("finished a compaction", {{"revision", job->at.value()}});
   total_ms_.AddMilliseconds(worker_->loop()->Now() - *job->began);
   last_wall_.store(worker_->loop()->WallNow(), std::memory_order_relaxed);

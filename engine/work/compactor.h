@@ -12,6 +12,7 @@
 
 #include "base/histogram.h"
 #include "base/logger.h"
+#include "base/long_step.h"
 #include "base/mutex.h"
 #include "engine/backend.h"
 #include "engine/keyspace/keyspace.h"
@@ -159,6 +160,7 @@ class Compactor {
               Batch* batch) const REQUIRES(kWork);
   Status EraseBatch(const Compaction& job) REQUIRES(kWork);
   void EndSlice(Compaction* job) REQUIRES(kWork);
+  void ShowProgress(const Compaction& job) REQUIRES(kWork);
   void Finish(Compaction* job) REQUIRES(kWork);
 
   Worker* const worker_;
@@ -177,6 +179,7 @@ class Compactor {
 
   Progress progress_ GUARDED_BY(kWork);
   Slice slice_ GUARDED_BY(kWork);
+  std::optional<LongStep> shown_ GUARDED_BY(kWork);
   uint64_t slice_steps_ GUARDED_BY(kWork) = UINT64_MAX;  // at most
   // Whether the stage may list rows that were erased before Open.
   bool resumed_ GUARDED_BY(kWork) = false;

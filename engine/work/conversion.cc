@@ -11,7 +11,6 @@ constexpr uint64_t kConversionStepBytes = 1 << 20;
 constexpr Duration kConversionDelay = std::chrono::seconds(1);
 constexpr Duration kShortestConversionPause = std::chrono::milliseconds(10);
 constexpr Duration kBlockedConversionPause = std::chrono::seconds(5);
-constexpr Duration kConversionReportInterval = std::chrono::seconds(10);
 // Pages that a reader pins count for the quota, next to the rows' new form.
 constexpr uint64_t kMostPinnedBytes = 16 << 20;
 
@@ -33,16 +32,18 @@ void RowConversion::Start() {
 }
 
 void RowConversion::Begin() {
-  total_ = rows_->RevisionsToConvert();
-  if (total_ == 0) return;
+  const uint64_t total = rows_->RevisionsToConvert();
+  if (total == 0) return;
   logger_->Info("compressing the existing data in the background",
-                {{"revisions", total_}});
-  began_ = reported_ = worker_->loop()->Now();
+                {{"revisions", total}});
+  shown_.emplace(logger_, "compressing the existing data",
+                 LongStep::Unit::kRevisions, total,
+                 [loop = worker_->loop()] { return loop->Now(); });
   Step();
 }
 
 void RowConversion::Step() {
-  if (!flusher_->broken().ok()) return;
+  if (!flusher_->broken().ok()) return shown_.reset();
   if (ReadersPinMuch()) {
     return worker_->Post(this, &RowConversion::Step, kBlockedConversionPause);
   }
@@ -52,11 +53,12 @@ void RowConversion::Step() {
   if (!status.ok()) return Fail(status);
   shrinker_->WatchReaders();
   if (const uint64_t left = rows_->RevisionsToConvert(); left > 0) {
-    Report(left);
+    if (shown_) shown_->Set(shown_->total() - std::min(shown_->total(), left));
     const Duration took = worker_->loop()->Now() - began;
     return worker_->Post(this, &RowConversion::Step,
                          std::max(kShortestConversionPause, 3 * took));
   }
+  shown_.reset();
   const BackendSizes sizes = backend_->Sizes();
   logger_->Info("compressed the existing data",
                 {{"live-bytes", sizes.in_use_bytes - sizes.pending_bytes},
@@ -70,25 +72,14 @@ bool RowConversion::ReadersPinMuch() const {
   return pinned > kMostPinnedBytes;
 }
 
-void RowConversion::Report(uint64_t left) {
-  const Time now = worker_->loop()->Now();
-  if (now - reported_ < kConversionReportInterval || left >= total_) return;
-  reported_ = now;
-  const double done =
-      static_cast<double>(total_ - left) / static_cast<double>(total_);
-  const double seconds = std::chrono::duration<double>(now - began_).count();
-  logger_->Info(
-      "still compressing the existing data",
-      {{"percent", static_cast<uint64_t>(100 * done)},
-       {"seconds-left", static_cast<uint64_t>(seconds / done - seconds)}});
-}
-
 void RowConversion::Fail(const Status& status) {
   if (const Status failed = backend_->Sync(); !failed.ok()) {
+    shown_.reset();
     flusher_->Survives(failed);
   } else if (status.code() == Code::kResourceExhausted) {
     worker_->Post(this, &RowConversion::Step, kBlockedConversionPause);
   } else {
+    shown_.reset();
     // Damage that the step met before it changed anything.
     logger_->Warn("cannot compress the existing data", {{"error", status}});
   }

@@ -1,9 +1,10 @@
 #ifndef STRATA_ENGINE_WORK_CONVERSION_H_
 #define STRATA_ENGINE_WORK_CONVERSION_H_
 
-#include <cstdint>
+#include <optional>
 
 #include "base/logger.h"
+#include "base/long_step.h"
 #include "engine/backend.h"
 #include "engine/convertible.h"
 #include "engine/work/memtable_flusher.h"
@@ -31,7 +32,6 @@ class RowConversion {
   void Begin() REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   bool ReadersPinMuch() const REQUIRES(kWork);
-  void Report(uint64_t left) REQUIRES(kWork);
   void Fail(const Status& status) REQUIRES(kWork);
 
   Worker* const worker_;
@@ -41,9 +41,7 @@ class RowConversion {
   ShrinkScheduler* const shrinker_;
   Logger* const logger_;
 
-  uint64_t total_ GUARDED_BY(kWork) = 0;  // revisions
-  Time began_ GUARDED_BY(kWork) = {};
-  Time reported_ GUARDED_BY(kWork) = {};
+  std::optional<LongStep> shown_ GUARDED_BY(kWork);  // set between steps
 };
 
 }  // namespace strata::engine

@@ -112,6 +112,7 @@ bool ShrinkScheduler::Purges() {
 void ShrinkScheduler::EndSteps() {
   backend_->EndShrink();
   moved_at_.reset();
+  shown_.reset();
   purging_ = false;
 }
 
@@ -148,6 +149,15 @@ void ShrinkScheduler::Fail(const Status& status) {
 }
 
 void ShrinkScheduler::Report(const ShrinkProgress& progress) {
+  if (!shown_) {
+    // At worst it packs all pages, and then moves those beyond the new end.
+    const uint64_t live = progress.live_bytes;
+    const uint64_t free =
+        progress.file_bytes - std::min(progress.file_bytes, live);
+    shown_.emplace(logger_, "defragmenting", LongStep::Unit::kBytes,
+                   live + std::min(live, free));
+  }
+  shown_->Set(progress.written_bytes);
   const MutexLock lock(&mutex_);
   for (const auto& request : requests_) {
     if (request->progress == nullptr) continue;

@@ -12,6 +12,7 @@
 
 #include "base/histogram.h"
 #include "base/logger.h"
+#include "base/long_step.h"
 #include "base/mutex.h"
 #include "engine/backend.h"
 #include "engine/shrink.h"
@@ -97,6 +98,7 @@ class ShrinkScheduler {
 
   std::optional<Time> moved_at_ GUARDED_BY(kWork);  // when a step was last made
   bool purging_ GUARDED_BY(kWork) = false;
+  std::optional<LongStep> shown_ GUARDED_BY(kWork);
 
   mutable Mutex mutex_;
   bool unasked_ GUARDED_BY(mutex_) = false;  // an automatic shrink is running

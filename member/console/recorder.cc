@@ -164,6 +164,12 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
     status["archive"] =
         DescribeArchive(options_.archive(), options_.loop->WallNow());
   }
+  if (options_.steps != nullptr) {
+    for (const LongStep::Report& step : options_.steps->Running()) {
+      status["steps"].push_back(Json{
+          {"text", step.Text()}, {"done", step.done}, {"total", step.total}});
+    }
+  }
   node->DescribeFollowers(
       [node, reply, status = std::move(status)](
           const std::vector<server::FollowerState>& followers) mutable {

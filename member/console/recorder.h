@@ -7,6 +7,7 @@
 #include <memory>
 #include <vector>
 
+#include "base/long_step.h"
 #include "base/loop.h"
 #include "rpc/http/handler.h"
 #include "rpc/monitor/call_stats.h"
@@ -29,6 +30,7 @@ struct RecorderOptions {
   std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
   const server::rejoin::Progress* rejoin = nullptr;  // null: no --auto-rejoin
   std::function<server::ArchiveStats()> archive = nullptr;  // null: none
+  const StepBoard* steps = nullptr;  // null: none are shown
 };
 
 // Keeps a member's recent past in bounded memory, for its own console and for
@@ -43,6 +45,7 @@ class Recorder {
     // "run" changes with each start. Only the leader fills in "match". With
     // an archive there is also "archive":{"uploading":true,"lag":0.4,
     //  "entry_age":1.2,"verified_age":null,...}, in seconds; null is never.
+    // While long steps run: "steps":[{"text":"...","done":5,"total":20}].
     kStatus,
     kPlots,     // PlotHistory::Describe, and "run"
     kTimeline,  // Timeline::Describe

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "base/long_step.h"
 #include "rpc/api/header.h"
 #include "rpc/api/health_service.h"
 #include "rpc/api/propose.h"
@@ -81,11 +82,15 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
   }
   server::PeerReport peers = node_->peer_report();
   if (!peers.two_clusters.empty()) response.add_errors(peers.two_clusters);
-  const server::StatusExtension extension = {
+  server::StatusExtension extension = {
       .avoids_leadership = stats.avoids_leadership,
       .awaits_vote = AwaitsVote(*node_),
       .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace()),
       .warnings = std::move(peers.unreachable)};
+  if (const StepBoard* const board = StepBoard::Of(logger_)) {
+    for (const auto& step : board->Running())
+      extension.steps.push_back(step.Text());
+  }
   std::string bytes = response.SerializeAsString();
   extension.AppendTo(&bytes);
   reply(std::move(bytes));

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/long_step.h"
 #include "base/mutex.h"
 #include "engine/meta.h"
 #include "rpc/api/header.h"
@@ -21,10 +22,11 @@ class SnapshotStream : public StreamHandler,
                        public std::enable_shared_from_this<SnapshotStream> {
  public:
   SnapshotStream(server::Node* node, Loop* copier, bool linearizable,
-                 std::shared_ptr<StreamSink> sink)
+                 Logger* logger, std::shared_ptr<StreamSink> sink)
       : node_(node),
         copier_(copier),
         linearizable_(linearizable),
+        logger_(logger),
         sink_(std::move(sink)) {}
 
   bool OnMessage(std::string_view) override {
@@ -64,8 +66,13 @@ class SnapshotStream : public StreamHandler,
     const auto database = [this](const snapshot::ByteSink& sink) {
       return node_->store()->WriteSnapshot(sink);
     };
-    Status status = snapshot::StreamDbSnapshot(
-        database, [this](std::string_view piece) { return Send(piece); });
+    LongStep step(logger_, "sending a backup", LongStep::Unit::kBytes,
+                  expected_bytes_);
+    Status status =
+        snapshot::StreamDbSnapshot(database, [&](std::string_view piece) {
+          step.Set(sent_bytes_);
+          return Send(piece);
+        });
     sink_->Finish(status);
   }
 
@@ -106,6 +113,7 @@ class SnapshotStream : public StreamHandler,
   server::Node* const node_;
   Loop* const copier_;
   const bool linearizable_;
+  Logger* const logger_;
   const std::shared_ptr<StreamSink> sink_;
   // Bound to copier_.
   uint64_t expected_bytes_ = 0;
@@ -119,13 +127,14 @@ class SnapshotStream : public StreamHandler,
 
 }  // namespace
 
-StreamMethod SnapshotMethod(server::Node* node, Loop* copier,
-                            bool linearizable) {
-  return {"/etcdserverpb.Maintenance/Snapshot",
-          [node, copier, linearizable](std::shared_ptr<StreamSink> sink) {
-            return std::make_shared<SnapshotStream>(node, copier, linearizable,
-                                                    std::move(sink));
-          }};
+StreamMethod SnapshotMethod(server::Node* node, Loop* copier, bool linearizable,
+                            Logger* logger) {
+  return {
+      "/etcdserverpb.Maintenance/Snapshot",
+      [node, copier, linearizable, logger](std::shared_ptr<StreamSink> sink) {
+        return std::make_shared<SnapshotStream>(node, copier, linearizable,
+                                                logger, std::move(sink));
+      }};
 }
 
 }  // namespace strata::rpc

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/long_step.h"
 #include "base/text.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/zstd/image_writer.h"
@@ -87,7 +88,7 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
 // Copies the snapshot's database without the trailing checksum, which is
 // verified during the copy.
 Status CopyDatabase(Env* env, const RestoreOptions& options,
-                    const std::string& to) {
+                    const std::string& to, Logger* logger) {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> from,
                    env->Open(options.snapshot, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const uint64_t size, from->Size());
@@ -107,11 +108,13 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
        .name = options.snapshot});
   snapshot::Sha256 checksum;
   std::string piece;
+  LongStep step(logger, "restoring a snapshot", LongStep::Unit::kBytes, bytes);
   for (uint64_t at = 0; at < bytes; at += piece.size()) {
     piece.resize(std::min(kPieceBytes, bytes - at));
     RETURN_IF_ERROR(from->ReadAt(at, piece.size(), piece.data()));
     checksum.Update(piece);
     RETURN_IF_ERROR(writer->Write(piece));
+    step.Add(piece.size());
   }
   if (has_hash && !options.skip_hash_check) {
     std::string expected(snapshot::kSha256Bytes, '\0');
@@ -360,7 +363,7 @@ StatusOr<RestoredMember> StageSnapshot(Env* env, const RestoreOptions& options,
   RETURN_IF_ERROR(env->MakeDirs(paths.snap));
   RETURN_IF_ERROR(options.move_snapshot
                       ? MoveDatabase(env, options.snapshot, paths.database)
-                      : CopyDatabase(env, options, paths.database));
+                      : CopyDatabase(env, options, paths.database, logger));
   const FirstLog log = MakeFirstLog(made.members);
   RestoredMember restored{.data_dir = DataDirOf(options),
                           .member = made.self.id,

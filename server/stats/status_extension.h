@@ -24,6 +24,7 @@ struct StatusExtension {
   static constexpr uint32_t kAwaitsVoteField = 1002;
   static constexpr uint32_t kDiskFullField = 1003;
   static constexpr uint32_t kWarningField = 1004;
+  static constexpr uint32_t kStepField = 1005;
 
   bool avoids_leadership = false;
   // It is listed as a voter, but gets its vote only when it has caught up.
@@ -31,6 +32,7 @@ struct StatusExtension {
   bool disk_full = false;  // its own, whatever the state of the others
   // Not among etcd's errors, as tools take those for bad health.
   std::vector<std::string> warnings = {};
+  std::vector<std::string> steps = {};  // LongStep::Report::Text
 
   // `response` is an encoded StatusResponse.
   void AppendTo(std::string* response) const {
@@ -41,6 +43,9 @@ struct StatusExtension {
     if (disk_full) wire::AppendUint(response, kDiskFullField, 1);
     for (const std::string& warning : warnings) {
       wire::AppendBytes(response, kWarningField, warning);
+    }
+    for (const std::string& step : steps) {
+      wire::AppendBytes(response, kStepField, step);
     }
   }
 
@@ -53,6 +58,7 @@ struct StatusExtension {
       found.disk_full |= field.number == kDiskFullField;
       if (field.number == kWarningField)
         found.warnings.emplace_back(field.bytes);
+      if (field.number == kStepField) found.steps.emplace_back(field.bytes);
     }
     return found;
   }

@@ -29,7 +29,7 @@ line::Outcome Health(Context& context, bool cluster) {
 // Scripts that call this program as etcdctl get only etcd's errors.
 StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
     Context& context, const std::string& endpoint,
-    std::set<std::string>* warnings) {
+    std::set<std::string>* warnings, std::vector<std::string>* steps) {
   constexpr std::string_view kMethod = "/etcdserverpb.Maintenance/Status";
   ASSIGN_OR_RETURN(
       const std::string bytes,
@@ -43,8 +43,10 @@ StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
       status.add_errors(std::string(field.bytes));
     }
   }
-  for (std::string& text : server::StatusExtension::Of(bytes).warnings) {
-    warnings->insert(std::move(text));
+  const auto extension = server::StatusExtension::Of(bytes);
+  warnings->insert(extension.warnings.begin(), extension.warnings.end());
+  for (const std::string& step : extension.steps) {
+    steps->push_back(endpoint + " is " + Printable(step, step.size()));
   }
   return status;
 }
@@ -69,8 +71,9 @@ line::Outcome Statuses(Context& context, bool cluster) {
   ASSIGN_OR_RETURN(const auto endpoints, std::move(listed));
   std::vector<EndpointStatus> statuses;
   std::set<std::string> warnings;  // several members report the same
+  std::vector<std::string> steps;
   for (const std::string& endpoint : endpoints) {
-    const auto answer = ExtendedStatus(context, endpoint, &warnings);
+    const auto answer = ExtendedStatus(context, endpoint, &warnings, &steps);
     if (answer.ok()) {
       statuses.push_back({endpoint, *answer});
     } else {
@@ -80,6 +83,7 @@ line::Outcome Statuses(Context& context, bool cluster) {
   }
   RETURN_IF_ERROR(context.output->Statuses(statuses));
   context.out->flush();
+  for (const std::string& step : steps) *context.err << step << "\n";
   for (const std::string& warning : warnings) {
     *context.err << "Warning: " << Printable(warning, warning.size()) << "\n";
   }

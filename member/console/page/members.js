@@ -52,6 +52,12 @@ function address(url) {
   return safe ? h('a', {href: url.replace(/\/$/, '') + '/console', rel: 'noreferrer'}, url) : url;
 }
 
+// A long step, such as a transfer or a compaction.
+function stepOf({text, done, total}) {
+  const bar = done <= total && total > 0 && h('progress', {max: total, value: done, 'aria-label': text});
+  return h('div', {class: 'step muted'}, bar, text);
+}
+
 function cells(member, view) {
   const health = healthOf(member, view);
   const lag = lagOf(member, view);
@@ -61,7 +67,7 @@ function cells(member, view) {
     [member.name || '(no name yet)', member.id === view.self && h('small', {}, 'this member'),
      h('div', {class: 'id muted'}, member.id)],
     roleOf(member, view),
-    h('span', {class: `health ${tone}`}, health || '…'),
+    h('div', {}, h('span', {class: `health ${tone}`}, health || '…'), (member.status?.steps ?? []).map(stepOf)),
     lag === null ? '–' : whole(lag),
     member.round_trip && !member.silent ? took(member.round_trip) : '–',
     member.status?.strata ? size(member.status.in_use) : '–',
