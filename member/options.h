@@ -108,6 +108,8 @@ struct ServerOptions {
   std::string recovery_id = {};
   bool recovery_discard_later_commits = false;  // of the other members
   bool recovery_skip_revisions = false;
+  // Off: snapshots are sent at node.snapshot_send.bytes_per_second.
+  bool adapt_snapshot_rate = true;
   // If set, the server is an instance of a shared log, and has no peers. Each
   // call returns a new plug-in object for that log.
   std::function<std::shared_ptr<Replication>()> replication = nullptr;

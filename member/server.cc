@@ -11,6 +11,7 @@
 #include "archive/writer/service.h"
 #include "base/bytes.h"
 #include "base/env.h"
+#include "base/long_step.h"
 #include "base/posix/cpu_quota.h"
 #include "base/random.h"
 #include "base/strings.h"
@@ -169,7 +170,9 @@ class RunningServer final : public Server {
  public:
   // `link` is null without a peer port.
   RunningServer(ServerOptions options, ServerHooks hooks, RejoinLink* link)
-      : options_(std::move(options)), hooks_(std::move(hooks)), link_(link) {}
+      : options_(std::move(options)), hooks_(std::move(hooks)), link_(link) {
+    hooks_.logger = logger_;
+  }
   ~RunningServer() override { Stop().IgnoreError(); }
 
   Status Open();
@@ -189,9 +192,10 @@ class RunningServer final : public Server {
   void StopClients();
 
   const ServerOptions options_;
-  const ServerHooks hooks_;
+  ServerHooks hooks_;
   RejoinLink* const link_;
-  Logger* const logger_ = hooks_.logger;
+  StepBoard steps_{hooks_.logger, [this] { return loop_.Now(); }};
+  Logger* const logger_ = &steps_;
   Logger* const archive_logger_ =
       hooks_.archive_logger != nullptr ? hooks_.archive_logger : logger_;
 
@@ -385,6 +389,7 @@ void RunningServer::StartRecorder() {
   if (peers_ != nullptr) options.peers = [this] { return peers_->Stats(); };
   if (rejoin_) options.rejoin = link_->progress;
   options.archive = ArchiveStats();
+  options.steps = &steps_;
   recorder_.emplace(std::move(options));
 }
 
@@ -392,6 +397,12 @@ Status RunningServer::ServePeers() {
   if (peers_ == nullptr) return Status::Ok();
   if (options_.initial_corrupt_check) {
     RETURN_IF_ERROR(peers_->CheckHashes(node_.get()));
+  }
+  if (options_.adapt_snapshot_rate) {
+    peers_->transport()->AdaptSnapshotRate([node = node_.get()] {
+      return rpc::peer::LogEnds{.logged = node->replication().last_index,
+                                .applied = node->store()->applied()};
+    });
   }
   std::vector<rpc::HttpRoute> routes =
       console::PeerReportRoutes(node_.get(), &*recorder_);

@@ -47,6 +47,7 @@ Peer::Peer(Options options)
       messages_in_(options_.stranger ? nullptr : MakeReader(false)),
       appends_in_(options_.stranger ? nullptr : MakeReader(true)),
       snapshots_({.client = options_.snapshot_client,
+                  .sampler = options_.client,
                   .logger = options_.logger,
                   .urls = urls_,
                   .headers = HeaderSource(),
@@ -153,9 +154,10 @@ bool Peer::Enqueue(const raft::Message& message) {
   return outcome == StreamWriter::Outcome::kTaken;
 }
 
-void Peer::SendSnapshot(server::OutgoingSnapshot snapshot) {
+void Peer::SendSnapshot(server::OutgoingSnapshot snapshot, LogProbe probe) {
   snapshots_.Send(std::move(snapshot),
-                  messages_in_ != nullptr && messages_in_->reads_zstd());
+                  messages_in_ != nullptr && messages_in_->reads_zstd(),
+                  std::move(probe));
 }
 
 void Peer::Flush() {

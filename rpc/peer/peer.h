@@ -61,7 +61,7 @@ class Peer {
 
   // Queues the message for the next Flush.
   void Send(const raft::Message& message);
-  void SendSnapshot(server::OutgoingSnapshot snapshot);
+  void SendSnapshot(server::OutgoingSnapshot snapshot, LogProbe probe);
   void Flush();
   // Closes all connections, and stops sending and delivering. Blocks while a
   // snapshot transfer is aborted.

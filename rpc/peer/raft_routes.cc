@@ -174,7 +174,11 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
   Meet(request);
   const std::string* const encoding = request.Find("Content-Encoding");
   const std::string* const name = request.Find("X-Strata-Snapshot");
-  const std::string* const offset = request.Find("X-Strata-Offset");
+  const std::string* const rate = request.Find("X-Strata-Rate");
+  const auto number = [&request](std::string_view header) -> uint64_t {
+    const std::string* const text = request.Find(header);
+    return text == nullptr ? 0 : ParseInteger<uint64_t>(*text).value_or(0);
+  };
   return std::make_shared<SnapshotReceiver>(
       SnapshotReceiver::Options{
           .self = *self,
@@ -183,9 +187,9 @@ RaftRoutes::Handler RaftRoutes::OpenSnapshot(const HttpRequest& request,
           .logger = logger_,
           .compressed = encoding != nullptr && *encoding == "zstd",
           .name = name == nullptr ? "" : *name,
-          .offset = offset == nullptr
-                        ? 0
-                        : ParseInteger<uint64_t>(*offset).value_or(0),
+          .offset = number("X-Strata-Offset"),
+          .expected_bytes = number("X-Strata-Bytes"),
+          .sender_adapts = rate != nullptr && *rate == "adaptive",
           .broken = broken_,
           .counters =
               [host = host_](MemberId from) {

@@ -14,8 +14,8 @@ constexpr size_t kMaxUnread = 1 << 20;
 constexpr size_t kLengthBytes = 8;
 
 // The disk is shared, so after a step that was not short, the receiver pauses
-// for as long as the step took. A step is kStepBytes of input, possibly
-// compressed.
+// for as long as the step took, unless the sender adapts its rate. A step is
+// kStepBytes of input, possibly compressed.
 constexpr size_t kStepBytes = 64 << 10;
 constexpr Duration kShortStep = std::chrono::milliseconds(2);
 constexpr Duration kLongestRest = std::chrono::seconds(1);
@@ -105,7 +105,7 @@ void SnapshotReceiver::Work() {
       }
     }
     const Duration took = Step();
-    if (took < kShortStep) continue;
+    if (took < kShortStep || options_.sender_adapts) continue;
     options_.disk->After(std::min(took, kLongestRest),
                          [self = shared_from_this()] { self->Work(); });
     return;
@@ -166,6 +166,10 @@ Status SnapshotReceiver::TakeHead() {
   from_ = message.from;
   counters_ = options_.counters(from_);
   began_ = options_.disk->Now();
+  step_.emplace(options_.logger,
+                "receiving a snapshot from " + HexId(from_.value()),
+                LongStep::Unit::kBytes, options_.expected_bytes);
+  step_->Resume(options_.offset);
   if (counters_ != nullptr) ++counters_->snapshots_received.under_way;
   if (!options_.name.empty()) options_.broken->Begun(weak_from_this());
   if (options_.offset > 0) return Resume();
@@ -203,6 +207,7 @@ Status SnapshotReceiver::Take(std::string_view bytes) {
     if (whole_)
       return FailedPreconditionError("the snapshot is already complete");
     bytes_ += bytes.size();
+    if (step_) step_->Set(bytes_);
     return options_.gate->With(
         [&](server::Receiver*) { return snapshot_->Write(bytes); },
         UnavailableError("stopping"));
@@ -244,6 +249,7 @@ Status SnapshotReceiver::Finish() {
 }
 
 void SnapshotReceiver::Count(bool ok) {
+  step_.reset();
   if (const auto counters = std::exchange(counters_, nullptr)) {
     counters->snapshots_received.Ended(ok, options_.disk->Now() - began_);
   }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/logger.h"
+#include "base/long_step.h"
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "rpc/http/handler.h"
@@ -69,6 +70,9 @@ class SnapshotReceiver : public HttpHandler,
     // offset.
     std::string name = {};
     uint64_t offset = 0;
+    uint64_t expected_bytes = 0;  // the sender's estimate; 0: none
+    // The sender slows down if the cluster's writes do.
+    bool sender_adapts = false;
     std::shared_ptr<BrokenSnapshots> broken = {};
     // Returns the sender's counters; null if it is not a member.
     std::function<std::shared_ptr<PeerCounters>(MemberId from)> counters = {};
@@ -132,6 +136,7 @@ class SnapshotReceiver : public HttpHandler,
   MemberId from_;
   std::shared_ptr<PeerCounters> counters_;  // null: not counted
   Time began_ = {};
+  std::optional<LongStep> step_;
   std::unique_ptr<server::IncomingSnapshot> snapshot_;
   uint64_t bytes_ = 0;  // of the database, including the offset
 };

@@ -1,20 +1,27 @@
 #include "rpc/peer/snapshot_sender.h"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <future>
 #include <system_error>
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/long_step.h"
 #include "rpc/peer/codec.h"
+#include "rpc/peer/snapshot_rate.h"
 #include "rpc/peer/zstd_stream.h"
 
 namespace strata::rpc::peer {
 namespace {
 
-// The receiver makes the whole snapshot durable before it responds.
-constexpr Duration kIdleTimeout = std::chrono::seconds(60);
+// The receiver makes the whole snapshot durable before it responds, and one
+// that compresses its database copies that once more.
+Duration SnapshotIdleTimeout(uint64_t database_bytes) {
+  constexpr uint64_t kSlowBytesPerSecond = 50 << 20;
+  return std::chrono::seconds(60 + database_bytes / kSlowBytesPerSecond);
+}
 
 Status Cut() { return UnavailableError("the transport has stopped"); }
 
@@ -30,21 +37,19 @@ constexpr Duration kMostCredit = std::chrono::milliseconds(100);
 // A rate limiter.
 class Pace {
  public:
-  Pace(uint64_t bytes_per_second, Time now)
-      : rate_(bytes_per_second), due_(now) {}
+  explicit Pace(Time now) : due_(now) {}
 
-  // Returns how long to wait after sending `bytes`.
-  Duration After(size_t bytes, Time now) {
-    if (rate_ == 0) return Duration::zero();
+  // Returns how long to wait after sending `bytes`, at `rate` in a second.
+  Duration After(size_t bytes, uint64_t rate, Time now) {
+    if (rate == 0) return Duration::zero();
     due_ = std::max(due_, now - kMostCredit) +
            Duration(static_cast<int64_t>(static_cast<double>(bytes) /
-                                         static_cast<double>(rate_) * 1e9));
+                                         static_cast<double>(rate) * 1e9));
     const Duration early = due_ - now;
     return early < kLeastWait ? Duration::zero() : early;
   }
 
  private:
-  const uint64_t rate_;
   Time due_;  // of the bytes sent so far
 };
 
@@ -87,7 +92,67 @@ Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
 
 }  // namespace
 
-void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool is_strata) {
+// Runs a SnapshotRate while it exists. The samples are taken on another thread,
+// because the sender's may be blocked just when writes are slow.
+class SnapshotSender::AdaptiveRate {
+ public:
+  AdaptiveRate(HttpClient* sampler, LogProbe probe)
+      : state_(std::make_shared<State>(sampler, std::move(probe))) {
+    Sample(state_);
+  }
+  ~AdaptiveRate() {
+    const MutexLock lock(&state_->mutex);
+    state_->probe = nullptr;
+  }
+
+  // Counts `bytes` as sent, and returns the current rate.
+  uint64_t Count(size_t bytes) {
+    state_->sent_bytes += bytes;
+    return state_->bytes_per_second;
+  }
+
+ private:
+  struct State {
+    State(HttpClient* client, LogProbe log_probe)
+        : sampler(client), probe(std::move(log_probe)), rate(client->Now()) {}
+
+    HttpClient* const sampler;
+    // The sender takes no lock: it has a low priority, and the sampler's thread
+    // carries heartbeats.
+    std::atomic<uint64_t> sent_bytes = 0;
+    std::atomic<uint64_t> bytes_per_second = 0;
+    Mutex mutex;
+    LogProbe probe GUARDED_BY(mutex);  // null: the transfer has ended
+    SnapshotRate rate GUARDED_BY(mutex);
+  };
+
+  static void Sample(const std::shared_ptr<State>& state) {
+    {
+      const MutexLock lock(&state->mutex);
+      if (state->probe == nullptr) return;
+      const LogEnds ends = state->probe();
+      state->rate.Sample(state->sampler->Now(), ends.logged, ends.applied,
+                         state->sent_bytes);
+      state->bytes_per_second = state->rate.bytes_per_second();
+    }
+    state->sampler->After(SnapshotRate::kSamplePeriod,
+                          [state] { Sample(state); });
+  }
+
+  const std::shared_ptr<State> state_;
+};
+
+// What the attempts to send one snapshot share.
+struct SnapshotSender::Transfer {
+  const server::OutgoingSnapshot& snapshot;
+  bool is_strata;
+  std::string name;  // empty unless is_strata
+  LongStep step;
+  std::unique_ptr<AdaptiveRate> rate;  // null: it is fixed
+};
+
+void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool is_strata,
+                          LogProbe probe) {
   const MutexLock lock(&mutex_);
   if (stopped_) return snapshot.done(false);
   try {
@@ -97,12 +162,12 @@ void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool is_strata) {
     return snapshot.done(false);  // raft sends it again
   }
   auto shared = std::make_shared<server::OutgoingSnapshot>(std::move(snapshot));
-  thread_->Post([this, shared, is_strata] {
+  thread_->Post([this, shared, is_strata, probe = std::move(probe)] {
     const std::string to = HexId(shared->message.to.value());
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
     ++counters->under_way;
     const Time began = options_.client->Now();
-    const Status status = SendAll(*shared, is_strata);
+    const Status status = SendAll(*shared, is_strata, probe);
     counters->Ended(status.ok(), options_.client->Now() - began);
     if (!status.ok()) {
       options_.logger->Warn("failed to send database snapshot",
@@ -158,7 +223,7 @@ std::optional<uint64_t> SnapshotSender::QueryProgress(const std::string& name) {
 }
 
 Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
-                               bool is_strata) {
+                               bool is_strata, const LogProbe& probe) {
   // A new member may need a snapshot before it has opened a stream, whose
   // headers would show that it runs Strata.
   is_strata = is_strata || QueryProgress("none").has_value();
@@ -168,7 +233,16 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
       is_strata ? HexId(metadata.index.value()) + "-" +
                       std::to_string(options_.client->Now().count())
                 : "";
-  Outcome outcome = SendFrom(snapshot, is_strata, name, 0);
+  // One that is due from the start replaces one that came too late.
+  const bool adapts = probe != nullptr && snapshot.due() < 1;
+  Transfer transfer{
+      snapshot, is_strata, name,
+      LongStep(options_.logger,
+               "sending a snapshot to " + HexId(snapshot.message.to.value()),
+               LongStep::Unit::kBytes, snapshot.database_bytes),
+      adapts ? std::make_unique<AdaptiveRate>(options_.sampler, probe)
+             : nullptr};
+  Outcome outcome = SendFrom(&transfer, 0);
   Duration delay = kFirstDelay;
   for (int tries = 1; tries < kTries && is_strata && outcome.broken; ++tries) {
     if (stopped()) break;
@@ -179,13 +253,12 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
     if (!offset.has_value()) continue;
     options_.logger->Info("resuming an interrupted snapshot transfer",
                           {{"from-byte", *offset}});
-    outcome = SendFrom(snapshot, is_strata, name, *offset);
+    outcome = SendFrom(&transfer, *offset);
   }
   return outcome.status;
 }
 
-FetchRequest SnapshotSender::MakeRequest(bool is_strata,
-                                         const std::string& name,
+FetchRequest SnapshotSender::MakeRequest(const Transfer& transfer,
                                          uint64_t offset) const {
   FetchRequest request;
   request.url = options_.urls->Pick();
@@ -194,29 +267,33 @@ FetchRequest SnapshotSender::MakeRequest(bool is_strata,
   request.headers = options_.headers();
   request.headers.emplace_back("Content-Type", "application/octet-stream");
   request.own_connection = true;
-  if (is_strata) {
+  if (transfer.is_strata) {
     if (options_.compress) {
       request.headers.emplace_back("Content-Encoding", "zstd");
     }
-    request.headers.emplace_back("X-Strata-Snapshot", name);
+    request.headers.emplace_back("X-Strata-Snapshot", transfer.name);
     request.headers.emplace_back("X-Strata-Offset", std::to_string(offset));
+    request.headers.emplace_back(
+        "X-Strata-Bytes", std::to_string(transfer.snapshot.database_bytes));
+    if (transfer.rate != nullptr)
+      request.headers.emplace_back("X-Strata-Rate", "adaptive");
   }
   request.streams_body = true;
-  request.idle_timeout = kIdleTimeout;
+  request.idle_timeout = SnapshotIdleTimeout(transfer.snapshot.database_bytes);
   return request;
 }
 
 // The request begins only when there are bytes to send. A large store can take
 // longer to produce the first one than either end lets a connection idle.
-SnapshotSender::Outcome SnapshotSender::SendFrom(
-    const server::OutgoingSnapshot& snapshot, bool is_strata,
-    const std::string& name, uint64_t offset) {
-  const bool compress = is_strata && options_.compress;
-  const FetchRequest request = MakeRequest(is_strata, name, offset);
+SnapshotSender::Outcome SnapshotSender::SendFrom(Transfer* transfer,
+                                                 uint64_t offset) {
+  const server::OutgoingSnapshot& snapshot = transfer->snapshot;
+  const bool compress = transfer->is_strata && options_.compress;
+  const FetchRequest request = MakeRequest(*transfer, offset);
   const std::string& url = request.url;
   auto answer = std::make_shared<std::promise<StatusOr<HttpResponse>>>();
   std::shared_ptr<Fetch> fetch;
-  Pace pace(options_.bytes_per_second, options_.client->Now());
+  Pace pace(options_.client->Now());
   uint64_t sent = offset;
   const auto wait = [&](std::string_view bytes) {
     if (bytes.empty()) return stopped() ? Cut() : Status::Ok();
@@ -225,11 +302,16 @@ SnapshotSender::Outcome SnapshotSender::SendFrom(
         answer->set_value(std::move(response));
       });
       if (fetch == nullptr) return Cut();
+      transfer->step.Resume(offset);
     }
+    const uint64_t rate = transfer->rate != nullptr
+                              ? transfer->rate->Count(bytes.size())
+                              : options_.bytes_per_second;
     if (!IsLate(snapshot, sent)) {
-      Wait(pace.After(bytes.size(), options_.client->Now()));
+      Wait(pace.After(bytes.size(), rate, options_.client->Now()));
     }
     sent += bytes.size();
+    transfer->step.Set(sent);
     return Status::Ok();
   };
   const auto send = [&](std::string_view bytes) {

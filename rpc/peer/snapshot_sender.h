@@ -11,6 +11,7 @@
 #include "base/mutex.h"
 #include "rpc/http/client.h"
 #include "rpc/peer/stats.h"
+#include "rpc/peer/transport.h"
 #include "rpc/peer/urls.h"
 #include "server/replication/transport.h"
 
@@ -21,12 +22,14 @@ namespace strata::rpc::peer {
 class SnapshotSender {
  public:
   struct Options {
-    HttpClient* client = nullptr;  // dedicated: it may be busy for long
+    HttpClient* client = nullptr;   // dedicated: it may be busy for long
+    HttpClient* sampler = nullptr;  // its thread has the normal priority
     Logger* logger = nullptr;
     std::shared_ptr<Urls> urls = {};
     std::function<std::vector<HttpRequest::Header>()> headers = {};
     std::shared_ptr<PeerCounters> counters = {};
-    // The rate limit for the database, unless it is overdue; 0: unlimited.
+    // The rate limit for the database, unless it is overdue or the rate adapts;
+    // 0: unlimited.
     uint64_t bytes_per_second = 0;
     bool compress = true;  // for Strata members
   };
@@ -35,8 +38,8 @@ class SnapshotSender {
 
   // `snapshot.done` is called on the sender's thread. `is_strata` means that
   // the receiver is known to be a Strata member, which supports zstd and
-  // resumption; otherwise it is queried.
-  void Send(server::OutgoingSnapshot snapshot, bool is_strata);
+  // resumption; otherwise it is queried. With a `probe`, the rate adapts.
+  void Send(server::OutgoingSnapshot snapshot, bool is_strata, LogProbe probe);
   // Aborts the transfers, and blocks until every `done` has been called.
   void Stop();
 
@@ -46,11 +49,13 @@ class SnapshotSender {
     Status status = {};
     bool broken = false;
   };
-  Status SendAll(const server::OutgoingSnapshot& snapshot, bool is_strata);
-  FetchRequest MakeRequest(bool is_strata, const std::string& name,
-                           uint64_t offset) const;
-  Outcome SendFrom(const server::OutgoingSnapshot& snapshot, bool is_strata,
-                   const std::string& name, uint64_t offset);
+  class AdaptiveRate;
+  struct Transfer;
+
+  Status SendAll(const server::OutgoingSnapshot& snapshot, bool is_strata,
+                 const LogProbe& probe);
+  FetchRequest MakeRequest(const Transfer& transfer, uint64_t offset) const;
+  Outcome SendFrom(Transfer* transfer, uint64_t offset);
   std::optional<uint64_t> QueryProgress(const std::string& name);
   void Wait(Duration delay);
   bool stopped();

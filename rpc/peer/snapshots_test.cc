@@ -183,6 +183,15 @@ TEST_F(SnapshotsTest, OnlyWhatIsDueIsSentFasterThanAllowed) {
   EXPECT_GT(std::chrono::steady_clock::now() - begin, milliseconds(500));
 }
 
+// At the fixed rate it would take an hour.
+TEST_F(SnapshotsTest, AnAdaptiveRateReplacesTheFixedOne) {
+  Member three(3, 0xc, {}, {}, {.bytes_per_second = 10'000});
+  three.transport->AdaptSnapshotRate([] { return LogEnds(); });
+  three.transport->SetPeer(MemberId(2), {two_.url()});
+  three.transport->SendSnapshot(Snapshot(36'000'000, Told()));
+  EXPECT_TRUE(one_.inbox.Await([&] { return sent_ == 1; }));
+}
+
 // Other users of the disk get an equal share.
 TEST_F(SnapshotsTest, ASlowDiskRestsBetweenWrites) {
   Connect();

@@ -42,6 +42,10 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
     client_->After(Peer::kTickPeriod, [this] { Tick(); });
   }
   void Stop() override;
+  void AdaptSnapshotRate(LogProbe probe) override {
+    const SharedMutex::Exclusive lock(&mutex_);
+    probe_ = std::move(probe);
+  }
   void Identify(const PeerIdentity& self) override;
   std::optional<PeerIdentity> Self() const override;
   void Send(std::vector<raft::Message> messages) override;
@@ -95,6 +99,7 @@ class HttpTransport : public PeerTransport, private RaftRoutes::Host {
 
   mutable SharedMutex mutex_;
   std::optional<PeerIdentity> self_ GUARDED_BY(mutex_);
+  LogProbe probe_ GUARDED_BY(mutex_);
   // Peers that were set before Identify.
   std::map<MemberId, std::vector<std::string>> unmade_ GUARDED_BY(mutex_);
   Peers peers_ GUARDED_BY(mutex_);
@@ -222,7 +227,12 @@ void HttpTransport::Send(std::vector<raft::Message> messages) {
 void HttpTransport::SendSnapshot(server::OutgoingSnapshot snapshot) {
   const auto peer = FindPeer(snapshot.message.to);
   if (peer == nullptr) return snapshot.done(false);
-  peer->SendSnapshot(std::move(snapshot));
+  LogProbe probe;
+  {
+    const SharedMutex::Shared lock(&mutex_);
+    probe = probe_;
+  }
+  peer->SendSnapshot(std::move(snapshot), std::move(probe));
 }
 
 void HttpTransport::SetPeer(MemberId member, std::vector<std::string> urls) {

@@ -1,6 +1,7 @@
 #ifndef STRATA_RPC_PEER_TRANSPORT_H_
 #define STRATA_RPC_PEER_TRANSPORT_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -16,6 +17,13 @@
 
 namespace strata::rpc::peer {
 
+// How far this member has logged and applied entries.
+struct LogEnds {
+  LogIndex logged;
+  LogIndex applied;
+};
+using LogProbe = std::function<LogEnds()>;
+
 // The transport between real members: etcd's peer protocol (format.md) over
 // HTTP/1.1. It dials other members. Their requests arrive through Routes(),
 // which the peer port must serve.
@@ -28,6 +36,11 @@ class PeerTransport : public server::Transport {
       Logger* logger, TlsContext* tls = nullptr,
       const server::SnapshotSendOptions& snapshots = {},
       const NodeLoops& loops = {});
+
+  // From now on the rate of snapshots adapts to the latency of writes
+  // (snapshot_rate.h), in place of the fixed one. `probe` is called often, on
+  // any thread, until Stop; it must not block.
+  virtual void AdaptSnapshotRate(LogProbe probe) = 0;
 
   // Sets this member's identity. Until then nothing is sent, and requests get
   // 503. Any thread, once.

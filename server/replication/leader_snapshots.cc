@@ -1,5 +1,6 @@
 #include "server/replication/leader_snapshots.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -22,13 +23,22 @@ void LeaderSnapshots::Postpone(MemberId to) {
   offers_.Failed(to, world_.loop->Now());
 }
 
-// The entries that follow a snapshot must fit in a memory limit. Half of them
-// may arrive during the transfer, and the rest while the member installs it. If
-// the last snapshot still arrived too late, this one is due immediately.
-std::function<double()> LeaderSnapshots::Due(MemberId to) const {
+// The entries that follow a snapshot should fit in a memory limit. Half of them
+// may arrive during the transfer, and the rest while the member installs it. A
+// large snapshot would then always be overdue, so its log may use the disk
+// (LogSpill), and grow to a quarter of the database. If the last snapshot still
+// arrived too late, this one is due immediately.
+std::function<double()> LeaderSnapshots::Due(MemberId to,
+                                             uint64_t database_bytes) const {
   if (holds_.WasSent(to)) return [] { return 1.0; };
+  uint64_t log_bytes = max_log_bytes_ / 2;
+  if (database_bytes / 4 > log_bytes && !spill_directory_.empty()) {
+    const StatusOr<uint64_t> free = world_.env->FreeBytes(spill_directory_);
+    const uint64_t half_of_spill = free.ok() ? *free / 8 : 0;
+    log_bytes = std::clamp(half_of_spill, log_bytes, database_bytes / 4);
+  }
   return [logged = logged_bytes_, before = logged_bytes_->load(),
-          room = static_cast<double>(max_log_bytes_) / 2] {
+          room = static_cast<double>(log_bytes)] {
     return static_cast<double>(logged->load() - before) / room;
   };
 }
@@ -44,7 +54,7 @@ void LeaderSnapshots::Hand(MemberId to, Term term,
     return Postpone(to);
   }
   const LogIndex index = snapshot->message.snapshot->metadata.index;
-  snapshot->due = Due(to);
+  snapshot->due = Due(to, snapshot->database_bytes);
   holds_.Sending(to, index, snapshot->database_bytes);
   snapshot->done = [this, to, term](bool ok) {
     inbox_->Run([this, to, term, ok] { Sent(to, term, ok); });

@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -28,12 +30,14 @@ namespace strata::server {
 // Used by RaftShell, on the node's loop only.
 class LeaderSnapshots {
  public:
-  // All pointers, and what `world` points to, outlive this object.
+  // All pointers, and what `world` points to, outlive this object. The log
+  // that does not fit in `max_log_bytes` is kept in `spill_directory`.
   LeaderSnapshots(const RaftReplicatorDeps& world, uint64_t max_log_bytes,
                   raft::Raft* raft, ReplicatedMachine* machine,
-                  RaftInbox* inbox)
+                  RaftInbox* inbox, std::string spill_directory = "")
       : world_(world),
         max_log_bytes_(max_log_bytes),
+        spill_directory_(std::move(spill_directory)),
         raft_(raft),
         machine_(machine),
         inbox_(inbox) {}
@@ -62,12 +66,13 @@ class LeaderSnapshots {
   bool LeadsIn(Term term) const {
     return raft_->is_leader() && raft_->term() == term;
   }
-  std::function<double()> Due(MemberId to) const;
+  std::function<double()> Due(MemberId to, uint64_t database_bytes) const;
   void Hand(MemberId to, Term term, StatusOr<OutgoingSnapshot> snapshot);
   void Sent(MemberId to, Term term, bool ok);
 
   const RaftReplicatorDeps world_;
   const uint64_t max_log_bytes_;
+  const std::string spill_directory_;
   raft::Raft* const raft_;
   ReplicatedMachine* const machine_;
   RaftInbox* const inbox_;

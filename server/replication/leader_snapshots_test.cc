@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
 #include "server/replication/raft_inbox.h"
 #include "server/replication/raft_log.h"
@@ -48,6 +49,7 @@ class LeaderSnapshotsTest : public testing::Test {
     for (const auto& task : work.tasks) task();
   }
 
+  FakeEnv env_;
   SimWorld world_;
   std::unique_ptr<SimLoop> loop_ = world_.NewLoop("node");
   FakeMachine machine_;
@@ -62,13 +64,14 @@ class LeaderSnapshotsTest : public testing::Test {
        .conf_state = {.voters = {kSelf}, .learners = {kOthers[0]}}},
       &log_};
   const RaftReplicatorOptions options_;
-  const RaftReplicatorDeps outside_{.loop = loop_.get(),
+  const RaftReplicatorDeps outside_{.env = &env_,
+                                    .loop = loop_.get(),
                                     .transport = &transport_,
                                     .logger = Logger::Null(),
                                     .counters = &counters_};
   RaftInbox inbox_{loop_.get(), &counters_, [] {}};
-  LeaderSnapshots snapshots_{outside_, /*max_log_bytes=*/1000, &raft_,
-                             &machine_, &inbox_};
+  LeaderSnapshots snapshots_{
+      outside_, /*max_log_bytes=*/1000, &raft_, &machine_, &inbox_, "snap"};
   RaftReceiver receiver_{&options_, outside_, &raft_, &machine_, &inbox_};
 };
 
@@ -95,6 +98,19 @@ TEST_F(LeaderSnapshotsTest, AllIsDueWhenHalfOfTheLogsRoomIsTaken) {
   EXPECT_EQ(snapshot.due(), 0.25);
   snapshots_.Logged(375);
   EXPECT_EQ(snapshot.due(), 1);
+}
+
+TEST_F(LeaderSnapshotsTest, TheLogOfALargeOneMayGrowIfTheDiskHasTheSpace) {
+  ASSERT_TRUE(env_.MakeDirs("snap").ok());
+  machine_.database_bytes = 400'000;
+  for (const auto& [capacity, log_bytes] :
+       {std::pair(1 << 30, 100'000), {80'000, 10'000}, {100, 500}}) {
+    env_.SetCapacity(env_.UsedBytes() + capacity);
+    Send(LogIndex(5), raft_.term());
+    snapshots_.Logged(log_bytes / 2);
+    EXPECT_EQ(transport_.snapshots.back().due(), 0.5) << capacity;
+    End(false);
+  }
 }
 
 TEST_F(LeaderSnapshotsTest, OneThatFailsHoldsNothing) {

@@ -75,8 +75,10 @@ class FakeMachine final : public ReplicatedMachine {
     const auto make = [this, message = std::move(message),
                        done = std::move(done)] {
       if (!snapshot_error.ok()) return done(snapshot_error);
-      done(OutgoingSnapshot{
-          .message = message, .write_database = {}, .done = {}});
+      done(OutgoingSnapshot{.message = message,
+                            .write_database = {},
+                            .database_bytes = database_bytes,
+                            .done = {}});
     };
     making.push_back(make);
     if (!makes_slowly) MakeAll();
@@ -99,6 +101,7 @@ class FakeMachine final : public ReplicatedMachine {
   std::function<void()> before_apply;
   Status failed;
   Status snapshot_error;
+  uint64_t database_bytes = 0;
   bool has_room = true;
   bool halted = false;
   int snapshots_asked = 0;

@@ -88,13 +88,19 @@ void AddClusteringFlags(StratadOptions* options, line::Flags* flags) {
       line::Store(&node->level, Level::Parse));
 }
 
-void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags) {
+void AddSnapshotSendFlags(StratadOptions* options, line::Flags* flags) {
   flags->Group("Snapshot transfer");
-  flags->AddSize("snapshot-send-bytes-per-second",
-                 &node->snapshot_send.bytes_per_second,
-                 "Strata only: rate limit for sending a snapshot to a member "
-                 "(0: no limit). Exceeded if the leader would otherwise "
-                 "compact the log that follows the snapshot.");
+  server::NodeOptions* const node = &options->node;
+  line::Flag* const rate = flags->AddSize(
+      "snapshot-send-bytes-per-second", &node->snapshot_send.bytes_per_second,
+      "Strata only: rate limit for sending a snapshot to a member (0: no "
+      "limit; auto: as fast as keeps writes quick). Exceeded if the leader "
+      "would otherwise compact the log that follows the snapshot.");
+  rate->shown_default = "auto";
+  rate->set = [options, set_size = rate->set](const std::string& value) {
+    options->adapt_snapshot_rate = value == "auto";
+    return options->adapt_snapshot_rate ? Status::Ok() : set_size(value);
+  };
   flags->Add("snapshot-send-compressed", &node->snapshot_send.compress,
              "Strata only: use zstd between Strata members.");
 }

@@ -114,7 +114,7 @@ Flags::Flags(StratadOptions* options) {
   AddHttpFlags(options, &set);
   AddLeaseFlags(options, &set);
   AddCorruptionFlags(options, &set);
-  AddSnapshotSendFlags(&options->node, &set);
+  AddSnapshotSendFlags(options, &set);
   AddArchiveFlags(&options->archive, &set);
   AddStandbyFlags(&options->standby, &set);
   AddRecoveryFlags(options, &set);

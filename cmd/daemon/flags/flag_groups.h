@@ -28,7 +28,7 @@ void AddBackendFlags(StratadOptions* options, line::Flags* flags);
 
 // cluster_flags.cc
 void AddClusteringFlags(StratadOptions* options, line::Flags* flags);
-void AddSnapshotSendFlags(server::NodeOptions* node, line::Flags* flags);
+void AddSnapshotSendFlags(StratadOptions* options, line::Flags* flags);
 void AddCorruptionFlags(StratadOptions* options, line::Flags* flags);
 void AddLeaseFlags(StratadOptions* options, line::Flags* flags);
 
