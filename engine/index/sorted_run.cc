@@ -165,38 +165,47 @@ class SortedRun::Cursor final : public LayerCursor {
     if (gap_ > kLeafSlots / 2 || reverse_) WarmNextLeaf();
     if (reverse_ || !slot.equal) return Next();
     ++gap_;
-    WarmRecords();
     return true;
   }
 
   StatusOr<bool> Next() override {
     if (gap_ == (reverse_ ? 0 : leaf_.size)) return MoveTo(next_leaf());
-    // Most steps of a scan stay in their block.
-    if (!reverse_ && gap_ == leaf_.next && gap_ > 0 &&
-        leaf_.offsets[gap_] == leaf_.offsets[gap_ - 1]) {
-      leaf_.block.Next(&record_);
-      record_.live_before = (leaf_.live_before >> gap_ & 1) != 0;
-      leaf_.next = ++gap_;
-      return true;
-    }
+    if (!reverse_ && gap_ == leaf_.next) return NextInOrder();
     if (!run_->ReadRecord(&leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
                           &record_)) {
       return run_->damage();
     }
-    WarmRecords();
+    if (leaf_.next == leaf_.first + 1)
+      WarmAfter(leaf_.begin + leaf_.offsets[leaf_.first]);
     return true;
   }
 
  private:
+  // ReadRecord for the slot after the last one read, as in most steps of a
+  // scan.
+  [[gnu::always_inline]] StatusOr<bool> NextInOrder() {
+    const uint16_t offset = leaf_.offsets[gap_];
+    if (gap_ == 0 || offset != leaf_.offsets[gap_ - 1]) {
+      if (!run_->ReadBlock(leaf_.begin + offset, &leaf_, &buffer_))
+        return run_->damage();
+      leaf_.first = gap_;
+      WarmAfter(leaf_.begin + offset);
+    }
+    leaf_.block.Next(&record_);
+    record_.live_before = (leaf_.live_before >> gap_ & 1) != 0;
+    record_.layer = run_;
+    leaf_.next = ++gap_;
+    return true;
+  }
   uint64_t next_leaf() const {
     return reverse_ ? uint64_t{leaf_.number} - 1 : uint64_t{leaf_.number} + 1;
   }
-  // A walk's first records have been prefetched by its search.
-  void WarmRecords() const {
-    if (leaf_.next != leaf_.first + 1) return;  // once for each block
-    const uint64_t ahead =
-        reverse_ ? record_.older_at - kCursorWarmBytes
-                 : record_.older_at + kCursorWarmBytes - kBlockWarmBytes;
+  // Called once for each block. A walk's first blocks have been prefetched by
+  // its search.
+  void WarmAfter(uint64_t offset) const {
+    const uint64_t ahead = reverse_
+                               ? offset - kCursorWarmBytes
+                               : offset + kCursorWarmBytes - kBlockWarmBytes;
     if (ahead < run_->bytes())
       PrefetchLines(&run_->bytes_[ahead], kBlockWarmBytes);
   }
@@ -367,8 +376,8 @@ bool SortedRun::ReadLeaf(uint64_t number, Leaf* leaf) const {
          (leaf->number == number || Fail(TableOffset(number)));
 }
 
-bool SortedRun::ReadBlock(uint64_t offset, Leaf* leaf,
-                          RecordBuffer* buffer) const {
+[[gnu::always_inline]] inline bool SortedRun::ReadBlock(
+    uint64_t offset, Leaf* leaf, RecordBuffer* buffer) const {
   std::string_view rest(&bytes_[offset + kChecksumBytes], &bytes_[leaf->end]);
   uint64_t size = 0;
   if (!ConsumeVarint64(&rest, &size) || size > rest.size()) return Fail(offset);
