@@ -1,5 +1,6 @@
 #include "wal/format.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstring>
 
@@ -31,13 +32,16 @@ void AppendFrame(std::string* out, RecordType type, uint32_t crc,
   const auto number = static_cast<uint64_t>(type);
   const uint64_t body_bytes =
       2 + VarintSize(number) + VarintSize(crc) + wire::NonEmptySize(data);
-  const size_t start = out->size();
-  out->append(kLengthBytes + body_bytes + PadBytes(body_bytes), '\0');
-  char* at = out->data() + start;
-  StoreLittle64(at, LengthField(body_bytes));
-  at = wire::StoreUint(at + kLengthBytes, kType, number);
+  char head[kLengthBytes + 3 * wire::kMaxHeadBytes];
+  StoreLittle64(head, LengthField(body_bytes));
+  char* at = wire::StoreUint(head + kLengthBytes, kType, number);
   at = wire::StoreUint(at, kCrc, crc);
-  if (!data.empty()) wire::StoreBytes(at, kData, data);
+  if (!data.empty()) at = wire::StoreLength(at, kData, data.size());
+  const size_t end =
+      out->size() + kLengthBytes + body_bytes + PadBytes(body_bytes);
+  // One allocation at most, so that a failure leaves no part of a record.
+  if (end > out->capacity()) out->reserve(std::max(end, 2 * out->capacity()));
+  out->append(head, at - head).append(data).resize(end);
 }
 
 // The start of an entry record whose checksum is 0: a body of 8,192 bytes, of
@@ -45,6 +49,11 @@ void AppendFrame(std::string* out, RecordType type, uint32_t crc,
 constexpr std::string_view kPlaceholder(
     "\x00\x20\0\0\0\0\0\0\x08\x02\x10\x00\x1a\xf9\x3f\0", 16);
 constexpr uint64_t kPlaceholderFrameBytes = kLengthBytes + 8192;
+// The same with a body of 65,536 bytes, for records of more than a page.
+constexpr std::string_view kLongPlaceholder(
+    "\0\0\x01\0\0\0\0\0\x08\x02\x10\x00\x1a\xf8\xff\x03", 16);
+constexpr uint64_t kLongPlaceholderFrameBytes = kLengthBytes + 65536;
+constexpr uint64_t kStoredPageBytes = 4096;
 
 // Stores 16 bytes with one instruction, after all earlier stores and before all
 // later ones.
@@ -117,21 +126,30 @@ void AppendCrcRecord(std::string* out, uint32_t crc) {
 bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes) {
   // Pages are written back at different times, so the disk could get the real
   // head in one page and an unfinished copy in the next.
-  constexpr uint64_t kPageBytes = 4096;
-  static_assert(kPageBytes + 2 * kSectorBytes <= kPlaceholderFrameBytes);
+  static_assert(kStoredPageBytes + 2 * kSectorBytes <= kPlaceholderFrameBytes);
   return offset % kSectorBytes + kPlaceholder.size() <= kSectorBytes &&
-         offset % kPageBytes + bytes <= kPageBytes &&
+         offset % kStoredPageBytes + bytes <= kStoredPageBytes &&
          offset + kPlaceholderFrameBytes <= segment_bytes;
 }
 
+bool CanStoreUnsyncedRecords(uint64_t offset, uint64_t bytes,
+                             uint64_t segment_bytes) {
+  return offset % kStoredPageBytes + kPlaceholder.size() <= kStoredPageBytes &&
+         bytes + 2 * kSectorBytes <= kLongPlaceholderFrameBytes &&
+         offset + kLongPlaceholderFrameBytes <= segment_bytes;
+}
+
 void StoreRecords(std::string_view records, char* out) {
-  StoreHead(kPlaceholder.data(), out);
+  const std::string_view placeholder =
+      records.size() <= kStoredPageBytes ? kPlaceholder : kLongPlaceholder;
+  StoreHead(placeholder.data(), out);
   records.copy(out + kPlaceholder.size(), records.size(), kPlaceholder.size());
   StoreHead(records.data(), out);
 }
 
 bool HasPlaceholder(std::string_view segment, uint64_t offset) {
-  return segment.substr(offset).starts_with(kPlaceholder);
+  const std::string_view head = segment.substr(offset, kPlaceholder.size());
+  return head == kPlaceholder || head == kLongPlaceholder;
 }
 
 Frame ParseFrame(std::string_view segment, uint64_t offset) {

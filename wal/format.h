@@ -46,9 +46,12 @@ void AppendCrcRecord(std::string* out, uint32_t crc);
 
 // Copies whole `records` over the zeros at `out`, in a mapped segment. If the
 // process is killed at any instruction, the segment has all of the records or
-// a torn tail (format.md, "Mapped writes"). REQUIRES: CanStoreRecords
+// a torn tail (format.md, "Mapped writes"). REQUIRES: CanStoreRecords, or
+// CanStoreUnsyncedRecords in a log that defers its syncs
 void StoreRecords(std::string_view records, char* out);
 bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes);
+bool CanStoreUnsyncedRecords(uint64_t offset, uint64_t bytes,
+                             uint64_t segment_bytes);
 // Whether StoreRecords has begun at `offset`, and not finished.
 bool HasPlaceholder(std::string_view segment, uint64_t offset);
 

@@ -19,6 +19,7 @@
 #include "tests/plants/planted.h"
 #include "wal/format.h"
 #include "wal/tail.h"
+#include "wal/unsynced_log.h"
 #include "wal/wal.h"
 #include "wal/wal_suite.h"
 
@@ -28,17 +29,18 @@ namespace {
 // The contents of a segment between the instructions of StoreRecords, except
 // for the first and the last. Empty if a process cannot be single-stepped here.
 std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes) {
-  constexpr size_t kBytes = 16 << 10;
+  const size_t segment_bytes = data_bytes < 4096 ? 16 << 10 : 68 << 10;
   std::string records;
   uint32_t crc = 0;
   AppendRecord(&records, RecordType::kEntry, std::string(data_bytes, 'e'),
                &crc);
   AppendRecord(&records, RecordType::kState, "state", &crc);
-  CHECK(CanStoreRecords(offset, records.size(), kBytes));
+  CHECK(CanStoreRecords(offset, records.size(), segment_bytes) ||
+        CanStoreUnsyncedRecords(offset, records.size(), segment_bytes));
   auto* const shared =
-      static_cast<char*>(mmap(nullptr, kBytes, PROT_READ | PROT_WRITE,
+      static_cast<char*>(mmap(nullptr, segment_bytes, PROT_READ | PROT_WRITE,
                               MAP_SHARED | MAP_ANONYMOUS, -1, 0));
-  const std::string_view segment(shared, kBytes);
+  const std::string_view segment(shared, segment_bytes);
   std::string last(segment);
   const pid_t child = fork();
   CHECK_GE(child, 0);
@@ -56,7 +58,7 @@ std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes) {
       kill(child, SIGKILL);
     }
   }
-  munmap(shared, kBytes);
+  munmap(shared, segment_bytes);
   return states;
 }
 
@@ -85,6 +87,17 @@ TEST(StoreRecordsTest, AKillAtAnyInstructionLeavesATornTail) {
   EXPECT_EQ(CountDamagedStores(), 0);
   const planted::Scope mistake("wal/skip_placeholder");
   EXPECT_GT(CountDamagedStores(), 0);
+}
+
+TEST(StoreRecordsTest, AKillInALongRecordLeavesATornTail) {
+  std::vector<std::string> states = PartialStores(3000, 4100);
+  if (states.empty()) GTEST_SKIP() << "ptrace is unavailable";
+  for (std::string& segment : states) {
+    EXPECT_TRUE(HasPlaceholder(segment, 3000));
+    // As a reader that does not know the placeholder would see it.
+    segment[3000 + 11] = 1;
+    EXPECT_TRUE(IsTornAt(segment, 3000));
+  }
 }
 
 TEST(StoreRecordsTest, APowerLossMayKeepThePlaceholderAndLaterSectors) {
@@ -163,6 +176,16 @@ TEST_F(MappedLogTest, MixesWithLargeWritesSyncsAndNewSegments) {
                      Logger::Null(), &content));
   EXPECT_TRUE(content.entries == entries_);
   EXPECT_FALSE(content.cut_tail.has_value());
+}
+
+TEST_F(MappedLogTest, StoresLongRecordsWhileSyncsAreDeferred) {
+  dynamic_cast<DeferrableLog*>(wal_.get())->DeferSyncs();
+  for (size_t i = 1; i < 400; ++i) {
+    ASSERT_EQ(Write(i * i * 37 % 40'000), Status::Ok());
+  }
+  wal_.reset();
+  const auto log = ReadUnsyncedLog(Env::Posix(), directory_, LogIndex());
+  EXPECT_TRUE(log.value().value().entries == entries_);
 }
 
 TEST_F(MappedLogTest, AFaultFallsBackToASystemCall) {

@@ -109,6 +109,14 @@ uint64_t FindLaterRecords(std::string_view segment, uint64_t from) {
 
 }  // namespace
 
+bool HasWrongLength(std::string_view segment, uint64_t offset) {
+  const uint64_t next = SectorEnd(offset);
+  return next + kSectorBytes <= segment.size() &&
+         !AllZero(segment.substr(offset, kLengthBytes)) &&
+         !AllZero(segment.substr(next, kLengthBytes)) &&
+         ConfirmedBytes(segment, offset) == 0;
+}
+
 Tail ExamineTail(std::string_view segment, uint64_t offset,
                  uint64_t max_batch_bytes) {
   if (offset >= segment.size()) return Tail{};

@@ -27,6 +27,10 @@ struct Tail {
 Tail ExamineTail(std::string_view segment, uint64_t offset,
                  uint64_t max_batch_bytes);
 
+// Whether the record at `offset` has a length that its body contradicts, even
+// if the body begins in the next sector, provided that was written.
+bool HasWrongLength(std::string_view segment, uint64_t offset);
+
 }  // namespace strata::wal
 
 #endif  // STRATA_WAL_TAIL_H_

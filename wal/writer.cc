@@ -156,6 +156,7 @@ void Writer::AppendSnapshot(const WalSnapshot& snapshot) {
 
 Status Writer::Sync() {
   RETURN_IF_ERROR(dead_);
+  RETURN_IF_ERROR(EndDeferral());
   if (!pending_.empty()) return Put(/*sync=*/true);
   if (unsynced_ == 0) return Status::Ok();
   return SyncTail();
@@ -164,6 +165,34 @@ Status Writer::Sync() {
 Status Writer::Write() {
   RETURN_IF_ERROR(dead_);
   return pending_.empty() ? Status::Ok() : Put(/*sync=*/false);
+}
+
+void Writer::DeferSyncs() {
+  if (!Syncs() || forgotten_ < forget_requests_ || !Sync().ok()) return;
+  raft::HardState state = written_.hard_state;
+  state.commit = written_.last_index;
+  const std::string path = JoinPath(directory_, kUnsyncedMarker);
+  const Status status =
+      WriteFileAtomically(env_, path, EncodeUnsyncedMarker(metadata_, state));
+  marked_ = status.ok() || env_->Exists(path);
+  deferred_ = status.ok();
+  if (status.ok() || status.code() == Code::kResourceExhausted) return;
+  Die(status).IgnoreError();  // the next write returns it
+}
+
+Status Writer::EndDeferral() {
+  if (!marked_) return Status::Ok();
+  deferred_ = false;
+  // Segments without a file are older than this Writer.
+  for (const Segment& segment : segments_) {
+    if (segment.file == nullptr || segment.file.get() == tail()) continue;
+    if (Status status = segment.file->Sync(); !status.ok()) return Die(status);
+  }
+  RETURN_IF_ERROR(SyncTail());
+  Status status = SyncDirectory();
+  if (status.ok()) status = RemoveUnsyncedMarker(env_, directory_);
+  marked_ = false;
+  return status.ok() ? status : Die(status);
 }
 
 // The buffered records become part of the log, whether or not they are synced.
@@ -241,7 +270,7 @@ Status Writer::CutTornBytes() {
   RETURN_IF_ERROR(tail()->Resize(end_));
   allocated_ = end_;
   torn_ = false;
-  return SyncTail();
+  return marked_ ? EndDeferral() : SyncTail();
 }
 
 Status Writer::MakeRoom() {
@@ -263,6 +292,8 @@ Status Writer::MakeRoom() {
 Status Writer::CutIfRequested() {
   const uint64_t request = forget_requests_;
   if (request == cut_request_) return Status::Ok();
+  // A power loss must not bring the forgotten segments back.
+  RETURN_IF_ERROR(EndDeferral());
   if (!fresh_) {
     if (unsynced_ > 0) RETURN_IF_ERROR(SyncTail());
     Status status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
@@ -379,7 +410,7 @@ Status Writer::WritePart(std::string_view part, bool sync) {
   unsynced_ += part.size();
   end_ += part.size();
   fresh_ = false;
-  if (!sync && options_.fsync && window_ != nullptr) window_->Written(end_);
+  if (!sync && Syncs() && window_ != nullptr) window_->Written(end_);
   return sync ? SyncTail() : Status::Ok();
 }
 
@@ -387,10 +418,15 @@ Status Writer::WritePart(std::string_view part, bool sync) {
 // overwrites what was stored, or returns the reason.
 bool Writer::TryStore(std::string_view part) {
   if (window_ == nullptr || unsynced_writes_ < kWritesBeforeMapping ||
-      part.size() > AppendWindow::kMaxBytes || FaultDomain::CurrentIsBroken() ||
-      !CanStoreRecords(end_, part.size(), allocated_)) {
+      part.size() > AppendWindow::kMaxBytes || FaultDomain::CurrentIsBroken()) {
     return false;
   }
+  const bool deferred = deferred_;
+  if (deferred ? !CanStoreUnsyncedRecords(end_, part.size(), allocated_)
+               : !CanStoreRecords(end_, part.size(), allocated_)) {
+    return false;
+  }
+  window_->set_long_steps(deferred);
   char* const out = window_->Prepare(end_, part.size(), allocated_);
   return out != nullptr && TryAccess([&part, out] { StoreRecords(part, out); });
 }
@@ -408,6 +444,7 @@ Status Writer::WriteTail(uint64_t offset, std::string_view bytes) {
 
 // A failed sync is fatal, even if the cause is a full disk.
 Status Writer::SyncTail() {
+  if (deferred_) return Status::Ok();
   if (options_.fsync) {
     if (Status status = tail()->Sync(); !status.ok()) return Die(status);
   }
@@ -419,12 +456,12 @@ Status Writer::SyncTail() {
 }
 
 Status Writer::SyncDirectory() {
-  if (!options_.fsync) return Status::Ok();
+  if (!Syncs()) return Status::Ok();
   return env_->SyncDir(directory_);
 }
 
 Status Writer::StartSegment() {
-  RETURN_IF_ERROR(Sync());
+  RETURN_IF_ERROR(deferred_ ? Write() : Sync());
   Status status = CutTornBytes();
   if (status.ok()) {
     status = Rotate(IsLow() ? SegmentKind::kShort : SegmentKind::kSmall);
@@ -475,7 +512,7 @@ Status Writer::WriteHeader(SegmentKind kind, const std::string& header,
   } else {
     RETURN_IF_ERROR(file->WriteAt(0, header));
   }
-  return options_.fsync ? file->Sync() : Status::Ok();
+  return Syncs() ? file->Sync() : Status::Ok();
 }
 
 void Writer::Adopt(PreparedSegment next, const SegmentName& name,
@@ -530,6 +567,10 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
     index = std::max(index, snapshot_index_);
     keep = 1;
   }
+  // The newer segments' names must be durable, so that some segment is left.
+  if (deferred_ && segments_.size() > keep) {
+    RETURN_IF_ERROR(env_->SyncDir(directory_));
+  }
   while ((segments_.size() > keep && segments_[1].name.first_index <= index) ||
          MustForgetOldest()) {
     Segment& oldest = segments_.front();
@@ -540,7 +581,7 @@ Status Writer::ReleaseTo(LogIndex index, uint64_t keep) {
     // An earlier call may have removed it, and lacked a descriptor for the
     // sync.
     if (env_->Exists(oldest.path)) RETURN_IF_ERROR(env_->Remove(oldest.path));
-    if (options_.fsync) RETURN_IF_ERROR(env_->SyncDir(directory_));
+    if (Syncs()) RETURN_IF_ERROR(env_->SyncDir(directory_));
     // The reclaimer is slow on purpose.
     if (oldest.file != nullptr && !low) reclaimer_.Add(std::move(oldest.file));
     segments_.erase(segments_.begin());

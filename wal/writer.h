@@ -18,6 +18,7 @@
 #include "wal/log_space.h"
 #include "wal/reader.h"
 #include "wal/segment_preparer.h"
+#include "wal/unsynced_log.h"
 #include "wal/wal.h"
 #include "wal/zero_fill.h"
 
@@ -32,7 +33,7 @@ struct LogPoint {
 
 // A log that is open for appending. Buffers records and writes them at the end
 // of the last segment.
-class Writer final : public Wal {
+class Writer final : public Wal, public DeferrableLog {
  public:
   // `segments` are open and locked; the last one ends at `end`, followed by
   // zeros.
@@ -62,6 +63,8 @@ class Writer final : public Wal {
   void ShareDisk(LogSpace* space) override;
   Stats GetStats() const override;
   uint64_t TotalBytes() const override;
+  void DeferSyncs() override;
+  bool defers_syncs() const override { return deferred_; }
 
  private:
   File* tail() { return segments_.back().file.get(); }
@@ -84,6 +87,8 @@ class Writer final : public Wal {
   Status WriteTail(uint64_t offset, std::string_view bytes);
   Status SyncTail();
   Status SyncDirectory();
+  Status EndDeferral();
+  bool Syncs() const { return options_.fsync && !deferred_; }
   void DropPending();
   void ClearBuffers();
 
@@ -118,6 +123,7 @@ class Writer final : public Wal {
   // Any thread. The numbers of the last Forget, and of the last one done.
   std::atomic<uint64_t> forget_requests_ = 0;
   std::atomic<uint64_t> forgotten_ = 0;
+  std::atomic<bool> deferred_ = false;  // written by the log's thread
 
   // Owned by the log's thread.
   std::vector<Segment> segments_;   // the last one is written
@@ -127,6 +133,7 @@ class Writer final : public Wal {
   bool fresh_ = false;              // the last one has only its header
   bool short_ = false;              // the last one is not preallocated
   bool torn_ = false;               // a failed write left bytes after end_
+  bool marked_ = false;             // kUnsyncedMarker may exist
   LogSpace* space_ = nullptr;       // see ShareDisk
   LogIndex snapshot_index_;         // of the last AppendSnapshot
   uint64_t unsynced_ = 0;           // bytes before end_

@@ -16,11 +16,13 @@
 namespace strata {
 namespace {
 
-constexpr uint64_t kWindowBytes = 1 << 20;
+constexpr uint64_t kWindowBytes = 2 << 20;
 // This much is made dirty at a time, so a sync may write it in vain.
 constexpr uint64_t kStepBytes = 32 << 10;
 constexpr uint64_t kWritebackBytes = 512 << 10;
-constexpr std::array<char, kStepBytes + AppendWindow::kMaxBytes> kZeros = {};
+constexpr uint64_t kLongStepBytes = 256 << 10;
+// Never changed. A constant would take its size in the program's file.
+std::array<char, kLongStepBytes + AppendWindow::kMaxBytes> window_zeros;
 
 }  // namespace
 
@@ -47,12 +49,13 @@ bool AppendWindow::Advance(uint64_t offset, uint64_t bytes,
   const auto page = static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
   const uint64_t first = offset / page * page;
   const uint64_t zeros = std::max(offset, ready_);
-  const uint64_t end = std::min(
-      file_bytes, (offset + bytes + kStepBytes - 1) / kStepBytes * kStepBytes);
+  const uint64_t step = long_steps_ ? kLongStepBytes : kStepBytes;
+  const uint64_t end =
+      std::min(file_bytes, (offset + bytes + step - 1) / step * step);
   const bool mapped = data_ != nullptr && end <= begin_ + kWindowBytes;
   failed_ =
       !(mapped || Map(first)) ||
-      !file_->WriteAt(zeros, {kZeros.data(), end - zeros}).ok() ||
+      !file_->WriteAt(zeros, {window_zeros.data(), end - zeros}).ok() ||
       madvise(data_ + (first - begin_), end - first, MADV_POPULATE_WRITE) != 0;
   ready_ = failed_ ? 0 : end;
   return !failed_;

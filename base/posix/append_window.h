@@ -20,7 +20,7 @@ bool OverwritesInPlace(int descriptor);
 // process, and File::Sync makes them durable. Used by one thread at a time.
 class AppendWindow {
  public:
-  static constexpr uint64_t kMaxBytes = 4096;  // of one append
+  static constexpr uint64_t kMaxBytes = 32 << 10;  // of one append
 
   // Null unless Env::Posix() has opened `file`: another Env must see every
   // write. `file` outlives the window, and does not shrink while it exists.
@@ -38,6 +38,10 @@ class AppendWindow {
         offset + bytes <= ready_ || Advance(offset, bytes, file_bytes);
     return ready ? data_ + (offset - begin_) : nullptr;
   }
+
+  // Whether pages are prepared in long steps. That is faster, but a sync then
+  // writes more zeros in vain.
+  void set_long_steps(bool long_steps) { long_steps_ = long_steps; }
 
   // The file has been written up to `end`, by any means. From time to time this
   // starts the writeback of finished pages, which shortens the next sync.
@@ -66,6 +70,7 @@ class AppendWindow {
   // them again at any time, so a store can still fault.
   uint64_t ready_ = 0;
   uint64_t written_back_ = 0;
+  bool long_steps_ = false;
   bool failed_ = false;
 };
 

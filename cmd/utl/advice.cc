@@ -40,6 +40,13 @@ void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
 
 // The damage is in files that a start does not need.
 void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
+  if (facts.rebuilds_log) {
+    all->push_back({.action = "open the store, or start the member",
+                    .why = "the log was not synced when its writer ended, and "
+                           "a start rebuilds it from the db file",
+                    .loses = "only the writes that were never synced"});
+    return;
+  }
   if (!facts.starts) return;
   std::string files;
   for (const std::string& file : facts.bad_snap_files) {

@@ -77,6 +77,8 @@ struct Facts {
   // is set if there was no trial.
   bool starts = false;
   std::string start_fault = {};
+  // The log deferred its syncs, and a start can rebuild it from the db file.
+  bool rebuilds_log = false;
 
   bool whole() const {
     return db.whole() && (!has_data_dir || copies_shared_log || log.whole()) &&

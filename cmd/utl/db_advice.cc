@@ -14,6 +14,7 @@
 #include "engine/meta.h"
 #include "server/directory/data_dir.h"
 #include "server/state/cluster.h"
+#include "wal/unsynced_log.h"
 
 namespace strata::utl {
 namespace {
@@ -191,6 +192,12 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
   if (!facts->db.whole() || !facts->log.exists) return Status::Ok();
   const Status start = TrialStart(context.env, data_dir, facts->log.directory);
   facts->starts = start.ok();
+  if (!start.ok() && facts->db.newest >= 0) {
+    const auto left =
+        wal::ReadUnsyncedLog(context.env, facts->log.directory,
+                             facts->db.states[facts->db.newest].applied);
+    facts->rebuilds_log = left.ok() && left->has_value();
+  }
   // Other errors are about flags and membership, and are not damage.
   if (IsDamage(start) || start.code() == Code::kNotFound) {
     facts->start_fault = start.message();

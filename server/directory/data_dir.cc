@@ -15,6 +15,7 @@
 #include "server/directory/stored_cluster.h"
 #include "server/layout.h"
 #include "server/replication/incoming_snapshot.h"
+#include "wal/unsynced_log.h"
 
 namespace strata::server {
 namespace {
@@ -411,6 +412,57 @@ Status OpenLog(const NodeOptions& options, const NodeDeps& world,
   return Status::Ok();
 }
 
+// Lets the log begin at the database's last entry, if its writer has crashed
+// while it deferred its syncs (wal/unsynced_log.h).
+Status RebuildUnsyncedLog(const NodeDeps& world, const DataPaths& paths,
+                          const DataDir& dir) {
+  ASSIGN_OR_RETURN(const std::optional<wal::UnsyncedLog> log,
+                   wal::ReadUnsyncedLog(world.env, paths.wal, dir.applied));
+  if (!log.has_value()) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto view, dir.backend->NewView());
+  ASSIGN_OR_RETURN(const uint64_t term, MetaNumber(*view, engine::meta::kTerm));
+  std::vector<snapshot::DamagedSnapFile> damaged;
+  ASSIGN_OR_RETURN(const auto later, snapshot::LoadNewestSnapFile(
+                                         world.env, paths.snap,
+                                         [&](Term of, LogIndex index) {
+                                           return of > log->state.term ||
+                                                  index > dir.applied;
+                                         },
+                                         &damaged));
+  // The marker is outdated, or the database is. The usual checks tell which.
+  if (Term(term) > log->state.term || later.has_value()) return Status::Ok();
+  ASSIGN_OR_RETURN(const snapshot::Membership members, StoredMembership(*view));
+  snapshot::RaftSnapshot start{.index = dir.applied, .term = log->state.term};
+  start.conf_state.voters = {log->state.vote};
+  RETURN_IF_ERROR(CheckMembersMatch(members, start.conf_state));
+  start.data = snapshot::EncodeV2Store(members, start.index);
+  // Only a commit shows that the database's state is not just in the cache.
+  engine::Batch same;
+  same.Put(engine::Table::kMeta, engine::meta::kConsistentIndex,
+           engine::meta::EncodeNumber(dir.applied.value()));
+  RETURN_IF_ERROR(dir.backend->Write(same));
+  RETURN_IF_ERROR(dir.backend->Sync());
+  RETURN_IF_ERROR(snapshot::WriteSnapFile(world.env, paths.snap, start));
+  RETURN_IF_ERROR(wal::ReplaceUnsyncedLog(world.env, paths.wal, *log,
+                                          start.index, start.conf_state));
+  world.logger->Info("the log was not synced when its writer ended; rebuilt it",
+                     {{"database-index", dir.applied.value()},
+                      {"later-entries", log->entries.size()}});
+  return Status::Ok();
+}
+
+// A full disk must not keep a store closed, so the log may also stay as it is.
+// That is enough after a crash of the process.
+Status OpenUnsyncedLog(const NodeOptions& options, const NodeDeps& world,
+                       const DataPaths& paths, DataDir* dir) {
+  Status rebuilt = RebuildUnsyncedLog(world, paths, *dir);
+  if (rebuilt.code() != Code::kResourceExhausted) RETURN_IF_ERROR(rebuilt);
+  RETURN_IF_ERROR(wal::SyncSegments(world.env, paths.wal));
+  Status opened = OpenLog(options, world, paths, /*just_created=*/false, dir);
+  if (!opened.ok()) return rebuilt.ok() ? opened : rebuilt;
+  return wal::RemoveUnsyncedMarker(world.env, paths.wal);
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<engine::Backend>> OpenTables(
@@ -473,7 +525,11 @@ StatusOr<DataDir> OpenDataDir(const NodeOptions& options,
   if (there.has_value()) {
     RETURN_IF_ERROR(OpenDatabase(options, world, paths, &dir));
   }
-  RETURN_IF_ERROR(OpenLog(options, world, paths, is_new, &dir));
+  const bool unsynced =
+      there.has_value() && !options.btree.read_only &&
+      world.env->Exists(JoinPath(paths.wal, wal::kUnsyncedMarker));
+  RETURN_IF_ERROR(unsynced ? OpenUnsyncedLog(options, world, paths, &dir)
+                           : OpenLog(options, world, paths, is_new, &dir));
   if (!options.keep_log) dir.wal = Wal::Discarding();
   if (dir.backend == nullptr) {
     ASSIGN_OR_RETURN(dir.backend, OpenTables(options, world, paths));

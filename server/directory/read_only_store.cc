@@ -21,6 +21,7 @@
 #include "server/directory/stored_cluster.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
+#include "wal/unsynced_log.h"
 
 namespace strata::server {
 namespace {
@@ -113,6 +114,18 @@ StatusOr<Members> MembersAt(Env* env, const DataPaths& paths,
   ASSIGN_OR_RETURN(members.conf_state,
                    StoredConfState(view, members.membership));
   return members;
+}
+
+// What a power loss has left of a log that deferred its syncs. Returns `error`
+// for any other log.
+StatusOr<wal::LiveLog> ReadIfUnsynced(Env* env, const DataPaths& paths,
+                                      LogIndex applied, const Status& error) {
+  ASSIGN_OR_RETURN(std::optional<wal::UnsyncedLog> log,
+                   wal::ReadUnsyncedLog(env, paths.wal, applied));
+  if (!log.has_value()) return error;
+  return wal::LiveLog{.metadata = std::move(log->metadata),
+                      .commit = applied,
+                      .entries = std::move(log->entries)};
 }
 
 // Removes the entries that may still be replaced, and returns the cluster
@@ -211,10 +224,14 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   ASSIGN_OR_RETURN(files.members,
                    MembersAt(options.env, paths, *view, applied));
   if (HasOnlyDatabase(options.env, paths)) return files;
-  ASSIGN_OR_RETURN(files.log,
-                   wal::ReadLiveLog(options.env, paths.wal, applied, last));
+  StatusOr<wal::LiveLog> log =
+      wal::ReadLiveLog(options.env, paths.wal, applied, last);
   // etcd locks the log as Strata does, but the database only with flock.
   ASSIGN_OR_RETURN(const bool knows_readers, files.backend->file().HasWriter());
+  if (!log.ok() && !knows_readers && !last.has_value()) {
+    log = ReadIfUnsynced(options.env, paths, applied, log.status());
+  }
+  ASSIGN_OR_RETURN(files.log, std::move(log));
   if (files.log.end.has_writer && !knows_readers) {
     return FailedPreconditionError(
         options.data_dir +

@@ -383,9 +383,10 @@ Status NodeImpl::Stop() {
   workers_.StopSnapshotter();
   tenants_.Stop();
   replicators_.PrepareCheckpoint();
-  RETURN_IF_ERROR(store_.store->Close());
-  replicators_.Checkpoint();
-  return Status::Ok();
+  Status closed = store_.store->Close();
+  if (closed.ok()) replicators_.Checkpoint();
+  Status synced = replicators_.SyncLastWrites();
+  return closed.ok() ? synced : closed;
 }
 
 }  // namespace strata::server

@@ -100,6 +100,27 @@ bool Replicators::HasPrivateLog() const {
          member_->world.observer == nullptr;
 }
 
+// After a crash in a burst, the members and the term come from the database, so
+// it must have an entry that this process has written after its opening.
+void Replicators::AllowBursts(LogIndex opened) {
+  const NodeOptions& options = member_->options;
+  // The processes of a shared store take over each other's log.
+  if (!HasPrivateLog() || member_->world.apply_hook != nullptr ||
+      options.durability.mode != DurabilityMode::kNone ||
+      options.backend != BackendKind::kBtree) {
+    return;
+  }
+  local_->AllowBursts([store = parts_.store, opened] {
+    if (store->flushed() > opened) return true;
+    store->Flush([](const Status&) {});
+    return false;
+  });
+}
+
+Status Replicators::SyncLastWrites() {
+  return local_ == nullptr ? Status::Ok() : local_->EndBurst();
+}
+
 // Without an opening, a program that only reads commits nothing. But the
 // database is known to be durable only after a commit, so there must be no
 // reason to take a raft snapshot before the first write.
@@ -144,6 +165,7 @@ Status Replicators::StartAlone(DataDir* dir) {
       member_->self, position, std::move(dir->wal), member_->options.max_wals,
       member_->options.durability, parts_.machine, member_->world.loop,
       member_->world.logger, &member_->counters);
+  AllowBursts(position.last_index);
   Use(local_.get());
   applied->Advance(position.last_index,
                    opening.entries().empty() ? dir->last_term : position.term);

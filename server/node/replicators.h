@@ -77,9 +77,13 @@ class Replicators {
   // NodeOptions::checkpoint_on_stop. REQUIRES: this object and the workers are
   // stopped, and the store is closed.
   void Checkpoint();
+  // Syncs a log that has deferred its syncs. REQUIRES: as for Checkpoint, which
+  // comes first, because it leaves less to sync.
+  Status SyncLastWrites();
 
  private:
   bool HasPrivateLog() const;
+  void AllowBursts(LogIndex opened);
   bool MayDeferOpening(const DataDir& dir) const;
   Status StartAlone(DataDir* dir);
   Status StartMember(DataDir* dir);

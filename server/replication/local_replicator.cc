@@ -1,6 +1,7 @@
 #include "server/replication/local_replicator.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "base/check.h"
@@ -23,6 +24,14 @@ constexpr uint32_t kEntryType = 1;
 constexpr uint32_t kEntryTerm = 2;
 constexpr uint32_t kEntryIndex = 3;
 constexpr uint32_t kEntryData = 4;
+
+// A burst begins when the log gets this much within this time, and ends when it
+// gets less than a quarter of that. Slower writes gain little from one.
+constexpr uint64_t kBurstBytes = 1 << 20;
+constexpr Duration kBurstInterval = std::chrono::milliseconds(500);
+// In a burst, the commit index is logged with one in this many entries. A sole
+// member commits whatever it has logged.
+constexpr uint64_t kEntriesPerBurstState = 64;
 
 static_assert(kMaxProposalBytes + 1024 < wal::kMaxBodyBytes);
 
@@ -144,7 +153,12 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
   if (!failed_.ok()) return failed_;
   entry->term = term_;
   entry->index = last_index_ + 1;
-  wal_->Append({entry, 1}, hard_state());
+  encoded_.clear();
+  raft::AppendEntry(&encoded_, *entry);
+  wal_->AppendEncoded(entry->index, term_, encoded_);
+  if (!InBurst() || last_index_.value() % kEntriesPerBurstState == 0) {
+    wal_->AppendHardState(hard_state());
+  }
   RETURN_IF_ERROR(WriteAppended(/*requests=*/1, NeedsSync(sync)));
   last_index_ = entry->index;
   committed_.store(last_index_.value(), std::memory_order_release);
@@ -153,10 +167,10 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
 
 Status LocalReplicator::StartSegment() {
   CHECK(successor() == nullptr);
-  RETURN_IF_ERROR(SyncNow());
+  RETURN_IF_ERROR(InBurst() ? failed_ : SyncNow());
   RETURN_IF_ERROR(wal_->StartSegment());
   raft::Entry empty;
-  RETURN_IF_ERROR(*CommitNow(&empty, /*sync=*/true));
+  RETURN_IF_ERROR(*CommitNow(&empty, /*sync=*/!InBurst()));
   const CommittedEntry committed{
       .index = empty.index, .term = empty.term, .entry = &empty};
   state_machine_->Apply({&committed, 1});
@@ -166,8 +180,10 @@ Status LocalReplicator::StartSegment() {
 Status LocalReplicator::WriteAppended(size_t requests, bool sync) {
   Status synced = WriteOrSync(sync);
   if (synced.ok()) {
-    counters_->log_bytes.store(wal_->GetStats().bytes_written,
-                               std::memory_order_relaxed);
+    const uint64_t bytes = wal_->GetStats().bytes_written;
+    counters_->log_bytes.store(bytes, std::memory_order_relaxed);
+    if (sync) measured_bytes_ = bytes;
+    if (deferrable_ != nullptr) MaybeBeginBurst(bytes);
     return synced;
   }
   if (synced.code() == Code::kResourceExhausted) {
@@ -208,11 +224,44 @@ Status LocalReplicator::SyncNow() {
   return failed_;
 }
 
+void LocalReplicator::AllowBursts(std::function<bool()> may_begin) {
+  deferrable_ = dynamic_cast<wal::DeferrableLog*>(wal_.get());
+  may_begin_burst_ = std::move(may_begin);
+  measured_at_ = loop_->Now();
+}
+
+void LocalReplicator::MaybeBeginBurst(uint64_t log_bytes) {
+  if (log_bytes - measured_bytes_ < kBurstBytes || InBurst()) return;
+  const Time now = loop_->Now();
+  measured_bytes_ = log_bytes;
+  if (now - std::exchange(measured_at_, now) > kBurstInterval ||
+      !may_begin_burst_()) {
+    return;
+  }
+  deferrable_->DeferSyncs();
+  had_burst_ = true;
+  if (!sync_timer_) WatchBurst();
+}
+
+void LocalReplicator::WatchBurst() {
+  const uint64_t before = wal_->GetStats().bytes_written;
+  sync_timer_ = loop_->After(kBurstInterval, [this, before] {
+    sync_timer_.reset();
+    if (!InBurst()) return;
+    measured_bytes_ = wal_->GetStats().bytes_written;
+    if (measured_bytes_ - before >= kBurstBytes / 4) return WatchBurst();
+    SyncNow().IgnoreError();  // already reported by Fail()
+  });
+}
+
 Status LocalReplicator::SyncLog() {
   if (Replicator* const next = successor()) return next->SyncLog();
-  if (!unsynced_.load(std::memory_order_acquire)) return Status::Ok();
+  if (!unsynced_.load(std::memory_order_acquire) || InBurst()) {
+    return Status::Ok();
+  }
   const auto done = std::make_shared<strata::Reply<Status>>();
-  loop_->Post([this, done] { done->Set(SyncNow()); });
+  loop_->Post(
+      [this, done] { done->Set(InBurst() ? Status::Ok() : SyncNow()); });
   return done->Take();
 }
 
@@ -268,7 +317,7 @@ Status LocalReplicator::RecordSnapshot(const WalSnapshot& snapshot,
   // A snapshot counts only once the log says that its index was decided.
   wal_->AppendHardState(hard_state());
   wal_->AppendSnapshot(snapshot);
-  Status synced = wal_->Sync();
+  Status synced = InBurst() ? wal_->Write() : wal_->Sync();
   if (!synced.ok()) {
     if (synced.code() != Code::kResourceExhausted) {
       failed_ = synced;
@@ -315,7 +364,7 @@ void LocalReplicator::Stop() {
   }
   stopped_ = true;
   while (scheduled_) FaultDomain::Wait(&idle_, &mutex_);
-  if (durability_.mode != DurabilityMode::kInterval) return;
+  if (durability_.mode != DurabilityMode::kInterval && !had_burst_) return;
   lock.Unlock();
   // Nothing sets the timer again, so cancelling it on the loop is final.
   RunAndWait(loop_, [this] {

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPLICATION_LOCAL_REPLICATOR_H_
 
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,7 @@
 #include "server/replication/replicator.h"
 #include "server/stats/node_stats.h"
 #include "strata/storage_options.h"
+#include "wal/unsynced_log.h"
 #include "wal/wal.h"
 
 namespace strata::server {
@@ -54,6 +56,15 @@ class LocalReplicator : public Replicator {
   Status SyncLog() override;
   std::optional<Status> CommitNow(raft::Entry* entry,
                                   std::optional<bool> sync) override;
+
+  // Lets the log defer its syncs (wal/unsynced_log.h) during a burst: while
+  // writes come fast and none asks for a sync. `may_begin` returns whether the
+  // store has flushed an entry of this term, and is asked again if not. Call
+  // before the first proposal. REQUIRES: DurabilityMode::kNone; no HandOver
+  void AllowBursts(std::function<bool()> may_begin);
+  // Syncs the log if a burst is in progress. Bound to the loop; may be called
+  // after Stop, which does not end a burst.
+  Status EndBurst() { return InBurst() ? SyncNow() : Status::Ok(); }
 
   // Continues the log in a new segment, and commits and applies an empty entry
   // there. From a snapshot of that entry, even etcd reads no earlier segment.
@@ -97,6 +108,11 @@ class LocalReplicator : public Replicator {
   Status WriteAppended(size_t requests, bool sync);
   Status WriteOrSync(bool sync);
   Status SyncNow();
+  bool InBurst() const {
+    return deferrable_ != nullptr && deferrable_->defers_syncs();
+  }
+  void MaybeBeginBurst(uint64_t log_bytes);
+  void WatchBurst();
   void AppendToLog(const Proposal& proposal, LogIndex index);
   void Refuse(Batch batch, const Status& status);
 
@@ -109,12 +125,18 @@ class LocalReplicator : public Replicator {
   NodeCounters* const counters_;
   const uint64_t max_wals_;
   const Durability durability_;
+  // Set by AllowBursts.
+  wal::DeferrableLog* deferrable_ = nullptr;  // wal_
+  std::function<bool()> may_begin_burst_;
 
   // Bound to loop_.
   std::unique_ptr<Wal> wal_;
   LogIndex last_index_;
   Status failed_;
   std::optional<Loop::TimerId> sync_timer_;
+  // The log's bytes and the time when its rate was last measured.
+  uint64_t measured_bytes_ = 0;
+  Time measured_at_ = {};
   std::string encoded_;                            // one entry, reused
   std::vector<CommittedEntry> committed_entries_;  // one batch, reused
 
@@ -122,6 +144,8 @@ class LocalReplicator : public Replicator {
   // Whether entries may have been written since the last sync. Set on loop_
   // before they are applied; read by any thread.
   std::atomic<bool> unsynced_{false};
+
+  std::atomic<bool> had_burst_{false};  // set on loop_
 
   // The following two are written with mutex_ held and read by any thread.
   std::atomic<uint64_t> pending_{0};  // proposals taken on and not answered
