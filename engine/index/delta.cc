@@ -13,7 +13,7 @@ namespace {
 
 constexpr size_t kDeltaFanout = 64;
 // The part of an inner node that a search reads.
-constexpr size_t kHeadsBytes = 64 + kDeltaFanout * sizeof(uint64_t);
+constexpr size_t kHeadsBytes = 128 + kDeltaFanout * sizeof(uint64_t);
 // The filter is built at this many keys. It has the right size for 160,000
 // keys, and passes more missing keys beyond that.
 constexpr uint64_t kFilterFromKeys = 512;
@@ -34,6 +34,17 @@ void AddRank(Layer::Rank* sum, Layer::Rank more) {
 }
 
 }  // namespace
+
+// The shortest prefix of a leaf's first key that is after the keys before it,
+// which follows the object. Separators are stored together, so ties between
+// long keys do not cost a cache miss at each level.
+struct DeltaSeparator {
+  std::string_view key() const {
+    return {reinterpret_cast<const char*>(this + 1), bytes};
+  }
+
+  uint32_t bytes;
+};
 
 // The key, and the space for a value, follow the object.
 struct Delta::Entry {
@@ -69,7 +80,7 @@ struct Delta::Leaf {
   uint64_t live_before = 0;
   Leaf* next = nullptr;
   Leaf* previous = nullptr;
-  KeySlots<Entry, kDeltaFanout> entries;
+  KeySlots<Entry, kDeltaFanout, /*kScattered=*/true> entries;
 };
 
 // The keys of child i are < separator i <= the keys of child i + 1.
@@ -86,7 +97,7 @@ struct Delta::Inner {
     Rank count;
     Recency recency;
   };
-  KeySlots<Entry, kDeltaFanout - 1> separators;
+  KeySlots<DeltaSeparator, kDeltaFanout - 1, /*kScattered=*/false> separators;
   std::array<Child, kDeltaFanout> children;
 };
 
@@ -276,7 +287,7 @@ void Delta::Split(const Place& place, Entry* coming) {
     return;
   }
   Inner::Child added;
-  Entry* separator = coming;
+  DeltaSeparator* separator = nullptr;
   if (level < height_) {
     Inner* const left = place.nodes_[level];
     auto* const right = new (AllocateNode(sizeof(Inner))) Inner;
@@ -292,8 +303,14 @@ void Delta::Split(const Place& place, Entry* coming) {
       left->entries.MoveTail(kHalf, &right->entries);
       right->live = left->live >> kHalf;
       right->live_before = left->live_before >> kHalf;
-      separator = right->entries[0];
+      coming = right->entries[0];
     }
+    const std::string_view last =
+        left->entries[left->entries.size() - 1]->key();
+    const size_t bytes = CommonOfKeys(last, coming->key()) + 1;
+    separator = new (AllocateNode(RoundUpTo8(sizeof(DeltaSeparator) + bytes)))
+        DeltaSeparator{static_cast<uint32_t>(bytes)};
+    coming->key().copy(reinterpret_cast<char*>(separator + 1), bytes);
     right->previous = left;
     right->next = std::exchange(left->next, right);
     (left == last_leaf_ ? last_leaf_ : right->next->previous) = right;

@@ -12,6 +12,9 @@ namespace {
 
 // NextMiscounted gives up after this many keys: a few leaves.
 constexpr int kMiscountSearchKeys = 256;
+// A search of the layers costs about as much as this many steps of a cursor.
+constexpr uint64_t kStepsPerSearch = 6;
+constexpr uint64_t kManySearches = 1000;
 
 StatusOr<bool> FindIn(LayerSpan layers, const HashedKey& key, ChangeId at,
                       RecordBuffer* buffer, KeyRecord* record) {
@@ -257,7 +260,7 @@ StatusOr<std::optional<std::string>> KeyIndex::NextMiscounted(
 // --- compaction ---
 
 // A key has something to erase only if it has changed since the last sweep, so
-// the older layers are searched but not walked.
+// the older layers are searched but not walked, unless many of their keys have.
 StatusOr<bool> KeyIndex::ListRemoved(
     Revision at, size_t max_keys, std::string* resume,
     std::vector<RemovedChange>* removed) const {
@@ -266,6 +269,11 @@ StatusOr<bool> KeyIndex::ListRemoved(
   const LayerSpan layers = LayersUpTo(at);
   size_t old = 0;
   while (old < layers.size() && layers[old]->summary().last < from) ++old;
+  const uint64_t searches = Total(layers.subspan(old)).shadowing;
+  if (searches >= kManySearches &&
+      Total(layers.first(old)).keys <= kStepsPerSearch * searches) {
+    old = 0;
+  }
   MergeCursor cursor(layers.subspan(old), /*reverse=*/false);
   RETURN_IF_ERROR(cursor.Seek(*resume));
   std::vector<KeyState> changes;

@@ -142,5 +142,34 @@ TEST(KeyIndexTest, ErasesTombstonesThatAnInterruptedCompactionLeft) {
   EXPECT_EQ(removed.size(), 2u);
 }
 
+// Few overwrites are searched in the older layer, and many make it a walk.
+TEST(ListRemovedTest, FindsTheOverwrittenChangesOfAnOlderLayer) {
+  constexpr int64_t kKeys = 3000;
+  for (const int64_t step : {2, 100}) {
+    KeyIndex index;
+    const auto put = [&index](int64_t key) {
+      CHECK_OK(index.Put(std::to_string(key), {index.newest() + 1, 0}));
+    };
+    for (int64_t key = 0; key < kKeys; ++key) put(key);
+    index.Freeze(index.newest());
+    put(kKeys);
+    index.MarkSwept(index.newest(), 0);
+    std::vector<Revision> overwritten;
+    for (int64_t key = 0; key < kKeys; key += step) {
+      put(key);
+      overwritten.emplace_back(key + 1);
+    }
+    std::string resume;
+    std::vector<RemovedChange> removed;
+    while (!index.ListRemoved(index.newest(), 100, &resume, &removed).value()) {
+    }
+    std::vector<Revision> listed;
+    listed.reserve(removed.size());
+    for (const RemovedChange& change : removed) listed.push_back(change.main);
+    std::ranges::sort(listed);
+    EXPECT_EQ(listed, overwritten) << step;
+  }
+}
+
 }  // namespace
 }  // namespace strata::engine

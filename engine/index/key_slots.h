@@ -76,8 +76,9 @@ inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
 //   keys  /pods/a1  /pods/a2  /pods/b      common: 6 bytes  "/pods/"
 //   heads       a1        a2        b
 //
-// Holds pointers, owns nothing. A value.
-template <typename T, size_t kCapacity>
+// Holds pointers, owns nothing. A value. `kScattered`: the objects are unlikely
+// to be in the CPU's cache.
+template <typename T, size_t kCapacity, bool kScattered>
 class KeySlots {
  public:
   size_t size() const { return size_; }
@@ -94,7 +95,8 @@ class KeySlots {
     size_t low = CountHeadsBelow(heads_, size_, head);
     size_t high = low;
     while (high < size_ && heads_[high] == head) ++high;
-    while (low < high) {
+    for (size_t step = 0; low < high; ++step) {
+      if (step % 3 == 0) WarmPivots(low, high);
       const size_t middle = (low + high) / 2;
       const int order = CompareKeys(items_[middle]->key(), key);
       *equal = order == 0;
@@ -145,6 +147,15 @@ class KeySlots {
   }
 
  private:
+  // Prefetches the keys that the next three steps of a bisection may read.
+  void WarmPivots(size_t low, size_t high, int steps = 3) const {
+    if (!kScattered || steps == 0 || low >= high) return;
+    const size_t middle = (low + high) / 2;
+    PrefetchLines(items_[middle], sizeof(T) + common_ + kWarmKeyBytes);
+    WarmPivots(low, middle, steps - 1);
+    WarmPivots(middle + 1, high, steps - 1);
+  }
+
   // Compares `key` with the common prefix: negative if it sorts before all
   // keys, positive if after them, 0 if it has the prefix.
   int CompareCommon(std::string_view key) const {
@@ -171,7 +182,8 @@ class KeySlots {
 
   // A common prefix up to this length is stored inline, so that a search need
   // not read it from the first key.
-  static constexpr size_t kInline = 40;
+  static constexpr size_t kInline = 72;
+  static constexpr size_t kWarmKeyBytes = 64;  // after the common prefix
 
   uint32_t size_ = 0;
   uint32_t common_ = 0;  // bytes that all keys begin with

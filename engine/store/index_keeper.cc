@@ -135,7 +135,9 @@ void IndexKeeper::Step() {
     const Layers frozen = Look().frozen;
     const bool behind = frozen.size() >= kBehindLayers ||
                         std::ranges::count_if(frozen, IsDelta) > 1;
-    if (!behind || pieces == kBehindPieces) return PostStep(kPause);
+    if (!behind || pieces == kBehindPieces) {
+      return PostStep(yields_ ? kPause : Duration::zero());
+    }
   }
   pacer_->End(WritePacer::Task::kMerge);
   const bool waits = seen_changes_ != settled_changes_ || Now() < next_freeze_;
@@ -355,7 +357,7 @@ Status IndexKeeper::AddJob(LayerSpan inputs, const SweepState& swept,
   const bool to_file = UsesFiles() && purpose != Purpose::kReclaimInMemory;
   ASSIGN_OR_RETURN(RunOutput output,
                    directory_.NewOutput(to_file, keyspace_->revision()));
-  output.paced = paced;
+  output.paced = paced && yields_;
   jobs_.push_back(
       {std::make_unique<LayerMerge>(inputs, swept.revision,
                                     UsesFiles() ? options_.value_bytes : 0,

@@ -53,6 +53,8 @@ class IndexKeeper {
               MemtableFlusher* flusher, WritePacer* pacer,
               IndexFileOptions options, Logger* logger);
 
+  // See WorkOptions::yields_disk. Call before Open.
+  void StopYielding() { yields_ = false; }
   // Call once, before any other method, with the files that the index was
   // loaded from. Writes nothing to the backend yet, as the caller may still
   // refuse the database. `read_bytes`: see Restored.
@@ -139,6 +141,7 @@ class IndexKeeper {
   WritePacer* const pacer_;
   const IndexFileOptions options_;
   Logger* const logger_;
+  bool yields_ = true;  // constant from Open on
 
   std::atomic<bool> stopped_ = false;
   IndexDirectory directory_ GUARDED_BY(kWork);

@@ -25,7 +25,15 @@ constexpr auto kSnapshotBounds = DoublingBounds<17>(0.01);
 StatusOr<std::unique_ptr<Store>> Store::Open(std::unique_ptr<Backend> backend,
                                              const StoreOptions& options,
                                              Logger* logger) {
-  auto store = std::make_unique<StoreImpl>(std::move(backend), options, logger);
+  return OpenStore(std::move(backend), options, {}, logger);
+}
+
+StatusOr<std::unique_ptr<Store>> OpenStore(std::unique_ptr<Backend> backend,
+                                           const StoreOptions& options,
+                                           const WorkOptions& work,
+                                           Logger* logger) {
+  auto store =
+      std::make_unique<StoreImpl>(std::move(backend), options, logger, work);
   RETURN_IF_ERROR(store->Restore(options, logger));
   return store;
 }
@@ -56,9 +64,12 @@ StatusOr<KeyCopy> Store::CopyKey(std::string_view key,
 }
 
 StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
-                     const StoreOptions& options, Logger* logger)
+                     const StoreOptions& options, Logger* logger,
+                     const WorkOptions& work)
     : backend_(std::move(backend)),
       level_(options.level),
+      hashes_compactions_(work.hashes_compactions &&
+                          level_.CompactionsLeaveHashes()),
       resident_index_bytes_(options.index_file.resident_bytes),
       works_on_close_(options.index_file.write_on_close),
       worker_(options.flusher),
@@ -96,6 +107,9 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       snapshot_(kSnapshotBounds) {
   CHECK(options.flusher != nullptr);
   keyspace().cache.set_limit(options.cache_bytes);
+  if (work.yields_disk) return;
+  compactor_.StopYielding();
+  index_keeper_.StopYielding();
 }
 
 StoreImpl::~StoreImpl() { worker_.Stop(); }
@@ -244,7 +258,7 @@ Status StoreImpl::Compact(Revision revision, std::function<void()> done) {
     state_.PutRecord(Table::kMeta, meta::kRowCounts, counts);
   }
   std::optional<CompactionHash> hash;
-  if (level_.CompactionsLeaveHashes()) hash.emplace(previous, revision);
+  if (hashes_compactions_) hash.emplace(previous, revision);
   compactor_.Start(revision, state_.sequence(), std::move(done), hash);
   return Status::Ok();
 }

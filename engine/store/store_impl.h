@@ -15,6 +15,7 @@
 #include "engine/store/applied_state.h"
 #include "engine/store/index_keeper.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/open_store.h"
 #include "engine/store/purger.h"
 #include "engine/store/store.h"
 #include "engine/work/compactor.h"
@@ -38,7 +39,7 @@ namespace strata::engine {
 class StoreImpl final : public Store {
  public:
   StoreImpl(std::unique_ptr<Backend> backend, const StoreOptions& options,
-            Logger* logger);
+            Logger* logger, const WorkOptions& work = {});
   ~StoreImpl() override;
 
   // Loads the state from the backend. Call once, before any other method.
@@ -157,6 +158,7 @@ class StoreImpl final : public Store {
 
   const std::unique_ptr<Backend> backend_;
   const Level level_;
+  const bool hashes_compactions_;
   const uint64_t resident_index_bytes_;
   const bool works_on_close_;  // IndexFileOptions::write_on_close
 

@@ -25,6 +25,18 @@ constexpr uint64_t kCopiedShare = 32;
 constexpr uint64_t kLeastCopiedBytes = 512 << 10;
 constexpr uint64_t kLeafBytes = 4 << 10;
 constexpr uint64_t kLeafRows = 4;
+// Two syncs cost more than erasing in a few hundred places, so batches that
+// need not yield the disk are this much longer, but copy at most this much.
+constexpr uint64_t kLongBatchFactor = 32;
+constexpr uint64_t kLongBatchCopiedBytes = 8 << 20;
+// A compaction waits for the next one if less than this fraction of the store
+// was added since the last. It waits until as much again is added, for at most
+// this long, and only while writers add this much in each second.
+constexpr uint64_t kSparseShare = 4;
+constexpr uint64_t kLeastSparseStoreBytes = 8 << 20;
+constexpr Duration kLongestPatience = std::chrono::seconds(3);
+constexpr int64_t kFastBytesPerSecond = 2 << 20;
+constexpr Duration kPatiencePause = std::chrono::milliseconds(50);
 // After a full disk a batch is a quarter as large, this often.
 constexpr int kMaxNoSpace = 8;
 // The minimum pause between steps. A pause also lasts at least half as long as
@@ -54,6 +66,19 @@ constexpr auto kCompacting = WritePacer::Task::kCompaction;
 constexpr auto kTotalBounds = DoublingBounds<14>(100);
 constexpr auto kPauseBounds = DoublingBounds<13>(1);
 constexpr auto kIndexPauseBounds = DoublingBounds<14>(0.5);
+
+// An index of the layers with changes up to `at`, if all of them are immutable.
+// It needs no lock, so writers do not wait while it is read.
+std::optional<KeyIndex> FrozenUpTo(const Keyspace& keyspace, Revision at) {
+  const ReaderLock lock(&keyspace.lock);
+  const LayerSpan layers = keyspace.index.LayersUpTo(at);
+  if (keyspace.rebuilding || layers.size() > keyspace.index.frozen().size()) {
+    return std::nullopt;
+  }
+  KeyIndex frozen;
+  frozen.Reset({layers.begin(), layers.end()}, keyspace.index.swept());
+  return frozen;
+}
 
 }  // namespace
 
@@ -125,7 +150,43 @@ void Compactor::Start(Revision at, uint64_t sequence, Callback done,
   job.at = at;
   job.sequence = sequence;
   if (done != nullptr) job.done.push_back(std::move(done));
+  if (!yields_ && sequence != 0) {
+    const uint64_t bytes = RowBytes(backend_->Sizes()) +
+                           keyspace_->CurrentState()->memtable_bytes();
+    job.seen = job.added = pacer_->written();
+    job.requested = worker_->loop()->Now();
+    const bool sparse = !hash && bytes >= kLeastSparseStoreBytes &&
+                        job.added - added_before_ < bytes / kSparseShare;
+    job.patience = sparse ? job.added + bytes / kSparseShare : 0;
+  }
   PostStep();
+}
+
+std::optional<Duration> Compactor::AwaitNext() {
+  if (queue_.empty()) return std::nullopt;
+  if (queue_.size() > 1 && queue_.front().patience > 0) {
+    std::vector<Callback>& first = queue_.front().done;
+    std::vector<Callback>& second = queue_.back().done;
+    second.insert(second.begin(), first.begin(), first.end());
+    queue_.pop_front();
+  }
+  Compaction& job = queue_.front();
+  if (job.patience > 0) {
+    const uint64_t added = pacer_->written();
+    const Duration waited = worker_->loop()->Now() - job.requested;
+    if (waited < kPatiencePause) return kPatiencePause - waited;
+    const bool fast =
+        added > job.seen &&
+        static_cast<double>(added - job.added) >=
+            kFastBytesPerSecond * std::chrono::duration<double>(waited).count();
+    if (fast && added < job.patience && waited < kLongestPatience) {
+      job.seen = added;
+      return kPatiencePause;
+    }
+  }
+  job.patience = 0;
+  added_before_ = job.added;
+  return std::nullopt;
 }
 
 void Compactor::AfterAll(const Callback& done) {
@@ -193,6 +254,10 @@ void Compactor::Step() {
   {
     const MutexLock lock(&mutex_);
     posted_ = false;
+    if (const std::optional<Duration> wait = AwaitNext()) {
+      pacer_->End(kCompacting);
+      return PostStep(*wait);
+    }
   }
   Compaction* const job = Front();
   if (job == nullptr) return pacer_->End(kCompacting);
@@ -206,7 +271,8 @@ void Compactor::Step() {
   // The hash may read the whole key table.
   const bool behind = pacer_->IsBehind(kCompacting);
   if (behind) job->hasher = CompactionHasher();
-  Duration pause = behind ? Duration::zero() : kStepPause;
+  const bool pauses = yields_ && !behind;
+  Duration pause = pauses ? kStepPause : Duration::zero();
   if (!job->erased_all && job->hasher.BeforeAll(*keyspace_, logger_) &&
       !StageStep(job, &pause)) {
     return;
@@ -215,7 +281,7 @@ void Compactor::Step() {
     Finish(job);
     if (idle()) shrinker_->MaybeBegin();
   }
-  if (!behind) pause = std::max(pause, (worker_->loop()->Now() - began) / 2);
+  if (pauses) pause = std::max(pause, (worker_->loop()->Now() - began) / 2);
   const MutexLock lock(&mutex_);
   PostStep(pause);
 }
@@ -223,6 +289,10 @@ void Compactor::Step() {
 void Compactor::Close() {
   const Time began = worker_->loop()->Now();
   const uint64_t commits = commits_;
+  {
+    const MutexLock lock(&mutex_);
+    if (queue_.size() > 1) AwaitNext();  // only to join the two
+  }
   for (int steps = 0;; ++steps) {
     const Duration took = worker_->loop()->Now() - began;
     const bool enough = freed_bytes_ >= 2 * pacer_->written()
@@ -288,7 +358,15 @@ void Compactor::BeginStage(const Compaction& job) {
 void Compactor::ListSome() {
   std::vector<RemovedChange> removed;
   StatusOr<bool> through = false;
-  for (int i = 0; i < kIndexStepHolds && through.ok() && !*through; ++i) {
+  const std::optional<KeyIndex> frozen =
+      FrozenUpTo(*keyspace_, progress_.stage);
+  if (frozen.has_value()) {
+    through =
+        frozen->ListRemoved(progress_.stage, kIndexHoldKeys * kIndexStepHolds,
+                            &slice_.end, &removed);
+  }
+  for (int i = 0; !frozen && i < kIndexStepHolds && through.ok() && !*through;
+       ++i) {
     const ReaderLock lock(&keyspace_->lock);
     if (keyspace_->rebuilding) return;
     through = keyspace_->index.ListRemoved(progress_.stage, kIndexHoldKeys,
@@ -319,9 +397,14 @@ size_t Compactor::EndOfBatch(std::span<const RemovedChange> removed,
   const uint64_t bytes = RowBytes(backend_->Sizes());
   const uint64_t row_bytes = bytes / (rows + 1) + 1;
   const uint64_t leaf_rows = std::max(kLeafRows, kLeafBytes / row_bytes);
+  const bool is_long = !yields_ && no_space == 0;
   const uint64_t max_copied =
-      std::max(bytes / kCopiedShare, kLeastCopiedBytes) / row_bytes;
-  const uint64_t batch = std::max<uint64_t>(1, batch_ >> (2 * no_space));
+      std::clamp(bytes / kCopiedShare, kLeastCopiedBytes,
+                 is_long ? kLongBatchCopiedBytes : UINT64_MAX) /
+      row_bytes;
+  const uint64_t batch = is_long
+                             ? batch_ * kLongBatchFactor
+                             : std::max<uint64_t>(1, batch_ >> (2 * no_space));
   const size_t last = std::min<size_t>(removed.size(), batch * kSideBySide);
   uint64_t places = 1;
   uint64_t copied = 0;

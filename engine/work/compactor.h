@@ -65,6 +65,10 @@ class Compactor {
             WritePacer* pacer, MayBegin may_begin, Callback on_erased,
             const StoreOptions& options, Logger* logger);
 
+  // Takes longer steps, without pauses (WorkOptions::yields_disk). And while
+  // writes come fast, a compaction that frees little waits briefly for the next
+  // one: both would copy the same leaves. Call before Open.
+  void StopYielding() { yields_ = false; }
   // Once, before any other call. All up to `finished` is compacted. If
   // `scheduled` is later, that compaction is resumed. Either is -1 if there was
   // none.
@@ -138,12 +142,21 @@ class Compactor {
     // How often a batch did not fit on the disk. Each time makes them smaller.
     int no_space = 0;
     bool erased_all = false;  // of all stages: only the hash is to be finished
+    // WritePacer::written() at the request, and at the last look.
+    uint64_t added = 0;
+    uint64_t seen = 0;
+    // It may wait for the next one until that reaches this; 0: no longer.
+    uint64_t patience = 0;
+    Time requested = {};
   };
 
   void PostStep(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
   // Null if there is none, or the backend or the index cannot be used.
   Compaction* Front() REQUIRES(kWork);
+  // If the first compaction waits for the next, returns how long. Joins the two
+  // once there is one.
+  std::optional<Duration> AwaitNext() REQUIRES(kWork, mutex_);
   // If `job` must wait for a reader or for may_begin_, returns how long.
   std::optional<Duration> Wait(Compaction* job) REQUIRES(kWork);
   // Runs one step of a stage and sets the pause after it. False if the caller
@@ -174,6 +187,7 @@ class Compactor {
   const uint64_t batch_;      // StoreOptions::compaction_batch
   const uint64_t stage_min_;  // StoreOptions::compaction_stage
   Logger* const logger_;
+  bool yields_ = true;  // constant from Open on
 
   std::atomic<int64_t> held_from_{0};  // written by any thread
 
@@ -194,6 +208,8 @@ class Compactor {
   // mutex.
   std::deque<Compaction> queue_ GUARDED_BY(mutex_);
   bool posted_ GUARDED_BY(mutex_) = false;
+  // Compaction::added of the last one that has begun.
+  uint64_t added_before_ GUARDED_BY(mutex_) = 0;
 
   // Written by work.
   std::atomic<uint64_t> removed_changes_{0};

@@ -90,6 +90,58 @@ TEST_F(CompactorTest, ErasesInSmallBatchesWhatCannotBeRead) {
   EXPECT_EQ(stats.removed_changes, 4u * kKeys);
 }
 
+// A store of 100 MiB that need not yield the disk.
+class SparseCompactionTest : public CompactorTest {
+ protected:
+  SparseCompactionTest() {
+    compactor_.StopYielding();
+    bed_.backend.sizes.in_use_bytes = 100 << 20;
+  }
+  void Request(int64_t at) {
+    compactor_.Start(
+        Revision(at), /*sequence=*/1, [this, at] { done_.push_back(at); },
+        std::nullopt);
+  }
+  void Write(uint64_t mib_per_second, int milliseconds) {
+    for (int i = 0; i < milliseconds; ++i) {
+      pacer_.SetWritten(pacer_.written() + (mib_per_second << 20) / 1000);
+      bed_.world.RunFor(std::chrono::milliseconds(1));
+    }
+  }
+};
+
+TEST_F(SparseCompactionTest, JoinsTheNextOne) {
+  const int writes = bed_.backend.writes;
+  Request(25);
+  Write(20, 1000);
+  EXPECT_EQ(bed_.backend.writes, writes);
+  EXPECT_EQ(pacer_.Delay(), Duration::zero());
+  Write(20, 100);
+  pacer_.SetWritten(26 << 20);
+  Request(40);
+  Write(20, 60);
+  EXPECT_EQ(done_, (std::vector<int64_t>{25, 40}));
+  EXPECT_EQ(bed_.backend.writes, writes + 1);
+}
+
+TEST_F(SparseCompactionTest, DoesNotWaitForSlowWriters) {
+  Request(40);
+  Write(1, 60);
+  EXPECT_EQ(done_.size(), 1u);
+}
+
+TEST_F(SparseCompactionTest, WaitsForAQuarterOfTheStoreAtMost) {
+  Request(40);
+  Write(100, 310);
+  EXPECT_EQ(done_.size(), 1u);
+}
+
+TEST_F(SparseCompactionTest, WaitsForThreeSecondsAtMost) {
+  Request(40);
+  Write(3, 3060);
+  EXPECT_EQ(done_.size(), 1u);
+}
+
 // The hash of a compaction, from all of the table that it left.
 uint32_t HashWithoutKnownRanges(const View& before, const View& after,
                                 Revision previous, Revision at) {

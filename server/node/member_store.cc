@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "engine/store/open_store.h"
 #include "server/replication/log_before_store.h"
 #include "server/space/disk_space.h"
 
@@ -23,6 +24,15 @@ engine::IndexFileOptions IndexFilesOf(const MemberContext& member) {
     files.value_bytes = 0;
   }
   return files;
+}
+
+engine::WorkOptions WorkOf(const MemberContext& member) {
+  const bool embedded_alone =
+      member.options.checkpoint_on_stop && member.world.transport == nullptr;
+  return {
+      .hashes_compactions = !embedded_alone || member.world.observer != nullptr,
+      .yields_disk = !embedded_alone ||
+                     member.options.durability.mode != DurabilityMode::kNone};
 }
 
 }  // namespace
@@ -57,8 +67,8 @@ StatusOr<MemberStore> OpenMemberStore(MemberContext* member, DataDir* dir) {
   MemberStore opened;
   const engine::StoreOptions options = MakeStoreOptions(member);
   ASSIGN_OR_RETURN(opened.store,
-                   engine::Store::Open(std::move(dir->backend), options,
-                                       member->world.logger));
+                   engine::OpenStore(std::move(dir->backend), options,
+                                     WorkOf(*member), member->world.logger));
   if (dir->alone && member->world.transport == nullptr) return opened;
   auto replaceable =
       std::make_unique<ReplaceableStore>(std::move(opened.store));

@@ -1,0 +1,27 @@
+#ifndef STRATA_ENGINE_STORE_OPEN_STORE_H_
+#define STRATA_ENGINE_STORE_OPEN_STORE_H_
+
+#include <memory>
+
+#include "engine/store/store.h"
+
+namespace strata::engine {
+
+// What a store's background work must allow for.
+struct WorkOptions {
+  // Peers or an archive read Store::CompactionHashes.
+  bool hashes_compactions = true;
+  // Writers wait for syncs of the log, so compactions and merges leave the disk
+  // free between short steps.
+  bool yields_disk = true;
+};
+
+// Store::Open, with other WorkOptions than the default ones.
+StatusOr<std::unique_ptr<Store>> OpenStore(std::unique_ptr<Backend> backend,
+                                           const StoreOptions& options,
+                                           const WorkOptions& work,
+                                           Logger* logger);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_STORE_OPEN_STORE_H_
