@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "wal/format.h"
 #include "wal/reader.h"
+#include "wal/segment_preparer.h"
 #include "wal/tail.h"
 
 namespace strata::wal {
@@ -207,6 +208,8 @@ Status ReplaceUnsyncedLog(Env* env, const std::string& directory,
   if (bytes.size() > kMaxReplacementBytes) {
     return ResourceExhaustedError(directory + ": too long for one segment");
   }
+  // On a full disk, a spare segment makes the room.
+  RETURN_IF_ERROR(SegmentPreparer::RemoveLeftovers(env, directory));
   RETURN_IF_ERROR(
       WriteFileAtomically(env, JoinPath(directory, name.ToString()), bytes));
   for (const SegmentName& each : old) {

@@ -11,6 +11,7 @@
 #include "cmd/utl/target.h"
 #include "cmd/utl/trial_start.h"
 #include "engine/backends/backend_dir.h"
+#include "engine/btree/zstd/group.h"
 #include "engine/meta.h"
 #include "server/directory/data_dir.h"
 #include "server/state/cluster.h"
@@ -25,6 +26,17 @@ struct AdviceArguments {
   std::string snapshots;
 };
 
+void CountRows(engine::btree::ElementRows rows, StateFacts* state) {
+  for (; rows.Valid(); rows.Next()) {
+    ++state->records;
+    engine::ChangeId id;
+    bool tombstone = false;
+    if (engine::ParseRevisionKey(rows.key(), &id, &tombstone)) {
+      state->revision = std::max(state->revision, id.main);
+    }
+  }
+}
+
 // Reads as much as possible of the tree that a meta page points to.
 void ReadState(const engine::btree::Inspection& file, int slot,
                StateFacts* state) {
@@ -34,15 +46,14 @@ void ReadState(const engine::btree::Inspection& file, int slot,
     if (!visit.page.is_leaf() || visit.bucket.size() != 1) return;
     engine::btree::Item item;
     for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
+      if (visit.bucket[0] == engine::TableName(engine::Table::kKey)) {
+        CountRows({item.key, item.value, tree.meta.compressed()}, state);
+        continue;
+      }
       ++state->records;
-      engine::ChangeId id;
-      bool tombstone = false;
-      if (visit.bucket[0] == engine::TableName(engine::Table::kKey) &&
-          engine::ParseRevisionKey(item.key, &id, &tombstone)) {
-        state->revision = std::max(state->revision, id.main);
-      } else if (visit.bucket[0] == engine::TableName(engine::Table::kMeta) &&
-                 item.key == engine::meta::kConsistentIndex &&
-                 item.value.size() == sizeof(uint64_t)) {
+      if (visit.bucket[0] == engine::TableName(engine::Table::kMeta) &&
+          item.key == engine::meta::kConsistentIndex &&
+          item.value.size() == sizeof(uint64_t)) {
         state->applied = LogIndex(LoadBig64(item.value.data()));
       } else if (visit.bucket[0] ==
                  engine::TableName(engine::Table::kMembers)) {

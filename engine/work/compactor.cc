@@ -168,6 +168,8 @@ std::optional<Duration> Compactor::AwaitNext() {
     std::vector<Callback>& first = queue_.front().done;
     std::vector<Callback>& second = queue_.back().done;
     second.insert(second.begin(), first.begin(), first.end());
+    // Or compactions that follow each other closely would wait without end.
+    queue_.back().patience = 0;
     queue_.pop_front();
   }
   Compaction& job = queue_.front();

@@ -317,7 +317,9 @@ Status LocalReplicator::RecordSnapshot(const WalSnapshot& snapshot,
   // A snapshot counts only once the log says that its index was decided.
   wal_->AppendHardState(hard_state());
   wal_->AppendSnapshot(snapshot);
-  Status synced = InBurst() ? wal_->Write() : wal_->Sync();
+  Status synced = InBurst() ? wal_->Write() : Status::Ok();
+  // An erasure may have ended the burst during that write.
+  if (synced.ok() && !InBurst()) synced = wal_->Sync();
   if (!synced.ok()) {
     if (synced.code() != Code::kResourceExhausted) {
       failed_ = synced;

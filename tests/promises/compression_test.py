@@ -138,7 +138,9 @@ class DirectoryTest(unittest.TestCase):
         def outputs() -> list[Any]:
             utl("db", "check", self.database)
             dump = utl("db", "dump", "--bucket=key", "-w", "json", self.database)
-            return [utl("db", "keys", self.database), utl("db", "get", "k199", self.database),
+            advice = json.loads(utl("db", "advice", "--data-dir", self.data, "-w", "json"))
+            return [max(advice[meta]["revision"] for meta in ("meta_0", "meta_1")),
+                    utl("db", "keys", self.database), utl("db", "get", "k199", self.database),
                     utl("db", "history", "k199", self.database), utl("hashkv", self.database),
                     utl("snapshot", "status", self.database).split(",")[:3],
                     [json.loads(line)["value"] for line in dump.splitlines()]]

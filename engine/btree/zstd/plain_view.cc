@@ -107,11 +107,14 @@ StatusOr<std::optional<std::string_view>> PlainView::GetRow(
     if (!rows.status().ok()) return ErrorOfRow(key, rows.status());
     return kMissing;
   }
-  if (rows.row().codec == RowCodec::kNone) {
-    return std::optional(rows.row().bytes);
-  }
   std::forward_list<std::string> buffer(1);
-  ASSIGN_OR_RETURN(const auto plain, Plain(key, rows.row(), &buffer.front()));
+  StoredRow row = rows.row();
+  if (row.codec == RowCodec::kNone) {
+    // Another program may overwrite a file whose view copies its values.
+    if (stored_->mapped() == stored_.get()) return std::optional(row.bytes);
+    row.bytes = buffer.front().assign(row.bytes);
+  }
+  ASSIGN_OR_RETURN(const auto plain, Plain(key, row, &buffer.front()));
   const MutexLock lock(&mutex_);
   kept_.splice_after(kept_.before_begin(), buffer);
   return std::optional(plain);
