@@ -44,7 +44,7 @@ LongStep::LongStep(Logger* logger, std::string name, Unit unit, uint64_t total,
                    Clock clock)
     : logger_(logger),
       board_(StepBoard::Of(logger)),
-      clock_(board_ != nullptr ? board_->clock_ : std::move(clock)),
+      clock_(board_ != nullptr ? Clock(board_->clock_) : std::move(clock)),
       name_(std::move(name)),
       unit_(unit),
       total_(total),
