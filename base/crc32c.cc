@@ -170,23 +170,36 @@ STRATA_CRC_TARGET uint32_t ExtendHardware(uint32_t crc, std::string_view data) {
 #endif
 
 // Multiplies two polynomials, modulo Castagnoli's. The highest bit is x^0.
-uint32_t Product(uint32_t a, uint32_t b) {
+constexpr uint32_t Product(uint32_t a, uint32_t b) {
   uint32_t product = 0;
   for (; a != 0; a <<= 1) {
-    if (a >> 31 != 0) product ^= b;
-    b = (b & 1) != 0 ? b >> 1 ^ kPolynomial : b >> 1;
+    product ^= b & -(a >> 31);
+    b = b >> 1 ^ (kPolynomial & -(b & 1));
   }
   return product;
 }
+
+// kShifts[k][n]: x to the power of 8 * n * 256^k.
+constexpr Tables MakeShifts() {
+  Tables shifts{};
+  uint32_t unit = uint32_t{1} << (31 - 8);
+  for (auto& powers : shifts) {
+    powers[0] = uint32_t{1} << 31;
+    for (size_t n = 1; n < powers.size(); ++n) {
+      powers[n] = Product(powers[n - 1], unit);
+    }
+    unit = Product(powers.back(), unit);
+  }
+  return shifts;
+}
+constexpr Tables kShifts = MakeShifts();
 
 }  // namespace
 
 // Each byte that follows multiplies a sum by x^8.
 uint32_t Combine(uint32_t first, uint32_t second, uint64_t second_bytes) {
-  uint32_t power = uint32_t{1} << (31 - 8);
-  for (; second_bytes != 0; second_bytes >>= 1) {
-    if ((second_bytes & 1) != 0) first = Product(first, power);
-    power = Product(power, power);
+  for (size_t k = 0; second_bytes != 0; second_bytes >>= 8, ++k) {
+    first = Product(kShifts[k][second_bytes & 255], first);
   }
   return first ^ second;
 }

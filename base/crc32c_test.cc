@@ -79,5 +79,16 @@ TEST(Crc32cCombineTest, IsTheSumOfBothParts) {
   }
 }
 
+TEST(Crc32cCombineTest, TakesEveryByteOfTheLength) {
+  const std::string zeros(0x01020304, '\0');
+  const uint32_t first = crc32c::Value("first");
+  EXPECT_EQ(crc32c::Combine(first, crc32c::Value(zeros), zeros.size()),
+            crc32c::Extend(first, zeros));
+  for (uint64_t half = 3; half < uint64_t{1} << 63; half *= 2) {
+    ASSERT_EQ(crc32c::Combine(first, 0, 2 * half),
+              crc32c::Combine(crc32c::Combine(first, 0, half), 0, half));
+  }
+}
+
 }  // namespace
 }  // namespace strata::crc32c

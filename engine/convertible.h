@@ -2,9 +2,12 @@
 #define STRATA_ENGINE_CONVERTIBLE_H_
 
 #include <cstdint>
+#include <functional>
+#include <string_view>
 
 #include "base/status.h"
 
+// What a backend that compresses offers beyond engine/backend.h.
 namespace strata::engine {
 
 // Implemented by a Backend that compresses new rows, and can do the same for
@@ -20,6 +23,25 @@ class Convertible {
   // Examines about `max_bytes` of the oldest such rows, in one commit. Fails as
   // Backend::ShrinkStep() does.
   virtual Status ConvertStep(uint64_t max_bytes) = 0;
+};
+
+// A row of the key table, as far as a hash needs it.
+struct RowSum {
+  std::string_view key;
+  uint32_t crc = 0;            // CRC-32C of the plain value
+  uint64_t bytes = 0;          // of the plain value
+  uint64_t touched_bytes = 0;  // read or decompressed to find the above
+};
+
+// Implemented by a View that knows the checksums of large rows without
+// decompressing them. Thread-safe.
+class SummedView {
+ public:
+  virtual ~SummedView() = default;
+
+  // Visits the rows from the first key >= `from`, until `visit` returns false.
+  using Visit = std::function<bool(const RowSum& row)>;
+  virtual Status VisitSums(std::string_view from, const Visit& visit) const = 0;
 };
 
 }  // namespace strata::engine

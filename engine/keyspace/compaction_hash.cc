@@ -1,8 +1,10 @@
 #include "engine/keyspace/compaction_hash.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/crc32c.h"
+#include "engine/convertible.h"
 
 namespace strata::engine {
 namespace {
@@ -33,7 +35,8 @@ CompactionHash::CompactionHash(Revision previous, Revision at)
 StatusOr<bool> CompactionHash::AddNew(const View& view, Revision end) {
   uint64_t changes_left = kStepChanges;
   RETURN_IF_ERROR(Add(view, {end + 1, 0}, /*tombstones=*/true, kStepBytes,
-                      &changes_left, &new_));
+                      &changes_left, &new_)
+                      .status());
   return new_.next.main > end;
 }
 
@@ -49,11 +52,12 @@ StatusOr<bool> CompactionHash::AddOld(const View& view, HashedRanges* known) {
       --changes_left;
     } else {
       Part part{.next = old_.next};
-      RETURN_IF_ERROR(Add(view, any ? found->first : end, /*tombstones=*/false,
-                          kRangeBytes, &changes_left, &part));
+      ASSIGN_OR_RETURN(const uint64_t touched,
+                       Add(view, any ? found->first : end, /*tombstones=*/false,
+                           kRangeBytes, &changes_left, &part));
       range = {.end = part.next, .crc = part.crc, .bytes = part.bytes};
-      bytes_read += range.bytes;
-      if (range.bytes >= kMinRangeBytes) {
+      bytes_read += touched;
+      if (touched >= kMinRangeBytes) {
         known->ranges_.emplace_hint(found, old_.next, range);
       }
     }
@@ -63,32 +67,50 @@ StatusOr<bool> CompactionHash::AddOld(const View& view, HashedRanges* known) {
   return old_.next >= end;
 }
 
-Status CompactionHash::Add(const View& view, ChangeId end, bool tombstones,
-                           uint64_t max_bytes, uint64_t* changes_left,
-                           Part* part) {
-  if (part->next >= end) return Status::Ok();
-  const auto at = view.NewIterator(Table::kKey);
-  at->Seek(RevisionKey(part->next, /*tombstone=*/false).view());
-  const uint64_t bytes_before = part->bytes;
-  for (; at->Valid(); at->Next(), --*changes_left) {
+StatusOr<uint64_t> CompactionHash::Add(const View& view, ChangeId end,
+                                       bool tombstones, uint64_t max_bytes,
+                                       uint64_t* changes_left, Part* part) {
+  uint64_t touched = 0;
+  if (part->next >= end) return touched;
+  const RevisionKey from(std::exchange(part->next, end), /*tombstone=*/false);
+  bool is_revision = true;
+  // `extend` adds the value of the row to a checksum. False ends the walk.
+  const auto add = [&](std::string_view key, uint64_t bytes,
+                       uint64_t touched_bytes, const auto& extend) {
     ChangeId id;
     bool tombstone;
-    if (!ParseRevisionKey(at->key(), &id, &tombstone)) {
-      return DataLossError("the key table has a key that is not a revision");
+    is_revision = ParseRevisionKey(key, &id, &tombstone);
+    if (!is_revision || id >= end) return false;
+    if (*changes_left == 0 || touched >= max_bytes) {
+      part->next = id;
+      return false;
     }
-    if (id >= end) break;
-    part->next = id;
-    if (*changes_left == 0 || part->bytes - bytes_before >= max_bytes) {
-      return Status::Ok();
+    --*changes_left;
+    if (tombstone && !tombstones) return true;
+    part->crc = extend(crc32c::Extend(part->crc, key));
+    part->bytes += key.size() + bytes;
+    touched += key.size() + touched_bytes;
+    return true;
+  };
+  if (const auto* const summed = dynamic_cast<const SummedView*>(&view)) {
+    RETURN_IF_ERROR(summed->VisitSums(from.view(), [&](const RowSum& row) {
+      return add(row.key, row.bytes, row.touched_bytes, [&](uint32_t crc) {
+        return crc32c::Combine(crc, row.crc, row.bytes);
+      });
+    }));
+  } else {
+    const auto at = view.NewIterator(Table::kKey);
+    for (at->Seek(from.view()); at->Valid(); at->Next()) {
+      const std::string_view value = at->value();
+      const auto extend = [&](uint32_t crc) {
+        return crc32c::Extend(crc, value);
+      };
+      if (!add(at->key(), value.size(), value.size(), extend)) break;
     }
-    if (tombstone && !tombstones) continue;
-    part->crc = crc32c::Extend(part->crc, at->key());
-    part->crc = crc32c::Extend(part->crc, at->value());
-    part->bytes += at->key().size() + at->value().size();
+    RETURN_IF_ERROR(at->status());
   }
-  RETURN_IF_ERROR(at->status());
-  part->next = end;
-  return Status::Ok();
+  if (is_revision) return touched;
+  return DataLossError("the key table has a key that is not a revision");
 }
 
 uint32_t CompactionHash::hash() const {

@@ -57,10 +57,11 @@ class CompactionHash {
     uint32_t crc = 0;
     uint64_t bytes = 0;
   };
-  // Hashes changes before `end` until it has `max_bytes` more, or has passed
-  // `*changes_left` changes.
-  static Status Add(const View& view, ChangeId end, bool tombstones,
-                    uint64_t max_bytes, uint64_t* changes_left, Part* part);
+  // Hashes changes before `end` until it has read `max_bytes`, or has passed
+  // `*changes_left` changes. Returns the bytes that it has read.
+  static StatusOr<uint64_t> Add(const View& view, ChangeId end, bool tombstones,
+                                uint64_t max_bytes, uint64_t* changes_left,
+                                Part* part);
 
   Revision previous_;
   Revision at_;

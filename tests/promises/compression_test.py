@@ -254,6 +254,27 @@ class ClusterTest(unittest.TestCase):
             self.assertGreater(saved_bytes(follower.data_dir / DATABASE), 200_000)
             self.assertNotIn("existing data", follower.log())
 
+    def test_compressed_and_plain_members_agree_with_etcd_on_the_hash_of_a_compaction(self) -> None:
+        members = cluster.Cluster([STRATAD, STRATAD, server.ETCD])
+        compressed = members.members[0]
+        compressed.flags += [ZSTD]
+        with members:
+            fill(compressed)
+            revision = 1 + len(VALUES)
+            for stride in (2, 3):  # the second compaction also hashes what the first has left
+                for key in list(VALUES)[::stride]:
+                    compressed.put(key, VALUES[key][:200 if key.endswith("0") else None])
+                    revision += 1
+                compressed.put("after", "the compaction")
+                revision += 1
+                compressed.must("compact", "--physical", str(revision - 1))
+
+                def agree(at: int = revision - 1) -> bool:
+                    hashes = list(members.hashes(at).values())
+                    return all(isinstance(one, int) and one == hashes[0] for one in hashes)
+
+                cluster.wait("equal hashes", agree, 30, compressed.log_tail)
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1])

@@ -8,6 +8,7 @@
 #include <cstring>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -16,6 +17,9 @@ namespace {
 constexpr size_t kRowOverheadBytes = 8;
 // A shorter row cannot make up for the headers.
 constexpr size_t kMinCompressedBytes = 24;
+// From this size on a row keeps the checksum of its plain bytes, so that a
+// compaction's hash need not decompress it. That takes five bytes.
+constexpr size_t kMinSummedBytes = 1024;
 // A context has about 100 KiB.
 constexpr size_t kMaxIdleContexts = 16;
 // The samples of one training, and the most that one row adds to them.
@@ -206,6 +210,7 @@ StatusOr<StoredRow> RowCompressor::Compress(std::string_view key,
   row.codec = block ? RowCodec::kBlock : RowCodec::kFrame;
   row.size = input.size();
   row.bytes = block.value_or(frame);
+  if (plain.size() >= kMinSummedBytes) row.plain_crc = crc32c::Value(plain);
   return SavesEnough(input.size(), row.bytes.size()) ? row
                                                      : StoredRow::Plain(plain);
 }

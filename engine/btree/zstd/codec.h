@@ -58,9 +58,10 @@ struct StoredRow {
   uint64_t plain_bytes() const { return size + revisions.encoded_bytes(); }
 
   RowCodec codec = RowCodec::kNone;
-  // Only a compressed row has these two.
+  // Only a compressed row has these three.
   DictionaryId dictionary = DictionaryId::kNone;
   RowRevisions revisions = {};
+  std::optional<uint32_t> plain_crc = {};  // of a large row
   uint64_t size = 0;  // of `bytes` when they are decompressed
   std::string_view bytes = {};
 };

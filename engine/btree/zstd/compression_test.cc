@@ -116,7 +116,19 @@ Status Shows(const View& view, const Rows& rows) {
     RETURN_IF_ERROR(Expect(found == value, "a get differs"));
   }
   ASSIGN_OR_RETURN(const Rows scanned, Scan(view));
-  return Expect(scanned == rows, "a scan differs");
+  RETURN_IF_ERROR(Expect(scanned == rows, "a scan differs"));
+  const auto* const summed = dynamic_cast<const SummedView*>(&view);
+  if (summed == nullptr) return Status::Ok();
+  auto next = rows.begin();
+  bool same = true;
+  RETURN_IF_ERROR(summed->VisitSums({}, [&](const RowSum& row) {
+    same = next != rows.end() && row.key == next->first &&
+           row.crc == crc32c::Value(next->second) &&
+           row.bytes == next->second.size();
+    if (same) ++next;
+    return same;
+  }));
+  return Expect(same && next == rows.end(), "the checksums differ");
 }
 
 Status Holds(Backend* backend, const Rows& rows) {
@@ -305,6 +317,29 @@ bool PurgeWaitsForView() {
     if (backend->PurgeStep(1 << 20).value().done) return false;
   }
   return true;
+}
+
+TEST_F(CompressionTest, TheChecksumOfALargeRowNeedsNoDecompression) {
+  Batch batch;
+  // One block, and a frame of several.
+  for (const uint64_t bytes : {10'000, 1'000'000}) {
+    const std::string key = Key(bytes);
+    rows_[key] = KeyValueOf(1, RevisionOf(bytes), 2, std::string(bytes, 'v'));
+    batch.Put(Table::kKey, key, rows_[key]);
+  }
+  ASSERT_EQ(backend_->Write(batch), Status::Ok());
+  EXPECT_EQ(Holds(backend_.get(), rows_), Status::Ok());
+  const auto view = backend_->NewView().value();
+  uint64_t touched = 0;
+  EXPECT_EQ(dynamic_cast<const SummedView&>(*view).VisitSums(
+                {},
+                [&](const RowSum& row) {
+                  touched += row.touched_bytes;
+                  return true;
+                }),
+            Status::Ok());
+  EXPECT_GT(touched, 0u);
+  EXPECT_LT(touched, 1000u);
 }
 
 TEST_F(CompressionTest, APurgeWaitsForAViewOfARowErasedFromAGroup) {

@@ -17,8 +17,12 @@ constexpr size_t kElementPrefixBytes = 5;
 // like this.
 constexpr std::string_view kGroupMark("\x80\x00", 2);
 
+// A codec and a checksum.
+constexpr size_t kSumBytes = 5;
+
 // The bits of an entry's first byte.
 constexpr uint8_t kCodecBits = 0x03;
+constexpr uint8_t kSummed = 0x03;  // the codec follows, with a checksum
 constexpr uint8_t kOtherDictionary = 0x04;
 constexpr uint8_t kRevisionBits = 0x18;
 constexpr uint8_t kFirstVersion = 0x08;
@@ -42,6 +46,14 @@ bool ConsumeSized(std::string_view* in, std::string_view* bytes) {
   *bytes = in->substr(0, size);
   in->remove_prefix(size);
   return true;
+}
+
+bool ConsumeSum(std::string_view* in, StoredRow* row) {
+  if (in->size() < kSumBytes) return false;
+  row->codec = static_cast<RowCodec>(in->front());
+  row->plain_crc = LoadLittle32(in->data() + 1);
+  in->remove_prefix(kSumBytes);
+  return row->codec != RowCodec::kNone;
 }
 
 // Keeps a wrong size from causing a large allocation.
@@ -108,6 +120,8 @@ bool ElementRows::ReadEntry() {
     row_.size = row_.bytes.size();
     return true;
   }
+  if ((form & kCodecBits) == kSummed && !ConsumeSum(&rest_, &row_))
+    return false;
   if ((form & kOtherDictionary) != 0) {
     uint64_t id = 0;
     if (!ConsumeVarint64(&rest_, &id)) return false;
@@ -177,6 +191,12 @@ void GroupBuilder::AppendEntryHeader(std::string_view key, const StoredRow& row,
   }
   if (parts && parts->tombstone) form |= kTombstoneBit;
   if (row.codec != RowCodec::kNone) {
+    if (row.plain_crc) {
+      form |= kSummed;
+      std::array<char, kSumBytes> sum = {static_cast<char>(row.codec)};
+      StoreLittle32(sum.data() + 1, *row.plain_crc);
+      out->append(sum.data(), sum.size());
+    }
     if (row.dictionary != dictionary_) {
       form |= kOtherDictionary;
       AppendVarint64(out, static_cast<uint64_t>(row.dictionary));

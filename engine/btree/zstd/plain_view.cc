@@ -1,5 +1,6 @@
 #include "engine/btree/zstd/plain_view.h"
 
+#include "base/crc32c.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/btree/zstd/walk.h"
 
@@ -75,6 +76,25 @@ std::shared_ptr<const View> PlainView::Fork() const {
   if (fork == nullptr) fork = stored_;
   return std::make_shared<const PlainView>(std::move(fork), state_,
                                            decompressor_);
+}
+
+Status PlainView::VisitSums(std::string_view from, const Visit& visit) const {
+  RowCursor rows(this);
+  std::string buffer;
+  for (rows.Seek(from); rows.Valid(); rows.Next()) {
+    const StoredRow& row = rows.row();
+    RowSum sum{.key = rows.key(), .bytes = row.plain_bytes()};
+    if (row.plain_crc) {
+      sum.crc = *row.plain_crc;
+      sum.touched_bytes = row.bytes.size();
+    } else {
+      ASSIGN_OR_RETURN(const auto plain, Plain(rows.key(), row, &buffer));
+      sum.crc = crc32c::Value(plain);
+      sum.touched_bytes = plain.size();
+    }
+    if (!visit(sum)) break;
+  }
+  return rows.status();
 }
 
 StatusOr<std::string_view> PlainView::Plain(std::string_view key,

@@ -14,12 +14,13 @@
 #include "engine/btree/state.h"
 #include "engine/btree/zstd/codec.h"
 #include "engine/btree/zstd/group.h"
+#include "engine/convertible.h"
 
 namespace strata::engine::btree {
 
 // Shows the plain rows of a compressed state. It keeps each row that Get()
 // decompresses, so readers use a Fork(). Thread-safe.
-class PlainView final : public View {
+class PlainView final : public View, public SummedView {
  public:
   // `stored` shows the rows of `state` as they are in the file, and pins it.
   PlainView(std::shared_ptr<const View> stored, const State* state,
@@ -38,6 +39,7 @@ class PlainView final : public View {
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
   std::shared_ptr<const View> Fork() const override;
   bool decompresses() const override { return true; }
+  Status VisitSums(std::string_view from, const Visit& visit) const override;
 
   const State& state() const { return *state_; }
   const View& stored() const { return *stored_; }
