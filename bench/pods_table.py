@@ -36,11 +36,14 @@ ROWS: dict[str, Callable[[Steps], float]] = {
     "List of everything, MiB/s": metric("list", "rate"),
     "Peak private memory in the list, MiB": metric("list", "peak memory"),
 }
+OF_BACKUP = ("Restore, until it serves, s", "Backup, s", "Floor: its bytes at the copy's rate, s")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--pods-size", nargs="+", default=["2GB"], help="Strata's stores of pods, before compression")
     parser.add_argument("--pods-etcd-size", nargs="*", default=["2GB"], help="etcd's; each needs four times the space")
+    parser.add_argument("--pods-no-backup", nargs="*", default=[], metavar="SIZE",
+                        help="those sizes that get no backup and no restore, which need space for the plain data")
     parser.add_argument("--pods-rate", type=int, default=1000, help="updates a second during the steps")
     parser.add_argument("--pods-members", type=int, default=1)
     parser.add_argument("--pods-memory", help="each member's memory limit, such as 8GiB; needs --cgroup")
@@ -48,13 +51,23 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace, program: str, flags: str, size: str) -> Steps:
     limit = [f"--memory-limit={args.pods_memory}", f"--cgroup={args.cgroup}"] if args.pods_memory else []
+    steps = STEPS.replace("backup,restore,", "") if size in args.pods_no_backup else STEPS
     return resumable(args, program, "run", "large", f"--server={program} {flags}".strip(), f"--size={size}",
-                     "--history=50%", f"--rate={args.pods_rate}", f"--members={args.pods_members}", f"--steps={STEPS}",
+                     "--history=50%", f"--rate={args.pods_rate}", f"--members={args.pods_members}", f"--steps={steps}",
                      f"--compact-every={args.compact_seconds}s", f"--warm-up={args.seconds}s", "--command-timeout=60s",
                      *limit)
 
 
-def writes(found: dict[str, float]) -> str:
+def cell(title: str, column: str, steps: Steps) -> str:
+    # etcd does not compress, so the codec is no floor for it.
+    if ("one core" in title and column.startswith("etcd")) or (title in OF_BACKUP and "backup" not in steps):
+        return "-"
+    return number(ROWS[title](steps))
+
+
+def writes(found: dict[str, float] | None) -> str:
+    if found is None:
+        return "-"
     troubles = [f"{name}: {found[name]:,.0f}" for name in ("elections", "failed writes") if found[name]]
     return number(found["write p99"]) + (f" ({', '.join(troubles)})" if troubles else "")
 
@@ -63,11 +76,9 @@ def measure(args: argparse.Namespace) -> str:
     columns = {f"Strata, {size}": run(args, args.stratad, COMPRESSION, size) for size in args.pods_size}
     if args.etcd:
         columns |= {f"etcd, {size}": run(args, args.etcd, "", size) for size in args.pods_etcd_size}
-    # etcd does not compress, so the codec is no floor for it.
-    rows = [[title, *("-" if "one core" in title and name.startswith("etcd") else number(value(steps))
-                      for name, steps in columns.items())] for title, value in ROWS.items()]
-    during = [[title, *(writes(steps[step]) for steps in columns.values())] for step, title in LOADED.items()
-              if all("write p99" in steps[step] for steps in columns.values())]
+    rows = [[title, *(cell(title, name, steps) for name, steps in columns.items())] for title in ROWS]
+    during = [[title, *(writes(steps.get(step)) for steps in columns.values())] for step, title in LOADED.items()
+              if all("write p99" in steps[step] for steps in columns.values() if step in steps)]
     members = "One member" if args.pods_members == 1 else f"{args.pods_members} members"
     memory = f"{args.pods_memory} of memory each" if args.pods_memory else "no memory limit"
     return (table(rows, ["Pods, half of them history", *columns]) + "\n\n"
