@@ -1,7 +1,6 @@
 #include "server/directory/restore.h"
 
 #include <algorithm>
-#include <functional>
 #include <memory>
 #include <utility>
 
@@ -27,6 +26,8 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
+// One large sync at the end would stall a member that uses the same disk.
+constexpr uint64_t kUnsyncedBytes = 4 << 20;
 
 // The new cluster, and this member's place in it.
 struct NewMember {
@@ -100,12 +101,17 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   const uint64_t bytes = has_hash ? size - snapshot::kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(to, OpenMode::kCreateNew));
-  const auto writer = engine::btree::ImageWriter::New(
-      {.compression = options.compression,
-       .write = std::bind_front(&File::WriteAt, file.get()),
-       .env = env,
-       .scratch_path = to + ".part",
-       .name = options.snapshot});
+  const auto write = [&](uint64_t offset, std::string_view part) -> Status {
+    RETURN_IF_ERROR(file->WriteAt(offset, part));
+    const bool due = (offset + part.size()) % kUnsyncedBytes < part.size();
+    return due ? file->Sync() : Status::Ok();
+  };
+  const auto writer =
+      engine::btree::ImageWriter::New({.compression = options.compression,
+                                       .write = write,
+                                       .env = env,
+                                       .scratch_path = to + ".part",
+                                       .name = options.snapshot});
   snapshot::Sha256 checksum;
   std::string piece;
   LongStep step(logger, "restoring a snapshot", LongStep::Unit::kBytes, bytes);
