@@ -3,16 +3,27 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "base/status.h"
+#include "engine/backend.h"
 
 // What a backend that compresses offers beyond engine/backend.h.
 namespace strata::engine {
 
+// A copy of a database that keeps its rows compressed. Only a program that
+// knows the version of its format can open it.
+struct CompressedFile {
+  uint32_t version = 0;
+  uint64_t bytes = 0;
+  // Like Backend::WriteSnapshot().
+  std::function<Status(const Backend::Sink& sink)> write;
+};
+
 // Implemented by a Backend that compresses new rows, and can do the same for
 // those that were written without compression. Views show the same rows before
-// and after. Called from the thread of Backend::Write().
+// and after. Called from the thread of Backend::Write(), except FileOf().
 class Convertible {
  public:
   virtual ~Convertible() = default;
@@ -23,6 +34,19 @@ class Convertible {
   // Examines about `max_bytes` of the oldest such rows, in one commit. Fails as
   // Backend::ShrinkStep() does.
   virtual Status ConvertStep(uint64_t max_bytes) = 0;
+
+  // Nothing if `view` has rows to convert, or is damaged. The result borrows
+  // `view`, which is one of this backend's. From any thread.
+  virtual std::optional<CompressedFile> FileOf(const View& view) = 0;
+};
+
+// Implemented by a StoreImage whose backend may be Convertible. Thread-safe.
+class CompressedImage {
+ public:
+  virtual ~CompressedImage() = default;
+
+  // Convertible::FileOf() the image's view. The result borrows the image.
+  virtual std::optional<CompressedFile> File() const = 0;
 };
 
 // A row of the key table, as far as a hash needs it.

@@ -1,17 +1,40 @@
 #include "engine/store/backend_image.h"
 
+#include <functional>
+
 #include "base/bytes.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
+namespace {
+
+Status WriteAndReport(const std::function<Status(const Backend::Sink&)>& write,
+                      const DamageRecovery* damage, const Backend::Sink& sink) {
+  Status written;  // an error of the sink says nothing about the backend
+  Status status =
+      write([&](std::string_view piece) { return written = sink(piece); });
+  if (written.ok()) damage->ReportBackend(status);
+  return status;
+}
+
+}  // namespace
 
 Status WriteImageOf(Backend* backend, const View& view,
                     const DamageRecovery* damage, const Backend::Sink& sink) {
-  Status written;  // an error of the sink says nothing about the backend
-  Status status = backend->WriteSnapshot(
-      view, [&](std::string_view piece) { return written = sink(piece); });
-  if (written.ok()) damage->ReportBackend(status);
-  return status;
+  return WriteAndReport(
+      [&](const Backend::Sink& to) { return backend->WriteSnapshot(view, to); },
+      damage, sink);
+}
+
+std::optional<CompressedFile> BackendImage::File() const {
+  auto* const rows = dynamic_cast<Convertible*>(backend_);
+  if (rows == nullptr) return std::nullopt;
+  std::optional<CompressedFile> file = rows->FileOf(*view_);
+  if (file) {
+    file->write =
+        std::bind_front(WriteAndReport, std::move(file->write), damage_);
+  }
+  return file;
 }
 
 StatusOr<std::shared_ptr<const StoreImage>> BackendImage::Make(

@@ -2,10 +2,12 @@
 #define STRATA_ENGINE_STORE_BACKEND_IMAGE_H_
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "engine/convertible.h"
 #include "engine/keyspace/damage_recovery.h"
 #include "engine/store/store.h"
 
@@ -16,7 +18,7 @@ Status WriteImageOf(Backend* backend, const View& view,
                     const DamageRecovery* damage, const Backend::Sink& sink);
 
 // A StoreImage of one view. The backend and `damage` outlive it.
-class BackendImage final : public StoreImage {
+class BackendImage final : public StoreImage, public CompressedImage {
  public:
   // DataLoss if the view does not say which log entry it has.
   static StatusOr<std::shared_ptr<const StoreImage>> Make(
@@ -36,6 +38,7 @@ class BackendImage final : public StoreImage {
   Status Write(const Backend::Sink& sink) const override {
     return WriteImageOf(backend_, *view_, damage_, sink);
   }
+  std::optional<CompressedFile> File() const override;
 
  private:
   Backend* const backend_;

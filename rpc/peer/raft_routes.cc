@@ -209,11 +209,16 @@ void RaftRoutes::ServeProgress(const HttpRequest& request,
     return reply(std::move(*refusal));
   }
   const auto sender = SenderOf(request);
-  disk_->Post([broken = broken_, self = *self, reply,
+  const uint32_t format = gate_->With(
+      [](server::Receiver* receiver) { return receiver->CompressedFormat(); },
+      uint32_t{0});
+  disk_->Post([broken = broken_, self = *self, reply, format,
                from = sender ? sender->member : MemberId(),
                name = request.path.substr(kProgress.size())] {
     broken->Break(from, name);
-    reply(TextResponse(self, 200, std::to_string(broken->BytesOf(from, name))));
+    std::string text = std::to_string(broken->BytesOf(from, name));
+    if (format != 0) text += " " + std::to_string(format);
+    reply(TextResponse(self, 200, text));
   });
 }
 

@@ -167,7 +167,8 @@ void SnapshotSender::Send(server::OutgoingSnapshot snapshot, bool is_strata,
     SnapshotCounters* const counters = &options_.counters->snapshots_sent;
     ++counters->under_way;
     const Time began = options_.client->Now();
-    const Status status = SendAll(*shared, is_strata, probe);
+    const bool to_strata = Negotiate(shared.get(), is_strata);
+    const Status status = SendAll(*shared, to_strata, probe);
     counters->Ended(status.ok(), options_.client->Now() - began);
     if (!status.ok()) {
       options_.logger->Warn("failed to send database snapshot",
@@ -198,9 +199,10 @@ void SnapshotSender::Wait(Duration delay) {
   over->get_future().wait_for(2 * delay);
 }
 
-// Returns how many bytes the receiver has; nullopt if it is unreachable or,
-// like etcd, does not support the query.
-std::optional<uint64_t> SnapshotSender::QueryProgress(const std::string& name) {
+// Returns nullopt if the receiver is unreachable or, like etcd, does not
+// support the query.
+std::optional<SnapshotSender::Progress> SnapshotSender::QueryProgress(
+    const std::string& name) {
   FetchRequest request;
   request.url = options_.urls->Pick();
   request.path = "/raft/snapshot/progress/" + name;
@@ -214,19 +216,39 @@ std::optional<uint64_t> SnapshotSender::QueryProgress(const std::string& name) {
     return std::nullopt;
   }
   const StatusOr<HttpResponse> response = answer->get_future().get();
-  uint64_t bytes = 0;
   if (!response.ok()) options_.urls->Failed(url);
   if (!response.ok() || response->status != 200) return std::nullopt;
-  const std::string& text = response->body;
-  std::from_chars(text.data(), text.data() + text.size(), bytes);
-  return bytes;
+  // The second number is optional, and a space precedes it.
+  Progress progress;
+  const char* const end = response->body.data() + response->body.size();
+  const char* const next =
+      std::from_chars(response->body.data(), end, progress.bytes).ptr;
+  if (next != end) std::from_chars(next + 1, end, progress.compressed_format);
+  return progress;
+}
+
+bool SnapshotSender::Negotiate(server::OutgoingSnapshot* snapshot,
+                               bool is_strata) {
+  const server::OutgoingSnapshot::Compressed& compressed = snapshot->compressed;
+  if (is_strata && compressed.format == 0) return true;
+  // A new member may need a snapshot before it has opened a stream, whose
+  // headers would show that it runs Strata.
+  const std::optional<Progress> receiver = QueryProgress("none");
+  if (!receiver) return is_strata;
+  if (compressed.format != 0 &&
+      compressed.format == receiver->compressed_format) {
+    snapshot->write_database = compressed.write;
+    snapshot->database_bytes = compressed.bytes;
+    options_.logger->Info(
+        "sending the database in its compressed form",
+        {{"remote-peer-id", HexId(snapshot->message.to.value())},
+         {"bytes", compressed.bytes}});
+  }
+  return true;
 }
 
 Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
                                bool is_strata, const LogProbe& probe) {
-  // A new member may need a snapshot before it has opened a stream, whose
-  // headers would show that it runs Strata.
-  is_strata = is_strata || QueryProgress("none").has_value();
   const raft::SnapshotMetadata& metadata = snapshot.message.snapshot->metadata;
   // Another image of the same entry may have other bytes.
   const std::string name =
@@ -248,12 +270,12 @@ Status SnapshotSender::SendAll(const server::OutgoingSnapshot& snapshot,
     if (stopped()) break;
     Wait(delay);
     delay *= 2;
-    const std::optional<uint64_t> offset = QueryProgress(name);
+    const std::optional<Progress> progress = QueryProgress(name);
     // The receiver may have the data, even if it cannot respond now.
-    if (!offset.has_value()) continue;
+    if (!progress.has_value()) continue;
     options_.logger->Info("resuming an interrupted snapshot transfer",
-                          {{"from-byte", *offset}});
-    outcome = SendFrom(&transfer, *offset);
+                          {{"from-byte", progress->bytes}});
+    outcome = SendFrom(&transfer, progress->bytes);
   }
   return outcome.status;
 }

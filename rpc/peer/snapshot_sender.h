@@ -49,14 +49,21 @@ class SnapshotSender {
     Status status = {};
     bool broken = false;
   };
+  // What a receiver reports.
+  struct Progress {
+    uint64_t bytes = 0;
+    uint32_t compressed_format = 0;
+  };
   class AdaptiveRate;
   struct Transfer;
 
+  // Returns whether the receiver is a Strata member.
+  bool Negotiate(server::OutgoingSnapshot* snapshot, bool is_strata);
   Status SendAll(const server::OutgoingSnapshot& snapshot, bool is_strata,
                  const LogProbe& probe);
   FetchRequest MakeRequest(const Transfer& transfer, uint64_t offset) const;
   Outcome SendFrom(Transfer* transfer, uint64_t offset);
-  std::optional<uint64_t> QueryProgress(const std::string& name);
+  std::optional<Progress> QueryProgress(const std::string& name);
   void Wait(Duration delay);
   bool stopped();
   std::shared_ptr<Fetch> Begin(

@@ -88,6 +88,28 @@ TEST_F(SnapshotsTest, SnapshotsToWhoIsNewAreCompressedToo) {
   EXPECT_LT(relay_.bytes(), kBytes / 4);
 }
 
+TEST_F(SnapshotsTest, OnlyAMemberWithTheSameFormatGetsTheCompressedForm) {
+  Connect();
+  constexpr size_t kPlain = 900'000, kCompressed = 100'000;
+  int transfers = 0;
+  for (const uint32_t format : {0, 6, 7, 8}) {
+    two_.inbox.compressed_format = format;
+    server::OutgoingSnapshot snapshot = Snapshot(kPlain, Told());
+    snapshot.compressed = {
+        .format = 7,
+        .write = Snapshot(kCompressed, nullptr).write_database,
+        .bytes = kCompressed};
+    one_.transport->SendSnapshot(std::move(snapshot));
+    ++transfers;
+    ASSERT_TRUE(one_.inbox.Await([&] { return sent_ + failed_ == transfers; }));
+    EXPECT_EQ(sent_, transfers);
+    EXPECT_TRUE(
+        two_.inbox.database ==
+        DatabaseOf(Snapshot(format == 7 ? kCompressed : kPlain, nullptr)))
+        << format;
+  }
+}
+
 // A transfer resumes after a broken connection. The sender stays a quarter
 // behind the next cut, so that no cut comes too late.
 void SnapshotsTest::SendOverBreaks(const std::function<void()>& cut) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/convertible.h"
 #include "engine/meta.h"
 #include "server/directory/stored_cluster.h"
 #include "snapshot/snap_file.h"
@@ -19,6 +20,21 @@ StatusOr<raft::ConfState> ConfStateOf(const engine::StoreImage& image) {
       return snapshot::DecodeConfStateJson(json);
   }
   return InternalError("the database has no raft configuration");
+}
+
+OutgoingSnapshot::Compressed CompressedFormOf(
+    const std::shared_ptr<const engine::StoreImage>& image) {
+  const auto* const compressed =
+      dynamic_cast<const engine::CompressedImage*>(image.get());
+  if (compressed == nullptr) return {};
+  std::optional<engine::CompressedFile> file = compressed->File();
+  if (!file) return {};
+  // The function borrows the image.
+  return {
+      .format = file->version,
+      .write = [image, write = std::move(file->write)](
+                   const OutgoingSnapshot::Sink& sink) { return write(sink); },
+      .bytes = file->bytes};
 }
 
 }  // namespace
@@ -56,6 +72,7 @@ StatusOr<OutgoingSnapshot> SnapshotMaker::Complete(
   snapshot.data = snapshot::EncodeV2Store(membership, index);
   OutgoingSnapshot outgoing;
   outgoing.message = std::move(message);
+  outgoing.compressed = CompressedFormOf(image);
   outgoing.write_database =
       [image = std::move(image)](const OutgoingSnapshot::Sink& sink) {
         return image->Write(sink);

@@ -1,6 +1,7 @@
 #include "server/replication/raft_inbox.h"
 
 #include "base/limits.h"
+#include "engine/btree/page/meta.h"
 #include "raft/log_storage.h"
 #include "server/errors.h"
 #include "server/replication/incoming_snapshot.h"
@@ -173,6 +174,12 @@ StatusOr<std::unique_ptr<IncomingSnapshot>> RaftReceiver::ReceiveSnapshot(
         space->gate()->SetStall(SpaceGate::Stall::kBehind, true);
       },
       options_->compression);
+}
+
+uint32_t RaftReceiver::CompressedFormat() const {
+  return options_->compression == Compression::kZstd
+             ? engine::btree::kCompressedVersion
+             : 0;
 }
 
 void RaftReceiver::Unreachable(MemberId member) {

@@ -137,6 +137,7 @@ class RaftReceiver final : public Receiver {
   bool Receive(raft::Message message) override;
   StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveSnapshot(
       raft::Message message) override;
+  uint32_t CompressedFormat() const override;
   void Unreachable(MemberId member) override;
   void Gone(MemberId member) override;
   bool IsRemoved(MemberId member) const override;

@@ -29,6 +29,14 @@ struct OutgoingSnapshot {
   // gives up before.
   std::function<Status(const Sink& sink)> write_database;
   uint64_t database_bytes = 0;  // an estimate
+  // A smaller form of the database, which may replace the two fields above if
+  // the receiver takes its format (Receiver::CompressedFormat).
+  struct Compressed {
+    uint32_t format = 0;  // 0: there is none
+    std::function<Status(const Sink& sink)> write = {};
+    uint64_t bytes = 0;
+  };
+  Compressed compressed = {};
   // The share of the database that has to be sent by now, or it will be too old
   // when it arrives; all of it from 1 on. A rate limit gives way to that. Any
   // thread.
@@ -55,6 +63,9 @@ class Receiver {
   virtual bool Receive(raft::Message message) = 0;
   virtual StatusOr<std::unique_ptr<IncomingSnapshot>> ReceiveSnapshot(
       raft::Message message) = 0;
+  // The version of the compressed file format in which this member would store
+  // a snapshot; 0 if it would store it plain.
+  virtual uint32_t CompressedFormat() const { return 0; }
   // Messages to `member` are not getting through.
   virtual void Unreachable(MemberId member) = 0;
   // The process of `member` was running and has gone: nothing listens at its

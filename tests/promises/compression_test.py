@@ -253,6 +253,27 @@ class ClusterTest(unittest.TestCase):
             self.assertEqual(COMPRESSED, versions(follower.data_dir / DATABASE))
             self.assertGreater(saved_bytes(follower.data_dir / DATABASE), 200_000)
             self.assertNotIn("existing data", follower.log())
+            self.assertIn("sending the database in its compressed form", leader.log())
+
+    def test_each_member_stores_a_snapshot_as_its_own_flag_says(self) -> None:
+        members = cluster.Cluster([STRATAD] * 3)
+        compressed, plain, _ = members.members
+        compressed.flags += [ZSTD]
+        for member in members.members:
+            member.flags += ["--snapshot-count=20", "--snapshot-catchup-entries=5"]
+        with members:
+            for leader, behind, expected in ((compressed, plain, PLAIN), (plain, compressed, COMPRESSED)):
+                if members.leader() is not leader:
+                    members.leader().must("move-leader", f"{leader.id():x}")
+                behind.stop()
+                fill(leader)
+                behind.start()
+                self.assertEqual(VALUES, values(behind))
+                self.assertIn("applying snapshot", behind.log())
+                self.assertNotIn("existing data", behind.log())
+                behind.stop()
+                self.assertEqual(expected, versions(behind.data_dir / DATABASE))
+                behind.start()
 
     def test_compressed_and_plain_members_agree_with_etcd_on_the_hash_of_a_compaction(self) -> None:
         members = cluster.Cluster([STRATAD, STRATAD, server.ETCD])

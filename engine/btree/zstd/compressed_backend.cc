@@ -175,6 +175,7 @@ class CompressedBackend final : public Backend, public Convertible {
 
   uint64_t RevisionsToConvert() override;
   Status ConvertStep(uint64_t max_bytes) override;
+  std::optional<CompressedFile> FileOf(const View& view) override;
 
  private:
   StatusOr<std::shared_ptr<const PlainView>> NewPlainView();
@@ -413,6 +414,21 @@ Status CompressedBackend::RecompressSome(uint64_t max_bytes) {
   if (!step.next || !stored.empty()) RETURN_IF_ERROR(Commit(stored, usage));
   if (step.next) recompress_from_ = step.next;
   return Status::Ok();
+}
+
+std::optional<CompressedFile> CompressedBackend::FileOf(const View& view) {
+  const auto& plain = dynamic_cast<const PlainView&>(view);
+  const Meta& meta = plain.state().meta();
+  const auto catalog =
+      CompressionCatalog::Read(plain.state().verifying_source(), meta);
+  if (!catalog.ok()) return std::nullopt;
+  const std::optional<CompressionUsage>& usage = catalog->usage;
+  if (!usage || usage->plain_from) return std::nullopt;
+  return CompressedFile{.version = meta.version,
+                        .bytes = meta.high_water * meta.page_size,
+                        .write = [this, &plain](const Sink& sink) {
+                          return file_->WriteSnapshot(plain.stored(), sink);
+                        }};
 }
 
 uint64_t CompressedBackend::RevisionsToConvert() {

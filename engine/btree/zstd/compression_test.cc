@@ -342,6 +342,36 @@ TEST_F(CompressionTest, TheChecksumOfALargeRowNeedsNoDecompression) {
   EXPECT_LT(touched, 1000u);
 }
 
+TEST_F(CompressionTest, TheFileOfAViewIsACompressedDatabaseWithItsRows) {
+  ASSERT_EQ(backend_->Write(Append(1, 1000, &rows_)), Status::Ok());
+  const auto view = backend_->NewView().value();
+  Rows later = rows_;
+  ASSERT_EQ(backend_->Write(EraseFirst(1000, &later)), Status::Ok());
+  const CompressedFile file =
+      Converter(backend_.get()).FileOf(*view).value_or(CompressedFile());
+  ASSERT_EQ(file.version, kCompressedVersion);
+  std::string bytes;
+  ASSERT_EQ(file.write([&](std::string_view piece) {
+    bytes += piece;
+    return Status::Ok();
+  }),
+            Status::Ok());
+  EXPECT_EQ(bytes.size(), file.bytes);
+  FakeEnv env(kDisk);
+  Store(&env, bytes);
+  EXPECT_EQ(CompressedMetas(&env), 2);
+  EXPECT_EQ(Holds(Open(&env).value().get(), rows_), Status::Ok());
+}
+
+// Its receiver would need room for the plain rows.
+TEST_F(CompressionTest, AViewWithRowsToConvertHasNoCompressedFile) {
+  ASSERT_EQ(backend_->Write(Append(1, 100, &rows_)), Status::Ok());
+  backend_.reset();
+  backend_ = Open(&env_, Compression::kNone).value();
+  ASSERT_EQ(backend_->Write(Append(2, 100, &rows_)), Status::Ok());
+  EXPECT_FALSE(Converter(backend_.get()).FileOf(*backend_->NewView().value()));
+}
+
 TEST_F(CompressionTest, APurgeWaitsForAViewOfARowErasedFromAGroup) {
   EXPECT_TRUE(PurgeWaitsForView());
   const planted::Scope bug("compression/erasure_not_noticed");

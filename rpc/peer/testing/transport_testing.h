@@ -30,6 +30,7 @@ class Inbox : public server::Receiver {
   bool Receive(raft::Message message) override;
   StatusOr<std::unique_ptr<server::IncomingSnapshot>> ReceiveSnapshot(
       raft::Message message) override;
+  uint32_t CompressedFormat() const override { return compressed_format; }
   void Unreachable(MemberId) override {
     Change([&] { ++unreachable; });
   }
@@ -62,6 +63,7 @@ class Inbox : public server::Receiver {
 
   std::function<void(raft::MessageType)> on_receive;  // set before Start
   std::atomic<bool> full = false;
+  std::atomic<uint32_t> compressed_format = 0;
 
   mutable std::mutex mutex;
   std::condition_variable changed;
