@@ -276,7 +276,7 @@ class ClusterTest(unittest.TestCase):
                 behind.start()
 
     def test_compressed_and_plain_members_agree_with_etcd_on_the_hash_of_a_compaction(self) -> None:
-        members = cluster.Cluster([STRATAD, STRATAD, server.ETCD])
+        members = cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5")
         compressed = members.members[0]
         compressed.flags += [ZSTD]
         with members:
