@@ -80,7 +80,8 @@ TEST(Crc32cCombineTest, IsTheSumOfBothParts) {
 }
 
 TEST(Crc32cCombineTest, TakesEveryByteOfTheLength) {
-  const std::string zeros(0x01020304, '\0');
+  std::string zeros;
+  zeros.resize(0x01020304);
   const uint32_t first = crc32c::Value("first");
   EXPECT_EQ(crc32c::Combine(first, crc32c::Value(zeros), zeros.size()),
             crc32c::Extend(first, zeros));
