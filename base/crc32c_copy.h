@@ -47,6 +47,15 @@ namespace strata::crc32c {
   return Extend(crc, {to, size});
 }
 
+// The same for bytes that are unlikely to be in the CPU's cache. It prefetches
+// all but the first kCopyAheadBytes, which the caller can request earlier.
+inline constexpr size_t kCopyAheadBytes = 2048;
+uint32_t CopyLongAndExtend(uint32_t crc, const char* from, size_t size,
+                           char* to);
+// Its form for CPUs that cannot multiply vectors without carries.
+uint32_t CopyInPiecesAndExtend(uint32_t crc, const char* from, size_t size,
+                               char* to);
+
 }  // namespace strata::crc32c
 
 #endif  // STRATA_BASE_CRC32C_COPY_H_

@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "base/crc32c_copy.h"
 #include "base/random.h"
 
 namespace strata::crc32c {
@@ -39,6 +40,21 @@ TEST(Crc32c, KnownVectors) {
   for (const Vector& vector : kVectors) {
     EXPECT_EQ(vector.crc, Value(vector.data));
     EXPECT_EQ(vector.crc, ExtendPortable(0, vector.data));
+  }
+}
+
+TEST(Crc32c, CopiesAreExactAndHaveTheSameSumAtEveryLength) {
+  Random random(1);
+  for (std::string bytes; bytes.size() < 4200;
+       bytes += static_cast<char>(random.Next())) {
+    const auto seed = static_cast<uint32_t>(random.Next());
+    const size_t size = bytes.size();
+    for (const auto copy : {CopyLongAndExtend, CopyInPiecesAndExtend}) {
+      std::string to(size + 2, '.');
+      ASSERT_EQ(copy(seed, bytes.data(), size, &to[1]), Extend(seed, bytes))
+          << size;
+      ASSERT_EQ(to, "." + bytes + ".") << size;
+    }
   }
 }
 

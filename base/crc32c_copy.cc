@@ -1,0 +1,147 @@
+#include "base/crc32c_copy.h"
+
+#include <algorithm>
+#include <array>
+
+#include "base/memory.h"
+
+#if defined(__x86_64__)
+#include <immintrin.h>
+#endif
+
+namespace strata::crc32c {
+namespace {
+
+// A piece is summed while the next ones are read from memory.
+constexpr size_t kPieceBytes = 768;
+
+#if defined(__x86_64__)
+
+// A CRC is the remainder of a polynomial, so 16 bytes can be "folded" onto
+// those that follow at some distance: they are multiplied by that power of x,
+// and added. The bytes thus stay in the vector registers that copy them, and
+// only the last 16 need the CRC instruction.
+#define STRATA_FOLD_TARGET \
+  __attribute__((target("avx2,pclmul,vpclmulqdq,sse4.2")))
+
+constexpr size_t kVectorBytes = 32;
+constexpr size_t kRoundBytes = 4 * kVectorBytes;
+
+// Modulo Castagnoli's polynomial. The highest bit is x^0.
+constexpr uint32_t PowerOfX(int exponent) {
+  constexpr uint32_t kPolynomial = 0x82f63b78;
+  uint32_t power = uint32_t{1} << 31;
+  for (; exponent > 0; --exponent) {
+    power = power >> 1 ^ (kPolynomial & -(power & 1));
+  }
+  for (; exponent < 0; ++exponent) {
+    power = power >> 31 != 0 ? (power ^ kPolynomial) << 1 | 1 : power << 1;
+  }
+  return power;
+}
+
+// For the two halves of 16 bytes, by the distance in bytes.
+constexpr auto kFactors = [] {
+  std::array<std::array<uint64_t, 2>, kRoundBytes + 1> factors{};
+  for (size_t bytes = 0; bytes < factors.size(); ++bytes) {
+    const auto bits = static_cast<int>(8 * bytes);
+    factors[bytes] = {PowerOfX(bits + 31), PowerOfX(bits - 33)};
+  }
+  return factors;
+}();
+
+constexpr auto kHeadMask = [] {
+  std::array<uint8_t, 2 * kVectorBytes> mask{};
+  std::fill_n(mask.begin(), kVectorBytes, 0xff);
+  return mask;
+}();
+
+STRATA_FOLD_TARGET inline __m256i LoadVector(const void* from) {
+  return _mm256_loadu_si256(static_cast<const __m256i_u*>(from));
+}
+
+STRATA_FOLD_TARGET inline __m256i CopyVector(const char* from, char* to) {
+  __m256i bytes = LoadVector(from);
+  asm("" : "+x"(bytes));  // so that the compiler cannot load them twice
+  _mm256_storeu_si256(reinterpret_cast<__m256i_u*>(to), bytes);
+  return bytes;
+}
+
+STRATA_FOLD_TARGET inline __m256i Fold(__m256i bytes, size_t distance) {
+  const __m256i factors = _mm256_broadcastsi128_si256(
+      _mm_loadu_si128(reinterpret_cast<const __m128i_u*>(&kFactors[distance])));
+  return _mm256_clmulepi64_epi128(bytes, factors, 0x00) ^
+         _mm256_clmulepi64_epi128(bytes, factors, 0x11);
+}
+
+// REQUIRES: size > kVectorBytes
+STRATA_FOLD_TARGET uint32_t CopyAndFold(uint32_t crc, const char* from,
+                                        size_t size, char* to) {
+  // The odd bytes come first, which needs no loop. The second vector overwrites
+  // the copy of the bytes that the mask leaves out.
+  size_t at = (size - 1) % kVectorBytes + 1;
+  __m256i sum =
+      CopyVector(from, to) & LoadVector(&kHeadMask[kVectorBytes - at]);
+  sum = Fold(sum ^ _mm256_set_epi64x(0, 0, 0, ~crc), at);
+  sum ^= CopyVector(from + at, to + at);
+  at += kVectorBytes;
+  if (size - at >= 3 * kVectorBytes) {
+    __m256i lanes[4] = {sum};
+#pragma GCC unroll 3
+    for (size_t lane = 1; lane < 4; ++lane, at += kVectorBytes) {
+      lanes[lane] = CopyVector(from + at, to + at);
+    }
+    while (size - at >= kRoundBytes) {
+      if (size - at > kCopyAheadBytes) {
+        PrefetchLines(from + at + kCopyAheadBytes - kRoundBytes, kRoundBytes);
+      }
+#pragma GCC unroll 4
+      for (size_t lane = 0; lane < 4; ++lane, at += kVectorBytes) {
+        lanes[lane] =
+            Fold(lanes[lane], kRoundBytes) ^ CopyVector(from + at, to + at);
+      }
+    }
+    sum = Fold(lanes[0], 3 * kVectorBytes) ^ Fold(lanes[1], 2 * kVectorBytes) ^
+          Fold(lanes[2], kVectorBytes) ^ lanes[3];
+  }
+  for (; at < size; at += kVectorBytes) {
+    sum = Fold(sum, kVectorBytes) ^ CopyVector(from + at, to + at);
+  }
+  const __m128i last = _mm256_castsi256_si128(Fold(sum, kVectorBytes / 2)) ^
+                       _mm256_extracti128_si256(sum, 1);
+  return ~static_cast<uint32_t>(
+      _mm_crc32_u64(_mm_crc32_u64(0, last[0]), last[1]));
+}
+
+#endif
+
+}  // namespace
+
+uint32_t CopyInPiecesAndExtend(uint32_t crc, const char* from, size_t size,
+                               char* to) {
+  for (size_t at = 0; at < size;) {
+    // The last piece takes the rest with it, because a short one is slow.
+    size_t bytes = size - at < 2 * kPieceBytes ? size - at : kPieceBytes;
+    if (const size_t ahead = at + kCopyAheadBytes; ahead < size) {
+      PrefetchLines(from + ahead, std::min(bytes, size - ahead));
+    }
+    // Hides the bound from gcc, which would use `rep movs` in place of memcpy.
+    asm("" : "+r"(bytes));
+    crc = CopyAndExtend(crc, from + at, bytes, to + at);
+    at += bytes;
+  }
+  return crc;
+}
+
+uint32_t CopyLongAndExtend(uint32_t crc, const char* from, size_t size,
+                           char* to) {
+#if defined(__x86_64__)
+  if (size > kVectorBytes && __builtin_cpu_supports("vpclmulqdq") &&
+      __builtin_cpu_supports("avx2")) {
+    return CopyAndFold(crc, from, size, to);
+  }
+#endif
+  return CopyInPiecesAndExtend(crc, from, size, to);
+}
+
+}  // namespace strata::crc32c
