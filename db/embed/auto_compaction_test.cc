@@ -6,6 +6,7 @@
 #include <string>
 #include <thread>
 
+#include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "db/embed/revision_times.h"
 #include "strata/db.h"
@@ -61,6 +62,30 @@ TEST_F(AutoCompactionTest, IsOffByDefaultAndRefusesNegativeLimits) {
   options_.auto_compaction = {.keep_revisions = -1};
   EXPECT_EQ(Db::Open("other", options_).status().code(),
             Code::kInvalidArgument);
+}
+
+// On a real disk, which the writer outruns. Each row takes a page, twice its
+// size.
+TEST_F(AutoCompactionTest, TheFileLevelsOffUnderOverwritesAtFullSpeed) {
+  constexpr int kKeys = 10'000;
+  const std::string directory = testing::TempDir() + "/overwritten";
+  DbOptions options;
+  options.durability.mode = DurabilityMode::kNone;
+  options.auto_compaction.keep_revisions = 10;
+  const std::string value(2100, 'v');
+  db_ = Db::Open(directory, options).value();
+  for (int key = 0; key < kKeys; ++key) {
+    ASSERT_TRUE(db_->Put(std::to_string(key), value).ok());
+  }
+  db_.reset();
+  db_ = Db::Open(directory, options).value();
+  const uint64_t loaded = db_->GetStats().value().file_bytes;
+  Random random(1);
+  for (int i = 0; i < 8 * kKeys; ++i) {
+    ASSERT_TRUE(db_->Put(std::to_string(random.Below(kKeys)), value).ok());
+    if (i % 100 != 0) continue;
+    ASSERT_LE(db_->GetStats().value().file_bytes, loaded * 5 / 2) << i;
+  }
 }
 
 TEST_F(AutoCompactionTest, KeepsTheLastRevisionsAndOpenViews) {

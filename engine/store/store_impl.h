@@ -117,7 +117,8 @@ class StoreImpl final : public Store {
     state_.EraseRecord(table, key);
   }
   void EndEntry(LogIndex index, Term term) override {
-    pacer_.SetWritten(state_.put_row_bytes());
+    pacer_.SetWritten(state_.put_row_bytes(),
+                      state_.flusher()->stored_per_byte());
     state_.EndEntry(index, term);
   }
   void SetRowObserver(RowObserver* observer) override {

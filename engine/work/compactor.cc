@@ -37,6 +37,8 @@ constexpr uint64_t kLeastSparseStoreBytes = 8 << 20;
 constexpr Duration kLongestPatience = std::chrono::seconds(3);
 constexpr int64_t kFastBytesPerSecond = 2 << 20;
 constexpr Duration kPatiencePause = std::chrono::milliseconds(50);
+// Writers are fast if they add this much during one flush.
+constexpr uint64_t kBusyBytes = 64 << 10;
 // After a full disk a batch is a quarter as large, this often.
 constexpr int kMaxNoSpace = 8;
 // The minimum pause between steps. A pause also lasts at least half as long as
@@ -173,15 +175,14 @@ std::optional<Duration> Compactor::AwaitNext() {
     queue_.pop_front();
   }
   Compaction& job = queue_.front();
-  if (job.patience > 0) {
-    const uint64_t added = pacer_->written();
+  if (const uint64_t added = pacer_->written(); added < job.patience) {
     const Duration waited = worker_->loop()->Now() - job.requested;
     if (waited < kPatiencePause) return kPatiencePause - waited;
     const bool fast =
         added > job.seen &&
         static_cast<double>(added - job.added) >=
             kFastBytesPerSecond * std::chrono::duration<double>(waited).count();
-    if (fast && added < job.patience && waited < kLongestPatience) {
+    if (fast && waited < kLongestPatience) {
       job.seen = added;
       return kPatiencePause;
     }
@@ -216,7 +217,15 @@ void Compactor::Resume() {
     PostStep();
     if (!queue_.empty()) return;
   }
-  shrinker_->MaybeBegin();
+  MaybeShrink();
+}
+
+// Writers that do not wait for the disk will soon fill the free pages again.
+// Their last flush comes back here.
+void Compactor::MaybeShrink() {
+  if (yields_ || keyspace_->CurrentState()->memtable_bytes() < kBusyBytes) {
+    shrinker_->MaybeBegin();
+  }
 }
 
 void Compactor::IndexRebuilt() {
@@ -257,7 +266,7 @@ void Compactor::Step() {
     const MutexLock lock(&mutex_);
     posted_ = false;
     if (const std::optional<Duration> wait = AwaitNext()) {
-      pacer_->End(kCompacting);
+      pacer_->PostponeCompaction(queue_.front().patience);
       return PostStep(*wait);
     }
   }
@@ -281,7 +290,7 @@ void Compactor::Step() {
   }
   if (job->erased_all && job->hasher.AfterAll(*keyspace_, logger_)) {
     Finish(job);
-    if (idle()) shrinker_->MaybeBegin();
+    if (idle()) MaybeShrink();
   }
   if (pauses) pause = std::max(pause, (worker_->loop()->Now() - began) / 2);
   const MutexLock lock(&mutex_);

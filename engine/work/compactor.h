@@ -152,6 +152,7 @@ class Compactor {
 
   void PostStep(Duration delay = Duration::zero()) REQUIRES(mutex_);
   void Step() REQUIRES(kWork);
+  void MaybeShrink() REQUIRES(kWork);
   // Null if there is none, or the backend or the index cannot be used.
   Compaction* Front() REQUIRES(kWork);
   // If the first compaction waits for the next, returns how long. Joins the two

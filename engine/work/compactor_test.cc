@@ -136,6 +136,29 @@ TEST_F(SparseCompactionTest, WaitsForAQuarterOfTheStoreAtMost) {
   EXPECT_EQ(done_.size(), 1u);
 }
 
+TEST_F(SparseCompactionTest, PacesWritersThatOutrunItsWait) {
+  Request(40);
+  Write(20, 1);
+  for (int mib = 1; mib <= 50; ++mib) {
+    pacer_.SetWritten(pacer_.written() + (1 << 20));
+    EXPECT_TRUE(mib >= 25 || pacer_.Delay() == Duration::zero()) << mib;
+  }
+  EXPECT_GT(pacer_.Delay(), Duration::zero());
+}
+
+TEST_F(SparseCompactionTest, TheFileShrinksOnlyOnceFastWritersHaveStopped) {
+  bed_.after_run = [this]() REQUIRES(kWork) { compactor_.Resume(); };
+  bed_.world.RunFor(std::chrono::seconds(1));
+  bed_.backend.sizes.file_bytes = 300 << 20;
+  bed_.Put("large", std::string(1 << 20, 'v'));
+  Request(40);
+  bed_.world.RunFor(std::chrono::milliseconds(90));
+  ASSERT_EQ(done_.size(), 1u);
+  EXPECT_EQ(bed_.backend.shrink_steps, 0);
+  bed_.world.RunFor(std::chrono::milliseconds(20));
+  EXPECT_GT(bed_.backend.shrink_steps, 0);
+}
+
 TEST_F(SparseCompactionTest, WaitsForThreeSecondsAtMost) {
   Request(40);
   Write(3, 3060);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "engine/index/time_table.h"
+#include "engine/work/write_pacer.h"
 
 namespace strata::engine {
 namespace {
@@ -11,6 +12,9 @@ namespace {
 constexpr Duration kFirstRetry = std::chrono::milliseconds(50);
 constexpr Duration kLastRetry = std::chrono::seconds(5);
 constexpr auto kCommitBounds = DoublingBounds<14>(0.001);  // etcd's
+// A smaller flush says little about the space that rows take.
+constexpr uint64_t kLeastMeasuredBytes = 256 << 10;
+constexpr double kMostStoredPerByte = 2.5;
 
 }  // namespace
 
@@ -189,7 +193,15 @@ Status MemtableFlusher::WriteMemtable(const Memtable& memtable) {
   Batch batch = memtable.ToBatch(options_.level);
   RETURN_IF_ERROR(
       FlushTimes(*keyspace_->CurrentState()->view, memtable, &batch));
-  return backend_->Write(batch);
+  const auto before = static_cast<double>(RowBytes(backend_->Sizes()));
+  RETURN_IF_ERROR(backend_->Write(batch));
+  if (memtable.bytes() >= kLeastMeasuredBytes) {
+    const auto after = static_cast<double>(RowBytes(backend_->Sizes()));
+    stored_per_byte_ =
+        std::clamp((after - before) / static_cast<double>(memtable.bytes()),
+                   1.0, kMostStoredPerByte);
+  }
+  return Status::Ok();
 }
 
 Status MemtableFlusher::SwapView(bool drop_frozen) {

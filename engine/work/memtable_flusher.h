@@ -77,6 +77,11 @@ class MemtableFlusher {
   LogIndex flushed() const {
     return LogIndex(flushed_.load(std::memory_order_acquire));
   }
+  // The backend's growth for each byte of the last large memtable. Rows of just
+  // over half a page, or just over a page, take twice their size.
+  double stored_per_byte() const {
+    return stored_per_byte_.load(std::memory_order_relaxed);
+  }
   // See Store::Flush.
   void Flush(std::function<void(Status)> done);
   // A view with all applied changes. Blocks for the open entry and the disk.
@@ -138,6 +143,7 @@ class MemtableFlusher {
 
   std::atomic<uint64_t> applied_{0};
   std::atomic<uint64_t> flushed_{0};
+  std::atomic<double> stored_per_byte_{1};
   Duration retry_delay_ GUARDED_BY(kWork) = Duration::zero();
 
   mutable Mutex mutex_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 namespace strata::engine {
 namespace {
@@ -22,22 +23,37 @@ size_t SlotOf(WritePacer::Task task) { return static_cast<size_t>(task); }
 
 }  // namespace
 
-void WritePacer::Begin(Task task) {
+WritePacer::Allowance WritePacer::NewAllowance() const {
   const uint64_t bytes =
       RowBytes(backend_->Sizes()) + keyspace_->CurrentState()->memtable_bytes();
   const auto granted = static_cast<int64_t>(
       std::max(bytes / kAllowanceShare, kLeastAllowanceBytes));
   const Time began = clock_->Now() - kInitialAge;
+  return {began, granted, granted, began};
+}
+
+void WritePacer::Set(Task task, const std::optional<Allowance>& allowance) {
+  tasks_[SlotOf(task)] = allowance;
+  has_tasks_ = tasks_[0] || tasks_[1];
+  if (task == Task::kCompaction) postponed_until_ = UINT64_MAX;
+}
+
+void WritePacer::Begin(Task task) {
+  const Allowance allowance = NewAllowance();
   const MutexLock lock(&mutex_);
-  if (tasks_[SlotOf(task)]) return;
-  tasks_[SlotOf(task)] = {began, granted, granted, began};
-  has_tasks_ = true;
+  if (!tasks_[SlotOf(task)]) Set(task, allowance);
 }
 
 void WritePacer::End(Task task) {
   const MutexLock lock(&mutex_);
-  tasks_[SlotOf(task)].reset();
-  has_tasks_ = tasks_[0] || tasks_[1];
+  Set(task, std::nullopt);
+}
+
+void WritePacer::PostponeCompaction(uint64_t bytes) {
+  const MutexLock lock(&mutex_);
+  if (written() >= bytes) return;
+  Set(Task::kCompaction, std::nullopt);
+  postponed_until_ = bytes;
 }
 
 void WritePacer::Freed(Task task, uint64_t bytes) {
@@ -53,9 +69,16 @@ bool WritePacer::IsBehind(Task task) const {
   return allowance && allowance->left < allowance->granted / 2;
 }
 
-void WritePacer::SetWritten(uint64_t bytes) {
-  const auto added = static_cast<int64_t>(bytes - written());
-  written_.store(bytes, std::memory_order_relaxed);
+void WritePacer::SetWritten(uint64_t bytes, double stored_per_byte) {
+  const uint64_t put = bytes - std::exchange(put_bytes_, bytes);
+  const auto added =
+      static_cast<int64_t>(static_cast<double>(put) * stored_per_byte);
+  written_.store(written() + added, std::memory_order_relaxed);
+  if (written() >= postponed_until_.load(std::memory_order_relaxed)) {
+    const Allowance allowance = NewAllowance();
+    const MutexLock lock(&mutex_);
+    if (written() >= postponed_until_) Set(Task::kCompaction, allowance);
+  }
   if (added == 0 || !has_tasks()) return;
   const Time now = clock_->Now();
   const MutexLock lock(&mutex_);

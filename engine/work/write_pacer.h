@@ -36,13 +36,19 @@ class WritePacer {
   // while it waits for something that slower writers would not bring about.
   void Begin(Task task);
   void End(Task task);
+  // Ends the compaction's task, and begins it again when written() reaches
+  // `bytes`, however busy the background thread is then.
+  void PostponeCompaction(uint64_t bytes);
   void Freed(Task task, uint64_t bytes);
   // Whether the writers have used half of the task's allowance.
   bool IsBehind(Task task) const;
   bool has_tasks() const { return has_tasks_.load(std::memory_order_relaxed); }
 
-  // Sets the bytes of all rows put so far. The apply thread.
-  void SetWritten(uint64_t bytes);
+  // Sets the bytes of all rows put so far. Each new byte takes
+  // `stored_per_byte` in the backend. The apply thread, without the keyspace's
+  // lock.
+  void SetWritten(uint64_t bytes, double stored_per_byte = 1);
+  // What those rows take in the backend, which is also what tasks free.
   uint64_t written() const { return written_.load(std::memory_order_relaxed); }
   // See Store::write_delay.
   Duration Delay() const;
@@ -55,11 +61,18 @@ class WritePacer {
     Time next_write;
   };
 
+  Allowance NewAllowance() const;
+  void Set(Task task, const std::optional<Allowance>& allowance)
+      REQUIRES(mutex_);
+
   const Loop* const clock_;
   const Backend* const backend_;
   const Keyspace* const keyspace_;
 
+  uint64_t put_bytes_ = 0;  // used by the apply thread
   std::atomic<uint64_t> written_ = 0;
+  // See PostponeCompaction. Written with mutex_ held.
+  std::atomic<uint64_t> postponed_until_ = UINT64_MAX;
   std::atomic<bool> has_tasks_ = false;  // written with mutex_ held
 
   mutable Mutex mutex_;
