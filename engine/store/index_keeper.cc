@@ -30,6 +30,9 @@ constexpr uint64_t kDropRatio = 4;
 // the disk is short of space or the larger fraction is obsolete.
 constexpr uint64_t kLeastGarbageShare = 8;
 constexpr uint64_t kObsoleteShare = 3;
+// Files that take less than this fraction of the database waste little space.
+// They wait until half of them is obsolete, which halves their rewrites.
+constexpr uint64_t kSmallIndexShare = 4;
 constexpr uint64_t kMaxMergedInMemoryBytes = 256 << 20;
 
 bool IsDelta(const std::shared_ptr<const Layer>& layer) {
@@ -234,9 +237,10 @@ void IndexKeeper::WriteLastRun(bool merges) {
   jobs_.clear();
   backoff_until_.reset();
   compacting_ = keyspace_->compact_revision();
-  const bool awaited =
-      MaybeFreeze(merges ? std::max<uint64_t>(1, options_.changes / kCloseShare)
-                         : UINT64_MAX);
+  // A program that wrote much leaves no rest, which every read would merge.
+  const uint64_t few = std::max<uint64_t>(1, options_.changes / kCloseShare);
+  const uint64_t least = Look().changes >= options_.changes ? 1 : few;
+  const bool awaited = MaybeFreeze(merges ? least : UINT64_MAX);
   Status status;
   if (merges) status = Reclaim(Look(), /*paced=*/false);
   if (status.ok()) status = FinishJobs();
@@ -337,8 +341,11 @@ Status IndexKeeper::Reclaim(const Snapshot& index, bool paced) {
   const uint64_t result = MergedBytes(all, garbage);
   const bool short_of_space = MergedBytes(all, 0) - result >= free / 2;
   const uint64_t obsolete = std::max(garbage, total.shadowing);
+  const bool wasteful =
+      kObsoleteShare * obsolete >= total.changes &&
+      kSmallIndexShare * MergedBytes(files, 0) >= backend_->Sizes().file_bytes;
   if (kLeastGarbageShare * garbage < total.changes ||
-      (!short_of_space && kObsoleteShare * obsolete < total.changes)) {
+      !(short_of_space || wasteful)) {
     return Status::Ok();
   }
   if (result > free / 2 && result <= std::min(options_.resident_bytes / 2,

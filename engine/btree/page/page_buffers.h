@@ -42,11 +42,13 @@ class PageBuffers {
     items_.push_back(std::move(items));
   }
 
-  // Call when the pages from Take() are no longer in use.
+  // Call when the pages from Take() are no longer in use. Large commits come in
+  // series, so their memory is kept until a smaller one.
   void Reset() {
     std::erase_if(blocks_,
                   [](const Block& b) { return b.bytes > kBlockBytes; });
-    if (blocks_.size() > kKeptBlocks) blocks_.resize(kKeptBlocks);
+    const size_t kept = std::clamp(at_ + 1, kLeastKeptBlocks, kMostKeptBlocks);
+    if (blocks_.size() > kept) blocks_.resize(kept);
     at_ = 0;
     used_ = 0;
   }
@@ -57,7 +59,8 @@ class PageBuffers {
     size_t bytes;
   };
   static constexpr size_t kBlockBytes = 1 << 20;
-  static constexpr size_t kKeptBlocks = 4;
+  static constexpr size_t kLeastKeptBlocks = 4;
+  static constexpr size_t kMostKeptBlocks = 32;
   static constexpr size_t kKeptItems = 16 << 10;
   static constexpr size_t kKeptLists = 8;
 
