@@ -10,14 +10,30 @@
 #include "strata/sources.h"
 
 namespace strata {
+namespace {
+
+// The keys that this thread read after its last seek. Programs repeat their
+// walks, such as the head of a queue or a page of ten, so the next seek can
+// read just those keys, and wait for all of their cache misses together.
+thread_local size_t last_walk_keys = 0;
+
+}  // namespace
 
 struct Iterator::State {
+  // Call when the iterator leaves its page from `at`.
+  void CountKeys(const KeyValue* at) {
+    walked += 1 + static_cast<size_t>(reverse ? &page.kvs.back() - at
+                                              : at - page.kvs.data());
+    last_walk_keys = walked;
+  }
+
   std::shared_ptr<const ViewSource> source;
   std::unique_ptr<PageReader> reader;
   api::KeyBounds bounds;
   PageReader::Page page;
   std::string from;      // a copy of the bound, which may point into the page
   bool reverse = false;  // the direction in which the page was read
+  size_t walked = 0;     // keys of the earlier pages since the last seek
 };
 
 Iterator::Iterator(std::shared_ptr<const ViewSource> source,
@@ -49,7 +65,9 @@ Iterator& Iterator::operator=(Iterator&& other) noexcept {
   return *this;
 }
 
-Iterator::~Iterator() = default;
+Iterator::~Iterator() {
+  if (Valid()) state_->CountKeys(at_);
+}
 
 void Iterator::SeekToFirst() { Seek({}); }
 
@@ -70,6 +88,7 @@ void Iterator::NextPage() try {
     state_->from.assign(key()) += '\0';
     return Load(state_->from, /*reverse=*/false, !state_->reverse);
   }
+  if (Valid()) state_->CountKeys(at_);
   at_ = first_ = last_ = nullptr;
 } catch (const std::bad_alloc&) {
   *this = Iterator(OutOfMemoryError());
@@ -79,10 +98,12 @@ void Iterator::PreviousPage() {
   if (Valid() && (!state_->reverse || state_->page.more)) {
     return Load(key(), /*reverse=*/true, state_->reverse);
   }
+  if (Valid()) state_->CountKeys(at_);
   at_ = first_ = last_ = nullptr;
 }
 
 void Iterator::Load(std::string_view from, bool reverse, bool continues) try {
+  if (Valid()) state_->CountKeys(at_);
   at_ = first_ = last_ = nullptr;
   positioned_ = true;
   if (state_ == nullptr) {
@@ -106,9 +127,13 @@ void Iterator::Load(std::string_view from, bool reverse, bool continues) try {
   page.kvs.clear();
   page.more = false;
   state_->reverse = reverse;
-  status_ = state_->reader->Read(
-      {.begin = begin, .end = end, .reverse = reverse, .continues = continues},
-      &page);
+  if (!continues) state_->walked = 0;
+  status_ = state_->reader->Read({.begin = begin,
+                                  .end = end,
+                                  .reverse = reverse,
+                                  .continues = continues,
+                                  .expected_keys = last_walk_keys},
+                                 &page);
   if (!status_.ok()) return state_.reset();
   if (page.kvs.empty()) return;
   if (reverse) std::reverse(page.kvs.begin(), page.kvs.end());

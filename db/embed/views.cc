@@ -24,7 +24,7 @@ class CursorPageReader : public PageReader {
     constexpr std::string_view kNoEnd("\0", 1);
     const CallGate::Call call(calls_);
     if (call.refused()) return StoreClosedError();
-    if (!request.continues) cursor_.Restart();
+    if (!request.continues) cursor_.Restart(request.expected_keys);
     const KeyRange range = {request.begin,
                             request.end.empty() ? kNoEnd : request.end};
     ASSIGN_OR_RETURN(page->more,

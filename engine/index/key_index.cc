@@ -16,6 +16,10 @@ constexpr int kMiscountSearchKeys = 256;
 constexpr uint64_t kStepsPerSearch = 6;
 constexpr uint64_t kManySearches = 1000;
 
+void WarmFilters(LayerSpan layers, const HashedKey& key) {
+  for (const auto& layer : layers) layer->WarmFilter(key);
+}
+
 StatusOr<bool> FindIn(LayerSpan layers, const HashedKey& key, ChangeId at,
                       RecordBuffer* buffer, KeyRecord* record) {
   for (size_t i = layers.size(); i-- > 0;) {
@@ -76,7 +80,7 @@ void KeyIndex::BeginChange(ChangeId id) {
 template <typename Complete>
 Status KeyIndex::Add(KeyRecord* change, const Complete& complete) {
   const HashedKey key(change->key);
-  WarmFilters(key);
+  WarmFilters(layers_, key);
   Delta::Place place = delta_->Locate(key.key);
   KeyState previous;
   if (const KeyState* const known = place.newest()) {
@@ -91,7 +95,7 @@ Status KeyIndex::Add(KeyRecord* change, const Complete& complete) {
   CHECK(previous.id < change->newest.id || previous.id == ChangeId());
   change->live_before = !previous.tombstone();
   change->LimitValue(options_.value_bytes);
-  complete(previous);
+  if (!complete(previous)) return Status::Ok();
   delta_->Add(&place, *change, key.hash);
   newest_ = std::max(newest_, change->newest.id.main);
   ++changes_;
@@ -113,20 +117,21 @@ StatusOr<KeyState> KeyIndex::Put(std::string_view key, ChangeId id,
         previous.tombstone() ? id.main : previous.create_revision;
     state.version = previous.version + 1;
     if (encode != nullptr) state.checksum = encode(state);
+    return true;
   }));
   return state;
 }
 
-Status KeyIndex::Delete(std::string_view key, ChangeId id) {
+StatusOr<bool> KeyIndex::Delete(std::string_view key, ChangeId id) {
   BeginChange(id);
   KeyRecord change = {.key = key, .newest = {.id = id}};
-  return Add(&change, [](const KeyState& previous) {
-    CHECK(!previous.tombstone()) << "delete of a missing key";
-  });
+  RETURN_IF_ERROR(Add(
+      &change, [](const KeyState& previous) { return !previous.tombstone(); }));
+  return change.live_before;
 }
 
 Status KeyIndex::Restore(KeyRecord row) {
-  return Add(&row, [](const KeyState& /*previous*/) {});
+  return Add(&row, [](const KeyState& /*previous*/) { return true; });
 }
 
 // --- reads ---
@@ -146,19 +151,13 @@ LayerSpan KeyIndex::LayersBetween(Revision from, Revision at) const {
 }
 
 StatusOr<bool> KeyIndex::Find(std::string_view key, ChangeId at,
-                              RecordBuffer* buffer, KeyRecord* record) const {
+                              RecordBuffer* buffer, KeyRecord* record,
+                              Revision since) const {
+  const LayerSpan layers = LayersBetween(since, at.main);
+  if (layers.empty() || since > at.main) return false;
   const HashedKey hashed(key);
-  WarmFilters(hashed);
-  return Find(hashed, at, buffer, record);
-}
-
-void KeyIndex::WarmFilters(const HashedKey& key) const {
-  for (const auto& layer : layers_) layer->WarmFilter(key);
-}
-
-StatusOr<bool> KeyIndex::Find(const HashedKey& key, ChangeId at,
-                              RecordBuffer* buffer, KeyRecord* record) const {
-  return FindIn(LayersUpTo(at.main), key, at, buffer, record);
+  WarmFilters(layers, hashed);
+  return FindIn(layers, hashed, at, buffer, record);
 }
 
 StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,
@@ -176,7 +175,7 @@ void KeyIndex::Warm(std::span<const std::string_view> keys,
   size_t count = 0;
   for (const std::string_view key : keys) {
     hashed[count] = HashedKey(key);
-    WarmFilters(hashed[count++]);
+    WarmFilters(layers_, hashed[count++]);
   }
   if (!from_disk) delta_->WarmPlaces(keys);
   for (size_t i = layers_.size(); i-- > 0;) {

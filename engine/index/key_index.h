@@ -64,8 +64,8 @@ class KeyIndex {
   StatusOr<KeyState> Put(std::string_view key, ChangeId id,
                          std::string_view value = {}, LeaseId lease = {},
                          const Encode& encode = nullptr);
-  // REQUIRES: the key exists
-  Status Delete(std::string_view key, ChangeId id);
+  // False, without a change, if the key does not exist.
+  StatusOr<bool> Delete(std::string_view key, ChangeId id);
   // Adds the newest change of `row`, which comes from the key table. It may be
   // the tombstone of a missing key, which an interrupted compaction leaves.
   // Each key's changes must come in order; keys may come in any order.
@@ -74,13 +74,9 @@ class KeyIndex {
   // --- reads; see also KeyCursor ---
 
   // Sets `record` to the key's last change up to `at`, which may be a
-  // tombstone. False if there is none.
+  // tombstone. False if there is none, and possibly if it is before `since`.
   StatusOr<bool> Find(std::string_view key, ChangeId at, RecordBuffer* buffer,
-                      KeyRecord* record) const;
-  // The same in two steps, for a caller that has work to do in between.
-  void WarmFilters(const HashedKey& key) const;
-  StatusOr<bool> Find(const HashedKey& key, ChangeId at, RecordBuffer* buffer,
-                      KeyRecord* record) const;
+                      KeyRecord* record, Revision since = {}) const;
   // Nothing if the key does not exist at `at`.
   StatusOr<std::optional<KeyState>> Get(std::string_view key,
                                         Revision at) const;
@@ -154,7 +150,8 @@ class KeyIndex {
  private:
   void AddDelta();
   void BeginChange(ChangeId id);
-  // `complete` is given the key's previous state, and fills in `change`.
+  // `complete` is given the key's previous state, and fills in `change`. It
+  // returns whether to add that.
   template <typename Complete>
   Status Add(KeyRecord* change, const Complete& complete);
 

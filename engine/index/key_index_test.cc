@@ -43,7 +43,8 @@ class HistoryScript {
       row.newest.create_revision = Revision(command.Number("create"));
       row.newest.version = command.Number("version");
     }
-    CHECK_OK(name == "del" ? index_.Delete("k", id) : index_.Restore(row));
+    CHECK_OK(name == "del" ? index_.Delete("k", id).status()
+                           : index_.Restore(row));
     return History();
   }
 

@@ -8,7 +8,6 @@
 
 #include "base/limits.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/row_reader.h"
 #include "engine/keyspace/selection.h"
 
 namespace strata::engine {
@@ -42,68 +41,6 @@ std::shared_ptr<const void> Both(std::shared_ptr<const void> outer,
   using Pins =
       std::pair<std::shared_ptr<const void>, std::shared_ptr<const void>>;
   return std::make_shared<Pins>(std::move(outer), std::move(inner));
-}
-
-// Has room for a zero byte after the row.
-struct RowMemory final : RowReader::Memory {
-  char* Allocate(size_t size) override {
-    bytes = std::make_shared_for_overwrite<char[]>(size + 1);
-    return bytes.get();
-  }
-
-  std::shared_ptr<char[]> bytes;
-};
-
-// `place` may be that of another change of the key.
-StatusOr<KeyCopy> CopyRow(const Keyspace& keyspace,
-                          std::shared_ptr<const ReadState> state,
-                          const WantedRow& row, RowPlace place) {
-  if (place.mark != RowPlace::MarkOf(row.state.id)) place = {};
-  RowMemory memory;
-  RowReader reader(keyspace, std::move(state), {&row, 1}, {&place, 1}, &memory,
-                   /*max_bytes=*/1);
-  KeyValue kv;
-  RETURN_IF_ERROR(reader.Next(&kv));
-  // The zero byte must not fall into the key.
-  if (kv.value.empty() || kv.value.data() < kv.key.data())
-    return KeyCopy::Of(kv);
-  memory.bytes[kv.value.data() - memory.bytes.get() + std::ssize(kv.value)] =
-      '\0';
-  return KeyCopy{kv, std::move(memory.bytes)};
-}
-
-// The cache is asked before the index, so that the row comes from memory while
-// the index is searched.
-StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
-                          Revision revision) {
-  const HashedKey hashed(key);
-  RecordBuffer buffer;
-  KeyRecord record;
-  std::optional<uint32_t> tag;
-  RowPlace place;
-  std::shared_ptr<const ReadState> state;
-  {
-    const ReaderLock lock(&keyspace.lock);
-    const Revision current = keyspace.revision();
-    const Revision at = revision > Revision(0) ? revision : current;
-    RETURN_IF_ERROR(CheckRevision(at, current, keyspace.compacted));
-    keyspace.index.WarmFilters(hashed);
-    if (!keyspace.cache.empty()) {
-      place = keyspace.cache.Find(tag.emplace(WantedRow::TagOf(key)));
-      if (place.known()) RowReader::Prefetch(*keyspace.state, place);
-    }
-    ASSIGN_OR_RETURN(const bool found,
-                     keyspace.index.Find(hashed, EndOf(at), &buffer, &record));
-    if (!found || !record.live()) return KeyCopy();
-    if (record.Serves(/*keys_only=*/false)) {
-      return KeyCopy::Of(record.ToKeyValue(/*keys_only=*/false));
-    }
-    state = keyspace.state;
-  }
-  const WantedRow row =
-      WantedRow::Of(record, tag ? *tag : WantedRow::TagOf(key));
-  if (row.tag != tag) place = keyspace.cache.Find(row.tag);
-  return CopyRow(keyspace, std::move(state), row, place);
 }
 
 StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
@@ -274,22 +211,10 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
   return scan.Take();
 }
 
-StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
-                              Revision revision) {
-  return keyspace.damage->Run([&] { return CopyOne(keyspace, key, revision); },
-                              DamageRecovery::Wait::kIfShort);
-}
-
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
                                                  Arena* copies) {
   std::vector<std::string_view> keys;
-  if (range.single()) {
-    const ReaderLock lock(&keyspace.lock);
-    ASSIGN_OR_RETURN(const uint64_t live, keyspace.index.CountLive(range));
-    if (live > 0) keys.push_back(range.key);
-    return keys;
-  }
   std::string resume(range.key);
   for (bool end = false; !end;) {
     const ReaderLock lock(&keyspace.lock);

@@ -31,10 +31,6 @@ StatusOr<RangeResult> ReadRange(const Keyspace& keyspace,
                                 std::optional<Revision> current,
                                 std::optional<Revision> compacted = {});
 
-// See Store::CopyKey.
-StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
-                              Revision revision);
-
 // A range that is read in steps, so that its reader can take turns with others,
 // account for the memory, and stop. It first selects keys in the index, then
 // locates the values that it has not copied from there.
@@ -99,7 +95,7 @@ class RangeScan {
 };
 
 // The keys of the range that exist, the open transaction's changes included.
-// For the apply thread. The keys point into `copies` or `range`.
+// For the apply thread. The keys point into `copies`.
 StatusOr<std::vector<std::string_view>> LiveKeys(const Keyspace& keyspace,
                                                  const KeyRange& range,
                                                  Arena* copies);

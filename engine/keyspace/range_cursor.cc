@@ -1,6 +1,7 @@
 #include "engine/keyspace/range_cursor.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/limits.h"
 
@@ -11,21 +12,35 @@ namespace {
 // a queue is often all that is wanted, and the least for a later page.
 constexpr size_t kFirstRowBytes = 768;
 constexpr size_t kLaterRowBytes = 3072;
+// For rows that are likely to be read. They stay in the first-level cache.
+constexpr size_t kExpectedRowBytes = 12 << 10;
 
 }  // namespace
+
+char* RangeCursor::RowMemory::Allocate(size_t size) {
+  if (size > capacity_ - used_) {
+    if (used_ > 0 || size > 2 * kPageBytes) return others_.Allocate(size);
+    const size_t capacity = std::max(size, 2 * capacity_);
+    block_ = std::make_unique_for_overwrite<char[]>(capacity);
+    capacity_ = capacity;
+  }
+  return block_.get() + std::exchange(used_, used_ + size);
+}
 
 StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
                                  std::vector<KeyValue>* page) {
   keyspace_->CountRanges(1);
+  page->clear();
   if (next_ == selected_.size()) {
+    expects_ = expects_ && !positioned_;
     StatusOr<bool> more =
         keyspace_->damage->Run([&] { return Select(range, reverse, page); },
                                DamageRecovery::Wait::kIfShort);
     if (!more.ok()) return more;
-    limit_ = std::min(kPageKeys, 2 * limit_);
+    limit_ = std::clamp(2 * limit_, 2 * kFirstPageKeys, kPageKeys);
     if (unread_.empty()) return more;
     more_ = *more;
-    selected_.swap(*page);
+    selected_.clear();
     next_ = next_unread_ = located_ = 0;
     places_.resize(unread_.size());
     keyspace_->cache.Find(unread_, places_);
@@ -40,7 +55,7 @@ StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
 StatusOr<bool> RangeCursor::Select(const KeyRange& range, bool reverse,
                                    std::vector<KeyValue>* page) {
   page->clear();
-  page->reserve(std::max(limit_, 4 * kFirstPageKeys));
+  page->reserve(expects_ ? limit_ : std::max(limit_, 2 * kFirstPageKeys));
   arena_.Clear();
   bytes_ = 0;
   unread_.clear();
@@ -97,7 +112,8 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
       Keep(&(page->emplace_back() = record->ToKeyValue(keys_only_)));
     } else if (record != nullptr) {
       if (unread_.empty()) unread_.reserve(page->capacity());
-      unread_.push_back(WantedRow::Of(*record, WantedRow::TagOf(record->key)));
+      unread_.push_back(
+          WantedRow::Of(*record, WantedRow::TagOf(record->key), revision_));
       page->emplace_back();
     }
     if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
@@ -109,17 +125,21 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
 Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
   // At most a fifth of the bytes that a long walk copies are in vain.
   const size_t max_bytes =
-      row_bytes_ == 0
+      expects_ ? kExpectedRowBytes
+      : row_bytes_ == 0
           ? kFirstRowBytes
           : std::clamp<uint64_t>(row_bytes_ / 4, kLaterRowBytes, kPageBytes);
-  page->clear();
-  page->reserve(selected_.capacity());
-  rows_.arena.Clear();
+  rows_.Clear();
   RowReader reader(*keyspace_, keyspace_->CurrentState(),
                    std::span(unread_).subspan(next_unread_),
                    std::span(places_).subspan(next_unread_), &rows_, max_bytes);
-  for (; next_ < selected_.size() && !reader.full(); ++next_) {
-    KeyValue& kv = page->emplace_back(selected_[next_]);
+  size_t keys = 0;
+  for (; !reader.full(); ++keys) {
+    if (keys == page->size()) {
+      if (next_ == selected_.size()) break;
+      page->push_back(selected_[next_++]);
+    }
+    KeyValue& kv = (*page)[keys];
     if (kv.key.data() != nullptr) continue;
     if (next_unread_++ == located_) {
       reader.Locate(ReadState::kLocateKeys);
@@ -127,6 +147,10 @@ Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
     }
     RETURN_IF_ERROR(reader.Next(&kv));
     if (keys_only_) kv.value = {};
+  }
+  if (keys < page->size()) {
+    selected_.assign(page->begin() + static_cast<ptrdiff_t>(keys), page->end());
+    page->resize(keys);
   }
   row_bytes_ += reader.bytes();
   return Status::Ok();

@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_KEYSPACE_RANGE_CURSOR_H_
 
 #include <array>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -38,9 +39,11 @@ class RangeCursor {
       : keyspace_(keyspace), revision_(revision), keys_only_(keys_only) {}
 
   // Call before a Read that does not continue the previous one. Its page is
-  // short, as few keys may be wanted. Later pages grow.
-  void Restart() {
-    limit_ = kFirstPageKeys;
+  // short, as few keys may be wanted. Later pages grow. `expected_keys` is a
+  // guess of how many will be read, or 0.
+  void Restart(size_t expected_keys = 0) {
+    expects_ = expected_keys > 0 && expected_keys <= kMaxExpectedKeys;
+    limit_ = expects_ ? expected_keys : kFirstPageKeys;
     positioned_ = false;
     selected_.clear();
     next_ = 0;
@@ -56,11 +59,22 @@ class RangeCursor {
 
  private:
   static constexpr size_t kFirstPageKeys = 4;
+  static constexpr size_t kMaxExpectedKeys = 32;
   enum class Stop { kEnd, kFull, kPause };
-  struct RowMemory final : RowReader::Memory {
-    char* Allocate(size_t size) override { return arena.Allocate(size); }
+  // Most pages need one allocation, whose memory the next page uses again.
+  class RowMemory final : public RowReader::Memory {
+   public:
+    char* Allocate(size_t size) override;
+    void Clear() {
+      used_ = 0;
+      others_.Clear();
+    }
 
-    Arena arena;
+   private:
+    std::unique_ptr<char[]> block_;
+    size_t capacity_ = 0;
+    size_t used_ = 0;
+    Arena others_;
   };
 
   StatusOr<bool> Select(const KeyRange& range, bool reverse,
@@ -69,7 +83,8 @@ class RangeCursor {
       REQUIRES_SHARED(keyspace_->lock);
   StatusOr<Stop> Walk(const KeyRange& range, std::vector<KeyValue>* page)
       REQUIRES_SHARED(keyspace_->lock);
-  // Moves the next keys of selected_ to the page.
+  // Reads the rows of the new selection in `page` or, if that is empty, of the
+  // next keys of selected_. The keys that do not fit wait in selected_.
   Status ReadRows(std::vector<KeyValue>* page);
   void Keep(KeyValue* kv);
 
@@ -77,6 +92,7 @@ class RangeCursor {
   const Revision revision_;
   const bool keys_only_;
   size_t limit_ = kFirstPageKeys;  // of the next selection
+  bool expects_ = false;  // all keys of the selection are likely to be read
 
   std::optional<KeyCursor> keys_;
   bool reverse_ = false;
@@ -91,8 +107,8 @@ class RangeCursor {
   Arena arena_;
   size_t bytes_ = 0;
 
-  // A selection that needs the key table. A null key stands for the next of
-  // unread_.
+  // The rest of a selection that needs the key table. A null key stands for the
+  // next of unread_.
   std::vector<KeyValue> selected_;
   size_t next_ = 0;
   bool more_ = false;  // after the selection

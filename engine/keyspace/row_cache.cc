@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstring>
 #include <memory>
 #include <mutex>
@@ -9,7 +10,8 @@
 namespace strata::engine {
 namespace {
 
-constexpr size_t kWays = 5;
+constexpr size_t kWays = 3;
+constexpr size_t kGroupBuckets = 4;
 constexpr uint64_t kFirstBuckets = 128;
 // The size of a huge page, which saves the reads most of their TLB misses.
 constexpr uint64_t kMaxSegmentBytes = 2 << 20;
@@ -24,7 +26,7 @@ uint64_t Pack(const RowPlace& place) {
          place.offset * kOffsetUnit | place.size;
 }
 
-// At this load, one row in 200 finds both of its buckets full.
+// At this load, one row in 400 finds all buckets of its group full.
 uint64_t RowsThatFit(uint64_t buckets) { return buckets * kWays / 2; }
 
 // Lets a std::unique_lock try to take a Mutex.
@@ -37,10 +39,15 @@ struct TriedMutex {
 
 }  // namespace
 
+struct RowCache::Slot {
+  std::atomic<uint64_t> place = 0;
+  std::atomic<uint64_t> stamp = 0;
+};
+
 // One cache line. A reader may see the tag of one entry with the place of
 // another, which is just a wrong hint.
 struct alignas(64) RowCache::Bucket {
-  std::array<std::atomic<uint64_t>, kWays> places = {};  // filled in order
+  std::array<Slot, kWays> slots = {};  // filled in order
   std::array<std::atomic<uint32_t>, kWays> tags = {};
 };
 
@@ -64,36 +71,37 @@ inline RowCache::Bucket* RowCache::Table::BucketOf(uint32_t tag) const {
   return &buckets[tag * count >> 32];
 }
 
-inline uint64_t RowCache::Table::Find(uint32_t tag) const {
+inline RowCache::Slot* RowCache::Table::Find(uint32_t tag) const {
+  if (count == 0) return nullptr;
   const size_t home = BucketOf(tag) - buckets;
-  for (const size_t number : {home, home ^ 1}) {
-    const Bucket& bucket = buckets[number];
+  for (size_t step = 0; step < kGroupBuckets; ++step) {
+    Bucket& bucket = buckets[home ^ step];
     // Without branches, which would be mispredicted for nearly every row.
-    size_t found = kWays;
-#pragma GCC unroll 5
-    for (size_t way = kWays; way-- > 0;) {
-      found =
-          bucket.tags[way].load(std::memory_order_relaxed) == tag ? way : found;
+    unsigned found = 0;
+#pragma GCC unroll 3
+    for (size_t way = 0; way < kWays; ++way) {
+      found |= unsigned{bucket.tags[way].load(std::memory_order_relaxed) == tag}
+               << way;
     }
-    if (found < kWays) {
-      return bucket.places[found].load(std::memory_order_acquire);
-    }
-    if (bucket.places.back().load(std::memory_order_relaxed) == 0) break;
+    if (found != 0) return &bucket.slots[std::countr_zero(found)];
+    if (bucket.slots.back().place.load(std::memory_order_relaxed) == 0) break;
   }
-  return 0;
+  return nullptr;
 }
 
-bool RowCache::Table::Put(uint32_t tag, uint64_t packed, bool replaces,
-                          uint64_t turn) const {
+bool RowCache::Table::Put(uint32_t tag, uint64_t packed, RowStamp stamp,
+                          bool replaces, uint64_t turn) const {
   const auto store = [&](Bucket* bucket, size_t way) {
     bucket->tags[way].store(tag, std::memory_order_relaxed);
-    bucket->places[way].store(packed, std::memory_order_release);
+    bucket->slots[way].stamp.store(stamp.bits, std::memory_order_relaxed);
+    bucket->slots[way].place.store(packed, std::memory_order_release);
   };
   const size_t home = BucketOf(tag) - buckets;
-  for (const size_t number : {home, home ^ 1}) {
-    Bucket& bucket = buckets[number];
+  for (size_t step = 0; step < kGroupBuckets; ++step) {
+    Bucket& bucket = buckets[home ^ step];
     for (size_t way = 0; way < kWays; ++way) {
-      const bool free = bucket.places[way].load(std::memory_order_relaxed) == 0;
+      const bool free =
+          bucket.slots[way].place.load(std::memory_order_relaxed) == 0;
       if (free || bucket.tags[way].load(std::memory_order_relaxed) == tag) {
         if (free || replaces) store(&bucket, way);
         return free;
@@ -110,7 +118,9 @@ inline const char* RowCache::SegmentOf(uint64_t offset) const {
   return index < segments_.size() ? segments_[index].get() : nullptr;
 }
 
-inline RowPlace RowCache::Unpack(uint64_t packed) const {
+inline RowPlace RowCache::Unpack(const Slot* slot) const {
+  if (slot == nullptr) return {};
+  const uint64_t packed = slot->place.load(std::memory_order_acquire);
   RowPlace place = {
       .offset = packed / kOffsetUnit % RowPlace::kOffsetEnd,
       .size = static_cast<uint32_t>(packed % RowPlace::kSizeEnd),
@@ -122,9 +132,20 @@ inline RowPlace RowCache::Unpack(uint64_t packed) const {
   return place;
 }
 
-RowPlace RowCache::Find(uint32_t tag) const {
+RowPlace RowCache::Find(uint32_t tag, RowStamp* stamp) const {
   const ReaderLock lock(&lock_);
-  return table_.count == 0 ? RowPlace() : Unpack(table_.Find(tag));
+  const Slot* const slot = table_.Find(tag);
+  if (slot != nullptr && stamp != nullptr) {
+    stamp->bits = slot->stamp.load(std::memory_order_relaxed);
+  }
+  return Unpack(slot);
+}
+
+void RowCache::Restamp(const WantedRow& row) {
+  const ReaderLock lock(&lock_);
+  if (Slot* const slot = table_.Find(row.tag)) {
+    slot->stamp.store(row.stamp().bits, std::memory_order_relaxed);
+  }
 }
 
 void RowCache::Find(std::span<const WantedRow> rows,
@@ -141,8 +162,14 @@ void RowCache::Find(std::span<const WantedRow> rows,
   for (size_t i = 0; i < rows.size(); ++i) {
     if (i + kAheadRows < rows.size())
       PrefetchLines(table_.BucketOf(rows[i + kAheadRows].tag), 1);
-    places[i] = Unpack(table_.Find(rows[i].tag));
-    if (places[i].mark != RowPlace::MarkOf(rows[i].state.id)) places[i] = {};
+    Slot* const slot = table_.Find(rows[i].tag);
+    places[i] = Unpack(slot);
+    if (slot == nullptr ||
+        places[i].mark != RowPlace::MarkOf(rows[i].state.id)) {
+      places[i] = {};
+    } else if (slot->stamp.load(std::memory_order_relaxed) == 0) {
+      slot->stamp.store(rows[i].stamp().bits, std::memory_order_relaxed);
+    }
   }
 }
 
@@ -175,7 +202,9 @@ void RowCache::AddCopy(const WantedRow& wanted,
                        {.offset = free_offset_,
                         .copy = free_,
                         .size = static_cast<uint32_t>(row.size()),
-                        .mark = RowPlace::MarkOf(wanted.state.id)}};
+                        .mark = RowPlace::MarkOf(wanted.state.id)},
+                       /*replaces=*/true,
+                       wanted.stamp()};
   free_ += row.copy(free_, row.size());
   free_offset_ += row.size();
   free_bytes_ -= row.size();
@@ -192,21 +221,26 @@ void RowCache::Add(std::span<const Entry> entries) {
     PrefetchLines(table_.BucketOf(entry.tag), 1);
   }
   for (const Entry& entry : entries) {
-    added_ += table_.Put(entry.tag, Pack(entry.place), entry.replaces, added_)
+    added_ += table_.Put(entry.tag, Pack(entry.place), entry.stamp,
+                         entry.replaces, added_)
                   ? 1
                   : 0;
   }
 }
 
 // Readers keep using the old table until the new one has its entries. The two
-// together take at most three eighths of the limit.
+// together take at most three eighths of the limit. The last growth stops a
+// little above what all rows need.
 void RowCache::GrowTable() {
   const uint64_t rows = count_rows_();
   Table grown;
   {
     const ReaderLock lock(&lock_);
-    const uint64_t count = std::max(kFirstBuckets, 2 * table_.count);
-    const bool allowed = count * sizeof(Bucket) <= limit_ / 4;
+    const uint64_t doubled = std::max(kFirstBuckets, 2 * table_.count);
+    const uint64_t needed =
+        (rows + rows / 8) / RowsThatFit(kFirstBuckets) * kFirstBuckets;
+    const uint64_t count = std::min(doubled, needed + kFirstBuckets);
+    const bool allowed = doubled * sizeof(Bucket) <= limit_ / 4;
     if (allowed && RowsThatFit(table_.count) <= rows) {
       grown = Table::WithBuckets(count);
     }
@@ -217,8 +251,9 @@ void RowCache::GrowTable() {
     }
     added_ = 0;
     for (const Bucket& bucket : std::span(table_.buckets, table_.count)) {
-      for (size_t way = 0; way < kWays && bucket.places[way] != 0; ++way) {
-        grown.Put(bucket.tags[way], bucket.places[way], /*replaces=*/true,
+      for (size_t way = 0; way < kWays && bucket.slots[way].place != 0; ++way) {
+        const Slot& slot = bucket.slots[way];
+        grown.Put(bucket.tags[way], slot.place, {slot.stamp}, /*replaces=*/true,
                   added_++);
       }
     }

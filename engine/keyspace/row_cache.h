@@ -19,6 +19,32 @@
 
 namespace strata::engine {
 
+// Says that a row was its key's newest at some revision, which stays true. A
+// get then needs only the index layers with later changes, and often none.
+//
+// It is one word, so that readers exchange it without a lock: the low half of
+// that revision, and a checksum of the row and the whole revision. A reader
+// computes it again from its copy of the row. That also rejects the stamp of
+// another row, and a wrong guess of the high half.
+struct RowStamp {
+  static RowStamp Of(uint32_t checksum, Revision modified, Revision at) {
+    const auto number = static_cast<uint64_t>(at.value());
+    const uint64_t mixed = HashedKey::Mix(
+        HashedKey::Mix(number) ^ static_cast<uint64_t>(modified.value()));
+    return {number << 32 | (checksum ^ static_cast<uint32_t>(mixed))};
+  }
+  bool known() const { return bits != 0; }
+  // The latest revision up to `current` that this may be of.
+  Revision revision(Revision current) const {
+    return current -
+           int64_t{static_cast<uint32_t>(
+               static_cast<uint64_t>(current.value()) - (bits >> 32))};
+  }
+  friend bool operator==(RowStamp, RowStamp) = default;
+
+  uint64_t bits = 0;
+};
+
 // Where a row of the key table was last seen.
 struct RowPlace {
   // Larger rows and offsets have no place: beside such a copy, a search is
@@ -41,21 +67,26 @@ struct RowPlace {
 
 // A row to be read, and its name in the cache.
 struct WantedRow {
-  // A key's newest row is named after the key alone. So a get can fetch it
-  // while it searches the index, and an overwrite leaves no entry behind.
+  // A key's newest row is named after the key alone. So a get finds it without
+  // the index, and an overwrite leaves no entry behind.
   static uint32_t TagOf(std::string_view key) {
     return static_cast<uint32_t>(HashedKey::Mix(crc32c::Value(key)) >> 16);
   }
-  static WantedRow Of(const KeyRecord& record, uint32_t key_tag) {
+  // `record` is its key's last change up to `at`, which is complete.
+  static WantedRow Of(const KeyRecord& record, uint32_t key_tag, Revision at) {
     // That is all the index has of an older change.
     if (record.detail == RowDetail::kState) {
       key_tag ^= record.newest.checksum;
     }
-    return {record.newest, key_tag};
+    return {record.newest, key_tag, at};
+  }
+  RowStamp stamp() const {
+    return RowStamp::Of(state.checksum, state.id.main, at);
   }
 
   KeyState state;
   uint32_t tag;
+  Revision at = {};
 };
 
 // Saves reads the search of the key table, and the decompression. It maps tags
@@ -64,7 +95,7 @@ struct WantedRow {
 // A place is only a hint, so nothing ever invalidates one: a commit may have
 // moved the row, or be overwriting its page, and two keys may share a tag.
 // The reader copies the bytes, and uses them only if they have the checksum
-// that the index recorded (row_reader.h).
+// that the index recorded, or match the entry's stamp (row_reader.h).
 //
 // Memory is taken as rows are added. It stays within the limit, and within what
 // all of the store's rows would need, so that overwritten rows do not fill it.
@@ -76,6 +107,7 @@ class RowCache {
     uint32_t tag;
     RowPlace place;
     bool replaces = true;  // an entry with the same tag
+    RowStamp stamp = {};
   };
 
   // `count_rows` estimates the rows of the store. The methods that add call it.
@@ -86,15 +118,18 @@ class RowCache {
   void set_limit(uint64_t bytes) { limit_ = bytes; }
 
   bool empty() const { return empty_.load(std::memory_order_relaxed); }
-  // Returns the place of any row with this tag.
-  RowPlace Find(uint32_t tag) const;
-  // Leaves out the places that have another change's mark.
+  // Returns the place of any row with this tag, and optionally its stamp.
+  RowPlace Find(uint32_t tag, RowStamp* stamp = nullptr) const;
+  // Leaves out the places that have another change's mark. Stamps the others,
+  // if they have no stamp.
   // REQUIRES: places.size() == rows.size()
   void Find(std::span<const WantedRow> rows, std::span<RowPlace> places) const;
   // Calls `read`, unless one of these copies has been evicted.
   void ReadCopies(std::span<const RowPlace> places,
                   const std::function<void()>& read) const;
 
+  // Replaces the stamp of the row's entry, if there is one.
+  void Restamp(const WantedRow& row);
   void AddPlaces(std::span<const Entry> entries);
   void AddCopy(const WantedRow& wanted, std::string_view row);
   // Whether more rows fit without evicting others.
@@ -105,14 +140,16 @@ class RowCache {
 
  private:
   struct Bucket;
-  // A hash table whose buckets come in pairs: a row is in the bucket that its
-  // tag selects or, if that was full, in the other one.
+  struct Slot;
+  // A hash table whose buckets come in groups: a row is in the bucket that its
+  // tag selects or, if that was full, in another one of the group.
   struct Table {
     static Table WithBuckets(uint64_t count);
     Bucket* BucketOf(uint32_t tag) const;
-    uint64_t Find(uint32_t tag) const;  // 0 if it is missing
+    Slot* Find(uint32_t tag) const;  // null if it is missing
     // Returns whether the tag is new. `turn` chooses the entry to evict.
-    bool Put(uint32_t tag, uint64_t packed, bool replaces, uint64_t turn) const;
+    bool Put(uint32_t tag, uint64_t packed, RowStamp stamp, bool replaces,
+             uint64_t turn) const;
 
     LargeBuffer memory;
     Bucket* buckets = nullptr;
@@ -122,7 +159,7 @@ class RowCache {
 
   uint64_t segment_bytes() const;
   const char* SegmentOf(uint64_t offset) const REQUIRES_SHARED(lock_);
-  RowPlace Unpack(uint64_t packed) const REQUIRES_SHARED(lock_);
+  RowPlace Unpack(const Slot* slot) const REQUIRES_SHARED(lock_);
   void Add(std::span<const Entry> entries) REQUIRES(adding_);
   void GrowTable() REQUIRES(adding_);
   bool BeginSegment() REQUIRES(adding_);

@@ -73,6 +73,16 @@ TEST_F(RowCacheTest, AnotherChangeOfTheKeyRarelyGetsItsPlace) {
   EXPECT_LT(found, 40);
 }
 
+TEST(RowStampTest, AWrongGuessOfItsRevisionIsNoticed) {
+  constexpr int64_t kWrap = int64_t{1} << 32;
+  const Revision at(3 * kWrap - 5);
+  const RowStamp stamp = RowStamp::Of(7, Revision(2), at);
+  EXPECT_EQ(stamp.revision(at), at);
+  EXPECT_EQ(stamp.revision(at + (kWrap - 1)), at);
+  EXPECT_NE(RowStamp::Of(7, Revision(2), stamp.revision(at + kWrap)), stamp);
+  EXPECT_NE(RowStamp::Of(7, Revision(3), at), stamp);
+}
+
 TEST_F(RowCacheTest, TheOldestCopiesMakeRoomWithinTheLimit) {
   cache_.set_limit(1 << 20);
   cache_.AddCopy(Id(0), Row(0));

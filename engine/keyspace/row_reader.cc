@@ -15,19 +15,38 @@ namespace strata::engine {
 namespace {
 
 // Enough to cover the latency of memory and of a TLB miss.
-constexpr size_t kRowsAheadBytes = 2048;
-// A long row is copied in pieces, so that memory is read while they are summed.
-constexpr size_t kRowPieceBytes = 768;
+constexpr ptrdiff_t kRowsAheadBytes = 2048;
 constexpr size_t kMaxBatchRows = 64;
 constexpr size_t kLineBytes = 64;
 constexpr size_t kMemoryPageBytes = 4096;
 
-// Hides the bound on `bytes` from gcc, which would copy with `rep movs` in
-// place of the library's memcpy.
-[[gnu::always_inline]] inline uint32_t CopyPiece(uint32_t crc, const char* from,
-                                                 size_t bytes, char* to) {
-  asm("" : "+r"(bytes));
-  return crc32c::CopyAndExtend(crc, from, bytes, to);
+std::string_view FileOf(const ReadState& state) {
+  const MappedView* const mapped = state.view->mapped();
+  return mapped != nullptr ? mapped->bytes() : std::string_view();
+}
+
+// Null if the place is unknown, or beyond the end of the file.
+inline const char* AddressOf(std::string_view file, const RowPlace& place) {
+  if (place.copy != nullptr) return place.copy;
+  return place.known() && place.offset + place.size <= file.size()
+             ? file.data() + place.offset
+             : nullptr;
+}
+
+// The bytes of a row that its copy does not prefetch by itself.
+inline uint32_t HeadBytes(const RowPlace& place) {
+  return std::min<uint32_t>(place.size, crc32c::kCopyAheadBytes);
+}
+
+inline void PrefetchHead(const char* address, const RowPlace& place) {
+  const size_t skew = reinterpret_cast<uintptr_t>(address) % kLineBytes;
+  PrefetchLines(address, skew + HeadBytes(place));
+}
+
+// Only prefetches that are close together overlap their TLB misses.
+inline void PrefetchPages(const char* address, const RowPlace& place) {
+  for (size_t at = 0; at < place.size; at += kMemoryPageBytes)
+    PrefetchLines(address + at, 1);
 }
 
 }  // namespace
@@ -40,31 +59,34 @@ RowReader::RowReader(const Keyspace& keyspace,
     : keyspace_(keyspace),
       state_(std::move(state)),
       mapped_(state_->view->mapped()),
-      file_(mapped_ != nullptr ? mapped_->bytes() : std::string_view()),
+      file_(FileOf(*state_)),
       rows_(rows),
       places_(places),
       memory_(memory),
       max_bytes_(max_bytes) {}
 
 void RowReader::Prefetch(const ReadState& state, const RowPlace& place) {
-  const char* address = place.copy;
-  const MappedView* const mapped = state.view->mapped();
-  if (address == nullptr && mapped != nullptr) {
-    const std::string_view file = mapped->bytes();
-    if (place.offset + place.size <= file.size()) address = &file[place.offset];
-  }
+  const char* const address = AddressOf(FileOf(state), place);
   if (address == nullptr) return;
-  for (size_t at = kMemoryPageBytes; at < place.size; at += kMemoryPageBytes)
-    PrefetchLines(address + at, 1);
-  PrefetchLines(address,
-                std::min<size_t>(place.size + kLineBytes - 1, kRowsAheadBytes));
+  PrefetchPages(address, place);
+  PrefetchHead(address, place);
 }
 
-inline const char* RowReader::AddressOf(const RowPlace& place) const {
-  if (place.copy != nullptr) return place.copy;
-  return place.known() && place.offset + place.size <= file_.size()
-             ? file_.data() + place.offset
-             : nullptr;
+std::optional<uint32_t> RowReader::Copy(const RowCache& cache,
+                                        const ReadState& state,
+                                        const RowPlace& place, char* to) {
+  const char* const from = AddressOf(FileOf(state), place);
+  std::optional<uint32_t> checksum;
+  const auto copy = [&] {
+    ProbeRead();
+    checksum = crc32c::CopyLongAndExtend(0, from, place.size, to);
+  };
+  if (place.copy != nullptr) {
+    cache.ReadCopies({&place, 1}, std::cref(copy));
+  } else if (from != nullptr) {
+    TryAccess(std::cref(copy));
+  }
+  return checksum;
 }
 
 RowPlace RowReader::PlaceOf(ChangeId id, std::string_view row) const {
@@ -109,7 +131,8 @@ void RowReader::Locate(size_t count) {
 // The others may be older changes of their keys, so they replace no entry.
 void RowReader::Remember(const WantedRow& wanted, std::string_view row) const {
   RowCache& cache = keyspace_.cache;
-  const RowCache::Entry own = {wanted.tag, PlaceOf(wanted.state.id, row)};
+  const RowCache::Entry own = {wanted.tag, PlaceOf(wanted.state.id, row),
+                               /*replaces=*/true, wanted.stamp()};
   if (!own.place.known()) {
     if (state_->view->decompresses()) cache.AddCopy(wanted, row);
     return;
@@ -145,11 +168,9 @@ void RowReader::CopyBatch() {
   size_t bytes = 0;
   for (; batch_end_ < end && bytes_ + bytes < max_bytes_; ++batch_end_) {
     const RowPlace& place = places_[batch_end_];
-    const char* const address = AddressOf(place);
+    const char* const address = AddressOf(file_, place);
     if (address == nullptr || (place.copy != nullptr) != copies) break;
-    // Only prefetches that are close together overlap their TLB misses.
-    for (size_t at = 0; at < place.size; at += kMemoryPageBytes)
-      PrefetchLines(address + at, 1);
+    PrefetchPages(address, place);
     bytes += place.size;
   }
   verified_ = 0;
@@ -167,42 +188,20 @@ void RowReader::CopyBatch() {
 
 // The prefetches stay kRowsAheadBytes ahead of the copy, also past the batch.
 void RowReader::CopyAndVerify() {
-  size_t ahead_row = next_;
-  const char* ahead = nullptr;
-  const char* ahead_end = nullptr;
+  size_t ahead = next_;
   ptrdiff_t due = kRowsAheadBytes;
-  const auto prefetch = [&](size_t bytes) {
-    for (due += static_cast<ptrdiff_t>(bytes); due > 0;) {
-      if (ahead == ahead_end) {
-        if (ahead_row == places_.size()) return;
-        const char* const address = AddressOf(places_[ahead_row]);
-        if (address == nullptr) return;
-        ahead = address;
-        ahead_end = address + places_[ahead_row++].size;
-      }
-      const ptrdiff_t size =
-          std::min<ptrdiff_t>(ahead_end - ahead, kRowPieceBytes);
-      PrefetchLines(ahead, size);
-      ahead += size;
-      PrefetchLines(ahead - 1, 1);
-      due -= size;
-    }
-  };
   char* to = batch_;
   for (size_t row = next_; row < batch_end_; ++row) {
-    ProbeRead();
-    const char* const from = AddressOf(places_[row]);
-    const size_t size = places_[row].size;
-    uint32_t crc = 0;
-    for (size_t at = 0; at < size;) {
-      // The last piece takes the rest with it, because a short one is slow.
-      const size_t bytes =
-          size - at < 2 * kRowPieceBytes ? size - at : kRowPieceBytes;
-      prefetch(bytes);
-      crc = CopyPiece(crc, from + at, bytes, to + at);
-      at += bytes;
+    const RowPlace& place = places_[row];
+    for (due += HeadBytes(place); due > 0 && ahead < places_.size(); ++ahead) {
+      const char* const address = AddressOf(file_, places_[ahead]);
+      if (address != nullptr) PrefetchHead(address, places_[ahead]);
+      due -= HeadBytes(places_[ahead]);
     }
-    to += size;
+    ProbeRead();
+    const uint32_t crc =
+        crc32c::CopyLongAndExtend(0, AddressOf(file_, place), place.size, to);
+    to += place.size;
     const bool right = crc == rows_[row].state.checksum;
     verified_ |= uint64_t{right} << (row - next_);
   }

@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_KEYSPACE_ROW_READER_H_
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -35,6 +36,12 @@ class RowReader {
   // Begins to fetch the row at `place`, long before it is copied.
   static void Prefetch(const ReadState& state, const RowPlace& place);
 
+  // Copies the bytes at `place` to `to`, and returns their checksum. Nothing if
+  // they cannot be read.
+  static std::optional<uint32_t> Copy(const RowCache& cache,
+                                      const ReadState& state,
+                                      const RowPlace& place, char* to);
+
   // Whether the rows that were returned have reached `max_bytes`.
   bool full() const { return next_ == batch_end_ && bytes_ >= max_bytes_; }
   size_t bytes() const { return bytes_; }
@@ -45,8 +52,6 @@ class RowReader {
   Status Next(KeyValue* kv);
 
  private:
-  // Null if the place is unknown, or beyond the end of this state's file.
-  const char* AddressOf(const RowPlace& place) const;
   // The place of bytes in the file; unknown if they are elsewhere.
   RowPlace PlaceOf(ChangeId id, std::string_view row) const;
   // Copies the next rows that have a place, if any.

@@ -200,34 +200,45 @@ StatusOr<DeleteRangeResult> AppliedState::AddDeletes(
     ASSIGN_OR_RETURN(result.prev, ReadRange(keyspace_, {.range = request.range},
                                             ReadRevision()));
   }
-  Arena copies;
-  ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {
-    return LiveKeys(keyspace_, request.range, &copies);
-  }));
-  for (const std::string_view key : keys) {
-    RETURN_IF_ERROR(WriteTombstone(key));
-    ++result.deleted;
+  if (request.range.single()) {
+    ASSIGN_OR_RETURN(const bool existed, WriteTombstone(request.range.key));
+    result.deleted = existed ? 1 : 0;
+  } else {
+    Arena copies;
+    ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {
+      return LiveKeys(keyspace_, request.range, &copies);
+    }));
+    for (const std::string_view key : keys) {
+      ASSIGN_OR_RETURN(const bool existed, WriteTombstone(key));
+      CHECK(existed) << "delete of a missing key";
+    }
+    result.deleted = std::ssize(keys);
   }
   result.revision = ReadRevision();
   return result;
 }
 
-Status AppliedState::WriteTombstone(std::string_view key) {
+StatusOr<bool> AppliedState::WriteTombstone(std::string_view key) {
   const ChangeId id = NextChange();
   const KeyValue kv{.key = key};
-  RETURN_IF_ERROR(damage_.Run([&]() -> Status {
+  StatusOr<bool> existed = damage_.Run([&]() -> StatusOr<bool> {
     const WriterLock lock(&keyspace_.lock);
-    RETURN_IF_ERROR(keyspace_.index.Delete(key, id));
+    ASSIGN_OR_RETURN(const bool deleted, keyspace_.index.Delete(key, id));
+    if (!deleted) return false;
     const size_t size = KeyValueSize(kv);
     EncodeKeyValue(kv, memtable_->Append(id, size, /*tombstone=*/true));
-    return Status::Ok();
-  }));
+    return true;
+  });
+  if (!existed.ok() || !*existed) {
+    --changes_;
+    return existed;
+  }
   AddToChecksum(Table::kKey, key, /*erased=*/true);
   leases_.Attach(key, LeaseId(0));
   if (observer_ != nullptr) {
     observer_->OnRow(key, 0, RowObserver::Kind::kDelete, id.main);
   }
-  return Status::Ok();
+  return true;
 }
 
 StatusOr<Revision> AppliedState::SetCompacted(Revision revision) {
@@ -289,7 +300,9 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
   BeginEntry();
   for (const std::string& key :
        revoked_keys_ != nullptr ? *revoked_keys_ : leases_.Keys(id)) {
-    if (Status status = WriteTombstone(key); !status.ok()) return Fail(status);
+    const StatusOr<bool> existed = WriteTombstone(key);
+    if (!existed.ok()) return Fail(existed.status());
+    CHECK(*existed) << "a lease has a missing key";
   }
   if (revoked_keys_ != nullptr) return EndChanges();
   leases_.Remove(id);

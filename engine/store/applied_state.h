@@ -113,7 +113,8 @@ class AppliedState {
   ChangeId NextChange();
   Status Write(std::string_view key, std::string_view value, LeaseId lease);
   StatusOr<std::optional<DeadlineTime>> DeadlineOf(const PutRequest& request);
-  Status WriteTombstone(std::string_view key);
+  // False, without a change, if the key does not exist.
+  StatusOr<bool> WriteTombstone(std::string_view key);
   void AddToChecksum(Table table, std::string_view key, bool erased);
 
   Keyspace keyspace_;

@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"
+#include "engine/index/read_probe.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/testing/index_bed.h"
 #include "tests/plants/planted.h"
@@ -87,8 +88,9 @@ class RangeCursorTest : public ::testing::Test {
   // Reads [begin, end) page by page, and calls `between` after each page.
   static StatusOr<Pairs> Walk(
       RangeCursor* cursor, std::string begin, std::string end, bool reverse,
-      const std::function<void(const std::vector<KeyValue>&)>& between) {
-    cursor->Restart();
+      const std::function<void(const std::vector<KeyValue>&)>& between,
+      size_t expected_keys = 0) {
+    cursor->Restart(expected_keys);
     Pairs pairs;
     std::vector<KeyValue> page;
     for (bool more = true; more;) {
@@ -109,6 +111,11 @@ class RangeCursorTest : public ::testing::Test {
     RangeCursor cursor(reader->keyspace(), reader->revision(),
                        /*keys_only=*/false);
     return Walk(&cursor, "k", std::string(kAll), reverse, between);
+  }
+
+  // Empty if the key is missing.
+  std::string Get(std::string_view key, Revision at = {}) {
+    return std::string(store()->CopyKey(key, at).value().kv.value);
   }
 
   FakeEnv env_;
@@ -141,7 +148,8 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
       if (keys_only) value.clear();
     }
     RangeCursor cursor(reader->keyspace(), at, keys_only);
-    const auto got = Walk(&cursor, begin, end, round % 2 == 1, disturb);
+    const auto got = Walk(&cursor, begin, end, round % 2 == 1, disturb,
+                          /*expected_keys=*/round / 2);
     ASSERT_TRUE(got.ok()) << round << ": " << got.ToString();
     ASSERT_EQ(*got, expected) << round;
     for (const auto& [key, value] : models_.rbegin()->second) {
@@ -150,6 +158,99 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
   }
   EXPECT_GT(store()->stats().index_rebuilds, 0u);
   EXPECT_GT(store()->compact_revision(), Revision(1));
+}
+
+// Values of one size, so that a stale place often holds another whole row.
+TEST_F(RangeCursorTest, GetsMatchAModelWhateverWasStamped) {
+  const auto key = [this] { return "k" + std::to_string(random_.Below(30)); };
+  for (int round = 0; round < 1500; ++round) {
+    const std::string value =
+        std::to_string(1000 + round) + std::string(200, 'v');
+    Write({{key(), random_.OneIn(3) ? "" : value}});
+    if (random_.OneIn(60)) bed_.Compact(static_cast<int64_t>(random_.Below(9)));
+    if (random_.OneIn(200)) store()->Shrink(nullptr, [](const auto&) {});
+    if (random_.OneIn(300)) FlipInIndexFiles();
+    bed_.Work(milliseconds(random_.OneIn(5) ? 110 : 1));
+    models_.erase(models_.begin(),
+                  models_.lower_bound(store()->compact_revision()));
+    for (int read = 0; read < 6; ++read) {
+      const auto& [at, model] = *std::next(
+          models_.rbegin(), read % 2 == 0 ? 0 : random_.Below(models_.size()));
+      const std::string name = key();
+      ASSERT_EQ(Get(name, at), model.contains(name) ? model.at(name) : "")
+          << round;
+      if (!random_.OneIn(50)) continue;
+      const auto reader = store()->Pin();
+      RangeCursor cursor(reader->keyspace(), at, /*keys_only=*/false);
+      ASSERT_EQ(Walk(&cursor, "k", "l", false, [](const auto&) {}).value(),
+                Pairs(model.begin(), model.end()));
+    }
+  }
+}
+
+TEST_F(RangeCursorTest, AGetOfAStampedRowReadsNoIndexFile) {
+  const std::string value(200, 'v');
+  Model keys;
+  for (int i = 0; i < 100; ++i) keys["k" + std::to_string(i)] = value;
+  Write(keys);
+  bed_.Work(seconds(1));
+  ASSERT_TRUE(WalkAll(/*reverse=*/false, [](const auto&) {}).ok());
+  Write({{"other", value}});
+  static size_t reads;
+  reads = 0;
+  read_probe = [] { ++reads; };
+  for (const auto& [key, expected] : keys) EXPECT_EQ(Get(key), expected);
+  read_probe = nullptr;
+  EXPECT_EQ(reads, keys.size());
+}
+
+TEST_F(RangeCursorTest, AStampDoesNotReviveAKeyWhoseDeleteIsCompacted) {
+  const std::string value(200, 'v');
+  Model keys;
+  for (int i = 0; i < 100; ++i) keys["k" + std::to_string(i)] = value;
+  Write(keys);
+  bed_.Work(seconds(1));
+  ASSERT_EQ(Get("k5"), value);
+  // Keeps the row's page from being overwritten.
+  const RangeResult pinned = store()->Range({.range = {"k5", {}}}).value();
+  Write({{"k5", ""}});
+  Write({{"other", value}});
+  bed_.Compact(0);
+  bed_.Work(seconds(1));
+  store()->PurgeIndex([](const Status& status) { CHECK_OK(status); });
+  bed_.Work(seconds(5));
+  EXPECT_EQ(Get("k5"), "");
+  const planted::Scope bug("rows/stamp_outlives_compaction");
+  EXPECT_EQ(Get("k5"), value);
+}
+
+TEST_F(RangeCursorTest, AStampDoesNotServeAnotherKeyWithTheSameTag) {
+  std::map<uint32_t, std::string> by_tag;
+  std::string twin;
+  do {
+    twin = std::to_string(random_.Next());
+  } while (by_tag.emplace(WantedRow::TagOf(twin), twin).second);
+  const std::string key = by_tag[WantedRow::TagOf(twin)];
+  const std::string value(200, 'v');
+  Write({{key, value}});
+  bed_.Work(seconds(1));
+  ASSERT_EQ(Get(key), value);
+  EXPECT_EQ(Get(twin), "");
+}
+
+TEST_F(RangeCursorTest, TheFirstPageHasTheExpectedKeys) {
+  Model keys;
+  for (int i = 0; i < 100; ++i)
+    keys["k" + std::to_string(i)] = std::string(800, 'v');
+  Write(keys);
+  const auto reader = store()->Pin();
+  RangeCursor cursor(reader->keyspace(), reader->revision(), false);
+  std::vector<KeyValue> page;
+  for (const size_t expected : {1, 10}) {
+    cursor.Restart(expected);
+    EXPECT_TRUE(cursor.Read({"k", "l"}, /*reverse=*/false, &page).value());
+    EXPECT_EQ(page.size(), expected);
+  }
 }
 
 TEST_F(RangeCursorTest, PagesGrowToTheirBound) {

@@ -4,6 +4,7 @@
 
 #include "engine/errors.h"
 #include "engine/keyspace/hash.h"
+#include "engine/keyspace/key_copy.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/read_changes.h"
 #include "engine/meta.h"

@@ -41,7 +41,7 @@ class IndexModel {
   void Delete(const std::string& key, bool same_revision = false) {
     if (At(key, revision()) == nullptr) return;
     keys_[key].push_back({.state = {.id = NextId(same_revision)}});
-    CHECK_OK(index.Delete(key, last_));
+    CHECK(index.Delete(key, last_).value());
   }
   void Freeze() {
     index.Freeze(revision());

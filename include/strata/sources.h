@@ -26,6 +26,8 @@ class PageReader {
     // The range is what the previous page left, and the direction is the same.
     // After a seek it is false, and a short page is likely to be enough.
     bool continues = false;
+    // After a seek, a guess of how many keys will be read. 0: unknown.
+    size_t expected_keys = 0;
   };
   struct Page {
     std::vector<KeyValue> kvs = {};  // empty only if the range has no key

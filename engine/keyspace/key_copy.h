@@ -1,0 +1,19 @@
+#ifndef STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
+#define STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
+
+#include <string_view>
+
+#include "base/status.h"
+#include "engine/key_value.h"
+#include "engine/keyspace/keyspace.h"
+
+namespace strata::engine {
+
+// The library's get; see Store::CopyKey. Uses and fills the keyspace's
+// RowCache. Any thread, without the keyspace's lock.
+StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
+                              Revision revision);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
