@@ -134,6 +134,14 @@ class IdentityTest(unittest.TestCase):
         leader.wait("no warning", lambda: notice not in stratactl(leader, "endpoint", "status"))
         self.assertEqual(value(moved), "first")
 
+    def test_a_learner_that_cannot_be_dialed_is_promoted(self) -> None:
+        self.some.flags = [*self.some.flags, f"--listen-peer-urls=http://127.0.0.1:{server.free_port()}"]
+        learner = self.some.add(STRATAD)
+        self.some.promote(learner)
+        self.assertEqual(value(learner), "first")
+        notice = f"cannot be reached at {learner.peer_url}"
+        self.members[0].wait("the warning", lambda: notice in self.members[0].log(), 60)
+
     def test_a_staging_clone_is_refused_while_its_original_restarts(self) -> None:
         original = self.some.follower()
         clone = self.copy_of(original)
