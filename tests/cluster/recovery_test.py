@@ -53,12 +53,16 @@ def revision(member: Member) -> int:
     return header(member)["revision"]
 
 
+def metrics(member: Member) -> str:
+    with urllib.request.urlopen(f"http://{member.endpoint}/metrics", timeout=PATIENCE_S) as page:
+        return str(page.read().decode())
+
+
 def archived(member: Member) -> None:
     wanted = revision(member)
 
     def done() -> bool:
-        with urllib.request.urlopen(f"http://{member.endpoint}/metrics", timeout=PATIENCE_S) as page:
-            return float(re.findall(r"(?m)^strata_archive_revision (\S+)", page.read().decode())[0]) >= wanted
+        return float(re.findall(r"(?m)^strata_archive_revision (\S+)", metrics(member))[0]) >= wanted
     member.wait("archives", done, PATIENCE_S)
 
 
@@ -190,6 +194,27 @@ class RecoveryTest(unittest.TestCase):
         self.assertNotEqual(ctl(leader, "put", "key", "last", "--command-timeout=3s").returncode, 0)
         launch([leader], REJOIN, f"--recover-from={leader.name}", "--recovery-id=1", DISCARD)
         self.check_one_cluster([leader], "last")
+
+    def test_a_member_rejoins_although_a_read_is_waiting(self) -> None:
+        forced, returning, lost = self.started(3, REJOIN)
+        returning.stop()
+        forced.stop()
+        wipe(lost)
+        launch([forced], "--force-new-cluster")
+        must(forced, "put", "key", "last")
+        forced.stop()
+        # A read waits for twice the election timeout, and five seconds.
+        launch([returning], "--election-timeout=3000")
+        must(returning, "endpoint", "status")
+        reader = self.enterContext(subprocess.Popen(
+            [STRATACTL, f"--endpoints={returning.endpoint}", f"--command-timeout={2 * PATIENCE_S}s", "get", "key"],
+            env=server.clean_environment()))
+        self.addCleanup(reader.kill)
+        returning.wait("the read", lambda: re.search(r'grpc_server_started_total{grpc_method="Range".*} [1-9]',
+                                                     metrics(returning)), PATIENCE_S)
+        launch([forced])
+        reader.wait(PATIENCE_S)
+        self.check_one_cluster([returning, forced], "last")
 
     def moved_after_a_write_that_m0_missed(self) -> list[Member]:
         old = self.started(3)
