@@ -289,6 +289,20 @@ class RecoveryTest(unittest.TestCase):
             ids.add(header(survivor)["cluster_id"])
         self.assertEqual(len(ids), 2)
 
+    def test_an_unreadable_archive_is_only_a_warning(self) -> None:
+        survivor, lost = self.started(2, *self.archiving)
+        archived(survivor)
+        survivor.stop()
+        wipe(lost)
+        (self.root / "archive").rename(self.root / "away")
+        launch([survivor])
+        survivor.wait("the warning", lambda: "Warning: cannot tell whether the archive has later writes" in
+                      ctl(survivor, "cluster", "recover", "--dry-run").stdout, PATIENCE_S)
+        done = ctl(survivor, "cluster", "recover", "--yes", "--skip-revisions")
+        self.assertEqual(done.returncode, 0, done.stdout + survivor.log_tail())
+        self.check_one_cluster([survivor], "first")
+        self.assertGreater(revision(survivor), 10**9)
+
     def test_force_new_cluster_acts_once(self) -> None:
         forced, emptied, old = members = self.started(3)
         forced.stop()
