@@ -235,7 +235,9 @@ class Instances(Case):
         commit = self.enterContext(holding(a.url, f"LOCK {self.log_name}_snapshot IN SHARE MODE"))
         for number in range(6):
             a.put(f"key{number}", "x" * 1_000_000)
-        a.wait("a failed snapshot", lambda: metric("snapshot_failures_total") > 0)
+        a.wait("a longer pause", lambda: '"pause-seconds":10' in a.log())
+        self.assertGreaterEqual(metric("snapshot_failures_total"), 2)
+        a.wait("an old snapshot", lambda: metric("snapshot_age_seconds") >= 5)
         commit()
         a.wait("a snapshot", lambda: metric("snapshot_bytes") > 6e6 and metric("log_bytes") > 6e6)
         deleted = a.ask("kv/deleterange", {"key": encoded("key"), "range_end": encoded("kez")})
