@@ -16,6 +16,7 @@ namespace {
 // bytes that snapshots write for each byte appended.
 constexpr uint64_t kDatabaseShare = 2;
 constexpr uint64_t kLeastShrinkage = 4 << 20;
+constexpr Duration kShrinkSettleTime = std::chrono::seconds(1);
 // An attempt may fill the database's disk for a moment, so the pause doubles.
 constexpr Duration kShortestSnapshotPause = std::chrono::seconds(5);
 constexpr Duration kLongestSnapshotPause = std::chrono::minutes(10);
@@ -52,7 +53,19 @@ bool LogTrimmer::IsDue() const {
                   (sizes.in_use_bytes + sizes.saved_bytes) / kDatabaseShare);
 }
 
-void LogTrimmer::Tick() {
+// A file shrinks in steps. A snapshot between two of them would include free
+// pages, and pin pages that the next step has to release.
+void LogTrimmer::TrackShrinking() {
+  if (!HasShrunk()) {
+    least_bytes_ = UINT64_MAX;
+    settled_at_ = Time();
+  } else if (const uint64_t bytes = StoreBytes(); bytes < least_bytes_) {
+    least_bytes_ = bytes;
+    settled_at_ = context_->loop->Now() + kShrinkSettleTime;
+  }
+}
+
+void LogTrimmer::Tick(bool closing) {
   if (context_->state.snapshot_index() > measured_) {
     measured_ = context_->state.snapshot_index();
     measured_bytes_ = StoreBytes();
@@ -60,6 +73,8 @@ void LogTrimmer::Tick() {
     // The seed or the log has held that much.
     measured_bytes_ = std::max(measured_bytes_, StoreBytes());
   }
+  TrackShrinking();
+  if (!closing && context_->loop->Now() < settled_at_) return;
   if (!context_->leading || !IsDue()) return;
   running_ = true;
   thread_.Run([this] { return Store(); },

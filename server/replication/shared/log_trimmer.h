@@ -1,6 +1,8 @@
 #ifndef STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
 #define STRATA_SERVER_REPLICATION_SHARED_LOG_TRIMMER_H_
 
+#include <cstdint>
+
 #include "base/status.h"
 #include "server/replication/shared/appender.h"
 #include "server/replication/shared/shared_context.h"
@@ -22,12 +24,15 @@ class LogTrimmer {
   // Whether a leader would start a snapshot now.
   bool IsDue() const;
   bool running() const { return running_; }
-  void Tick();
+  // Starts a snapshot that is due. Unless the instance is `closing`, it first
+  // waits for a file that is still shrinking.
+  void Tick(bool closing);
   void Join() { thread_.Join(); }
 
  private:
   uint64_t StoreBytes() const;
   bool HasShrunk() const;
+  void TrackShrinking();
   StatusOr<LogIndex> Store() const;  // on the thread
   void Report(LogIndex stored, bool keeps_margin);
   void Finish(const Status& status);
@@ -40,6 +45,9 @@ class LogTrimmer {
   // The newest snapshot, and about how large the store was then.
   LogIndex measured_;
   uint64_t measured_bytes_ = 0;
+  // The least size since HasShrunk(), and when that counts as final.
+  uint64_t least_bytes_ = UINT64_MAX;
+  Time settled_at_ = {};
   CallThread thread_;
 };
 

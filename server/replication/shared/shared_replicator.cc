@@ -161,7 +161,7 @@ void SharedReplicator::Tick() {
   ConfirmIfBusy();
   if (!draining_) PollLeader();
   leases_.Tick();
-  if (!draining_) trimmer_.Tick();
+  if (!draining_) trimmer_.Tick(/*closing=*/false);
   if (roster_) roster_->Tick();
 }
 
@@ -197,7 +197,7 @@ void SharedReplicator::Drain(Draining state) {
       PollLeader();
     }
     state.decided = !leader_thread_.busy();
-    if (state.decided) trimmer_.Tick();
+    if (state.decided) trimmer_.Tick(/*closing=*/true);
   }
   const Duration patience = std::min(
       context_.deps.options->replication_timeout,
