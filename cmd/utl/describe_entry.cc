@@ -97,6 +97,12 @@ std::string RequestText(const InternalRaftRequest& request) {
   return FieldsText(request);
 }
 
+// Empty unless a logged-in user made the request.
+std::string UserText(const etcdserverpb::RequestHeader& header) {
+  if (header.username().empty() || header.without_login()) return "";
+  return ", by user " + QuotedShort(header.username());
+}
+
 std::string ConfChangeText(const raft::ConfChange& change) {
   std::string text;
   switch (change.type) {
@@ -139,7 +145,7 @@ std::string DescribeEntry(const raft::Entry& entry) {
     return ConfChangeText(*change);
   }
   if (const auto* request = std::get_if<InternalRaftRequest>(&*command)) {
-    return RequestText(*request);
+    return RequestText(*request) + UserText(request->header());
   }
   if (const auto mark = server::DecodeMark(entry.data)) {
     return "the empty entry of a leader, marked with lineage " +

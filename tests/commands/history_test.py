@@ -176,7 +176,7 @@ class OnStrata(Case):
             self.assertEqual(self.ctl("ttl", key), "no deadline\n")
 
     def test_users_and_permissions(self):
-        self.serve()
+        member = self.serve()
         eve = "eve\x1b[2J"
         for line in ("user add root:pw", "user grant-role root root", f"user add {eve}:pw", "role add a",
                      "role grant-permission a --prefix readwrite /a/", f"user grant-role {eve} a", "auth enable",
@@ -190,6 +190,9 @@ class OnStrata(Case):
         self.assertIn('pass --user before the word "history"', self.ctl("history", "--user", "root", status=1))
         for command in (("history", "/b"), ("history",), ("diff", "--from", "1h"), ("ttl", "/b")):
             self.assertIn("permission denied", self.ctl("--user", f"{eve}:pw", *command, status=1))
+        member.stop()
+        self.assertIn(r'delete "/a/k", by user "eve\x1b[2J"',
+                      self.check(run(STRATAUTL, "wal", "dump", "--data-dir", member.data_dir), 0))
 
 
 class OnEtcd(Case):
