@@ -13,6 +13,7 @@ sys.path.insert(0, str(pathlib.Path(os.path.abspath(sys.argv[0])).parents[1] / "
 import stores  # sets sys.path
 
 import cluster
+import postgres
 import server
 import strata
 
@@ -138,6 +139,17 @@ class EraseTest(stores.Case):
             self.assertAlmostEqual(8, left / datetime.timedelta(days=1), places=1)
             db.wait_archived(timeout=stores.PATIENCE)
             self.assertEqual(0, db.archive_status().gaps)
+
+    def test_postgresql_is_reported(self):
+        url = f"postgres://postgres@127.0.0.1:{self.enterContext(postgres.Postgres()).port}"
+        with strata.open(self.folder, replication=url, replication_timeout=stores.PATIENCE) as db:
+            db.put(b"0", SECRET)
+            self.wait_until(lambda: find(self.folder))
+            write_and_compact(db)
+            remnant, = db.erase_compacted().remnants
+            self.assertEqual("replication", remnant.kind)
+            self.assertIn("PostgreSQL's tables", remnant.description)
+            self.assertEqual([], find(self.folder))
 
     def test_asyncio_and_an_exception_of_progress(self):
         with strata.open(self.folder) as db:
