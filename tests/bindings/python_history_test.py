@@ -10,6 +10,7 @@ from unittest import mock
 
 import stores  # sets sys.path
 
+import postgres
 import server
 import strata
 from strata import Put, aio
@@ -170,6 +171,23 @@ class MemberTest(StrataTests, stores.Case):
 
     def new_db(self):
         return strata.member(self.folder / "db")
+
+
+class PostgresTest(StrataTests, stores.Case):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.database = cls.enterClassContext(postgres.Postgres())
+
+    def new_db(self, directory="db"):
+        return strata.open(self.folder / directory, replication=f"postgres://postgres@127.0.0.1:{self.database.port}",
+                           replication_name=self.folder.name, replication_timeout=stores.PATIENCE)
+
+    def test_a_new_instance_has_the_same_times_and_deadlines(self):
+        self.db.put(b"k", b"", ttl=HOUR)
+        with self.new_db("other") as other:
+            self.assertEqual(self.db.get_with_deadline(b"k"), other.get_with_deadline(b"k"))
+            self.assertEqual(self.db.history(b"k")[0].time, other.history(b"k")[0].time)
 
 
 class ClientTest(StrataTests, stores.Case):
