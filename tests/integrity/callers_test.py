@@ -3,6 +3,7 @@ import json
 import os
 import pathlib
 import re
+import ssl
 import sys
 import tempfile
 import unittest
@@ -15,19 +16,21 @@ from etcd3 import etcdrpc as pb
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
+from certificates import Authority
 from cluster import wait
 from gateway import encoded
-from server import Server
+from server import Server, free_port
 
 STRATAD = os.path.abspath(sys.argv.pop(1))
 PATIENCE_S = 60
 
 
 class CallersTest(unittest.TestCase):
-    def start(self, *flags):
+    def start(self, *flags, port=None):
         self.audit = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "audit.log"
         self.member = self.enterContext(Server(
-            STRATAD, flags=["--unsafe-no-fsync", "--bcrypt-cost=4", f"--audit-log={self.audit}", *flags]))
+            STRATAD, flags=["--unsafe-no-fsync", "--bcrypt-cost=4", f"--audit-log={self.audit}", *flags],
+            client_port=port))
         self.channel = self.enterContext(grpc.insecure_channel(self.member.endpoint, [("grpc.enable_http_proxy", 0)]))
         self.kv = pb.KVStub(self.channel)
 
@@ -84,6 +87,23 @@ class CallersTest(unittest.TestCase):
             self.assertRegex(record["address"], r"^127\.0\.0\.1:\d+$")
         for secret in ("secret", encoded("secret"), ann, root):
             self.assertNotIn(secret, self.audit.read_text())
+
+    def test_a_caller_without_a_user_is_its_certificate(self):
+        authority = Authority(pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "ca")
+        own, web = authority.issue("member", ["127.0.0.1"]), authority.issue("web")
+        port, secure = free_port(), f"127.0.0.1:{free_port()}"
+        self.start("--audit-log-level=writes", f"--listen-client-urls=http://127.0.0.1:{port},https://{secure}",
+                   f"--cert-file={own.cert}", f"--key-file={own.key}", f"--trusted-ca-file={authority.cert}", port=port)
+        credentials = grpc.ssl_channel_credentials(*(path.read_bytes() for path in (authority.cert, web.key, web.cert)))
+        with grpc.secure_channel(secure, credentials, [("grpc.enable_http_proxy", 0)]) as channel:
+            pb.KVStub(channel).Put(pb.PutRequest(key=b"k"), timeout=PATIENCE_S)
+        context = ssl.create_default_context(cafile=authority.cert)
+        context.load_cert_chain(*web)
+        urllib.request.urlopen(f"https://{secure}/v3/kv/put", json.dumps({"key": encoded("k")}).encode(),
+                               timeout=PATIENCE_S, context=context).close()
+        self.member.put("k", "v")
+        self.assertEqual(2, self.metric('strata_caller_requests_total{caller="cert:web"}'))
+        self.assertEqual(["cert:web", "cert:web", "host:127.0.0.1"], sorted(each["caller"] for each in self.records()))
 
     def test_the_default_level_has_refusals_even_in_the_words_of_old_releases(self):
         self.start()
