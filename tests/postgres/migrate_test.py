@@ -170,6 +170,22 @@ class Stores(Case):
         found = json.loads(instance.must("--user=root:secret", "get", "changed", "--write-out=json"))
         self.assertEqual((found["header"]["revision"], found["count"]), (result["revision"], 1))
 
+    def test_an_export_keeps_times_and_users(self):
+        instance = self.instance()
+        for command in ("user add root:secret", "user grant-role root root", "auth enable",
+                        "--user=root:secret put k v"):
+            instance.must(*command.split())
+        instance.stop()
+        self.succeeds("export", self.folder / "out.db")
+        subprocess.run([STRATAUTL, "snapshot", "restore", self.folder / "out.db", "--data-dir", self.folder / "back"],
+                       check=True, capture_output=True, env=server.clean_environment())
+        before, after = (json.loads(subprocess.check_output(
+            [STRATAUTL, "db", "history", "k", "--log", "--write-out=json", "--data-dir", data],
+            env=server.clean_environment())) for data in (instance.data_dir, self.folder / "back"))
+        self.assertEqual(after, before)
+        self.assertEqual(after["user"], "root")
+        self.assertTrue(after["time"])
+
     def test_directories_of_strata(self):
         with server.Server(STRATAD, self.folder / "data", ["--backend-compression=zstd"], level="3.6") as member:
             expected = self.fill(member)
