@@ -230,6 +230,29 @@ class RuntimeTest(unittest.TestCase):
             while True:
                 db.put(b"k", b"")
 
+    def test_a_writer_on_overlayfs_does_not_truncate_a_readers_index_file(self) -> None:
+        mount = ("mkdir disk && mount -t tmpfs tmpfs disk && cd disk && mkdir lower upper work root && "
+                 'mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay root && cd root && exec "$@"')
+        program = Program(self, """
+            import glob, logging.handlers
+            warnings = logging.handlers.BufferingHandler(1000)
+            logging.getLogger("strata").addHandler(warnings)
+            pairs = [(b"%09d" % number, bytes(100)) for number in range(60_000)]
+            with strata.open("store", durability="none") as writer:
+                writer.load(pairs)
+            files = glob.glob("store/member/index/*")
+            assert files
+            with strata.open("store", read_only=True) as reader, strata.open("store", durability="none") as writer:
+                while any(map(os.path.exists, files)):
+                    writer.load(pairs)
+                    time.sleep(1)
+                time.sleep(0.5)  # a removed file is truncated in the background
+                assert [(record.key, record.value) for record in reader.iterator()] == pairs
+            time.sleep(0.5)  # for the logging thread
+            print([each.getMessage() for each in warnings.buffer if "DataLoss" in each.getMessage()])
+            """, under=[*UNSHARE, "--mount", "sh", "-c", mount, "sh"])
+        self.assertEqual("[]", program.line())
+
     def test_a_readers_memory_does_not_grow_with_the_leases(self) -> None:
         script = """
             def allocated():
