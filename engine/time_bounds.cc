@@ -5,6 +5,21 @@
 #include "engine/errors.h"
 
 namespace strata::engine {
+namespace {
+
+// The possible revisions, and how to read them.
+std::string DescribeCandidates(const TimeBounds& bounds) {
+  const std::string last = std::to_string(bounds.latest.value());
+  if (bounds.earliest >= bounds.compacted) {
+    return "between revisions " + std::to_string(bounds.earliest.value()) +
+           " and " + last + "; read by revision instead";
+  }
+  return "revision " + last + " or an earlier one. The revisions before " +
+         std::to_string(bounds.compacted.value()) +
+         " have been compacted, and can be read only from a backup";
+}
+
+}  // namespace
 
 StatusOr<Revision> TimeBounds::Exact() const {
   if (latest < compacted) return errors::Compacted();
@@ -14,15 +29,8 @@ StatusOr<Revision> TimeBounds::Exact() const {
           ? "ambiguous, because a clock jumped or members' clocks differed"
           : "unknown, because etcd or an older Strata wrote without times, "
             "or a restore skipped revisions";
-  const std::string last = std::to_string(latest.value());
-  const std::string range = earliest < compacted
-                                ? "revision " + last + " or an earlier one"
-                                : "between revisions " +
-                                      std::to_string(earliest.value()) +
-                                      " and " + last;
   return FailedPreconditionError("the revision at that time is " + why +
-                                 ": it is " + range +
-                                 "; read by revision instead")
+                                 ": it is " + DescribeCandidates(*this))
       .WithReason(ambiguous ? Reason::kAmbiguousTime
                             : Reason::kTimeNotRecorded);
 }

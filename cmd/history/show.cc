@@ -6,6 +6,7 @@
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
 #include "db/key_bounds.h"
+#include "db/reads.h"
 
 namespace strata::history {
 namespace {
@@ -58,13 +59,34 @@ Status CheckRecordsUsers(const Db& db) {
   return status.WithContext("cannot select changes by user");
 }
 
+// Whether each selected change that is not compacted has a time after `time`.
+StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
+  ASSIGN_OR_RETURN(selected.after, api::FindOldestRevision(*db, selected.begin,
+                                                           selected.until));
+  if (selected.after >= selected.until) return true;
+  selected.prev_kv = false;
+  ChangeIterator changes = db->Changes(selected);
+  for (const WatchedChange& change : changes) {
+    if (!change.time || *change.time <= time) return false;
+  }
+  RETURN_IF_ERROR(changes.status());
+  return true;
+}
+
 // The revision after which the log begins. What is left of a compacted history
 // is still shown.
-StatusOr<Revision> ResolveSince(const Db& db, const Point& since,
-                                std::string_view key) {
+StatusOr<Revision> ResolveSince(Db* db, const Point& since,
+                                const ChangesOptions& selected) {
   if (!since.given()) return Revision();
-  StatusOr<Revision> after = ResolvePoint(db, since, key);
-  if (after.status().reason() == Reason::kCompacted) return Revision();
+  StatusOr<Revision> after = ResolvePoint(*db, since, selected.begin);
+  const Reason reason = after.status().reason();
+  if (reason == Reason::kCompacted) return Revision();
+  // The revision that a restore skips to has no time, so an earlier time has no
+  // known revision. None is needed if no change has to be left out.
+  if (reason == Reason::kTimeNotRecorded && since.time) {
+    ASSIGN_OR_RETURN(const bool all, AreAllLater(db, selected, *since.time));
+    if (all) return Revision();
+  }
   return after;
 }
 
@@ -105,10 +127,10 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   LogRequest request = {.changes = {.begin = keys.begin,
                                     .end = keys.end,
                                     .prev_kv = arguments.patch}};
-  ASSIGN_OR_RETURN(request.changes.after,
-                   ResolveSince(*db, arguments.since, keys.begin));
   ASSIGN_OR_RETURN(request.changes.until,
                    ResolvePoint(*db, arguments.until, keys.begin));
+  ASSIGN_OR_RETURN(request.changes.after,
+                   ResolveSince(db, arguments.since, request.changes));
   if (request.changes.after > request.changes.until) {
     return InvalidArgumentError("--since is later than --until");
   }

@@ -39,8 +39,8 @@ class Case(unittest.TestCase):
     def utl(self, *arguments, status=0):
         return self.check(run(STRATAUTL, "db", *arguments), status)
 
-    def serve(self, binary=STRATAD):
-        member = self.enterContext(server.Server(binary, level="3.5"))
+    def serve(self, binary=STRATAD, data_dir=None):
+        member = self.enterContext(server.Server(binary, data_dir, level="3.5"))
         self.endpoint = member.endpoint
         return member
 
@@ -82,6 +82,33 @@ class OnStrata(Case):
                 (("ttl", "missing"), 1, "there is no key missing")]:
             with self.subTest(arguments):
                 self.assertIn(error, self.ctl(*arguments, status=status))
+
+    def test_times_before_a_restore_that_skipped_revisions(self):
+        root = self.serve().root
+        self.ctl("put", "k", "old")
+        self.ctl("snapshot", "save", root / "s.db")
+        self.check(run(STRATAUTL, "snapshot", "restore", root / "s.db", "--data-dir", root / "restored",
+                       "--bump-revision", 1000, "--mark-compacted"), 0)
+        self.serve(data_dir=root / "restored")
+        self.assertEqual(self.log("k", "--since", "1h"), [])
+        self.ctl("put", "k", "new")
+        done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "k", "--since", "1h")
+        self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n$")
+        self.assertEqual(done.stderr, "Note: the changes up to revision 1002 have been compacted\n")
+        for command in ("get k --at 1h", "diff --from 1h", "history --until 1h", "undo --all --to-time 1h"):
+            with self.subTest(command):
+                error = self.ctl(*command.split(), status=1)
+                self.assertIn("The revisions before 1002 have been compacted", error)
+                self.assertNotIn("read by revision", error)
+
+    def test_since_does_not_guess_the_times_of_etcd(self):
+        etcd = self.serve(server.ETCD_3_5)
+        self.write_story()
+        self.ctl("compaction", 3)
+        etcd.stop()
+        self.serve(data_dir=etcd.data_dir)
+        self.ctl("put", "/b", "new")
+        self.assertIn("the revision at that time is unknown", self.ctl("history", "/b", "--since", "1h", status=1))
 
     def test_a_printed_time_selects_its_revision(self):
         self.serve()
