@@ -16,8 +16,8 @@ namespace {
 // The erasures of clients, by ticket. Thread-safe.
 class ClientErasures {
  public:
-  ClientErasures(server::Node* node, ArchiveOptions archive)
-      : node_(node), archive_(std::move(archive)) {}
+  ClientErasures(server::Node* node, ArchiveOptions archive, AuditOptions audit)
+      : node_(node), archive_(std::move(archive)), audit_(std::move(audit)) {}
 
   StatusOr<std::string> Serve(const server::Credentials& credentials,
                               std::string_view request) {
@@ -34,7 +34,7 @@ class ClientErasures {
     const StatusOr<bool> done = erasure->Poll(archive_);
     call.progress = erasure->progress();
     call.result.reset();
-    if (done.ok() && *done) call.result = erasure->result();
+    if (done.ok() && *done) call.result = WithAuditLog(erasure->result());
     if (!done.ok() || *done) running_.erase(call.ticket);
     RETURN_IF_ERROR(done.status());
     return call.Encode();
@@ -53,8 +53,21 @@ class ClientErasures {
     return last_ticket_;
   }
 
+  // The lowest level records no ordinary write, so it does not count.
+  EraseResult WithAuditLog(EraseResult result) const {
+    if (audit_.path.empty() || audit_.level == AuditLevel::kAdmin)
+      return result;
+    result.remnants.push_back(
+        {.kind = Remnant::Kind::kFiles,
+         .description = "the audit log " + audit_.path +
+                        " and its rotated files keep the names of keys, "
+                        "without values, until rotation removes them"});
+    return result;
+  }
+
   server::Node* const node_;
   const ArchiveOptions archive_;
+  const AuditOptions audit_;
 
   Mutex mutex_;
   uint64_t last_ticket_ GUARDED_BY(mutex_) = 0;
@@ -64,10 +77,10 @@ class ClientErasures {
 
 }  // namespace
 
-rpc::UnaryMethod EraseMethod(server::Node* node,
-                             const ArchiveOptions& archive) {
+rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive,
+                             const AuditOptions& audit) {
   // Shared, because the transports copy their methods.
-  const auto erasures = std::make_shared<ClientErasures>(node, archive);
+  const auto erasures = std::make_shared<ClientErasures>(node, archive, audit);
   const auto call = [erasures](const server::Credentials& credentials,
                                std::string_view request,
                                google::protobuf::Arena*,

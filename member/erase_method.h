@@ -4,11 +4,13 @@
 #include "rpc/api/unary.h"
 #include "server/node/node.h"
 #include "strata/archive_options.h"
+#include "strata/audit_options.h"
 
 namespace strata::member {
 
 // The method of rpc/api/erase_call.h. `node` must outlive its calls.
-rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive);
+rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive,
+                             const AuditOptions& audit);
 
 }  // namespace strata::member
 

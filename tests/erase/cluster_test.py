@@ -140,6 +140,21 @@ class EraseTest(stores.Case):
             db.wait_archived(timeout=stores.PATIENCE)
             self.assertEqual(0, db.archive_status().gaps)
 
+    def test_an_audit_log_of_writes_is_reported(self):
+        root = server.scratch("strata-audit-")
+        self.addCleanup(shutil.rmtree, root)
+        for level, listed in (("admin", False), ("writes", True)):
+            path = root / f"{level}.log"
+            flags = [f"--audit-log={path}", f"--audit-log-level={level}"]
+            with self.subTest(level):
+                member = self.enterContext(cluster.Cluster([stores.STRATAD], flags)).leader()
+                write_and_compact(self.connect(member))
+                done = ctl(member.endpoint, "erase")
+                self.assertEqual(int(listed), done.returncode, done.stderr)
+                self.assertEqual(listed, f"Not reached: {member.name}: the audit log {path} " in done.stdout)
+                member.stop()
+                self.assertEqual(listed, SECRET in path.read_bytes())
+
     def test_postgresql_is_reported(self):
         url = f"postgres://postgres@127.0.0.1:{self.enterContext(postgres.Postgres()).port}"
         with strata.open(self.folder, replication=url, replication_timeout=stores.PATIENCE) as db:
