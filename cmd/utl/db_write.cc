@@ -79,8 +79,11 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env,
                    ExclusiveOptions(env, directory, arguments.create));
   auto db = Db::Open(directory, options);
   if (db.status().reason() == Reason::kClusterDirectory) {
-    return db.status().WithMessage(db.status().message() +
-                                   "; write to a cluster with stratactl");
+    return db.status().WithMessage(
+        directory +
+        " belongs to a cluster with several members, and a write to one "
+        "member's files would not reach the others; write to the running "
+        "cluster with stratactl");
   }
   const std::string meeting_place =
       server::layout::InMember(directory, server::layout::kProcesses);

@@ -262,6 +262,12 @@ class Writing(Case):
                          {"revision": 4, "deleted": 2})
         self.utl("check", data)
 
+    def test_a_member_of_a_cluster_is_refused(self):
+        member = self.enterContext(cluster.Cluster([STRATAD] * 2)).follower()
+        member.stop()
+        for command in (("put", "k", "v"), ("del", "k")):
+            self.assertRegex(self.utl(*command, member.data_dir, status=1), "several members, .* with stratactl")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2, warnings="ignore")
