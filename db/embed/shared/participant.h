@@ -33,9 +33,8 @@ namespace strata::embed::shared {
 //    participant also holds a shared flock on the database, so that no other
 //    program gets in between two writers.
 // 2. The shared memory is reset only when no other participant exists. A
-// process
-//    takes its caller's lock before it leaves the entrance, and one that enters
-//    founds only if it sees no such lock.
+//    process takes its caller's lock before it leaves the entrance, and one
+//    that enters founds only if it sees no such lock.
 // 3. Each write is applied once. The writer logs it with its CallId, applies
 //    it, publishes it and answers, and only then may the database get it. So a
 //    call that is taken but unanswered is in the part of the log that the next

@@ -41,9 +41,8 @@ namespace strata::server {
 //    or from which instance leads. So two leaders at once are harmless: an
 //    expiry names the index that it has seen, and a later renewal voids it.
 // 2. An entry takes effect at most once. An Append that failed may still
-// commit,
-//    so it is never repeated, and an entry that arrives after a later one of
-//    its writer is skipped.
+//    commit, so it is never repeated, and an entry that arrives after a later
+//    one of its writer is skipped.
 // 3. A linearizable read waits for a LastIndex that was called after it began.
 // 4. An instance serves only a copy of the present log. It compares its last
 //    entry with the log's after every error, and refuses requests if a restore
