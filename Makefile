@@ -120,9 +120,10 @@ check: setup ## The quick tests and checks, for the edit loop.
 test: setup ## Every test and check: TESTS=//... FLAGS='...'
 	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(TESTS)
 
-soak: setup ## The property tests and the simulators on fresh seeds: MINUTES=30
+soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTES=30
 	@$(BAZEL) build $(CALM) $(FLAGS) //engine/btree:btree_test //engine:index_file_test \
-	  //tests/sim //tests/sim:client_test
+	  //engine:store_model_test //tests/api:api_test //tests/archive:model_test \
+	  //raft:random_test //tests/sim //tests/sim:client_test
 	@python3 tools/soak.py '$(MINUTES)'
 
 test-arm64: setup ## The engine, the log and the programs for arm64, under qemu-user.

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the property tests and the simulators on fresh seeds: `make soak MINUTES=30`.
+"""Runs the property tests, the model tests and the simulators on fresh seeds: `make soak MINUTES=30`.
 
 CI always uses the same seeds, so that its failures can be repeated. This looks for new ones. It stops
 at the first failure, and prints the command that repeats it.
@@ -16,6 +16,10 @@ import time
 SUITES = {
     "btree": "RC_PARAMS=seed={seed} bazel-bin/engine/btree/btree_test --gtest_filter='*Property.*'",
     "index": "RC_PARAMS=seed={seed} bazel-bin/engine/index_file_test --gtest_filter='*Property.*'",
+    "store model": "SEED={seed} bazel-bin/engine/store_model_test --gtest_filter='StoreModelTest.Agrees*'",
+    "API model": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*EveryResultMatchesTheModel*'",
+    "archive model": "SEED={seed} bazel-bin/tests/archive/model_test --gtest_filter='*ExactOrRefused'",
+    "raft": "bazel-bin/raft/random_test --first={seed} --seeds=50 --gtest_filter='*InvariantsHold*'",
     "client": "SEED={seed} SEEDS=5 bazel-bin/tests/sim/client_test --gtest_filter='*OnceAndInOrder'",
     "three members": "bazel-bin/tests/sim/sim --first={seed} --seeds=4",
     "five members": "bazel-bin/tests/sim/sim --first={seed} --seeds=2 --members=5",

@@ -3,8 +3,12 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <cstdlib>
 #include <deque>
 #include <map>
+#include <numeric>
+#include <string>
+#include <vector>
 
 #include "base/random.h"
 #include "engine/backends/btree_backend.h"
@@ -428,8 +432,16 @@ Level LevelOf(uint64_t seed) {
   return seed % 2 == 0 ? Level::V3_4() : Level::V3_5();
 }
 
+// $SEED if it is set; otherwise the `count` seeds from `first` on.
+std::vector<uint64_t> ModelSeeds(uint64_t first, size_t count) {
+  if (const char* const seed = std::getenv("SEED")) return {std::stoull(seed)};
+  std::vector<uint64_t> seeds(count);
+  std::iota(seeds.begin(), seeds.end(), first);
+  return seeds;
+}
+
 TEST(StoreModelTest, AgreesOverMem) {
-  for (uint64_t seed = 1; seed <= 8; ++seed) {
+  for (const uint64_t seed : ModelSeeds(1, 8)) {
     const std::shared_ptr<engine::Backend> memory = engine::NewMemBackend();
     RunSeed(seed, 1500, LevelOf(seed), [memory](bool) { return memory; });
     if (HasFailure()) return;
@@ -438,7 +450,7 @@ TEST(StoreModelTest, AgreesOverMem) {
 
 TEST(StoreModelTest, AgreesOverBtree) {
   const std::string directory = ::testing::TempDir() + "/store_model";
-  for (uint64_t seed = 101; seed <= 108; ++seed) {
+  for (const uint64_t seed : ModelSeeds(101, 8)) {
     RunSeed(seed, 1500, LevelOf(seed),
             [directory](bool first) { return OpenBtree(directory, first); });
     if (HasFailure()) return;
@@ -462,7 +474,7 @@ TEST(StoreModelTest, ManySequences) {
 
 TEST(StoreModelTest, AgreesOverLeveldb) {
   const std::string directory = ::testing::TempDir() + "/store_model_leveldb";
-  for (uint64_t seed = 201; seed <= 204; ++seed) {
+  for (const uint64_t seed : ModelSeeds(201, 4)) {
     RunSeed(seed, 1500, LevelOf(seed),
             [directory](bool first) { return OpenLeveldb(directory, first); });
     if (HasFailure()) return;

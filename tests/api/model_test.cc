@@ -1,6 +1,7 @@
 // Drives the whole API with seeded random calls, and compares each result with
 // the model's. A local store is also reopened, read through a read-only Db,
-// and loses power. STRATA_MODEL_SEEDS sets the number of seeds.
+// and loses power. STRATA_MODEL_SEEDS sets the number of seeds, and SEED the
+// first.
 
 #include "tests/api/model.h"
 
@@ -627,7 +628,9 @@ TEST_P(ModelTest, EveryResultMatchesTheModel) {
   const uint64_t seeds = wanted != nullptr ? std::stoull(wanted)
                          : !IsLocal()      ? 1
                                            : 4;
-  const uint64_t first = static_cast<uint64_t>(GetParam()) * seeds;
+  const char* const start = std::getenv("SEED");
+  const uint64_t first = (start != nullptr ? std::stoull(start) : 0) +
+                         static_cast<uint64_t>(GetParam()) * seeds;
   for (uint64_t seed = first; seed < first + seeds; ++seed) {
     ModelRun run(GetParam(), seed);
     for (int step = 0; step < 300 && !HasFailure(); ++step) {

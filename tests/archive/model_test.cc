@@ -18,7 +18,7 @@
 // Real archivers on simulated members, under outages, wrong clocks, deleted
 // objects, rollbacks, restores, promotions and returning primaries. Each
 // revision and time must give the model's state or a refusal. $SEEDS sets the
-// number of runs.
+// number of runs, and $SEED the first seed.
 namespace strata::archive {
 namespace {
 
@@ -334,9 +334,11 @@ class Model {
 
 TEST(ArchiveModelTest, ARestoreIsExactOrRefused) {
   const char* const seeds = std::getenv("SEEDS");
-  const uint64_t last = seeds == nullptr ? kSeeds : std::stoull(seeds);
+  const char* const start = std::getenv("SEED");
+  const uint64_t first = start == nullptr ? 1 : std::stoull(start);
+  const uint64_t count = seeds == nullptr ? kSeeds : std::stoull(seeds);
   Tally tally;
-  for (uint64_t seed = 1; seed <= last; ++seed) {
+  for (uint64_t seed = first; seed < first + count; ++seed) {
     EXPECT_EQ(Model(seed, &tally).Run(), Status::Ok()) << "seed " << seed;
   }
   std::cout << tally.exact << " exact, " << tally.refused << " refused\n";
