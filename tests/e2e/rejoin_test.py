@@ -303,6 +303,38 @@ def first_start_growth_and_removal():
         assert len(some.must("cluster/member/list")["members"]) == 4 and not added[1].sets_aside()
 
 
+def sigterm_during_a_rejoin():
+    """Neither step can finish: the first lacks a quorum, and the second's snapshot would take 90 s."""
+    slow = "--snapshot-send-bytes-per-second=100000"
+    flags = ["--auto-rejoin", "--snapshot-count=10", "--experimental-snapshot-catchup-entries=5", slow, *QUICK]
+    with Cluster(flags=flags) as some:
+        for number in range(30):
+            some.must("kv/put", key=encoded(f"key{number}"), value=encoded(os.urandom(300_000)))
+        *others, member = some.members
+        for other in others:
+            other.logs("saved snapshot to disk")
+        old_id = member.id()
+        member.kill()
+        others[1].kill()
+        (member.data_dir / "member/snap/db").write_bytes(b"not a database" * 1000)
+        member.launch()
+        member.logs("the data directory is damaged")
+        assert member.stop() == 0 and not member.sets_aside(), member.log_tail()
+
+        others[1].launch()
+        member.launch()
+        member.logs("receiving database snapshot")
+        assert member.stop() == 0 and "this member has caught up" not in member.log(), member.log_tail()
+
+        for other in others:
+            other.kill()
+            other.flags.remove(slow)
+            other.launch()
+        member.launch()
+        some.await_rejoin(member, old_id)
+        assert member.sets_aside() == ["1"]
+
+
 def only_member_listed():
     """As kubeadm's first node: it lists only itself, and the others joined later."""
     with Cluster(size=1, flags=["--auto-rejoin"]) as some:
@@ -367,7 +399,7 @@ def among_etcd():
 def main():
     chosen = sys.argv[3:]
     for case in (each_loses_its_directory, damage_at_start_and_while_running, different_hash,
-                 first_start_growth_and_removal, only_member_listed, refusals, among_etcd):
+                 first_start_growth_and_removal, sigterm_during_a_rejoin, only_member_listed, refusals, among_etcd):
         if not chosen or case.__name__ in chosen:
             began = time.monotonic()
             case()
