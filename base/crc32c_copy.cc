@@ -74,12 +74,18 @@ STRATA_FOLD_TARGET inline __m256i Fold(__m256i bytes, size_t distance) {
          _mm256_clmulepi64_epi128(bytes, factors, 0x11);
 }
 
-// REQUIRES: size > kVectorBytes
+// REQUIRES: size >= 2 * kVectorBytes
 STRATA_FOLD_TARGET uint32_t CopyAndFold(uint32_t crc, const char* from,
                                         size_t size, char* to) {
-  // The odd bytes come first, which needs no loop. The second vector overwrites
-  // the copy of the bytes that the mask leaves out.
-  size_t at = (size - 1) % kVectorBytes + 1;
+  // Aligned stores are faster. The odd bytes at each end are a masked vector,
+  // which needs no loop. Those two are copied first, so that the bytes which
+  // their masks leave out are overwritten with the ones that are summed.
+  size_t at = kVectorBytes - reinterpret_cast<uintptr_t>(to) % kVectorBytes;
+  const size_t tail_bytes = (size - at) % kVectorBytes;
+  const __m256i tail =
+      CopyVector(from + size - kVectorBytes, to + size - kVectorBytes) &
+      ~LoadVector(&kHeadMask[tail_bytes]);
+  size -= tail_bytes;
   __m256i sum =
       CopyVector(from, to) & LoadVector(&kHeadMask[kVectorBytes - at]);
   sum = Fold(sum ^ _mm256_set_epi64x(0, 0, 0, ~crc), at);
@@ -93,7 +99,8 @@ STRATA_FOLD_TARGET uint32_t CopyAndFold(uint32_t crc, const char* from,
     }
     while (size - at >= kRoundBytes) {
       if (size - at > kCopyAheadBytes) {
-        PrefetchLines(from + at + kCopyAheadBytes - kRoundBytes, kRoundBytes);
+        __builtin_prefetch(from + at + kCopyAheadBytes - kRoundBytes / 2);
+        __builtin_prefetch(from + at + kCopyAheadBytes);
       }
 #pragma GCC unroll 4
       for (size_t lane = 0; lane < 4; ++lane, at += kVectorBytes) {
@@ -107,6 +114,7 @@ STRATA_FOLD_TARGET uint32_t CopyAndFold(uint32_t crc, const char* from,
   for (; at < size; at += kVectorBytes) {
     sum = Fold(sum, kVectorBytes) ^ CopyVector(from + at, to + at);
   }
+  sum = Fold(sum, tail_bytes) ^ tail;
   const __m128i last = _mm256_castsi256_si128(Fold(sum, kVectorBytes / 2)) ^
                        _mm256_extracti128_si256(sum, 1);
   return ~static_cast<uint32_t>(
@@ -136,7 +144,7 @@ uint32_t CopyInPiecesAndExtend(uint32_t crc, const char* from, size_t size,
 uint32_t CopyLongAndExtend(uint32_t crc, const char* from, size_t size,
                            char* to) {
 #if defined(__x86_64__)
-  if (size > kVectorBytes && __builtin_cpu_supports("vpclmulqdq") &&
+  if (size >= 2 * kVectorBytes && __builtin_cpu_supports("vpclmulqdq") &&
       __builtin_cpu_supports("avx2")) {
     return CopyAndFold(crc, from, size, to);
   }

@@ -43,17 +43,19 @@ TEST(Crc32c, KnownVectors) {
   }
 }
 
-TEST(Crc32c, CopiesAreExactAndHaveTheSameSumAtEveryLength) {
+TEST(Crc32c, CopiesAreExactAndHaveTheSameSumAtAnyAlignment) {
   Random random(1);
   for (std::string bytes; bytes.size() < 4200;
        bytes += static_cast<char>(random.Next())) {
     const auto seed = static_cast<uint32_t>(random.Next());
     const size_t size = bytes.size();
     for (const auto copy : {CopyLongAndExtend, CopyInPiecesAndExtend}) {
-      std::string to(size + 2, '.');
-      ASSERT_EQ(copy(seed, bytes.data(), size, &to[1]), Extend(seed, bytes))
+      const std::string before(random.Below(32), '.');
+      std::string to(before.size() + size + 1, '.');
+      ASSERT_EQ(copy(seed, bytes.data(), size, &to[before.size()]),
+                Extend(seed, bytes))
           << size;
-      ASSERT_EQ(to, "." + bytes + ".") << size;
+      ASSERT_EQ(to, before + bytes + ".") << size;
     }
   }
 }
