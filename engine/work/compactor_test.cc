@@ -44,11 +44,8 @@ class CompactorTest : public ::testing::Test {
   }
 
   testing::WorkBed bed_;
-  ShrinkScheduler shrinker_{&bed_.worker,
-                            &bed_.backend,
-                            &bed_.flusher,
-                            {.free_fraction = 1},
-                            Logger::Null()};
+  ShrinkScheduler shrinker_{
+      &bed_.worker, &bed_.backend, &bed_.flusher, {}, Logger::Null()};
   WritePacer pacer_{bed_.loop.get(), &bed_.backend, &bed_.keyspace};
   Compactor compactor_{&bed_.worker,
                        &bed_.backend,
@@ -96,6 +93,7 @@ class SparseCompactionTest : public CompactorTest {
   SparseCompactionTest() {
     compactor_.StopYielding();
     bed_.backend.sizes.in_use_bytes = 100 << 20;
+    bed_.backend.sizes.file_bytes = 100 << 20;
   }
   void Request(int64_t at) {
     compactor_.Start(
@@ -147,8 +145,6 @@ TEST_F(SparseCompactionTest, PacesWritersThatOutrunItsWait) {
 }
 
 TEST_F(SparseCompactionTest, TheFileShrinksOnlyOnceFastWritersHaveStopped) {
-  bed_.after_run = [this]() REQUIRES(kWork) { compactor_.Resume(); };
-  bed_.world.RunFor(std::chrono::seconds(1));
   bed_.backend.sizes.file_bytes = 300 << 20;
   bed_.Put("large", std::string(1 << 20, 'v'));
   Request(40);
