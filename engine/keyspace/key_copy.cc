@@ -58,7 +58,7 @@ KeyCopy CopyStampedRow(const Keyspace& keyspace, const ReadState& state,
   KeyValue kv;
   if (!checksum || !DecodeUsualKeyValue({row, cached.place.size}, &kv) ||
       kv.key != key ||
-      RowStamp::Of(*checksum, kv.mod_revision, cached.stamped_at) !=
+      RowStamp::Of(key, *checksum, kv.mod_revision, cached.stamped_at) !=
           cached.stamp) {
     return {};
   }
@@ -108,7 +108,7 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
     if (found && record.Serves(/*keys_only=*/false)) {
       return KeyCopy::Of(record.ToKeyValue(/*keys_only=*/false));
     }
-    if (found) indexed = WantedRow::Of(record, WantedRow::TagOf(key), at);
+    if (found) indexed = WantedRow::Of(key, record, at);
     state = keyspace.state;
   }
   if (indexed) {

@@ -86,15 +86,20 @@ Status RangeCursor::Position(std::string_view from, bool reverse) {
   return keys_->Seek(from);
 }
 
-[[gnu::always_inline]] inline void RangeCursor::Keep(KeyValue* kv) {
-  const size_t key_bytes = kv->key.size();
-  const size_t bytes = key_bytes + kv->value.size();
+[[gnu::always_inline]] inline char* RangeCursor::Allocate(size_t bytes) {
   char* const to = bytes_ + bytes <= first_bytes_.size()
                        ? first_bytes_.data() + bytes_
                        : arena_.Allocate(bytes);
+  bytes_ += bytes;
+  return to;
+}
+
+[[gnu::always_inline]] inline void RangeCursor::Keep(KeyValue* kv) {
+  const size_t key_bytes = kv->key.size();
+  const size_t bytes = key_bytes + kv->value.size();
+  char* const to = Allocate(bytes);
   kv->key = {to, kv->key.copy(to, key_bytes)};
   kv->value = {to + key_bytes, kv->value.copy(to + key_bytes, bytes)};
-  bytes_ += bytes;
 }
 
 StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
@@ -112,8 +117,10 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
       Keep(&(page->emplace_back() = record->ToKeyValue(keys_only_)));
     } else if (record != nullptr) {
       if (unread_.empty()) unread_.reserve(page->capacity());
+      const std::string_view key = record->key;
+      char* const to = Allocate(key.size());
       unread_.push_back(
-          WantedRow::Of(*record, WantedRow::TagOf(record->key), revision_));
+          WantedRow::Of({to, key.copy(to, key.size())}, *record, revision_));
       page->emplace_back();
     }
     if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;

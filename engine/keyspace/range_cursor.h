@@ -86,6 +86,7 @@ class RangeCursor {
   // Reads the rows of the new selection in `page` or, if that is empty, of the
   // next keys of selected_. The keys that do not fit wait in selected_.
   Status ReadRows(std::vector<KeyValue>* page);
+  char* Allocate(size_t bytes);  // for the selection
   void Keep(KeyValue* kv);
 
   const Keyspace* const keyspace_;
@@ -103,7 +104,7 @@ class RangeCursor {
   uint64_t changes_ = 0;
 
   // The selection's bytes.
-  std::array<char, 1024> first_bytes_;
+  std::array<char, 2048> first_bytes_;
   Arena arena_;
   size_t bytes_ = 0;
 

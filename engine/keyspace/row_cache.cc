@@ -239,8 +239,11 @@ void RowCache::GrowTable() {
     const uint64_t doubled = std::max(kFirstBuckets, 2 * table_.count);
     const uint64_t needed =
         (rows + rows / 8) / RowsThatFit(kFirstBuckets) * kFirstBuckets;
-    const uint64_t count = std::min(doubled, needed + kFirstBuckets);
-    const bool allowed = doubled * sizeof(Bucket) <= limit_ / 4;
+    const uint64_t eighth =
+        limit_ / 8 / sizeof(Bucket) / kGroupBuckets * kGroupBuckets;
+    const uint64_t count = std::min({doubled, needed + kFirstBuckets,
+                                     2 * eighth, 3 * eighth - table_.count});
+    const bool allowed = count > table_.count;
     if (allowed && RowsThatFit(table_.count) <= rows) {
       grown = Table::WithBuckets(count);
     }

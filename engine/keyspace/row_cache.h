@@ -27,10 +27,14 @@ namespace strata::engine {
 // computes it again from its copy of the row. That also rejects the stamp of
 // another row, and a wrong guess of the high half.
 struct RowStamp {
-  static RowStamp Of(uint32_t checksum, Revision modified, Revision at) {
+  // The key has a hash of its own: keys with one tag have the same CRC, and so
+  // have their rows if one transaction gave them the same value.
+  static RowStamp Of(std::string_view key, uint32_t checksum, Revision modified,
+                     Revision at) {
     const auto number = static_cast<uint64_t>(at.value());
-    const uint64_t mixed = HashedKey::Mix(
-        HashedKey::Mix(number) ^ static_cast<uint64_t>(modified.value()));
+    const uint64_t mixed =
+        HashedKey::Mix(HashedKey::Mix(number ^ HashedKey(key).hash) ^
+                       static_cast<uint64_t>(modified.value()));
     return {number << 32 | (checksum ^ static_cast<uint32_t>(mixed))};
   }
   bool known() const { return bits != 0; }
@@ -72,21 +76,25 @@ struct WantedRow {
   static uint32_t TagOf(std::string_view key) {
     return static_cast<uint32_t>(HashedKey::Mix(crc32c::Value(key)) >> 16);
   }
-  // `record` is its key's last change up to `at`, which is complete.
-  static WantedRow Of(const KeyRecord& record, uint32_t key_tag, Revision at) {
+  // `record` is its key's last change up to `at`, which is complete. Borrows
+  // `key`, a copy of the record's.
+  static WantedRow Of(std::string_view key, const KeyRecord& record,
+                      Revision at) {
+    uint32_t key_tag = TagOf(record.key);
     // That is all the index has of an older change.
     if (record.detail == RowDetail::kState) {
       key_tag ^= record.newest.checksum;
     }
-    return {record.newest, key_tag, at};
+    return {record.newest, key_tag, at, key};
   }
   RowStamp stamp() const {
-    return RowStamp::Of(state.checksum, state.id.main, at);
+    return RowStamp::Of(key, state.checksum, state.id.main, at);
   }
 
   KeyState state;
   uint32_t tag;
   Revision at = {};
+  std::string_view key = {};
 };
 
 // Saves reads the search of the key table, and the decompression. It maps tags
@@ -94,8 +102,8 @@ struct WantedRow {
 //
 // A place is only a hint, so nothing ever invalidates one: a commit may have
 // moved the row, or be overwriting its page, and two keys may share a tag.
-// The reader copies the bytes, and uses them only if they have the checksum
-// that the index recorded, or match the entry's stamp (row_reader.h).
+// The reader copies the bytes, and uses them only if they have the key, and the
+// checksum that the index recorded, or match the entry's stamp (row_reader.h).
 //
 // Memory is taken as rows are added. It stays within the limit, and within what
 // all of the store's rows would need, so that overwritten rows do not fill it.

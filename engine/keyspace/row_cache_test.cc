@@ -76,11 +76,12 @@ TEST_F(RowCacheTest, AnotherChangeOfTheKeyRarelyGetsItsPlace) {
 TEST(RowStampTest, AWrongGuessOfItsRevisionIsNoticed) {
   constexpr int64_t kWrap = int64_t{1} << 32;
   const Revision at(3 * kWrap - 5);
-  const RowStamp stamp = RowStamp::Of(7, Revision(2), at);
+  const RowStamp stamp = RowStamp::Of("k", 7, Revision(2), at);
   EXPECT_EQ(stamp.revision(at), at);
   EXPECT_EQ(stamp.revision(at + (kWrap - 1)), at);
-  EXPECT_NE(RowStamp::Of(7, Revision(2), stamp.revision(at + kWrap)), stamp);
-  EXPECT_NE(RowStamp::Of(7, Revision(3), at), stamp);
+  EXPECT_NE(RowStamp::Of("k", 7, Revision(2), stamp.revision(at + kWrap)),
+            stamp);
+  EXPECT_NE(RowStamp::Of("k", 7, Revision(3), at), stamp);
 }
 
 TEST_F(RowCacheTest, TheOldestCopiesMakeRoomWithinTheLimit) {

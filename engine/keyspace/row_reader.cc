@@ -224,9 +224,9 @@ Status RowReader::Next(KeyValue* kv) {
   if (row < batch_end_) {
     const std::string_view copy(batch_, places_[row].size);
     batch_ += copy.size();
-    // The revision rules out another row with the same checksum.
+    // The key and the revision rule out another row with the same checksum.
     if ((std::exchange(verified_, verified_ >> 1) & 1) != 0 &&
-        DecodeUsualKeyValue(copy, kv) &&
+        DecodeUsualKeyValue(copy, kv) && kv->key == rows_[row].key &&
         kv->mod_revision == rows_[row].state.id.main) [[likely]] {
       return Status::Ok();
     }

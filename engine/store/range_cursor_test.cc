@@ -224,18 +224,25 @@ TEST_F(RangeCursorTest, AStampDoesNotReviveAKeyWhoseDeleteIsCompacted) {
   EXPECT_EQ(Get("k5"), value);
 }
 
-TEST_F(RangeCursorTest, AStampDoesNotServeAnotherKeyWithTheSameTag) {
-  std::map<uint32_t, std::string> by_tag;
+// Their rows have the same checksum and revision too.
+TEST_F(RangeCursorTest, KeysWithTheSameCrcAreKeptApart) {
+  std::map<uint32_t, std::string> by_crc;
   std::string twin;
   do {
-    twin = std::to_string(random_.Next());
-  } while (by_tag.emplace(WantedRow::TagOf(twin), twin).second);
-  const std::string key = by_tag[WantedRow::TagOf(twin)];
+    twin = "k" + std::to_string(random_.Next() | uint64_t{3} << 62);
+  } while (by_crc.emplace(crc32c::Value(twin), twin).second);
+  const std::string key = by_crc[crc32c::Value(twin)];
   const std::string value(200, 'v');
-  Write({{key, value}});
+  const Model both = {{key, value}, {twin, value}};
+  Write(both);
   bed_.Work(seconds(1));
   ASSERT_EQ(Get(key), value);
-  EXPECT_EQ(Get(twin), "");
+  EXPECT_EQ(WalkAll(/*reverse=*/false, [](const auto&) {}).value(),
+            Pairs(both.begin(), both.end()));
+  EXPECT_EQ(store()->CopyKey(key, Revision()).value().kv.key, key);
+  Write({{key, ""}});
+  EXPECT_EQ(store()->CopyKey(twin, Revision()).value().kv.key, twin);
+  EXPECT_EQ(Get(key), "");
 }
 
 TEST_F(RangeCursorTest, TheFirstPageHasTheExpectedKeys) {
