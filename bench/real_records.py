@@ -15,8 +15,9 @@ from typing import TypeVar
 T = TypeVar("T")
 Record = tuple[str, str]
 
-# Each set has at most this many records, so that a round of all engines takes a minute or two.
-LIMITS = {"packages": 70_000, "files": 50_000, "documents": 8000}
+# Each set has at most this many records, so that a round of all engines takes about five minutes. Much smaller
+# sets would stay in an LSM tree's write buffer.
+LIMITS = {"packages": 200_000, "files": 400_000, "documents": 40_000}
 ROOTS = ["/usr", "/opt"]
 SOURCES = (".h", ".hpp", ".py", ".js", ".json", ".pm", ".go")
 DOCUMENT_BYTES = range(100, 65_536 + 1)
