@@ -130,6 +130,31 @@ TEST_P(ShrinkTest, AlmostAllIsGone) {
   EXPECT_LT(FileBytes(), 200000u);
 }
 
+// Such a view is gone before it could block the shrink, but it has kept a round
+// from making the file shorter.
+TEST_P(ShrinkTest, AViewOfAFewStepsDoesNotEndItEarly) {
+  for (int from = 0; from < 14; ++from) {
+    for (int steps = 1; steps <= 4; ++steps) {
+      for (int i = 0; i < 30; ++i) Put(i, 20000);
+      Commit();
+      for (int i = 0; i < 29; ++i) Erase(i);
+      Commit();
+      // Only the last leaf stays at the end of the file.
+      for (int commit = 0; commit < 4; ++commit) {
+        batch_.Put(Table::kMeta, "other", std::to_string(commit));
+        Commit();
+      }
+      std::shared_ptr<const View> view;
+      int step = 0;
+      do {
+        if (step == from) view = NewView();
+        if (step++ == from + steps) view = nullptr;
+      } while (!backend_->ShrinkStep(kStepBytes).value().done);
+      EXPECT_LT(FileBytes(), 150000u) << from << ", " << steps;
+    }
+  }
+}
+
 TEST_P(ShrinkTest, LargeAndSmallValues) {
   Random random(2);
   for (int i = 0; i < 3000; ++i) {

@@ -1,6 +1,7 @@
 #include "engine/btree/shrinker.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace strata::engine::btree {
 namespace {
@@ -52,8 +53,11 @@ Shrinker::Step Shrinker::Settle(const File& file) {
     step.blocked = true;
     if (rounds_ > 0 && restarts_++ < kMaxRestarts) rounds_ = 0;
   } else if (rounds_ == kMaxRounds || (rounds_ > 0 && pages >= before_)) {
-    step.done = true;
+    // A view that was too brief to count as old may have delayed the result.
+    step.done = std::exchange(settled_again_, true);
+    settled_ = 0;
   } else {
+    settled_again_ = false;
     ++rounds_;
     before_ = pages;
     pass_ = LeafPass::MoveFrom(PageId(Target(file.live)));

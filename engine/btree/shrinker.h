@@ -17,8 +17,8 @@ namespace strata::engine::btree {
 //            later view use only the new pages; then the file is truncated
 //
 // It repeats from "move" until the file is short enough or a round made it no
-// shorter. Views of older states block it after "settle", until they are
-// released. Used by one thread.
+// shorter, even after a second "settle". Views of older states block it after
+// "settle", until they are released. Used by one thread.
 class Shrinker {
  public:
   // The file as it is now.
@@ -48,11 +48,12 @@ class Shrinker {
 
   Phase phase_ = Phase::kPass;
   LeafPass pass_ = LeafPass::Pack();
-  int settled_ = 0;          // commits since the last pass
-  int restarts_ = 0;         // of rounds_, after an old view
-  uint64_t settled_tx_ = 0;  // the last commit of "settle"
-  int rounds_ = 0;           // of moving
-  uint64_t before_ = 0;      // the file's pages before the last round
+  int settled_ = 0;             // commits since the last pass
+  bool settled_again_ = false;  // in this round
+  int restarts_ = 0;            // of rounds_, after an old view
+  uint64_t settled_tx_ = 0;     // the last commit of "settle"
+  int rounds_ = 0;              // of moving
+  uint64_t before_ = 0;         // the file's pages before the last round
 };
 
 }  // namespace strata::engine::btree
