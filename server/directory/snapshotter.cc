@@ -135,6 +135,8 @@ void Snapshotter::Record(const std::shared_ptr<const Point>& point) {
 }
 
 void Snapshotter::Recorded(const Point& point, const Status& status) {
+  // A stop closes the log first. The next start uses the previous snapshot.
+  if (status.reason() == Reason::kStopped) return Failed();
   if (!status.ok()) {
     world_.logger->Warn("failed to record a raft snapshot",
                         {{"index", point.index.value()}, {"error", status}});

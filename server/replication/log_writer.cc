@@ -208,7 +208,10 @@ Status LogWriter::Stop() {
     if (failed_.ok()) failed_ = wal_->Sync();
     status = failed_;
     // Nothing is written from here on.
-    if (failed_.ok()) failed_ = UnavailableError("the log is closed");
+    if (failed_.ok()) {
+      failed_ =
+          UnavailableError("the log is closed").WithReason(Reason::kStopped);
+    }
   });
   return status;
 }
