@@ -19,7 +19,7 @@ SUITES = {
     "store model": "SEED={seed} bazel-bin/engine/store_model_test --gtest_filter='StoreModelTest.Agrees*'",
     "API model": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*EveryResultMatchesTheModel*'",
     "archive model": "SEED={seed} bazel-bin/tests/archive/model_test --gtest_filter='*ExactOrRefused'",
-    "raft": "bazel-bin/raft/random_test --first={seed} --seeds=50 --gtest_filter='*InvariantsHold*'",
+    "raft": "bazel-bin/raft/random_test --first={seed} --seeds=400 --gtest_filter='*InvariantsHold*'",
     "client": "SEED={seed} SEEDS=5 bazel-bin/tests/sim/client_test --gtest_filter='*OnceAndInOrder'",
     "three members": "bazel-bin/tests/sim/sim --first={seed} --seeds=4",
     "five members": "bazel-bin/tests/sim/sim --first={seed} --seeds=2 --members=5",
