@@ -35,6 +35,11 @@ void Raft::UpdatePeers(Leader* leader) {
 
 void Raft::SwitchTo(Configuration configuration) {
   configuration_ = std::move(configuration);
+  // A candidate may learn of its own removal from a rejection. If the other
+  // votes then made it the leader, nothing would make it retire.
+  if (candidate() != nullptr && !configuration_.voters.Contains(options_.id)) {
+    BecomeFollower(term_, MemberId());
+  }
   Leader* self = leading();
   if (self == nullptr) return;
   UpdatePeers(self);

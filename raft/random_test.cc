@@ -46,6 +46,10 @@ TEST(RandomTest, TheInvariantsHoldAndTheClusterRecovers) {
   EXPECT_GT(all.crashes, seeds);
 }
 
+TEST(RandomTest, ACandidateThatAppliesItsOwnRemovalDoesNotLead) {
+  EXPECT_EQ(RandomSchedule(1939314116).Run(3000), "");
+}
+
 TEST(RandomTest, TheSameSeedGivesTheSameRun) {
   RandomSchedule one(7);
   RandomSchedule two(7);
