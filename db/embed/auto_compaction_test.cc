@@ -68,7 +68,7 @@ TEST_F(AutoCompactionTest, IsOffByDefaultAndRefusesNegativeLimits) {
 // size.
 TEST_F(AutoCompactionTest, TheFileLevelsOffUnderOverwritesAtFullSpeed) {
   constexpr int kKeys = 10'000;
-  const std::string directory = testing::TempDir() + "/overwritten";
+  const std::string directory = testing::TempDir() + "/levels-off";
   DbOptions options;
   options.durability.mode = DurabilityMode::kNone;
   options.auto_compaction.keep_revisions = 10;
