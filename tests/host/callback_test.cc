@@ -82,6 +82,8 @@ TEST(CallbackTest, AMemberAndAClientKeepTheirWatches) {
   const auto client = Client::Connect(options.client_url).value();
   const auto local = member->Watch({.range = {.key = "k"}}).value();
   const auto remote = client->Watch({.range = {.key = "k"}}, callback).value();
+  // Such a watch reports its creation as a result without changes.
+  ASSERT_TRUE(remote->Next(kWaitLimit).value().value().changes.empty());
   for (WatchReader* const watch : {local.get(), remote.get()})
     ASSERT_FALSE(watch->Next(Duration::zero()).value().has_value());
   const int before = calls;
