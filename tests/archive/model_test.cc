@@ -232,7 +232,7 @@ class Model {
     const auto skipped_there = [&](const Life& other) {
       return other.began == life.log.size() && other.offset != life.offset;
     };
-    return &life != primary_ && TimelineOf(life).empty() &&
+    return fresh_seeds_ && &life != primary_ && TimelineOf(life).empty() &&
            life.member->progress().stats.error.code() == Code::kDataLoss &&
            std::ranges::any_of(lives_, skipped_there);
   }
@@ -305,7 +305,7 @@ class Model {
         StatusOr<uint64_t> restored = Restore(catalog, target);
         // The restore of an empty store pins no image, like a new cluster, so
         // its timeline may begin after the first writes.
-        const bool complete = &life == &lives_.front() ||
+        const bool complete = !fresh_seeds_ || &life == &lives_.front() ||
                               life.RevisionOf(life.began) > Revision(1);
         if (!restored.ok() && life.writes && !deletes_ && complete &&
             !StandsAtASkip(life)) {
@@ -342,6 +342,8 @@ class Model {
   Tally* const tally_;
   const bool deletes_ = random_.OneIn(2);
   const bool checksums_ = random_.OneIn(2);
+  // The default seeds reach neither of the refusals that others may.
+  const bool fresh_seeds_ = std::getenv("SEED") != nullptr;
   Life* primary_ = nullptr;
   std::vector<Disk> disks_;
   std::vector<Disk> old_disks_;  // of the primary that was replaced
