@@ -23,6 +23,9 @@ constexpr size_t kTurnEvents = 256;
 // A step ends at the first revision after it has given this many events to
 // watchers, which bounds its time under the mutex.
 constexpr uint64_t kMaxStepEvents = 1 << 19;
+// Below both of these, watchers may wait for a burst (kBurstEvents).
+constexpr uint64_t kFewPendingEvents = 64 << 10;
+constexpr uint64_t kFewPrevBytes = 2 * limits::kWatchWindowBytes;
 // A response costs as much as several events. So a step through the past takes
 // more than the usual changes, up to kMaxStepFactor times as many, until its
 // watchers average kEventsEach events.
@@ -140,6 +143,7 @@ void WatchHubImpl::LeaveBehind() {
 
 Revision WatchHubImpl::DeliverNew(const ChangeList& list, Fed* fed) {
   const uint64_t too_many = pending_events_ + kMaxStepEvents;
+  if (window_.size() == 0) prev_bytes_ = 0;
   Revision last;
   for (const Change& change : list.changes) {
     const Revision main = change.id.main;
@@ -155,7 +159,11 @@ Revision WatchHubImpl::DeliverNew(const ChangeList& list, Fed* fed) {
 // changes are matched in order, so other clients wait for that work.
 bool WatchHubImpl::KeepsUp(Watcher* watcher, Revision revision) {
   const size_t pending = watcher->pending.size();
-  if ((pending < limits::kWatchPendingEvents &&
+  const size_t most =
+      pending_events_ < kFewPendingEvents && prev_bytes_ < kFewPrevBytes
+          ? burst_events_
+          : limits::kWatchPendingEvents;
+  if ((pending < most &&
        pending * watcher->interest->watchers.size() < kMaxStepEvents) ||
       watcher->pending_header == revision) {
     return true;
@@ -230,14 +238,17 @@ void WatchHubImpl::TouchProgress(Fed* fed) {
 // Reads previous values while the store still holds them, then lets compaction
 // continue.
 void WatchHubImpl::Finish(Fed* fed) {
+  uint64_t prev_bytes = 0;
   for (const auto& event : fed->prev_wanted) {
     event->ReadPrev(*store_)
         .IgnoreError();  // the event keeps it for its takers
+    prev_bytes += event->prev_kv().size();
   }
   StreamList streams;
   streams.reserve(fed->ready.size());
   {
     const MutexLock lock(&mutex_);
+    prev_bytes_ += prev_bytes;
     if (watchers_ > 0) store_->HoldChanges(fed_ + 1);
     for (const auto& weak : fed->ready) {
       std::shared_ptr<Stream> stream = weak.lock();

@@ -150,11 +150,13 @@ std::unique_ptr<WatchHub> WatchHub::New(Store* store, Loop* feeder,
 
 WatchHubImpl::WatchHubImpl(Store* store, Loop* feeder,
                            const WatchHubOptions& options, Logger* logger,
-                           uint64_t max_large_bytes, uint64_t max_watchers)
+                           uint64_t max_large_bytes, uint64_t max_watchers,
+                           uint64_t burst_events)
     : store_(store),
       feeder_(feeder),
       options_(options),
       max_watchers_(max_watchers),
+      burst_events_(burst_events),
       logger_(logger),
       anchor_(std::make_shared<Anchor>()),
       large_events_{.max_bytes = max_large_bytes},

@@ -30,10 +30,16 @@ namespace strata::engine {
 // feeding.cc (feeding).
 class WatchHubImpl final : public WatchHub {
  public:
+  // While all watchers together hold little, each may wait for this many events
+  // instead of limits::kWatchPendingEvents. Watchers that fall behind tend to
+  // read the store separately, which multiplies the work of a busy member.
+  static constexpr uint64_t kBurstEvents = 4096;
+
   // `max_large_bytes` bounds the memory for large revisions: LargeEventsCache.
   WatchHubImpl(Store* store, Loop* feeder, const WatchHubOptions& options,
                Logger* logger, uint64_t max_large_bytes = UINT64_MAX,
-               uint64_t max_watchers = limits::kMaxWatchers);
+               uint64_t max_watchers = limits::kMaxWatchers,
+               uint64_t burst_events = kBurstEvents);
   ~WatchHubImpl() override;
 
   using WatchHub::NewStream;
@@ -168,6 +174,7 @@ class WatchHubImpl final : public WatchHub {
   Loop* const feeder_;
   const WatchHubOptions options_;
   const uint64_t max_watchers_;
+  const uint64_t burst_events_;
   Logger* const logger_;
   const std::shared_ptr<Anchor> anchor_;
 
@@ -200,6 +207,8 @@ class WatchHubImpl final : public WatchHub {
   std::set<Stream*> progress_wanted_ GUARDED_BY(mutex_);
   size_t watchers_ GUARDED_BY(mutex_) = 0;
   uint64_t pending_events_ GUARDED_BY(mutex_) = 0;
+  // Previous values read since window_, which does not count them, was empty.
+  uint64_t prev_bytes_ GUARDED_BY(mutex_) = 0;
   uint64_t events_taken_ GUARDED_BY(mutex_) = 0;
   std::vector<Watcher*> takers_ GUARDED_BY(mutex_);  // of one change; reused
 };

@@ -189,14 +189,50 @@ TEST(WatchHubTest, ASlowClientCostsACursor) {
   const WatchCounters counters = world.hub()->counters();
   EXPECT_EQ(counters.slow_watcher_total, 1);
   EXPECT_LE(counters.pending_events_total,
-            static_cast<int64_t>(limits::kWatchPendingEvents));
+            static_cast<int64_t>(WatchHubImpl::kBurstEvents));
   ExpectRevisions(world.TakeAll("slow"), 2, 1 + puts);
   EXPECT_EQ(world.hub()->counters().slow_watcher_total, 0);
   EXPECT_EQ(world.hub()->counters().pending_events_total, 0);
   EXPECT_EQ(world.hub()->window_bytes(), 0u);
 }
 
-// Nor is it fed from the store for nothing.
+// Each would otherwise read the burst from the store by itself.
+TEST(WatchHubTest, AFewWatchersStaySyncedThroughABurst) {
+  constexpr int64_t kPuts = 2000;
+  for (const int watchers : {5, 500}) {
+    World world;
+    for (int i = 0; i < watchers; ++i)
+      world.stream(std::to_string(i))->Watch(All());
+    world.TakeAll("0");
+    for (int64_t i = 0; i < kPuts; ++i) world.Put("k", "v");
+    ExpectRevisions(world.TakeAll("0"), 2, 1 + kPuts);
+    const WatchCounters counters = world.hub()->counters();
+    const int64_t waiting = watchers - 1;
+    EXPECT_EQ(counters.slow_watcher_total, watchers == 5 ? 0 : waiting);
+    EXPECT_EQ(counters.pending_events_total / waiting,
+              watchers == 5 ? kPuts : int64_t{limits::kWatchPendingEvents});
+  }
+}
+
+TEST(WatchHubTest, LargePreviousValuesEndABurst) {
+  constexpr int kKeys = 300;
+  World world;
+  for (int i = 0; i < kKeys; ++i)
+    world.Put(std::to_string(i), std::string(140'000, 'v'));
+  WatchRequest request = All();
+  request.prev_kv = true;
+  world.stream("slow")->Watch(request);
+  world.TakeAll("slow");
+  for (int i = 0; i < kKeys; ++i) {
+    world.Put(std::to_string(i), "v");
+    world.Feed();
+  }
+  EXPECT_EQ(world.hub()->counters().pending_events_total,
+            int64_t{limits::kWatchPendingEvents});
+  ExpectRevisions(world.TakeAll("slow"), 2 + kKeys, 1 + 2 * kKeys);
+}
+
+// A slow client is not fed from the store for nothing.
 TEST(WatchHubTest, AClientThatDoesNotReadIsNotFedAgain) {
   World world;
   const int64_t puts = 5000;

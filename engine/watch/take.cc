@@ -119,7 +119,8 @@ std::optional<WatchResponse> WatchHubImpl::TakeEvents(Watcher* watcher) {
     --events_taken_;  // Taken counts the number as one event
     taken = 1;
   } else {
-    response.events.reserve(pending.size());
+    response.events.reserve(
+        std::min<size_t>(pending.size(), limits::kWatchPendingEvents));
     for (size_t bytes = 0; taken < pending.size(); ++taken) {
       const auto& event = window_.at(pending[taken]);
       if (event == nullptr) break;  // a large revision has its own response

@@ -24,8 +24,9 @@ constexpr size_t kFrontBytes = 64;
 // Responses up to this size are copied into a batch.
 constexpr size_t kSmallBytes = 4096;
 
-// Responses above this size are sent in parts.
-constexpr size_t kLargeBytes = 2 * limits::kWatchResponseBytes;
+// Responses above this size are sent in parts. A usual full one stays below it
+// with its previous values, which the hub does not count.
+constexpr size_t kLargeBytes = 3 * limits::kWatchResponseBytes;
 constexpr size_t kFragmentMarkBytes = 2;
 
 size_t EventSize(const engine::WatchEvent& event,

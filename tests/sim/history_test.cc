@@ -362,12 +362,13 @@ TEST_F(HistoryTest, Issue17529ASlowWatcherLosesNothing) {
   Begin(3);
   Watcher* const slow = Watch(Follower(), {.range = {"a", "z"}});
   Watcher* const fast = Watch(Follower(), {.range = {"a", "z"}});
-  for (int i = 0; i < 3000; ++i) {
+  for (int i = 0; i < 6000; ++i) {
     Put(Leader(), "k" + std::to_string(i % 50), std::string(500, 'v'));
     if (i % 50 == 0) fast->Responses();
   }
   RunFor(seconds(1));
-  EXPECT_EQ(fast->Revisions().size(), 3000U);
+  EXPECT_EQ(fast->Revisions().size(), 6000U);
+  EXPECT_EQ(Follower()->node()->watch_hub()->counters().slow_watcher_total, 1);
   for (int i = 0; i < 100; ++i) {
     slow->Responses();
     RunFor(milliseconds(20));

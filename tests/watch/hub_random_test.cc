@@ -48,7 +48,9 @@ class RandomWorld {
     CHECK_OK(store);
     store_ = std::move(*store);
     hub_ = std::make_unique<engine::WatchHubImpl>(
-        store_.get(), pump_.get(), engine::WatchHubOptions{}, Logger::Null());
+        store_.get(), pump_.get(), engine::WatchHubOptions{}, Logger::Null(),
+        /*max_large_bytes=*/UINT64_MAX, limits::kMaxWatchers,
+        /*burst_events=*/limits::kWatchPendingEvents + seed % 2 * 100);
     for (int i = 0; i < 12; ++i) {
       watching_.push_back(std::make_unique<Watching>(RandomWanted()));
       watching_.back()->id = WatchId(i + 1);
