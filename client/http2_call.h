@@ -55,7 +55,8 @@ class Outgoing {
 class Http2Call {
  public:
   explicit Http2Call(uint64_t max_message_bytes)
-      : reader_(max_message_bytes, /*gzip=*/false) {}
+      : reader_(max_message_bytes, /*gzip=*/false, /*reserved_bytes=*/4 << 20) {
+  }
 
   // --- input ---
   void Header(std::string_view name, std::string_view value);

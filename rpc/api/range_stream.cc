@@ -293,7 +293,8 @@ StreamMethod RangeStreamMethod(server::Node* node,
       [node, pool = std::move(pool), timer](std::shared_ptr<StreamSink> sink) {
         return std::make_shared<RangeStream>(node, pool, timer,
                                              std::move(sink));
-      }};
+      },
+      /*is_bulk=*/true};
 }
 
 }  // namespace strata::rpc

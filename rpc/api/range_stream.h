@@ -11,8 +11,8 @@
 namespace strata::rpc {
 
 // KV.RangeStream, as in etcd 3.7: sends a range in pieces, all at the revision
-// of the first. Each is read on `pool` once the client has taken the earlier
-// ones, so a stalled client costs a cursor and one piece. Merged, the pieces
+// of the first. Each is read on `pool` once the stream's queue has
+// space, so a stalled client costs a cursor and that queue. Merged, the pieces
 // equal the response of Range: all carry key-values, and the last adds the
 // header, the count and whether the limit left keys out.
 //

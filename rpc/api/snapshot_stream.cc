@@ -6,6 +6,7 @@
 
 #include "base/long_step.h"
 #include "base/mutex.h"
+#include "base/wire.h"
 #include "engine/meta.h"
 #include "rpc/api/header.h"
 #include "rpc/api/local_copy.h"
@@ -84,15 +85,25 @@ class SnapshotStream : public StreamHandler,
       const std::string_view piece = bytes.substr(0, kBlobBytes);
       bytes.remove_prefix(piece.size());
       sent_bytes_ += piece.size();
-      etcdserverpb::SnapshotResponse response;
-      if (expected_bytes_ > sent_bytes_) {
-        response.set_remaining_bytes(expected_bytes_ - sent_bytes_);
-      }
-      response.set_blob(piece.data(), piece.size());
-      response.set_version(storage_version_);
-      sink_->Write(StreamMessage(response.SerializeAsString()));
+      sink_->Write(StreamMessage(EncodeResponse(piece)));
     }
     return Status::Ok();
+  }
+
+  // Copies the blob once; a protobuf message would do it twice.
+  std::string EncodeResponse(std::string_view blob) const {
+    using Proto = etcdserverpb::SnapshotResponse;
+    constexpr size_t kFieldHeadsBytes = 32;
+    std::string out;
+    out.reserve(blob.size() + storage_version_.size() + kFieldHeadsBytes);
+    if (expected_bytes_ > sent_bytes_) {
+      wire::AppendUint(&out, Proto::kRemainingBytesFieldNumber,
+                       expected_bytes_ - sent_bytes_);
+    }
+    wire::AppendBytes(&out, Proto::kBlobFieldNumber, blob);
+    if (!storage_version_.empty())
+      wire::AppendBytes(&out, Proto::kVersionFieldNumber, storage_version_);
+    return out;
   }
 
   Status AwaitRoom() {
@@ -134,7 +145,8 @@ StreamMethod SnapshotMethod(server::Node* node, Loop* copier, bool linearizable,
       [node, copier, linearizable, logger](std::shared_ptr<StreamSink> sink) {
         return std::make_shared<SnapshotStream>(node, copier, linearizable,
                                                 logger, std::move(sink));
-      }};
+      },
+      /*is_bulk=*/true};
 }
 
 }  // namespace strata::rpc

@@ -177,6 +177,9 @@ struct StreamMethod {
   // Begins a call. Any thread.
   std::function<std::shared_ptr<StreamHandler>(std::shared_ptr<StreamSink>)>
       open;
+  // It sends a store's worth of data, and so gets a longer queue: the handler
+  // prepares the next messages while the transport sends the last.
+  bool is_bulk = false;
 };
 
 }  // namespace strata::rpc

@@ -104,9 +104,10 @@ struct GrpcConnection::Callbacks {
                       size_t size, nghttp2_data_source* source, void* data) {
     GrpcConnection* const connection = From(data);
     connection->mutex_.AssertHeld();
-    connection->SendData(static_cast<GrpcCall*>(source->ptr),
-                         Text(head, kFrameHeadBytes), size);
-    return 0;
+    const bool more = connection->SendData(static_cast<GrpcCall*>(source->ptr),
+                                           Text(head, kFrameHeadBytes), size);
+    // Otherwise nghttp2 goes on until the client's window is full.
+    return more ? 0 : NGHTTP2_ERR_PAUSE;
   }
 
   static constexpr size_t kFrameHeadBytes = 9;

@@ -178,7 +178,8 @@ class GrpcConnection : public std::enable_shared_from_this<GrpcConnection> {
   static ssize_t OfferOf(nghttp2_session*, int32_t, uint8_t*, size_t room,
                          uint32_t* flags, nghttp2_data_source* source,
                          void* data);
-  void SendData(GrpcCall* call, std::string_view frame_head, size_t size)
+  // Returns false once enough is gathered for a write to the socket.
+  bool SendData(GrpcCall* call, std::string_view frame_head, size_t size)
       REQUIRES(mutex_);
   void Sent(const nghttp2_frame* frame) REQUIRES(mutex_);
   // Sends the pending output, or leaves that to the poller.

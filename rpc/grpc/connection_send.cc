@@ -31,6 +31,16 @@ constexpr size_t kFirstBytesMax = kSendBytes + (17 << 10);
 // may have a low priority, and would keep the poller waiting for the
 // connection.
 constexpr size_t kSentDirectlyBytes = 4 << 10;
+constexpr size_t kBulkQueueBytes = 1 << 20;
+
+// The long queue uses only plentiful memory, so it causes no refusals.
+size_t QueueBytes(const GrpcCall& call, const server::Budget& budget) {
+  const GrpcMethod* const method = call.head().method;
+  const bool is_bulk = method != nullptr && method->stream.is_bulk;
+  return is_bulk && budget.used() + kBulkQueueBytes < budget.limit() / 8
+             ? kBulkQueueBytes
+             : limits::kStreamQueueBytes;
+}
 
 constexpr uint8_t kConstant =
     NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
@@ -115,7 +125,7 @@ ssize_t GrpcConnection::Offer(GrpcCall* call, size_t room, uint32_t* flags) {
   return static_cast<ssize_t>(bytes);
 }
 
-void GrpcConnection::SendData(GrpcCall* call, std::string_view frame_head,
+bool GrpcConnection::SendData(GrpcCall* call, std::string_view frame_head,
                               size_t size) {
   GrpcCall::Http2& http2 = call->http2_;
   out_.append(frame_head);
@@ -128,11 +138,13 @@ void GrpcConnection::SendData(GrpcCall* call, std::string_view frame_head,
   }
   // Wait until the queue is half empty, so that the handler refills it with
   // several messages at a time.
-  if (http2.starved && http2.out.bytes() < limits::kStreamQueueBytes / 2 &&
+  if (http2.starved &&
+      http2.out.bytes() < QueueBytes(*call, *shared_->budget) / 2 &&
       http2.out.messages() < limits::kStreamQueueMessages / 2) {
     http2.starved = false;
     Add(call, GrpcCall::Event::kWritable);
   }
+  return out_.size() < kSendBytes;
 }
 
 void GrpcConnection::SubmitData(GrpcCall* call) {
@@ -319,7 +331,7 @@ bool GrpcConnection::Open(const GrpcCall* call) const {
 bool GrpcConnection::HasRoom(const GrpcCall* call) {
   const MutexLock lock(&mutex_);
   const OutQueue& out = call->http2_.out;
-  const bool room = out.bytes() < limits::kStreamQueueBytes &&
+  const bool room = out.bytes() < QueueBytes(*call, *shared_->budget) &&
                     out.messages() < limits::kStreamQueueMessages;
   call->http2_.starved |= !room;
   return room;

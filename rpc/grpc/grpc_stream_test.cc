@@ -132,13 +132,15 @@ class ScriptedHandler : public StreamHandler {
 
 class GrpcStreamTest : public testing::Test {
  protected:
-  void Start(GrpcServerOptions options = {}) {
+  void Start(GrpcServerOptions options = {}, bool is_bulk = false) {
     options.max_request_bytes = kMaxRequestBytes;
     auto server = GrpcServer::Start(
         options, {},
-        {{"/test.Test/Talk", [this](std::shared_ptr<StreamSink> sink) {
+        {{"/test.Test/Talk",
+          [this](std::shared_ptr<StreamSink> sink) {
             return std::make_shared<ScriptedHandler>(&script_, std::move(sink));
-          }}});
+          },
+          is_bulk}});
     ASSERT_TRUE(server.ok()) << server.status();
     server_ = std::move(*server);
     port_ = listening_.Listen(server_.get());
@@ -260,6 +262,34 @@ TEST_F(GrpcStreamTest, AHandlerWaitsForRoom) {
   while (stream->Receive().has_value()) ++received;
   EXPECT_EQ(received, kMessages);
   EXPECT_EQ(stream->End(), "OK");
+}
+
+class BulkStreamTest : public GrpcStreamTest {
+ protected:
+  // The poller runs the handler, so nothing is sent while it fills the queue.
+  size_t QueuedBytes(uint64_t memory_bytes) {
+    const std::string message(32 << 10, 'x');
+    script_.on_message = [message](StreamSink* sink, const std::string&) {
+      while (sink->Writable()) sink->Write(StreamMessage(message));
+      sink->Finish(Status::Ok());
+      return true;
+    };
+    Start({.memory_bytes = memory_bytes}, /*is_bulk=*/true);
+    auto stream = Talk();
+    EXPECT_TRUE(stream->Send("go"));
+    size_t received = 0;
+    while (stream->Receive() == message) received += message.size();
+    EXPECT_EQ(stream->End(), "OK");
+    return received;
+  }
+};
+
+TEST_F(BulkStreamTest, HasALongQueue) {
+  EXPECT_EQ(QueuedBytes(/*memory_bytes=*/0), size_t{1} << 20);
+}
+
+TEST_F(BulkStreamTest, HasTheUsualQueueIfMemoryIsShort) {
+  EXPECT_EQ(QueuedBytes(/*memory_bytes=*/1 << 20), limits::kStreamQueueBytes);
 }
 
 // Large pieces are not copied, and are released once they are sent.

@@ -71,6 +71,7 @@ Status MessageReader::Add(std::string_view bytes,
       head_bytes_ += taken;
       if (head_bytes_ < kMessageHeadBytes) break;
       RETURN_IF_ERROR(CheckHead());
+      partial_.reserve(std::min<uint64_t>(length(), reserved_bytes_));
     }
     const size_t taken = std::min(bytes.size(), length() - partial_.size());
     partial_.append(bytes.substr(0, taken));

@@ -21,9 +21,14 @@ inline constexpr size_t kMessageHeadBytes = 5;
 class MessageReader {
  public:
   // `gzip`: the call's grpc-encoding is gzip, and its messages may be
-  // compressed.
-  MessageReader(uint64_t max_message_bytes, bool gzip)
-      : max_message_bytes_(max_message_bytes), gzip_(gzip) {}
+  // compressed. Up to `reserved_bytes` of a message are allocated on the word
+  // of its prefix, which saves copies. kept_bytes() does not count those, so a
+  // server reserves none.
+  MessageReader(uint64_t max_message_bytes, bool gzip,
+                uint32_t reserved_bytes = 0)
+      : max_message_bytes_(max_message_bytes),
+        gzip_(gzip),
+        reserved_bytes_(reserved_bytes) {}
 
   // Adds the messages that `bytes` completes to `messages`. An error has a Go
   // server's text and ends the call; do not call Add after it.
@@ -43,6 +48,7 @@ class MessageReader {
 
   const uint64_t max_message_bytes_;
   const bool gzip_;
+  const uint32_t reserved_bytes_;
   int64_t grown_bytes_ = 0;
   // The incomplete message.
   std::array<char, kMessageHeadBytes> head_ = {};
