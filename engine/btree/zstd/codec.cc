@@ -27,6 +27,9 @@ constexpr size_t kTrainingBytes = 1 << 20;
 constexpr size_t kSampleBytes = 16 << 10;
 // One sample in this many is left out of the training, to judge its result.
 constexpr size_t kTestSampleStride = 7;
+// Rows of a new kind may happen to compress as well without a fitting
+// dictionary as the old ones did with theirs.
+constexpr int kMaxSkippedTrainings = 7;
 
 // RFC 8878: the magic number, no optional fields, and a window of 128 KiB.
 constexpr std::string_view kFrameHeader("\x28\xb5\x2f\xfd\x00\x38", 6);
@@ -287,7 +290,12 @@ bool Samples::full() const { return bytes_ >= kTrainingBytes; }
 std::optional<std::string> DictionaryTrainer::TrainBetter(
     const Samples& samples, RowCompressor* current) {
   const double before = TestRatio(samples, current);
-  if (std::abs(before - ratio_) < ratio_ / 8) return std::nullopt;
+  const size_t rows = samples.rows().size();
+  const bool alike = std::abs(before - ratio_) < ratio_ / 8 &&
+                     rows < 2 * rows_ && rows_ < 2 * rows;
+  if (alike && skipped_++ < kMaxSkippedTrainings) return std::nullopt;
+  rows_ = rows;
+  skipped_ = 0;
   std::optional<std::string> dictionary = TrainDictionary(samples);
   double after = before;
   if (dictionary) {

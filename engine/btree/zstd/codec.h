@@ -147,12 +147,15 @@ class DictionaryTrainer {
  public:
   // Trains a dictionary on some of `samples`. Returns it if it compresses the
   // others clearly better than `current` does. A training takes about 0.1 s,
-  // so it is skipped while rows compress as they did after the last one.
+  // so most are skipped while rows have the size, and compress as well, as they
+  // did after the last one.
   std::optional<std::string> TrainBetter(const Samples& samples,
                                          RowCompressor* current);
 
  private:
   double ratio_ = 0;  // after the last training on enough samples
+  size_t rows_ = 0;   // the samples of the last training
+  int skipped_ = 0;   // since then
 };
 
 }  // namespace strata::engine::btree
