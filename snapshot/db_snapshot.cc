@@ -11,6 +11,7 @@ namespace strata::snapshot {
 namespace {
 
 constexpr uint64_t kPieceBytes = 1 << 20;
+constexpr uint64_t kUnsyncedBytes = 4 << 20;
 // A bbolt file consists of whole pages, so the remainder is the checksum.
 constexpr uint64_t kSmallestPageBytes = 512;
 
@@ -73,6 +74,14 @@ Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink) {
   return sink(checksum.Finish());
 }
 
+Status WriteThrough(File* file, uint64_t offset, std::string_view piece) {
+  RETURN_IF_ERROR(file->WriteAt(offset, piece));
+  const uint64_t end = offset + piece.size();
+  if (end % kUnsyncedBytes < piece.size()) return file->Sync();
+  if (end % kPieceBytes < piece.size()) file->StartWriteback();
+  return Status::Ok();
+}
+
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
                            const DatabaseWriter& database) {
   const std::string part = path + ".part";
@@ -81,7 +90,7 @@ Status WriteDbSnapshotFile(Env* env, const std::string& path,
   Status status = StreamDbSnapshot(database, [&](std::string_view piece) {
     const uint64_t at = offset;
     offset += piece.size();
-    return file->WriteAt(at, piece);
+    return WriteThrough(file.get(), at, piece);
   });
   if (status.ok()) status = file->Sync();
   if (status.ok()) status = env->Rename(part, path);

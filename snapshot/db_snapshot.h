@@ -43,6 +43,10 @@ class Sha256 {
 // the first error from either.
 Status StreamDbSnapshot(const DatabaseWriter& database, const ByteSink& sink);
 
+// Writes the next piece of a large file, and sends the file to the disk as it
+// grows. One large sync at the end would stall a log on the same disk.
+Status WriteThrough(File* file, uint64_t offset, std::string_view piece);
+
 // Like StreamDbSnapshot, but writes a file, atomically and durably.
 Status WriteDbSnapshotFile(Env* env, const std::string& path,
                            const DatabaseWriter& database);

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
+#include "base/testing/fake_env.h"
 
 namespace strata::snapshot {
 namespace {
@@ -43,6 +44,19 @@ TEST_F(DbSnapshotTest, SumOfKnownBytes) {
   sum.Update("bc");
   EXPECT_EQ(ToHex(sum.Finish()),
             "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad");
+}
+
+TEST(WriteThroughTest, ABackupIsSyncedAsItGrows) {
+  constexpr size_t kSectorsOfFiveMebibytes = (5 << 20) / 512;
+  FakeEnv env;
+  const auto database = [&](const ByteSink& sink) {
+    for (int i = 0; i < 30; ++i) {
+      RETURN_IF_ERROR(sink(std::string(300'000, 'x')));
+      EXPECT_LT(env.UnsyncedThings(), kSectorsOfFiveMebibytes);
+    }
+    return Status::Ok();
+  };
+  EXPECT_TRUE(WriteDbSnapshotFile(&env, "backup", database).ok());
 }
 
 TEST_F(DbSnapshotTest, WrittenAndVerified) {

@@ -153,7 +153,7 @@ Status DownloadBase(const Archive& archive, const Manifest& manifest, Env* env,
                    env->Open(path, OpenMode::kCreateNew));
   const auto writer = engine::btree::ImageWriter::New(
       {.compression = compression,
-       .write = std::bind_front(&File::WriteAt, file.get()),
+       .write = std::bind_front(snapshot::WriteThrough, file.get()),
        .env = env,
        .scratch_path = path + ".part",
        .name = archive.UrlOf(manifest.name.ToString())});

@@ -1,53 +1,20 @@
 #include "engine/store/index_builder.h"
 
 #include <array>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/long_step.h"
-#include "base/mutex.h"
-#include "base/shortage.h"
 #include "engine/index/layer_merge.h"
+#include "engine/store/shared_task.h"
 
 namespace strata::engine {
 namespace {
 
 // Each row is looked up in all runs, but merges delay the start too.
 constexpr size_t kMaxUnmergedRuns = 16;
-
-// A task for the helper or its owner, whichever is first, so the owner needs no
-// thread. It never runs after the destructor, and may use the owner's stack.
-class SharedTask {
- public:
-  SharedTask(Loop* helper, std::function<Status()> task) {
-    state_->task = std::move(task);
-    helper->Post([state = state_] { state->Run().IgnoreError(); });
-  }
-  ~SharedTask() {
-    const MutexLock lock(&state_->mutex);
-    state_->task = nullptr;
-  }
-
-  Status Finish() const { return state_->Run(); }
-
- private:
-  struct State {
-    Status Run() {
-      const MutexLock lock(&mutex);
-      if (task != nullptr) result = std::exchange(task, nullptr)();
-      return result;
-    }
-
-    Mutex mutex;
-    std::function<Status()> task GUARDED_BY(mutex);
-    Status result GUARDED_BY(mutex) = OutOfMemoryError();  // if it throws
-  };
-
-  const std::shared_ptr<State> state_ = std::make_shared<State>();
-};
 
 // Does `work`, and reads the next batch: concurrently, if there is a helper.
 template <typename Work>

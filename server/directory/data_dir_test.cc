@@ -16,6 +16,7 @@
 #include "server/replication/incoming_snapshot.h"
 #include "server/replication/transport.h"
 #include "server/testing/sim_node.h"
+#include "snapshot/db_snapshot.h"
 
 namespace strata::server {
 namespace {
@@ -277,6 +278,49 @@ TEST_F(SnapshotWithoutDataTest, AnInterruptedInstallIsCompletedAtTheStart) {
       env_.Rename(paths().database, IncomingDatabasePath(paths().snap, index)));
   ExpectStartsAt(Level::V3_7());
   ExpectInstalled();
+}
+
+// A second thread reads and hashes a snapshot of this size.
+TEST_F(DataDirTest, ALargeSnapshotIsRestoredWholeOrNotAtAll) {
+  constexpr int kMebibytes = 20;
+  CHECK_OK(node_.Open());
+  for (int i = 0; i < kMebibytes; ++i) {
+    CHECK_OK(node_.Put(std::to_string(i), std::string(1 << 20, 'v')));
+  }
+  node_.RunFor(seconds(1));
+  const engine::Store* const store = node_->store();
+  const uint32_t hash = store->HashKv(Revision(0)).value().hash;
+  CHECK_OK(snapshot::WriteDbSnapshotFile(
+      &env_, "backup",
+      [&](const auto& sink) { return node_->store()->WriteSnapshot(sink); }));
+  node_.Kill();
+  const auto restore = [&](const std::string& to, Compression compression) {
+    return RestoreSnapshot(
+               &env_,
+               {.snapshot = "backup",
+                .data_dir = to,
+                .initial_cluster = std::string("default=") + kSelfUrl,
+                .initial_advertise_peer_urls = {kSelfUrl},
+                .compression = compression},
+               Logger::Null())
+        .status();
+  };
+  for (const auto& [name, compression] :
+       {std::pair("plain", Compression::kNone),
+        std::pair("zstd", Compression::kZstd)}) {
+    CHECK_OK(restore(name, compression));
+    node_.options().data_dir = name;
+    CHECK_OK(node_.Open());
+    EXPECT_EQ(node_->store()->HashKv(Revision(0)).value().hash, hash);
+    node_.Kill();
+  }
+  CHECK_OK(env_.Open("backup", OpenMode::kReadWrite)
+               .value()
+               ->WriteAt(kMebibytes << 20, "damage"));
+  const Status damaged = restore("damaged", Compression::kZstd);
+  EXPECT_EQ(damaged.code(), Code::kDataLoss);
+  EXPECT_NE(damaged.message().find("expected sha256"), std::string::npos);
+  EXPECT_FALSE(env_.Exists("damaged/member"));
 }
 
 }  // namespace

@@ -1,7 +1,9 @@
 #include "server/directory/restore.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "base/bytes.h"
@@ -11,6 +13,7 @@
 #include "engine/btree/zstd/image_writer.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
+#include "engine/store/shared_task.h"
 #include "proto/rpc.pb.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
@@ -26,8 +29,8 @@ namespace {
 // A file of whole sectors and 32 bytes more ends in its SHA-256.
 constexpr uint64_t kSectorBytes = 512;
 constexpr uint64_t kPieceBytes = 1 << 20;
-// One large sync at the end would stall a member that uses the same disk.
-constexpr uint64_t kUnsyncedBytes = 4 << 20;
+// A smaller snapshot, as in a simulation, is restored without a second thread.
+constexpr uint64_t kReadAheadFromBytes = 16 << 20;
 
 // The new cluster, and this member's place in it.
 struct NewMember {
@@ -86,6 +89,38 @@ Status CheckIsNew(Env* env, const RestoreOptions& options,
   return Status::Ok();
 }
 
+// Null if no thread is needed, or none can be started.
+std::unique_ptr<Loop> NewReadAheadLoop(uint64_t bytes) try {
+  return bytes < kReadAheadFromBytes ? nullptr : NewThreadedLoop("restore");
+} catch (const std::system_error&) {
+  return nullptr;
+}
+
+// Passes the first `bytes` of `from` to `writer`, and returns their SHA-256.
+// Reading and hashing take nearly as long as compressing, so they overlap.
+StatusOr<std::string> CopyAndHash(const File& from, uint64_t bytes,
+                                  engine::btree::ImageWriter* writer,
+                                  Logger* logger) {
+  const std::unique_ptr<Loop> helper = NewReadAheadLoop(bytes);
+  LongStep step(logger, "restoring a snapshot", LongStep::Unit::kBytes, bytes);
+  snapshot::Sha256 checksum;
+  std::string piece, next;
+  for (uint64_t at = 0; at < bytes; at += piece.size()) {
+    next.resize(std::min(kPieceBytes, bytes - at));
+    const engine::SharedTask reading(helper.get(), [&]() -> Status {
+      RETURN_IF_ERROR(from.ReadAt(at, next.size(), next.data()));
+      checksum.Update(next);
+      return Status::Ok();
+    });
+    RETURN_IF_ERROR(writer->Write(piece));
+    RETURN_IF_ERROR(reading.Finish());
+    piece.swap(next);
+    step.Add(piece.size());
+  }
+  RETURN_IF_ERROR(writer->Write(piece));
+  return checksum.Finish();
+}
+
 // Copies the snapshot's database without the trailing checksum, which is
 // verified during the copy.
 Status CopyDatabase(Env* env, const RestoreOptions& options,
@@ -101,32 +136,20 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   const uint64_t bytes = has_hash ? size - snapshot::kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    env->Open(to, OpenMode::kCreateNew));
-  const auto write = [&](uint64_t offset, std::string_view part) -> Status {
-    RETURN_IF_ERROR(file->WriteAt(offset, part));
-    const bool due = (offset + part.size()) % kUnsyncedBytes < part.size();
-    return due ? file->Sync() : Status::Ok();
-  };
+  const auto write = std::bind_front(snapshot::WriteThrough, file.get());
   const auto writer =
       engine::btree::ImageWriter::New({.compression = options.compression,
                                        .write = write,
                                        .env = env,
                                        .scratch_path = to + ".part",
                                        .name = options.snapshot});
-  snapshot::Sha256 checksum;
-  std::string piece;
-  LongStep step(logger, "restoring a snapshot", LongStep::Unit::kBytes, bytes);
-  for (uint64_t at = 0; at < bytes; at += piece.size()) {
-    piece.resize(std::min(kPieceBytes, bytes - at));
-    RETURN_IF_ERROR(from->ReadAt(at, piece.size(), piece.data()));
-    checksum.Update(piece);
-    RETURN_IF_ERROR(writer->Write(piece));
-    step.Add(piece.size());
-  }
+  ASSIGN_OR_RETURN(const std::string found,
+                   CopyAndHash(*from, bytes, writer.get(), logger));
   if (has_hash && !options.skip_hash_check) {
     std::string expected(snapshot::kSha256Bytes, '\0');
     RETURN_IF_ERROR(
         from->ReadAt(bytes, snapshot::kSha256Bytes, expected.data()));
-    if (const std::string found = checksum.Finish(); found != expected) {
+    if (found != expected) {
       return DataLossError("expected sha256 " + ByteList(expected) + ", got " +
                            ByteList(found));
     }

@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/loop/reclaimer.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -17,7 +18,16 @@ constexpr uint64_t kChunkRuns = 256;
 constexpr uint64_t kMinSegmentBytes = 256 << 10;
 constexpr uint64_t kSegmentShare = 8;
 // Dirty pages that pile up would stall the syncs of other files later.
-constexpr uint64_t kSpoolWritebackBytes = 4 << 20;
+constexpr uint64_t kSpoolWritebackBytes = 1 << 20;
+
+// Like a Reclaimer, but without a loop, and before the caller takes more space.
+// Closing the file frees the rest, also after an error.
+void FreeInParts(File* file, uint64_t bytes) {
+  while (bytes > Reclaimer::kPieceBytes) {
+    bytes -= Reclaimer::kPieceBytes;
+    if (!file->Resize(bytes).ok() || !file->Sync().ok()) return;
+  }
+}
 
 }  // namespace
 
@@ -58,6 +68,7 @@ Status PageSpool::Flush() {
 }
 
 Status PageSpool::AddSegment() {
+  if (!segments_.empty()) segments_.back().file->StartWriteback();
   ASSIGN_OR_RETURN(auto file, env_->Open(path_, OpenMode::kCreate));
   RETURN_IF_ERROR(env_->Remove(path_));
   segments_.push_back({.file = std::move(file)});
@@ -104,7 +115,9 @@ void PageSpool::Release(const SpooledRun& run, uint64_t pages) {
   if (run.kind == SpooledRun::Kind::kZeros) return;
   Segment& segment = segments_[current_.segment];
   segment.held_pages -= pages;
-  if (segment.held_pages == 0) segment.file.reset();
+  if (segment.held_pages > 0) return;
+  FreeInParts(segment.file.get(), segment.bytes);
+  segment.file.reset();
 }
 
 }  // namespace strata::engine::btree
