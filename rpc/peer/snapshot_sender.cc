@@ -82,7 +82,7 @@ Status WriteCompressed(const server::OutgoingSnapshot& snapshot,
                        uint64_t offset,
                        const server::OutgoingSnapshot::Sink& sink,
                        const server::OutgoingSnapshot::Sink& pace) {
-  ZstdWriter writer(sink);
+  ZstdWriter writer(sink, /*is_dense=*/snapshot.compressed.format != 0);
   RETURN_IF_ERROR(WriteBody(snapshot, offset, [&](std::string_view bytes) {
     RETURN_IF_ERROR(pace(bytes));
     return bytes.empty() ? Status::Ok() : writer.Write(bytes);
@@ -229,7 +229,7 @@ std::optional<SnapshotSender::Progress> SnapshotSender::QueryProgress(
 
 bool SnapshotSender::Negotiate(server::OutgoingSnapshot* snapshot,
                                bool is_strata) {
-  const server::OutgoingSnapshot::Compressed& compressed = snapshot->compressed;
+  const auto compressed = std::exchange(snapshot->compressed, {});
   if (is_strata && compressed.format == 0) return true;
   // A new member may need a snapshot before it has opened a stream, whose
   // headers would show that it runs Strata.
@@ -237,6 +237,7 @@ bool SnapshotSender::Negotiate(server::OutgoingSnapshot* snapshot,
   if (!receiver) return is_strata;
   if (compressed.format != 0 &&
       compressed.format == receiver->compressed_format) {
+    snapshot->compressed = compressed;  // stays set only if it is what is sent
     snapshot->write_database = compressed.write;
     snapshot->database_bytes = compressed.bytes;
     options_.logger->Info(

@@ -9,15 +9,18 @@
 namespace strata::rpc::peer {
 namespace {
 
-// The fastest level: a leader's CPU time is scarce, and links are fast.
+// The fastest usual level: a leader's CPU time is scarce, and links are fast.
 constexpr int kLevel = 1;
+// This one finds only long matches, at nearly the speed of a copy.
+constexpr int kDenseLevel = -64;
 
 }  // namespace
 
-ZstdWriter::ZstdWriter(Sink sink)
+ZstdWriter::ZstdWriter(Sink sink, bool is_dense)
     : sink_(std::move(sink)), context_(ZSTD_createCCtx()) {
   CheckAllocation(context_ != nullptr);
-  ZSTD_CCtx_setParameter(context_, ZSTD_c_compressionLevel, kLevel);
+  ZSTD_CCtx_setParameter(context_, ZSTD_c_compressionLevel,
+                         is_dense ? kDenseLevel : kLevel);
   out_.resize(ZSTD_CStreamOutSize());
 }
 

@@ -18,7 +18,8 @@ class ZstdWriter {
  public:
   using Sink = std::function<Status(std::string_view bytes)>;
 
-  explicit ZstdWriter(Sink sink);
+  // `is_dense`: the input is compressed already, except for runs of zeros.
+  explicit ZstdWriter(Sink sink, bool is_dense = false);
   ~ZstdWriter();
   ZstdWriter(const ZstdWriter&) = delete;
   ZstdWriter& operator=(const ZstdWriter&) = delete;

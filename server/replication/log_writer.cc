@@ -63,25 +63,32 @@ Duration LogWriter::Waiting() const {
   return options_.node->Now() - *waiting_since_;
 }
 
-void LogWriter::Run() {
+void LogWriter::Run(uint64_t max_bytes) {
   {
     const MutexLock lock(&mutex_);
     posted_ = false;
-    std::move(queue_.begin(), queue_.end(), std::back_inserter(writing_));
-    queue_.clear();
+    auto end = queue_.begin();
+    for (uint64_t bytes = 0; end != queue_.end() && bytes < max_bytes; ++end) {
+      bytes += end->bytes.size();
+      writing_.push_back(std::move(*end));
+    }
+    queue_.erase(queue_.begin(), end);
   }
   if (writing_.empty() || retrying_ || !failed_.ok()) return;
   const raft::OutputSequence last = writing_.back().sequence;
   if (const Status status = WriteAll(); !status.ok()) return TryAgain(status);
   writing_.clear();
   SetBlocked(false);
+  bool again = false;
   {
     const MutexLock lock(&mutex_);
     waiting_since_.reset();
     for (const LogBatch& batch : queue_) {
       if (batch.must_sync) waiting_since_ = options_.node->Now();
     }
+    again = waiting_since_.has_value() && !std::exchange(posted_, true);
   }
+  if (again) options_.log->Post([this] { Run(); });
   options_.persisted(last);
 }
 
@@ -183,7 +190,7 @@ void LogWriter::Fail(const Status& status) {
 void LogWriter::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
                               uint64_t keep, std::function<void(Status)> done) {
   options_.log->Post([this, snapshot, release, keep, done = std::move(done)] {
-    Run();  // a commit index may be queued
+    Run(/*max_bytes=*/UINT64_MAX);  // a commit index may be queued
     Status status = failed_;
     if (status.ok() && !writing_.empty()) {
       status = ResourceExhaustedError("the WAL disk is full");
@@ -204,7 +211,7 @@ void LogWriter::SnapshotTaken(const WalSnapshot& snapshot, LogIndex release,
 Status LogWriter::Stop() {
   Status status;
   RunAndWait(options_.log, [&] {
-    Run();
+    Run(/*max_bytes=*/UINT64_MAX);
     if (failed_.ok()) failed_ = wal_->Sync();
     status = failed_;
     // Nothing is written from here on.
@@ -213,6 +220,8 @@ Status LogWriter::Stop() {
           UnavailableError("the log is closed").WithReason(Reason::kStopped);
     }
   });
+  // An earlier run may have posted its successor behind that.
+  RunAndWait(options_.log, [] {});
   return status;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/env.h"
+#include "base/limits.h"
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/mutex.h"
@@ -88,7 +89,9 @@ class LogWriter {
 
  private:
   void Gather(LogBatch batch) REQUIRES(mutex_);
-  void Run();
+  // Writes and syncs the queued batches. Those beyond `max_bytes` get another
+  // run: a member that catches up would otherwise occupy its disk for long.
+  void Run(uint64_t max_bytes = limits::kMaxLogBatchBytes);
   Status WriteAll();
   void Append(const LogBatch& batch);
   void AppendState(LogIndex end);

@@ -32,6 +32,7 @@ class LogWriterTest : public ::testing::Test {
             .persisted =
                 [this](raft::OutputSequence sequence) {
                   persisted_ = sequence;
+                  ++runs_;
                 },
             .failed = [this](const Status& why) { failed_ = why; }});
   }
@@ -80,9 +81,18 @@ class LogWriterTest : public ::testing::Test {
   std::unique_ptr<LogWriter> writer_;
   raft::OutputSequence sequence_;
   raft::OutputSequence persisted_;
+  int runs_ = 0;
   LogIndex last_;
   Status failed_;
 };
+
+TEST_F(LogWriterTest, ABacklogIsSyncedInBoundedParts) {
+  for (int i = 0; i < 5; ++i) Write(limits::kMaxLogBatchBytes / 2, Term(1));
+  world_.RunFor(std::chrono::seconds(1));
+  EXPECT_EQ(runs_, 3);
+  EXPECT_EQ(persisted_, sequence_);
+  EXPECT_EQ(writer_->Waiting(), Duration::zero());
+}
 
 // The batches that accumulated are written in order, each with its own term.
 TEST_F(LogWriterTest, AFullDiskIsTriedAgainUntilThereIsRoom) {
