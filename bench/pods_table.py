@@ -46,11 +46,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
                         help="those sizes that get no backup and no restore, which need space for the plain data")
     parser.add_argument("--pods-rate", type=int, default=1000, help="updates a second during the steps")
     parser.add_argument("--pods-members", type=int, default=1)
-    parser.add_argument("--pods-memory", help="each member's memory limit, such as 8GiB; needs --cgroup")
+    parser.add_argument("--pods-memory", help="each Strata member's memory limit, such as 8GiB; needs --cgroup")
 
 
 def run(args: argparse.Namespace, program: str, flags: str, size: str) -> Steps:
-    limit = [f"--memory-limit={args.pods_memory}", f"--cgroup={args.cgroup}"] if args.pods_memory else []
+    # etcd is meant to have its whole database in memory.
+    is_limited = args.pods_memory and program != args.etcd
+    limit = [f"--memory-limit={args.pods_memory}", f"--cgroup={args.cgroup}"] if is_limited else []
     steps = STEPS.replace("backup,restore,", "") if size in args.pods_no_backup else STEPS
     return resumable(args, program, "run", "large", f"--server={program} {flags}".strip(), f"--size={size}",
                      "--history=50%", f"--rate={args.pods_rate}", f"--members={args.pods_members}", f"--steps={steps}",
@@ -80,7 +82,7 @@ def measure(args: argparse.Namespace) -> str:
     during = [[title, *(writes(steps.get(step)) for steps in columns.values())] for step, title in LOADED.items()
               if all("write p99" in steps[step] for steps in columns.values() if step in steps)]
     members = "One member" if args.pods_members == 1 else f"{args.pods_members} members"
-    memory = f"{args.pods_memory} of memory each" if args.pods_memory else "no memory limit"
+    memory = f"{args.pods_memory} of memory for Strata" if args.pods_memory else "no memory limit"
     return (table(rows, ["Pods, half of them history", *columns]) + "\n\n"
             + table(during, ["The writes' p99 in ms, during", *columns]) + "\n\n"
             + f"{members}, {memory}, {args.pods_rate:,} updates a second, and a compaction every "

@@ -157,7 +157,9 @@ class ServerTables:
         if args.trial_seconds:
             self.bracket(name, members, nodes, [f"--duration={args.trial_seconds}s", "--compact-every=0s"], found)
             nodes, found.passed = found.passed or next_nodes(found.failed / NODES_STEP), 0
-        load = [f"--duration={args.step_seconds}s", f"--compact-every={args.compact_seconds}s", "--preload-history"]
+        # The warm-up lets a server finish the background work of a history that was written at full speed.
+        load = [f"--duration={args.step_seconds}s", f"--compact-every={args.compact_seconds}s", "--preload-history",
+                f"--warm-up={round(args.compact_seconds * 1000 / 30)}ms"]
         return self.bracket(name, members, nodes, load, found)
 
     def load_table(self, loads: list[Load]) -> str:

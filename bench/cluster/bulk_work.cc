@@ -16,7 +16,7 @@
 namespace strata::bench {
 namespace {
 
-constexpr uint64_t kWritebackBytes = 4 << 20;
+constexpr uint64_t kWritebackBytes = 1 << 20;
 constexpr uint64_t kCodecTrainingBytes = 1 << 20;
 constexpr uint64_t kCodecSampleBytes = 32 << 20;
 
@@ -85,10 +85,27 @@ std::optional<Status> SnapshotSaver::outcome() {
   return outcome_;
 }
 
+Status AwaitIdleDisk(const std::string& path,
+                     const std::function<Status()>& after_probe) {
+  constexpr auto kSlowSync = std::chrono::milliseconds(50);
+  constexpr auto kIdleTime = std::chrono::seconds(2);
+  const Clock::time_point deadline = Clock::now() + std::chrono::minutes(2);
+  ASSIGN_OR_RETURN(const auto probe, BulkFile::Create(path));
+  for (Clock::time_point busy = Clock::now();
+       Clock::now() < std::min(busy + kIdleTime, deadline);) {
+    const Clock::time_point start = Clock::now();
+    RETURN_IF_ERROR(probe->Append("x"));
+    RETURN_IF_ERROR(probe->Sync());
+    if (Clock::now() > start + kSlowSync) busy = Clock::now();
+    RETURN_IF_ERROR(after_probe());
+  }
+  return Status::Ok();
+}
+
 Status CopyBulkFile(const std::string& from, BulkFile* to,
                     const std::function<Status()>& after_piece) {
   std::ifstream in(from, std::ios::binary);
-  std::string piece(kWritebackBytes, '\0');
+  std::string piece(4 * kWritebackBytes, '\0');
   while (in) {
     in.read(piece.data(), static_cast<std::streamsize>(piece.size()));
     RETURN_IF_ERROR(

@@ -42,6 +42,11 @@ class BulkFile {
   uint64_t started_ = 0, dropped_ = 0;  // the ends of the last two writebacks
 };
 
+// Waits until syncs of a new file at `path` are fast, or for two minutes. A
+// file system may discard the blocks of a large file long after its removal.
+Status AwaitIdleDisk(const std::string& path,
+                     const std::function<Status()>& after_probe);
+
 // Saves a Snapshot stream, and syncs the file. It blocks the channel's thread
 // while it writes, which slows the stream to the disk's speed. Thread-safe.
 class SnapshotSaver : public client::StreamReader {

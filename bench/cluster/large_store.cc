@@ -79,7 +79,8 @@ Metric RateMetric(const char* name, double bytes_per_second) {
 }
 
 // The steps. With a rate, the steady updates start with the first step that is
-// measured UnderLoad, and go on until a restart or a floor stops them.
+// measured UnderLoad, and go on until a restart, the removal of a backup or a
+// floor stops them.
 class LargeStore {
  public:
   LargeStore(Cluster* cluster, const LargeStoreOptions& options)
@@ -219,7 +220,8 @@ class LargeStore {
 
   StatusOr<Measurement> Backup() {
     auto measurement = UnderLoad([&] { return SaveBackup(); });
-    if (std::ranges::count(options_.steps, "restore") == 0) backup_ = nullptr;
+    if (std::ranges::count(options_.steps, "restore") == 0 && measurement.ok())
+      RETURN_IF_ERROR(RemoveBackup());
     return measurement;
   }
 
@@ -236,9 +238,10 @@ class LargeStore {
         return cluster_->Probe(restored->endpoints().front()).ok();
       });
     });
-    backup_ = nullptr;
     RETURN_IF_ERROR(measurement.status());
     RETURN_IF_ERROR(CountKeys(restored->endpoints().front()));
+    restored = nullptr;
+    RETURN_IF_ERROR(RemoveBackup());
     return measurement;
   }
 
@@ -475,6 +478,18 @@ class LargeStore {
     RETURN_IF_ERROR(saved.value_or(Status::Ok()));
     AddFileMetrics(*backup_, &measurement);
     return measurement;
+  }
+
+  // The next step must not measure the removal.
+  Status RemoveBackup() {
+    constexpr uint64_t kQuicklyRemovedBytes = 256 << 20;
+    StopWrites();
+    if (std::exchange(backup_, nullptr)->bytes() < kQuicklyRemovedBytes)
+      return Status::Ok();
+    cluster_->monitor()->Show("waiting for the disk");
+    return AwaitIdleDisk(servers_->directory() + "/probe", [this] {
+      return cluster_->monitor()->CheckInterrupt();
+    });
   }
 
   static void AddFileMetrics(const BulkFile& file, Measurement* measurement) {

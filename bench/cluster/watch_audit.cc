@@ -8,6 +8,11 @@
 #include "client/store/codec.h"
 
 namespace strata::bench {
+namespace {
+
+constexpr size_t kVerifiedRows = 1 << 15;
+
+}  // namespace
 
 void WatchAudit::Tally::Add(std::string_view key, int64_t at, uint64_t stamp) {
   ++count;
@@ -16,7 +21,8 @@ void WatchAudit::Tally::Add(std::string_view key, int64_t at, uint64_t stamp) {
   revision = std::max(revision, at);
 }
 
-WatchAudit::WatchAudit(Options options) : options_(std::move(options)) {}
+WatchAudit::WatchAudit(Options options)
+    : options_(std::move(options)), verified_(kVerifiedRows) {}
 
 void WatchAudit::Watch(Pacer* pacer, int64_t revision) {
   Tally* const seen = &watches_.emplace_back();
@@ -61,8 +67,7 @@ Status WatchAudit::TakeEvent(Pacer* pacer, std::string_view event,
     RecordDeleteLag(pacer, row.key);
     return Status::Ok();
   }
-  RETURN_IF_ERROR(
-      VerifyRow(row, options_.value_bytes, Content::kPod).WithContext("watch"));
+  RETURN_IF_ERROR(VerifyValue(row));
   pacer->Record(options_.lag_series, Clock::time_point(Duration(row.stamp())),
                 last_event_);
   return Status::Ok();
@@ -75,8 +80,7 @@ void WatchAudit::RecordDeleteLag(Pacer* pacer, std::string_view key) {
   if (--found->second.watches == 0) deletes_.erase(found);
 }
 
-Status WatchAudit::VerifyPrevious(const Row& row,
-                                  std::string_view previous) const {
+Status WatchAudit::VerifyPrevious(const Row& row, std::string_view previous) {
   if (previous.empty() && row.mod_revision <= compacted_) return Status::Ok();
   const Row before = DecodeRow(previous);
   if (before.key != row.key ||
@@ -84,8 +88,21 @@ Status WatchAudit::VerifyPrevious(const Row& row,
     return DataLossError("a watch delivered " + Describe(row) +
                          " without its previous value");
   }
-  return VerifyRow(before, options_.value_bytes, Content::kPod)
-      .WithContext("watch");
+  return VerifyValue(before);
+}
+
+// Every watch gets a row twice, and generating it each time would take cores
+// from the servers.
+Status WatchAudit::VerifyValue(const Row& row) {
+  const uint32_t crc = crc32c::Extend(crc32c::Value(row.key), row.value);
+  VerifiedRow& known =
+      verified_[static_cast<uint64_t>(row.mod_revision) % kVerifiedRows];
+  if (known.revision == row.mod_revision && known.crc == crc)
+    return Status::Ok();
+  RETURN_IF_ERROR(
+      VerifyRow(row, options_.value_bytes, Content::kPod).WithContext("watch"));
+  known = {.revision = row.mod_revision, .crc = crc};
+  return Status::Ok();
 }
 
 bool WatchAudit::CaughtUp() const {

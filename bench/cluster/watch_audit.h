@@ -7,6 +7,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "bench/cluster/messages.h"
@@ -61,14 +62,21 @@ class WatchAudit {
     size_t watches = 0;  // that have not delivered it
   };
 
+  struct VerifiedRow {
+    int64_t revision = -1;
+    uint32_t crc = 0;  // of the key and the value
+  };
+
   Status TakeEvent(Pacer* pacer, std::string_view event, Tally* seen);
   void RecordDeleteLag(Pacer* pacer, std::string_view key);
-  Status VerifyPrevious(const Row& row, std::string_view previous) const;
+  Status VerifyPrevious(const Row& row, std::string_view previous);
+  Status VerifyValue(const Row& row);
 
   const Options options_;
   Tally acknowledged_;
   std::deque<Tally> watches_;
   std::map<std::string, PendingDelete, std::less<>> deletes_;
+  std::vector<VerifiedRow> verified_;  // by revision, modulo its size
   int64_t compacted_ = 0;
   Clock::time_point last_event_;
 };
