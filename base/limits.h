@@ -17,7 +17,8 @@ inline constexpr uint64_t kMaxTxnOps = 128;
 // Unary calls in progress per poller of the gRPC server. Beyond this it stops
 // reading, which applies backpressure to the clients.
 inline constexpr uint64_t kMaxCallsPerPoller = 16384;
-// The output queued on one stream before its handler has to wait.
+// The output queued on one stream before its handler has to wait. A backup or a
+// list may queue more while memory is plentiful.
 inline constexpr uint64_t kStreamQueueBytes = 64 << 10;
 inline constexpr uint64_t kStreamQueueMessages = 64;
 // Watchers of one member.
@@ -26,7 +27,8 @@ inline constexpr uint64_t kMaxWatchers = 10'000'000;
 // behind reads from the store.
 inline constexpr uint64_t kWatchWindowEvents = 65536;
 inline constexpr uint64_t kWatchWindowBytes = 16 << 20;
-// Events queued for one watcher, plus the rest of the last revision.
+// Events queued for one watcher, plus the rest of the last revision. It may
+// queue more while all watchers together hold little.
 inline constexpr uint64_t kWatchPendingEvents = 256;
 // Lagging watchers of one stream that are served in one step.
 inline constexpr uint64_t kWatchersPerStep = 512;

@@ -97,7 +97,7 @@ std::unique_ptr<Loop> NewReadAheadLoop(uint64_t bytes) try {
 }
 
 // Passes the first `bytes` of `from` to `writer`, and returns their SHA-256.
-// Reading and hashing take nearly as long as compressing, so they overlap.
+// Reading and hashing of the next piece overlap with the work of `writer`.
 StatusOr<std::string> CopyAndHash(const File& from, uint64_t bytes,
                                   engine::btree::ImageWriter* writer,
                                   Logger* logger) {
