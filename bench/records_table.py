@@ -13,7 +13,7 @@ import real_records
 import size_plot
 from embedded_table import STORES, Sheet, remarks, settings_of
 from server_tables import stratabench_report
-from tables import table
+from tables import parse_table, table
 
 TIMES = {"get": "get, µs", "seek": "seek and ten rows, µs", "scan": "scan, µs", "load": "load, µs",
          "edit": "edit, µs", "queue": "queue, µs"}
@@ -97,7 +97,7 @@ def standing(head: list[str], rows: list[list[str]]) -> str:
 def headline(section: str) -> str:
     """All rows of the first data set in what `measure` returned, and a summary of all sets."""
     grid, notes = section.split("\n\n")
-    head, _, *rows = ([text.strip() for text in line.strip("|").split("|")] for line in grid.splitlines())
+    head, _, *rows = parse_table(grid)
     end = next(number for number, row in enumerate(rows) if number > 0 and row[0].startswith("**"))
     records = notes.splitlines()[0].split(": ")[1]
     return "\n\n".join([f"Debian's package descriptions: {records}",

@@ -26,7 +26,7 @@ import postgres_compare
 import postgres_kubernetes
 import records_table
 import server_process
-from server_tables import ServerTables, stratabench
+from server_tables import ServerTables, kubernetes_headline, stratabench
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PAGE = TOP / "docs/benchmarks.md"
@@ -73,6 +73,8 @@ def headline(tables: ServerTables, name: str, text: str) -> str:
     """What the README says about a section, if anything."""
     if name == "records":
         return records_table.headline(text)
+    if name == "kubernetes":
+        return kubernetes_headline(text)
     return tables.cost_headline(etcd_version(tables.args)) if name == "cost" and tables.args.etcd else ""
 
 

@@ -45,10 +45,23 @@ class ReportTest(unittest.TestCase):
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
+        self.assertRegex(sections(readme.read_text())["kubernetes"], r"for 0\.2 s \| Strata \| etcd \| +Ratio \|\n")
+
+    def test_the_readme_shows_the_tables_of_the_page(self) -> None:
+        for name, headline in (("records", records_table.headline), ("kubernetes", server_tables.kubernetes_headline)):
+            page, readme = ((TOP / path).read_text().split(f"<!-- begin {name} -->\n")[1].split("\n<!-- end")[0]
+                            for path in ("docs/benchmarks.md", "README.md"))
+            self.assertEqual(readme, headline(page))
 
     def test_the_plot_shows_the_table_of_the_page(self) -> None:
         table = (TOP / "docs/benchmarks.md").read_text().split("<!-- begin cost -->")[1].split("<!-- end")[0]
         self.assertEqual((TOP / "docs/cost.svg").read_text(), cost_plot.draw(table))
+
+    def test_a_peer_that_has_only_failed_gives_a_lower_bound(self) -> None:
+        ours = server_tables.Search(passed=2000)
+        self.assertEqual(ours.ratio_to(server_tables.Search(passed=300, failed=400)), "6.7")
+        self.assertEqual(ours.ratio_to(server_tables.Search(failed=300)), "over 6.6")
+        self.assertEqual(ours.ratio_to(server_tables.Search()), "-")
 
     def test_only_a_long_run_sets_the_most_nodes(self) -> None:
         tables = server_tables.ServerTables(argparse.Namespace(search_steps=6, trial_seconds=30, step_seconds=900,
@@ -119,11 +132,6 @@ class RecordsTest(unittest.TestCase):
         scan = "| scan, µs | 2.00 |" + " 3.00 |" * 4 + " **1.00** | 3.00 |"
         self.assertEqual((in_page.count(scan), in_readme.count(scan)), (3, 1))
         self.assertIn("ahead of all peers in 15. LMDB is faster in 3. <!--", in_readme)
-
-    def test_the_readme_shows_the_table_of_the_page(self) -> None:
-        page, readme = ((TOP / name).read_text().split("<!-- begin records -->\n")[1].split("\n<!-- end")[0]
-                        for name in ("docs/benchmarks.md", "README.md"))
-        self.assertEqual(readme, records_table.headline(page))
 
     def test_the_plot_has_logarithmic_axes(self) -> None:
         plot = size_plot.draw({"get": {"Strata": {16: 1, 1024: 2, 65536: 4}}})

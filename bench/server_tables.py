@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 from typing import Any
 
-from tables import table
+from tables import parse_table, table
 
 # The median of each metric, by workload and target.
 Results = dict[tuple[str, str], dict[str, float]]
@@ -104,9 +104,24 @@ class Search:
         passed, failed = (f"{nodes:,}" if nodes else "-" for nodes in (self.passed, self.failed))
         return [passed, failed + ("*" if self.generator_was_limit else "")]
 
+    def ratio_to(self, peer: "Search") -> str:
+        """A lower bound if the peer has only failed."""
+        if self.passed and peer.passed:
+            return f"{self.passed / peer.passed:.1f}"
+        return f"over {10 * self.passed // peer.failed / 10}" if self.passed and peer.failed else "-"
+
 
 def next_nodes(nodes: float) -> int:
     return max(1, int(float(f"{nodes:.2g}")))
+
+
+def kubernetes_headline(section: str) -> str:
+    """For the README: the table of ServerTables.kubernetes with its conditions, but without the failed runs."""
+    grid, conditions = section.split("\n\n")
+    head, _, *rows = parse_table(grid)
+    shown = [column for column, title in enumerate(head) if title != "Failed at"]
+    head, *rows = ([row[column] for column in shown] for row in (head, *rows))
+    return f"{table(rows, head)}\n\n{conditions}"
 
 
 class ServerTables:
@@ -198,8 +213,7 @@ class ServerTables:
             found = {name: self.search(name, members, nodes)
                      for name, nodes in zip(servers(self.args), starts)}
             ours, theirs = found["Strata"], found.get("etcd", Search())
-            rows.append([title, *ours.cells(), *theirs.cells(),
-                         f"{ours.passed / theirs.passed:.1f}" if ours.passed and theirs.passed else "-"])
+            rows.append([title, *ours.cells(), *theirs.cells(), ours.ratio_to(theirs)])
         args = self.args
         flags = [f" {who} `{text}`." for who, text in (("Both servers have", args.kubernetes_flags),
                                                        ("Strata has", args.kubernetes_strata_flags)) if text]

@@ -13,3 +13,8 @@ def table(rows: Iterable[Sequence[object]], header: list[str]) -> str:
 
     rule = "|" + "|".join(["-" * (widths[0] + 2)] + ["-" * (width + 1) + ":" for width in widths[1:]]) + "|"
     return "\n".join([line(header), rule, *map(line, body)])
+
+
+def parse_table(text: str) -> list[list[str]]:
+    """The cells of each line that `table` returned, including the header and the rule."""
+    return [[cell.strip() for cell in line.strip("|").split("|")] for line in text.splitlines()]
