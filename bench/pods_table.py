@@ -7,7 +7,7 @@ from tables import table
 
 # The median of each metric, by step.
 Steps = dict[str, dict[str, float]]
-STEPS = "list,compactions,restart,backup,restore,join,copy,codec"
+OPTIONAL_STEPS = ("backup", "restore", "join", "copy", "codec")
 COMPRESSION = "--backend-compression=zstd"
 # The steps that run under the write load.
 LOADED = {"steady": "nothing else", "list": "the list", "first compaction": "the first compaction",
@@ -36,7 +36,6 @@ ROWS: dict[str, Callable[[Steps], float]] = {
     "List of everything, MiB/s": metric("list", "rate"),
     "Peak private memory in the list, MiB": metric("list", "peak memory"),
 }
-OF_BACKUP = ("Restore, until it serves, s", "Backup, s", "Floor: its bytes at the copy's rate, s")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -44,6 +43,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--pods-etcd-size", nargs="*", default=["2GB"], help="etcd's; each needs four times the space")
     parser.add_argument("--pods-no-backup", nargs="*", default=[], metavar="SIZE",
                         help="those sizes that get no backup and no restore, which need space for the plain data")
+    parser.add_argument("--pods-no-join", nargs="*", default=[], metavar="SIZE",
+                        help="those sizes that get no new member, which may never catch up with a large etcd")
     parser.add_argument("--pods-rate", type=int, default=1000, help="updates a second during the steps")
     parser.add_argument("--pods-members", type=int, default=1)
     parser.add_argument("--pods-memory", help="each Strata member's memory limit, such as 8GiB; needs --cgroup")
@@ -53,18 +54,26 @@ def run(args: argparse.Namespace, program: str, flags: str, size: str) -> Steps:
     # etcd is meant to have its whole database in memory.
     is_limited = args.pods_memory and program != args.etcd
     limit = [f"--memory-limit={args.pods_memory}", f"--cgroup={args.cgroup}"] if is_limited else []
-    steps = STEPS.replace("backup,restore,", "") if size in args.pods_no_backup else STEPS
+    steps = "list,compactions,restart"
+    if size not in args.pods_no_backup:
+        steps += ",backup,restore"
+    if size not in args.pods_no_join:
+        steps += ",join"
+    if program != args.etcd:
+        steps += ",copy,codec"  # the floors
     return resumable(args, program, "run", "large", f"--server={program} {flags}".strip(), f"--size={size}",
                      "--history=50%", f"--rate={args.pods_rate}", f"--members={args.pods_members}", f"--steps={steps}",
                      f"--compact-every={args.compact_seconds}s", f"--warm-up={args.seconds}s", "--command-timeout=60s",
                      *limit)
 
 
-def cell(title: str, column: str, steps: Steps) -> str:
-    # etcd does not compress, so the codec is no floor for it.
-    if ("one core" in title and column.startswith("etcd")) or (title in OF_BACKUP and "backup" not in steps):
+def cell(title: str, steps: Steps) -> str:
+    try:
+        return number(ROWS[title](steps))
+    except KeyError as missing:
+        if missing.args[0] not in OPTIONAL_STEPS:
+            raise
         return "-"
-    return number(ROWS[title](steps))
 
 
 def writes(found: dict[str, float] | None) -> str:
@@ -78,7 +87,7 @@ def measure(args: argparse.Namespace) -> str:
     columns = {f"Strata, {size}": run(args, args.stratad, COMPRESSION, size) for size in args.pods_size}
     if args.etcd:
         columns |= {f"etcd, {size}": run(args, args.etcd, "", size) for size in args.pods_etcd_size}
-    rows = [[title, *(cell(title, name, steps) for name, steps in columns.items())] for title in ROWS]
+    rows = [[title, *(cell(title, steps) for steps in columns.values())] for title in ROWS]
     during = [[title, *(writes(steps.get(step)) for steps in columns.values())] for step, title in LOADED.items()
               if all("write p99" in steps[step] for steps in columns.values() if step in steps)]
     members = "One member" if args.pods_members == 1 else f"{args.pods_members} members"

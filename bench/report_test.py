@@ -13,6 +13,7 @@ import unittest
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "bench"))
 import cost_plot  # noqa: E402
+import pods_table  # noqa: E402
 import real_records  # noqa: E402
 import records_table  # noqa: E402
 import server_tables  # noqa: E402
@@ -62,6 +63,13 @@ class ReportTest(unittest.TestCase):
         self.assertEqual(ours.ratio_to(server_tables.Search(passed=300, failed=400)), "6.7")
         self.assertEqual(ours.ratio_to(server_tables.Search(failed=300)), "over 6.6")
         self.assertEqual(ours.ratio_to(server_tables.Search()), "-")
+
+    def test_a_step_that_was_left_out_has_no_figure(self) -> None:
+        steps = {"backup": {"time": 12.0, "file": 100.0}}
+        self.assertEqual(pods_table.cell("Backup, s", steps), "12.0")
+        self.assertEqual(pods_table.cell("A new member joins, s", steps), "-")
+        self.assertEqual(pods_table.cell("Floor: its bytes at the copy's rate, s", steps), "-")
+        self.assertRaises(KeyError, pods_table.cell, "Restart after kill -9, s", steps)
 
     def test_only_a_long_run_sets_the_most_nodes(self) -> None:
         tables = server_tables.ServerTables(argparse.Namespace(search_steps=6, trial_seconds=30, step_seconds=900,
