@@ -17,7 +17,9 @@ namespace strata::engine {
 class Arena {
  public:
   char* Allocate(size_t bytes) {
-    if (bytes > free_bytes_) return AllocateBlock(bytes);
+    if (bytes > free_bytes_) [[unlikely]] {
+      return AllocateBlock(bytes);
+    }
     char* const data = free_;
     free_ += bytes;
     free_bytes_ -= bytes;
@@ -43,7 +45,7 @@ class Arena {
   static constexpr size_t kBlockBytes = 256 << 10;
 
   // A request larger than a block gets its own, and the open block stays.
-  char* AllocateBlock(size_t bytes) {
+  [[gnu::noinline]] char* AllocateBlock(size_t bytes) {
     const size_t size = std::max(bytes, next_bytes_);
     auto block = std::make_unique_for_overwrite<char[]>(size);
     char* const data = block.get();

@@ -84,16 +84,17 @@ bool TakeMembers(const Field& field, std::vector<MemberId>* members) {
 
 }  // namespace
 
+char* StoreEntryHead(char* out, const Entry& entry) {
+  out = wire::StoreUint(out, kEntryType, static_cast<uint64_t>(entry.type));
+  out = wire::StoreUint(out, kEntryTerm, entry.term.value());
+  out = wire::StoreUint(out, kEntryIndex, entry.index.value());
+  if (entry.data.empty()) return out;
+  return wire::StoreLength(out, kEntryData, entry.data.size());
+}
+
 void AppendEntry(std::string* out, const Entry& entry) {
-  char head[4 * wire::kMaxHeadBytes];
-  char* at =
-      wire::StoreUint(head, kEntryType, static_cast<uint64_t>(entry.type));
-  at = wire::StoreUint(at, kEntryTerm, entry.term.value());
-  at = wire::StoreUint(at, kEntryIndex, entry.index.value());
-  if (!entry.data.empty()) {
-    at = wire::StoreLength(at, kEntryData, entry.data.size());
-  }
-  out->append(head, at - head).append(entry.data);
+  char head[kMaxEntryHeadBytes];
+  out->append(head, StoreEntryHead(head, entry) - head).append(entry.data);
 }
 
 std::string EncodeEntry(const Entry& entry) {

@@ -124,6 +124,10 @@ ConfChangeV2 AsV2(const ConfChange& change);
 // malformed input.
 std::string EncodeEntry(const Entry& entry);
 void AppendEntry(std::string* out, const Entry& entry);
+// Stores the part of an encoded entry that precedes its data, and returns the
+// end of that.
+inline constexpr size_t kMaxEntryHeadBytes = 40;
+char* StoreEntryHead(char* out, const Entry& entry);
 StatusOr<Entry> DecodeEntry(std::string_view bytes);
 std::string EncodeHardState(const HardState& state);
 StatusOr<HardState> DecodeHardState(std::string_view bytes);

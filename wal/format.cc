@@ -27,18 +27,24 @@ uint64_t LengthField(uint64_t body_bytes) {
   return pad == 0 ? body_bytes : body_bytes | kPadFlag | pad << 56;
 }
 
+constexpr size_t kMaxFrameHeadBytes = kLengthBytes + 3 * wire::kMaxHeadBytes;
+
+// Stores what precedes a record's data, and returns the end of that.
+inline char* StoreFrameHead(char* out, RecordType type, uint32_t crc,
+                            size_t data_bytes) {
+  char* const body = out + kLengthBytes;
+  char* at = wire::StoreUint(body, kType, static_cast<uint64_t>(type));
+  at = wire::StoreUint(at, kCrc, crc);
+  if (data_bytes > 0) at = wire::StoreLength(at, kData, data_bytes);
+  StoreLittle64(out, LengthField(at - body + data_bytes));
+  return at;
+}
+
 void AppendFrame(std::string* out, RecordType type, uint32_t crc,
                  std::string_view data) {
-  const auto number = static_cast<uint64_t>(type);
-  const uint64_t body_bytes =
-      2 + VarintSize(number) + VarintSize(crc) + wire::NonEmptySize(data);
-  char head[kLengthBytes + 3 * wire::kMaxHeadBytes];
-  StoreLittle64(head, LengthField(body_bytes));
-  char* at = wire::StoreUint(head + kLengthBytes, kType, number);
-  at = wire::StoreUint(at, kCrc, crc);
-  if (!data.empty()) at = wire::StoreLength(at, kData, data.size());
-  const size_t end =
-      out->size() + kLengthBytes + body_bytes + PadBytes(body_bytes);
+  char head[kMaxFrameHeadBytes];
+  const char* const at = StoreFrameHead(head, type, crc, data.size());
+  const size_t end = out->size() + RoundUpTo8(at - head + data.size());
   // One allocation at most, so that a failure leaves no part of a record.
   if (end > out->capacity()) out->reserve(std::max(end, 2 * out->capacity()));
   out->append(head, at - head).append(data).resize(end);
@@ -123,6 +129,18 @@ void AppendCrcRecord(std::string* out, uint32_t crc) {
   AppendFrame(out, RecordType::kCrc, crc, {});
 }
 
+EntryRecordHead::EntryRecordHead(const raft::Entry& entry, uint32_t crc) {
+  char head[raft::kMaxEntryHeadBytes] = {};
+  static_assert(kMaxFrameHeadBytes + sizeof head <= sizeof bytes_);
+  const size_t head_bytes = raft::StoreEntryHead(head, entry) - head;
+  crc_ = crc32c::Extend(crc32c::Extend(crc, {head, head_bytes}), entry.data);
+  char* const at = StoreFrameHead(bytes_.data(), RecordType::kEntry, crc_,
+                                  head_bytes + entry.data.size());
+  std::memcpy(at, head, sizeof head);
+  size_ = at - bytes_.data() + head_bytes;
+  record_bytes_ = RoundUpTo8(size_ + entry.data.size());
+}
+
 bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes) {
   // Pages are written back at different times, so the disk could get the real
   // head in one page and an unfinished copy in the next.
@@ -139,11 +157,13 @@ bool CanStoreUnsyncedRecords(uint64_t offset, uint64_t bytes,
          offset + kLongPlaceholderFrameBytes <= segment_bytes;
 }
 
-void StoreRecords(std::string_view records, char* out) {
+void StoreRecords(std::string_view records, char* out, std::string_view data) {
   const std::string_view placeholder =
-      records.size() <= kStoredPageBytes ? kPlaceholder : kLongPlaceholder;
+      records.size() + data.size() <= kStoredPageBytes ? kPlaceholder
+                                                       : kLongPlaceholder;
   StoreHead(placeholder.data(), out);
   records.copy(out + kPlaceholder.size(), records.size(), kPlaceholder.size());
+  data.copy(out + records.size(), data.size());
   StoreHead(records.data(), out);
 }
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_WAL_FORMAT_H_
 #define STRATA_WAL_FORMAT_H_
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -44,11 +45,31 @@ void AppendRecord(std::string* out, RecordType type, std::string_view data,
 // The record that starts a segment.
 void AppendCrcRecord(std::string* out, uint32_t crc);
 
-// Copies whole `records` over the zeros at `out`, in a mapped segment. If the
-// process is killed at any instruction, the segment has all of the records or
-// a torn tail (format.md, "Mapped writes"). REQUIRES: CanStoreRecords, or
-// CanStoreUnsyncedRecords in a log that defers its syncs
-void StoreRecords(std::string_view records, char* out);
+// The record of an entry, up to the entry's data, for a writer that copies the
+// data from where it is. Only the padding of zeros follows the data.
+class EntryRecordHead {
+ public:
+  // `crc` is the checksum before the record.
+  EntryRecordHead(const raft::Entry& entry, uint32_t crc);
+
+  std::string_view bytes() const { return {bytes_.data(), size_}; }
+  uint64_t record_bytes() const { return record_bytes_; }
+  uint32_t crc() const { return crc_; }  // after the record
+
+ private:
+  std::array<char, 96> bytes_;
+  size_t size_;
+  uint64_t record_bytes_;
+  uint32_t crc_;
+};
+
+// Copies whole `records`, or an EntryRecordHead and its `data`, over the zeros
+// at `out`, in a mapped segment. If the process is killed at any instruction,
+// the segment has all of the records or a torn tail (format.md, "Mapped
+// writes"). REQUIRES: CanStoreRecords, or CanStoreUnsyncedRecords in a log that
+// defers its syncs
+void StoreRecords(std::string_view records, char* out,
+                  std::string_view data = {});
 bool CanStoreRecords(uint64_t offset, uint64_t bytes, uint64_t segment_bytes);
 bool CanStoreUnsyncedRecords(uint64_t offset, uint64_t bytes,
                              uint64_t segment_bytes);

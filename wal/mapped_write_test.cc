@@ -28,13 +28,16 @@ namespace {
 
 // The contents of a segment between the instructions of StoreRecords, except
 // for the first and the last. Empty if a process cannot be single-stepped here.
-std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes) {
+// `alone` stores one entry from its head and its data.
+std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes,
+                                       bool alone = false) {
   const size_t segment_bytes = data_bytes < 4096 ? 16 << 10 : 68 << 10;
   std::string records;
   uint32_t crc = 0;
-  AppendRecord(&records, RecordType::kEntry, std::string(data_bytes, 'e'),
-               &crc);
-  AppendRecord(&records, RecordType::kState, "state", &crc);
+  const raft::Entry entry = MakeEntry(1, std::string(data_bytes, 'e'));
+  const EntryRecordHead head(entry, crc);
+  AppendRecord(&records, RecordType::kEntry, raft::EncodeEntry(entry), &crc);
+  if (!alone) AppendRecord(&records, RecordType::kState, "state", &crc);
   CHECK(CanStoreRecords(offset, records.size(), segment_bytes) ||
         CanStoreUnsyncedRecords(offset, records.size(), segment_bytes));
   auto* const shared =
@@ -47,7 +50,8 @@ std::vector<std::string> PartialStores(uint64_t offset, size_t data_bytes) {
   if (child == 0) {
     if (ptrace(PTRACE_TRACEME, 0, nullptr, nullptr) != 0) _exit(0);
     raise(SIGSTOP);
-    StoreRecords(records, shared + offset);
+    alone ? StoreRecords(head.bytes(), shared + offset, entry.data)
+          : StoreRecords(records, shared + offset);
     _exit(0);
   }
   std::vector<std::string> states;
@@ -71,7 +75,8 @@ int CountDamagedStores() {
   int damaged = 0;
   for (const uint64_t offset : {512, 776, 1008}) {
     for (const size_t bytes : {40, 700, 3000}) {
-      for (std::string& segment : PartialStores(offset, bytes)) {
+      for (std::string& segment :
+           PartialStores(offset, bytes, /*alone=*/offset == 776)) {
         damaged += IsTornAt(segment, offset) ? 0 : 1;
         // Check it as a reader that does not know the placeholder would.
         segment[offset + 15] = 1;
@@ -92,6 +97,9 @@ TEST(StoreRecordsTest, AKillAtAnyInstructionLeavesATornTail) {
 TEST(StoreRecordsTest, AKillInALongRecordLeavesATornTail) {
   std::vector<std::string> states = PartialStores(3000, 4100);
   if (states.empty()) GTEST_SKIP() << "ptrace is unavailable";
+  for (std::string& state : PartialStores(3000, 4100, /*alone=*/true)) {
+    states.push_back(std::move(state));
+  }
   for (std::string& segment : states) {
     EXPECT_TRUE(HasPlaceholder(segment, 3000));
     // As a reader that does not know the placeholder would see it.
@@ -104,6 +112,21 @@ TEST(StoreRecordsTest, APowerLossMayKeepThePlaceholderAndLaterSectors) {
   std::vector<std::string> states = PartialStores(512, 40);
   if (states.empty()) GTEST_SKIP() << "ptrace is unavailable";
   EXPECT_TRUE(IsTornAt(states[0].replace(1024, 9000, 9000, 'x'), 512));
+}
+
+TEST(StoreRecordsTest, AnEntryAloneHasTheUsualBytes) {
+  uint32_t crc = 0;
+  for (size_t bytes = 0; bytes < 300; ++bytes) {
+    const raft::Entry entry =
+        MakeEntry(UINT64_MAX >> bytes % 64, std::string(bytes, 'e'));
+    const EntryRecordHead head(entry, crc);
+    std::string usual;
+    AppendRecord(&usual, RecordType::kEntry, raft::EncodeEntry(entry), &crc);
+    std::string stored(head.record_bytes(), '\0');
+    StoreRecords(head.bytes(), stored.data(), entry.data);
+    ASSERT_EQ(stored, usual);
+    ASSERT_EQ(head.crc(), crc);
+  }
 }
 
 TEST(StoreRecordsTest, StaysWithinOnePage) {
@@ -146,6 +169,26 @@ class MappedLogTest : public testing::Test {
     return wal_->Write();
   }
 
+  DeferrableLog* deferrable() {
+    return dynamic_cast<DeferrableLog*>(wal_.get());
+  }
+
+  bool TryWrite(size_t bytes) {
+    raft::Entry entry = MakeEntry(entries_.size() + 1, std::string(bytes, 't'));
+    const uint64_t total = deferrable()->TryWrite(entry);
+    if (total == 0) return false;
+    EXPECT_EQ(total, wal_->GetStats().bytes_written);
+    entries_.push_back(std::move(entry));
+    return true;
+  }
+
+  // Afterwards the log has room for TryWrite.
+  void BeginBurst() {
+    deferrable()->DeferSyncs();
+    for (int i = 0; i < 100; ++i) ASSERT_EQ(Write(1000), Status::Ok());
+    ASSERT_TRUE(TryWrite(10) && TryWrite(10));
+  }
+
   static int CountMappings() {
     int count = 0;
     std::ifstream maps("/proc/self/maps");
@@ -179,13 +222,53 @@ TEST_F(MappedLogTest, MixesWithLargeWritesSyncsAndNewSegments) {
 }
 
 TEST_F(MappedLogTest, StoresLongRecordsWhileSyncsAreDeferred) {
-  dynamic_cast<DeferrableLog*>(wal_.get())->DeferSyncs();
+  deferrable()->DeferSyncs();
   for (size_t i = 1; i < 400; ++i) {
     ASSERT_EQ(Write(i * i * 37 % 40'000), Status::Ok());
   }
   wal_.reset();
   const auto log = ReadUnsyncedLog(Env::Posix(), directory_, LogIndex());
   EXPECT_TRUE(log.value().value().entries == entries_);
+}
+
+TEST_F(MappedLogTest, TryWriteTakesMostEntriesOfABurst) {
+  BeginBurst();
+  int refused = 0;
+  for (size_t i = 1; i < 12'000; ++i) {
+    const size_t bytes = i % 300 == 0 ? 5 * i : i * 37 % 700;
+    if (TryWrite(bytes)) continue;
+    ++refused;
+    ASSERT_EQ(Write(bytes), Status::Ok());
+  }
+  EXPECT_LT(refused, 1200);
+  EXPECT_EQ(wal_->GetStats().segments, 3U);
+  wal_.reset();
+  const auto log = ReadUnsyncedLog(Env::Posix(), directory_, LogIndex());
+  EXPECT_TRUE(log.value().value().entries == entries_);
+}
+
+TEST_F(MappedLogTest, TryWriteLeavesEverythingElseToWrite) {
+  EXPECT_FALSE(TryWrite(10)) << "syncs are not deferred";
+  BeginBurst();
+  wal_->AppendHardState(MakeState(1, entries_.size()));
+  EXPECT_FALSE(TryWrite(10)) << "a buffered record goes first";
+  CHECK_OK(wal_->Sync());
+  EXPECT_FALSE(TryWrite(10)) << "the burst has ended";
+  BeginBurst();
+  CHECK_OK(wal_->StartSegment());
+  EXPECT_FALSE(TryWrite(10)) << "the room was in the last segment";
+  BeginBurst();
+  wal_->Forget();
+  EXPECT_FALSE(TryWrite(10)) << "an erasure needs a new segment";
+}
+
+TEST_F(MappedLogTest, AFaultInTryWriteEndsTheBurst) {
+  BeginBurst();
+  std::filesystem::resize_file(JoinPath(directory_, SegmentName().ToString()),
+                               0);
+  EXPECT_FALSE(TryWrite(100));
+  EXPECT_EQ(Write(100), Status::Ok());
+  EXPECT_FALSE(deferrable()->defers_syncs());
 }
 
 TEST_F(MappedLogTest, AFaultFallsBackToASystemCall) {

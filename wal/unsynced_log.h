@@ -1,6 +1,7 @@
 #ifndef STRATA_WAL_UNSYNCED_LOG_H_
 #define STRATA_WAL_UNSYNCED_LOG_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -36,6 +37,10 @@ class DeferrableLog {
   virtual void DeferSyncs() = 0;
   // Any thread. If true, the database may take the entries written so far.
   virtual bool defers_syncs() const = 0;
+  // Like Append and Write for the next entry, but with one copy and no system
+  // call. Returns Wal::Stats::bytes_written. Returns 0 unless syncs are
+  // deferred and the last Write has left room; the caller then uses those two.
+  virtual uint64_t TryWrite(const raft::Entry& entry) = 0;
 
  protected:
   ~DeferrableLog() = default;

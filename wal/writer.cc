@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <functional>
 #include <utility>
 
 #include "base/host/fault_domain.h"
@@ -167,6 +168,39 @@ Status Writer::Write() {
   return pending_.empty() ? Status::Ok() : Put(/*sync=*/false);
 }
 
+// Growing the segment, preparing the next one and reacting to a low disk wait
+// for the next Put, which is at most one step of the window away.
+uint64_t Writer::TryWrite(const raft::Entry& entry) {
+  const std::string_view data = entry.data;
+  if (!deferred_ || end_ + data.size() >= room_end_ || window_ == nullptr ||
+      !dead_.ok() || !pending_.empty() || forget_requests_ != cut_request_ ||
+      FaultDomain::CurrentIsBroken()) [[unlikely]] {
+    return 0;
+  }
+  CHECK(entry.index == written_.last_index + 1 && entry.term > Term(0))
+      << "entry " << entry.index << " after " << written_.last_index;
+  const EntryRecordHead head(entry, written_.crc);
+  const uint64_t bytes = head.record_bytes();
+  if (end_ + bytes > std::min(room_end_, window_->ready()) ||
+      bytes > AppendWindow::kMaxBytes ||
+      !CanStoreUnsyncedRecords(end_, bytes, allocated_)) [[unlikely]] {
+    return 0;
+  }
+  char* const out = window_->Prepare(end_, bytes, allocated_);
+  const auto store = [&] { StoreRecords(head.bytes(), out, data); };
+  if (!TryAccess(std::cref(store))) [[unlikely]] {
+    torn_ = true;
+    room_end_ = 0;
+    return 0;
+  }
+  written_.crc = gathered_.crc = head.crc();
+  written_.last_index = gathered_.last_index = entry.index;
+  zeros_.CountEntry();
+  unsynced_ += bytes;
+  end_ += bytes;
+  return stats_.bytes_written += bytes;
+}
+
 void Writer::DeferSyncs() {
   if (!Syncs() || forgotten_ < forget_requests_ || !Sync().ok()) return;
   raft::HardState state = written_.hard_state;
@@ -198,6 +232,7 @@ Status Writer::EndDeferral() {
 // The buffered records become part of the log, whether or not they are synced.
 Status Writer::Put(bool sync) {
   const uint64_t bytes = pending_.size();
+  room_end_ = 0;
   if (Status status = Flush(sync); !status.ok()) {
     DropPending();
     return status;
@@ -211,6 +246,10 @@ Status Writer::Put(bool sync) {
   }
   PrepareNext();
   ReportState();
+  if (deferred_ && window_ != nullptr) {
+    room_end_ = std::min(window_->ready(), options_.segment_bytes);
+    if (fill_ != nullptr) fill_->Claim(room_end_);
+  }
   return Status::Ok();
 }
 

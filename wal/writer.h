@@ -65,6 +65,7 @@ class Writer final : public Wal, public DeferrableLog {
   uint64_t TotalBytes() const override;
   void DeferSyncs() override;
   bool defers_syncs() const override { return deferred_; }
+  uint64_t TryWrite(const raft::Entry& entry) override;
 
  private:
   File* tail() { return segments_.back().file.get(); }
@@ -144,6 +145,9 @@ class Writer final : public Wal, public DeferrableLog {
   // On the last segment. Null if that is short, or the Env is not Posix().
   std::unique_ptr<AppendWindow> window_;
   uint64_t unsynced_writes_ = 0;
+  // TryWrite may fill the last segment up to here: the last Put has succeeded,
+  // and left these bytes allocated, mapped and claimed from fill_.
+  uint64_t room_end_ = 0;
   // The last Forget that has begun a segment, and that segment's sequence.
   uint64_t cut_request_ = 0;
   uint64_t cut_sequence_ = 0;

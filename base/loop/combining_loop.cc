@@ -250,8 +250,13 @@ bool CombiningLoop::EnterIfIdle() {
 }
 
 void CombiningLoop::Leave() {
-  Finished finished;
   mutex_.Lock();
+  if (sleepers_.empty() && posted_.empty() && !enrollment_.broken())
+      [[likely]] {
+    runner_ = std::thread::id();
+    return mutex_.Unlock();
+  }
+  Finished finished;
   EndRun(&finished);
   FindRunner();
 }

@@ -39,6 +39,9 @@ class AppendWindow {
     return ready ? data_ + (offset - begin_) : nullptr;
   }
 
+  // Up to this offset, Prepare makes no system call.
+  uint64_t ready() const { return ready_; }
+
   // Whether pages are prepared in long steps. That is faster, but a sync then
   // writes more zeros in vain.
   void set_long_steps(bool long_steps) { long_steps_ = long_steps; }

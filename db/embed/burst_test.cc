@@ -1,7 +1,13 @@
 #include <gtest/gtest.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
+#include <atomic>
 #include <chrono>
+#include <csignal>
 #include <cstdint>
+#include <filesystem>
 #include <memory>
 #include <string>
 #include <thread>
@@ -115,6 +121,40 @@ TEST_P(BurstTest, AFullDiskDoesNotKeepTheStoreClosed) {
   after->SetCapacity(after->UsedBytes());
   const auto db = Db::Open("data", OptionsOn(after.get())).value();
   EXPECT_EQ(CountPuts(db.get()), puts_);
+}
+
+// Only real files are mapped, which gives a burst's entries a path of their
+// own.
+TEST(MappedBurstTest, AKilledProcessLosesNothing) {
+  const std::string directory = testing::TempDir() + "/mapped_burst";
+  const DbOptions options = {.durability = {.mode = DurabilityMode::kNone}};
+  const auto value_of = [](int64_t i) {
+    return std::to_string(i) + std::string(i * 37 % 9000, 'v');
+  };
+  std::filesystem::remove_all(directory);
+  auto* const acknowledged = static_cast<std::atomic<int64_t>*>(
+      mmap(nullptr, sizeof(int64_t), PROT_READ | PROT_WRITE,
+           MAP_SHARED | MAP_ANONYMOUS, -1, 0));
+  const pid_t child = fork();
+  ASSERT_GE(child, 0);
+  if (child == 0) {
+    const auto db = Db::Open(directory, options).value();
+    for (int in_burst = 0; in_burst < 1000; ++*acknowledged) {
+      CHECK_OK(db->Put("key", value_of(*acknowledged)));
+      in_burst +=
+          std::filesystem::exists(directory + "/member/wal/unsynced") ? 1 : 0;
+    }
+    raise(SIGKILL);
+  }
+  int status = 0;
+  ASSERT_EQ(waitpid(child, &status, 0), child);
+  ASSERT_EQ(WTERMSIG(status), SIGKILL);
+  const auto db = Db::Open(directory, options).value();
+  ASSERT_EQ(db->revision().value() - 1, *acknowledged);
+  for (int64_t i = 0; i < *acknowledged; ++i) {
+    ASSERT_EQ((*db->Get("key", Revision(i + 2)).value())->value, value_of(i));
+  }
+  munmap(acknowledged, sizeof(int64_t));
 }
 
 // A database of level 3.4 stores neither the term nor the voters.

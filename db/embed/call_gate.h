@@ -12,7 +12,7 @@
 namespace strata::embed {
 
 // The error of a call after Close. It equals etcd's for a stopped server.
-inline Status StoreClosedError() {
+[[gnu::cold]] inline Status StoreClosedError() {
   return errors::Stopped().WithHint("the store is closed");
 }
 
@@ -61,7 +61,7 @@ class CallGate {
 
   // A refused call is never counted, so a shard's count reaches zero only once
   // after Close.
-  std::atomic<uint64_t>* Enter() {
+  [[gnu::always_inline]] std::atomic<uint64_t>* Enter() {
     std::atomic<uint64_t>& shard = shards_.local();
     uint64_t state = shard.load(std::memory_order_relaxed);
     while (!closed_ && (state & kClosed) == 0) {
@@ -69,7 +69,7 @@ class CallGate {
     }
     return nullptr;
   }
-  void CountDrained() {
+  [[gnu::cold, gnu::noinline]] void CountDrained() {
     const MutexLock lock(&mutex_);
     ++drained_;
     changed_.NotifyAll();

@@ -26,6 +26,7 @@ bool IsTransient(const Status& failure) {
 void WriteGate::Open(engine::Store* store) {
   MutexLock lock(&mutex_);
   store_ = store;
+  UpdateIdle();
 }
 
 bool WriteGate::IsFull() const {
@@ -52,13 +53,14 @@ Status WriteGate::Enter(uint64_t bytes, bool may_wait) {
   }
   ++callers_;
   bytes_ += bytes;
+  UpdateIdle();
   return Status::Ok();
 }
 
-bool WriteGate::IsClear(uint64_t memtable_bytes) {
-  const MutexLock lock(&mutex_);
-  return store_ != nullptr && (failure_.ok() || IsTransient(failure_)) &&
-         callers_ == 0 && memtable_bytes < max_bytes_;
+void WriteGate::UpdateIdle() {
+  idle_.store(store_ != nullptr && callers_ == 0 &&
+                  (failure_.ok() || IsTransient(failure_)),
+              std::memory_order_release);
 }
 
 Status WriteGate::Wait() {
@@ -89,6 +91,7 @@ void WriteGate::Leave(uint64_t bytes) {
   MutexLock lock(&mutex_);
   --callers_;
   bytes_ -= bytes;
+  UpdateIdle();
   // The writer's bytes have moved to the memtable, so usually nothing was
   // freed.
   if (store_ == nullptr || (waiting_ > 0 && !IsFull())) changed_.NotifyAll();
@@ -99,6 +102,7 @@ void WriteGate::OnFlushDone(const Status& status) {
   if (!status.ok()) {
     ++failures_;
     if (failure_.ok() || IsTransient(failure_)) failure_ = status;
+    UpdateIdle();
   }
   if (waiting_ > 0) changed_.NotifyAll();
 }
@@ -106,6 +110,7 @@ void WriteGate::OnFlushDone(const Status& status) {
 void WriteGate::Close() {
   MutexLock lock(&mutex_);
   store_ = nullptr;
+  UpdateIdle();
   changed_.NotifyAll();
   while (callers_ > 0 || waiting_ > 0) changed_.Wait(&mutex_);
 }

@@ -1,6 +1,7 @@
 #ifndef STRATA_DB_EMBED_WRITE_GATE_H_
 #define STRATA_DB_EMBED_WRITE_GATE_H_
 
+#include <atomic>
 #include <cstdint>
 
 #include "base/mutex.h"
@@ -34,7 +35,9 @@ class WriteGate {
   // Whether no write is in progress, and Enter would succeed without waiting,
   // given the store's memtable_bytes(). A write that is not queued need not
   // enter.
-  bool IsClear(uint64_t memtable_bytes);
+  bool IsClear(uint64_t memtable_bytes) const {
+    return idle_.load(std::memory_order_acquire) && memtable_bytes < max_bytes_;
+  }
 
   // Call after each flush of the memtable, successful or not. Any thread.
   void OnFlushDone(const Status& status);
@@ -45,8 +48,11 @@ class WriteGate {
  private:
   bool IsFull() const REQUIRES(mutex_);
   Status Wait() REQUIRES(mutex_);
+  void UpdateIdle() REQUIRES(mutex_);
 
   const uint64_t max_bytes_;
+  // Open, without a writer or a permanent failure. Written under mutex_.
+  std::atomic<bool> idle_ = false;
 
   Mutex mutex_;
   CondVar changed_;

@@ -19,15 +19,18 @@ enum class CallKind {
   kWrite,
 };
 
-Status InheritedError();
+[[gnu::cold]] Status InheritedError();
 // The error of a call that `exception` has ended.
 Status CallError(FaultDomain* domain, const FaultDomain::Scope& scope,
                  CallKind kind, const std::exception& exception);
 
-inline Status AdmitCall(FaultDomain* domain, CallKind kind) {
+[[gnu::always_inline]] inline Status AdmitCall(FaultDomain* domain,
+                                               CallKind kind) {
   if (domain->inherited()) return InheritedError();
   const bool writes = kind == CallKind::kWrite;
-  if (domain->troubled()) RETURN_IF_ERROR(domain->Admit(writes));
+  if (domain->troubled()) [[unlikely]] {
+    RETURN_IF_ERROR(domain->Admit(writes));
+  }
   return !writes || HoldMemoryReserve() ? Status::Ok() : OutOfMemoryError();
 }
 

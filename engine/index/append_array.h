@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "base/check.h"
+#include "base/memory.h"
 
 namespace strata::engine {
 
@@ -35,18 +36,14 @@ class AppendArray {
 
   void Append(const T& item) {
     const size_t size = size_.load(std::memory_order_relaxed);
-    const auto [block, offset] = Locate(size);
-    CHECK_LT(block, kBlocks);
-    T* items = blocks_[block].load(std::memory_order_relaxed);
-    if (items == nullptr) {
-      items = new T[kFirst << block];
-      blocks_[block].store(items, std::memory_order_relaxed);
-    }
-    items[offset] = item;
+    if (next_ == block_end_) AddBlock(Locate(size).block);
+    *next_++ = item;
+    PrefetchLines(next_, kAheadBytes);
     size_.store(size + 1, std::memory_order_release);
   }
 
  private:
+  static constexpr size_t kAheadBytes = 128;
   static constexpr size_t kFirst = 256;
   static constexpr size_t kBlocks = 32;
 
@@ -61,6 +58,17 @@ class AppendArray {
                          static_cast<size_t>(std::bit_width(kFirst));
     return {block, shifted - (kFirst << block)};
   }
+
+  [[gnu::cold]] void AddBlock(size_t block) {
+    CHECK_LT(block, kBlocks);
+    next_ = new T[kFirst << block];
+    block_end_ = next_ + (kFirst << block);
+    blocks_[block].store(next_, std::memory_order_relaxed);
+  }
+
+  // Used only by the appending thread.
+  T* next_ = nullptr;
+  T* block_end_ = nullptr;
 
   std::atomic<size_t> size_{0};
   std::array<std::atomic<T*>, kBlocks> blocks_{};

@@ -39,15 +39,15 @@ class CAPABILITY("lock") RwLock {
     return false;
   }
   void Leave() {
-    --readers_.local();
+    --readers_[ThreadShards::ThreadNumber()];
     if (sleeping_) Wake();
   }
   template <typename Condition>
   void Await(const Condition& condition);
-  void AwaitEntry();
-  void AwaitTurn();
-  void AwaitReaders();
-  void Wake();
+  [[gnu::cold]] void AwaitEntry();
+  [[gnu::cold]] void AwaitTurn();
+  [[gnu::cold]] void AwaitReaders();
+  [[gnu::cold]] void Wake();
 
   ThreadShards readers_;
   std::atomic<bool> writer_ = false;    // holds the lock, or waits for readers

@@ -71,7 +71,7 @@ void AppliedState::AddToChecksum(Table table, std::string_view key,
   checksum_ = ExtendChecksum(checksum_, crc | uint64_t{erased ? 2U : 1U} << 32);
 }
 
-ChangeId AppliedState::NextChange() {
+inline ChangeId AppliedState::NextChange() {
   CHECK_LT(changes_, UINT32_MAX);
   return {keyspace_.revision() + 1, changes_++};
 }
@@ -97,20 +97,29 @@ Status AppliedState::Fail(Status error) {
 
 // --- the key table ---
 
-StatusOr<PutResult> AppliedState::Put(const PutRequest& request) {
-  RETURN_IF_ERROR(CheckLease(request.lease));
+// The result is large, so it is built in place.
+template <typename Result, typename Add>
+StatusOr<Result> AppliedState::ApplyAlone(const Add& add) {
   BeginEntry();
-  auto result = AddPut(request);
-  if (!result.ok()) return Fail(result.status());
-  EndChanges();
+  StatusOr<Result> result = Result();
+  if (Status added = add(&*result); added.ok()) {
+    EndChanges();
+  } else {
+    result = Fail(std::move(added));
+  }
   return result;
 }
 
-StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
-  PutResult result;
+StatusOr<PutResult> AppliedState::Put(const PutRequest& request) {
+  RETURN_IF_ERROR(CheckLease(request.lease));
+  return ApplyAlone<PutResult>(
+      [&](auto* result) { return AddPut(request, result); });
+}
+
+Status AppliedState::AddPut(const PutRequest& request, PutResult* result) {
   std::string_view value = request.value;
   LeaseId lease = request.lease;
-  RangeResult prev;
+  RangeResult& prev = result->prev;
   if (request.prev_kv || request.ignore_value || request.ignore_lease) {
     ASSIGN_OR_RETURN(prev, ReadRange(keyspace_, {.range = {request.key, {}}},
                                      ReadRevision()));
@@ -131,9 +140,9 @@ StatusOr<PutResult> AppliedState::AddPut(const PutRequest& request) {
   }
   Bump(&puts_);
   Bump(&put_bytes_, request.key.size() + value.size());
-  result.revision = ReadRevision();
-  if (request.prev_kv) result.prev = std::move(prev);
-  return result;
+  result->revision = ReadRevision();
+  if (!request.prev_kv && !prev.empty()) prev = {};
+  return Status::Ok();
 }
 
 // An entry that etcd has proposed may have any TTL, and has no time.
@@ -185,24 +194,21 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
 
 StatusOr<DeleteRangeResult> AppliedState::DeleteRange(
     const DeleteRangeRequest& request) {
-  BeginEntry();
-  auto result = AddDeletes(request);
-  if (!result.ok()) return Fail(result.status());
-  EndChanges();
-  return result;
+  return ApplyAlone<DeleteRangeResult>(
+      [&](auto* result) { return AddDeletes(request, result); });
 }
 
-StatusOr<DeleteRangeResult> AppliedState::AddDeletes(
-    const DeleteRangeRequest& request) {
-  DeleteRangeResult result;
+Status AppliedState::AddDeletes(const DeleteRangeRequest& request,
+                                DeleteRangeResult* result) {
   Bump(&deletes_);
   if (request.prev_kv) {
-    ASSIGN_OR_RETURN(result.prev, ReadRange(keyspace_, {.range = request.range},
-                                            ReadRevision()));
+    ASSIGN_OR_RETURN(
+        result->prev,
+        ReadRange(keyspace_, {.range = request.range}, ReadRevision()));
   }
   if (request.range.single()) {
     ASSIGN_OR_RETURN(const bool existed, WriteTombstone(request.range.key));
-    result.deleted = existed ? 1 : 0;
+    result->deleted = existed ? 1 : 0;
   } else {
     Arena copies;
     ASSIGN_OR_RETURN(const auto keys, damage_.Run([&] {
@@ -212,10 +218,10 @@ StatusOr<DeleteRangeResult> AppliedState::AddDeletes(
       ASSIGN_OR_RETURN(const bool existed, WriteTombstone(key));
       CHECK(existed) << "delete of a missing key";
     }
-    result.deleted = std::ssize(keys);
+    result->deleted = std::ssize(keys);
   }
-  result.revision = ReadRevision();
-  return result;
+  result->revision = ReadRevision();
+  return Status::Ok();
 }
 
 StatusOr<bool> AppliedState::WriteTombstone(std::string_view key) {

@@ -100,8 +100,9 @@ class AppliedState {
   // Refuses a lease that does not exist; 0 means no lease.
   Status CheckLease(LeaseId lease) const;
   // REQUIRES: the lease passes CheckLease
-  StatusOr<PutResult> AddPut(const PutRequest& request);
-  StatusOr<DeleteRangeResult> AddDeletes(const DeleteRangeRequest& request);
+  Status AddPut(const PutRequest& request, PutResult* result);
+  Status AddDeletes(const DeleteRangeRequest& request,
+                    DeleteRangeResult* result);
   // Shows the changes to readers. Returns the revision after them.
   Revision EndChanges();
   // Instead of EndChanges; returns `error`. After DataLoss the entry cannot be
@@ -110,6 +111,9 @@ class AppliedState {
   Status Fail(Status error);
 
  private:
+  // Makes one revision of what `add` changes.
+  template <typename Result, typename Add>
+  StatusOr<Result> ApplyAlone(const Add& add);
   ChangeId NextChange();
   Status Write(std::string_view key, std::string_view value, LeaseId lease);
   StatusOr<std::optional<DeadlineTime>> DeadlineOf(const PutRequest& request);

@@ -56,8 +56,9 @@ TEST(AppliedStateTest, AChangeIsSeenWhenItIsMade) {
 TEST(AppliedStateTest, SeveralChangesAtOneRevisionAreSeenTogether) {
   Bed bed;
   bed.state.BeginEntry();
-  CHECK_OK(bed.state.AddPut({.key = "a", .value = "1"}));
-  CHECK_OK(bed.state.AddPut({.key = "b", .value = "2"}));
+  PutResult result;
+  CHECK_OK(bed.state.AddPut({.key = "a", .value = "1"}, &result));
+  CHECK_OK(bed.state.AddPut({.key = "b", .value = "2"}, &result));
   EXPECT_EQ(bed.state.ReadRevision(), Revision(2));
   EXPECT_EQ(bed.Get("a"), "");
   EXPECT_EQ(bed.state.EndChanges(), Revision(2));

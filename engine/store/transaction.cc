@@ -167,11 +167,13 @@ StatusOr<OpResult> Transaction::ApplyOp(const Op& op) {
     return OpResult(std::move(result));
   }
   if (const auto* put = std::get_if<PutRequest>(&op)) {
-    ASSIGN_OR_RETURN(PutResult result, state_->AddPut(*put));
+    PutResult result;
+    RETURN_IF_ERROR(state_->AddPut(*put, &result));
     return OpResult(std::move(result));
   }
   if (const auto* erase = std::get_if<DeleteRangeRequest>(&op)) {
-    ASSIGN_OR_RETURN(DeleteRangeResult result, state_->AddDeletes(*erase));
+    DeleteRangeResult result;
+    RETURN_IF_ERROR(state_->AddDeletes(*erase, &result));
     return OpResult(std::move(result));
   }
   const auto& nested = std::get<std::unique_ptr<TxnRequest>>(op);

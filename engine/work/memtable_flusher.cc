@@ -56,7 +56,7 @@ void MemtableFlusher::EndEntry(LogIndex index, Term term, uint64_t checksum) {
   active_->EndEntry(index, term, checksum);
   applied_.store(index.value(), std::memory_order_release);
   entry_open_ = false;
-  entry_ended_.NotifyAll();
+  if (std::exchange(entry_awaited_, false)) entry_ended_.NotifyAll();
   MaybeFreeze();
 }
 
@@ -310,7 +310,10 @@ Status MemtableFlusher::FlushAll() {
   uint64_t memtables;  // excludes memtables frozen later
   {
     const MutexLock lock(&mutex_);
-    while (entry_open_) FaultDomain::Wait(&entry_ended_, &mutex_);
+    while (entry_open_) {
+      entry_awaited_ = true;
+      FaultDomain::Wait(&entry_ended_, &mutex_);
+    }
     if (active_->dirty()) Freeze();
     memtables = frozen_.size();
   }

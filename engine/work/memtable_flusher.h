@@ -149,6 +149,7 @@ class MemtableFlusher {
   mutable Mutex mutex_;
   CondVar entry_ended_;
   bool entry_open_ GUARDED_BY(mutex_) = false;
+  bool entry_awaited_ GUARDED_BY(mutex_) = false;
   bool freeze_wanted_ GUARDED_BY(mutex_) = false;
   bool timer_set_ GUARDED_BY(mutex_) = false;
   bool flush_posted_ GUARDED_BY(mutex_) = false;

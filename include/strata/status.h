@@ -52,7 +52,7 @@ class [[nodiscard]] Status {
 
   static Status Ok() { return Status(); }
 
-  bool ok() const { return code_ == Code::kOk; }
+  bool ok() const { return __builtin_expect(code_ == Code::kOk, true); }
   Code code() const { return code_; }
   const std::string& message() const;
 
@@ -88,13 +88,14 @@ class [[nodiscard]] Status {
   }
 
  private:
-  // Nearly every Status is OK, so the code for errors is not inline.
+  // Nearly every Status is OK, so the code for errors is not inline, and the
+  // compiler is told to keep the calls to it out of the usual path.
   struct Text;
   struct DeleteMessage {
-    void operator()(const Text* text) const;
+    [[gnu::cold]] void operator()(const Text* text) const;
   };
   using Message = std::unique_ptr<const Text, DeleteMessage>;
-  Message CopyMessage() const;
+  [[gnu::cold]] Message CopyMessage() const;
 
   Code code_ = Code::kOk;
   Reason reason_ = Reason::kNone;
@@ -140,7 +141,7 @@ class [[nodiscard]] StatusOr {
                             !std::is_same_v<std::decay_t<U>, StatusOr>>>
   StatusOr(U&& value) : value_(std::forward<U>(value)) {}  // NOLINT: implicit
 
-  bool ok() const { return value_.has_value(); }
+  bool ok() const { return __builtin_expect(value_.has_value(), true); }
   const Status& status() const { return status_; }
   std::string ToString() const { return status_.ToString(); }
 

@@ -140,8 +140,10 @@ std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
     result = ReportDamage();
   }
   EndBatch();
-  const Duration took = loop_->Now() - began;
-  if (slow_log_.IsSlow(took)) LogSlowWrite(took);
+  if (slow_log_.has_logger()) {
+    const Duration took = loop_->Now() - began;
+    if (slow_log_.IsSlow(took)) LogSlowWrite(took);
+  }
   return result;
 }
 

@@ -153,13 +153,21 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
   if (!failed_.ok()) return failed_;
   entry->term = term_;
   entry->index = last_index_ + 1;
-  encoded_.clear();
-  raft::AppendEntry(&encoded_, *entry);
-  wal_->AppendEncoded(entry->index, term_, encoded_);
-  if (!InBurst() || last_index_.value() % kEntriesPerBurstState == 0) {
-    wal_->AppendHardState(hard_state());
+  const bool logs_state = last_index_.value() % kEntriesPerBurstState == 0;
+  uint64_t log_bytes = 0;
+  if (had_burst_ && !logs_state && !NeedsSync(sync)) {
+    log_bytes = deferrable_->TryWrite(*entry);
   }
-  RETURN_IF_ERROR(WriteAppended(/*requests=*/1, NeedsSync(sync)));
+  if (log_bytes > 0) [[likely]] {
+    unsynced_.store(true, std::memory_order_release);
+    counters_->log_bytes.store(log_bytes, std::memory_order_relaxed);
+  } else {
+    encoded_.clear();
+    raft::AppendEntry(&encoded_, *entry);
+    wal_->AppendEncoded(entry->index, term_, encoded_);
+    if (logs_state || !InBurst()) wal_->AppendHardState(hard_state());
+    RETURN_IF_ERROR(WriteAppended(/*requests=*/1, NeedsSync(sync)));
+  }
   last_index_ = entry->index;
   committed_.store(last_index_.value(), std::memory_order_release);
   return Status::Ok();

@@ -31,6 +31,8 @@ class SlowLog {
       : expected_(expected), clock_(clock), logger_(logger) {}
 
   Time Now() const { return clock_->Now(); }
+  // If false, no line would be seen, so the work need not be timed.
+  bool has_logger() const { return has_logger_; }
   bool IsSlow(Duration took) const {
     return expected_ > Duration::zero() && took > expected_;
   }
@@ -66,6 +68,7 @@ class SlowLog {
   const Duration expected_;
   Loop* const clock_;
   Logger* const logger_;
+  const bool has_logger_ = logger_ != Logger::Null();
   std::atomic<uint64_t> slow_applies_{0};
   std::atomic<Time> leader_changed_ = Time::min();
   Mutex mutex_;
