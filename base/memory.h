@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -30,6 +31,18 @@ inline void PrefetchLines(const void* begin, size_t bytes) {
     // effect, and removes the calls to it.
     asm volatile("");
   }
+}
+
+// Copies `bytes` to `to`. A key of 16 to 32 bytes needs no call.
+[[gnu::always_inline]] inline void CopyShort(std::string_view bytes, char* to) {
+  constexpr size_t kPiece = 16;
+  const size_t size = bytes.size();
+  if (size < kPiece || size > 2 * kPiece) {
+    bytes.copy(to, size);
+    return;
+  }
+  std::memcpy(to, bytes.data(), kPiece);
+  std::memcpy(to + size - kPiece, bytes.data() + size - kPiece, kPiece);
 }
 
 // Bytes of memory that the process may use: the machine's total, or the lowest

@@ -20,6 +20,11 @@ thread_local size_t last_walk_keys = 0;
 }  // namespace
 
 struct Iterator::State {
+  State(std::shared_ptr<const ViewSource> view, const IteratorOptions& options)
+      : source(std::move(view)),
+        reader(source->NewPageReader(options.keys_only)),
+        bounds(api::KeyBounds::Of(options)) {}
+
   // Call when the iterator leaves its page from `at`.
   void CountKeys(const KeyValue* at) {
     walked += 1 + static_cast<size_t>(reverse ? &page.kvs.back() - at
@@ -43,10 +48,7 @@ Iterator::Iterator(std::shared_ptr<const ViewSource> source,
     return;
   }
   revision_ = source->revision();
-  state_ = std::make_unique<State>();
-  state_->reader = source->NewPageReader(options.keys_only);
-  state_->source = std::move(source);
-  state_->bounds = api::KeyBounds::Of(options);
+  state_ = std::make_unique<State>(std::move(source), options);
 }
 
 Iterator::Iterator(Status error) : status_(std::move(error)) {}
@@ -112,8 +114,9 @@ void Iterator::Load(std::string_view from, bool reverse, bool continues) try {
     }
     return;
   }
-  if (from.data() != state_->from.data()) state_->from = from;
-  from = state_->from;
+  if (!state_->page.kvs.empty() && from.data() != state_->from.data()) {
+    from = state_->from.assign(from);
+  }
   std::string_view begin = state_->bounds.begin;
   std::string_view end = state_->bounds.end;
   if (!reverse) {

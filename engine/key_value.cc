@@ -1,5 +1,7 @@
 #include "engine/key_value.h"
 
+#include <type_traits>
+
 #include "base/bytes.h"
 #include "base/wire.h"
 
@@ -51,14 +53,23 @@ class OrderedFields {
       : at_(bytes.data()), end_(at_ + bytes.size()) {}
 
   bool done() const { return at_ == end_; }
+  // Whether any `count` numbers end before the message does.
+  bool HasRoomFor(ptrdiff_t count) const { return end_ - at_ >= 11 * count; }
+  template <bool kChecksEnd = true>
   [[gnu::always_inline]] bool Number(Field field, uint64_t* number,
                                      wire::Type type = wire::Type::kVarint) {
     const auto tag =
         static_cast<char>(field << 3 | static_cast<uint32_t>(type));
-    if (done() || *at_ != tag) return false;
+    if ((kChecksEnd && done()) || *at_ != tag) [[unlikely]] {
+      return false;
+    }
     uint64_t value = 0;
     const char* at = at_ + 1;
-    for (int shift = 0; at != end_ && shift < 64; shift += 7) {
+#pragma GCC unroll 10
+    for (int shift = 0; shift < 64; shift += 7) {
+      if (kChecksEnd && at == end_) [[unlikely]] {
+        return false;
+      }
       const auto byte = static_cast<uint8_t>(*at++);
       value |= uint64_t{byte & 0x7fU} << shift;
       if (byte >= 0x80) continue;
@@ -131,10 +142,14 @@ bool DecodeUsualKeyValue(std::string_view bytes, KeyValue* kv) {
   uint64_t version = 0;
   uint64_t lease = 0;
   OrderedFields fields(bytes);
-  if (!fields.Bytes(kKey, &kv->key) ||
-      !fields.Number(kCreateRevision, &create) ||
-      !fields.Number(kModRevision, &mod) ||
-      !fields.Number(kVersion, &version)) {
+  if (!fields.Bytes(kKey, &kv->key)) return false;
+  const auto numbers = [&](auto checks_end) {
+    return fields.Number<checks_end>(kCreateRevision, &create) &&
+           fields.Number<checks_end>(kModRevision, &mod) &&
+           fields.Number<checks_end>(kVersion, &version);
+  };
+  if (!(fields.HasRoomFor(3) ? numbers(std::false_type())
+                             : numbers(std::true_type()))) {
     return false;
   }
   if (!fields.Bytes(kValue, &kv->value)) kv->value = {};

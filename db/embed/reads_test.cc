@@ -76,6 +76,27 @@ TEST_F(CursorIteratorTest, MatchesAModelDuringWritesAndCompactions) {
   }
 }
 
+TEST_F(CursorIteratorTest, IteratorsEndInAnyOrderBeforeAndAfterTheDb) {
+  std::map<uint64_t, std::pair<Iterator, std::string>> open;
+  for (int round = 0; round < 300; ++round) {
+    const std::string value = std::to_string(round) + std::string(200, 'v');
+    CHECK_OK(db_->Put("head", value));
+    if (round % 50 == 0) CHECK_OK(db_->Compact(db_->revision()));
+    open.erase(random_.Below(10));
+    open.try_emplace(random_.Below(10), db_->NewIterator(), value);
+    for (auto& [number, held] : open) {
+      held.first.Seek("head");
+      ASSERT_EQ(held.first.value(), held.second) << held.first.status();
+    }
+  }
+  db_.reset();
+  for (auto& [number, held] : open) {
+    EXPECT_EQ(held.first.value(), held.second);
+    held.first.SeekToFirst();
+    EXPECT_FALSE(held.first.status().ok());
+  }
+}
+
 TEST_F(CursorIteratorTest, FinishesItsPageAfterTheDbIsDestroyedAndThenFails) {
   Iterator it = db_->NewIterator();
   it.SeekToFirst();

@@ -18,23 +18,37 @@ class CursorPageReader : public PageReader {
  public:
   CursorPageReader(CallGate* calls, const engine::Keyspace* keyspace,
                    Revision revision, bool keys_only)
-      : calls_(calls), cursor_(keyspace, revision, keys_only) {}
+      : calls_(calls),
+        keyspace_(keyspace),
+        revision_(revision),
+        keys_only_(keys_only) {}
+  ~CursorPageReader() override {
+    const CallGate::Call call(calls_);
+    if (call.refused() || cursor_ == nullptr) return;
+    keyspace_->cursors.Return(std::move(cursor_));
+  }
 
   Status Read(const Request& request, Page* page) override {
     constexpr std::string_view kNoEnd("\0", 1);
     const CallGate::Call call(calls_);
     if (call.refused()) return StoreClosedError();
-    if (!request.continues) cursor_.Restart(request.expected_keys);
+    if (cursor_ == nullptr) {
+      cursor_ = keyspace_->cursors.Take(revision_, keys_only_);
+    }
+    if (!request.continues) cursor_->Restart(request.expected_keys);
     const KeyRange range = {request.begin,
                             request.end.empty() ? kNoEnd : request.end};
     ASSIGN_OR_RETURN(page->more,
-                     cursor_.Read(range, request.reverse, &page->kvs));
+                     cursor_->Read(range, request.reverse, &page->kvs));
     return Status::Ok();
   }
 
  private:
   CallGate* const calls_;
-  engine::RangeCursor cursor_;  // reads only inside a Call
+  const engine::Keyspace* const keyspace_;  // valid only inside a Call
+  const Revision revision_;
+  const bool keys_only_;
+  std::unique_ptr<engine::RangeCursor> cursor_;  // reads only inside a Call
 };
 
 }  // namespace
@@ -44,27 +58,32 @@ std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
                                             keys_only);
 }
 
-const engine::PinnedReader* ViewPins::Add(
-    std::shared_ptr<engine::PinnedReader> reader) {
-  const engine::PinnedReader* const added = reader.get();
-  const MutexLock lock(&mutex_);
-  readers_.emplace(added, std::move(reader));
-  return added;
+ViewPins::Hold::Hold(std::shared_ptr<ViewPins> pins,
+                     std::shared_ptr<engine::PinnedReader> reader)
+    : pins_(std::move(pins)), reader_(std::move(reader)) {
+  const MutexLock lock(&pins_->mutex_);
+  link_ = &pins_->first_;
+  next_ = std::exchange(*link_, this);
+  if (next_ != nullptr) next_->link_ = &next_;
 }
 
-void ViewPins::Remove(const engine::PinnedReader* reader) {
-  const MutexLock lock(&mutex_);
-  readers_.erase(reader);
+// The reader is released under the mutex, so that Close waits for that.
+ViewPins::Hold::~Hold() {
+  const MutexLock lock(&pins_->mutex_);
+  if (reader_ == nullptr) return;
+  *link_ = next_;
+  if (next_ != nullptr) next_->link_ = link_;
+  reader_.reset();
 }
 
 bool ViewPins::empty() const {
   const MutexLock lock(&mutex_);
-  return readers_.empty();
+  return first_ == nullptr;
 }
 
 void ViewPins::Close() {
   const MutexLock lock(&mutex_);
-  readers_.clear();
+  for (; first_ != nullptr; first_ = first_->next_) first_->reader_.reset();
 }
 
 Status CheckRangeRequest(const RangeRequest& request) {

@@ -2,7 +2,6 @@
 #define STRATA_DB_EMBED_VIEWS_H_
 
 #include <memory>
-#include <unordered_map>
 #include <utility>
 
 #include "base/mutex.h"
@@ -17,17 +16,32 @@ namespace strata::embed {
 // Thread-safe.
 class ViewPins {
  public:
-  const engine::PinnedReader* Add(std::shared_ptr<engine::PinnedReader> reader);
-  void Remove(const engine::PinnedReader* reader);
+  // Holds one reader until its own destruction, or Close.
+  class Hold {
+   public:
+    Hold(std::shared_ptr<ViewPins> pins,
+         std::shared_ptr<engine::PinnedReader> reader);
+    ~Hold();
+    Hold(const Hold&) = delete;
+    Hold& operator=(const Hold&) = delete;
+
+   private:
+    friend class ViewPins;
+    // Shared with the Db, which may be destroyed first. Its mutex guards the
+    // rest.
+    const std::shared_ptr<ViewPins> pins_;
+    std::shared_ptr<engine::PinnedReader> reader_;  // null: not in the list
+    Hold* next_ = nullptr;
+    Hold** link_ = nullptr;  // the pointer to this one
+  };
+
   bool empty() const;
   // Call when no call is in progress any more, before the store is destroyed.
   void Close();
 
  private:
   mutable Mutex mutex_;
-  std::unordered_map<const engine::PinnedReader*,
-                     std::shared_ptr<engine::PinnedReader>>
-      readers_ GUARDED_BY(mutex_);
+  Hold* first_ GUARDED_BY(mutex_) = nullptr;
 };
 
 // One revision of an embedded store, held against compaction. Thread-safe.
@@ -37,24 +51,22 @@ class LocalView : public ViewSource {
   LocalView(std::shared_ptr<CallGate> calls, std::shared_ptr<ViewPins> pins,
             std::shared_ptr<engine::PinnedReader> reader, Revision revision)
       : calls_(std::move(calls)),
-        pins_(std::move(pins)),
-        reader_(pins_->Add(std::move(reader))),
+        reader_(reader.get()),
         keyspace_(reader_->keyspace()),
-        revision_(revision) {}
-  ~LocalView() override { pins_->Remove(reader_); }
+        revision_(revision),
+        hold_(std::move(pins), std::move(reader)) {}
 
   Revision revision() const override { return revision_; }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
 
  private:
-  // Both are shared with the Db, which may be destroyed first.
-  const std::shared_ptr<CallGate> calls_;
-  const std::shared_ptr<ViewPins> pins_;
+  const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
   // Both are valid only inside a Call.
   const engine::PinnedReader* const reader_;
   const engine::Keyspace* const keyspace_;
   const Revision revision_;
+  mutable ViewPins::Hold hold_;
 };
 
 // Refuses a request that a server would refuse before reading.

@@ -109,6 +109,8 @@ class Delta::Cursor final : public LayerCursor {
     if (delta_->summary_.last < since_.changed) return false;
     if (reverse_ && key.empty()) {
       if (!Enter(delta_->last_leaf_)) return false;
+    } else if (SeekInLeaf(key)) {
+      return Next();
     } else {
       const Place place = delta_->Locate(key);
       leaf_ = skips() ? RecentLeaf(place) : place.leaf_;
@@ -131,6 +133,14 @@ class Delta::Cursor final : public LayerCursor {
   }
 
  private:
+  // A seek often stays in the cursor's leaf: at the head of a queue, and in a
+  // walk that resumes after a change. Leaves split, but are never freed.
+  bool SeekInLeaf(std::string_view key) {
+    if (leaf_ == nullptr || skips()) return false;
+    bool found = false;
+    gap_ = leaf_->entries.LowerBound(key, &found);
+    return found || (gap_ > 0 && gap_ < leaf_->entries.size());
+  }
   size_t FirstGap() const { return reverse_ ? leaf_->entries.size() : 0; }
   const Leaf* RecentLeaf(const Place& from) const {
     return delta_->RecentLeaf(delta_->root_, 0, &from, since_, reverse_);
@@ -181,7 +191,8 @@ void* Delta::Allocate(size_t bytes) {
   return memory;
 }
 
-Delta::Place Delta::Locate(std::string_view key) const {
+[[gnu::noinline, gnu::flatten]] Delta::Place Delta::Locate(
+    std::string_view key) const {
   Place place;
   void* node = root_;
   for (size_t level = 0; level < height_; ++level) {
@@ -194,6 +205,26 @@ Delta::Place Delta::Locate(std::string_view key) const {
   PrefetchLines(node, sizeof(Leaf));
   place.leaf_ = static_cast<Leaf*>(node);
   place.slot_ = place.leaf_->entries.LowerBound(key, &place.found_);
+  return place;
+}
+
+Delta::Place Delta::LocateToAdd(std::string_view key) const {
+  const size_t size = last_leaf_->entries.size();
+  if (size == 0 ||
+      CompareKeys(key, last_leaf_->entries[size - 1]->key()) <= 0) {
+    return Locate(key);
+  }
+  Place place;
+  void* node = root_;
+  for (size_t level = 0; level < height_; ++level) {
+    auto* const inner = static_cast<Inner*>(node);
+    place.nodes_[level] = inner;
+    place.children_[level] = static_cast<uint8_t>(inner->size() - 1);
+    node = inner->children[inner->size() - 1].node;
+  }
+  place.leaf_ = last_leaf_;
+  place.slot_ = size;
+  place.found_ = false;
   return place;
 }
 
@@ -273,7 +304,7 @@ void Delta::Count(const Place& place, Rank added, Revision revision) {
 
 // One step towards a free slot in a full leaf: splits the lowest node on the
 // path whose parent has space, or else adds a root.
-void Delta::Split(const Place& place, Entry* coming) {
+[[gnu::noinline]] void Delta::Split(const Place& place, Entry* coming) {
   constexpr size_t kHalf = kDeltaFanout / 2;
   size_t level = height_;
   while (level > 0 && place.nodes_[level - 1]->separators.full()) --level;

@@ -38,6 +38,8 @@ class Delta final : public Layer {
   Delta();
 
   Place Locate(std::string_view key) const;
+  // The same, and quicker for keys that arrive in order.
+  Place LocateToAdd(std::string_view key) const;
   // Prefetches the places of at most kWarmKeys keys.
   void WarmPlaces(std::span<const std::string_view> keys) const;
   // Adds the newest change of `change`, whose live_before counts only if the
@@ -79,8 +81,8 @@ class Delta final : public Layer {
   void Read(const Leaf& leaf, size_t slot, KeyRecord* record) const;
 
   Arena arena_;
-  Arena node_arena_;  // apart from the entries, so that a search touches few
-                      // pages
+  // Apart from the entries, so that a search touches few pages.
+  Arena node_arena_;
   uint64_t bytes_ = 0;
   Leaf* last_leaf_;
   void* root_;

@@ -12,7 +12,7 @@ constexpr uint64_t kSkipKeys = 32;
 
 }  // namespace
 
-inline Status KeyCursor::Resolve() {
+Status KeyCursor::Resolve() {
   record_ = nullptr;
   for (size_t i = 0; i < merged_.size(); ++i) {
     const KeyRecord* record = &merged_[i];
@@ -35,7 +35,7 @@ Status KeyCursor::Seek(std::string_view key) {
   return Resolve();
 }
 
-Status KeyCursor::Next() {
+Status KeyCursor::NextAfterMissing() {
   // Attempts that skip nothing become rarer.
   const bool skips = missing_ >= kSkipKeys && std::has_single_bit(missing_);
   RETURN_IF_ERROR(skips ? SkipDeleted() : merged_.Next());

@@ -30,7 +30,24 @@ class KeyCursor {
   // Moves to the first key >= `key` or, in reverse, to the last key < `key`. An
   // empty key is no bound.
   Status Seek(std::string_view key);
-  Status Next();
+  [[gnu::always_inline]] Status Next() {
+    if (record_ == nullptr) return NextAfterMissing();
+    RETURN_IF_ERROR(merged_.Next());
+    if (!Valid() || merged_[0].newest.id > at_ || !merged_[0].live())
+        [[unlikely]] {
+      return Resolve();
+    }
+    record_ = &merged_[0];
+    return Status::Ok();
+  }
+  // Makes this a new cursor for `at`, unless that needs other layers.
+  // REQUIRES: it was made without `changed_since`
+  bool Renew(ChangeId at) {
+    if (index_.LayersUpTo(at.main).size() != merged_.layers()) return false;
+    at_ = at;
+    merged_.EndWalk();
+    return true;
+  }
 
   bool Valid() const { return merged_.Valid(); }
   // Both REQUIRE: Valid()
@@ -40,10 +57,11 @@ class KeyCursor {
 
  private:
   Status Resolve();
+  Status NextAfterMissing();
   Status SkipDeleted();
 
   const KeyIndex& index_;
-  const ChangeId at_;
+  ChangeId at_;
   const bool reverse_;
   MergeCursor merged_;
   const KeyRecord* record_ = nullptr;

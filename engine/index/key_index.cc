@@ -78,10 +78,11 @@ void KeyIndex::BeginChange(ChangeId id) {
 }
 
 template <typename Complete>
-Status KeyIndex::Add(KeyRecord* change, const Complete& complete) {
+[[gnu::flatten]] Status KeyIndex::Add(KeyRecord* change,
+                                      const Complete& complete) {
   const HashedKey key(change->key);
   WarmFilters(layers_, key);
-  Delta::Place place = delta_->Locate(key.key);
+  Delta::Place place = delta_->LocateToAdd(key.key);
   KeyState previous;
   if (const KeyState* const known = place.newest()) {
     previous = *known;

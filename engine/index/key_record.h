@@ -45,6 +45,8 @@ enum class RowDetail : uint8_t {
   kValue,  // all: the key table need not be read
 };
 
+inline constexpr uint32_t kNoPosition = UINT32_MAX;
+
 // The changes of one key in one layer of the index. It borrows from the layer,
 // and from the cursor or RecordBuffer with which it was read.
 struct KeyRecord {
@@ -82,8 +84,11 @@ struct KeyRecord {
   std::string_view value = {};  // empty unless `detail` is kValue
   RowDetail detail = RowDetail::kState;
   bool live_before = false;  // the key exists in the layers below
-  uint64_t older = 0;        // the number of changes before `newest`
-  uint64_t older_at = 0;     // their location, which `layer` interprets
+  // From a cursor over runs: the record's number among those of all the runs,
+  // which stays the same until they are merged. Only a hint.
+  uint32_t position = kNoPosition;
+  uint64_t older = 0;     // the number of changes before `newest`
+  uint64_t older_at = 0;  // their location, which `layer` interprets
   const Layer* layer = nullptr;
 };
 

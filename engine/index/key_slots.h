@@ -41,18 +41,22 @@ inline int CompareKeys(std::string_view a, std::string_view b) {
   return int{a.size() > size} - int{b.size() > size};
 }
 
-// How many of `size` sorted heads are below `head`. It reads one head of each
-// cache line, and then those of one line. No load depends on another, so the
-// CPU waits for memory once, and not at each step as in a binary search.
-inline size_t CountHeadsBelow(const uint64_t* heads, size_t size,
-                              uint64_t head) {
+// How many of the sorted heads are below `head`. It reads one head of each
+// cache line, and then those of one line, without a branch. No load of a round
+// depends on another, so the CPU waits for memory once, and not at each step as
+// in a binary search.
+template <size_t kHeads>
+size_t CountHeadsBelow(const uint64_t (&heads)[kHeads], uint64_t head) {
   constexpr size_t kLine = 8;
+  static_assert(kHeads % kLine == 0);
   size_t lines = 0;
-  for (size_t i = kLine - 1; i < size; i += kLine)
-    lines += heads[i] < head ? 1 : 0;
+#pragma GCC unroll 8
+  for (size_t i = kLine; i < kHeads; i += kLine)
+    lines += heads[i - 1] < head ? 1 : 0;
   size_t count = lines * kLine;
-  const size_t end = std::min(count + kLine - 1, size);
-  for (size_t i = count; i < end; ++i) count += heads[i] < head ? 1 : 0;
+#pragma GCC unroll 8
+  for (size_t i = 0; i < kLine; ++i)
+    count += heads[lines * kLine + i] < head ? 1 : 0;
   return count;
 }
 
@@ -81,6 +85,8 @@ inline size_t CommonOfKeys(std::string_view a, std::string_view b) {
 template <typename T, size_t kCapacity, bool kScattered>
 class KeySlots {
  public:
+  KeySlots() { std::ranges::fill(heads_, kUnusedHead); }
+
   size_t size() const { return size_; }
   bool full() const { return size_ == kCapacity; }
   T* operator[](size_t i) const { return items_[i]; }
@@ -92,11 +98,11 @@ class KeySlots {
     const int side = CompareCommon(key);
     if (side != 0) return side < 0 ? 0 : size_;
     const uint64_t head = HeadOfKey(key, common_);
-    size_t low = CountHeadsBelow(heads_, size_, head);
+    size_t low = CountHeadsBelow(heads_, head);
     size_t high = low;
     while (high < size_ && heads_[high] == head) ++high;
     for (size_t step = 0; low < high; ++step) {
-      if (step % 3 == 0) WarmPivots(low, high);
+      if (step % 3 == 0 && high - low > 1) WarmPivots(low, high);
       const size_t middle = (low + high) / 2;
       const int order = CompareKeys(items_[middle]->key(), key);
       *equal = order == 0;
@@ -134,12 +140,16 @@ class KeySlots {
   // REQUIRES: the keys are equal
   void Replace(size_t slot, T* item) { items_[slot] = item; }
 
-  T* PopBack() { return items_[--size_]; }
+  T* PopBack() {
+    heads_[--size_] = kUnusedHead;
+    return items_[size_];
+  }
 
   // Moves the slots from `from` on to the empty `to`.
   void MoveTail(size_t from, KeySlots* to) {
     for (size_t i = 0; i < size_; ++i) PrefetchLines(items_[i], 2 * sizeof(T));
     std::copy(items_ + from, items_ + size_, to->items_);
+    std::fill(heads_ + from, heads_ + size_, kUnusedHead);
     to->size_ = static_cast<uint32_t>(size_ - from);
     size_ = static_cast<uint32_t>(from);
     Rehead();
@@ -184,11 +194,12 @@ class KeySlots {
   // not read it from the first key.
   static constexpr size_t kInline = 72;
   static constexpr size_t kWarmKeyBytes = 64;  // after the common prefix
+  static constexpr uint64_t kUnusedHead = UINT64_MAX;  // is below no other
 
   uint32_t size_ = 0;
   uint32_t common_ = 0;  // bytes that all keys begin with
   char inline_[kInline];
-  uint64_t heads_[kCapacity];
+  uint64_t heads_[RoundUpTo8(kCapacity)];
   T* items_[kCapacity];
 };
 

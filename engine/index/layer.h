@@ -67,12 +67,19 @@ class LayerCursor {
   // Lets the cursor skip records whose changes do not reach `since`. It still
   // returns those that share a leaf with one that does. Call before Seek.
   void SkipBefore(Recency since) { since_ = since; }
+  // The positions() of the layers below, for KeyRecord::position.
+  void CountFrom(uint64_t position) { first_position_ = position; }
+  // The next Seek does not continue the walk so far, so that walk is no reason
+  // to read ahead.
+  void EndWalk() { walk_ended_ = true; }
 
  protected:
   bool skips() const { return since_.changed > Revision(0); }
 
   KeyRecord record_;
   Recency since_;
+  uint64_t first_position_ = 0;
+  bool walk_ended_ = false;
 };
 
 // The changes of a span of revisions, sorted by key: a Delta or a SortedRun.

@@ -1,5 +1,7 @@
 #include "engine/index/memtable.h"
 
+#include <algorithm>
+
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "engine/checksum.h"
@@ -20,7 +22,8 @@ char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
     CHECK_EQ(starts_[starts_.size() - 1] + id.sub, values_.size());
   }
   char* data = arena_.Allocate(value_bytes);
-  PrefetchLines(data + value_bytes, 256);  // for the next change
+  // The next change is likely to have about this size.
+  PrefetchLines(data + value_bytes, value_bytes < 256 ? 256 : 1024);
   values_.Append({data, static_cast<uint32_t>(value_bytes), tombstone});
   CountChange(value_bytes);
   return data;
@@ -53,6 +56,19 @@ std::optional<std::string_view> Memtable::Find(ChangeId id) const {
   if (at >= values_.size()) return std::nullopt;
   const Value& value = values_[at];
   return std::string_view(value.data, value.size);
+}
+
+void Memtable::PrefetchAfter(ChangeId id) const {
+  constexpr size_t kEntriesBytes = 192, kMaxRowBytes = 1024, kSlackBytes = 128;
+  const auto revision = static_cast<size_t>(id.main - first_);
+  if (revision >= starts_.size()) return;
+  const uint64_t& start = starts_[revision];
+  if (start + id.sub >= values_.size()) return;
+  const Value& value = values_[start + id.sub];
+  PrefetchLines(&start, kEntriesBytes);
+  PrefetchLines(&value, kEntriesBytes);
+  PrefetchLines(value.data + value.size,
+                std::min(value.size + kSlackBytes, kMaxRowBytes));
 }
 
 size_t Memtable::CountAt(Revision main) const {

@@ -54,6 +54,9 @@ class Memtable {
   bool Covers(Revision main) const { return main >= first_; }
   // Nothing if the memtable does not have the change.
   std::optional<std::string_view> Find(ChangeId id) const;
+  // Begins to fetch what was written after a change. A reader of a queue or a
+  // log wants that next. REQUIRES: Covers(id.main)
+  void PrefetchAfter(ChangeId id) const;
   // The number of changes of revision `main`, which must be complete.
   size_t CountAt(Revision main) const;
 

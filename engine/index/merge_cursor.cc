@@ -9,9 +9,12 @@ namespace strata::engine {
 MergeCursor::MergeCursor(LayerSpan layers, bool reverse, Recency since)
     : reverse_(reverse) {
   sources_.reserve(layers.size());
+  uint64_t positions = 0;
   for (const auto& layer : layers) {
     sources_.push_back({layer->NewCursor(reverse), sources_.size()});
     sources_.back().cursor->SkipBefore(since);
+    sources_.back().cursor->CountFrom(positions);
+    positions += layer->positions();
   }
 }
 
@@ -51,13 +54,7 @@ Status MergeCursor::Seek(std::string_view key) {
   return Status::Ok();
 }
 
-Status MergeCursor::Next() {
-  if (valid_ == 1 && matches_ == 1) {
-    matches_ = 0;
-    ASSIGN_OR_RETURN(const bool valid, sources_[0].cursor->Next());
-    valid_ = matches_ = valid ? 1 : 0;
-    return Status::Ok();
-  }
+Status MergeCursor::NextOfSeveral() {
   for (size_t i = std::exchange(matches_, 0); i-- > 0;) {
     ASSIGN_OR_RETURN(const bool valid, sources_[i].cursor->Next());
     Reorder(i, valid);

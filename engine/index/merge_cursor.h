@@ -18,7 +18,17 @@ class MergeCursor {
 
   // See LayerCursor. After an error the cursor is invalid.
   Status Seek(std::string_view key);
-  Status Next();
+  [[gnu::always_inline]] Status Next() {
+    if (valid_ != 1 || matches_ != 1) return NextOfSeveral();
+    matches_ = 0;
+    ASSIGN_OR_RETURN(const bool valid, sources_[0].cursor->Next());
+    valid_ = matches_ = valid ? 1 : 0;
+    return Status::Ok();
+  }
+  void EndWalk() {
+    for (const Source& source : sources_) source.cursor->EndWalk();
+  }
+  size_t layers() const { return sources_.size(); }
   bool Valid() const { return matches_ > 0; }
 
   // The records of the current key, the newest layer's first.
@@ -40,6 +50,7 @@ class MergeCursor {
     bool equals_next = false;  // it is at the same key as the next source
   };
 
+  Status NextOfSeveral();
   // Sorts source `i`, which has moved, into those after it.
   void Reorder(size_t i, bool valid);
   void CountMatches();

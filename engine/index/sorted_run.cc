@@ -146,11 +146,13 @@ class SortedRun::Cursor final : public LayerCursor {
       : run_(run), reverse_(reverse), ahead_(run, reverse) {}
 
   StatusOr<bool> Seek(std::string_view key) override {
+    if (std::exchange(walk_ended_, false)) ahead_.Restart();
     if (run_->footer_.leaves == 0 || run_->summary_.last < since_.changed) {
       return false;
     }
-    if (key.empty() || !run_->Spans(key)) {
-      if (!key.empty() && (key > run_->largest_) != reverse_) return false;
+    const bool after = CompareKeys(key, run_->largest_) > 0;
+    if (after || key.empty() || CompareKeys(key, run_->smallest_) < 0) {
+      if (!key.empty() && after != reverse_) return false;
       return MoveTo(reverse_ ? run_->footer_.leaves - 1 : 0);
     }
     Slot slot;
@@ -164,12 +166,13 @@ class SortedRun::Cursor final : public LayerCursor {
     gap_ = slot.number;
     if (gap_ > kLeafSlots / 2 || reverse_) WarmNextLeaf();
     if (reverse_ || !slot.equal) return Next();
-    ++gap_;
+    SetPosition(gap_++);
     return true;
   }
 
   StatusOr<bool> Next() override {
     if (gap_ == (reverse_ ? 0 : leaf_.size)) return MoveTo(next_leaf());
+    SetPosition(reverse_ ? gap_ - 1 : gap_);
     if (!reverse_ && gap_ == leaf_.next) return NextInOrder();
     if (!run_->ReadRecord(&leaf_, reverse_ ? --gap_ : gap_++, &buffer_,
                           &record_)) {
@@ -196,6 +199,10 @@ class SortedRun::Cursor final : public LayerCursor {
     record_.layer = run_;
     leaf_.next = ++gap_;
     return true;
+  }
+  void SetPosition(size_t slot) {
+    record_.position = static_cast<uint32_t>(first_position_ +
+                                             leaf_.number * kLeafSlots + slot);
   }
   uint64_t next_leaf() const {
     return reverse_ ? uint64_t{leaf_.number} - 1 : uint64_t{leaf_.number} + 1;

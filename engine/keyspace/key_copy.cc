@@ -69,15 +69,18 @@ StatusOr<KeyCopy> CopyIndexedRow(const Keyspace& keyspace,
                                  std::shared_ptr<const ReadState> state,
                                  const WantedRow& row,
                                  const CachedRow& cached) {
-  RowPlace place =
-      row.tag == cached.tag ? cached.place : keyspace.cache.Find(row.tag);
-  if (place.mark != RowPlace::MarkOf(row.state.id)) place = {};
-  if (place.known() && cached.stamped_at < row.at) keyspace.cache.Restamp(row);
+  const uint32_t tag = row.tag();
+  RowPlace place = tag == cached.tag ? cached.place : keyspace.cache.Find(tag);
+  if (place.mark != RowPlace::MarkOf(row.id())) place = {};
+  if (place.known() && cached.stamped_at < row.at) {
+    keyspace.cache.Restamp(tag, row.stamp());
+  }
   RowMemory memory;
   RowReader reader(keyspace, std::move(state), {&row, 1}, {&place, 1}, &memory,
                    /*max_bytes=*/1);
   KeyValue kv;
-  RETURN_IF_ERROR(reader.Next(&kv));
+  size_t located = 1;
+  RETURN_IF_ERROR(reader.Read({&kv, 1}, &located).status());
   return memory.Release(kv);
 }
 
@@ -108,7 +111,7 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
     if (found && record.Serves(/*keys_only=*/false)) {
       return KeyCopy::Of(record.ToKeyValue(/*keys_only=*/false));
     }
-    if (found) indexed = WantedRow::Of(key, record, at);
+    if (found) indexed.emplace(key, record, at);
     state = keyspace.state;
   }
   if (indexed) {

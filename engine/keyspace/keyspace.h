@@ -18,6 +18,7 @@
 #include "engine/keyspace/history_pins.h"
 #include "engine/keyspace/row_cache.h"
 #include "engine/keyspace/rw_lock.h"
+#include "engine/keyspace/spare_cursors.h"
 
 namespace strata::engine {
 
@@ -79,6 +80,7 @@ struct Keyspace {
   // The revision that reads see. Written by the apply thread.
   std::atomic<int64_t> newest{1};
   mutable ThreadShards ranges;
+  mutable SpareCursors cursors{this};
 };
 
 }  // namespace strata::engine

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "base/memory.h"
+#include "engine/index/read_probe.h"
 
 namespace strata::engine {
 namespace {
@@ -30,6 +32,7 @@ char* RangeCursor::RowMemory::Allocate(size_t size) {
 StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
                                  std::vector<KeyValue>* page) {
   keyspace_->CountRanges(1);
+  ++failed_reads_;
   page->clear();
   if (next_ == selected_.size()) {
     expects_ = expects_ && !positioned_;
@@ -38,7 +41,11 @@ StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
                                DamageRecovery::Wait::kIfShort);
     if (!more.ok()) return more;
     limit_ = std::clamp(2 * limit_, 2 * kFirstPageKeys, kPageKeys);
-    if (unread_.empty()) return more;
+    copied_bytes_ += bytes_;
+    if (unread_.empty()) {
+      --failed_reads_;
+      return *more;
+    }
     more_ = *more;
     selected_.clear();
     next_ = next_unread_ = located_ = 0;
@@ -49,6 +56,7 @@ StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
     Restart();
     return status;
   }
+  --failed_reads_;
   return more_ || next_ < selected_.size();
 }
 
@@ -75,7 +83,9 @@ StatusOr<bool> RangeCursor::Select(const KeyRange& range, bool reverse,
 Status RangeCursor::Position(std::string_view from, bool reverse) {
   const KeyIndex& index = keyspace_->index;
   const bool positioned = std::exchange(positioned_, false);
-  if (!keys_ || generation_ != index.generation() || reverse_ != reverse) {
+  const bool renewed = std::exchange(renewed_, false);
+  if (!keys_ || generation_ != index.generation() || reverse_ != reverse ||
+      (renewed && !keys_->Renew(EndOf(revision_)))) {
     keys_.emplace(index, EndOf(revision_), reverse);
     generation_ = index.generation();
     reverse_ = reverse;
@@ -86,20 +96,30 @@ Status RangeCursor::Position(std::string_view from, bool reverse) {
   return keys_->Seek(from);
 }
 
-[[gnu::always_inline]] inline char* RangeCursor::Allocate(size_t bytes) {
-  char* const to = bytes_ + bytes <= first_bytes_.size()
+[[gnu::always_inline]] inline std::string_view RangeCursor::Keep(
+    std::string_view bytes) {
+  const size_t size = bytes.size();
+  char* const to = bytes_ + size <= first_bytes_.size()
                        ? first_bytes_.data() + bytes_
-                       : arena_.Allocate(bytes);
-  bytes_ += bytes;
-  return to;
+                       : arena_.Allocate(size);
+  bytes_ += size;
+  CopyShort(bytes, to);
+  return {to, size};
 }
 
-[[gnu::always_inline]] inline void RangeCursor::Keep(KeyValue* kv) {
-  const size_t key_bytes = kv->key.size();
-  const size_t bytes = key_bytes + kv->value.size();
-  char* const to = Allocate(bytes);
-  kv->key = {to, kv->key.copy(to, key_bytes)};
-  kv->value = {to + key_bytes, kv->value.copy(to + key_bytes, bytes)};
+bool RangeCursor::KeepRecent(const KeyRecord& record, KeyValue* kv) {
+  const ChangeId id = record.newest.id;
+  const Memtable* const memtable = keyspace_->state->MemtableOf(id.main);
+  if (memtable == nullptr || keys_only_) return false;
+  ProbeRead();
+  const std::optional<std::string_view> row = memtable->Find(id);
+  memtable->PrefetchAfter(id);
+  if (row && bytes_ + row->size() <= kExpectedRowBytes &&
+      DecodeUsualKeyValue(Keep(*row), kv)) [[likely]] {
+    return true;
+  }
+  *kv = {};
+  return false;
 }
 
 StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
@@ -113,15 +133,16 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
     }
     if (steps == limits::kRangeChunkKeys) return Stop::kPause;
     const KeyRecord* const record = keys.record();
-    if (record != nullptr && record->Serves(keys_only_)) {
-      Keep(&(page->emplace_back() = record->ToKeyValue(keys_only_)));
-    } else if (record != nullptr) {
-      if (unread_.empty()) unread_.reserve(page->capacity());
-      const std::string_view key = record->key;
-      char* const to = Allocate(key.size());
-      unread_.push_back(
-          WantedRow::Of({to, key.copy(to, key.size())}, *record, revision_));
-      page->emplace_back();
+    if (record != nullptr) {
+      KeyValue& kv = page->emplace_back();
+      if (record->Serves(keys_only_)) {
+        kv = record->ToKeyValue(keys_only_);
+        kv.key = Keep(kv.key);
+        kv.value = kv.value.empty() ? "" : Keep(kv.value);
+      } else if (!expects_ || !unread_.empty() || !KeepRecent(*record, &kv)) {
+        if (unread_.empty()) unread_.reserve(page->capacity());
+        unread_.emplace_back(Keep(record->key), *record, revision_);
+      }
     }
     if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
     RETURN_IF_ERROR(keys.Next());
@@ -140,26 +161,24 @@ Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
   RowReader reader(*keyspace_, keyspace_->CurrentState(),
                    std::span(unread_).subspan(next_unread_),
                    std::span(places_).subspan(next_unread_), &rows_, max_bytes);
-  size_t keys = 0;
-  for (; !reader.full(); ++keys) {
-    if (keys == page->size()) {
-      if (next_ == selected_.size()) break;
-      page->push_back(selected_[next_++]);
-    }
-    KeyValue& kv = (*page)[keys];
-    if (kv.key.data() != nullptr) continue;
-    if (next_unread_++ == located_) {
-      reader.Locate(ReadState::kLocateKeys);
-      located_ += ReadState::kLocateKeys;
-    }
-    RETURN_IF_ERROR(reader.Next(&kv));
-    if (keys_only_) kv.value = {};
-  }
-  if (keys < page->size()) {
-    selected_.assign(page->begin() + static_cast<ptrdiff_t>(keys), page->end());
+  const std::span<KeyValue> entries =
+      page->empty() ? std::span(selected_).subspan(next_) : *page;
+  ASSIGN_OR_RETURN(const size_t keys, reader.Read(entries, &located_));
+  const auto end = entries.first(keys).end();
+  if (page->empty()) {
+    page->assign(entries.begin(), end);
+    next_ += keys;
+  } else {
+    selected_.assign(end, entries.end());
     page->resize(keys);
   }
+  if (keys_only_) {
+    for (KeyValue& kv : *page) kv.value = {};
+  }
+  next_unread_ += reader.rows();
+  located_ -= std::min(located_, reader.rows());
   row_bytes_ += reader.bytes();
+  copied_bytes_ += reader.bytes();
   return Status::Ok();
 }
 

@@ -31,12 +31,25 @@ class RangeCursor {
   // A page has at most this many keys. Its bytes from the index, and those from
   // the key table, each end with the key that passes this many. It stays in the
   // CPU cache until the caller has read it.
-  static constexpr size_t kPageKeys = 256;
+  static constexpr size_t kPageKeys = RowCache::kFindRows;
   static constexpr size_t kPageBytes = 64 << 10;
 
   // The caller holds `revision` against compaction (PinnedReader).
   RangeCursor(const Keyspace* keyspace, Revision revision, bool keys_only)
       : keyspace_(keyspace), revision_(revision), keys_only_(keys_only) {}
+
+  // Whether every Read has succeeded, and the cursor's buffers are still small.
+  bool reusable() const {
+    return failed_reads_ == 0 && copied_bytes_ <= kReusableBytes;
+  }
+  // Makes this a new cursor of the same keyspace. REQUIRES: reusable()
+  void Renew(Revision revision, bool keys_only) {
+    revision_ = revision;
+    keys_only_ = keys_only;
+    renewed_ = true;
+    copied_bytes_ = 0;
+    Restart();
+  }
 
   // Call before a Read that does not continue the previous one. Its page is
   // short, as few keys may be wanted. Later pages grow. `expected_keys` is a
@@ -60,6 +73,7 @@ class RangeCursor {
  private:
   static constexpr size_t kFirstPageKeys = 4;
   static constexpr size_t kMaxExpectedKeys = 32;
+  static constexpr size_t kReusableBytes = 32 << 10;
   enum class Stop { kEnd, kFull, kPause };
   // Most pages need one allocation, whose memory the next page uses again.
   class RowMemory final : public RowReader::Memory {
@@ -83,20 +97,27 @@ class RangeCursor {
       REQUIRES_SHARED(keyspace_->lock);
   StatusOr<Stop> Walk(const KeyRange& range, std::vector<KeyValue>* page)
       REQUIRES_SHARED(keyspace_->lock);
+  // Copies the row of `record` to `kv`, if a memtable has it and it is likely
+  // to be read. That needs neither the cache nor a checksum.
+  bool KeepRecent(const KeyRecord& record, KeyValue* kv)
+      REQUIRES_SHARED(keyspace_->lock);
   // Reads the rows of the new selection in `page` or, if that is empty, of the
   // next keys of selected_. The keys that do not fit wait in selected_.
   Status ReadRows(std::vector<KeyValue>* page);
-  char* Allocate(size_t bytes);  // for the selection
-  void Keep(KeyValue* kv);
+  // Returns a copy that lives as long as the selection.
+  std::string_view Keep(std::string_view bytes);
 
   const Keyspace* const keyspace_;
-  const Revision revision_;
-  const bool keys_only_;
+  Revision revision_;
+  bool keys_only_;
+  uint64_t failed_reads_ = 0;  // includes one in progress, which may throw
+  uint64_t copied_bytes_ = 0;
   size_t limit_ = kFirstPageKeys;  // of the next selection
   bool expects_ = false;  // all keys of the selection are likely to be read
 
   std::optional<KeyCursor> keys_;
   bool reverse_ = false;
+  bool renewed_ = false;  // keys_ is from before Renew
   // Whether keys_ is at the selection's last key, given that the index still
   // has this generation and number of changes.
   bool positioned_ = false;
@@ -116,7 +137,7 @@ class RangeCursor {
   std::vector<WantedRow> unread_;
   std::vector<RowPlace> places_;  // of those
   size_t next_unread_ = 0;
-  size_t located_ = 0;  // RowReader::Locate has seen the rows before this one
+  size_t located_ = 0;  // see RowReader::Read; counts from next_unread_
   RowMemory rows_;
   uint64_t row_bytes_ = 0;  // since Restart
 };

@@ -7,11 +7,16 @@
 #include <memory>
 #include <mutex>
 
+#include "base/check.h"
+
 namespace strata::engine {
 namespace {
 
 constexpr size_t kWays = 3;
 constexpr size_t kGroupBuckets = 4;
+// A third more than RowsThatFit, for the unused slots of the index's leaves.
+constexpr size_t kListedPerBucket = 2;
+constexpr size_t kBytesPerBucket = 64 + kListedPerBucket * sizeof(uint64_t);
 constexpr uint64_t kFirstBuckets = 128;
 // The size of a huge page, which saves the reads most of their TLB misses.
 constexpr uint64_t kMaxSegmentBytes = 2 << 20;
@@ -54,7 +59,8 @@ struct alignas(64) RowCache::Bucket {
 RowCache::Table RowCache::Table::WithBuckets(uint64_t count) {
   // The CPU fetches aligned pairs of lines. A large buffer is aligned.
   constexpr size_t kPairBytes = 2 * sizeof(Bucket);
-  const size_t bytes = count * sizeof(Bucket);
+  static_assert(sizeof(Bucket) == 64);
+  const size_t bytes = count * kBytesPerBucket;
   size_t space = bytes < kMaxSegmentBytes ? bytes + kPairBytes : bytes;
   Table table = {.memory = NewLargeBuffer(space)};
   void* start = table.memory.get();
@@ -64,7 +70,16 @@ RowCache::Table RowCache::Table::WithBuckets(uint64_t count) {
   table.buckets = static_cast<Bucket*>(start);
   table.count = count;
   std::uninitialized_default_construct_n(table.buckets, count);
+  table.listed = {
+      reinterpret_cast<std::atomic<uint64_t>*>(table.buckets + count),
+      count * kListedPerBucket};
+  std::uninitialized_value_construct(table.listed.begin(), table.listed.end());
   return table;
+}
+
+inline void RowCache::Table::List(uint32_t position, uint64_t packed) const {
+  if (position >= listed.size()) return;
+  listed[position].store(packed, std::memory_order_release);
 }
 
 inline RowCache::Bucket* RowCache::Table::BucketOf(uint32_t tag) const {
@@ -118,9 +133,7 @@ inline const char* RowCache::SegmentOf(uint64_t offset) const {
   return index < segments_.size() ? segments_[index].get() : nullptr;
 }
 
-inline RowPlace RowCache::Unpack(const Slot* slot) const {
-  if (slot == nullptr) return {};
-  const uint64_t packed = slot->place.load(std::memory_order_acquire);
+[[gnu::always_inline]] inline RowPlace RowCache::Unpack(uint64_t packed) const {
   RowPlace place = {
       .offset = packed / kOffsetUnit % RowPlace::kOffsetEnd,
       .size = static_cast<uint32_t>(packed % RowPlace::kSizeEnd),
@@ -135,41 +148,62 @@ inline RowPlace RowCache::Unpack(const Slot* slot) const {
 RowPlace RowCache::Find(uint32_t tag, RowStamp* stamp) const {
   const ReaderLock lock(&lock_);
   const Slot* const slot = table_.Find(tag);
-  if (slot != nullptr && stamp != nullptr) {
+  if (slot == nullptr) return {};
+  if (stamp != nullptr) {
     stamp->bits = slot->stamp.load(std::memory_order_relaxed);
   }
-  return Unpack(slot);
+  return Unpack(slot->place.load(std::memory_order_acquire));
 }
 
-void RowCache::Restamp(const WantedRow& row) {
+void RowCache::Restamp(uint32_t tag, RowStamp stamp) {
   const ReaderLock lock(&lock_);
-  if (Slot* const slot = table_.Find(row.tag)) {
+  if (Slot* const slot = table_.Find(tag)) {
+    slot->stamp.store(stamp.bits, std::memory_order_relaxed);
+  }
+}
+
+inline RowPlace RowCache::FindAndList(const WantedRow& row,
+                                      uint32_t tag) const {
+  Slot* const slot = table_.Find(tag);
+  if (slot == nullptr) return {};
+  const uint64_t packed = slot->place.load(std::memory_order_acquire);
+  const RowPlace place = Unpack(packed);
+  if (!place.known() || place.mark != RowPlace::MarkOf(row.id())) return {};
+  if (slot->stamp.load(std::memory_order_relaxed) == 0) {
     slot->stamp.store(row.stamp().bits, std::memory_order_relaxed);
   }
+  table_.List(row.position, packed);
+  return place;
 }
 
 void RowCache::Find(std::span<const WantedRow> rows,
                     std::span<RowPlace> places) const {
   constexpr size_t kAheadRows = 16;
+  CHECK_LE(rows.size(), kFindRows);
   const ReaderLock lock(&lock_);
-  if (table_.count == 0) {
-    std::ranges::fill(places, RowPlace());
-    return;
+  struct Unlisted {
+    uint32_t row;
+    uint32_t tag;
+  };
+  std::array<Unlisted, kFindRows> unlisted;
+  size_t count = 0;
+  const auto listed = table_.listed;
+  for (uint32_t i = 0; i < rows.size(); ++i) {
+    const WantedRow& row = rows[i];
+    places[i] =
+        Unpack(row.position < listed.size()
+                   ? listed[row.position].load(std::memory_order_acquire)
+                   : 0);
+    if (places[i].known() && places[i].mark == RowPlace::MarkOf(row.id()))
+      continue;
+    if (table_.count > 0) unlisted[count++] = {i, row.tag()};
   }
-  for (size_t i = 0; i < std::min(kAheadRows, rows.size()); ++i) {
-    PrefetchLines(table_.BucketOf(rows[i].tag), 1);
-  }
-  for (size_t i = 0; i < rows.size(); ++i) {
-    if (i + kAheadRows < rows.size())
-      PrefetchLines(table_.BucketOf(rows[i + kAheadRows].tag), 1);
-    Slot* const slot = table_.Find(rows[i].tag);
-    places[i] = Unpack(slot);
-    if (slot == nullptr ||
-        places[i].mark != RowPlace::MarkOf(rows[i].state.id)) {
-      places[i] = {};
-    } else if (slot->stamp.load(std::memory_order_relaxed) == 0) {
-      slot->stamp.store(rows[i].stamp().bits, std::memory_order_relaxed);
+  for (size_t i = 0, ahead = 0; i < count; ++i) {
+    for (; ahead < std::min(i + kAheadRows, count); ++ahead) {
+      PrefetchLines(table_.BucketOf(unlisted[ahead].tag), 1);
     }
+    const auto [row, tag] = unlisted[i];
+    places[row] = FindAndList(rows[row], tag);
   }
 }
 
@@ -198,13 +232,14 @@ void RowCache::AddCopy(const WantedRow& wanted,
   TriedMutex adding{&adding_};
   const std::unique_lock lock(adding, std::try_to_lock);
   if (!lock || (row.size() > free_bytes_ && !BeginSegment())) return;
-  const Entry entry = {wanted.tag,
+  const Entry entry = {wanted.tag(),
                        {.offset = free_offset_,
                         .copy = free_,
                         .size = static_cast<uint32_t>(row.size()),
-                        .mark = RowPlace::MarkOf(wanted.state.id)},
+                        .mark = RowPlace::MarkOf(wanted.id())},
                        /*replaces=*/true,
-                       wanted.stamp()};
+                       wanted.stamp(),
+                       wanted.position};
   free_ += row.copy(free_, row.size());
   free_offset_ += row.size();
   free_bytes_ -= row.size();
@@ -221,6 +256,7 @@ void RowCache::Add(std::span<const Entry> entries) {
     PrefetchLines(table_.BucketOf(entry.tag), 1);
   }
   for (const Entry& entry : entries) {
+    table_.List(entry.position, Pack(entry.place));
     added_ += table_.Put(entry.tag, Pack(entry.place), entry.stamp,
                          entry.replaces, added_)
                   ? 1
@@ -240,7 +276,7 @@ void RowCache::GrowTable() {
     const uint64_t needed =
         (rows + rows / 8) / RowsThatFit(kFirstBuckets) * kFirstBuckets;
     const uint64_t eighth =
-        limit_ / 8 / sizeof(Bucket) / kGroupBuckets * kGroupBuckets;
+        limit_ / 8 / kBytesPerBucket / kGroupBuckets * kGroupBuckets;
     const uint64_t count = std::min({doubled, needed + kFirstBuckets,
                                      2 * eighth, 3 * eighth - table_.count});
     const bool allowed = count > table_.count;
@@ -252,6 +288,8 @@ void RowCache::GrowTable() {
       next_growth_ = added_ + count / 8;
       return;
     }
+    for (size_t i = 0; i < table_.listed.size(); ++i)
+      grown.List(static_cast<uint32_t>(i), table_.listed[i]);
     added_ = 0;
     for (const Bucket& bucket : std::span(table_.buckets, table_.count)) {
       for (size_t way = 0; way < kWays && bucket.slots[way].place != 0; ++way) {
@@ -299,7 +337,7 @@ bool RowCache::BeginSegment() {
 
 uint64_t RowCache::bytes() const {
   const ReaderLock lock(&lock_);
-  return table_.count * sizeof(Bucket) + segments_.size() * segment_bytes();
+  return table_.count * kBytesPerBucket + segments_.size() * segment_bytes();
 }
 
 }  // namespace strata::engine

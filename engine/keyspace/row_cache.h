@@ -57,9 +57,11 @@ struct RowPlace {
   static constexpr uint64_t kOffsetEnd = uint64_t{1} << 40;
   static constexpr uint32_t kMarkEnd = 1 << 6;
 
-  // Tells most changes of one key apart, before any byte is copied.
+  // Tells most changes apart, before any byte is copied.
   static uint32_t MarkOf(ChangeId id) {
-    return HashedKey::Mix(static_cast<uint64_t>(id.main.value())) % kMarkEnd;
+    return HashedKey::Mix(static_cast<uint64_t>(id.main.value()) ^
+                          uint64_t{id.sub} << 32) %
+           kMarkEnd;
   }
   bool known() const { return size > 0; }
 
@@ -76,34 +78,44 @@ struct WantedRow {
   static uint32_t TagOf(std::string_view key) {
     return static_cast<uint32_t>(HashedKey::Mix(crc32c::Value(key)) >> 16);
   }
-  // `record` is its key's last change up to `at`, which is complete. Borrows
-  // `key`, a copy of the record's.
-  static WantedRow Of(std::string_view key, const KeyRecord& record,
-                      Revision at) {
-    uint32_t key_tag = TagOf(record.key);
-    // That is all the index has of an older change.
-    if (record.detail == RowDetail::kState) {
-      key_tag ^= record.newest.checksum;
-    }
-    return {record.newest, key_tag, at, key};
-  }
-  RowStamp stamp() const {
-    return RowStamp::Of(key, state.checksum, state.id.main, at);
-  }
+  // `record` is its key's last change up to `read_at`, which is complete.
+  // Borrows `key_copy`.
+  WantedRow(std::string_view key_copy, const KeyRecord& record,
+            Revision read_at)
+      : key(key_copy),
+        at(read_at),
+        modified(record.newest.id.main),
+        sub(record.newest.id.sub),
+        checksum(record.newest.checksum),
+        position(record.position),
+        // That detail is all the index has of an older change.
+        overwritten(record.detail == RowDetail::kState) {}
 
-  KeyState state;
-  uint32_t tag;
-  Revision at = {};
-  std::string_view key = {};
+  ChangeId id() const { return {modified, sub}; }
+  // Enough of it for ReadState.
+  KeyState state() const { return {.id = id(), .checksum = checksum}; }
+  uint32_t tag() const { return TagOf(key) ^ (overwritten ? checksum : 0); }
+  RowStamp stamp() const { return RowStamp::Of(key, checksum, modified, at); }
+
+  std::string_view key;
+  Revision at;
+  Revision modified;
+  uint32_t sub;
+  uint32_t checksum;
+  uint32_t position;
+  bool overwritten;
 };
 
 // Saves reads the search of the key table, and the decompression. It maps tags
-// to the places of their rows in the file, or to plain copies.
+// to the places of their rows in the file, or to plain copies. It also lists
+// the places that walks have used by KeyRecord::position, so the next walk
+// reads them in order, without a hash or a cache miss for each.
 //
 // A place is only a hint, so nothing ever invalidates one: a commit may have
-// moved the row, or be overwriting its page, and two keys may share a tag.
-// The reader copies the bytes, and uses them only if they have the key, and the
-// checksum that the index recorded, or match the entry's stamp (row_reader.h).
+// moved the row, or be overwriting its page, and two keys may share a tag or a
+// position. The reader copies the bytes, and uses them only if they have the
+// key, and the checksum that the index recorded, or match the entry's stamp
+// (row_reader.h).
 //
 // Memory is taken as rows are added. It stays within the limit, and within what
 // all of the store's rows would need, so that overwritten rows do not fill it.
@@ -116,6 +128,7 @@ class RowCache {
     RowPlace place;
     bool replaces = true;  // an entry with the same tag
     RowStamp stamp = {};
+    uint32_t position = kNoPosition;
   };
 
   // `count_rows` estimates the rows of the store. The methods that add call it.
@@ -130,14 +143,15 @@ class RowCache {
   RowPlace Find(uint32_t tag, RowStamp* stamp = nullptr) const;
   // Leaves out the places that have another change's mark. Stamps the others,
   // if they have no stamp.
-  // REQUIRES: places.size() == rows.size()
+  // REQUIRES: places.size() == rows.size() <= kFindRows
+  static constexpr size_t kFindRows = 256;
   void Find(std::span<const WantedRow> rows, std::span<RowPlace> places) const;
   // Calls `read`, unless one of these copies has been evicted.
   void ReadCopies(std::span<const RowPlace> places,
                   const std::function<void()>& read) const;
 
-  // Replaces the stamp of the row's entry, if there is one.
-  void Restamp(const WantedRow& row);
+  // Replaces the stamp of this tag's entry, if there is one.
+  void Restamp(uint32_t tag, RowStamp stamp);
   void AddPlaces(std::span<const Entry> entries);
   void AddCopy(const WantedRow& wanted, std::string_view row);
   // Whether more rows fit without evicting others.
@@ -158,16 +172,20 @@ class RowCache {
     // Returns whether the tag is new. `turn` chooses the entry to evict.
     bool Put(uint32_t tag, uint64_t packed, RowStamp stamp, bool replaces,
              uint64_t turn) const;
+    void List(uint32_t position, uint64_t packed) const;
 
     LargeBuffer memory;
     Bucket* buckets = nullptr;
     uint64_t count = 0;
+    std::span<std::atomic<uint64_t>> listed = {};  // by position
   };
   static constexpr uint64_t kMinLimit = 64 << 10;
 
   uint64_t segment_bytes() const;
   const char* SegmentOf(uint64_t offset) const REQUIRES_SHARED(lock_);
-  RowPlace Unpack(const Slot* slot) const REQUIRES_SHARED(lock_);
+  RowPlace Unpack(uint64_t packed) const REQUIRES_SHARED(lock_);
+  RowPlace FindAndList(const WantedRow& row, uint32_t tag) const
+      REQUIRES_SHARED(lock_);
   void Add(std::span<const Entry> entries) REQUIRES(adding_);
   void GrowTable() REQUIRES(adding_);
   bool BeginSegment() REQUIRES(adding_);

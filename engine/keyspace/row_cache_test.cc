@@ -12,14 +12,16 @@ namespace {
 
 class RowCacheTest : public ::testing::Test {
  protected:
+  // The rows have one key, so their checksums tell their tags apart.
   static WantedRow Id(int row) {
-    return {{.id = {Revision(2 + row), 0}},
-            WantedRow::TagOf("key" + std::to_string(row))};
+    const KeyState state = {.id = {Revision(2 + row), 0},
+                            .checksum = WantedRow::TagOf(std::to_string(row))};
+    return {"key", {.newest = state}, Revision()};
   }
   static std::string Row(int row) {
     return std::to_string(row) + std::string(1000, static_cast<char>(row));
   }
-  RowPlace Find(int row) const { return cache_.Find(Id(row).tag); }
+  RowPlace Find(int row) const { return cache_.Find(Id(row).tag()); }
   bool HasCopy(int row) const {
     const RowPlace place = Find(row);
     bool right = false;
@@ -31,7 +33,7 @@ class RowCacheTest : public ::testing::Test {
   }
   void AddPlaces(int rows) {
     for (int row = 0; row < rows; ++row) {
-      const RowCache::Entry entry = {Id(row).tag,
+      const RowCache::Entry entry = {Id(row).tag(),
                                      {.offset = 7ULL * row, .size = 7}};
       cache_.AddPlaces({&entry, 1});
     }
@@ -56,7 +58,7 @@ TEST_F(RowCacheTest, PlacesSurviveTheGrowthOfTheTable) {
     found += Find(row).known() && Find(row).offset == 7ULL * row ? 1 : 0;
   }
   EXPECT_GT(found, 99'000);
-  EXPECT_LE(cache_.bytes(), 52 * rows_);
+  EXPECT_LE(cache_.bytes(), 64 * rows_);
 }
 
 TEST_F(RowCacheTest, AnotherChangeOfTheKeyRarelyGetsItsPlace) {
@@ -64,13 +66,34 @@ TEST_F(RowCacheTest, AnotherChangeOfTheKeyRarelyGetsItsPlace) {
   WantedRow row = Id(0);
   cache_.AddCopy(row, Row(0));
   int found = 0;
-  for (int change = 0; change < 1000; ++change, ++row.state.id.main) {
+  for (int change = 0; change < 1000; ++change, ++row.modified) {
     RowPlace place;
     cache_.Find({&row, 1}, {&place, 1});
     found += place.known() ? 1 : 0;
     EXPECT_TRUE(change > 0 || place.known());
   }
   EXPECT_LT(found, 40);
+}
+
+TEST_F(RowCacheTest, AWalkFindsARowByItsPositionTheNextTime) {
+  cache_.set_limit(1 << 30);
+  const auto find = [this](WantedRow row, uint32_t position) {
+    row.position = position;
+    RowPlace place;
+    cache_.Find({&row, 1}, {&place, 1});
+    return std::string(place.known() ? place.copy : "", place.size);
+  };
+  cache_.AddCopy(Id(0), Row(0));
+  WantedRow untagged = Id(0);
+  untagged.key = "another key";
+  EXPECT_EQ(find(untagged, 5), "");
+  EXPECT_EQ(find(Id(0), 5), Row(0));
+  for (int row = 1; row < 1000; ++row) cache_.AddCopy(Id(row), Row(row));
+  EXPECT_EQ(find(untagged, 5), Row(0));
+  // A merge gives the position to another row.
+  EXPECT_EQ(find(Id(1), 5), Row(1));
+  EXPECT_EQ(find(untagged, 5), "");
+  EXPECT_EQ(find(Id(0), 1 << 30), Row(0));
 }
 
 TEST(RowStampTest, AWrongGuessOfItsRevisionIsNoticed) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <functional>
 #include <utility>
 
@@ -17,7 +18,6 @@ namespace {
 // Enough to cover the latency of memory and of a TLB miss.
 constexpr ptrdiff_t kRowsAheadBytes = 2048;
 constexpr size_t kMaxBatchRows = 64;
-constexpr size_t kLineBytes = 64;
 constexpr size_t kMemoryPageBytes = 4096;
 
 std::string_view FileOf(const ReadState& state) {
@@ -38,9 +38,18 @@ inline uint32_t HeadBytes(const RowPlace& place) {
   return std::min<uint32_t>(place.size, crc32c::kCopyAheadBytes);
 }
 
-inline void PrefetchHead(const char* address, const RowPlace& place) {
-  const size_t skew = reinterpret_cast<uintptr_t>(address) % kLineBytes;
-  PrefetchLines(address, skew + HeadBytes(place));
+// The number of steps does not depend on the address, so it is predictable.
+inline void PrefetchHead(std::string_view file, const RowPlace& place) {
+  const char* const address = AddressOf(file, place);
+  if (address == nullptr) return;
+  PrefetchLines(address, HeadBytes(place));
+  PrefetchLines(address + HeadBytes(place) - 1, 1);
+}
+
+// Likewise, the copies of a batch have the same alignment.
+inline size_t CopyBytes(const RowPlace& place) {
+  constexpr size_t kVectorBytes = 32;
+  return (place.size + kVectorBytes - 1) / kVectorBytes * kVectorBytes;
 }
 
 // Only prefetches that are close together overlap their TLB misses.
@@ -66,10 +75,11 @@ RowReader::RowReader(const Keyspace& keyspace,
       max_bytes_(max_bytes) {}
 
 void RowReader::Prefetch(const ReadState& state, const RowPlace& place) {
-  const char* const address = AddressOf(FileOf(state), place);
+  const std::string_view file = FileOf(state);
+  const char* const address = AddressOf(file, place);
   if (address == nullptr) return;
   PrefetchPages(address, place);
-  PrefetchHead(address, place);
+  PrefetchHead(file, place);
 }
 
 std::optional<uint32_t> RowReader::Copy(const RowCache& cache,
@@ -101,11 +111,10 @@ RowPlace RowReader::PlaceOf(ChangeId id, std::string_view row) const {
           .mark = RowPlace::MarkOf(id)};
 }
 
-void RowReader::Locate(size_t count) {
-  const size_t end = std::min(next_ + count, rows_.size());
+void RowReader::Locate(size_t end) {
   const Revision flushed_end = state_->first_in_memtables();
   const auto wanted = [&](size_t i) {
-    return !places_[i].known() && rows_[i].state.id.main < flushed_end;
+    return !places_[i].known() && rows_[i].modified < flushed_end;
   };
   size_t first = next_;
   while (first < end && !wanted(first)) ++first;
@@ -114,7 +123,7 @@ void RowReader::Locate(size_t count) {
   std::array<KeyState, ReadState::kLocateKeys> unknown;
   size_t size = 0;
   for (size_t i = first; i < end; ++i) {
-    if (wanted(i)) unknown[size++] = rows_[i].state;
+    if (wanted(i)) unknown[size++] = rows_[i].state();
   }
   // Any other view only warms its pages.
   const ReadState::Located located =
@@ -122,7 +131,7 @@ void RowReader::Locate(size_t count) {
   for (size_t i = first, found = 0; i < end; ++i) {
     if (!wanted(i)) continue;
     const std::string_view row = located[found++];
-    places_[i] = PlaceOf(rows_[i].state.id, row);
+    places_[i] = PlaceOf(rows_[i].id(), row);
     if (places_[i].known()) Remember(rows_[i], row);
   }
 }
@@ -131,8 +140,9 @@ void RowReader::Locate(size_t count) {
 // The others may be older changes of their keys, so they replace no entry.
 void RowReader::Remember(const WantedRow& wanted, std::string_view row) const {
   RowCache& cache = keyspace_.cache;
-  const RowCache::Entry own = {wanted.tag, PlaceOf(wanted.state.id, row),
-                               /*replaces=*/true, wanted.stamp()};
+  const RowCache::Entry own = {wanted.tag(), PlaceOf(wanted.id(), row),
+                               /*replaces=*/true, wanted.stamp(),
+                               wanted.position};
   if (!own.place.known()) {
     if (state_->view->decompresses()) cache.AddCopy(wanted, row);
     return;
@@ -162,23 +172,29 @@ void RowReader::Remember(const WantedRow& wanted, std::string_view row) const {
   cache.AddPlaces(std::span(found.entries).first(found.size));
 }
 
-void RowReader::CopyBatch() {
+void RowReader::BeginBatch() {
+  const std::string_view file = file_;
   const bool copies = places_[next_].copy != nullptr;
-  const size_t end = std::min(places_.size(), next_ + kMaxBatchRows);
+  const size_t room = max_bytes_ - bytes_;
+  size_t rows = 0;
   size_t bytes = 0;
-  for (; batch_end_ < end && bytes_ + bytes < max_bytes_; ++batch_end_) {
-    const RowPlace& place = places_[batch_end_];
-    const char* const address = AddressOf(file_, place);
+  for (const RowPlace& place : places_.subspan(
+           next_, std::min(places_.size() - next_, kMaxBatchRows))) {
+    const char* const address = AddressOf(file, place);
     if (address == nullptr || (place.copy != nullptr) != copies) break;
     PrefetchPages(address, place);
-    bytes += place.size;
+    ++rows;
+    bytes += CopyBytes(place);
+    if (bytes >= room) break;
   }
-  verified_ = 0;
-  if (bytes == 0) return;
-  batch_ = memory_->Allocate(bytes);
+  batch_end_ = next_ + rows;
+  if (rows > 0) batch_ = memory_->Allocate(bytes);
   bytes_ += bytes;
+}
+
+void RowReader::CopyBatch() {
   const auto copy = [this] { CopyAndVerify(); };
-  if (copies) {
+  if (places_[next_].copy != nullptr) {
     keyspace_.cache.ReadCopies(places_.subspan(next_, batch_end_ - next_),
                                copy);
   } else {
@@ -186,29 +202,41 @@ void RowReader::CopyBatch() {
   }
 }
 
-// The prefetches stay kRowsAheadBytes ahead of the copy, also past the batch.
+// The prefetches stay about kRowsAheadBytes ahead of the copy, also past the
+// batch. A fault ends this function inside a copy, where the members are
+// consistent.
 void RowReader::CopyAndVerify() {
-  size_t ahead = next_;
+  const std::string_view file = file_;
+  const RowPlace* const places_end = places_.data() + places_.size();
+  const RowPlace* place = &places_[next_];
+  const RowPlace* ahead = place;
   ptrdiff_t due = kRowsAheadBytes;
-  char* to = batch_;
-  for (size_t row = next_; row < batch_end_; ++row) {
-    const RowPlace& place = places_[row];
-    for (due += HeadBytes(place); due > 0 && ahead < places_.size(); ++ahead) {
-      const char* const address = AddressOf(file_, places_[ahead]);
-      if (address != nullptr) PrefetchHead(address, places_[ahead]);
-      due -= HeadBytes(places_[ahead]);
+  for (const WantedRow& row : rows_.subspan(next_, batch_end_ - next_)) {
+    for (due += HeadBytes(*place); due > 0 && ahead != places_end; ++ahead) {
+      PrefetchHead(file, *ahead);
+      due -= HeadBytes(*ahead);
     }
     ProbeRead();
-    const uint32_t crc =
-        crc32c::CopyLongAndExtend(0, AddressOf(file_, place), place.size, to);
-    to += place.size;
-    const bool right = crc == rows_[row].state.checksum;
-    verified_ |= uint64_t{right} << (row - next_);
+    std::atomic_signal_fence(std::memory_order_seq_cst);
+    const uint32_t crc = crc32c::CopyLongAndExtend(
+        0, place->copy != nullptr ? place->copy : &file[place->offset],
+        place->size, batch_);
+    const bool right = crc == row.checksum;
+    KeyValue* const kv = NextEntry();
+    // The key and the revision rule out another row with the same checksum.
+    if (!right || !DecodeUsualKeyValue({batch_, place->size}, kv) ||
+        kv->mod_revision != row.modified || kv->key != row.key) [[unlikely]] {
+      *kv = {};
+      return;
+    }
+    batch_ += CopyBytes(*place++);
+    ++entry_;
+    ++next_;
   }
 }
 
 Status RowReader::SearchAndCopy(const WantedRow& wanted, KeyValue* kv) {
-  const KeyState& key = wanted.state;
+  const KeyState key = wanted.state();
   const std::shared_ptr<const ReadState> state = ForOneRange(state_);
   ASSIGN_OR_RETURN(const std::string_view row, keyspace_.Value(*state, key));
   if (key.id.main < state->first_in_memtables()) Remember(wanted, row);
@@ -218,22 +246,26 @@ Status RowReader::SearchAndCopy(const WantedRow& wanted, KeyValue* kv) {
   return Status::Ok();
 }
 
-Status RowReader::Next(KeyValue* kv) {
-  if (next_ == batch_end_) CopyBatch();
-  const size_t row = next_++;
-  if (row < batch_end_) {
-    const std::string_view copy(batch_, places_[row].size);
-    batch_ += copy.size();
-    // The key and the revision rule out another row with the same checksum.
-    if ((std::exchange(verified_, verified_ >> 1) & 1) != 0 &&
-        DecodeUsualKeyValue(copy, kv) && kv->key == rows_[row].key &&
-        kv->mod_revision == rows_[row].state.id.main) [[likely]] {
-      return Status::Ok();
+StatusOr<size_t> RowReader::Read(std::span<KeyValue> page, size_t* located) {
+  entry_ = page.data();
+  while (next_ < rows_.size()) {
+    if (next_ >= batch_end_) {
+      if (bytes_ >= max_bytes_) return entry_ - page.data();
+      if (!places_[next_].known() && next_ >= *located) {
+        *located = std::min(next_ + ReadState::kLocateKeys, rows_.size());
+        Locate(*located);
+      }
+      BeginBatch();
     }
-  } else {
-    batch_end_ = next_;
+    if (next_ < batch_end_) {
+      CopyBatch();
+      if (next_ == batch_end_) continue;
+      batch_ += CopyBytes(places_[next_]);
+    }
+    RETURN_IF_ERROR(SearchAndCopy(rows_[next_++], NextEntry()));
+    ++entry_;
   }
-  return SearchAndCopy(rows_[row], kv);
+  return page.size();
 }
 
 }  // namespace strata::engine

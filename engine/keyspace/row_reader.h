@@ -42,19 +42,29 @@ class RowReader {
                                       const ReadState& state,
                                       const RowPlace& place, char* to);
 
-  // Whether the rows that were returned have reached `max_bytes`.
-  bool full() const { return next_ == batch_end_ && bytes_ >= max_bytes_; }
+  // Gives each entry of `page` that has a null key the next row, until those
+  // have reached `max_bytes`. Returns how many entries at the front are
+  // complete, or DataLoss for damage, which has been reported. Call once.
+  //
+  // Rows without a place are searched side by side, except for the first
+  // `*located`, which is then raised. REQUIRES: a null key for each row
+  StatusOr<size_t> Read(std::span<KeyValue> page, size_t* located);
+  // What Read has copied.
+  size_t rows() const { return next_; }
   size_t bytes() const { return bytes_; }
-  // Searches for those of the next `count` rows that have no place, side by
-  // side. REQUIRES: count <= ReadState::kLocateKeys
-  void Locate(size_t count);
-  // DataLoss for damage, which has been reported. REQUIRES: !full()
-  Status Next(KeyValue* kv);
 
  private:
   // The place of bytes in the file; unknown if they are elsewhere.
   RowPlace PlaceOf(ChangeId id, std::string_view row) const;
-  // Copies the next rows that have a place, if any.
+  KeyValue* NextEntry() {
+    while (entry_->key.data() != nullptr) ++entry_;
+    return entry_;
+  }
+  // Finds places for the rows from next_ to `end`.
+  void Locate(size_t end);
+  // Allocates the copies of the next rows that have a place, if any.
+  void BeginBatch();
+  // Both stop at a row whose place is wrong.
   void CopyBatch();
   void CopyAndVerify();
   Status SearchAndCopy(const WantedRow& wanted, KeyValue* kv);
@@ -70,11 +80,11 @@ class RowReader {
   const size_t max_bytes_;
   size_t bytes_ = 0;
   size_t next_ = 0;
-  // The rows from next_ to batch_end_ are copied, one after the other. Each has
-  // a bit, from the lowest on, that is set if its checksum is right.
+  KeyValue* entry_ = nullptr;  // the entries before it are complete
+  // The rows from next_ to batch_end_ are copied to batch_, one after the
+  // other.
   size_t batch_end_ = 0;
   char* batch_ = nullptr;
-  uint64_t verified_ = 0;
 };
 
 }  // namespace strata::engine

@@ -147,11 +147,12 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
     for (auto& [key, value] : expected) {
       if (keys_only) value.clear();
     }
-    RangeCursor cursor(reader->keyspace(), at, keys_only);
-    const auto got = Walk(&cursor, begin, end, round % 2 == 1, disturb,
+    auto cursor = reader->keyspace()->cursors.Take(at, keys_only);
+    const auto got = Walk(cursor.get(), begin, end, round % 2 == 1, disturb,
                           /*expected_keys=*/round / 2);
     ASSERT_TRUE(got.ok()) << round << ": " << got.ToString();
     ASSERT_EQ(*got, expected) << round;
+    reader->keyspace()->cursors.Return(std::move(cursor));
     for (const auto& [key, value] : models_.rbegin()->second) {
       ASSERT_EQ(store()->CopyKey(key, Revision()).value().kv.value, value);
     }
@@ -243,6 +244,58 @@ TEST_F(RangeCursorTest, KeysWithTheSameCrcAreKeptApart) {
   Write({{key, ""}});
   EXPECT_EQ(store()->CopyKey(twin, Revision()).value().kv.key, twin);
   EXPECT_EQ(Get(key), "");
+}
+
+// Each walk ends after a page, and the next one has another revision, so that
+// it may need other layers.
+TEST_F(RangeCursorTest, ASpareCursorKeepsNothingOfItsLastWalk) {
+  const auto reader = store()->Pin();
+  SpareCursors& spares = reader->keyspace()->cursors;
+  const auto count_wrong_walks = [&] {
+    int wrong = 0;
+    for (int round = 0; round < 600; ++round) {
+      if (random_.OneIn(8)) WriteRandomly();
+      if (random_.OneIn(20)) bed_.Work(milliseconds(110));
+      const auto& [at, model] =
+          *std::next(models_.begin(), random_.Below(models_.size()));
+      const std::string begin = RandomKey();
+      auto cursor = spares.Take(at, /*keys_only=*/false);
+      cursor->Restart(random_.Below(12));
+      std::vector<KeyValue> page;
+      const bool more =
+          cursor->Read({begin, "l"}, /*reverse=*/false, &page).value();
+      Pairs got;
+      for (const KeyValue& kv : page) got.emplace_back(kv.key, kv.value);
+      Pairs expected(model.lower_bound(begin), model.end());
+      if (more) expected.resize(got.size());
+      wrong += got != expected ? 1 : 0;
+      spares.Return(std::move(cursor));
+    }
+    return wrong;
+  };
+  EXPECT_EQ(count_wrong_walks(), 0);
+  const planted::Scope bug("rows/spare_keeps_revision");
+  EXPECT_GT(count_wrong_walks(), 0);
+}
+
+TEST_F(RangeCursorTest, ACursorIsNotKeptAfterALargeRowOrAnError) {
+  const std::string damaged(200, 'd');
+  Write({{"a", std::string(200, 'a')},
+         {"b", std::string(100'000, 'b')},
+         {"c", damaged}});
+  bed_.Work(seconds(1));
+  const auto reusable_after = [this](const std::string& key) {
+    const auto reader = store()->Pin();
+    RangeCursor cursor(reader->keyspace(), reader->revision(), false);
+    std::vector<KeyValue> page;
+    EXPECT_EQ(cursor.Read({key, key + "0"}, /*reverse=*/false, &page).ok(),
+              key != "c");
+    return cursor.reusable();
+  };
+  EXPECT_TRUE(reusable_after("a"));
+  EXPECT_FALSE(reusable_after("b"));
+  env_.FlipBit("db", ReadFile(&env_, "db", 1 << 30).value().find(damaged), 0);
+  EXPECT_FALSE(reusable_after("c"));
 }
 
 TEST_F(RangeCursorTest, TheFirstPageHasTheExpectedKeys) {

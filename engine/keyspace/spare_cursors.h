@@ -1,0 +1,43 @@
+#ifndef STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
+#define STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
+
+#include <array>
+#include <atomic>
+#include <memory>
+
+#include "base/thread_shards.h"
+#include "base/types.h"
+
+namespace strata::engine {
+
+struct Keyspace;    // engine/keyspace/keyspace.h
+class RangeCursor;  // engine/keyspace/range_cursor.h
+
+// Keeps a thread's last cursor for its next walk, because building one costs
+// more than a short walk does. A spare holds nothing of the store. Thread-safe.
+class SpareCursors {
+ public:
+  explicit SpareCursors(const Keyspace* keyspace) : keyspace_(keyspace) {}
+  ~SpareCursors();
+  SpareCursors(const SpareCursors&) = delete;
+  SpareCursors& operator=(const SpareCursors&) = delete;
+
+  // Returns a cursor that behaves like a new one.
+  std::unique_ptr<RangeCursor> Take(Revision revision, bool keys_only);
+  // Destroys the cursor unless it is reusable(). REQUIRES: it came from Take
+  void Return(std::unique_ptr<RangeCursor> cursor);
+
+ private:
+  struct alignas(64) Slot {
+    std::atomic<RangeCursor*> cursor = nullptr;  // owned
+  };
+
+  std::unique_ptr<RangeCursor> Exchange(std::unique_ptr<RangeCursor> cursor);
+
+  std::array<Slot, ThreadShards::kShards> slots_;
+  const Keyspace* const keyspace_;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
