@@ -128,7 +128,7 @@ Status Cursor::Compare(const SegmentName& name, const Segment& segment,
                        LogIndex until) {
   const Seen* const before = FindSeen(name.first - 1);
   if (before != nullptr && segment.previous != 0 &&
-      segment.previous != before->checksum) {
+      !before->checksums.Has(segment.previous)) {
     return Disagree(name, name.first);
   }
   for (const ArchivedEntry& archived : segment.entries) {
@@ -137,7 +137,7 @@ Status Cursor::Compare(const SegmentName& name, const Segment& segment,
     if (seen == nullptr) continue;
     const bool both_known =
         seen->revision != Revision() && archived.revision != Revision();
-    if (seen->checksum != EntryChecksum(archived.entry) ||
+    if (!seen->checksums.Has(EntryChecksum(archived.entry)) ||
         (both_known && seen->revision != archived.revision)) {
       return Disagree(name, archived.entry.index);
     }
@@ -168,7 +168,7 @@ void Cursor::KeepNew(const SegmentName& name, Segment* segment) {
   if (segment->entries.empty()) return;
   for (const ArchivedEntry& archived : segment->entries) {
     seen_.push_back(
-        {EntryChecksum(archived.entry), archived.revision, archived.time});
+        {EntryChecksums(archived.entry), archived.revision, archived.time});
     if (seen_.size() > kSeenEntries) seen_.pop_front();
   }
   position_ = segment->entries.back().position();

@@ -61,7 +61,7 @@ class Cursor {
  private:
   // An entry's summary, for comparing overlapping segments.
   struct Seen {
-    uint32_t checksum = 0;
+    EntryChecksums checksums = {};
     Revision revision = {};
     int64_t time = 0;
   };

@@ -2,10 +2,12 @@
 #define STRATA_ARCHIVE_FORMAT_SEGMENT_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "archive/format/filler.h"
 #include "archive/format/names.h"
 #include "archive/format/records.h"
 #include "base/status.h"
@@ -18,10 +20,28 @@ namespace strata::archive {
 // A segment is full at this size, before compression. It may have 512 MiB.
 inline constexpr uint64_t kSegmentBytes = 4 << 20;
 
-// Equal on all members, and never 0.
+// Never 0. To compare the entries of two members, use EntryChecksums.
 uint32_t EntryChecksum(LogIndex index, Term term, raft::EntryType type,
                        std::string_view data);
 uint32_t EntryChecksum(const raft::Entry& entry);
+
+// The checksums that any release may have archived for one entry.
+class EntryChecksums {
+ public:
+  EntryChecksums() = default;
+  EntryChecksums(LogIndex index, Term term, raft::EntryType type,
+                 std::string_view data);
+  explicit EntryChecksums(const raft::Entry& entry)
+      : EntryChecksums(entry.index, entry.term, entry.type, entry.data) {}
+
+  bool Has(uint32_t checksum) const {
+    return checksum == given_ || checksum == other_form_;
+  }
+
+ private:
+  uint32_t given_ = 0;
+  uint32_t other_form_ = 0;  // differs only for a filler
+};
 
 struct ArchivedEntry {
   raft::Entry entry = {};
@@ -45,6 +65,8 @@ struct Segment {
   Fingerprint fingerprint = {};  // of the last entry
   std::vector<ArchivedEntry> entries = {};
   std::vector<HashCheckpoint> hashes = {};
+  // As its writer has recorded it, or else that of its last filler.
+  std::optional<FillerForm> filler_form = std::nullopt;
 };
 
 // Encodes a segment into one growing buffer. A value; used by one thread.
@@ -67,6 +89,8 @@ class SegmentBuilder {
   void set_fingerprint(const Fingerprint& fingerprint) {
     fingerprint_ = fingerprint;
   }
+  // Records the form, and converts the fillers that are added from now on.
+  void set_filler_form(FillerForm form) { filler_form_ = form; }
 
   bool empty() const { return count_ == 0; }
   bool full() const { return entries_.size() >= kSegmentBytes; }
@@ -79,6 +103,7 @@ class SegmentBuilder {
  private:
   uint32_t previous_;
   Fingerprint fingerprint_;
+  std::optional<FillerForm> filler_form_;
   uint64_t count_ = 0;
   std::string entries_;
   std::string uncertainties_;

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <vector>
 
-#include "server/history/history.h"
+#include "archive/format/filler.h"
 
 namespace strata::archive {
 namespace {
@@ -72,7 +72,7 @@ void Backlog::OnReset(const server::AppliedPoint& point) {
 void Backlog::OnApplied(const server::AppliedPoint& point, raft::EntryType type,
                         std::string_view data) {
   if (shared_ids_ == nullptr || !data.empty()) return Stage(point, type, data);
-  Stage(point, type, server::EncodeMark({.nonce = FingerprintOf(point).epoch}));
+  Stage(point, type, Filler{.nonce = FingerprintOf(point).epoch}.Encode());
 }
 
 // The time of a batch lies between the commit of its entries and their replies.

@@ -80,7 +80,7 @@ std::optional<EntryDigest> History::Digest(LogIndex index) {
   Read(index, [&](const LocalEntry& entry) {
     if (entry.position.index != index) return false;
     digest = {
-        .checksum = EntryChecksum(index, entry.term, entry.type, entry.data),
+        .checksums = EntryChecksums(index, entry.term, entry.type, entry.data),
         .revision = entry.position.revision,
         .unique = IsUnique(entry)};
     return false;

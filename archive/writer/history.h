@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/format/segment.h"
 #include "archive/writer/backlog.h"
 #include "archive/writer/source.h"
 #include "base/env.h"
@@ -20,7 +21,7 @@ inline constexpr uint64_t kMaxProofEntries = 256;
 
 // What a proof needs to know about an entry.
 struct EntryDigest {
-  uint32_t checksum = 0;   // EntryChecksum
+  EntryChecksums checksums = {};
   Revision revision = {};  // 0: unknown
   // The entry has a request id or a nonce, so no other history has the same
   // one.
@@ -47,6 +48,7 @@ class History {
   // Entries up to this one come from the write-ahead log.
   LogIndex opened() const { return backlog_->opened().position.index; }
   LogIndex CompleteAfter() const { return backlog_->CompleteAfter(); }
+  bool has_fillers() const { return source_->SharesLog(); }
   // As Backlog::Read.
   void Read(LogIndex from, const EntryVisitor& visit);
   std::optional<EntryDigest> Digest(LogIndex index);

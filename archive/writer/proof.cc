@@ -12,6 +12,30 @@ constexpr char kDivergedAdvice[] =
     ", so this member archives nothing; compare the members with `stratactl "
     "endpoint hashkv`, and replace the one that has diverged";
 
+// Bounds the downloads of FindFillerForm. A server of 1.0.0 archives a filler
+// every two seconds.
+constexpr int kMaxSegmentsForFillerForm = 16;
+
+// The result has no entries if no intact segment has the one at `index`.
+StatusOr<Segment> ReadSegmentWith(const Archive& archive, TimelineId timeline,
+                                  LogIndex index) {
+  std::optional<SegmentName> name;
+  RETURN_IF_ERROR(
+      archive.ForEachSegment(timeline, index - 1, [&](const SegmentName& next) {
+        if (next.first <= index) name = next;
+        return false;
+      }));
+  if (!name) return Segment();
+  StatusOr<Segment> segment = archive.GetSegment(*name);
+  if (IsDamage(segment.status())) return Segment();
+  return segment;
+}
+
+struct ArchivedDigest {
+  uint32_t checksum = 0;
+  Revision revision = {};  // 0: unknown
+};
+
 // Looks up the entries of a timeline, from the newest backwards.
 class ArchivedDigests {
  public:
@@ -19,14 +43,16 @@ class ArchivedDigests {
       : archive_(archive), last_(last) {}
 
   // Nothing if no intact segment has the entry.
-  StatusOr<std::optional<EntryDigest>> At(LogIndex index) {
-    using Found = std::optional<EntryDigest>;
+  StatusOr<std::optional<ArchivedDigest>> At(LogIndex index) {
+    using Found = std::optional<ArchivedDigest>;
     if (index == last_.last.index) {
       return Found(
           {.checksum = last_.checksum, .revision = last_.last.revision});
     }
     if (entries_.empty() || index < entries_.front().entry.index) {
-      RETURN_IF_ERROR(Fetch(index));
+      ASSIGN_OR_RETURN(Segment segment,
+                       ReadSegmentWith(*archive_, last_.timeline, index));
+      entries_ = std::move(segment.entries);
     }
     if (entries_.empty()) return Found();
     const ArchivedEntry& found = entries_[index - entries_.front().entry.index];
@@ -35,21 +61,6 @@ class ArchivedDigests {
   }
 
  private:
-  Status Fetch(LogIndex index) {
-    entries_.clear();
-    std::optional<SegmentName> name;
-    RETURN_IF_ERROR(archive_->ForEachSegment(last_.timeline, index - 1,
-                                             [&](const SegmentName& next) {
-                                               if (next.first <= index)
-                                                 name = next;
-                                               return false;
-                                             }));
-    if (!name) return Status::Ok();
-    StatusOr<Segment> segment = archive_->GetSegment(*name);
-    if (segment.ok()) entries_ = std::move(segment->entries);
-    return IsDamage(segment.status()) ? Status::Ok() : segment.status();
-  }
-
   const Archive* const archive_;
   const SegmentName last_;
   std::vector<ArchivedEntry> entries_;
@@ -151,7 +162,7 @@ StatusOr<Verdict> Prove(const Archive& archive, const TimelineEnd& end,
     if (!local) break;
     ASSIGN_OR_RETURN(const auto archived, timeline.At(index));
     if (!archived) break;
-    if (archived->checksum != local->checksum) return Verdict::kForeign;
+    if (!local->checksums.Has(archived->checksum)) return Verdict::kForeign;
     if (!local->unique) continue;
     RETURN_IF_ERROR(CheckSameRevision(end.segment->timeline, index,
                                       local->revision, archived->revision));
@@ -187,7 +198,26 @@ StatusOr<Revision> ArchivedRevision(const Archive& archive,
   const auto entry = ArchivedDigests(&archive, *end.segment).At(index);
   if (IsBadObject(entry.status())) return Revision();
   RETURN_IF_ERROR(entry.status());
-  return entry->value_or(EntryDigest()).revision;
+  return entry->value_or(ArchivedDigest()).revision;
+}
+
+StatusOr<FillerForm> FindFillerForm(const Archive& archive,
+                                    const TimelineEnd& end) {
+  LogIndex index = end.segment ? end.segment->last.index : LogIndex();
+  for (int i = 0; i < kMaxSegmentsForFillerForm && index > LogIndex(); ++i) {
+    const StatusOr<Segment> segment =
+        ReadSegmentWith(archive, end.segment->timeline, index);
+    // An object that this member cannot read must not stop its uploads.
+    if (IsBadObject(segment.status()) ||
+        segment.status().code() == Code::kPermissionDenied) {
+      break;
+    }
+    RETURN_IF_ERROR(segment.status());
+    if (segment->filler_form) return *segment->filler_form;
+    if (segment->entries.empty()) break;
+    index = segment->entries.front().entry.index - 1;
+  }
+  return FillerForm::kLong;
 }
 
 }  // namespace strata::archive

@@ -57,6 +57,7 @@ class SimMember final : public Source {
   Keys keys;
   bool leads = false;
   bool alone = false;
+  bool shares_log = false;
   bool forced = false;
   bool recovering = false;
   bool partitioned = false;    // from its cluster
@@ -76,6 +77,7 @@ class SimMember final : public Source {
   uint64_t EpochAt(LogIndex /*index*/) const override { return 0; }
   bool IsLeader() const override { return leads; }
   bool IsOnlyMember() const override { return alone; }
+  bool SharesLog() const override { return shares_log; }
   Status CheckIntact() const override { return damage; }
   void CatchUp(Done done) override;
   LogIndex applied() const override { return LogIndex(applied_); }
