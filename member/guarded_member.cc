@@ -17,8 +17,6 @@
 namespace strata::member {
 namespace {
 
-using api::CallKind;
-
 constexpr Duration kRestartPeriod = std::chrono::seconds(1);
 
 // At load time, as in db/embed/open.cc.
@@ -55,34 +53,29 @@ class GuardedMember final : public api::GuardedDb<Member> {
     return OrEmpty([](Member& db) { return db.leadership(); });
   }
   Status WaitReady(Duration timeout) override {
-    return Run(CallKind::kRead,
-               [&](Member& db) { return db.WaitReady(timeout); });
+    return ForwardRead([&](Member& db) { return db.WaitReady(timeout); });
   }
   StatusOr<std::vector<ClusterMember>> Members() const override {
-    return Run(CallKind::kRead, [](Member& db) { return db.Members(); });
+    return ForwardRead([](Member& db) { return db.Members(); });
   }
   StatusOr<MemberId> AddMember(const std::string& peer_url) override {
-    return Run(CallKind::kWrite,
-               [&](Member& db) { return db.AddMember(peer_url); });
+    return ForwardWrite([&](Member& db) { return db.AddMember(peer_url); });
   }
   StatusOr<MemberId> AddLearner(const std::string& peer_url) override {
-    return Run(CallKind::kWrite,
-               [&](Member& db) { return db.AddLearner(peer_url); });
+    return ForwardWrite([&](Member& db) { return db.AddLearner(peer_url); });
   }
   Status PromoteLearner(MemberId id) override {
-    return Run(CallKind::kWrite,
-               [&](Member& db) { return db.PromoteLearner(id); });
+    return ForwardWrite([&](Member& db) { return db.PromoteLearner(id); });
   }
   Status RemoveMember(MemberId id) override {
-    return Run(CallKind::kWrite,
-               [&](Member& db) { return db.RemoveMember(id); });
+    return ForwardWrite([&](Member& db) { return db.RemoveMember(id); });
   }
   Status UpdateMember(MemberId id, const std::string& peer_url) override {
-    return Run(CallKind::kWrite,
-               [&](Member& db) { return db.UpdateMember(id, peer_url); });
+    return ForwardWrite(
+        [&](Member& db) { return db.UpdateMember(id, peer_url); });
   }
   Status MoveLeader(MemberId to) override {
-    return Run(CallKind::kWrite, [&](Member& db) { return db.MoveLeader(to); });
+    return ForwardWrite([&](Member& db) { return db.MoveLeader(to); });
   }
 
  private:

@@ -321,7 +321,7 @@ Status RunningMember::WaitReady(Duration timeout) {
   const Time deadline = control_->Now() + BoundedDelay(timeout);
   for (;;) {
     const Duration left = deadline - control_->Now();
-    Status status = Forward([&](const ClusterDb& db) {
+    Status status = ForwardRead([&](const ClusterDb& db) {
       return db.CheckReady(server_options_.node.advertise_client_urls,
                            std::max(left, kShortestReadyCheck));
     });
@@ -355,7 +355,7 @@ Status RunningMember::Change(const std::function<Status(ClusterDb&)>& change) {
   const Time deadline =
       control_->Now() + kRequestTimeout + 2 * options_.election_timeout;
   for (;;) {
-    Status status = Forward(change);
+    Status status = ForwardWrite(change);
     if (status.reason() != Reason::kUnhealthyCluster ||
         control_->Now() >= deadline) {
       return status;

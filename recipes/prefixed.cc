@@ -1,9 +1,11 @@
 #include "strata/prefixed.h"
 
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "base/status.h"
+#include "db/forwarding_db.h"
 #include "db/key_bounds.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
@@ -39,7 +41,8 @@ class PrefixedReader : public WatchReader {
   const std::unique_ptr<WatchReader> reader_;
 };
 
-class PrefixedDb : public Db, public AtOnce {
+class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
+                   public AtOnce {
  public:
   PrefixedDb(Db* db, std::string_view prefix) : db_(db), prefix_(prefix) {}
 
@@ -88,9 +91,6 @@ class PrefixedDb : public Db, public AtOnce {
     ASSIGN_OR_RETURN(ReadView view, db_->NewLocalView());
     return PrefixedView(std::move(view), prefix_);
   }
-  StatusOr<Revision> RevisionAt(Timestamp time) const override {
-    return db_->RevisionAt(time);
-  }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     ASSIGN_OR_RETURN(std::vector<WatchedChange> history,
@@ -105,21 +105,10 @@ class PrefixedDb : public Db, public AtOnce {
     return PrefixedDiff(*db_, prefix_, options);
   }
 
-  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override {
-    return db_->GrantLease(ttl_seconds, id);
-  }
-  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override {
-    return db_->KeepLeaseAlive(id);
-  }
   void KeepLeaseAliveAtOnce(LeaseId id, Answered<int64_t> done) override {
     strata::KeepLeaseAliveAtOnce(db_, id, std::move(done));
   }
-  Status RevokeLease(LeaseId id) override { return db_->RevokeLease(id); }
   StatusOr<LeaseStatus> GetLease(LeaseId id) const override;
-  std::vector<LeaseId> Leases() const override { return db_->Leases(); }
-  StatusOr<std::vector<LeaseId>> ListLeases() const override {
-    return db_->ListLeases();
-  }
 
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request) override {
@@ -132,30 +121,15 @@ class PrefixedDb : public Db, public AtOnce {
     return Cut(strata::WatchAtOnce(db_, add(request)));
   }
 
-  Status Compact(Revision revision) override { return db_->Compact(revision); }
-  Status Snapshot(const std::string& path) override {
-    return db_->Snapshot(path);
-  }
-  StatusOr<ShrinkProgress> Shrink(
-      std::function<bool(const ShrinkProgress&)> progress) override {
-    return db_->Shrink(std::move(progress));
-  }
-  StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
-    return db_->EraseCompacted(progress);
-  }
-  Status Refresh() override { return db_->Refresh(); }
   StatusOr<DbStats> GetStats() const override;
-  StatusOr<Revision> CurrentRevision() const override {
-    return db_->CurrentRevision();
-  }
-  Revision revision() const override { return db_->revision(); }
   Status Close() override { return Status::Ok(); }
   bool closed() const override { return db_->closed(); }
-  StatusOr<ArchiveStatus> GetArchiveStatus() const override {
-    return db_->GetArchiveStatus();
-  }
-  Status WaitArchived(Revision revision, Duration timeout) override {
-    return db_->WaitArchived(revision, timeout);
+
+  // For KeylessForwardingDb.
+  template <typename Body>
+  std::invoke_result_t<Body, Db&> Forward(api::CallKind /*kind*/,
+                                          const Body& body) const {
+    return body(*db_);
   }
 
  private:

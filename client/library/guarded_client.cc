@@ -149,13 +149,13 @@ class GuardedClient final : public api::GuardedDb<Client> {
   using GuardedDb::Watch;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
       const WatchRequest& request, std::function<void()> on_ready) override {
-    return Run(CallKind::kRead, [&](Client& db) {
+    return ForwardRead([&](Client& db) {
       if (on_ready != nullptr) {
         on_ready = [notify = std::move(on_ready)] {
           FaultDomain::RunCallback(notify).IgnoreError();
         };
       }
-      return api::GuardWatch(db.Watch(request, std::move(on_ready)));
+      return api::GuardReader(db.Watch(request, std::move(on_ready)));
     });
   }
 
@@ -164,14 +164,14 @@ class GuardedClient final : public api::GuardedDb<Client> {
                                                             options);
   }
   StatusOr<std::vector<ClusterMember>> Members() const override {
-    return Run(CallKind::kRead, [](Client& db) { return db.Members(); });
+    return ForwardRead([](Client& db) { return db.Members(); });
   }
   Status SyncEndpoints() override {
-    return Run(CallKind::kRead, [](Client& db) { return db.SyncEndpoints(); });
+    return ForwardRead([](Client& db) { return db.SyncEndpoints(); });
   }
   StatusOr<std::string> Call(std::string_view method, std::string request,
                              const CallOptions& options) override {
-    return Run(CallKind::kWrite, [&](Client& db) {
+    return ForwardWrite([&](Client& db) {
       return db.Call(method, std::move(request), options);
     });
   }
@@ -185,7 +185,7 @@ class GuardedClient final : public api::GuardedDb<Client> {
   void Begin(CallKind kind, Done<T> done, const Start& start) const {
     const std::shared_ptr<PendingCallbacks> pending = pending_;
     uint64_t id = 0;
-    Status begun = Run(kind, [&](Client& db) {
+    Status begun = Forward(kind, [&](Client& db) {
       if (done != nullptr) id = pending->Add(&done);
       start(db, Done<T>([pending, id](StatusOr<T> result) {
               pending->Finish(id, std::move(result));

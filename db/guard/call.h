@@ -10,14 +10,9 @@
 #include "base/host/fault_domain.h"
 #include "base/host/memory_reserve.h"
 #include "base/status.h"
+#include "db/call_kind.h"
 
 namespace strata::api {
-
-enum class CallKind {
-  kGet,  // a read that is too short to be counted twice
-  kRead,
-  kWrite,
-};
 
 [[gnu::cold]] Status InheritedError();
 // The error of a call that `exception` has ended.

@@ -165,12 +165,12 @@ class GuardedWatch final : public WatchReader {
 
 }  // namespace
 
-StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view) {
+StatusOr<ReadView> GuardReader(const StatusOr<ReadView>& view) {
   RETURN_IF_ERROR(view.status());
   return ReadView(std::make_shared<GuardedView>(view->source()));
 }
 
-ChangeIterator GuardChanges(ChangeIterator changes) {
+ChangeIterator GuardReader(ChangeIterator changes) {
   if (!changes.status().ok() && !FaultDomain::Current()->remote()) {
     return ChangeIterator(changes.status().AsEmbedded());
   }
@@ -181,7 +181,7 @@ ChangeIterator GuardChanges(ChangeIterator changes) {
           until};
 }
 
-DiffIterator GuardDiff(DiffIterator diff) {
+DiffIterator GuardReader(DiffIterator diff) {
   if (!diff.status().ok() && !FaultDomain::Current()->remote()) {
     return DiffIterator(diff.status().AsEmbedded());
   }
@@ -193,7 +193,7 @@ DiffIterator GuardDiff(DiffIterator diff) {
       from, to};
 }
 
-StatusOr<std::unique_ptr<WatchReader>> GuardWatch(
+StatusOr<std::unique_ptr<WatchReader>> GuardReader(
     StatusOr<std::unique_ptr<WatchReader>> reader) {
   RETURN_IF_ERROR(reader.status());
   return std::make_unique<GuardedWatch>(*std::move(reader));

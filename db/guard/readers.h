@@ -10,10 +10,10 @@
 // REQUIRES: called inside RunCall
 namespace strata::api {
 
-StatusOr<ReadView> GuardView(const StatusOr<ReadView>& view);
-ChangeIterator GuardChanges(ChangeIterator changes);
-DiffIterator GuardDiff(DiffIterator diff);
-StatusOr<std::unique_ptr<WatchReader>> GuardWatch(
+StatusOr<ReadView> GuardReader(const StatusOr<ReadView>& view);
+ChangeIterator GuardReader(ChangeIterator changes);
+DiffIterator GuardReader(DiffIterator diff);
+StatusOr<std::unique_ptr<WatchReader>> GuardReader(
     StatusOr<std::unique_ptr<WatchReader>> reader);
 
 }  // namespace strata::api

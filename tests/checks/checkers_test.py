@@ -11,6 +11,7 @@ import docs_check
 import format_check
 import layering_check
 import length_check
+import override_check
 import python_check
 import replicator_check
 import source
@@ -247,6 +248,34 @@ class Replicators(Planted):
         chooser = "server/node/replicators.cc"
         self.assertEqual(self.found(chooser, "LocalReplicator* local;"), [])
         self.assert_found(self.found(chooser, "static_cast<LocalReplicator*>(r);"), "_cast")
+
+
+class Overrides(Planted):
+
+    def found(self, code, defaults=()):
+        self.plant("include/strata/db.h", """class Db {
+          virtual ~Db() = default;
+          virtual Status Put(Request r = {}) = 0;
+          virtual Status Purge() { return Unimplemented(); }
+         private:
+          virtual Db* Inner() { return nullptr; }
+        };
+        class Client : public Db { virtual void Put(Request r, Done done) {} };""")
+        self.plant("db/a.h", code)
+        return override_check.problems(self.top, dict(defaults))
+
+    def test_a_call_that_falls_to_its_default(self):
+        code = "class A final : public Db { Status Put(Request) override; };"
+        self.assert_found(self.found(code), "db/a.h", "A does not override Purge")
+        self.assertEqual(self.found(code, {"A": {"Purge"}}), [])
+        self.assert_found(self.found(code, {"A": {"Purge", "Put"}}), "remove Put")
+
+    def test_inherited_calls_and_overloads(self):
+        base = """template <typename Base> class B : public Base {
+          Status Put(Request) override { return Run([] { Purge(); }); }
+          Status Purge() const override; };"""
+        self.assertEqual(self.found(base + "class A : public api::B<Db> {};"), [])
+        self.assert_found(self.found(base + "class A : public api::B<Client> {};"), "A does not override Put")
 
 
 class Layering(Planted):

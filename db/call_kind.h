@@ -1,0 +1,15 @@
+#ifndef STRATA_DB_CALL_KIND_H_
+#define STRATA_DB_CALL_KIND_H_
+
+namespace strata::api {
+
+// How db/guard/ admits a call during a shortage, and reports its failure.
+enum class CallKind {
+  kGet,  // a read that is too short to be counted twice
+  kRead,
+  kWrite,
+};
+
+}  // namespace strata::api
+
+#endif  // STRATA_DB_CALL_KIND_H_
