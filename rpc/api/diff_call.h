@@ -8,15 +8,8 @@
 #include "base/status.h"
 #include "base/types.h"
 
-// The gRPC method behind a Client's Diff. A call returns one page, and the
-// server keeps no state, so any member can serve the next one. The caller needs
-// permission to read the range. The messages have protobuf's wire format:
-//
-//   DiffCall  1 key, 2 range_end, 3 from, 4 to, 5 rewritten, 6 serializable
-//   DiffReply 1 to, 2 repeated Row, 3 resume
-//   Row       1 before, 2 after; each an mvccpb.KeyValue, or absent
-//
-// Both structs borrow their bytes.
+// The gRPC method behind a Client's Diff; see proto/strata.proto. Both structs
+// borrow their bytes.
 namespace strata::rpc {
 
 inline constexpr char kDiffMethod[] = "/strata.KV/Diff";

@@ -10,12 +10,8 @@
 #include "base/types.h"
 #include "strata/erase.h"
 
-// The gRPC method behind `stratactl erase` and a Client's EraseCompacted. Its
-// messages have protobuf's wire format:
-//
-//   EraseCall  1 member, 2 ticket, 3 step, 4 written_bytes, 5 blocked, 6 Result
-//   Result     1 revision, 2 keeps_deleted_keys, 3 repeated Remnant
-//   Remnant    1 kind, 2 description, 3 until
+// The gRPC method behind `stratactl erase` and a Client's EraseCompacted; see
+// proto/strata.proto.
 namespace strata::rpc {
 
 inline constexpr char kEraseMethod[] = "/strata.Maintenance/Erase";

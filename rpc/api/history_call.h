@@ -12,30 +12,12 @@
 #include "engine/stamp.h"
 #include "engine/time_bounds.h"
 
-// The gRPC methods behind a Client's RevisionAt, History and Changes. The first
-// needs a login while auth is on, and the others permission to read their keys.
-// A call returns one page, and the server keeps no state, so any member can
-// serve the next one. The messages have protobuf's wire format:
-//
-//   HistoryCall  1 key, 2 range_end, 3 after, 4 taken, 5 until, 6 limit,
-//                7 prev_kv, 8 time, 9 serializable
-//   HistoryPage  1 repeated mvccpb.Event, 2 after, 3 taken, 4 until
-//   TimeBounds   1 earliest, 2 latest, 3 ambiguous, 4 compacted
-//
-// An Event has two more fields: 9010, the time in microseconds since 1970, and
-// 9011, the user. A watch stream adds them too, but only once one of its
-// WatchCreateRequests has set field 9010 to 1. etcd ignores that.
-//
-// The structs borrow their bytes.
+// The gRPC methods behind a Client's RevisionAt, History and Changes; see
+// proto/strata.proto. The structs borrow their bytes.
 namespace strata::rpc {
 
-// Takes `time`, and returns TimeBounds.
 inline constexpr char kRevisionAtMethod[] = "/strata.History/RevisionAt";
-// Takes `key`, `until` and `limit`. The page has the newest changes first, and
-// the `until` of the next page; 0 after the last.
 inline constexpr char kKeyHistoryMethod[] = "/strata.History/KeyHistory";
-// Takes the range, `after`, `taken`, `until` and `prev_kv`. The page, which may
-// be empty, has the numbers for the next call. The last has after == until.
 inline constexpr char kChangesMethod[] = "/strata.History/Changes";
 
 inline constexpr uint32_t kWatchStampsField = 9010;

@@ -66,6 +66,9 @@ class InstallTest(unittest.TestCase):
             self.assertLessEqual({f"{PREFIX}/share/zsh/vendor-completions/_{name}",
                                   f"{PREFIX}/share/fish/vendor_completions.d/{name}.fish"}, there)
 
+    def test_the_grpc_services_are_declared(self) -> None:
+        self.assertIn("service History", self.read(f"{PREFIX}/share/strata/strata.proto"))
+
     def test_pages_have_every_flag(self) -> None:
         """Of the program and of its commands, as the help has them."""
         for program, *command in COMMANDS:
