@@ -12,7 +12,7 @@ from typing import Any
 sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parent.parent / "harness")]
 
 import grpc
-from cluster import Cluster, Member, repeated_after_an_election
+from cluster import Cluster, Member
 from etcd3 import etcdrpc as pb
 
 STRATAD = os.path.abspath(sys.argv.pop(1))
@@ -28,7 +28,6 @@ class RaftTest(unittest.TestCase):
         options = [("grpc.enable_http_proxy", 0), ("grpc.use_local_subchannel_pool", 1)]
         return pb.KVStub(self.enterContext(grpc.insecure_channel(member.endpoint, options)))
 
-    @repeated_after_an_election
     def test_a_slow_request_causes_no_election(self) -> None:
         """The leader applies it first, and then the follower that it needs for a quorum."""
         with Cluster([STRATAD] * 2, flags=["--max-txn-ops=9000000", "--max-request-bytes=100000000"],
@@ -50,7 +49,6 @@ class RaftTest(unittest.TestCase):
             leader.put("after", "v")
             self.assertEqual([status(member)["raftTerm"] for member in some.members], [term] * 2)
 
-    @repeated_after_an_election
     def test_a_removed_leader_hands_over_and_no_write_fails(self) -> None:
         flags = ["--election-timeout=50000", "--strict-reconfig-check=false"]
         some = Cluster([STRATAD] * 3, flags=flags, level="3.5")

@@ -36,9 +36,8 @@ class Case(unittest.TestCase):
 
 
 class DrainTest(Case):
-    @cluster.repeated_after_an_election
     def drain_and_prune(self, binary):
-        with cluster.Cluster([binary] * 3, level="3.5") as members:
+        with cluster.Cluster([binary] * 3, [cluster.STEADY], level="3.5") as members:
             a, b, c = members.members
             self.lead(members, a)
             self.expect(ctl(b, "member", "drain", "m0", "--check", PATIENT), 0,
@@ -94,13 +93,12 @@ class DrainTest(Case):
             second.wait("the reason", lambda: "m1: it has not received its vote yet" in
                         ctl(first, "member", "drain", "--check").stdout, 60)
 
-    @cluster.repeated_after_an_election
     def test_a_member_with_a_full_disk_does_not_count(self):
         unshare = ["unshare", "--user", "--map-root-user", "--mount"]
         if run(*unshare, "true").returncode != 0:
             self.skipTest("needs mount namespaces")
         # The quorum needs the full member, so it keeps following the log and serving reads.
-        members = cluster.Cluster([STRATAD] * 2, level="3.5")
+        members = cluster.Cluster([STRATAD] * 2, [cluster.STEADY], level="3.5")
         roomy, full = members.members
         full.data_dir.mkdir()
         full.wrap = [*unshare, "sh", "-c", 'mount -t tmpfs -o size=220m,mode=700 none "$0" && exec "$@"',
@@ -119,9 +117,8 @@ class DrainTest(Case):
             cluster.wait("m0 counts", lambda: [one["healthy_voter"] for one in report()["members"]] == [True, False])
             self.expect(ctl(roomy, "member", "prune", "--keep=m1"), NOT_SAFE, "m1: its disk is full")
 
-    @cluster.repeated_after_an_election
     def test_avoid_leadership_next_to_etcd(self):
-        members = cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5")
+        members = cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], [cluster.STEADY], level="3.5")
         small, strata, etcd = members.members
         small.flags.append("--avoid-leadership")
         with members:

@@ -49,9 +49,8 @@ def await_gone(member, key):
 
 
 class ExpiryTest(unittest.TestCase):
-    @cluster.repeated_after_an_election
     def test_etcd_applies_expiry_with_authentication_and_stops_new_ttls(self):
-        with cluster.Cluster([STRATAD] * 3, flags=[server.QUICK_LOGINS]) as some:
+        with cluster.Cluster([STRATAD] * 3, flags=[cluster.STEADY]) as some:
             first, _, last = some.members
             first.must("user", "add", "root:secret")
             first.must("user", "grant-role", "root", "root")
@@ -71,9 +70,8 @@ class ExpiryTest(unittest.TestCase):
             await_gone(last, "c")
             self.assertEqual(deadline(last, "long"), deadline(first, "long"))
 
-    @cluster.repeated_after_an_election
     def test_a_member_says_that_it_has_lost_deadlines(self):
-        with cluster.Cluster([STRATAD] * 3) as some:
+        with cluster.Cluster([STRATAD] * 3, [cluster.STEADY]) as some:
             first, _, last = some.members
             put(first, "early", "1h")
             self.assertTrue(deadline(last, "early"))

@@ -25,7 +25,6 @@ def error(done):
     return done.stderr.decode(errors="replace")
 
 
-@cluster.repeated_after_an_election
 def one_that_is_stopped_hands_over(stratad):
     with cluster.Cluster([stratad] * 3, flags=["--election-timeout=5000"], level="3.5") as some:
         leader = some.leader()

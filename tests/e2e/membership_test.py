@@ -32,7 +32,7 @@ def must_fail(done, expected):
 
 def fill(member, first, count):
     for number in range(first, first + count):
-        member.must("put", f"key{number % 23}", f"value{number}")
+        member.put(f"key{number % 23}", f"value{number}")
 
 
 class Writer:
@@ -64,10 +64,9 @@ class Writer:
             self.count += 1
 
 
-@cluster.repeated_after_an_election
 def a_single_member_grows(stratad, others):
     """Nothing is stopped, no put fails, leases keep their time."""
-    with cluster.Cluster([stratad], flags=FLAGS) as some:
+    with cluster.Cluster([stratad], flags=[*FLAGS, cluster.STEADY]) as some:
         first = some.members[0]
         fill(first, 0, 150)
         lease = first.must("lease", "grant", "600").split()[1]
@@ -142,11 +141,10 @@ def learners_are_promoted_when_asked(stratad):
         some.check_equal()
 
 
-@cluster.repeated_after_an_election
 def a_pair_is_repaired(stratad, survivor, alone):
     """One of three is left, with entries that nobody else has; it goes on alone
     as `alone`, and grows again."""
-    with cluster.Cluster([survivor] * 3, flags=FLAGS) as some:
+    with cluster.Cluster([survivor] * 3, flags=[*FLAGS, cluster.STEADY]) as some:
         fill(some.leader(), 0, 130)
         some.check_equal()
         keeper = some.leader()
@@ -180,11 +178,10 @@ def a_pair_is_repaired(stratad, survivor, alone):
         some.check_equal()
 
 
-@cluster.repeated_after_an_election
 def two_members_are_repaired(stratad):
     """One of two is lost: nothing that was acknowledged is, and it cannot disturb
     what comes after it, even with its old directory."""
-    with cluster.Cluster([stratad] * 2, flags=FLAGS) as some:
+    with cluster.Cluster([stratad] * 2, flags=[*FLAGS, cluster.STEADY]) as some:
         fill(some.leader(), 0, 130)
         keeper, lost = some.leader(), some.follower()
         lost.kill()
@@ -237,7 +234,6 @@ def a_learner_alone_becomes_a_voter(stratad):
         learner.must("put", "a", "b")
 
 
-@cluster.repeated_after_an_election
 def answers(binary):
     """What a cluster of `binary` says to changes that it refuses: (call, last line)."""
     said = []
@@ -249,7 +245,7 @@ def answers(binary):
         return done
 
     dead = "http://127.0.0.1:1"
-    with cluster.Cluster([binary]) as some:
+    with cluster.Cluster([binary], [cluster.STEADY]) as some:
         one = some.members[0]
         own = f"{one.id():x}"
         ask(one, "remove", own)

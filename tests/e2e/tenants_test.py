@@ -174,9 +174,9 @@ class OneMember(Case):
 
 
 class SeveralMembers(Case):
-    @cluster.repeated_after_an_election
     def test_a_member_that_receives_a_snapshot_enforces_them(self):
-        with cluster.Cluster([STRATAD] * 3, ["--snapshot-count=10", "--snapshot-catchup-entries=2"], "3.5") as members:
+        with cluster.Cluster([STRATAD] * 3, ["--snapshot-count=10", "--snapshot-catchup-entries=2", cluster.STEADY],
+                             "3.5") as members:
             leader, late = members.leader(), members.follower()
             late.stop()
             self.fill(leader)
@@ -192,9 +192,8 @@ class SeveralMembers(Case):
             self.must(leader, "compaction", str(leader.revision()))
             self.assertEqual([sizes(member, "/a/") for member in members.members], [(2, 14, 0, False)] * 3)
 
-    @cluster.repeated_after_an_election
     def test_an_older_member_skips_them_until_they_are_copied(self):
-        with cluster.Cluster([STRATAD, STRATAD, OLDER], level="3.5") as members:
+        with cluster.Cluster([STRATAD, STRATAD, OLDER], [cluster.STEADY], level="3.5") as members:
             first, second, older = members.members
             self.fill(first)
             self.check_full(second)

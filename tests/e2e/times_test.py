@@ -69,9 +69,8 @@ class TimesTest(unittest.TestCase):
         with server.Server(STRATAD, restored, level=None) as member:
             self.assertEqual(times(member), after)
 
-    @cluster.repeated_after_an_election
     def test_a_cluster_with_an_etcd_member(self):
-        with cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5") as members:
+        with cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], [cluster.STEADY], level="3.5") as members:
             for member in members.members:
                 member.put("key", member.name)
             members.check_equal()

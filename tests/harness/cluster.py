@@ -3,12 +3,14 @@
 As server.py, but for several: every member has ports of its own, which it keeps
 over restarts, and is told of the others.
 """
-import functools
 import json
 import signal
 import time
 
 import server
+
+# For a scenario that needs its leader to stay. A busy machine can stall a process for the default second.
+STEADY = "--election-timeout=3000"
 
 
 class Member(server.Server):
@@ -24,11 +26,6 @@ class Member(server.Server):
         self.peer_port = server.free_port()
         self.initial = ""  # --initial-cluster
         self.state = "new"
-        self.before_kill = lambda: None
-
-    def kill(self):
-        self.before_kill()
-        super().kill()
 
     @property
     def peer_url(self):
@@ -97,23 +94,6 @@ def wait(what, condition, timeout_s=20, why=lambda: ""):
         time.sleep(min(0.02 + waited / 8, 0.25))
 
 
-def repeated_after_an_election(scenario):
-    """For a scenario that needs its leaders to stay. A process that stalls for an election timeout
-    can cause an election at any time, and a failure after one says nothing. So the scenario runs
-    again, at most twice. Any other failure counts immediately."""
-    @functools.wraps(scenario)
-    def repeated(*arguments):
-        for _ in range(2):
-            try:
-                return scenario(*arguments)
-            except Exception as error:
-                if not getattr(error, "follows_an_election", False):
-                    raise
-                print(f"{scenario.__name__} runs again, because it failed after an election: {error}", flush=True)
-        return scenario(*arguments)
-    return repeated
-
-
 def start_all(members, timeout_s=60):
     """Launches all before it waits for any, because none is healthy without a quorum."""
     for member in members:
@@ -130,7 +110,6 @@ class Cluster:
         self.level = level
         self.scheme = scheme
         self.members = []
-        self.elected_before_a_kill = None
         self.gone = []  # stopped for good, to be cleaned up
         for number, binary in enumerate(binaries):
             self.members.append(self.new_member(binary, f"m{number}"))
@@ -140,18 +119,12 @@ class Cluster:
             member.initial = initial
 
     def new_member(self, binary, name):
-        member = Member(binary, name, flags=self.flags, level=self.level, scheme=self.scheme)
-        member.before_kill = self.had_unplanned_election
-        return member
+        return Member(binary, name, flags=self.flags, level=self.level, scheme=self.scheme)
 
     def had_unplanned_election(self):
-        """Whether a member gave up on a leader before the test first killed one. Unlike a transfer,
-        that begins with a pre-vote, from 3.5 on."""
-        if self.elected_before_a_kill is None:
-            campaign = "became candidate" if self.level == "3.4" else "became pre-candidate"
-            self.elected_before_a_kill = any(
-                campaign in member.log().partition("elected leader")[2] for member in self.members)
-        return self.elected_before_a_kill
+        """Whether a member gave up on a leader. Unlike a transfer, that begins with a pre-vote, from 3.5 on."""
+        campaign = "became candidate" if self.level == "3.4" else "became pre-candidate"
+        return any(campaign in member.log().partition("elected leader")[2] for member in self.members)
 
     @staticmethod
     def initial_cluster(members):
@@ -165,9 +138,8 @@ class Cluster:
             raise
         return self
 
-    def __exit__(self, kind, error, _):
+    def __exit__(self, kind, *_):
         if kind is not None:
-            error.follows_an_election = self.had_unplanned_election()
             for member in self.members + self.gone:
                 print(f"--- {member.name} ({member.binary})\n{member.log_tail(30)}", flush=True)
         self.close()

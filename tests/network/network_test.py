@@ -159,9 +159,8 @@ class NetworkTest(unittest.TestCase):
                               timeout=60, env=server.clean_environment())
         self.assertEqual(done.stdout, "OK\n", done.stderr)
 
-    @cluster.repeated_after_an_election
     def test_renewals_and_probes_reuse_connections(self):
-        with cluster.Cluster([STRATAD] * 2, level=None) as members:
+        with cluster.Cluster([STRATAD] * 2, [cluster.STEADY], level=None) as members:
             follower = members.follower()
             lease = {"ID": follower.ask("lease/grant", {"TTL": 600})["ID"]}
             client = self.enterContext(contextlib.closing(CountingConnection(follower.endpoint)))
@@ -179,7 +178,6 @@ class NetworkTest(unittest.TestCase):
             # Each member needs a second connection if another request coincides with a probe.
             self.assertLessEqual(client.opened_by_others() - before, 2)
 
-    @cluster.repeated_after_an_election
     def test_a_leaders_exit_is_not_reported_sooner_than_by_etcd(self):
         with cluster.Cluster([STRATAD] * 2, flags=["--election-timeout=2000"], level=None) as members:
             follower, leader = members.follower(), members.leader()
