@@ -72,7 +72,7 @@ def a_follower_gets_a_snapshot(some):
     leader = some.leader()
     txn = "\n\n" + "\n".join(f"put bulk{number} {'x' * 100}" for number in range(100)) + "\n\n\n"
     for number in range(45):
-        leader.must("put", f"missed{number}", str(number))
+        leader.put(f"missed{number}", str(number))
     leader.must("txn", stdin=txn.encode())
     follower.start()
     follower.wait("a snapshot", lambda: "applied snapshot" in follower.log())

@@ -140,7 +140,7 @@ def to_a_real_3_4(some):
     or the version of before; but behind both there is a snapshot."""
     enabled_at = through_the_gateway(some) + 1
     for number in range(20):
-        some.leader().must("put", f"key{number}", "value")
+        some.leader().put(f"key{number}", "value")
     some.check_equal()
     for member in some.members:
         member.wait("a snapshot", lambda m=member: snapshot_index(m) > enabled_at)

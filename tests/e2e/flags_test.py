@@ -460,7 +460,7 @@ class OfSeveral(Case):
         with self.begin(1, *flags) as some:
             first = some.members[0]
             for number in range(40):
-                first.must("put", f"key{number}", "v" * 100_000)
+                first.put(f"key{number}", "v" * 100_000)
             began = time.monotonic()
             learner = some.add(STRATAD)
             learner.wait("all keys", lambda: learner.ctl("get", "key39", "--consistency=s", "--keys-only").stdout.strip())

@@ -33,7 +33,7 @@ def wait_for(member, expected):
 def mirror(source_binary, target_binary):
     with server.Server(source_binary) as source, server.Server(target_binary) as target:
         for number in range(20):
-            source.must("put", f"key/{number:02}", f"value {number}")
+            source.put(f"key/{number:02}", f"value {number}")
         process = subprocess.Popen(
             [server.ETCDCTL, "make-mirror", "--endpoints=" + source.endpoint, target.endpoint],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,

@@ -169,7 +169,7 @@ def main():
     with cluster.Cluster([etcd] * 2, flags=FLAGS, level=level) as some:
         for number in range(300):
             if number < 30 or long:
-                some.members[number % 2].must("put", f"before{number}", "x" * 50)
+                some.members[number % 2].put(f"before{number}", "x" * 50)
         stage("two of etcd", start)
         with Load(some) as load:
             with Clients(some):

@@ -48,7 +48,7 @@ class RestoreTest(unittest.TestCase):
         cls.data = cls.root / "source"
         with Server(ETCD, cls.data) as source:
             for number in range(60):
-                source.must("put", f"key{number % 17}", "v" * (number * 20))
+                source.put(f"key{number % 17}", "v" * (number * 20))
             source.must("del", "key3")
             source.must("put", "last", "one")
             cls.revision = json.loads(source.must("get", "last", "--write-out=json"))["header"]["revision"]

@@ -96,7 +96,7 @@ def stale_table(stratad: str) -> None:
             cluster.wait("the new leader", lambda: some.leader() is second)
         first.stop()
         for number in range(60):
-            second.must("put", f"key{number}", "v")
+            second.put(f"key{number}", "v")
         first.start()
         cluster.wait("the first one has all", lambda: first.must("get", "key59", "--consistency=s"))
         stop([third, second])

@@ -4,6 +4,7 @@
     server = authority.issue("server", hosts=["127.0.0.1", "localhost"])
     server.cert, server.key, authority.cert   # paths of PEM files
 """
+import os
 import pathlib
 import subprocess
 from typing import NamedTuple
@@ -36,8 +37,9 @@ class Pair(NamedTuple):
 
 
 def _openssl(*arguments):
+    # Loading the system's CAs would take most of the time.
     done = subprocess.run(["openssl", *map(str, arguments)], stdin=subprocess.DEVNULL, capture_output=True,
-                          timeout=30)
+                          timeout=30, env={**os.environ, "SSL_CERT_FILE": os.devnull})
     if done.returncode != 0:
         raise RuntimeError(f"openssl {arguments}: {done.stderr.decode(errors='replace')}")
     return done.stdout

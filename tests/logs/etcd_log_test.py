@@ -54,13 +54,13 @@ class EtcdLogTest(unittest.TestCase):
         flags = ["--snapshot-count=10"] if snapshots else []
         with Server(ETCD, self.data, flags=flags) as etcd:
             for number in range(45):
-                etcd.must("put", f"key{number}", "v" * (number * 37))
+                etcd.put(f"key{number}", "v" * (number * 37))
             member = etcd.must("member", "list").split(",")[0]
             etcd.must("member", "update", member, "--peer-urls=http://127.0.0.1:2380,http://localhost:2380")
             added = etcd.must("member", "add", "l<&>", "--learner", "--peer-urls=http://127.0.0.1:23499").split()[1]
             etcd.must("member", "remove", added)
             for number in range(20):
-                etcd.must("put", "last", str(number))
+                etcd.put("last", str(number))
             etcd.stop()
 
     def tool(self, *arguments):

@@ -184,7 +184,7 @@ class DebTest(unittest.TestCase):
     def test_packages_have_the_programs_version(self) -> None:
         with tempfile.TemporaryDirectory() as folder:
             # In the order of the Makefile, whose first program is not stratad.
-            run(DEB, folder, *sorted(PROGRAMS), LIBRARY)
+            run(DEB, folder, *sorted(PROGRAMS), LIBRARY, DPKG_DEB_COMPRESSOR_TYPE="none")  # xz is slow
             version = run(STRATAD, "--version").split()[2]
             names = ("libstrata-c1", "libstrata-dev", "libstrata-postgres-dev", "python3-strata", "strata-client",
                      "strata-server")

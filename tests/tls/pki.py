@@ -1,5 +1,6 @@
 """Certificates of any shape, made by the openssl program, and the TLS clients that present them."""
 import itertools
+import os
 import pathlib
 import socket
 import ssl
@@ -35,7 +36,9 @@ class Cert(NamedTuple):
 
 
 def openssl(*arguments):
-    done = subprocess.run(["openssl", *map(str, arguments)], stdin=subprocess.DEVNULL, capture_output=True)
+    # Loading the system's CAs would take two thirds of the time.
+    done = subprocess.run(["openssl", *map(str, arguments)], stdin=subprocess.DEVNULL, capture_output=True,
+                          env={**os.environ, "SSL_CERT_FILE": os.devnull})
     if done.returncode != 0:
         raise RuntimeError(f"openssl {arguments}: {done.stderr.decode(errors='replace')}")
     return done.stdout
