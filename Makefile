@@ -4,7 +4,7 @@ BAZEL ?= $(shell tools/setup --known && echo /usr/bin/)bazel
 # Flags for every build and test: make test FLAGS=--config=clang
 FLAGS ?=
 # What to test: make test TESTS=//engine/...
-TESTS ?= //...
+TESTS ?=
 # Where `make run` keeps its data, where it listens, and more flags for stratad.
 DATA ?= data
 LISTEN ?= 127.0.0.1:2379
@@ -34,12 +34,12 @@ BENCH := bazel-bin/bench/stratabench
 
 CALM := --ui_event_filters=-info,-debug --noshow_loading_progress --show_result=0
 
-# The quick tier: all small tests except clang-tidy, and the storage layer's model tests.
-QUICK := attr(size, small, tests(//...)) - attr(tags, "manual|tidy", //...) \
-  + //engine:store_model_test + //engine/btree:btree_test + //wal:wal_test
+targets_in = $(shell grep '^//' $1)
+# The checks that read the sources, and compile nothing.
+CHECKS := $(patsubst %,//tests/checks:%_test,ban definition docs format layering length override python replicator)
 
 .PHONY: help setup server programs build install uninstall deb wheel dist image release run cluster
-.PHONY: check test test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
+.PHONY: check test test-all test-upgrade test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
 .PHONY: soak asan ubsan tsan coverage compdb format
 
 help: ## This list.
@@ -114,11 +114,28 @@ run: server ## Build and serve: DATA=data LISTEN=127.0.0.1:2379 ARGS='...'
 cluster: programs ## Build and serve three members: DATA=data MEMBERS=3 ARGS='...'
 	@tools/cluster '$(MEMBERS)' '$(DATA)' $(ARGS)
 
-check: setup ## The quick tests and checks, for the edit loop.
-	@$(BAZEL) test $(CALM) $(FLAGS) $$($(BAZEL) query --noshow_progress '$(QUICK)')
+check: ## Format, layers, links and the other rules; compiles nothing.
+	@tools/setup programs checks
+	@$(BAZEL) test $(CALM) $(FLAGS) $(CHECKS)
 
-test: setup ## Every test and check: TESTS=//... FLAGS='...'
+test: ## The first tier of tests, or any others: TESTS=//wal/... FLAGS='...'
+ifeq ($(TESTS),)
+	@tools/setup programs unit
+	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(call targets_in,tests/first_tier.txt); status=$$?; \
+	  echo 'Left out: clusters of processes, comparisons with etcd, PostgreSQL, Kubernetes, backups, the bindings,'; \
+	  echo 'packages, the manual, the other unit tests, linters and sanitizers. `make test-all` runs everything.'; \
+	  exit $$status
+else
+	@BAZEL='$(BAZEL)' tools/setup_for_tests $(TESTS)
 	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) $(TESTS)
+endif
+
+test-all: setup ## Every test and check, and the storage code with sanitizers.
+	@BAZEL='$(BAZEL)' tools/test $(CALM) $(FLAGS) //... --sanitize $(CALM) $(FLAGS) $(call targets_in,tests/sanitized.txt)
+
+test-upgrade: setup programs ## Upgrades from the real previous releases, and back: ARGS='-k OnRaft'
+	@releases=$$(BAZEL='$(BAZEL)' tools/previous_releases) && \
+	  /usr/bin/python3 -B tests/upgrade/upgrade_test.py bazel-bin/cmd $$releases $(ARGS)
 
 soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTES=30
 	@$(BAZEL) build $(CALM) $(FLAGS) //engine/btree:btree_test //engine:index_file_test \
@@ -147,18 +164,20 @@ bench-python: ## The Python module, next to py-lmdb and plyvel: ARGS='--keys 100
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 	@LD_LIBRARY_PATH=$(LIBRARY) /usr/bin/python3 -B bench/python_compare.py --package $(LIBRARY)/python $(ARGS)
 
-asan ubsan tsan: setup
-	@BAZEL='$(BAZEL)' tools/test $(CALM) --config=$@ $(FLAGS) $(TESTS)
+asan ubsan tsan:
+	@BAZEL='$(BAZEL)' tools/setup_for_tests $(or $(TESTS),//...)
+	@BAZEL='$(BAZEL)' tools/test $(CALM) --config=$@ $(FLAGS) $(or $(TESTS),//...)
 
-asan: ## The tests with the address sanitizer.
+asan: ## The tests with the address and undefined-behaviour sanitizers.
 ubsan: ## The tests with the undefined-behaviour sanitizer.
 tsan: ## The tests with the thread sanitizer.
 
 coverage: setup ## Line coverage by the tests: TESTS=//engine/...
-	@BAZEL='$(BAZEL)' tools/build/coverage.sh $(TESTS)
+	@BAZEL='$(BAZEL)' tools/build/coverage.sh $(or $(TESTS),//...)
 
 compdb: setup ## compile_commands.json, for clangd and other editors.
 	@BAZEL='$(BAZEL)' python3 tools/build/compile_commands.py --config=apart $(FLAGS)
 
-format: setup ## Format every C++ file.
+format: ## Format every C++ file.
+	@tools/setup checks
 	@git ls-files -z '*.cc' '*.h' | xargs -0 tools/clang_format -i

@@ -1,17 +1,20 @@
-"""Counts the tests of a Bazel run: count_tests.py BUILD_EVENTS.json [--set-up]
+"""Counts the tests of Bazel runs: count_tests.py BUILD_EVENTS... [--set-up]
 
-Prints a part of the logs of failed tests, what was skipped and why, then "N passed, N failed, N skipped". A test
+The labels of each file after the first get its name as a suffix. Prints the slowest tests, a part of the logs
+of failed tests, what was skipped and why, then "N passed, N failed, N skipped". A test
 that was asked for and has no passing result (not built, timed out, never started) has failed. A test that skipped
 any case is skipped, unless the reason starts with "not applicable". With --set-up, a test has failed if its reason
 names `make setup`. The exit code is 0 if at least one test ran and none failed.
 """
 import collections
 import json
+import os
 import re
 import sys
 import urllib.parse
 
 LOGS_MAX, LINES_MAX, LINE_MAX = 5, 25, 300  # of failed tests
+SLOWEST = 10
 # How googletest, unittest with verbosity=2 and plain scripts give the reason of a skip.
 SKIP = re.compile(r"""^\S+: Skipped\n(.*)|\.\.\. skipped ['"](.*)['"]$|^(?:\S+: )?SKIPPED: (.*)""", re.MULTILINE)
 # How googletest and unittest begin the report of a failure.
@@ -29,6 +32,29 @@ def read_events(path):
             except ValueError:
                 continue
     return events
+
+
+def read_runs(paths):
+    events = read_events(paths[0])
+    for path in paths[1:]:
+        for event in read_events(path):
+            for name in event["id"].values():
+                if "label" in name:
+                    name["label"] += f" ({os.path.basename(path)})"
+            events.append(event)
+    return events
+
+
+def print_slowest(events):
+    """The shards of a test are added up."""
+    millis = collections.Counter()
+    for event in events:
+        if "testAttemptDurationMillis" in event.get("testResult", {}):
+            millis[event["id"]["testResult"]["label"]] += int(event["testResult"]["testAttemptDurationMillis"])
+    if len(millis) > 1:
+        print("the slowest tests:")
+        for label, taken in millis.most_common(SLOWEST):
+            print(f"{taken / 1000:8.1f} s  {label}")
 
 
 def outcomes(events):
@@ -85,7 +111,8 @@ def skips(paths):
 
 
 def main():
-    events = read_events(sys.argv[1])
+    events = read_runs([path for path in sys.argv[1:] if path != "--set-up"])
+    print_slowest(events)
     passed = outcomes(events)
     failed = sorted(label for label, ok in passed.items() if not ok)
     written = logs(events, passing=False)

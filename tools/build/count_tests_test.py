@@ -95,6 +95,19 @@ class CountTests(unittest.TestCase):
         self.assertEqual(self.count_log(log), (0, "0 passed, 0 failed, 1 skipped"))
         self.assertEqual(self.count_log(log, ["--set-up"]), (1, "0 passed, 1 failed, 0 skipped"))
 
+    def test_the_slowest_come_first(self):
+        self.count(*({"id": {"testResult": {"label": label}}, "testResult": {"testAttemptDurationMillis": millis}}
+                     for label, millis in (("//:a", "3000"), ("//:b", "2000"), ("//:b", "1500"))))
+        self.assertEqual(self.said[:3], ["the slowest tests:", "     3.5 s  //:b", "     3.0 s  //:a"])
+
+    def test_a_second_run_of_a_test_counts_apart(self):
+        with tempfile.TemporaryDirectory() as scratch:
+            second = pathlib.Path(scratch, "tsan")
+            second.write_text(json.dumps(asked("//:a")))
+            self.assertEqual(self.count(asked("//:a"), ended("//:a", "PASSED"), flags=[second]),
+                             (1, "1 passed, 1 failed, 0 skipped"))
+        self.assertEqual(self.said[0], "failed: //:a (tsan)")
+
     def test_what_was_not_built_has_failed(self):
         self.assertEqual(
             self.count(asked("//:a"), ended("//:a", "PASSED"), asked("//:b")),
