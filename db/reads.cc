@@ -4,9 +4,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/etcd_errors.h"
 #include "base/shortage.h"
 #include "db/key_bounds.h"
-#include "engine/errors.h"
+#include "db/timed_view.h"
 #include "engine/key_value.h"
 #include "strata/sources.h"
 
@@ -74,9 +75,12 @@ StatusOr<Revision> Db::RevisionAt(Timestamp /*time*/) const {
       .WithReason(Reason::kTimesUnsupported);
 }
 
-StatusOr<ReadView> Db::NewViewAt(Timestamp time) const {
+StatusOr<ReadView> Db::NewViewAt(Timestamp time) const try {
   ASSIGN_OR_RETURN(const Revision revision, RevisionAt(time));
-  return NewView(revision);
+  ASSIGN_OR_RETURN(const ReadView view, NewView(revision));
+  return api::WithoutExpiredKeys(view, time);
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
@@ -178,6 +182,19 @@ StatusOr<RangeResult> ReadView::Range(const RangeRequest& request) const try {
   StatusOr<RangeResult> result = source_->Range(fixed);
   if (result.ok()) result->revision = fixed.revision;
   return result;
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
+StatusOr<ViewSource::Deadlines> ReadView::GetDeadlines(
+    std::span<const std::string_view> keys) const try {
+  RETURN_IF_ERROR(CheckRevision(Revision()));
+  for (const std::string_view key : keys) {
+    if (key.empty()) return EtcdError(Reason::kEmptyKey);
+  }
+  ASSIGN_OR_RETURN(auto deadlines, source_->ReadDeadlines(keys));
+  deadlines.resize(keys.size());
+  return deadlines;
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError();
 }

@@ -33,7 +33,7 @@ Revision ClusterDb::revision() const {
   {
     const Call call(calls());
     if (!call.refused() && !CheckLocalCopy().ok()) {
-      return BeforeRead().ok() ? node()->store()->revision() : previous_;
+      return BeforeKeylessRead().ok() ? node()->store()->revision() : previous_;
     }
   }
   return has_copy_ ? NodeDb::revision() : previous_;
@@ -83,7 +83,7 @@ Status ClusterDb::CheckReady(const std::vector<std::string>& client_urls,
 StatusOr<std::vector<ClusterMember>> ClusterDb::Members() const {
   const Call call(calls());
   if (call.refused()) return errors::Stopped();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeKeylessRead());
   const snapshot::Membership membership = node()->membership();
   std::vector<ClusterMember> members;
   for (const auto& [id, record] : membership.members) {

@@ -59,12 +59,12 @@ StatusOr<bool> WasRestoredBefore(const archive::Archive& archive,
   const auto plan =
       archive::PlanRestore(archive, catalog, TargetOf(source, now));
   RETURN_IF_ERROR(plan.status().WithContext("--restore-archive"));
-  const bool relative = source.to_time.value_or(1) <= 0;  // may be any point
   return std::ranges::any_of(
       catalog.timelines, [&](const archive::TimelineInfo& timeline) {
         const archive::Origin& parent = timeline.record.parent;
         return parent.cluster != ClusterId() && !timeline.bases.empty() &&
-               (relative || parent.position.revision == plan->end.revision);
+               (source.time_is_relative ||  // it may have been any point
+                parent.position.revision == plan->end.revision);
       });
 }
 
@@ -114,6 +114,13 @@ StatusOr<server::StartFacts::Flags> FirstDataFlags(
   // Other members start on their data whatever the list says.
   if (!flags.restore_archive && !flags.restore_flags) return flags;
   ASSIGN_OR_RETURN(const auto peers, server::rejoin::ListedPeers(node));
+  if (options.restore.to_time && options.restore.time_is_local &&
+      std::ranges::any_of(
+          peers, [&](const auto& peer) { return peer.name != node.name; })) {
+    return InvalidArgumentError(
+        "--restore-to-time has no time zone, and the members' zones may "
+        "differ; append Z for UTC, or an offset such as +01:00");
+  }
   for (const auto& peer : peers) {
     flags.restorer = std::min(flags.restorer, peer.name);
   }
@@ -289,6 +296,10 @@ Status FirstData::RestoreArchive(const RestoreSource& source,
                                   .time_option = "--restore-to-time",
                                   .now = now,
                                   .member = member};
+  if (request.target.time) {
+    logger_->Info("restoring the state at a time",
+                  {{"to-time", archive::TimeText(*request.target.time)}});
+  }
   if (source.new_revision) request.new_revision.emplace(*source.new_revision);
   if (source.keep_revision) request.new_revision.emplace();
   std::optional<LongStep> step;

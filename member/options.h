@@ -61,6 +61,8 @@ struct RestoreSource {
   std::optional<int64_t> to_revision = {};
   std::optional<int64_t> to_time =
       {};  // nanoseconds since 1970; if not positive, relative to the restore
+  bool time_is_relative = false;  // as in PointInTime
+  bool time_is_local = false;
   std::optional<int64_t> to_index = {};
   std::optional<int64_t> new_revision = {};
   bool keep_revision = false;

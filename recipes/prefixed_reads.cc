@@ -55,6 +55,13 @@ class PrefixedSource : public ViewSource {
                      view_.Range(AddPrefix(prefix_)(request)));
     return CutPrefix(prefix_.size(), std::move(result));
   }
+  StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> keys) const override {
+    AddPrefix add(prefix_);
+    std::vector<std::string_view> stored(keys.begin(), keys.end());
+    for (std::string_view& key : stored) key = add(key);
+    return view_.source()->ReadDeadlines(stored);
+  }
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
     return std::make_unique<PrefixedPages>(
         view_.source()->NewPageReader(keys_only), prefix_);

@@ -210,6 +210,22 @@ const strata_error* strata_view_get(strata_view* view, strata_bytes key,
   });
 }
 
+const strata_error* strata_view_get_deadlines(strata_view* view,
+                                              const strata_bytes* keys,
+                                              size_t count, int64_t* times_us) {
+  return With<View>(view, [&](const ViewPtr& found) -> Status {
+    if (count > 0 && (keys == nullptr || times_us == nullptr))
+      return NullError("keys or times_us");
+    std::vector<std::string_view> names(count);
+    for (size_t i = 0; i < count; ++i) {
+      ASSIGN_OR_RETURN(names[i], ToView(keys[i], "key"));
+    }
+    ASSIGN_OR_RETURN(const auto deadlines, found->view.GetDeadlines(names));
+    std::ranges::transform(deadlines, times_us, ToMicroseconds);
+    return Status::Ok();
+  });
+}
+
 const strata_error* strata_view_read(strata_view* view, strata_bytes key,
                                      strata_visit visit, void* context) {
   return With<View>(view, [&](const ViewPtr& found) -> Status {

@@ -1,6 +1,7 @@
 #include "bindings/c/options.h"
 
 #include <algorithm>
+#include <atomic>
 #include <charconv>
 #include <chrono>
 #include <concepts>
@@ -14,12 +15,15 @@
 #include <utility>
 
 #include "base/byte_size.h"
+#include "base/loop/lazy_loop.h"
+#include "base/posix/stderr_logger.h"
 #include "base/status.h"
 #include "base/strings.h"
 #include "base/text.h"
 #include "base/time_text.h"
 #include "bindings/c/handles.h"
 #include "bindings/c/log.h"
+#include "bindings/c/times.h"
 #include "strata/postgres.h"
 
 namespace strata::c {
@@ -80,9 +84,20 @@ Status Parse(std::string_view text, T* field) {
                                                       : "an integer >= 0");
 }
 
+// To standard error, because a program may log nothing. A text that is passed
+// with every put is reported once.
+void WarnOfCapitalM(std::string_view text) {
+  static std::atomic<size_t> last = 0;
+  const size_t hash = std::hash<std::string_view>()(text);
+  if (HasCapitalM(text) && last.exchange(hash) != hash) {
+    OrStderr(Logger::Null())->Warn(CapitalMWarning(text));
+  }
+}
+
 Status Parse(std::string_view text, Duration* field) {
-  const std::optional<int64_t> nanos = ParseAge(Lower(text));
+  const std::optional<int64_t> nanos = ParseAge(text);
   if (nanos && *nanos <= kSecondsMax * 1e9) {
+    WarnOfCapitalM(text);
     *field = std::chrono::nanoseconds(*nanos);
     return Status::Ok();
   }
@@ -158,12 +173,26 @@ Status Parse(std::string_view text, std::optional<Revision>* field) {
   return Status::Ok();
 }
 
+StatusOr<Timestamp> ParseTimeText(std::string_view text, Tense tense) {
+  RETURN_IF_ERROR(RefuseCapitalM(text));
+  ASSIGN_OR_RETURN(
+      const PointInTime point,
+      ParsePointInTime(text, NewLazyLoop("strata-clock")->WallNow(), tense));
+  return Timestamp(Duration(point.nanos));
+}
+
 Status Parse(std::string_view text,
              std::optional<std::chrono::system_clock::time_point>* field) {
+  const StatusOr<Timestamp> time = ParseTimeText(text, Tense::kPast);
+  if (time.ok()) {
+    *field = *time;
+    return Status::Ok();
+  }
   constexpr double kYear2255 = 9e9;  // nanoseconds overflow soon after
   double seconds = 0;
   if (!ParseNumber(text, &seconds) || !(seconds > 0 && seconds < kYear2255)) {
-    return InvalidArgumentError("a time in seconds since 1970");
+    return InvalidArgumentError("a time in seconds since 1970, or as text (" +
+                                time.status().message() + ")");
   }
   field->emplace(std::chrono::round<std::chrono::microseconds>(
       std::chrono::duration<double>(seconds)));
@@ -348,6 +377,20 @@ const strata_error* strata_parse_duration(const char* name, const char* text,
       ParseArgument(name, text, &parsed, nanoseconds);
   if (error == nullptr) *nanoseconds = parsed.count();
   return error;
+}
+
+const strata_error* strata_parse_time(const char* text, int future,
+                                      int64_t* time_us) {
+  return Guard([&]() -> Status {
+    if (time_us == nullptr) return NullError("the output argument");
+    *time_us = 0;
+    if (text == nullptr) return NullError("text");
+    ASSIGN_OR_RETURN(
+        const Timestamp time,
+        ParseTimeText(text, future != 0 ? Tense::kAny : Tense::kPast));
+    *time_us = ToMicroseconds(time);
+    return Status::Ok();
+  });
 }
 
 const strata_error* strata_parse_size(const char* name, const char* text,

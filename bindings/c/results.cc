@@ -104,6 +104,9 @@ void Result::Add(const WatchedChange& change) {
     user = {users_.front().data(), users_.front().size()};
   }
   stamps_.push_back({ToMicroseconds(change.time), user});
+  if (!change.deadline && expiries_.empty()) return;
+  expiries_.resize(stamps_.size());
+  expiries_.back() = {ToMicroseconds(change.deadline), change.expired()};
 }
 
 void Result::Add(const KeyDiff& diff) {
@@ -147,6 +150,15 @@ Status VisitRecord(const StatusOr<std::optional<Record>>& record,
     visit(context, &lent);
   }
   return Status::Ok();
+}
+
+extern "C" const strata_error* strata_result_expiries(
+    const strata_result* result, const strata_expiry** expiries) {
+  return Create(expiries, [&]() -> StatusOr<const strata_expiry*> {
+    const auto found = std::dynamic_pointer_cast<Result>(Lookup(result));
+    if (found == nullptr) return BadHandle(result, "strata_result");
+    return found->expiries();
+  });
 }
 
 }  // namespace strata::c

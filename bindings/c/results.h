@@ -32,6 +32,10 @@ class Result : public Object {
   size_t size() const { return records_.size(); }
   void set_revision(Revision revision) { result_.revision = revision.value(); }
 
+  const strata_expiry* expiries() const {
+    return expiries_.empty() ? nullptr : expiries_.data();
+  }
+
   // Call last.
   const strata_result* Finish();
 
@@ -47,6 +51,7 @@ class Result : public Object {
   std::vector<Record> owners_;  // of the bytes of both
   std::optional<std::pmr::monotonic_buffer_resource> copies_;  // of AddCopy
   std::vector<strata_stamp> stamps_;
+  std::vector<strata_expiry> expiries_;   // empty if no change has a deadline
   std::forward_list<std::string> users_;  // of stamps_, the last one first
   std::vector<std::unique_ptr<Result>> nested_;
   std::vector<const strata_result*> responses_;

@@ -344,6 +344,11 @@ class RemoteDb : public Base {
         "timed out waiting for a member to create the watch");
   }
 
+  StatusOr<ReadView> NewView(Revision revision) const override {
+    ASSIGN_OR_RETURN(const ReadView checked, Db::NewView(revision));
+    return client::RemoteView(Reads(), options_.serializable,
+                              checked.revision());
+  }
   StatusOr<Revision> RevisionAt(Timestamp time) const override {
     return client::RevisionAt(Reads(), time, options_.serializable);
   }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/store/codec.h"
+#include "client/store/deadlines.h"
 #include "db/diff.h"
 #include "db/key_bounds.h"
 #include "rpc/api/diff_call.h"
@@ -65,6 +66,10 @@ class CalledView : public ViewSource {
         std::string response,
         call_("/etcdserverpb.KV/Range", Encode(request, serializable_)));
     return DecodeRange(std::move(response));
+  }
+  StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> keys) const override {
+    return client::ReadDeadlines(call_, keys, revision_, serializable_);
   }
 
  private:
@@ -167,6 +172,11 @@ DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
                         bool serializable) {
   return StartDiff(std::move(call), options, serializable,
                    /*falls_back=*/false);
+}
+
+ReadView RemoteView(ReadCall call, bool serializable, Revision revision) {
+  return ReadView(
+      std::make_shared<CalledView>(std::move(call), serializable, revision));
 }
 
 }  // namespace strata::client

@@ -7,6 +7,7 @@
 
 #include "base/status.h"
 #include "strata/diff.h"
+#include "strata/read_view.h"
 
 // Db::Diff over the network. Each page is one call, which any member can serve.
 namespace strata::client {
@@ -22,6 +23,9 @@ DiffIterator Diff(ReadCall call, const DiffOptions& options, bool serializable);
 // Like Diff, but the iterator's status is then Unimplemented.
 DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
                         bool serializable);
+
+// Does not check or hold `revision`.
+ReadView RemoteView(ReadCall call, bool serializable, Revision revision);
 
 }  // namespace strata::client
 

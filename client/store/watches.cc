@@ -147,6 +147,9 @@ WatchUpdate::Event WatchUpdate::Event::Decode(std::string_view bytes) {
       event.stamp.micros = static_cast<int64_t>(field.varint);
     }
     if (field.number == rpc::kEventUserField) event.stamp.user = field.bytes;
+    if (field.number == rpc::kEventDeadlineField) {
+      event.deadline.emplace(Duration(field.varint));
+    }
   }
   return event;
 }
@@ -158,7 +161,8 @@ StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
                        .kv = {now, owner},
                        .prev = {},
                        .time = stamp.time(),
-                       .user = std::string(stamp.user)};
+                       .user = std::string(stamp.user),
+                       .deadline = deadline};
   if (!prev.empty()) {
     ASSIGN_OR_RETURN(const KeyValue before, engine::DecodeKeyValue(prev));
     change.prev.emplace(before, owner);

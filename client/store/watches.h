@@ -57,6 +57,7 @@ struct WatchUpdate {
     std::string_view kv = {};    // encoded
     std::string_view prev = {};  // the same; empty: none
     engine::Stamp stamp = {};
+    std::optional<Timestamp> deadline = std::nullopt;
   };
 
   Kind kind = Kind::kEvents;

@@ -5,23 +5,10 @@
 #include "base/numbers.h"
 #include "cmd/text/point_in_time.h"
 #include "db/reads.h"
+#include "db/timed_view.h"
 
 namespace strata::history {
 namespace {
-
-Status ParsePoint(const std::string& word, Point* point) {
-  if (const auto number = ParseInteger<int64_t>(word)) {
-    point->revision = Revision(*number);
-    point->time.reset();
-    return *number > 0 ? Status::Ok()
-                       : InvalidArgumentError("the first revision is 1");
-  }
-  const Duration now = std::chrono::system_clock::now().time_since_epoch();
-  ASSIGN_OR_RETURN(const text::PointInTime time,
-                   text::ParseLocalPointInTime(word, now.count()));
-  point->time = Timestamp(Duration(time.nanos));
-  return Status::Ok();
-}
 
 StatusOr<Revision> NewestRevision(const Db& db, std::string_view key) {
   ASSIGN_OR_RETURN(const RangeResult now,
@@ -59,14 +46,44 @@ Status ExplainPoint(const Status& error, const Db& db, const Point& point,
   }
 }
 
+Status ParsePoint(const std::string& word, Tense tense, Point* point) {
+  *point = {.flag = point->flag};
+  if (const auto number = ParseInteger<int64_t>(word)) {
+    point->revision = Revision(*number);
+    return *number > 0 ? Status::Ok()
+                       : InvalidArgumentError("the first revision is 1");
+  }
+  ASSIGN_OR_RETURN(const PointInTime time, text::ParseTimeFlag(word, tense));
+  point->time = Timestamp(Duration(time.nanos));
+  point->text = word;
+  return Status::Ok();
+}
+
 }  // namespace
 
+Point EndOfSpan(const Point& begin, Point end) {
+  const int64_t now = text::SystemNanos();
+  const auto first = ParsePointInTime(begin.text, now, Tense::kPast);
+  const auto last = ParsePointInTime(end.text, now, Tense::kPast);
+  if (!first.ok() || !last.ok() || first->form != last->form) return end;
+  if (last->form == PointInTime::Form::kDay && last->nanos == first->nanos) {
+    end.time = Timestamp(Duration(last->day_end - 1));
+  } else if (last->form == PointInTime::Form::kTimeOfDay &&
+             last->nanos >= first->nanos) {
+    end.time = Timestamp(Duration(last->nanos));
+  }
+  return end;
+}
+
 line::Flag* AddPointFlag(const std::string& name, Point* point,
-                         const std::string& help, line::Flags* flags) {
+                         const std::string& help, line::Flags* flags,
+                         Tense tense) {
   point->flag = "--" + name;
   return flags->AddCustom(
       name, "", help,
-      [point](const std::string& word) { return ParsePoint(word, point); },
+      [point, tense](const std::string& word) {
+        return ParsePoint(word, tense, point);
+      },
       line::Kind::kText);
 }
 
@@ -79,6 +96,13 @@ StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
                                       : revision.status();
   if (status.ok()) return revision;
   return ExplainPoint(status, db, point, key);
+}
+
+StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
+                          std::string_view key) {
+  ASSIGN_OR_RETURN(const Revision revision, ResolvePoint(db, point, key));
+  ASSIGN_OR_RETURN(ReadView view, db.NewView(revision));
+  return point.time ? api::WithoutExpiredKeys(view, *point.time) : view;
 }
 
 }  // namespace strata::history

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "base/time_text.h"
 #include "cmd/line/flags.h"
 #include "strata/db.h"
 
@@ -15,19 +16,28 @@ namespace strata::history {
 struct Point {
   Revision revision{};
   std::optional<Timestamp> time = std::nullopt;
+  std::string text = {};  // of `time`
   std::string flag = {};  // "--from", for messages
 
   bool given() const { return time.has_value() || revision > Revision(); }
 };
 
-// Adds a flag that takes a revision, or a time (text::ParseLocalPointInTime).
+// Adds a flag that takes a revision or a time.
 line::Flag* AddPointFlag(const std::string& name, Point* point,
-                         const std::string& help, line::Flags* flags);
+                         const std::string& help, line::Flags* flags,
+                         Tense tense = Tense::kPast);
+
+// The end of a span that begins at `begin`. If both name one day, the span is
+// that whole day. If both are times of day, `end` is the first after `begin`.
+Point EndOfSpan(const Point& begin, Point end);
 
 // The revision at `point`, which is readable now. The user must be allowed to
 // read `key`. An error keeps its reason, and says what to pass instead.
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
                                 std::string_view key);
+// The state at `point`: at a time, without the keys that had expired by then.
+StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
+                          std::string_view key);
 
 }  // namespace strata::history
 

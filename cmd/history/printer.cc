@@ -34,6 +34,10 @@ Verb VerbOf(bool existed, bool exists) {
 Verb VerbOf(const WatchedChange& change) {
   return VerbOf(change.kv->version != 1, !change.is_delete);
 }
+// In JSON an expiry stays a delete, which scripts know.
+Verb ShownVerbOf(const WatchedChange& change) {
+  return change.expired() ? Verb{"expired", Color::kRed} : VerbOf(change);
+}
 Verb VerbOf(const KeyDiff& key) {
   return VerbOf(key.before.has_value(), key.after.has_value());
 }
@@ -71,10 +75,12 @@ class TextPrinter : public Printer {
       }
       last_ = revision;
     }
-    PrintKey(VerbOf(change), change.kv->key, RecordsOf(change));
+    PrintKey(ShownVerbOf(change), change.kv->key, RecordsOf(change),
+             {.after = change.deadline});
   }
 
-  void AddDiff(const KeyDiff& key, Revision from, Revision to) override {
+  void AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines, Revision from,
+               Revision to) override {
     if (!values_) {
       out_ << Summary(VerbOf(key), key.key()) << "\n";
       return;
@@ -84,10 +90,12 @@ class TextPrinter : public Printer {
                  " to revision " + std::to_string(to.value()));
       last_ = to;
     }
-    PrintKey(VerbOf(key), key.key(), key);
+    PrintKey(VerbOf(key), key.key(), key, deadlines);
   }
 
-  void AddDeadline(const RecordWithDeadline& key, Timestamp now) override {
+  void AddDeadline(const RecordWithDeadline& key, Timestamp now,
+                   bool named) override {
+    if (named) out_ << NameText(key.record->key) << ": ";
     if (!key.deadline) {
       out_ << "no deadline";
     } else if (*key.deadline <= now) {
@@ -123,7 +131,11 @@ class TextPrinter : public Printer {
     out_ << palette_.Paint(Color::kYellow, Padded(revision, revision_columns_))
          << "  " << Padded(time, time_columns_) << "  "
          << palette_.Paint(Color::kCyan, Padded(user, user_columns_)) << "  "
-         << Summary(VerbOf(change), change.kv->key) << "\n";
+         << Summary(ShownVerbOf(change), change.kv->key);
+    if (change.deadline && !change.is_delete) {
+      out_ << "  (until " << text::LocalTimeText(*change.deadline) << ")";
+    }
+    out_ << "\n";
   }
 
   void PrintTitle(const std::string& title) {
@@ -131,7 +143,8 @@ class TextPrinter : public Printer {
          << palette_.Paint(Color::kYellow, title) << "\n";
   }
 
-  void PrintKey(Verb verb, std::string_view key, const KeyDiff& records) {
+  void PrintKey(Verb verb, std::string_view key, const KeyDiff& records,
+                const DeadlineDiff& deadlines) {
     out_ << "\n"
          << palette_.Paint(Color::kBold, verb.word + (" " + NameText(key)))
          << "\n";
@@ -140,6 +153,14 @@ class TextPrinter : public Printer {
     if (after && (*after)->lease != old_lease) {
       out_ << "Lease: " << (before ? LeaseName(old_lease) + " -> " : "")
            << LeaseName((*after)->lease) << "\n";
+    }
+    if (deadlines.before != deadlines.after) {
+      out_ << "Deadline: "
+           << (deadlines.before
+                   ? text::LocalTimeText(*deadlines.before) + " -> "
+                   : "")
+           << (deadlines.after ? text::LocalTimeText(*deadlines.after) : "none")
+           << "\n";
     }
     const auto value = [](const std::optional<Record>& record) {
       return record ? std::optional((*record)->value) : std::nullopt;
@@ -162,23 +183,29 @@ class JsonPrinter : public Printer {
       : out_(*out), plain_(plain), values_(values) {}
 
   void AddChange(const WatchedChange& change) override {
-    Print({{"revision", change.kv->mod_revision.value()},
-           {"time", TimeValue(change.time)},
-           {"user", change.user},
-           {"change", VerbOf(change).word},
-           {"key", BytesValue(change.kv->key)}},
-          RecordsOf(change));
+    Value entry = {{"revision", change.kv->mod_revision.value()},
+                   {"time", TimeValue(change.time)},
+                   {"user", change.user},
+                   {"change", VerbOf(change).word},
+                   {"key", BytesValue(change.kv->key)}};
+    if (change.deadline) entry["deadline"] = TimeValue(change.deadline);
+    if (change.expired()) entry["expired"] = true;
+    Print(std::move(entry), RecordsOf(change));
   }
 
-  void AddDiff(const KeyDiff& key, Revision from, Revision to) override {
-    Print({{"from", from.value()},
-           {"to", to.value()},
-           {"change", VerbOf(key).word},
-           {"key", BytesValue(key.key())}},
-          key);
+  void AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines, Revision from,
+               Revision to) override {
+    Value entry = {{"from", from.value()},
+                   {"to", to.value()},
+                   {"change", VerbOf(key).word},
+                   {"key", BytesValue(key.key())}};
+    if (deadlines.before) entry["old_deadline"] = TimeValue(deadlines.before);
+    if (deadlines.after) entry["deadline"] = TimeValue(deadlines.after);
+    Print(std::move(entry), key);
   }
 
-  void AddDeadline(const RecordWithDeadline& key, Timestamp now) override {
+  void AddDeadline(const RecordWithDeadline& key, Timestamp now,
+                   bool /*named*/) override {
     Value seconds;
     if (key.deadline) {
       const auto left = std::max(*key.deadline, now) - now;

@@ -10,6 +10,11 @@
 
 namespace strata::history {
 
+struct DeadlineDiff {
+  std::optional<Timestamp> before = std::nullopt;
+  std::optional<Timestamp> after = std::nullopt;
+};
+
 // Prints the entries of one command as they arrive. Used by one thread.
 class Printer {
  public:
@@ -24,8 +29,11 @@ class Printer {
 
   // The newest change comes first.
   virtual void AddChange(const WatchedChange& change) = 0;
-  virtual void AddDiff(const KeyDiff& key, Revision from, Revision to) = 0;
-  virtual void AddDeadline(const RecordWithDeadline& key, Timestamp now) = 0;
+  virtual void AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines,
+                       Revision from, Revision to) = 0;
+  // JSON always names the key.
+  virtual void AddDeadline(const RecordWithDeadline& key, Timestamp now,
+                           bool named) = 0;
 };
 
 }  // namespace strata::history

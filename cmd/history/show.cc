@@ -90,6 +90,65 @@ StatusOr<Revision> ResolveSince(Db* db, const Point& since,
   return after;
 }
 
+// Deadlines are read for a batch of keys at a time.
+constexpr size_t kDeadlineBatchKeys = 512;
+constexpr size_t kDeadlineBatchBytes = 4 << 20;
+
+// An undo restores a deadline later by the time that its put takes.
+bool IsSameDeadline(const DeadlineDiff& deadlines) {
+  const auto& [before, after] = deadlines;
+  return before && after
+             ? std::chrono::abs(*after - *before) < std::chrono::seconds(1)
+             : before == after;
+}
+
+// Prints the keys that differ in their existence, value, lease or deadline.
+Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
+                  const ReadView& to, Printer* printer) {
+  std::vector<std::string_view> keys;
+  keys.reserve(batch.size());
+  for (const KeyDiff& key : batch) keys.push_back(key.key());
+  ASSIGN_OR_RETURN(const auto earlier, from.GetDeadlines(keys));
+  ASSIGN_OR_RETURN(const auto later, to.GetDeadlines(keys));
+  for (size_t i = 0; i < batch.size(); ++i) {
+    const auto& [before, after] = batch[i];
+    const DeadlineDiff deadlines = {earlier[i], later[i]};
+    const bool same = before && after && (*before)->value == (*after)->value &&
+                      (*before)->lease == (*after)->lease &&
+                      IsSameDeadline(deadlines);
+    if (same) continue;
+    printer->AddDiff(batch[i], deadlines, from.revision(), to.revision());
+  }
+  return Status::Ok();
+}
+
+Status ListDeadlines(Db* db, const api::KeyBounds& bounds, Printer* printer) {
+  // A view of etcd or a proxy would only seem to have no deadlines.
+  RETURN_IF_ERROR(db->GetWithDeadline(bounds.begin).status());
+  ASSIGN_OR_RETURN(const ReadView view, db->NewView());
+  Iterator keys = view.NewIterator(
+      {.begin = bounds.begin, .end = bounds.end, .keys_only = true});
+  for (auto at = keys.begin(); at != keys.end();) {
+    std::vector<Record> batch;
+    std::vector<std::string_view> names;
+    for (size_t bytes = 0;
+         at != keys.end() && batch.size() < kDeadlineBatchKeys &&
+         bytes < kDeadlineBatchBytes;
+         ++at) {
+      bytes += batch.emplace_back(Record::Copy(*at))->key.size();
+    }
+    names.reserve(batch.size());
+    for (const Record& record : batch) names.push_back(record->key);
+    ASSIGN_OR_RETURN(const auto deadlines, view.GetDeadlines(names));
+    for (size_t i = 0; i < batch.size(); ++i) {
+      if (!deadlines[i]) continue;
+      printer->AddDeadline({batch[i], deadlines[i]},
+                           std::chrono::system_clock::now(), /*named=*/true);
+    }
+  }
+  return keys.status();
+}
+
 }  // namespace
 
 void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
@@ -98,7 +157,7 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
   AddPointFlag("since", &arguments->since,
                "Only changes after this time or revision", flags);
   AddPointFlag("until", &arguments->until,
-               "Only changes up to this time or revision", flags);
+               "Only changes up to this time or revision", flags, Tense::kAny);
   flags->Add("limit,n", &arguments->limit, "Maximum number of changes");
   flags->AddCustom(
       "author", "", "Only this user's changes",
@@ -116,7 +175,8 @@ void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
                "The time or revision of the old state", flags)
       ->required = true;
   AddPointFlag("to", &arguments->to,
-               "That of the new state; by default the present", flags);
+               "That of the new state; by default the present", flags,
+               Tense::kAny);
   flags->Add("keys-only", &arguments->keys_only,
              "List the keys without their values");
   AddColorFlag(arguments, flags);
@@ -127,8 +187,10 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   LogRequest request = {.changes = {.begin = keys.begin,
                                     .end = keys.end,
                                     .prev_kv = arguments.patch}};
-  ASSIGN_OR_RETURN(request.changes.until,
-                   ResolvePoint(*db, arguments.until, keys.begin));
+  ASSIGN_OR_RETURN(
+      request.changes.until,
+      ResolvePoint(*db, EndOfSpan(arguments.since, arguments.until),
+                   keys.begin));
   ASSIGN_OR_RETURN(request.changes.after,
                    ResolveSince(db, arguments.since, request.changes));
   if (request.changes.after > request.changes.until) {
@@ -160,21 +222,51 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
-  DiffOptions options = {.begin = keys.begin, .end = keys.end};
-  ASSIGN_OR_RETURN(options.from, ResolvePoint(*db, arguments.from, keys.begin));
-  ASSIGN_OR_RETURN(options.to, ResolvePoint(*db, arguments.to, keys.begin));
+  const Point end = EndOfSpan(arguments.from, arguments.to);
+  const auto side = [&](const Point& point) -> StatusOr<ReadView> {
+    ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys.begin));
+    return db->NewView(at);
+  };
+  ASSIGN_OR_RETURN(const ReadView from, side(arguments.from));
+  ASSIGN_OR_RETURN(const ReadView to, side(end));
   const auto printer =
       NewPrinter(screen, arguments.color, !arguments.keys_only);
-  DiffIterator diff = db->Diff(options);
-  for (const KeyDiff& key : diff) printer->AddDiff(key, diff.from(), diff.to());
+  DiffIterator diff = db->Diff({.begin = keys.begin,
+                                .end = keys.end,
+                                .from = from.revision(),
+                                .to = to.revision(),
+                                .rewritten = true});
+  while (diff.Valid()) {
+    std::vector<KeyDiff> batch;
+    for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
+                           bytes < kDeadlineBatchBytes;
+         diff.Next()) {
+      const auto& [before, after] = batch.emplace_back(*diff);
+      bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
+               (after ? (*after)->value.size() : 0);
+    }
+    RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer.get()));
+  }
   return diff.status();
 }
 
-Status ShowDeadline(Db* db, const std::string& key, const Screen& screen) {
-  ASSIGN_OR_RETURN(const auto found, db->GetWithDeadline(key));
-  if (!found) return NotFoundError("there is no key " + NameText(key));
-  NewPrinter(screen, "never", /*values=*/false)
-      ->AddDeadline(*found, std::chrono::system_clock::now());
+void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {
+  flags->Add("prefix", &arguments->prefix,
+             "List the keys that begin with the key and have a deadline");
+}
+
+Status ShowDeadlines(Db* db, const CommonArguments& arguments,
+                     const Screen& screen) {
+  const auto printer = NewPrinter(screen, "never", /*values=*/false);
+  if (arguments.prefix || !arguments.key) {
+    ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
+    return ListDeadlines(db, keys, printer.get());
+  }
+  ASSIGN_OR_RETURN(const auto found, db->GetWithDeadline(*arguments.key));
+  if (!found)
+    return NotFoundError("there is no key " + NameText(*arguments.key));
+  printer->AddDeadline(*found, std::chrono::system_clock::now(),
+                       /*named=*/false);
   return Status::Ok();
 }
 

@@ -27,7 +27,7 @@ struct Screen {
   const std::map<std::string, std::string>* variables = nullptr;
 };
 
-// The flags that history and diff share.
+// The flags that the commands share.
 struct CommonArguments {
   std::optional<std::string> key = std::nullopt;  // unset: all keys
   bool prefix = false;
@@ -51,11 +51,13 @@ struct DiffArguments : CommonArguments {
 // The arguments outlive the flags. Each program sets `key`, and adds --user.
 void AddLogFlags(LogArguments* arguments, line::Flags* flags);
 void AddDiffFlags(DiffArguments* arguments, line::Flags* flags);
+void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags);
 
 Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen);
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen);
-// NotFound if the key does not exist.
-Status ShowDeadline(Db* db, const std::string& key, const Screen& screen);
+// One key's deadline, or NotFound; or the keys of a range that have one.
+Status ShowDeadlines(Db* db, const CommonArguments& arguments,
+                     const Screen& screen);
 
 }  // namespace strata::history
 

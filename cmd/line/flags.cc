@@ -37,6 +37,7 @@ Status Flag::SetAsPflag(const std::string& value) {
                        status.reason() == Reason::kNumberOutOfRange);
   }
   if (kind != Kind::kDuration) return status;
+  RETURN_IF_ERROR(RefuseCapitalM(value));
   return InvalidArgumentError(ParseDuration(value + "s").ok()
                                   ? "time: missing unit in duration " +
                                         Quoted(value)

@@ -1,7 +1,6 @@
 #include "cmd/line/numbers.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <limits>
 #include <system_error>
@@ -13,45 +12,7 @@
 namespace strata::line {
 namespace {
 
-struct Unit {
-  std::string_view name;
-  double nanoseconds;
-};
-// Longer names first: "ms" is not minutes.
-constexpr std::array<Unit, 10> kUnits = {{{"ns", 1},
-                                          {"us", 1e3},
-                                          {"\u00b5s", 1e3},  // micro
-                                          {"\u03bcs", 1e3},  // mu
-                                          {"ms", 1e6},
-                                          {"s", 1e9},
-                                          {"m", 60e9},
-                                          {"h", 3600e9},
-                                          {"d", 24 * 3600e9},
-                                          {"w", 7 * 24 * 3600e9}}};
-constexpr double kDurationMax = 9.2e18;
-
 Status ParseError() { return InvalidArgumentError("parse error"); }
-
-// Consumes a term such as "1.5ms" from `text`.
-StatusOr<double> TakeTerm(std::string_view* text) {
-  const size_t size =
-      std::min(text->find_first_not_of("0123456789."), text->size());
-  const std::string_view digits = text->substr(0, size);
-  double number = 0;
-  const auto [end, error] =
-      std::from_chars(digits.data(), digits.data() + digits.size(), number,
-                      std::chars_format::fixed);
-  if (error != std::errc() || end != digits.data() + digits.size()) {
-    return ParseError();
-  }
-  text->remove_prefix(size);
-  for (const Unit& unit : kUnits) {
-    if (!text->starts_with(unit.name)) continue;
-    text->remove_prefix(unit.name.size());
-    return number * unit.nanoseconds;
-  }
-  return ParseError();
-}
 
 // Strips a prefix such as "0x" and returns the base that it stands for.
 int TakeBase(std::string_view* text) {
@@ -119,13 +80,10 @@ StatusOr<Duration> ParseDuration(std::string_view text) {
   const bool negative = text.starts_with('-');
   if (negative || text.starts_with('+')) text.remove_prefix(1);
   if (text == "0") return Duration::zero();
-  double nanoseconds = 0;
-  do {
-    ASSIGN_OR_RETURN(const double term, TakeTerm(&text));
-    nanoseconds += term;
-  } while (!text.empty());
-  if (nanoseconds > kDurationMax) return ParseError();
-  return Duration(static_cast<int64_t>(negative ? -nanoseconds : nanoseconds));
+  const std::optional<int64_t> nanos = ParseAge(text);
+  if (!nanos) return ParseError();
+  RETURN_IF_ERROR(RefuseCapitalM(text));
+  return Duration(negative ? -*nanos : *nanos);
 }
 
 StatusOr<int64_t> ParseInt(const std::string& text, int base) {

@@ -7,6 +7,7 @@
 
 #include "base/loop.h"
 #include "base/status.h"
+#include "base/time_text.h"
 
 // Booleans, numbers and durations in Go's notation.
 namespace strata::line {
@@ -21,8 +22,8 @@ StatusOr<bool> ParseBool(std::string_view text);
 StatusOr<uint64_t> ParseUnsigned(std::string_view text);
 // Like ParseUnsigned, with an optional sign.
 StatusOr<int64_t> ParseSigned(std::string_view text);
-// "5s", "1h30m", "1.5ms", "-5s", "0"; a number needs its unit. Unlike Go, it
-// also takes days of 24 hours and weeks: "7d", "2w".
+// ParseAge (base/time_text.h), which includes Go's durations, with a sign and
+// without a capital M. A number other than 0 needs its unit.
 StatusOr<Duration> ParseDuration(std::string_view text);
 
 // Arguments of commands. `base` is 10 or 16, without a prefix. Errors are those

@@ -43,6 +43,7 @@ class FlagNamingLog final : public Replication, public server::LogServices {
   }
   Status Trim(uint64_t index) override { return Counted(log_->Trim(index)); }
   void Stop() override { log_->Stop(); }
+  StatusOr<Timestamp> ReadClock() override { return Named(log_->ReadClock()); }
 
   StatusOr<std::vector<Announcement>> Announce(
       std::string_view bytes) override {

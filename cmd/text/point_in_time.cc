@@ -3,30 +3,17 @@
 #include <algorithm>
 #include <chrono>
 #include <ctime>
-#include <set>
+#include <iostream>
 #include <string>
 
+#include "base/local_zone.h"
 #include "base/strings.h"
 #include "base/text.h"
-#include "base/time_text.h"
 
 namespace strata::text {
 namespace {
 
 constexpr int64_t kSecondNanos = 1'000'000'000;
-constexpr int64_t kDayNanos = 86400 * kSecondNanos;
-
-std::tm LocalFields(int64_t nanos) {
-  const std::time_t seconds = nanos / kSecondNanos;
-  std::tm fields = {};
-  tzset();
-  localtime_r(&seconds, &fields);
-  return fields;
-}
-
-int64_t ZoneOffset(int64_t nanos) {
-  return LocalFields(nanos).tm_gmtoff * kSecondNanos;
-}
 
 std::string Formatted(const char* format, const std::tm& fields) {
   char text[64];
@@ -44,56 +31,29 @@ std::string FractionText(int64_t nanos, size_t digits) {
          std::to_string(kSecondNanos + nanos % kSecondNanos).substr(1, digits);
 }
 
-// `shown` is what the local clock shows, read as if it were UTC.
-StatusOr<PointInTime> FromLocalClock(std::string_view text, int64_t shown) {
-  std::set<int64_t> times;
-  for (const int64_t nearby : {shown - kDayNanos, shown + kDayNanos}) {
-    const int64_t offset = ZoneOffset(nearby);
-    if (ZoneOffset(shown - offset) == offset) times.insert(shown - offset);
-  }
-  if (times.size() == 1) return PointInTime{*times.begin(), false};
-  return InvalidArgumentError(
-      Quoted(text) + (times.empty() ? " does not occur" : " occurs twice") +
-      " in this time zone; append an offset such as +01:00");
-}
-
 }  // namespace
 
-StatusOr<PointInTime> ParsePointInTime(std::string_view text, int64_t now) {
-  const std::string lower = Lower(Trimmed(text));
-  if (lower == "now") return PointInTime{now, true};
-  if (lower.ends_with(" ago")) {
-    const auto age =
-        ParseAge(std::string_view(lower).substr(0, lower.size() - 4));
-    if (age) return PointInTime{now - *age, true};
-  }
-  if (const auto time = ParseTimestamp(lower)) return PointInTime{*time, false};
-  if (ParseTimestamp(lower + "z")) {
-    return InvalidArgumentError(
-        Quoted(text) +
-        " has no time zone; append Z for UTC, or an offset such as +01:00");
-  }
-  return InvalidArgumentError(Quoted(text) +
-                              " is not a valid time; write it as "
-                              "2026-03-01T10:00:00Z or \"10 minutes ago\"");
+int64_t SystemNanos() {
+  return Duration(std::chrono::system_clock::now().time_since_epoch()).count();
 }
 
-StatusOr<PointInTime> ParseLocalPointInTime(std::string_view text,
-                                            int64_t now) {
-  StatusOr<PointInTime> zoned = ParsePointInTime(text, now);
-  if (zoned.ok()) return zoned;
-  const std::string lower = Lower(Trimmed(text));
-  if (const auto age = ParseAge(lower)) return PointInTime{now - *age, true};
-  const std::string today = Formatted("%F ", LocalFields(now));
-  for (const std::string& whole : {lower, lower + " 00:00", today + lower}) {
-    if (const auto shown = ParseTimestamp(whole + "z")) {
-      return FromLocalClock(text, *shown);
-    }
+StatusOr<PointInTime> ParseTimeFlag(std::string_view text, Tense tense,
+                                    int64_t now) {
+  StatusOr<PointInTime> point = ParsePointInTime(text, now, tense);
+  if (point.ok() && HasCapitalM(text)) {
+    std::cerr << "Warning: " << CapitalMWarning(text) << "\n";
   }
-  return InvalidArgumentError(
-      Quoted(text) +
-      " is not a valid time; write it as 2h, \"10 minutes ago\", "
-      "\"2026-03-01 10:00\" or 2026-03-01T10:00:00Z");
+  return point;
+}
+
+StatusOr<PointInTime> ParseRestoreTime(std::string_view text, int64_t now) {
+  // 1.1.0 took an age only with this word.
+  if (!Lower(Trimmed(text)).ends_with(" ago"))
+    RETURN_IF_ERROR(RefuseCapitalM(text));
+  StatusOr<PointInTime> past = ParseTimeFlag(text, Tense::kPast, now);
+  if (past.ok()) return past;
+  StatusOr<PointInTime> any = ParseTimeFlag(text, Tense::kAny, now);
+  return any.ok() && any->form != PointInTime::Form::kTimeOfDay ? any : past;
 }
 
 std::string LocalTimeText(Timestamp time) {

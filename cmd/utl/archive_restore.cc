@@ -165,8 +165,14 @@ class ArchiveRestore {
     if (options_.to_revision > 0) target.revision.emplace(options_.to_revision);
     if (flags_.Given("to-index")) target.index.emplace(options_.to_index);
     if (!flags_.Given("to-time")) return target;
-    const auto time = text::ParsePointInTime(options_.to_time, began_);
+    const auto time = text::ParseRestoreTime(options_.to_time, began_);
     RETURN_IF_ERROR(time.status().WithContext("--to-time"));
+    if (has_peers_ && time->local) {
+      return InvalidArgumentError(
+          "--to-time " + Quoted(options_.to_time) +
+          " has no time zone, and the members' zones may differ; append Z for "
+          "UTC, or an offset such as +01:00");
+    }
     RETURN_IF_ERROR(archive::CheckRestoreTime(session_.catalog(), time->nanos,
                                               began_, "--to-time",
                                               session_.replay_options()));
@@ -302,6 +308,9 @@ class ArchiveRestore {
         {"segments", plan_.segments},
         {"entries_replayed", end.index - std::min(base.index, end.index)},
         {"new_revision", std::max(origin_.new_revision, end.revision).value()}};
+    if (plan_.target.time) {
+      fields["to_time"] = archive::TimeText(*plan_.target.time);
+    }
     if (options_.snapshot.empty()) {
       const auto cluster = archive::RestoredClusterId(options_.member, origin_);
       fields["data_dir"] = member_.data_dir;
@@ -354,8 +363,9 @@ void AddArchiveRestoreFlags(ArchiveRestoreOptions* options,
                             line::Flags* flags) {
   flags->Add("to-revision", &options->to_revision,
              "Restore this revision, even if it was compacted later");
-  flags->Add("to-time", &options->to_time,
-             "Restore the state at this time: RFC 3339, or \"10 minutes ago\"");
+  flags->Add(
+      "to-time", &options->to_time,
+      "Restore the state at this time: 10m, \"yesterday 9:30\" or RFC 3339");
   flags->Add("to-index", &options->to_index,
              "Restore the state after this log entry");
   flags->Add("timeline", &options->timeline,

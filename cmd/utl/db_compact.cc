@@ -1,16 +1,31 @@
+#include "cmd/line/numbers.h"
+#include "cmd/text/point_in_time.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/offline_store.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata::utl {
 namespace {
 
 struct CompactOptions {
   Target target;
-  int64_t revision = 0;
+  std::string point;
   std::string level;
 };
+
+StatusOr<Revision> OldestToKeep(const engine::Store& store,
+                                const std::string& point) {
+  if (const auto number = line::ParseSigned(point); number.ok())
+    return Revision(*number);
+  RETURN_IF_ERROR(RefuseCapitalM(point));
+  ASSIGN_OR_RETURN(const PointInTime time,
+                   text::ParseTimeFlag(point, Tense::kPast));
+  return engine::RevisionAt(*store.Pin()->keyspace(),
+                            Timestamp(Duration(time.nanos)));
+}
 
 Status Compact(const Context& context, const CompactOptions& options) {
   ASSIGN_OR_RETURN(const std::string path,
@@ -18,11 +33,13 @@ Status Compact(const Context& context, const CompactOptions& options) {
   ASSIGN_OR_RETURN(const auto offline,
                    OfflineStore::Open(context, path, options.level,
                                       OfflineStore::Use::kWrite));
-  RETURN_IF_ERROR(offline->Compact(Revision(options.revision)));
+  ASSIGN_OR_RETURN(const Revision revision,
+                   OldestToKeep(*offline->store(), options.point));
+  RETURN_IF_ERROR(offline->Compact(revision));
   if (context.format == Format::kSimple) {
-    *context.out << "compacted revision " << options.revision << "\n";
+    *context.out << "compacted revision " << revision.value() << "\n";
   } else {
-    PrintFields(context, {{"file", path}, {"compacted", options.revision}});
+    PrintFields(context, {{"file", path}, {"compacted", revision.value()}});
   }
   return Status::Ok();
 }
@@ -34,7 +51,9 @@ void AddDbCompact(Command* db) {
   Command* command = db->Add(
       "compact", "CHANGES THE FILE: discard the history before a revision");
   AddTarget(command, &options->target, "FILE");
-  command->flags.Add("rev", &options->revision, "Oldest revision to keep")
+  command->flags
+      .Add("rev", &options->point,
+           "Oldest revision to keep, or a time such as 30d")
       ->required = true;
   command->flags.Add(
       "etcd-level", &options->level,

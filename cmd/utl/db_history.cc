@@ -17,6 +17,7 @@ struct DbDiffArguments {
 struct DbTtlArguments {
   LiveTarget target;
   std::string key;
+  history::CommonArguments keys;
 };
 
 void AddDbDiff(Command* db) {
@@ -47,18 +48,20 @@ void AddDbDiff(Command* db) {
 void AddDbTtl(Command* db) {
   auto options = std::make_shared<DbTtlArguments>();
   Command* command =
-      db->Add("ttl", "Show when a key that was put with a TTL expires");
+      db->Add("ttl", "Show when a key expires, or list the keys that do");
   command->yields_abbreviations = true;
-  command->positionals.Add("KEY", &options->key, "The key")->required = true;
+  command->positionals.Add("KEY", &options->key, "The key; without it, all");
+  history::AddDeadlineFlags(&options->keys, &command->flags);
   AddLiveTarget(command, &options->target);
   command->notes =
       "An overdue key is deleted when a writer next opens the store. "
       "Example:\n\n"
       "  stratautl db ttl session/17 --data-dir data";
   command->run = [options](const Context& context) {
+    if (!context.arguments.empty()) options->keys.key = options->key;
     return ShowOnDirectory(
         context, options->target, [&](Db* store, const auto& screen) {
-          return history::ShowDeadline(store, options->key, screen);
+          return history::ShowDeadlines(store, options->keys, screen);
         });
   };
 }

@@ -193,9 +193,9 @@ Status GetKeyAt(const Context& context, const KeysArguments& options) {
     return InvalidArgumentError("specify either --at or --rev, not both");
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, options.target));
-  ASSIGN_OR_RETURN(const Revision revision,
-                   history::ResolvePoint(*db, options.at, options.key));
-  ASSIGN_OR_RETURN(const auto record, db->Get(options.key, revision));
+  ASSIGN_OR_RETURN(const ReadView view,
+                   history::ViewAt(*db, options.at, options.key));
+  ASSIGN_OR_RETURN(const auto record, view.Get(options.key));
   PrintValues(context, KeysAt::Of(record));
   return Status::Ok();
 }
@@ -307,7 +307,7 @@ void AddHistory(Command* db) {
   auto options = std::make_shared<KeysArguments>();
   Command* command =
       db->Add("history", "List a key's changes since the last compaction");
-  command->positionals.Add("KEY", &options->key, "The key")->required = true;
+  command->positionals.Add("KEY", &options->key, "The key; without it, all");
   AddLiveTarget(command, &options->target);
   line::Flags* const flags = &command->flags;
   flags->Group(kLogGroup);
@@ -326,10 +326,11 @@ void AddHistory(Command* db) {
     const auto selects_log = [](const line::Flag& flag) {
       return flag.given && flag.group == kLogGroup;
     };
-    if (std::ranges::none_of(flags->all(), selects_log)) {
+    const bool has_key = !context.arguments.empty();
+    if (has_key && std::ranges::none_of(flags->all(), selects_log)) {
       return ShowHistory(context, *options);
     }
-    options->log.key = options->key;
+    if (has_key) options->log.key = options->key;
     return ShowOnDirectory(
         context, options->target, [&options](Db* store, const auto& screen) {
           return history::ShowLog(store, options->log, screen);

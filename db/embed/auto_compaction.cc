@@ -6,10 +6,9 @@
 
 #include "base/host/fault_domain.h"
 #include "base/host/reply.h"
+#include "base/posix/stderr_logger.h"
 #include "db/embed/callbacks.h"
 #include "engine/errors.h"
-#include "engine/keyspace/stamps.h"
-#include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 #include "server/node/quota_room.h"
 
@@ -30,18 +29,13 @@ constexpr uint64_t kLeastGrowthBytes = 1 << 20;
 constexpr uint64_t kCheckShare = 32;
 constexpr uint64_t kTimesFileBytesMax = 1 << 20;
 
-bool HasTime(const engine::Store& store, Revision revision) {
-  const auto reader = store.Pin();
-  engine::StampReader stamps(*reader->keyspace());
-  const StatusOr<engine::Stamp> stamp = stamps.At(revision);
-  return stamp.ok() && stamp->known();
-}
-
 }  // namespace
 
 AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
     : keep_(keep),
       deps_(std::move(deps)),
+      age_(deps_.node->store(), keep.keep_age, deps_.node_loop,
+           OrStderr(deps_.logger)),
       times_(keep.keep_age),
       last_compaction_(deps_.node_loop->Now()),
       least_bytes_(LiveBytes()),
@@ -80,7 +74,8 @@ void AutoCompaction::Tick() {
   const CallbackScope scope(deps_.db);  // for the logger and the Env
   SaveIfFlushed();
   // One unsaved sample at a time, or a busy store would never save any.
-  if (!unsaved_ && times_.IsDue(deps_.node_loop->WallNow())) Sample();
+  const std::optional<int64_t> now = deps_.node->CheckedWallNow();
+  if (!unsaved_ && now && times_.IsDue(*now)) Sample();
   // The time of an earlier program's last compaction is not known.
   CompactIfDue(/*forced=*/!std::exchange(has_ticked_, true));
 }
@@ -98,8 +93,11 @@ void AutoCompaction::Sample() {
   const engine::Store* const store = deps_.node->store();
   // Read before the clock: the revision must not be newer than its time.
   const Revision revision = store->revision();
-  if (revision == Revision(1) || HasTime(*store, revision)) return;
-  if (times_.Add(deps_.node_loop->WallNow(), revision)) {
+  if (revision == Revision(1) || server::TimeOfRevision(*store, revision)) {
+    return;
+  }
+  const std::optional<int64_t> now = deps_.node->CheckedWallNow();
+  if (now && times_.Add(*now, revision)) {
     unsaved_ = deps_.node->replication().last_index;
   }
 }
@@ -120,23 +118,19 @@ Revision AutoCompaction::OldestToKeep() {
   const Revision by_count =
       deps_.node->store()->revision() - keep_.keep_revisions;
   if (!by_age()) return by_count;
-  const int64_t now = deps_.node_loop->WallNow();
-  return std::min(by_count, std::max(ExpiredByTimes(now), times_.Expired(now)));
+  const std::optional<int64_t> now = deps_.node->CheckedWallNow();
+  if (!now) return {};
+  return std::min(by_count,
+                  std::max(ExpiredByTimes(*now), times_.Expired(*now)));
 }
 
-// Where the clock leaves a doubt, the history is kept.
 Revision AutoCompaction::ExpiredByTimes(int64_t wall_now) {
   const Time now = deps_.node_loop->Now();
   if (searched_at_ && now - *searched_at_ < keep_.keep_age / kSearchesPerAge) {
     return expired_;
   }
   searched_at_ = now;
-  const Timestamp limit(Duration(std::max<int64_t>(wall_now, 0)) -
-                        keep_.keep_age);
-  const StatusOr<engine::TimeBounds> bounds =
-      engine::BoundsAt(*deps_.node->store()->Pin()->keyspace(), limit);
-  // The store has reported any damage.
-  return expired_ = bounds.ok() ? bounds->earliest : Revision();
+  return expired_ = age_.OldestToKeep(wall_now);
 }
 
 uint64_t AutoCompaction::LiveBytes() const {

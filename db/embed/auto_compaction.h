@@ -15,13 +15,14 @@
 #include "db/embed/revision_times.h"
 #include "proto/raft_internal.pb.h"
 #include "server/node/node.h"
+#include "server/state/history_age.h"
 #include "strata/db.h"
 
 namespace strata::embed {
 
 // Implements AutoCompactionOptions, on a thread of its own. The server's
 // AutoCompactor follows etcd's schedule, which needs a process that runs for
-// minutes or hours and forgets all ages at a restart.
+// minutes or hours.
 //
 // Ages come from the revisions' own times. Only while the newest revision has
 // none, because etcd or release 1.0 wrote it, is the clock sampled instead.
@@ -88,6 +89,7 @@ class AutoCompaction {
   const Deps deps_;
 
   // Bound to loop_ until Finish.
+  server::HistoryAge age_;
   RevisionTimes times_;
   std::optional<LogIndex> unsaved_;  // the entry of the last unsaved sample
   Time last_compaction_;             // or the start

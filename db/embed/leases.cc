@@ -5,6 +5,7 @@
 #include "db/embed/node_db.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "server/node/expirer.h"
 
 namespace strata::embed {
 
@@ -42,6 +43,7 @@ StatusOr<LeaseStatus> NodeDb::GetLease(LeaseId id) const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   if (replicated_) return GetReplicatedLease(id);
+  RETURN_IF_ERROR(BeforeRead(server::Expirer::kAllKeys, Revision()));
   ASSIGN_OR_RETURN(const Duration left, node_->LeaseTimeLeft(id));
   const engine::LeaseTable& leases = node_->store()->leases();
   const std::optional<engine::LeaseRecord> lease = leases.Find(id);
@@ -68,7 +70,7 @@ StatusOr<LeaseStatus> NodeDb::GetReplicatedLease(LeaseId id) const {
 StatusOr<std::vector<LeaseId>> NodeDb::ListLeases() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeKeylessRead());
   return node_->Leases();
 }
 

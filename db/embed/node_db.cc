@@ -71,7 +71,7 @@ Status NodeDb::CatchUp(Duration timeout) const {
 Status NodeDb::Snapshot(const std::string& path) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeKeylessRead());
   // Another snapshot may hold the mutex while it waits for this thread.
   if (InCallback()) {
     if (loop_->InLoop() || !snapshot_mutex_.TryLock()) {
@@ -110,7 +110,7 @@ Status NodeDb::WaitArchived(Revision revision, Duration timeout) {
   if (revision < Revision()) {
     return InvalidArgumentError("WaitArchived: the revision is negative");
   }
-  if (revision == Revision()) RETURN_IF_ERROR(BeforeRead());
+  if (revision == Revision()) RETURN_IF_ERROR(BeforeKeylessRead());
   Status status = archive_->Wait(revision, timeout, [this] {
     FaultDomain::CheckProgress();
     return calls_->closed();

@@ -149,8 +149,9 @@ class NodeDb : public Db {
   }
   // Waits until the store has every write that was acknowledged anywhere.
   Status CatchUp(Duration timeout = Duration::max()) const;
-  // Catches up, if reads need that.
-  Status BeforeRead() const {
+  // Catches up, if reads need that. Only for a result that does not depend on
+  // whether any key exists now.
+  Status BeforeKeylessRead() const {
     if (!replicated_) return Status::Ok();
     return options_.local_reads ? CheckLocalCopy() : CatchUp();
   }

@@ -71,6 +71,12 @@ class IntactView final : public ViewSource {
     RETURN_IF_ERROR(CheckIntact(store_));
     return result;
   }
+  StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> keys) const override {
+    StatusOr<Deadlines> deadlines = view_->ReadDeadlines(keys);
+    RETURN_IF_ERROR(CheckIntact(store_));
+    return deadlines;
+  }
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
     return std::make_unique<IntactPageReader>(view_->NewPageReader(keys_only),
                                               store_);

@@ -15,7 +15,7 @@
 namespace strata::embed {
 
 Status NodeDb::BeforeRead(const KeyRange& range, Revision revision) const {
-  if (replicated_) RETURN_IF_ERROR(BeforeRead());
+  if (replicated_) RETURN_IF_ERROR(BeforeKeylessRead());
   if (revision > Revision() || !expirer_->IsBehind()) return Status::Ok();
   return AwaitExpiry(range, options_.local_reads);
 }
@@ -86,8 +86,8 @@ StatusOr<ReadView> NodeDb::PinView(Revision revision) const {
 StatusOr<Revision> NodeDb::RevisionAt(Timestamp time) const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
-  return ReadRevisionAt(*node_->store(), time);
+  RETURN_IF_ERROR(BeforeKeylessRead());
+  return ReadRevisionAt(*node_->store(), time, node_->CheckedWallNow());
 }
 
 StatusOr<std::vector<WatchedChange>> NodeDb::History(
@@ -103,7 +103,8 @@ StatusOr<std::vector<WatchedChange>> NodeDb::History(
 ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
   const Call call(calls_.get());
   if (call.refused()) return ChangeIterator(StoreClosedError());
-  if (Status read = BeforeRead(); !read.ok()) return ChangeIterator(read);
+  const Status read = BeforeRead(server::Expirer::kAllKeys, options.until);
+  if (!read.ok()) return ChangeIterator(read);
   const engine::Store* const store = node_->store();
   const auto span = ReadableSpan(*store, options);
   if (!span.ok()) return ChangeIterator(span.status());
@@ -123,14 +124,16 @@ DiffIterator NodeDb::Diff(const DiffOptions& options) const {
 StatusOr<Revision> NodeDb::CurrentRevision() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeKeylessRead());
   return node_->store()->revision();
 }
 
 StatusOr<DbStats> NodeDb::GetStats() const {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  RETURN_IF_ERROR(BeforeRead());
+  RETURN_IF_ERROR(BeforeKeylessRead());
+  // The sizes matter most when the store cannot be written.
+  AwaitExpiry(server::Expirer::kAllKeys, options_.local_reads).IgnoreError();
   return StatsOf(*node_->store());
 }
 
@@ -138,7 +141,7 @@ StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
     const WatchRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  if (request.start <= Revision()) RETURN_IF_ERROR(BeforeRead());
+  if (request.start <= Revision()) RETURN_IF_ERROR(BeforeKeylessRead());
   const auto check = [node = node_, replicated = replicated_.load()] {
     return replicated ? server::CheckLogNotLost(node->replication())
                       : Status::Ok();
@@ -151,7 +154,7 @@ StatusOr<std::unique_ptr<WatchReader>> NodeDb::Watch(
 Revision NodeDb::revision() const {
   const Call call(calls_.get());
   if (!call.refused()) {
-    BeforeRead().IgnoreError();
+    BeforeKeylessRead().IgnoreError();
     return node_->store()->revision();
   }
   const MutexLock lock(&node_mutex_);

@@ -33,7 +33,8 @@ engine::TakeChange AppendTo(std::vector<WatchedChange>* changes) {
                                     ? std::optional(Record::Copy(*past.prev))
                                     : std::nullopt,
                         .time = past.stamp.time(),
-                        .user = std::string(past.stamp.user)});
+                        .user = std::string(past.stamp.user),
+                        .deadline = past.deadline});
     return true;
   };
 }
@@ -104,8 +105,9 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
   return std::optional<Record>(std::in_place, copy.kv, std::move(copy.bytes));
 }
 
-StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time) {
-  return engine::RevisionAt(*store.Pin()->keyspace(), time);
+StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time,
+                                  std::optional<int64_t> wall_now) {
+  return engine::RevisionAt(*store.Pin()->keyspace(), time, wall_now);
 }
 
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(

@@ -23,7 +23,9 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
 StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
                                                  std::string_view key,
                                                  const HistoryOptions& options);
-StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time);
+StatusOr<Revision> ReadRevisionAt(
+    const engine::Store& store, Timestamp time,
+    std::optional<int64_t> wall_now = std::nullopt);
 
 // The revisions that `options` ask for, if `store` still has them.
 StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,

@@ -106,4 +106,15 @@ StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
   return result;
 }
 
+StatusOr<ViewSource::Deadlines> LocalView::ReadDeadlines(
+    std::span<const std::string_view> keys) const {
+  const CallGate::Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  Deadlines deadlines(reader_->has_deadlines() ? keys.size() : 0);
+  for (size_t i = 0; i < deadlines.size(); ++i) {
+    ASSIGN_OR_RETURN(deadlines[i], reader_->ReadDeadline(keys[i], revision_));
+  }
+  return deadlines;
+}
+
 }  // namespace strata::embed

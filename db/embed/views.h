@@ -59,6 +59,8 @@ class LocalView : public ViewSource {
   Revision revision() const override { return revision_; }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
+  StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> keys) const override;
 
  private:
   const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first

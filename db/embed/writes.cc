@@ -281,7 +281,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   if (batch.empty() && !options.sync.value_or(false)) {
-    RETURN_IF_ERROR(BeforeRead());
+    RETURN_IF_ERROR(BeforeKeylessRead());
     return WriteResult{.revision = node_->store()->revision()};
   }
   const TxnRequest txn = api::TxnOf(batch);

@@ -51,6 +51,11 @@ class GuardedView final : public ViewSource {
     return RunCall(domain_.get(), CallKind::kGet,
                    [&] { return view_->Range(request); });
   }
+  StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> keys) const override {
+    return RunCall(domain_.get(), CallKind::kRead,
+                   [&] { return view_->ReadDeadlines(keys); });
+  }
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
     return std::make_unique<GuardedPageReader>(domain_.get(), view_.get(),
                                                keys_only);

@@ -114,10 +114,13 @@ Status AddStamps(const ReadState& state, ChangeList* list) {
   return Status::Ok();
 }
 
-StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time) {
+StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time,
+                              std::optional<int64_t> wall_now) {
   const TimedRevisions all(keyspace);
   std::optional<int64_t> now;
-  if (keyspace.clock != nullptr) {
+  if (wall_now.has_value()) {
+    now = Stamp::MicrosOf(*wall_now);
+  } else if (keyspace.clock != nullptr) {
     now = Stamp::MicrosOf(keyspace.clock->WallNow());
   }
   TimeSearch search(
@@ -137,8 +140,9 @@ StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time) {
   return bounds;
 }
 
-StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time) {
-  ASSIGN_OR_RETURN(const TimeBounds bounds, BoundsAt(keyspace, time));
+StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time,
+                              std::optional<int64_t> wall_now) {
+  ASSIGN_OR_RETURN(const TimeBounds bounds, BoundsAt(keyspace, time, wall_now));
   return bounds.Exact();
 }
 

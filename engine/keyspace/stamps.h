@@ -44,9 +44,12 @@ class StampReader {
 Status AddStamps(const ReadState& state, ChangeList* list);
 
 // Reads one summary for every 256 revisions that are not compacted.
-StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time);
+// `wall_now` replaces the local clock, which tells stamps in the future.
+StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time,
+                              std::optional<int64_t> wall_now = std::nullopt);
 // As Db::RevisionAt.
-StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time);
+StatusOr<Revision> RevisionAt(const Keyspace& keyspace, Timestamp time,
+                              std::optional<int64_t> wall_now = std::nullopt);
 
 }  // namespace strata::engine
 

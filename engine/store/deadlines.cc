@@ -156,10 +156,17 @@ StatusOr<std::optional<DeadlineTime>> Deadlines::Find(std::string_view key,
   {
     const MutexLock lock(&mutex_);
     if (!tail_.empty() && tail_.front().put <= record->id) return find(tail_);
+    if (found_ && found_from_ <= record->id && record->id <= found_->name) {
+      return find(found_->deadlines);
+    }
   }
-  ASSIGN_OR_RETURN(const auto block,
+  ASSIGN_OR_RETURN(auto block,
                    BlockFrom(*keyspace_->CurrentState(), record->id));
-  return block.has_value() ? find(block->deadlines) : Found();
+  if (!block.has_value()) return Found();
+  const MutexLock lock(&mutex_);
+  found_.swap(block);
+  found_from_ = record->id;
+  return find(found_->deadlines);
 }
 
 StatusOr<std::optional<std::string>> Deadlines::KeyOf(const ReadState& state,
@@ -265,6 +272,7 @@ StatusOr<Deadlines::Due> Deadlines::FindDue(DeadlineTime now, size_t max_keys) {
 bool Deadlines::WantsSweep() const {
   if (count() == 0) return false;
   const Revision compacted = keyspace_->compact_revision();
+  if (!keyspace_->pins.MayCompact(compacted)) return false;
   const MutexLock lock(&mutex_);
   return summary_.sweeps_all || summary_.swept < compacted;
 }

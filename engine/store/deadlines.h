@@ -35,7 +35,7 @@ struct DueKey {
 // A deadline belongs to one put, so a later write or a delete need not touch
 // it. A put appends its deadline to the tail in memory. A full tail, and each
 // flush, turn that into a block and one row of the queue, so deadlines in
-// random order cost one random insertion per block. Nothing else is in memory.
+// random order cost one random insertion per block.
 //
 //   tail -> block, queued -> block, done -> removed
 //             ^    | FindDue      Sweep, once its puts are compacted
@@ -90,7 +90,8 @@ class Deadlines {
   // Finds keys that are due at `now`, the oldest blocks first. It finds the
   // same ones again until they are deleted.
   StatusOr<Due> FindDue(DeadlineTime now, size_t max_keys);
-  // Removes some deadlines whose puts a compaction has discarded.
+  // Removes some deadlines whose puts a compaction has discarded, unless a
+  // PinnedReader is older than that compaction.
   Status Sweep();
 
  private:
@@ -134,6 +135,10 @@ class Deadlines {
   std::vector<PutDeadline> tail_ GUARDED_BY(mutex_);
   DeadlineTime tail_first_ GUARDED_BY(mutex_) = kNoDeadline;
   DeadlineSummary summary_ GUARDED_BY(mutex_);
+  // The block that Find read last, for reads in the order of the history. It
+  // has the deadlines of all puts from `found_from_` to its name.
+  mutable std::optional<Block> found_ GUARDED_BY(mutex_);
+  mutable ChangeId found_from_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::engine

@@ -1,5 +1,6 @@
 #include "engine/store/past_changes.h"
 
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <vector>
@@ -10,6 +11,19 @@
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
+namespace {
+
+// REQUIRES: `reader` can read the revision before a delete
+Status AddDeadline(const PinnedReader& reader, PastChange* change) {
+  if (!reader.has_deadlines()) return Status::Ok();
+  const Revision at = change->kv.mod_revision - (change->is_delete ? 1 : 0);
+  ASSIGN_OR_RETURN(
+      change->deadline,
+      reader.ReadDeadline(change->kv.key, std::max(at, reader.compacted())));
+  return Status::Ok();
+}
+
+}  // namespace
 
 StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
                                   Revision at, size_t max,
@@ -45,6 +59,7 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
     const StatusOr<Stamp> stamp = stamps.At(listed.revision);
     if (!stamp.ok()) reader->keyspace()->damage->ReportBackend(stamp.status());
     ASSIGN_OR_RETURN(change.stamp, stamp);
+    RETURN_IF_ERROR(AddDeadline(*reader, &change));
     if (!take(change)) return at;
     if (is_last) return Revision();
     at = listed.revision - 1;
@@ -65,6 +80,7 @@ Status PastChanges::ReadSome(const Store& store, Revision until,
   constexpr uint64_t kChangesMax = 1000;
   constexpr uint64_t kChangesWithPrevMax = 16;
   const Position start = position_;
+  const std::shared_ptr<PinnedReader> pinned = store.Pin();
   ASSIGN_OR_RETURN(
       const ChangeList list,
       reader_.Read(store, {.from = start.after + 1,
@@ -91,6 +107,7 @@ Status PastChanges::ReadSome(const Store& store, Revision until,
       if (before.has_value()) {
         ASSIGN_OR_RETURN(change.prev, DecodeKeyValue(*before));
       }
+      RETURN_IF_ERROR(AddDeadline(*pinned, &change));
       if (!take(change)) return Status::Ok();
     }
     ++at.taken;

@@ -23,6 +23,7 @@ struct PastChange {
   KeyValue kv = {};  // of a delete: the key and mod_revision
   std::optional<KeyValue> prev = std::nullopt;
   Stamp stamp = {};
+  std::optional<Timestamp> deadline = std::nullopt;  // as in WatchedChange
 };
 // Returns false to refuse the change, which ends the read.
 using TakeChange = std::function<bool(const PastChange&)>;

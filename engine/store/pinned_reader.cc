@@ -5,6 +5,7 @@
 
 #include "engine/key_value.h"
 #include "engine/store/compare.h"
+#include "engine/store/deadlines.h"
 
 namespace strata::engine {
 
@@ -56,7 +57,8 @@ StatusOr<bool> CompareScan::HoldsForKey(const KeyState& key,
   return HoldsFor(compare_, kv);
 }
 
-PinnedReader::PinnedReader(const Keyspace& keyspace) : keyspace_(keyspace) {
+PinnedReader::PinnedReader(const Keyspace& keyspace, const Deadlines* deadlines)
+    : keyspace_(keyspace), deadlines_(deadlines) {
   const ReaderLock lock(&keyspace.lock);
   pin_.emplace(&keyspace.pins, keyspace.compacted);
   revision_ = keyspace.revision();
@@ -73,6 +75,16 @@ std::unique_ptr<RangeScan> PinnedReader::Scan(const RangeRequest& request,
 std::unique_ptr<CompareScan> PinnedReader::Scan(const Compare& compare) const {
   const ReadPoint point = {.current = revision_, .compacted = compacted()};
   return std::make_unique<CompareScan>(keyspace_, compare, point);
+}
+
+bool PinnedReader::has_deadlines() const { return deadlines_->count() > 0; }
+
+StatusOr<std::optional<Timestamp>> PinnedReader::ReadDeadline(
+    std::string_view key, Revision revision) const {
+  ASSIGN_OR_RETURN(const auto deadline, keyspace_.damage->Run([&] {
+    return deadlines_->Find(key, revision);
+  }));
+  return std::optional<Timestamp>(deadline);
 }
 
 StatusOr<RangeResult> PinnedReader::Range(const RangeRequest& request) const {

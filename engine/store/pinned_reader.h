@@ -14,6 +14,8 @@
 
 namespace strata::engine {
 
+class Deadlines;  // engine/store/deadlines.h
+
 // Evaluates one compare of a transaction in steps, with memory that does not
 // grow with its range. Used by one thread at a time. The keyspace and the
 // compare must outlive it.
@@ -51,7 +53,7 @@ class CompareScan {
 // before its store.
 class PinnedReader {
  public:
-  explicit PinnedReader(const Keyspace& keyspace);
+  PinnedReader(const Keyspace& keyspace, const Deadlines* deadlines);
 
   // Keeps `owner` alive as long as this reader, its scans and their results.
   // Call before the reader is used.
@@ -74,12 +76,18 @@ class PinnedReader {
 
   // Like Store::Range.
   StatusOr<RangeResult> Range(const RangeRequest& request) const;
+  // Whether any put has ever had a deadline.
+  bool has_deadlines() const;
+  // Like Store::ReadDeadline. REQUIRES: this reader can read `revision`
+  StatusOr<std::optional<Timestamp>> ReadDeadline(std::string_view key,
+                                                  Revision revision) const;
   // Adds to StoreStats::ranges, which scans do not.
   void CountRanges(uint64_t ranges) const;
 
  private:
   std::shared_ptr<const void> owner_;  // released after the pin
   const Keyspace& keyspace_;
+  const Deadlines* const deadlines_;
   std::optional<HistoryPins::Pin> pin_;  // always set
   Revision revision_;
 };

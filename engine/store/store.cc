@@ -141,7 +141,7 @@ StatusOr<KeyCopy> StoreImpl::CopyKey(std::string_view key,
 }
 
 std::shared_ptr<PinnedReader> StoreImpl::Pin() const {
-  return std::make_shared<PinnedReader>(keyspace());
+  return std::make_shared<PinnedReader>(keyspace(), state_.deadlines());
 }
 
 StatusOr<ChangeList> StoreImpl::ReadChanges(

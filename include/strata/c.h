@@ -142,6 +142,17 @@ typedef struct strata_result {
   const strata_stamp* stamps;
 } strata_result;
 
+// The deadline of a put, or of the record that a delete has removed.
+typedef struct strata_expiry {
+  int64_t time_us;  // 0: none
+  int expired;      // it is a delete after that time
+} strata_expiry;
+
+// Gives one for each record of a history or of past changes, or NULL if none
+// has a deadline. They are freed with the result.
+const strata_error* strata_result_expiries(const strata_result* result,
+                                           const strata_expiry** expiries);
+
 // Returns a static string such as "1.0.0".
 const char* strata_version(void);
 
@@ -212,6 +223,11 @@ const strata_error* strata_parse_duration(const char* name, const char* text,
                                           int64_t* nanoseconds);
 const strata_error* strata_parse_size(const char* name, const char* text,
                                       int64_t* bytes);
+// Parses a time as the commands do: "2h", "yesterday 9:30" or RFC 3339. Unless
+// `future` is set, a time of day is its latest occurrence, and a time that is
+// more than a minute ahead is an error.
+const strata_error* strata_parse_time(const char* text, int future,
+                                      int64_t* time_us);
 
 // --- Single keys. A `revision` of 0 is the current one. ---
 
@@ -436,7 +452,8 @@ const strata_error* strata_loader_written(strata_loader* loader,
 
 const strata_error* strata_view_new(strata_db* db, int64_t revision,
                                     strata_view** view);
-// A view of the revision that strata_revision_at returns.
+// A view of the revision that strata_revision_at returns, without the keys
+// whose deadlines had passed.
 const strata_error* strata_view_new_at(strata_db* db, int64_t time_us,
                                        strata_view** view);
 // A member returns its local copy, which needs no majority and may be stale.
@@ -445,6 +462,11 @@ const strata_error* strata_view_new_local(strata_db* db, strata_view** view);
 const strata_error* strata_view_revision(strata_view* view, int64_t* revision);
 const strata_error* strata_view_get(strata_view* view, strata_bytes key,
                                     const strata_result** result);
+// Stores the deadline of each of the `count` keys in `times_us`; 0 if it has
+// none or does not exist.
+const strata_error* strata_view_get_deadlines(strata_view* view,
+                                              const strata_bytes* keys,
+                                              size_t count, int64_t* times_us);
 // Works like strata_read.
 const strata_error* strata_view_read(strata_view* view, strata_bytes key,
                                      strata_visit visit, void* context);

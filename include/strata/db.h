@@ -162,7 +162,7 @@ class Db {
   //   FailedPrecondition, kTimeNotRecorded  etcd or Strata 1.0 wrote then
   //   Unimplemented, kTimesUnsupported    the server is one of those two
   virtual StatusOr<Revision> RevisionAt(Timestamp time) const;
-  // NewView of RevisionAt(time).
+  // NewView of RevisionAt(time), without the keys whose deadlines had passed.
   StatusOr<ReadView> NewViewAt(Timestamp time) const;
 
   // Returns the puts and deletes of `key`, newest first. After a compaction the
@@ -222,10 +222,10 @@ class Db {
 
   // --- Keys that expire ---
   //
-  // A put with a TTL stores a deadline: the writer's wall-clock time plus the
-  // TTL. An ordinary delete removes the key then, or after the next Open. A
-  // read of the current revision that would return a key more than a second
-  // late waits for that delete, and returns its error if it fails. A read-only
+  // A put with a TTL stores a deadline: the wall-clock time plus the TTL. An
+  // ordinary delete removes the key then, or after the next Open. A write, or a
+  // read of the current revision, that would meet a key more than a second late
+  // waits for that delete, and returns its error if it fails. A read-only
   // store, a standby, and a local or serializable read of a replicated store
   // show the key until a writer has deleted it.
   //

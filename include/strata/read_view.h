@@ -3,8 +3,10 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "strata/iterator.h"
 #include "strata/record.h"
@@ -37,6 +39,11 @@ class ReadView {
   StatusOr<std::optional<Record>> Get(std::string_view key) const;
   StatusOr<RangeResult> Range(const RangeRequest& request) const;
   Iterator NewIterator(const IteratorOptions& options = {}) const;
+  // Returns the deadline of each key; nullopt if it has none or does not exist.
+  // With an iterator, this lists the keys that expire. A Client needs one call
+  // for up to 1,024 keys, and finds no deadlines on etcd or behind a proxy.
+  StatusOr<std::vector<std::optional<Timestamp>>> GetDeadlines(
+      std::span<const std::string_view> keys) const;
 
   // For a Db that wraps another one.
   const std::shared_ptr<const ViewSource>& source() const { return source_; }

@@ -54,6 +54,14 @@ struct WatchedChange {
   std::optional<Timestamp> time = std::nullopt;
   // Who was logged in. Empty without a `time` or a login, and for an expiry.
   std::string user = {};
+  // The deadline of a put, or of the record that a delete has removed. Set by
+  // History and Changes, not by a watch or a server before Strata 1.2.
+  std::optional<Timestamp> deadline = std::nullopt;
+
+  // Whether it is a delete of a key whose deadline had passed.
+  bool expired() const {
+    return is_delete && user.empty() && deadline && time && *deadline <= *time;
+  }
 };
 
 }  // namespace strata

@@ -59,6 +59,12 @@ class Replication {
 
   // Makes the calls in progress, and all later ones, return an error soon.
   virtual void Stop() = 0;
+
+  // Optional; polled. Returns the time of a clock that all instances share. It
+  // then decides when keys expire and history ages, instead of their own.
+  virtual StatusOr<Timestamp> ReadClock() {
+    return Status(Code::kUnimplemented, "this log has no clock");
+  }
 };
 
 }  // namespace strata

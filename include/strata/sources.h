@@ -2,6 +2,8 @@
 #define STRATA_INCLUDE_STRATA_SOURCES_H_
 
 #include <memory>
+#include <optional>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -53,6 +55,14 @@ class ViewSource {
   virtual StatusOr<RangeResult> Range(const RangeRequest& request) const = 0;
   // The reader is destroyed before this source. The default one calls Range.
   virtual std::unique_ptr<PageReader> NewPageReader(bool keys_only) const;
+
+  // One result for each of `keys`, or none at all if no key of the store has a
+  // deadline, as the default says.
+  using Deadlines = std::vector<std::optional<Timestamp>>;
+  virtual StatusOr<Deadlines> ReadDeadlines(
+      std::span<const std::string_view> /*keys*/) const {
+    return Deadlines();
+  }
 };
 
 // Supplies the changes of one ChangeIterator. Used by one thread at a time.

@@ -24,6 +24,7 @@
 #include "rpc/gateway/codes.h"
 #include "rpc/http/text.h"
 #include "server/load/read_pool.h"
+#include "strata/record.h"
 
 namespace strata::console {
 namespace {
@@ -146,11 +147,19 @@ StatusOr<Json> DescribeChange(const engine::Store& store, std::string_view key,
   ASSIGN_OR_RETURN(const engine::Stamp stamp, stamps->At(change.revision));
   if (const auto time = stamp.time()) json["time"] = UnixMillis(*time);
   if (!stamp.user.empty()) json["user"] = std::string(stamp.user);
-  if (change.version == 0) return json;
-  ASSIGN_OR_RETURN(const auto deadline,
-                   store.ReadDeadline(key, std::max(change.revision,
-                                                    store.compact_revision())));
-  if (deadline) json["deadline"] = UnixMillis(*deadline);
+  const bool is_delete = change.version == 0;
+  ASSIGN_OR_RETURN(
+      const auto deadline,
+      store.ReadDeadline(key, std::max(change.revision - (is_delete ? 1 : 0),
+                                       store.compact_revision())));
+  const WatchedChange timed = {.is_delete = is_delete,
+                               .kv = Record({}, nullptr),
+                               .prev = {},
+                               .time = stamp.time(),
+                               .user = std::string(stamp.user),
+                               .deadline = deadline};
+  if (timed.expired()) json["expired"] = true;
+  if (deadline && !is_delete) json["deadline"] = UnixMillis(*deadline);
   return json;
 }
 

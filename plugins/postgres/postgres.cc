@@ -46,6 +46,9 @@ class PostgresReplication final : public Plugin, public Disconnectable {
   }
 
   StatusOr<bool> IsLeader() override { return Named(presence_.IsLeader()); }
+  StatusOr<Timestamp> ReadClock() override {
+    return Named(presence_.ReadClock());
+  }
 
   Status StoreSnapshot(uint64_t index, const SnapshotWriter& write) override {
     const std::shared_lock call(calls_);

@@ -61,6 +61,12 @@ class PostgresTest : public ::testing::Test {
                               .timeout = 60s};
 };
 
+TEST_F(PostgresTest, ReadsTheServersClock) {
+  const Timestamp before = std::chrono::system_clock::now();
+  const Timestamp read = Connect()->ReadClock().value();
+  EXPECT_TRUE(before <= read && read <= std::chrono::system_clock::now());
+}
+
 TEST_F(PostgresTest, TablesAreAsDocumented) {
   const Plugin log = Connect();
   ASSERT_EQ(Append(log, {"a", "b", "c"}), Status::Ok());

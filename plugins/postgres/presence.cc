@@ -33,6 +33,16 @@ StatusOr<bool> Presence::IsLeader() {
   return leads_.load();
 }
 
+StatusOr<Timestamp> Presence::ReadClock() {
+  const std::lock_guard lock(mutex_);
+  STRATA_RETURN_IF_ERROR(elector_.Connect());
+  STRATA_ASSIGN_OR_RETURN(
+      const Rows now,
+      elector_.Run(
+          "SELECT (extract(epoch FROM clock_timestamp()) * 1000000)::bigint"));
+  return Timestamp(std::chrono::microseconds(now.Number(0, 0)));
+}
+
 // Two instances may claim at once. The one with the higher ID then gives way.
 // An instance that uses NAME_leader cannot see the others, so all give way to
 // it.

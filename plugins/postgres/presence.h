@@ -24,6 +24,8 @@ class Presence {
   // Replication::IsLeader. Returns DataLoss once after each failover.
   StatusOr<bool> IsLeader();
   bool leads() const { return leads_; }
+  // Replication::ReadClock, on the connection of IsLeader.
+  StatusOr<Timestamp> ReadClock();
   // Plugin::Announce. REQUIRES: `session` is connected
   StatusOr<std::vector<Plugin::Announcement>> Announce(Session* session,
                                                        std::string_view bytes);

@@ -12,15 +12,12 @@ namespace strata::rpc {
 inline constexpr char kPutWithTtlMethod[] = "/strata.KV/Put";
 inline constexpr char kTxnWithTtlMethod[] = "/strata.KV/Txn";
 
-// Takes etcd's RangeRequest, of which it uses the key, the revision and
-// `serializable`. Returns a RangeResponse that has one more field if the key
-// has a deadline: a varint, in nanoseconds since 1970.
+// Its messages are etcd's RangeRequest and RangeResponse with these fields; see
+// proto/strata.proto.
 inline constexpr char kGetWithDeadlineMethod[] = "/strata.KV/GetWithDeadline";
 inline constexpr uint32_t kDeadlineField = 9020;
-// A request with a revision may list keys in this repeated field, `key` first.
-// The response then has no record, and one kDeadlineField for each of those
-// keys, in order; 0: none.
 inline constexpr uint32_t kDeadlineKeysField = 9021;
+inline constexpr uint32_t kNoDeadlinesField = 9022;
 inline constexpr size_t kMaxDeadlineKeys = 1024;
 
 }  // namespace strata::rpc

@@ -40,9 +40,13 @@ uint64_t HistoryBytesMax(const server::CallBudget* budget) {
 // Builds one response. Used by one thread at a time.
 class HistoryRead {
  public:
-  HistoryRead(const engine::Store* store, std::string_view method,
+  HistoryRead(server::Node* node, std::string_view method,
               const HistoryCall& call, uint64_t max_bytes)
-      : store_(store), method_(method), call_(call), max_bytes_(max_bytes) {}
+      : node_(node),
+        store_(node->store()),
+        method_(method),
+        call_(call),
+        max_bytes_(max_bytes) {}
 
   // Does a bounded amount of work. Returns true when the response is complete.
   StatusOr<bool> Step() {
@@ -56,7 +60,8 @@ class HistoryRead {
   Status ReadTime() {
     const Timestamp time(Duration(call_.time_nanos));
     ASSIGN_OR_RETURN(const engine::TimeBounds bounds,
-                     engine::BoundsAt(*store_->Pin()->keyspace(), time));
+                     engine::BoundsAt(*store_->Pin()->keyspace(), time,
+                                      node_->CheckedWallNow()));
     response_ = EncodeTimeBounds(bounds);
     return Status::Ok();
   }
@@ -128,10 +133,15 @@ class HistoryRead {
                         engine::EncodeKeyValue(*change.prev));
     }
     AppendEventStamp(change.stamp, &event);
+    if (change.deadline.has_value()) {
+      wire::AppendInt(&event, kEventDeadlineField,
+                      Duration(change.deadline->time_since_epoch()).count());
+    }
     wire::AppendBytes(&response_, 1, event);
     last_ = change.kv.mod_revision;
   }
 
+  const server::Node* const node_;
   const engine::Store* const store_;
   const std::string_view method_;
   HistoryCall call_;
@@ -179,7 +189,7 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
   if (!access.ok()) return reply(access.status());
   server::CallBudget* const budget = credentials.budget;
   // Shared only because a std::function must be copyable.
-  const auto read = std::make_shared<HistoryRead>(node->store(), method, call,
+  const auto read = std::make_shared<HistoryRead>(node, method, call,
                                                   HistoryBytesMax(budget));
   pool->Add(budget == nullptr ? nullptr : budget->account(),
             [node, budget, read, checked = std::move(*access), reply] {

@@ -14,6 +14,7 @@
 #include "base/wire.h"
 #include "engine/errors.h"
 #include "engine/store/key_with_deadline.h"
+#include "engine/store/pinned_reader.h"
 #include "rpc/api/after_expiry.h"
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/diff_call.h"
@@ -211,6 +212,9 @@ StatusOr<std::string> ReadListedDeadlines(
         &response, kDeadlineField,
         deadline ? Duration(deadline->time_since_epoch()).count() : 0);
   }
+  if (!node->store()->Pin()->has_deadlines()) {
+    wire::AppendUint(&response, kNoDeadlinesField, 1);
+  }
   RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
   return response;
 }
@@ -285,9 +289,10 @@ void AnswerReadTxn(server::Node* node, server::ReadPool* pool,
 
 }  // namespace
 
-template <typename Answer>
-void KvService::Read(bool serializable, server::CallOrigin* origin,
-                     Answer answer, Reply reply) {
+template <typename Keys, typename Answer>
+void KvService::Read(const Keys* keys, bool serializable,
+                     server::CallOrigin* origin, Answer read, Reply reply) {
+  auto answer = AfterExpiry(node_, keys, serializable, origin, std::move(read));
   if (serializable) {
     Status usable = CheckLocalCopy(*node_);
     return usable.ok() ? answer(reply) : reply(std::move(usable));
@@ -313,9 +318,7 @@ void KvService::Range(const server::Credentials& credentials,
                  request](const Reply& send) {
     AnswerRange(node, pool.get(), credentials, request, send);
   };
-  Read(request->serializable(), credentials.origin,
-       AfterExpiry(node_, request, request->serializable(), credentials.origin,
-                   std::move(answer)),
+  Read(request, request->serializable(), credentials.origin, std::move(answer),
        std::move(reply));
 }
 
@@ -333,10 +336,8 @@ UnaryMethod KvService::Diff() {
     };
     static const std::vector<KeyRange> all = {server::Expirer::kAllKeys};
     static const std::vector<KeyRange> none;  // the past does not expire
-    Read(diff->serializable, credentials.origin,
-         AfterExpiry(node_, diff->to > Revision() ? &none : &all,
-                     diff->serializable, credentials.origin, std::move(answer)),
-         std::move(reply));
+    Read(diff->to > Revision() ? &none : &all, diff->serializable,
+         credentials.origin, std::move(answer), std::move(reply));
   };
   return {.path = kDiffMethod, .call = std::move(call)};
 }
@@ -352,7 +353,12 @@ UnaryMethod KvService::History(const char* method) {
                    wanted = *request](const Reply& send) {
       AnswerHistory(node, pool.get(), credentials, method, wanted, send);
     };
-    Read(request->serializable, credentials.origin, std::move(answer),
+    auto* const keys =
+        google::protobuf::Arena::Create<std::vector<KeyRange>>(arena);
+    if (request->until <= Revision() && !request->key.empty()) {
+      keys->push_back({request->key, request->range_end});
+    }
+    Read(keys, request->serializable, credentials.origin, std::move(answer),
          std::move(reply));
   };
   return {.path = method, .call = std::move(call)};
@@ -367,9 +373,7 @@ void KvService::GetWithDeadline(const server::Credentials& credentials,
                  request](const Reply& send) {
     AnswerWithDeadline(node, pool.get(), credentials, request, send);
   };
-  Read(request->serializable(), credentials.origin,
-       AfterExpiry(node_, request, request->serializable(), credentials.origin,
-                   std::move(answer)),
+  Read(request, request->serializable(), credentials.origin, std::move(answer),
        std::move(reply));
 }
 
@@ -433,9 +437,7 @@ void KvService::Txn(const server::Credentials& credentials,
     AnswerReadTxn(node, pool.get(), credentials, request, send);
   };
   const bool serializable = IsSerializable(*request);
-  Read(serializable, credentials.origin,
-       AfterExpiry(node_, request, serializable, credentials.origin,
-                   std::move(answer)),
+  Read(request, serializable, credentials.origin, std::move(answer),
        std::move(reply));
 }
 

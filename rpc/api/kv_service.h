@@ -50,10 +50,11 @@ class KvService {
   UnaryMethod History(const char* method);
 
  private:
-  // Calls `answer(reply)` once the store may be read.
-  template <typename Answer>
-  void Read(bool serializable, server::CallOrigin* origin, Answer answer,
-            Reply reply);
+  // Calls `read(reply)` once the store may be read, and none of `*keys` is
+  // overdue; see AfterExpiry.
+  template <typename Keys, typename Answer>
+  void Read(const Keys* keys, bool serializable, server::CallOrigin* origin,
+            Answer read, Reply reply);
 
   server::Node* const node_;
   const std::shared_ptr<server::ReadPool> pool_;

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
+#include "base/time_text.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
 #include "rpc/members/join.h"
@@ -52,6 +53,9 @@ class HttpLeaderClient : public server::LeaderClient {
   void Release(
       MemberId member,
       std::function<void(StatusOr<server::MemberRelease>)> reply) override;
+  void ReadClock(
+      MemberId member,
+      const std::function<void(const StatusOr<int64_t>&)>& reply) override;
   void LookAt(const std::vector<std::string>& urls,
               std::function<void(const Status&)> reply) override {
     Probe(transport_->client(), urls, std::move(reply));
@@ -215,6 +219,26 @@ StatusOr<server::MemberHash> DecodeHash(const HttpResponse& response) {
     hash.current = Revision(number(*header, "revision"));
   }
   return hash;
+}
+
+// etcd and every release of Strata report their clocks to probes.
+void HttpLeaderClient::ReadClock(
+    MemberId member,
+    const std::function<void(const StatusOr<int64_t>&)>& reply) {
+  FetchRequest request;
+  request.path = "/raft/probing";
+  request.idle_timeout = kTimeout;
+  FetchFromAny(
+      transport_->client(), transport_->UrlsOf(member), std::move(request),
+      [reply](const auto& response) {
+        if (!response.ok()) return reply(response.status());
+        if (response->status != 200) return reply(errors::TimedOut());
+        const nlohmann::json probe =
+            nlohmann::json::parse(response->body, nullptr, false);
+        const auto now = probe.find("Now");
+        if (now == probe.end() || !now->is_string()) return reply(0);
+        reply(ParseTimestamp(now->template get<std::string>()).value_or(0));
+      });
 }
 
 void HttpLeaderClient::Release(

@@ -66,6 +66,10 @@ void AddMember(server::Node* node, Families* out) {
 
 // Metrics that stay 0 unless the cluster has several members.
 void AddCluster(const server::NodeStats& stats, Families* out) {
+  out->Gauge("strata_clock_skew_seconds",
+             "How far this member's clock is ahead of the majority's or "
+             "PostgreSQL's; negative if behind.",
+             std::chrono::duration<double>(stats.clock_skew).count());
   out->Counter("etcd_server_heartbeat_send_failures_total",
                "Number of heartbeats that this member sent late as the leader.",
                stats.late_heartbeats);

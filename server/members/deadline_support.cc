@@ -56,10 +56,7 @@ void DeadlineSupport::Poll() {
 
 void DeadlineSupport::AskAll() {
   if (*stopped_) return;
-  const raft::ConfState members = member_->cluster.conf_state();
-  std::vector<MemberId> others(members.voters.begin(), members.voters.end());
-  others.insert(others.end(), members.learners.begin(), members.learners.end());
-  std::erase(others, member_->self);
+  std::vector<MemberId> others = member_->OtherMembers();
   {
     const MutexLock lock(&mutex_);
     std::erase_if(peers_, [&](const auto& peer) {

@@ -69,6 +69,13 @@ class LeaderClient {
   // Requests any member's release.
   virtual void Release(MemberId member,
                        std::function<void(StatusOr<MemberRelease>)> reply) = 0;
+  // Requests any member's own wall clock, in nanoseconds since 1970; 0 if it
+  // reports none.
+  virtual void ReadClock(
+      MemberId /*member*/,
+      const std::function<void(const StatusOr<int64_t>&)>& reply) {
+    reply(0);
+  }
   // Checks whether an HTTP server responds at one of `urls`, which belong to a
   // member that is new or about to be added.
   virtual void LookAt(const std::vector<std::string>& urls,

@@ -10,6 +10,7 @@
 #include "base/types.h"
 #include "server/directory/data_dir.h"
 #include "server/history/tracker.h"
+#include "server/members/cluster_clock.h"
 #include "server/members/damage_alarms.h"
 #include "server/members/timers.h"
 #include "server/options.h"
@@ -76,6 +77,15 @@ struct MemberContext {
            (joins_as_learner && !cluster.Find(self).has_value());
   }
 
+  // The other voters and learners. Any thread.
+  std::vector<MemberId> OtherMembers() const {
+    const raft::ConfState all = cluster.conf_state();
+    std::vector<MemberId> others(all.voters.begin(), all.voters.end());
+    others.insert(others.end(), all.learners.begin(), all.learners.end());
+    std::erase(others, self);
+    return others;
+  }
+
   // The term in which this member leads and has applied an entry, so that it
   // knows everything that the leaders before it have decided. 0: there is no
   // such term, for a member that is alone too. Any thread.
@@ -91,6 +101,7 @@ struct MemberContext {
 
   // Any thread.
   NodeCounters counters;
+  ClusterClock wall{world.loop};
   Cluster cluster;
   const bool joins_as_learner;
   DamageAlarms damage;

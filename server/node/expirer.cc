@@ -7,6 +7,7 @@
 #include "engine/store/store.h"
 #include "proto/raft_internal.pb.h"
 #include "server/errors.h"
+#include "server/node/clock_poller.h"
 
 namespace strata::server {
 namespace {
@@ -34,16 +35,16 @@ constexpr Duration kLossReportInterval = std::chrono::minutes(1);
 // A read of more keys does not look at each of them.
 constexpr int64_t kCheckedKeysMax = 256;
 
+// Every write reads its keys: a put continues the version, and a delete counts.
+// An absent operation has no key.
 void AddReadRanges(const etcdserverpb::PutRequest& put,
                    std::vector<KeyRange>* ranges) {
-  if (put.prev_kv() || put.ignore_value() || put.ignore_lease()) {
-    ranges->push_back({.key = put.key()});
-  }
+  if (!put.key().empty()) ranges->push_back({.key = put.key()});
 }
 
 void AddReadRanges(const etcdserverpb::DeleteRangeRequest& erase,
                    std::vector<KeyRange>* ranges) {
-  if (erase.prev_kv()) ranges->push_back({erase.key(), erase.range_end()});
+  if (!erase.key().empty()) ranges->push_back({erase.key(), erase.range_end()});
 }
 
 // A Client begins a view by counting the first key, to learn the revision.
@@ -125,7 +126,7 @@ void Expirer::Stop() {
 }
 
 DeadlineTime Expirer::WallTime(Duration ago) const {
-  const Duration now(std::max<int64_t>(deps_.loop->WallNow(), 0));
+  const Duration now(std::max<int64_t>(deps_.wall->WallNow(), 0));
   return DeadlineTime(std::chrono::floor<std::chrono::milliseconds>(now - ago));
 }
 
@@ -188,6 +189,10 @@ void Expirer::ScheduleNext() {
 
 // --- reads ---
 
+bool Expirer::MayBeOverdue(DeadlineTime deadline) const {
+  return deadline <= Cutoff() || deps_.clocks->HasJumped();
+}
+
 Status Expirer::FindLateKeys(const KeyRange& range, Waiter* waiter) const {
   ASSIGN_OR_RETURN(const RangeResult found,
                    deps_.store->Range({.range = range,
@@ -215,6 +220,11 @@ bool Expirer::MayRead(const Waiter& waiter) const {
 void Expirer::Wait(const std::vector<KeyRange>& ranges, bool prefers_all,
                    Done done) {
   if (ranges.empty() || !IsBehind()) return done(Status::Ok());
+  if (deps_.clocks->HasJumped()) {
+    return deps_.clocks->AwaitChecked([this, done](const Status& checked) {
+      checked.ok() ? Await(std::vector{kAllKeys}, done) : done(checked);
+    });
+  }
   Waiter waiter = {.cutoff = Cutoff(), .prefers_all = prefers_all};
   for (const KeyRange& range : ranges) {
     if (!FindLateKeys(range, &waiter).ok()) waiter.needs_all = true;
@@ -264,8 +274,12 @@ std::optional<std::vector<DueKey>> Expirer::Release(const Status& error) {
     std::erase_if(waiter.keys, [this](const DueKey& key) {
       return !IsUnchanged(*deps_.store, key);
     });
-    // The clock may have been set back.
-    if (next_.load() > std::min(waiter.cutoff, Cutoff()) || MayRead(waiter)) {
+    // The clock has been set back or outvoted, so its keys may be live.
+    if (const DeadlineTime cutoff = Cutoff(); cutoff < waiter.cutoff) {
+      waiter.cutoff = cutoff;
+      waiter.needs_all = true;
+    }
+    if (next_.load() > waiter.cutoff || MayRead(waiter)) {
       waiter.done(Status::Ok());
     } else if (!error.ok()) {
       waiter.done(error);
@@ -290,6 +304,7 @@ void Expirer::Step() {
     step_at_.reset();
   }
   if (in_flight_) return;
+  const bool checked = deps_.clocks->IsChecked();
   engine::Deadlines* const deadlines = deps_.store->deadlines();
   const DeadlineTime before = deadlines->next();
   const Status swept = deadlines->Sweep();
@@ -308,7 +323,9 @@ void Expirer::Step() {
   if (MayPropose(*due, awaited)) {
     keys->insert(keys->end(), due->keys.begin(), due->keys.end());
   }
-  if (!keys->empty()) return Propose(*std::move(keys));
+  if (!keys->empty()) {
+    return checked ? Propose(*std::move(keys)) : AwaitClock();
+  }
   const MutexLock lock(&mutex_);
   if (due->more && (due->keys.empty() || deadlines->next() > before)) {
     return Schedule(Duration::zero());
@@ -339,6 +356,21 @@ bool Expirer::MayPropose(const engine::Deadlines::Due& due, bool awaited) {
       return awaited;  // so that the read gets an error
   }
   return false;
+}
+
+// The next step searches again, by the time that the other clocks agree on.
+void Expirer::AwaitClock() {
+  in_flight_ = true;
+  deps_.clocks->AwaitChecked(
+      [loop = deps_.loop, anchor = anchor_](const Status& checked) {
+        loop->Post([anchor, checked] {
+          const MutexLock lock(&anchor->mutex);
+          Expirer* const expirer = anchor->expirer;
+          if (expirer == nullptr) return;
+          expirer->in_flight_ = false;
+          checked.ok() ? expirer->Step() : expirer->Failed(checked);
+        });
+      });
 }
 
 void Expirer::Propose(std::vector<DueKey> keys) {

@@ -30,8 +30,11 @@ class Store;
 
 namespace strata::server {
 
-// Deletes the keys whose deadlines have passed by this member's wall clock, and
-// holds back the reads that would see them too late.
+class ClockPoller;   // server/node/clock_poller.h
+class ClusterClock;  // server/members/cluster_clock.h
+
+// Deletes the keys whose deadlines have passed by the cluster's clock, and
+// holds back the reads and writes that would meet them too late.
 //
 // It proposes an ordinary transaction, one at a time: if these keys still have
 // these mod_revisions, delete them. etcd and older releases apply it alike, and
@@ -62,6 +65,8 @@ class Expirer {
   // a proposal is in flight.
   struct Deps {
     Loop* loop = nullptr;
+    const ClusterClock* wall = nullptr;
+    ClockPoller* clocks = nullptr;
     engine::Store* store = nullptr;
     Logger* logger = nullptr;
     bool standby = false;
@@ -93,7 +98,7 @@ class Expirer {
   // False if no read needs to call Await. Reads no clock without deadlines.
   bool IsBehind() const {
     const engine::DeadlineTime next = next_.load(std::memory_order_relaxed);
-    return next != engine::kNoDeadline && next <= Cutoff();
+    return next != engine::kNoDeadline && MayBeOverdue(next);
   }
   // Whether local and serializable reads must call it too. With other members
   // they may be stale, and must work without the network.
@@ -106,7 +111,7 @@ class Expirer {
   void Await(const std::vector<KeyRange>& ranges, Done done) {
     Wait(ranges, /*prefers_all=*/true, std::move(done));
   }
-  // The same for the keys that `request` compares or returns.
+  // The same for the keys that `request` compares, returns or writes.
   void Await(const etcdserverpb::InternalRaftRequest& request, Done done);
   void Await(const etcdserverpb::TxnRequest& request, Done done);
   void Await(const etcdserverpb::RangeRequest& request, Done done);
@@ -127,6 +132,7 @@ class Expirer {
 
   engine::DeadlineTime WallTime(Duration ago = Duration::zero()) const;
   engine::DeadlineTime Cutoff() const { return WallTime(kGrace); }
+  bool MayBeOverdue(engine::DeadlineTime deadline) const;
   void Wait(const std::vector<KeyRange>& ranges, bool prefers_all, Done done);
   bool MayRead(const Waiter& waiter) const;
   Status FindLateKeys(const KeyRange& range, Waiter* waiter) const;
@@ -141,6 +147,7 @@ class Expirer {
   // is OK. Returns the keys that the rest wait for, if any waiter is left.
   std::optional<std::vector<engine::DueKey>> Release(const Status& error);
   bool MayPropose(const engine::Deadlines::Due& due, bool awaited);
+  void AwaitClock();
   void Propose(std::vector<engine::DueKey> keys);
   void Proposed(const StatusOr<bool>& deleted);
   void Failed(const Status& error);

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_NODE_EXPIRY_H_
 #define STRATA_SERVER_NODE_EXPIRY_H_
 
+#include <atomic>
 #include <functional>
 
 #include "base/status.h"
@@ -8,6 +9,7 @@
 #include "server/auth/auth.h"
 #include "server/members/deadline_support.h"
 #include "server/members/member_context.h"
+#include "server/node/clock_poller.h"
 #include "server/node/expirer.h"
 #include "server/node/proposals.h"
 
@@ -23,27 +25,41 @@ class Expiry {
 
   // Call once the replicator has started.
   void Start();
+  // The store has all that the log had at the start.
+  void SetReplayed() { replayed_ = true; }
   // Call before the replicator stops. Not on the loop.
   void Stop();
 
   Expirer* expirer() { return &expirer_; }
+  ClockPoller* clocks() { return &clocks_; }
+  const ClockPoller* clocks() const { return &clocks_; }
 
   // Whether `request` must go through Admit.
   bool Concerns(const etcdserverpb::InternalRaftRequest& request) const;
   // Refuses a TTL that a member would drop, and waits for the expiry of the
-  // keys that `request` reads. Changes its header, and borrows it until `done`.
+  // keys of `request`. Changes its header, and borrows it until `done`.
   void Admit(etcdserverpb::InternalRaftRequest* request, Expirer::Done done);
 
  private:
   Expirer::Role role() const;
+  Status NotApplied(const Status& error) const;
+  bool MayLackOverdueKeys() const;
+  void AdmitCaughtUp(etcdserverpb::InternalRaftRequest* request,
+                     Expirer::Done done);
   void Propose(const Expirer::Request& request,
                std::function<void(StatusOr<bool>)> done);
 
   MemberContext* const member_;
+  const engine::Store* const store_;
   Proposals* const proposals_;
   const Auth* const auth_;
   const bool had_deadlines_;  // in the database, before any entry was applied
+  // The log that the member was started with has been applied.
+  mutable std::atomic<bool> replayed_ = false;
+  // The store has every entry that was committed before this.
+  std::atomic<Time> caught_up_to_ = Time::min();
   DeadlineSupport support_;
+  ClockPoller clocks_{member_, proposals_};
   Expirer expirer_;
 };
 

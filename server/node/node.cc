@@ -111,7 +111,12 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
           TenantDeps(member_->world, store_.store.get(), *auth_, &callers_),
           member_->options.enforce_limits),
       proposals_(member_.get(), &alarms_, store_.store.get(),
-                 [this](auto done) { replicators_.Grow(std::move(done)); }),
+                 [this](auto done) {
+                   replicators_.Grow([this, done](const Status& grown) {
+                     if (grown.ok()) expiry_.clocks()->Start();
+                     done(grown);
+                   });
+                 }),
       watch_hub_(
           MakeWatchHub(*member_, store_.store.get(), proposals_.ids()->Next())),
       own_requests_(member_.get(), &proposals_, &alarms_, auth_.get()),
@@ -141,7 +146,8 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                .tenants = &tenants_,
                                .expirer = expiry_.expirer(),
                                .callers = &callers_}),
-      workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_),
+      workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_,
+               expiry_.clocks()),
       replicators_(member_.get(), {.store = store_.store.get(),
                                    .auth = auth_.get(),
                                    .machine = &machine_,
@@ -200,10 +206,12 @@ Status NodeImpl::Start(DataDir dir) {
     }
     workers_.TakeSnapshot();
   });
-  if (Status started = replicators_.AwaitStart(); !started.ok()) {
+  const StatusOr<bool> caught_up = replicators_.AwaitStart();
+  if (!caught_up.ok()) {
     Stop().IgnoreError();
-    return started;
+    return caught_up.status();
   }
+  if (*caught_up) expiry_.SetReplayed();
   // A replicator may report its term only once it has started.
   const Term term = std::max(replication().term, dir.hard_state.term);
   member_->world.logger->Info(
@@ -260,6 +268,18 @@ void NodeImpl::SubmitPublished(
                           reply = std::move(reply)](const Status& status) {
     if (!status.ok()) return reply(status);
     proposals_.Propose(Term(), request, reply, sync);
+  });
+}
+
+void NodeImpl::DescribeLease(
+    LeaseId id, bool with_keys,
+    std::function<void(StatusOr<LeaseDescription>)> reply) {
+  std::vector<KeyRange> keys;
+  if (with_keys) keys.push_back(Expirer::kAllKeys);
+  expirer()->Await(keys, [this, id, with_keys,
+                          reply = std::move(reply)](const Status& status) {
+    if (!status.ok()) return reply(status);
+    lease_requests_.DescribeLease(id, with_keys, reply);
   });
 }
 
@@ -356,6 +376,7 @@ NodeStats NodeImpl::stats() const {
           .proposals_failed = counters.proposals_failed.load(kRelaxed),
           .slow_applies = machine_.slow_log().slow_applies(),
           .quota_bytes = proposals_.quota().bytes(),
+          .clock_skew = expiry_.clocks()->skew(),
           .late_heartbeats = counters.late_heartbeats,
           .reads_refused = counters.reads_refused,
           .reads_timed_out = counters.reads_timed_out,

@@ -180,6 +180,9 @@ class Node {
   virtual engine::Store* store() = 0;  // reads only
   // A read of the current revision must wait for it, after ReadIndex.
   virtual Expirer* expirer() = 0;
+  // The time by which history ages, as Loop::WallNow. None while it has to be
+  // compared with the other members' clocks. Any thread.
+  virtual std::optional<int64_t> CheckedWallNow() const = 0;
   // Notified of every applied change. Its streams must end before the node.
   virtual engine::WatchHub* watch_hub() = 0;
   virtual MemberId member_id() const = 0;

@@ -73,7 +73,9 @@ class NodeImpl final : public Node {
   }
   std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync) override {
-    if (tenants_.gate() != nullptr) return std::nullopt;
+    if (tenants_.gate() != nullptr || expirer()->IsBehind()) {
+      return std::nullopt;
+    }
     return machine_.WriteNow(write, sync);
   }
   void ReadIndex(std::function<void(const Status&)> done) override;
@@ -100,9 +102,7 @@ class NodeImpl final : public Node {
   }
   void DescribeLease(
       LeaseId id, bool with_keys,
-      std::function<void(StatusOr<LeaseDescription>)> reply) override {
-    lease_requests_.DescribeLease(id, with_keys, std::move(reply));
-  }
+      std::function<void(StatusOr<LeaseDescription>)> reply) override;
   std::vector<LeaseId> Leases() const override {
     return lease_requests_.Leases();
   }
@@ -151,6 +151,9 @@ class NodeImpl final : public Node {
   Auth* auth() override { return auth_.get(); }
   engine::Store* store() override { return store_.store.get(); }
   Expirer* expirer() override { return expiry_.expirer(); }
+  std::optional<int64_t> CheckedWallNow() const override {
+    return expiry_.clocks()->CheckedWallNow();
+  }
   engine::WatchHub* watch_hub() override { return watch_hub_.get(); }
   MemberId member_id() const override { return member_->self; }
   bool is_learner() const override { return member_->IsLearner(); }

@@ -48,7 +48,7 @@ void Proposals::Propose(Term required_term,
   }
   // The time does not count toward the request's limit, which is etcd's.
   const uint64_t time_bytes = NeedsTime(*request) ? kEntryTimeBytes : 0;
-  if (time_bytes != 0) SetEntryTime(loop_->WallNow(), request);
+  if (time_bytes != 0) SetEntryTime(member_->wall.WallNow(), request);
   auto proposal = std::make_unique<Proposal>();
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
@@ -153,13 +153,14 @@ Status Proposals::CheckLoad(uint64_t memtable_bytes,
       proposal.bytes > kLargeBytes ? max_memtable_bytes_ / 4 : 0;
   if (memtable_bytes > WithHeadroom(max_memtable_bytes_ - kept, proposal))
     return errors::TooManyRequests();
-  if (!capabilities().shares_log) return Status::Ok();
   // The gap closes by itself, and the queue bounds what may wait for it.
-  if (proposal.vital) return Status::Ok();
-  const LogIndex committed = replicator()->GetStatus().committed;
-  return committed > store_->applied() + max_applied_gap_
-             ? errors::TooManyRequests()
-             : Status::Ok();
+  return !proposal.vital && IsFarBehind() ? errors::TooManyRequests()
+                                          : Status::Ok();
+}
+
+bool Proposals::IsFarBehind() const {
+  return capabilities().shares_log && replicator()->GetStatus().committed >
+                                          store_->applied() + max_applied_gap_;
 }
 
 void Proposals::RaiseNoSpace(std::function<void(Status)> done) {

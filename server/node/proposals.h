@@ -84,6 +84,8 @@ class Proposals final : public Consensus {
 
   Replicator* replicator() const { return replicator_.load(); }
   Capabilities capabilities() const { return replicator()->capabilities(); }
+  // Whether so many entries wait to be applied that writes are refused.
+  bool IsFarBehind() const;
   IdGenerator* ids() { return &ids_; }
   const QuotaRoom& quota() const { return quota_; }
 

@@ -69,8 +69,8 @@ StatusOr<DataDir> Replicators::OpenDir(
   return OpenSharedDir(options, world, flush_standalone);
 }
 
-Status Replicators::AwaitStart() {
-  return shared_ == nullptr ? Status::Ok() : shared_->CatchUp();
+StatusOr<bool> Replicators::AwaitStart() {
+  return shared_ == nullptr ? false : shared_->CatchUp();
 }
 
 Status Replicators::Start(DataDir* dir) {
@@ -224,6 +224,7 @@ Status Replicators::StartShared(DataDir* dir) {
            .store = parts_.store,
            .machine = parts_.machine,
            .counters = &member_->counters,
+           .wall_now = [member = member_] { return member->wall.WallNow(); },
            .name_root =
                [auth = parts_.auth](auto* request) { auth->NameRoot(request); },
            .set_leader_duties =

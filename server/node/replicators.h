@@ -62,7 +62,8 @@ class Replicators {
   Status Start(DataDir* dir);
   // The last step of opening; after an error the member must be stopped.
   // Blocks; not on the loop.
-  Status AwaitStart();
+  // Returns true if it has applied all of a plug-in's log.
+  StatusOr<bool> AwaitStart();
 
   // Calls `done` when members can be added: immediately if this member uses
   // raft, otherwise on the loop after it has switched to raft. Any thread.

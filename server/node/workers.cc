@@ -5,6 +5,7 @@
 
 #include "server/errors.h"
 #include "server/members/leader_client.h"
+#include "server/state/history_age.h"
 
 namespace strata::server {
 
@@ -30,6 +31,16 @@ void Workers::StartCompactor() {
           [member = member_, proposals = proposals_] {
             return !proposals->elects_leader() ||
                    member->EstablishedTerm() != Term();
+          },
+          [store = store_, clocks = clocks_,
+           age = HistoryAge(store_, member_->options.auto_compaction.period,
+                            member_->world.loop,
+                            member_->world.logger)]() mutable {
+            const std::optional<int64_t> now = clocks->CheckedWallNow();
+            const Revision keep = now ? age.OldestToKeep(*now) : Revision();
+            return keep > std::max(store->compact_revision(), Revision(1))
+                       ? keep
+                       : Revision();
           }},
       member_->world.logger);
   compactor_->Start();

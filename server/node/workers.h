@@ -9,6 +9,7 @@
 #include "server/members/history_guard.h"
 #include "server/members/member_context.h"
 #include "server/node/applied_position.h"
+#include "server/node/clock_poller.h"
 #include "server/node/own_requests.h"
 #include "server/node/proposals.h"
 #include "server/state/auto_compactor.h"
@@ -23,11 +24,12 @@ class Workers {
  public:
   // All outlive this object.
   Workers(MemberContext* member, engine::Store* store, Proposals* proposals,
-          OwnRequests* requests)
+          OwnRequests* requests, const ClockPoller* clocks)
       : member_(member),
         store_(store),
         proposals_(proposals),
         requests_(requests),
+        clocks_(clocks),
         guard_(member, store,
                [requests](MemberId wrong) { requests->RaiseCorrupt(wrong); }) {}
 
@@ -69,6 +71,7 @@ class Workers {
   engine::Store* const store_;
   Proposals* const proposals_;
   OwnRequests* const requests_;
+  const ClockPoller* const clocks_;
 
   HistoryGuard guard_;
   std::unique_ptr<Snapshotter> snapshotter_;

@@ -184,6 +184,12 @@ class Replicator {
   // The refusal of a put with a TTL, if one of LiveMembers would drop it. Any
   // thread.
   virtual Status CheckDeadlinesKept() const { return Status::Ok(); }
+  // Reads the log's own clock, in nanoseconds since 1970; 0 if it has none. On
+  // the loop, one call at a time. After Stop, `done` may never be called.
+  virtual void ReadClock(
+      const std::function<void(const StatusOr<int64_t>&)>& done) {
+    done(0);
+  }
   // Asks the leader to transfer its leadership to `to`. Any thread.
   virtual void MoveLeader(MemberId /*to*/,
                           std::function<void(const Status&)> done) {

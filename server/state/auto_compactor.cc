@@ -32,8 +32,7 @@ AutoCompactor::~AutoCompactor() {
 
 void AutoCompactor::Start() {
   if (!keep_.enabled()) return;
-  last_success_ = loop_->Now();
-  wait_ = keep_.period;
+  started_ = next_compaction_ = loop_->Now();
   notes_.push_back(store_.revision());
   Schedule();
 }
@@ -61,10 +60,12 @@ void AutoCompactor::Look() {
 }
 
 void AutoCompactor::LookAtNotes() {
-  const Revision oldest = notes_.front();
-  if (loop_->Now() - last_success_ >= wait_ && oldest != last_) {
-    wait_ = std::min(keep_.period, kLongestInterval);
-    Compact(oldest);
+  const Time now = loop_->Now();
+  if (now >= next_compaction_ && store_.leads()) {
+    const Revision noted =
+        now - started_ >= keep_.period ? notes_.front() : Revision();
+    const Revision oldest = std::max(noted, store_.aged());
+    if (oldest > last_) Compact(oldest);
   }
   notes_.push_back(store_.revision());
   const auto most = static_cast<size_t>(keep_.period / Step()) + 1;
@@ -87,7 +88,7 @@ void AutoCompactor::Compact(Revision revision) {
                     {{"revision", revision.value()}, {"error", status}});
       return;
     }
-    last_success_ = loop_->Now();
+    next_compaction_ = loop_->Now() + std::min(keep_.period, kLongestInterval);
     last_ = revision;
     logger_->Info("completed " + what, {{"revision", revision.value()}});
   });

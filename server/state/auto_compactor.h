@@ -17,11 +17,12 @@ namespace strata::server {
 
 // Compacts as etcd's automatic compaction does.
 //
-// Periodic mode notes the revision ten times an hour (or a period, if that is
-// shorter). After the first period it compacts every hour (or period) up to the
-// oldest note, which is a period old. Revision mode compacts every five minutes
-// and keeps the last `revisions`. A failed compaction is retried at the next
-// step. Runs on the loop, from Start until destruction.
+// Periodic mode compacts every hour (or period, if that is shorter) up to the
+// revision of a period ago. It goes by the stored times, which survive
+// restarts. For revisions without one it notes the current revision ten times
+// as often, as etcd does. Revision mode compacts every five minutes and keeps
+// the last `revisions`. A failed compaction is retried at the next step. Runs
+// on the loop, from Start until destruction.
 class AutoCompactor {
  public:
   // `revision` returns the current revision; `compact` proposes a compaction.
@@ -30,6 +31,8 @@ class AutoCompactor {
     std::function<void(Revision, std::function<void(Status)> done)> compact;
     // Only the leader compacts, but all take notes, as any may lead next.
     std::function<bool()> leads = [] { return true; };
+    // HistoryAge::OldestToKeep, or 0 if that would discard nothing.
+    std::function<Revision()> aged = [] { return Revision(); };
   };
 
   AutoCompactor(const AutoCompaction& keep, Loop* loop, Store store,
@@ -62,8 +65,8 @@ class AutoCompactor {
 
   // Bound to loop_, from Start on.
   std::deque<Revision> notes_;  // one period's revisions, oldest first
-  Time last_success_{};
-  Duration wait_{};  // from last_success_ to the next compaction
+  Time started_{};
+  Time next_compaction_{};  // in periodic mode
   Revision last_;
 };
 

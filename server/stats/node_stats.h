@@ -30,6 +30,7 @@ struct NodeStats {
   int64_t quota_bytes = 0;
 
   // The following apply to a cluster of several members.
+  Duration clock_skew = {};      // see ClockPoller::skew
   uint64_t late_heartbeats = 0;  // as the leader; one to each other member
   uint64_t reads_refused = 0;    // linearizable ones
   uint64_t reads_timed_out = 0;

@@ -32,7 +32,7 @@ class TtlTest : public ApiTest {
       }
       EXPECT_EQ(Text(db_->Get("a")), "(none)");
     }
-    GTEST_SKIP() << "this Db has no deadlines";
+    GTEST_SKIP() << "not applicable: this Db has no deadlines";
   }
 
   static Timestamp Now() { return std::chrono::system_clock::now(); }
@@ -108,6 +108,30 @@ TEST_P(TtlTest, ExpiryIsADeleteThatWatchersSee) {
   EXPECT_EQ(Join(next->changes), "a deleted");
   EXPECT_EQ(next->revision, put + 1);
   EXPECT_TRUE(db_->GetLease(lease).value().keys.empty());
+}
+
+TEST_P(TtlTest, HistoryHasDeadlinesAndTellsAnExpiryFromADelete) {
+  const Revision put = db_->Put("a", "1", Hours(1)).value().revision;
+  const auto deadline = DeadlineOf(db_, "a");
+  const std::string_view keys[] = {"none", "a"};
+  EXPECT_TRUE(db_->NewView()->GetDeadlines(keys).value() ==
+              (ViewSource::Deadlines{std::nullopt, deadline}));
+  EXPECT_EQ(Text(db_->NewViewAt(Now() + Hours(2))->Get("a")), "a=1");
+  Delete("a");
+  ASSERT_TRUE(db_->Put("a", "2", kSoon).ok());
+  ASSERT_TRUE(Eventually([&] { return Text(db_->Get("a")) == "(none)"; }));
+  const auto history = db_->History("a", {.limit = 4}).value();
+  ASSERT_EQ(Join(history), "a deleted, a=2, a deleted, a=1");
+  EXPECT_TRUE(history[3].deadline == deadline);
+  size_t at = history.size();
+  for (const WatchedChange& change : db_->Changes({.after = put - 1})) {
+    EXPECT_TRUE(change.deadline == history.at(--at).deadline);
+    EXPECT_EQ(change.expired(), at == 0);
+  }
+  EXPECT_EQ(at, 0u);
+  // The delete comes a moment after the deadline.
+  EXPECT_EQ(Text(db_->NewViewAt(*history[1].deadline)->Get("a")), "(none)");
+  EXPECT_EQ(Text(db_->NewViewAt(*history[1].time)->Get("a")), "a=2");
 }
 
 TEST_P(TtlTest, SurvivesAPowerLossAndNoReadAfterOpenIsLate) {

@@ -41,7 +41,13 @@ static void read_by_time(strata_db* db) {
   OK(strata_view_get(view, B("a"), &result));
   EXPECT(result->stamps == NULL);
   RECORDS("a=1 ", result);
+  INVALID(strata_view_get_deadlines(view, NULL, 1, &revision));
+  INVALID(strata_result_expiries(NULL, NULL));
   strata_free(view);
+  OK(strata_parse_time("1970-01-01 00:01Z", 0, &revision));
+  EXPECT(revision == 60000000);
+  INVALID(strata_parse_time("2200-01-01 00:00Z", 0, &revision));
+  OK(strata_parse_time("2200-01-01 00:00Z", 1, &revision));
   OK(strata_compact(db, 3));
   FAILS(STRATA_COMPACTED, strata_view_new_at(db, 0, &view));
   INVALID(strata_revision_at(db, 0, NULL));

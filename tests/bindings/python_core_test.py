@@ -64,7 +64,7 @@ class CoreTest(stores.Case):
         db, lease = self.db, self.db.lease(600)
         first = db.put(value=memoryview(b"v-w")[::2], key=b"k", lease=lease, previous=0, sync=1).revision
         self.assertEqual((b"k", b"vw", first, first, 1, lease.id), db.get(revision=first, key=bytearray(b"k")))
-        self.assertEqual("(key, *, revision=0)", str(inspect.signature(db.get)))
+        self.assertEqual("(key, *, revision=0, at=None)", str(inspect.signature(db.get)))
         self.assertRaises(OverflowError, db.get, b"k", revision=1 << 63)
         self.assertRaises(OverflowError, db.put, b"k", b"", lease=1 << 63)
         for message, call in {

@@ -50,10 +50,36 @@ class DiffTests:
         self.assertEqual(list(db.iterator(prefix=b"many/")), [each.after for each in db.diff(old, prefix=b"many/")])
         db.compact(new)
         self.assertRaises(strata.CompactedError, db.diff, old)
-        self.assertRaisesRegex(TypeError, "since", db.diff, "1h")
+        self.assertRaisesRegex(TypeError, "since", db.diff, 1.5)
 
 
 class StrataTests(DiffTests):
+
+    def test_a_time_in_place_of_a_revision(self):
+        db = self.db
+        first = db.put(b"k", b"1").revision
+        between = now()
+        db.put(b"k", b"2")
+        for at in between, between.isoformat():
+            self.assertEqual([b"1", b"1"], [db.get(b"k", at=at).value, db.get(b"k", revision=at).value])
+            self.assertEqual([b"2"], [change.value for change in db.changes(after=at)])
+            self.assertEqual(b"1", db.history(b"k", revision=at)[0].value)
+        with db.watch(b"k", start_revision=between) as watch:
+            self.assertEqual(b"2", next(watch).value)
+        self.assertRaises(strata.InvalidArgumentError, db.changes, after="today", until="today")
+        for before in (between, between, "1y"):
+            db.compact(before)
+        self.assertEqual(first, db.stats().oldest_revision)
+
+    def test_deadlines_are_listed_and_in_the_history(self):
+        db = self.db
+        with db.watch(b"c", puts=False) as deletes:
+            db.write(strata.Batch().put(b"a", b"").put(b"b", b"", ttl="1y").put(b"c", b"", ttl=0.001))
+            next(deletes)
+        deadline = db.get_with_deadline(b"b").deadline
+        self.assertEqual({b"b": deadline}, db.deadlines())
+        self.assertEqual([None, deadline], [db.history(key)[0].deadline for key in (b"a", b"b")])
+        self.assertEqual([True, False], [change.expired for change in db.history(b"c", limit=2)])
 
     def hours_to_live(self, key):
         record, deadline = self.db.get_with_deadline(key)
@@ -124,11 +150,19 @@ class EmbeddedTest(StrataTests, stores.Case):
         self.assertEqual([first, 1, 1, second], [self.db.revision_at(at) for at in moments])
 
     def test_bad_times(self):
-        for at in 5, time.time(), "yesterday", datetime.date.today():
+        for at in 5, time.time(), datetime.date.today():
             self.assertRaisesRegex(TypeError, "at must be a datetime", self.db.view, at=at)
         self.assertRaises(ValueError, self.db.view, at=-HOUR)
         self.assertRaisesRegex(TypeError, "not both", self.db.view, 1, at=HOUR)
-        self.assertRaisesRegex(TypeError, "at=", self.db.view, now())
+        self.assertRaisesRegex(ValueError, "ambiguous", self.db.view, at="12M")
+        self.assertRaisesRegex(ValueError, "in the future", self.db.view, at="2200-01-01")
+        self.assertRaisesRegex(ValueError, "in the future", self.db.compact, now() + HOUR)
+
+    def test_a_capital_m_is_minutes_with_one_warning(self):
+        program = "from strata._units import seconds; print([seconds(x, '') for x in ('12M', '12M', '12 months')])"
+        done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True,
+                              env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)})
+        self.assertEqual(("[720.0, 720.0, 31536000.0]\n", 1), (done.stdout, done.stderr.count("read as minutes")))
 
     def test_bad_ttls(self):
         for put in self.db.put, strata.Batch().put, Put:
@@ -153,11 +187,6 @@ class EmbeddedTest(StrataTests, stores.Case):
                     self.assertEqual((first, first), (view.revision, await db.revision_at(between)))
 
         asyncio.run(run())
-
-    def test_the_example(self):
-        printed = subprocess.check_output([sys.executable, "-B", stores.ROOT / "docs/examples/times.py"], text=True,
-                                          cwd=self.folder, env={**os.environ, "PYTHONPATH": stores.PACKAGE_PATH})
-        self.assertEqual(["[b'blue']", "b'conf/color' b'blue' b'red'"], printed.splitlines()[:2])
 
 
 class SharedTest(StrataTests, stores.Case):

@@ -55,6 +55,44 @@ class Case(unittest.TestCase):
 
 
 class OnStrata(Case):
+    def test_times_as_people_type_them(self):
+        self.serve()
+        self.ctl("put", "k", "good")
+        good = datetime.datetime.now(datetime.timezone.utc)
+        self.ctl("put", "k", "bad")
+        # In this zone, midnight comes within a second after `good`.
+        zone = f"LOC+{good + datetime.timedelta(seconds=1):%T}"
+        cluster.wait("midnight", lambda: (datetime.datetime.now(good.tzinfo) - good).seconds >= 1)
+        when = f"23:59:59.{good:%f}"
+        self.assertEqual(self.ctl("get", "k", "--at", when, TZ=zone), "k\ngood\n")
+        self.assertRegex(self.ctl("undo", "--all", "--to-time", when, "--dry-run", TZ=zone),
+                         f"The state at {TIME} is revision 2\n")
+        self.assertIn("added", self.ctl("history", "--since", "yesterday", "--until", "yesterday", TZ=zone))
+        self.assertNotIn("changed", self.ctl("history", "--since", "23:00", "--until", when, TZ=zone))
+        self.assertEqual(len(self.log("--since", "1y", "--until", "2200-01-01")), 2)
+        self.assertIn("in the future", self.ctl("history", "--since", "2200-01-01", status=1))
+        self.assertIn("cannot load the time zone", self.ctl("get", "k", "--at", "9:30", status=1, TZ="No/Where"))
+        self.assertIn("read as minutes", run(STRATACTL, "--endpoints", self.endpoint, "history", "--since=6M").stderr)
+        for line in ("put k v --ttl 6M", "compaction 6M"):
+            self.assertIn("ambiguous", self.ctl(*line.split(), status=1))
+        self.assertEqual(self.ctl("compaction", f"@{good.timestamp():.6f}"), "compacted revision 2\n")
+        for again in (f"@{good.timestamp():.6f}", "30d"):
+            self.assertIn("no history is older than", self.ctl("compaction", again))
+
+    def test_deadlines_in_the_history(self):
+        self.serve()
+        for line in ("put a same", "put a same --ttl 12mo", "put b plain", "put c token --ttl 1ms"):
+            self.ctl(*line.split())
+        cluster.wait("the expiry", lambda: not self.ctl("get", "c"))
+        self.assertRegex(self.ctl("history", "c"), rf"expired  c\n.*added    c  \(until {TIME}\)\n$")
+        expiry, put = objects(self.ctl("history", "c", "-w", "json"))
+        self.assertEqual((expiry["change"], expiry["expired"]), ("deleted", True))
+        self.assertEqual(self.ctl("get", "b", "z", "--at", put["time"]), "b\nplain\nc\ntoken\n")
+        self.assertEqual(self.ctl("get", "b", "z", "--at", put["deadline"]), "b\nplain\n")
+        self.assertRegex(self.ctl("diff", "a", "--from", 2), f"changed a\nDeadline: {TIME}\n")
+        self.assertRegex(self.ctl("ttl"), f"^a: expires in .*, at {TIME}\n$")
+        self.assertEqual(self.ctl("ttl", "--prefix", "b"), "")
+
     def test_selects_changes(self):
         self.serve()
         self.write_story()

@@ -368,6 +368,27 @@ class OnStrata(AnyServer, UndoCase):
         self.assertEqual(report["to_revision"], target)
         self.assertIn("is still being deleted", report["warnings"][0])
 
+    def test_any_object_goes_back_to_before_its_mark_also_after_a_mistake(self):
+        store, key = self.serve(), "/registry/example.com/things/shop/one"
+        healthy = json.dumps({"apiVersion": "v1", "metadata": {"uid": "u"}})
+        before = store.put(key, healthy)
+        marked = store.put(key, healthy.replace('"uid"', '"deletionTimestamp": "2026-03-01T10:00:00Z", "uid"'))
+        store.delete(key)
+        self.assertRegex(self.undo("--all", "--to-revision", marked, "--yes")[1],
+                         f"{key} was already terminating.*--to-revision {before} ")
+        store.delete(key)
+        self.assertNotIn("Warning", self.undo("--exact", key, "--before-deletion", "--yes")[1])
+        self.assertEqual(store.values(), {key: healthy})
+
+    def test_a_lease_that_ends_after_the_plan_leaves_another_value(self):
+        store = self.serve()
+        lease = store.grant()
+        target = store.put("k", "good", lease)
+        store.put("k", "bad")
+        process = self.until_prompt("--all", "--to-revision", target)
+        store.call("lease/revoke", ID=lease)
+        self.assertIn("Not written: k (its lease is gone)", self.finish(process, "y\n", status=7)[0])
+
     def test_warns_if_the_namespace_was_created_again(self):
         store = self.serve()
         store.put(NAMESPACE, protobuf_object("first", ""))
@@ -398,7 +419,7 @@ class OnStrata(AnyServer, UndoCase):
         for prefix, count in (("/small/", 16), ("/large/", 160)):
             store.put_all({f"{prefix}a{number}": "" for number in range(300)})
             for number in range(count):
-                store.member.must("put", f"{prefix}b{number}", stdin=b"x" * 1_000_000)
+                store.member.put(f"{prefix}b{number}", "x" * 1_000_000)
             target = store.revision()
             store.delete_all()
             process = self.start("--prefix", prefix, "--to-revision", target, "--yes",

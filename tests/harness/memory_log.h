@@ -89,6 +89,11 @@ class MemoryReplication final : public Replication {
   StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override;
   Status Trim(uint64_t index) override;
   void Stop() override;
+  StatusOr<Timestamp> ReadClock() override {
+    return read_clock ? read_clock() : Replication::ReadClock();
+  }
+
+  std::function<StatusOr<Timestamp>()> read_clock;  // set before the first call
 
  private:
   MemoryLog::Fault fault() const {

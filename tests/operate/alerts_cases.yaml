@@ -404,3 +404,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: strata, instance: b, file: ca.crt, subject: CN=ca}
             exp_annotations: {summary: CN=ca in ca.crt on b has expired.}
+
+  - name: one clock is two hours behind until it is corrected, and another is a little ahead
+    interval: 1m
+    input_series:
+      - {series: 'strata_clock_skew_seconds{job="strata", instance="a"}', values: '0x5 -7200x10 0x10'}
+      - {series: 'strata_clock_skew_seconds{job="strata", instance="b"}', values: '0.5x27'}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: StrataClockSkew, exp_alerts: []}
+      - eval_time: 15m
+        alertname: StrataClockSkew
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a}
+            exp_annotations: {summary: The clock of a of strata is off by 2h 0m 0s.}
+      - {eval_time: 25m, alertname: StrataClockSkew, exp_alerts: []}

@@ -77,7 +77,7 @@ TEST_F(SharedLogTest, TheStoreClosesAfterAHaltInTheMiddleOfAnEntry) {
                                        .counters = &counters},
                                       server::LogState::Begin(1));
   replicator.Start();
-  EXPECT_TRUE(Fails(replicator.CatchUp(), Code::kDataLoss, "entry 2"));
+  EXPECT_TRUE(Fails(replicator.CatchUp().status(), Code::kDataLoss, "entry 2"));
   replicator.Stop();
   EXPECT_EQ(store->Close(), Status::Ok());
 }

@@ -31,6 +31,29 @@ TEST_F(SharedLogTest, InstancesSeeEachOthersWrites) {
   EXPECT_EQ(ValueOf(*Open("", in_memory), "k"), "49");
 }
 
+TEST_F(SharedLogTest, TheLogsClockDecidesWhenKeysExpire) {
+  std::atomic<int> hours_behind = 48;
+  const auto now = [&] {
+    return std::chrono::system_clock::now() -
+           std::chrono::hours(hours_behind.load());
+  };
+  const auto open = [&] {
+    const auto link = log_->Connect();
+    link->read_clock = now;
+    DbOptions options = Options();
+    options.replication = link;
+    return Db::Open("a", options).value();
+  };
+  ASSERT_TRUE(open()->Put("k", "v", std::chrono::hours(1)).ok());
+  const auto found = open()->GetWithDeadline("k").value();
+  ASSERT_TRUE(found.has_value());
+  EXPECT_EQ(
+      std::chrono::round<std::chrono::hours>(*found->deadline - now()).count(),
+      1);
+  hours_behind = 46;
+  EXPECT_EQ(open()->Delete("k").value().deleted, 0);
+}
+
 TEST_F(SharedLogTest, NoUpdateIsLost) {
   std::vector<Instance> instances(3);
   std::vector<std::jthread> threads;

@@ -168,11 +168,35 @@ TEST_F(ExpiryClusterTest, IsAcceptedWhileAMemberIsDown) {
 }
 
 TEST_F(ExpiryClusterTest, AFollowerStandsInForALeaderThatDoesNotDelete) {
+  cluster_.network().HideClocks();
+  cluster_.RunFor(5s);
   Fill(2000, 10s);
   Member* const leader = cluster_.Leader();
   leader->StepWallClock(-1h);
   cluster_.RunFor(12s);
   EXPECT_EQ((*leader)->store()->stats().keys, 0);
+}
+
+// The follower has not applied the put when it gets the delete.
+TEST_F(ExpiryClusterTest, TheFirstWriteAfterAnOutageMeetsNoExpiredKey) {
+  for (const bool restarts : {true, false}) {
+    Member* const leader = cluster_.WaitForLeader();
+    Member* const follower = cluster_.Follower();
+    if (!restarts) cluster_.network().Cut(leader->id(), follower->id());
+    ASSERT_EQ(Put(leader, "token", 2s), Status::Ok());
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      Member& member = cluster_.member(i);
+      if (restarts || &member != follower) member.Kill();
+    }
+    cluster_.RunFor(10s);
+    cluster_.network().Heal();
+    ASSERT_EQ(cluster_.StartAll(), Status::Ok());
+    requests::Request redeem = requests::Request();
+    redeem.mutable_delete_range()->set_key("token");
+    const auto result = cluster_.Propose(follower, redeem);
+    EXPECT_EQ(std::get<DeleteRangeResult>(result.value()).deleted, 0)
+        << restarts;
+  }
 }
 
 class ExpiryFaultsTest : public ::testing::TestWithParam<uint64_t>,
@@ -267,6 +291,8 @@ class ExpiryFaultsTest : public ::testing::TestWithParam<uint64_t>,
 INSTANTIATE_TEST_SUITE_P(, ExpiryFaultsTest, ::testing::Range<uint64_t>(1, 4));
 
 TEST_P(ExpiryFaultsTest, NoKeyIsLateOrEarlyAndMembersAgree) {
+  cluster_.network().HideClocks();
+  cluster_.RunFor(5s);
   for (int step = 0; step < 400 && !HasFailure(); ++step) {
     const std::string key = "k" + std::to_string(random_.Below(30));
     const uint64_t dice = random_.Below(20);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 
 namespace strata::sim {
@@ -101,6 +102,15 @@ class SimLeaderClient final : public server::LeaderClient {
               .knows_new_voters = !network->etcds_.contains(member),
               .keeps_deadlines = !network->etcds_.contains(member)});
         });
+  }
+  void ReadClock(
+      MemberId member,
+      const std::function<void(const StatusOr<int64_t>&)>& reply) override {
+    if (network_->hides_clocks_) return reply(0);
+    network_->AskAny(self_, member, [reply](server::Node* node) {
+      if (node == nullptr) return reply(errors::TimedOut());
+      reply(node->store()->Pin()->keyspace()->clock->WallNow());
+    });
   }
   void LookAt(const std::vector<std::string>& /*urls*/,
               std::function<void(const Status&)> reply) override {

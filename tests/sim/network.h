@@ -82,6 +82,8 @@ class Network {
   void Hold(MemberId from, MemberId to) { holds_.insert({from, to}); }
   void ReleaseHeld(Duration time);
   void Heal() { cuts_.clear(); }
+  // No member reports its clock, so each one goes by its own.
+  void HideClocks() { hides_clocks_ = true; }
   bool Reaches(MemberId from, MemberId to) const;
 
   uint64_t delivered() const { return delivered_; }
@@ -145,6 +147,7 @@ class Network {
   std::map<MemberId, uint64_t> lives_;
   std::map<MemberId, server::Node*> nodes_;
   std::set<MemberId> etcds_;
+  bool hides_clocks_ = false;
   std::map<MemberId, MemberId> hosts_;
   std::map<std::string, RejoinPort> rejoin_ports_;  // by URL
   std::multiset<std::pair<MemberId, MemberId>> cuts_;

@@ -66,6 +66,7 @@ class ClockJumpTest : public testing::TestWithParam<uint64_t> {
 INSTANTIATE_TEST_SUITE_P(Seeds, ClockJumpTest, testing::Range<uint64_t>(1, 9));
 
 TEST_P(ClockJumpTest, OnlyTheTimesOfAWrongClockAreRefused) {
+  cluster_.network().HideClocks();
   ASSERT_EQ(cluster_.StartAll(), Status::Ok());
   cluster_.RunFor(std::chrono::seconds(3));
   for (int round = 0; round < 4; ++round) RunRound();

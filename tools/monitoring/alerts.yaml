@@ -207,6 +207,13 @@ groups:
         annotations:
           summary: 'The log of {{ $labels.job }} in PostgreSQL is much larger than its snapshot.'
 
+      - alert: StrataClockSkew
+        expr: abs(strata_clock_skew_seconds) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The clock of {{ $labels.instance }} of {{ $labels.job }} is off by {{ $value | humanizeDuration }}.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8

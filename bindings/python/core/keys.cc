@@ -37,17 +37,25 @@ PyObject* ReadRecord(Handle& handle, Function function, Args... args) {
 template <bool kDispatched>
 PyObject* DbGet(PyObject* self, PyObject* const* args, Py_ssize_t count,
                 PyObject* keywords) {
-  static constexpr const char* kNames[] = {"key", "revision"};
+  static constexpr const char* kNames[] = {"key", "revision", "at"};
   static constexpr Signature kSignature = {"Db.get", kNames,
                                            kDispatched ? 2 : 1};
-  PyObject* values[2] = {};
+  PyObject* values[3] = {};
   if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self)) {
     return nullptr;
   }
   Handle& db = HandleOf(self);
   const Ref key = ToBytes(*db.module, values[0], "key");
+  if (key && values[1] != nullptr && !PyIndex_Check(values[1]) &&
+      values[2] == nullptr) {
+    return PyObject_CallMethod(self, "_get_at", "OO", key.get(), values[1]);
+  }
   int64_t revision = 0;
   if (!key || !ToRevision(*db.module, values[1], &revision)) return nullptr;
+  if (values[2] != nullptr && values[2] != Py_None) {
+    return PyObject_CallMethod(self, "_get_at", "OLO", key.get(), revision,
+                               values[2]);
+  }
   if (!kDispatched && !db.direct) {
     return PyObject_CallMethod(self, "_dispatch", "sOL", "_get", key.get(),
                                revision);
@@ -182,8 +190,9 @@ PyObject* BatchPut(PyObject* self, PyObject* const* args, Py_ssize_t count,
 
 PyMethodDef db_methods[] = {
     {"get", AsMethod(DbGet<false>), kFastCall,
-     "get($self, key, *, revision=0)\n--\n\n"
-     "Returns the key's Record at `revision`, or None if it did not exist."},
+     "get($self, key, *, revision=0, at=None)\n--\n\n"
+     "Returns the key's Record at `revision` or `at` a time, or None if it did "
+     "not exist."},
     {"put", AsMethod(DbPut<false>), kFastCall,
      "put($self, key, value, *, lease=None, previous=False, sync=None, "
      "ttl=None)\n--\n\n"

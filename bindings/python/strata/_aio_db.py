@@ -219,6 +219,7 @@ class Db(_Reader):
 
     get = _coroutine(_db.Db.get, _READ)
     get_with_deadline = _coroutine(_db.Db.get_with_deadline, _READ)
+    deadlines = _coroutine(_db.Db.deadlines, _READ)
     revision_at = _coroutine(_db.Db.revision_at, _READ)
     history = _coroutine(_db.Db.history, _READ)
     revision = _coroutine(_db.Db.revision, _READ)
@@ -233,7 +234,7 @@ class Db(_Reader):
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
     erase_compacted = _coroutine(_db.Db.erase_compacted, _MAINTAIN)
 
-    def view(self, revision: int = 0, *, at: Moment | None = None) -> Opening[View]:
+    def view(self, revision: int | Moment = 0, *, at: Moment | None = None) -> Opening[View]:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
         return Opening(self._threads.reads.create(
             lambda: View(self._blocking.view(revision, at=at), self._threads), View._close))
@@ -246,8 +247,8 @@ class Db(_Reader):
         return Opening(threads.reads.create(lambda: View(self._blocking.local_view(), threads), View._close))
 
     def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                after: int = 0, until: int = 0, previous: bool = False) -> Changes:
-        """Iterates over the changes after revision `after`, up to and including `until`."""
+                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False) -> Changes:
+        """Iterates over the changes after the revision or time `after`, up to and including `until`."""
         return Changes(self._threads, self._threads.reads, _bind(
             self._blocking.changes, prefix=prefix, begin=begin, end=end, after=after, until=until, previous=previous))
 
@@ -258,7 +259,7 @@ class Db(_Reader):
             self._blocking.diff, since, until, prefix=prefix, begin=begin, end=end, rewritten=rewritten))
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
-              end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
+              end: Bytes | None = None, start_revision: int | Moment = 0, previous: bool = False, puts: bool = True,
               deletes: bool = True) -> Watch:
         """Watches a key or a range, with `async for`. It has started once `await` or `async with` returns it."""
         return Watch(self._threads, self._get_poller(), _bind(

@@ -5,6 +5,7 @@ from typing import SupportsIndex, TypeVar
 from . import _iterators
 from ._native import Bytes
 from ._results import PutResult, Record
+from ._times import Moment
 from ._units import Duration
 
 _Self = TypeVar("_Self")
@@ -26,7 +27,7 @@ class Handle:
 class Db(Handle):
     def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
                  revision: int = 0, reverse: bool = False, keys_only: bool = False) -> _iterators.Iterator: ...
-    def get(self, key: Bytes, *, revision: int = 0) -> Record | None: ...
+    def get(self, key: Bytes, *, revision: int | Moment = 0, at: Moment | None = None) -> Record | None: ...
     def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, previous: bool = False,
             sync: bool | None = None, ttl: Duration | None = None) -> PutResult: ...
 

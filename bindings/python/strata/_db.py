@@ -1,7 +1,9 @@
 """The store."""
 import contextlib
 import dataclasses
+import datetime
 import functools
+import itertools
 import time
 from collections import abc
 from collections.abc import Callable, Generator, Iterable
@@ -19,8 +21,8 @@ from ._native import (Bytes, Path, Timeout, address, c_bytes, c_string, check, f
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
-from ._results import ArchiveStatus, Change, DeleteResult, RecordWithDeadline, Response, Stats, TxnResult
-from ._times import MOMENT_TYPES, Moment, to_microseconds
+from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
+from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
@@ -74,6 +76,10 @@ class Db(_core.Db, Reader):
 
     # Reads; get() and iterator() are in _core.
 
+    def _get_at(self, key: bytes, revision: int | Moment, at: Moment | None = None) -> Record | None:
+        with self.view(revision, at=at) as view:
+            return view.get(key)
+
     def get_with_deadline(self, key: Bytes, *, revision: int = 0) -> RecordWithDeadline | None:
         """Like get(), and also returns when the record expires."""
         time_us = ffi.new("int64_t*")
@@ -81,10 +87,16 @@ class Db(_core.Db, Reader):
         found = self._run(lambda: owned("strata_result", lib.strata_get_with_deadline, self._handle, *arguments))
         return to_record_with_deadline(found, time_us[0])
 
-    def view(self, revision: int = 0, *, at: Moment | None = None) -> View:
+    def deadlines(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
+                  limit: int = 0) -> dict[bytes, datetime.datetime]:
+        """Returns the keys of a range that have a deadline, in key order; with `limit`, only the first ones."""
+        with self.view() as view, view.iterator(prefix=prefix, begin=begin, end=end, keys_only=True) as records:
+            return dict(itertools.islice(view._deadlines(records), to_int(limit, "limit") or None))
+
+    def view(self, revision: int | Moment = 0, *, at: Moment | None = None) -> View:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
-        if isinstance(revision, MOMENT_TYPES):
-            raise TypeError("pass a time as view(at=...)")
+        if is_moment(revision):
+            return self.view(int(at is not None), at=revision)  # with both, that call refuses
         create, point = lib.strata_view_new, to_int(revision, "revision")
         if at is not None:
             if point:
@@ -98,23 +110,26 @@ class Db(_core.Db, Reader):
         Raises CompactedError, or an error whose `reason` is "ambiguous_time", "time_not_recorded" or, for etcd,
         "times_unsupported".
         """
-        time_us = to_microseconds(at, "at")
+        return self._revision_at(to_microseconds(at, "at", future=True))
+
+    def _revision_at(self, time_us: int) -> int:
         return self._run(lambda: integer(lib.strata_revision_at, self._handle, time_us))
 
     def local_view(self) -> View:
         """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
         return View(self._run(lambda: owned("strata_view", lib.strata_view_new_local, self._handle)), self)
 
-    def history(self, key: Bytes, *, revision: int = 0, limit: int = 0) -> list[Change]:
+    def history(self, key: Bytes, *, revision: int | Moment = 0, limit: int = 0) -> list[Change]:
         """Returns the key's changes up to `revision`, newest first."""
-        arguments = c_bytes(key, "key"), to_int(revision, "revision"), to_int(limit, "limit")
+        arguments = c_bytes(key, "key"), self._to_revision(revision, "revision"), to_int(limit, "limit")
         return to_changes(self._run(lambda: owned("strata_result", lib.strata_history, self._handle, *arguments)))
 
     def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                after: int = 0, until: int = 0, previous: bool = False) -> Changes:
-        """Iterates over the changes after revision `after`, up to and including `until`."""
-        scan = Scan(prefix, begin, end, to_int(until, "until"), to_flags(previous=previous))
-        first = to_int(after, "after")
+                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False) -> Changes:
+        """Iterates over the changes after the revision or time `after`, up to and including `until`."""
+        refuse_empty_span(after, until)
+        scan = Scan(prefix, begin, end, self._to_revision(until, "until"), to_flags(previous=previous))
+        first = self._to_revision(after, "after")
         handle = self._run(lambda: owned("strata_changes", lib.strata_changes_new, self._handle, scan.pointer, first))
         return Changes(handle, self)
 
@@ -125,18 +140,23 @@ class Db(_core.Db, Reader):
         Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
         that were written in between, but have the same value and lease.
         """
+        refuse_empty_span(since, until)
         first, last = self._to_revision(since, "since"), self._to_revision(until, "until")
         scan = Scan(prefix, begin, end, last, to_flags(rewritten=rewritten))
         handle = self._run(lambda: owned("strata_diff", lib.strata_diff_new, self._handle, scan.pointer, first))
         return Diff(handle, self, first)
 
     def _to_revision(self, point: int | Moment, name: str) -> int:
-        return self.revision_at(point) if isinstance(point, MOMENT_TYPES) else to_int(point, name)
+        if not is_moment(point):
+            return to_int(point, name)
+        return self.revision_at(point) if name == "until" else self._revision_at(past_microseconds(point, name))
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
-              end: Bytes | None = None, start_revision: int = 0, previous: bool = False, puts: bool = True,
+              end: Bytes | None = None, start_revision: int | Moment = 0, previous: bool = False, puts: bool = True,
               deletes: bool = True) -> Watch:
-        """Watches a key or a range from `start_revision`, or from this call on."""
+        """Watches a key or a range from `start_revision`, which may be a time, or from this call on."""
+        if is_moment(start_revision):
+            start_revision = self._to_revision(start_revision, "start_revision") + 1
         keys = select(key, prefix, begin, end)
         arguments = (keys["key"], keys["end"], to_int(start_revision, "start_revision"),
                      to_flags(previous=previous, no_puts=not puts, no_deletes=not deletes))
@@ -284,10 +304,14 @@ class Db(_core.Db, Reader):
         found = self._run(lambda: owned("strata_stats", lib.strata_get_stats, self._handle))
         return Stats(*(getattr(found, field.name) for field in dataclasses.fields(Stats)))
 
-    def compact(self, revision: int) -> None:
-        """Discards the history before `revision`."""
-        at = to_int(revision, "revision")
-        self._run(lambda: check(lib.strata_compact(self._handle, at)))
+    def compact(self, revision: int | Moment) -> None:
+        """Discards the history before a revision, or before a time that is not in the future."""
+        try:
+            at = self._to_revision(revision, "revision")
+            self._run(lambda: check(lib.strata_compact(self._handle, at)))
+        except errors.CompactedError:
+            if not is_moment(revision):  # otherwise nothing is that old
+                raise
 
     def snapshot(self, path: Path) -> None:
         """Writes a backup in the format of `etcdctl snapshot save`, for strata.restore()."""

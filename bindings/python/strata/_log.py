@@ -6,21 +6,22 @@ from . import _core
 
 _LEVELS = logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR  # by STRATA_LOG_*
 _exiting = False
-_uses_archive = False
+_shows_warnings = False
 
 
 def _emit(level: int, line: bytes) -> None:
     logger = logging.getLogger("strata")
-    # Without a handler Python prints to stderr. A failing backup is worth that; a peer that restarts is not.
-    if _uses_archive or _LEVELS[level] == logging.ERROR or logger.hasHandlers():
+    # Without a handler Python prints to stderr. A failing backup or a clock that discards history is worth that; a
+    # peer that restarts is not.
+    if _shows_warnings or _LEVELS[level] == logging.ERROR or logger.hasHandlers():
         logger.log(_LEVELS[level], line.decode(errors="replace"))
 
 
-def enable(uses_archive: bool) -> None:
+def enable(shows_warnings: bool) -> None:
     """Asks the library for the levels that are enabled now, and in any case for warnings."""
-    global _uses_archive
-    if uses_archive:
-        _uses_archive = True
+    global _shows_warnings
+    if shows_warnings:
+        _shows_warnings = True
     least = min(logging.getLogger("strata").getEffectiveLevel(), logging.WARNING)
     if not _exiting:
         _core.set_logger(sum(level < least for level in _LEVELS), _emit)

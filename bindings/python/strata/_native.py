@@ -99,7 +99,7 @@ def to_bytes(value: Bytes, name: str) -> bytes:
     raise TypeError(f"{name} must be bytes, not {type(value).__name__}{hint}")
 
 
-def to_int(value: int, name: str) -> int:
+def to_int(value: object, name: str) -> int:
     if isinstance(value, bool) or not hasattr(value, "__index__"):
         raise TypeError(f"{name} must be an int, not {type(value).__name__}")
     return operator.index(value)

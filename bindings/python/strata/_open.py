@@ -36,7 +36,7 @@ def _settings(options: dict[str, object]) -> list[Any]:
 
 def _new_handle(function: Any, target: bytes, options: dict[str, object]) -> Any:
     settings = _settings(options)
-    _log.enable(uses_archive=bool(options.get("archive_url")))
+    _log.enable(shows_warnings=bool(options.get("archive_url") or options.get("keep_age")))
     return interruptibly(lambda: owned("strata_db", function, target, settings))
 
 
@@ -186,7 +186,7 @@ def connect(endpoints: str | Iterable[str], *,
 
 def restore(source: Path, path: Path, *,
             to_revision: int | None = None,
-            to_time: datetime.datetime | float | None = None,
+            to_time: datetime.datetime | float | str | None = None,
             timeline: str | None = None,
             keep_revision: bool | None = None,
             archive_key_file: Path | None = None,
@@ -195,7 +195,8 @@ def restore(source: Path, path: Path, *,
             compression: Literal["none", "zstd"] | None = None) -> int:
     """Creates a store in the new or empty directory `path`, from a snapshot file or an archive's URL.
 
-    Returns the revision that the restored state had. `to_time` is a datetime with a time zone, or a time.time().
+    Returns the revision that the restored state had. `to_time` is a datetime with a time zone, a time.time(), or
+    text such as "10 minutes ago".
     """
     options = dict(locals())
     del options["source"], options["path"]
@@ -204,5 +205,5 @@ def restore(source: Path, path: Path, *,
             raise errors.InvalidArgumentError("to_time has no time zone; for local time, pass to_time.astimezone()")
         options["to_time"] = to_time.timestamp()
     arguments = c_string(source, "source"), c_string(path, "path"), _settings(options)
-    _log.enable(uses_archive=True)
+    _log.enable(shows_warnings=True)
     return interruptibly(functools.partial(integer, lib.strata_restore, *arguments))

@@ -2,7 +2,7 @@
 from typing import Any
 
 from . import _core
-from ._native import address, from_c_bytes, lib
+from ._native import address, from_c_bytes, lib, output
 from ._results import (Change, DeleteResult, KeyDiff, PutResult, RangeResult, Record, RecordWithDeadline, Response,
                        TxnResult)
 from ._times import from_microseconds
@@ -23,13 +23,15 @@ def _previous(c: Any) -> Record | None:
 def to_changes(result: Any) -> list[Change]:
     changes = []
     records, stamps, revision, time, user = result.records, result.stamps, 0, None, None
+    expiries = output("strata_expiry*", lib.strata_result_expiries, result)
     for i, record in enumerate(_records(result)):
         if record.mod_revision != revision:  # the changes of a revision share their stamp
             revision, stamp = record.mod_revision, stamps[i]
             time = from_microseconds(stamp.time_us)
             user = from_c_bytes(stamp.user).decode(errors="backslashreplace") if stamp.user.size else None
         c = records[i]
-        changes.append(Change(record, bool(c.deleted), _previous(c), time, user))
+        expiry = (from_microseconds(expiries[i].time_us), bool(expiries[i].expired)) if expiries else (None, False)
+        changes.append(Change(record, bool(c.deleted), _previous(c), time, user, *expiry))
     return changes
 
 

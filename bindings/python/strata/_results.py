@@ -33,6 +33,9 @@ class Change:
     # In UTC. None if etcd or Strata 1.0 wrote or sent the change, or its revision has been compacted.
     time: datetime.datetime | None = dataclasses.field(default=None, compare=False)
     user: str | None = dataclasses.field(default=None, compare=False)  # None without a login
+    # That of a put, or of the record that a delete has removed. A watch sets neither of these two.
+    deadline: datetime.datetime | None = dataclasses.field(default=None, compare=False)
+    expired: bool = dataclasses.field(default=False, compare=False)  # it is a delete after the deadline
 
     @property
     def key(self) -> bytes:

@@ -1,30 +1,53 @@
 """Converts points in time. The C API has microseconds since 1970."""
 import datetime
 import time
+from typing import TypeGuard
 
 from . import errors
+from ._native import c_string, integer, lib
 
 # A datetime without a time zone is local time, as datetime.now() returns it. A timedelta is that long ago.
-Moment = datetime.datetime | datetime.timedelta
-MOMENT_TYPES = datetime.datetime, datetime.timedelta
+# Text is as in the commands: "2h", "yesterday 9:30".
+Moment = datetime.datetime | datetime.timedelta | str
 
 _EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
 _MICROSECOND = datetime.timedelta(microseconds=1)
 
 
-def to_microseconds(moment: Moment, name: str) -> int:
-    """`name` is the argument's, for errors."""
+def is_moment(point: object) -> TypeGuard[Moment]:
+    """Digits are a revision of the wrong type."""
+    return not point.isdigit() if isinstance(point, str) else isinstance(point, (datetime.date, datetime.timedelta))
+
+
+def to_microseconds(moment: Moment, name: str, *, future: bool = False) -> int:
+    """`name` is the argument's, for errors. `future` is whether text may name a time that is yet to come."""
+    if isinstance(moment, str):
+        return integer(lib.strata_parse_time, c_string(moment, name), future)
     if isinstance(moment, datetime.timedelta):
         if moment < datetime.timedelta():
             raise errors.InvalidArgumentError(f"{name} is how long ago, and must not be negative")
         return max(time.time_ns() // 1000 - moment // _MICROSECOND, -2**63)
     if not isinstance(moment, datetime.datetime):
-        raise TypeError(f"{name} must be a datetime, or a timedelta for how long ago, not {type(moment).__name__}")
+        raise TypeError(f"{name} must be a datetime, text or a timedelta for how long ago, not {type(moment).__name__}")
     if moment.utcoffset() is None:
         # astimezone() fails near datetime.min and datetime.max, where the zone does not matter.
         is_extreme = not 1970 <= moment.year < datetime.MAXYEAR
         moment = moment.replace(tzinfo=datetime.timezone.utc) if is_extreme else moment.astimezone()
     return (moment - _EPOCH) // _MICROSECOND
+
+
+def past_microseconds(moment: Moment, name: str) -> int:
+    """Also refuses a datetime that is more than a minute ahead."""
+    time_us = to_microseconds(moment, name)
+    if time_us > (time.time() + 60) * 1e6:
+        raise errors.InvalidArgumentError(f"{name} is in the future: {moment}; check its date and time zone")
+    return time_us
+
+
+def refuse_empty_span(after: object, until: object) -> None:
+    """Whoever names one day twice means all of it, but a day is its midnight."""
+    if isinstance(after, str) and after == until:
+        raise errors.InvalidArgumentError(f"the span begins and ends at {after!r}; for a whole day, end it at the next")
 
 
 def from_microseconds(time_us: int) -> datetime.datetime | None:

@@ -1,16 +1,21 @@
 """The reads that a store and a view have in common, and views."""
 import abc
-from collections.abc import Callable
+import datetime
+import itertools
+from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
 from . import _core
 from ._blocking import Runner
 from ._iterators import Iterator
-from ._native import Bytes, integer, lib, owned
+from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned
 from ._operations import Operation, Range, SortField
 from ._resource import Resource
 from ._responses import to_response
 from ._results import RangeResult, Record, Response
+from ._times import from_microseconds
+
+_DEADLINES_PER_CALL = 512
 
 
 class Reader(Resource, abc.ABC):
@@ -53,3 +58,10 @@ class View(_core.View, Reader):
         super().__init__(handle, store._run, lib.strata_view_range)
         self._store = store  # the collector would close it
         self.revision = integer(lib.strata_view_revision, handle)
+
+    def _deadlines(self, records: Iterable[Record]) -> Generator[tuple[bytes, datetime.datetime], None, None]:
+        keys = (record.key for record in records)
+        while batch := list(itertools.islice(keys, _DEADLINES_PER_CALL)):
+            names, times = [c_bytes(key, "key") for key in batch], ffi.new("int64_t[]", len(batch))
+            self._run(lambda: check(lib.strata_view_get_deadlines(self._handle, names, len(names), times)))
+            yield from ((key, deadline) for key, deadline in zip(batch, map(from_microseconds, times)) if deadline)

@@ -98,7 +98,7 @@ std::string WhyUnreachable(const etcdserverpb::Member& member,
 }
 
 // Records a successful probe. Returns false if it adds nothing.
-bool Record(const Probe& probe, Survey* survey) {
+bool RecordProbe(const Probe& probe, Survey* survey) {
   const auto found = std::ranges::find(
       survey->members, probe.status.header().member_id(), &MemberHealth::id);
   if (found == survey->members.end() || !found->endpoint.empty()) return false;
@@ -132,7 +132,7 @@ StatusOr<Survey> ProbeMembers(Context& context, const Members& members) {
        probes.size() < endpoints.size() && reached < members.size();) {
     const Probe probe = inbox->Pop();
     probes[probe.endpoint] = probe;
-    if (!probe.error.ok() || !Record(probe, &survey)) continue;
+    if (!probe.error.ok() || !RecordProbe(probe, &survey)) continue;
     ++reached;
     if (probe.status.leader() != 0 && probe.status.raftterm() >= term) {
       term = probe.status.raftterm();

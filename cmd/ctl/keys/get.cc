@@ -5,6 +5,8 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/point.h"
+#include "server/state/convert.h"
+#include "strata/sources.h"
 
 namespace strata::ctl {
 namespace {
@@ -33,13 +35,64 @@ StatusOr<RangeResponse> GetStream(Context& context,
   return whole;
 }
 
-Status SetRevisionAt(Context& context, const history::Point& at,
-                     RangeRequest* request) {
+// Sets the request's revision. Returns the view to read instead, if that
+// revision may have keys that had expired at the given time.
+StatusOr<std::optional<ReadView>> SeekPoint(Context& context,
+                                            const history::Point& at,
+                                            RangeRequest* request) {
   ASSIGN_OR_RETURN(const Db* const db, context.db());
-  const StatusOr<Revision> revision =
-      history::ResolvePoint(*db, at, request->key());
-  if (revision.ok()) request->set_revision(revision->value());
-  return AsEtcdctl(revision.status());
+  const std::string_view key = request->key();
+  ASSIGN_OR_RETURN(ReadView view, history::ViewAt(*db, at, key));
+  request->set_revision(view.revision().value());
+  if (!at.time) return std::optional<ReadView>();
+  ASSIGN_OR_RETURN(const auto any, view.source()->ReadDeadlines({&key, 1}));
+  return any.empty() ? std::nullopt : std::optional(std::move(view));
+}
+
+StatusOr<RangeResponse> GetWhole(Context& context,
+                                 const RangeRequest& request) {
+  return Call<RangeResponse>(context, "/etcdserverpb.KV/Range", request,
+                             {.is_read = true});
+}
+
+StatusOr<RangeResponse> GetFromView(Context& context, const ReadView& view,
+                                    const RangeRequest& request) {
+  const StatusOr<RangeResult> result = view.Range(server::FromProto(request));
+  RETURN_IF_ERROR(AsEtcdctl(result.status()));
+  RangeRequest for_header;
+  for_header.set_key(request.key());
+  for_header.set_count_only(true);
+  ASSIGN_OR_RETURN(RangeResponse response, GetWhole(context, for_header));
+  response.set_count(result->count);
+  response.set_more(result->more);
+  for (const std::string_view kv : result->kvs) {
+    if (!response.add_kvs()->ParseFromArray(kv.data(),
+                                            static_cast<int>(kv.size()))) {
+      return DataLossError("cannot decode a key of the response");
+    }
+  }
+  return response;
+}
+
+// A stream may be too large for one response, so its keys are filtered here.
+StatusOr<RangeResponse> GetLiveStream(Context& context,
+                                      const RangeRequest& request,
+                                      Timestamp time) {
+  ASSIGN_OR_RETURN(RangeResponse response, GetStream(context, request));
+  ASSIGN_OR_RETURN(const Db* const db, context.db());
+  ASSIGN_OR_RETURN(const ReadView view,
+                   db->NewView(Revision(request.revision())));
+  std::vector<std::string_view> keys;
+  for (const auto& kv : response.kvs()) keys.push_back(kv.key());
+  ASSIGN_OR_RETURN(const auto deadlines, view.GetDeadlines(keys));
+  int kept = 0;
+  for (int i = 0; i < response.kvs_size(); ++i) {
+    if (deadlines[i] && *deadlines[i] <= time) continue;
+    response.mutable_kvs()->SwapElements(kept++, i);
+  }
+  response.set_count(response.count() - (response.kvs_size() - kept));
+  response.mutable_kvs()->DeleteSubrange(kept, response.kvs_size() - kept);
+  return response;
 }
 
 line::Outcome Get(Context& context, const GetOptions& options,
@@ -59,16 +112,22 @@ line::Outcome Get(Context& context, const GetOptions& options,
     }
     context.output->PrintValuesOnly();
   }
+  std::optional<ReadView> view;
   if (at.given()) {
     if (options.revision != 0) {
       return line::Outcome::BadArguments("pass either --at or --rev");
     }
-    RETURN_IF_ERROR(SetRevisionAt(context, at, &request));
+    auto sought = SeekPoint(context, at, &request);
+    RETURN_IF_ERROR(AsEtcdctl(sought.status()));
+    view = *std::move(sought);
   }
-  const auto answer =
-      options.stream ? GetStream(context, request)
-                     : Call<RangeResponse>(context, "/etcdserverpb.KV/Range",
-                                           request, {.is_read = true});
+  const bool streams_all =
+      options.stream && request.limit() == 0 && !request.count_only();
+  const auto answer = view && streams_all
+                          ? GetLiveStream(context, request, *at.time)
+                      : view           ? GetFromView(context, *view, request)
+                      : options.stream ? GetStream(context, request)
+                                       : GetWhole(context, request);
   if (!answer.ok()) return answer.status();
   return context.output->Get(*answer);
 }

@@ -110,14 +110,19 @@ void AddDiffCommand(Command* root) {
   };
 }
 
-line::Outcome RunTtl(Context& context) {
-  if (context.arguments.size() != 1) {
-    return line::Outcome::BadArguments("ttl needs one key");
-  }
-  return SuggestUser(
-      ShowOnCluster(context, [&context](Db* db, const auto& screen) {
-        return history::ShowDeadline(db, context.arguments[0], screen);
-      }));
+void AddTtlCommand(Command* root) {
+  const auto arguments = std::make_shared<history::CommonArguments>();
+  Command* const command = root->Add(
+      "ttl [key]", "Shows when a key expires, or lists the keys that do",
+      Group::kKeys);
+  command->yields_abbreviations = true;
+  history::AddDeadlineFlags(arguments.get(), &command->flags);
+  command->run = [arguments](Context& context) {
+    return ShowForKeys(context, arguments.get(),
+                       [&](Db* db, const auto& screen) {
+                         return history::ShowDeadlines(db, *arguments, screen);
+                       });
+  };
 }
 
 }  // namespace
@@ -125,11 +130,7 @@ line::Outcome RunTtl(Context& context) {
 void AddHistory(Command* root) {
   AddHistoryCommand(root);
   AddDiffCommand(root);
-  Command* const ttl =
-      root->Add("ttl <key>", "Shows when a key that was put with --ttl expires",
-                Group::kKeys);
-  ttl->yields_abbreviations = true;
-  ttl->run = RunTtl;
+  AddTtlCommand(root);
 }
 
 }  // namespace strata::ctl

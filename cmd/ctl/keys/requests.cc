@@ -137,6 +137,7 @@ void AddPutFlags(PutOptions* options, Flags* flags) {
   flags->AddCustom("ttl", "",
                    "Delete the key after this time, such as 90s or 14d",
                    [options](const std::string& text) {
+                     RETURN_IF_ERROR(RefuseCapitalM(text));
                      const StatusOr<Duration> ttl = line::ParseDuration(text);
                      if (!ttl.ok() || *ttl <= Duration::zero()) {
                        return InvalidArgumentError(

@@ -41,18 +41,19 @@ struct Write {
 
 using Batch = std::span<Write>;
 
-// A key whose deadline has passed since the plan was made expires immediately.
-int64_t TtlUntil(int64_t deadline) {
-  if (deadline == 0) return 0;
-  const Duration now = std::chrono::system_clock::now().time_since_epoch();
-  return std::max<int64_t>(deadline - now.count(), 1);
-}
-
+// Settles the writes whose deadlines have passed since the plan was made.
 etcdserverpb::TxnRequest GuardedTxn(Batch batch) {
+  const Duration now = std::chrono::system_clock::now().time_since_epoch();
   etcdserverpb::TxnRequest request;
-  for (const Write& write : batch) {
+  for (Write& write : batch) {
     if (!write.pending()) continue;
     const Change& change = write.change;
+    const int64_t ttl =
+        change.deadline == 0 ? 0 : change.deadline - now.count();
+    if (change.deadline != 0 && ttl <= 0) {
+      write.fate = Fate::kExpired;
+      continue;
+    }
     etcdserverpb::Compare* const compare = request.add_compare();
     compare->set_target(etcdserverpb::Compare::MOD);
     compare->set_key(change.key);
@@ -64,7 +65,7 @@ etcdserverpb::TxnRequest GuardedTxn(Batch batch) {
       op->mutable_request_put()->set_key(change.key);
       op->mutable_request_put()->set_value(change.value);
       op->mutable_request_put()->set_lease(change.lease);
-      op->mutable_request_put()->set_strata_ttl(TtlUntil(change.deadline));
+      op->mutable_request_put()->set_strata_ttl(ttl);
     }
   }
   return request;
@@ -120,8 +121,12 @@ class Applier {
     for (const Write& write : queue_) bytes += write.bytes();
     while (!reader_.done() && queue_.size() < max_ops_ && bytes < max_bytes_) {
       ASSIGN_OR_RETURN(Change change, reader_.Next());
-      if (!IsWrite(change.action)) continue;
-      queue_.push_back({.change = std::move(change), .end = reader_.offset()});
+      if (!IsWrite(change.action) && !IsLeftDifferent(change)) continue;
+      const Fate fate = IsWrite(change.action)              ? Fate::kPending
+                        : change.action == Action::kExpired ? Fate::kExpired
+                                                            : Fate::kLeaseGone;
+      queue_.push_back(
+          {.change = std::move(change), .end = reader_.offset(), .fate = fate});
       bytes += queue_.back().bytes();
     }
     return Status::Ok();
@@ -195,6 +200,15 @@ class Applier {
       if (!write.pending()) continue;
       ASSIGN_OR_RETURN(const auto now, cluster_.Get(write.change.key, 0));
       write.fate = FateGiven(write.change, now);
+      if (write.fate != Fate::kWritten || !now) continue;
+      // A restored deadline is later by the time that its put took, so only its
+      // presence is compared.
+      ASSIGN_OR_RETURN(const auto header, cluster_.Header(now->key()));
+      ASSIGN_OR_RETURN(const Deadlines found,
+                       cluster_.ReadDeadlines({now->key()}, header.revision()));
+      if (found.empty() != (write.change.deadline == 0)) {
+        write.fate = Fate::kConflict;
+      }
     }
     return Status::Ok();
   }
@@ -205,7 +219,7 @@ class Applier {
       if (!write.pending() || write.change.lease == 0) continue;
       ASSIGN_OR_RETURN(const bool exists,
                        cluster_.HasLease(write.change.lease));
-      if (!exists) write.fate = Fate::kExpired;
+      if (!exists) write.fate = Fate::kLeaseGone;
     }
     return Status::Ok();
   }
@@ -241,9 +255,12 @@ class Applier {
   Status Commit(Batch batch) {
     for (const Write& write : batch) {
       report_(write.change, write.fate);
+      const bool ended =
+          write.fate == Fate::kLeaseGone || write.fate == Fate::kExpired;
+      if (ended && write.change.guard == 0) continue;  // it is rightly absent
       ++(write.fate == Fate::kWritten    ? checkpoint_.written
          : write.fate == Fate::kTooLarge ? checkpoint_.too_large
-         : write.fate == Fate::kExpired  ? checkpoint_.expired
+         : ended                         ? checkpoint_.expired
                                          : checkpoint_.conflicts);
     }
     checkpoint_.next = batch.back().end;

@@ -20,7 +20,8 @@ enum class Fate : uint8_t {
   // show it has been compacted. Counts as a conflict.
   kUnknown,
   kTooLarge,  // for the server or the client, even in a transaction of its own
-  kExpired,   // its lease
+  kLeaseGone,
+  kExpired,  // the past version's deadline has passed
 };
 
 // Writes the remaining changes of `plan`, each only if its key is still in the

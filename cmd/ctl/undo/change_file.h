@@ -44,6 +44,12 @@ struct Change {
   std::vector<uint64_t> owners = {};
 };
 
+// Whether the past version cannot be restored, and the key has another value,
+// or no longer expires. Other skipped keys have no guard.
+inline bool IsLeftDifferent(const Change& change) {
+  return change.action >= Action::kLeaseGone && change.guard != 0;
+}
+
 // Appends checksummed records to a file, through a buffer.
 class ChangeWriter {
  public:

@@ -7,11 +7,11 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/refusals.h"
+#include "client/store/deadlines.h"
 #include "client/store/diff.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
-#include "rpc/api/deadline_call.h"
 #include "strata/db.h"
 
 namespace strata::ctl::undo {
@@ -25,8 +25,6 @@ constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
 // catch up every 100 ms, so this many reports in a row leave them time to.
 constexpr int kProgressReports = 10;
 constexpr int64_t kFingerprintKeys = 128;
-// Twice this is within the overhead that every server allows a request.
-constexpr size_t kDeadlineKeyBytes = 128 << 10;
 
 enum FingerprintField : uint32_t {
   kPrefixField = 1,
@@ -40,17 +38,6 @@ StatusOr<etcdserverpb::RangeResponse> FirstKeys(State state,
   request.set_keys_only(true);
   request.set_limit(kFingerprintKeys);
   return state.source->Range(request);
-}
-
-// Returns the end of the keys from `first` on that fit into one call.
-size_t EndOfDeadlineCall(const std::vector<std::string>& keys, size_t first) {
-  size_t end = first + 1;
-  for (size_t bytes = keys[first].size();
-       end < keys.size() && end - first < rpc::kMaxDeadlineKeys; ++end) {
-    bytes += keys[end].size();
-    if (bytes > kDeadlineKeyBytes) break;
-  }
-  return end;
 }
 
 // The user may not read the keys, or they are too long for one response.
@@ -118,33 +105,17 @@ StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
   Deadlines deadlines;
   // Not CallBytes: --max-request-bytes is for writes, and may be very small.
   ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
-  for (size_t next = 0; next < keys.size() && !lacks_deadlines_;) {
-    const size_t end = EndOfDeadlineCall(keys, next);
-    etcdserverpb::RangeRequest request;
-    request.set_key(keys[next]);
-    request.set_revision(revision);
-    std::string bytes = request.SerializeAsString();
-    // A single key may be too long to be sent twice.
-    for (size_t i = next; i < end && end - next > 1; ++i)
-      wire::AppendBytes(&bytes, rpc::kDeadlineKeysField, keys[i]);
-    const StatusOr<std::string> response = channel->CallAndWait(
-        rpc::kGetWithDeadlineMethod, std::move(bytes), {.is_read = true});
-    lacks_deadlines_ =
-        response.status().code() == Code::kUnimplemented ||
-        response.status().reason() == Reason::kDeadlinesUnsupported;
-    if (lacks_deadlines_) break;
-    RETURN_IF_ERROR(AsEtcdctl(response.status()));
-    size_t at = next;
-    wire::Reader reader(*response);
-    for (wire::Field field; at < end && reader.Next(&field);) {
-      if (field.number != rpc::kDeadlineField) continue;
-      if (field.varint != 0)
-        deadlines[keys[at]] = static_cast<int64_t>(field.varint);
-      ++at;
+  const auto call = [channel](std::string_view method, std::string request) {
+    return channel->CallAndWait(method, std::move(request), {.is_read = true});
+  };
+  const std::vector<std::string_view> names(keys.begin(), keys.end());
+  const auto found = client::ReadDeadlines(call, names, Revision(revision),
+                                           /*serializable=*/false);
+  RETURN_IF_ERROR(AsEtcdctl(found.status()));
+  for (size_t i = 0; i < found->size(); ++i) {
+    if (const std::optional<Timestamp>& deadline = (*found)[i]) {
+      deadlines[keys[i]] = Duration(deadline->time_since_epoch()).count();
     }
-    if (at != end && end - next > 1)
-      return InternalError("the server has not returned all deadlines");
-    next = end;
   }
   return deadlines;
 }

@@ -58,7 +58,6 @@ class Cluster : public KeySource {
  private:
   Context& context_;
   std::unordered_map<int64_t, bool> leases_;
-  bool lacks_deadlines_ = false;
 };
 
 // Clusters that were created with the same flags have the same ID. Their

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/text.h"
 #include "cmd/ctl/undo/kubernetes.h"
 
 namespace strata::ctl::undo {
@@ -9,56 +10,65 @@ namespace {
 
 enum class Phase { kAbsent, kActive, kTerminating, kUnreadable };
 
-struct NamespaceVersion {
+constexpr size_t kNamedMarkedObjects = 10;
+
+struct ObjectVersion {
   Phase phase = Phase::kAbsent;
   int64_t mod_revision = 0;
   std::string uid = {};
 };
 
-StatusOr<NamespaceVersion> ReadNamespace(const Selection& selection,
-                                         State state) {
-  ASSIGN_OR_RETURN(const auto kv,
-                   state.source->Get(selection.NamespaceKey(), state.revision));
-  if (!kv.has_value()) return NamespaceVersion{};
-  const std::optional<ObjectMeta> meta = ParseObjectMeta(kv->value());
-  return NamespaceVersion{.phase = !meta               ? Phase::kUnreadable
-                                   : meta->terminating ? Phase::kTerminating
-                                                       : Phase::kActive,
-                          .mod_revision = kv->mod_revision(),
-                          .uid = meta ? meta->uid : ""};
-}
-
-StatusOr<int64_t> SearchBeforeDeletion(const Selection& selection, State at) {
-  ASSIGN_OR_RETURN(NamespaceVersion version, ReadNamespace(selection, at));
-  int64_t changed = version.mod_revision;
-  if (version.phase != Phase::kTerminating) {
-    ASSIGN_OR_RETURN(changed, at.source->LastDeletion(selection.NamespaceKey(),
-                                                      at.revision));
+// A key that is not Kubernetes' is active for as long as it exists.
+StatusOr<ObjectVersion> ReadObject(const Selection& selection,
+                                   const std::string& key, State state) {
+  ASSIGN_OR_RETURN(const auto kv, state.source->Get(key, state.revision));
+  if (!kv.has_value()) return ObjectVersion{};
+  ObjectVersion version = {Phase::kActive, kv->mod_revision()};
+  if (const std::optional<ObjectMeta> meta = ParseObjectMeta(kv->value())) {
+    if (meta->terminating) version.phase = Phase::kTerminating;
+    version.uid = meta->uid;
+  } else if (key.starts_with(selection.root) ||
+             kv->value().starts_with("k8s:enc:")) {
+    version.phase = Phase::kUnreadable;
   }
+  return version;
+}
+
+StatusOr<ObjectVersion> ReadNamespace(const Selection& selection, State state) {
+  return ReadObject(selection, selection.NamespaceKey(), state);
+}
+
+// An object that is absent just before a mark was restored with that mark, by
+// an earlier undo. The search then continues with the deletion before.
+StatusOr<int64_t> SearchBeforeDeletion(const Selection& selection,
+                                       const std::string& key, State at) {
+  ASSIGN_OR_RETURN(ObjectVersion version, ReadObject(selection, key, at));
   do {
+    int64_t changed = version.mod_revision;
+    if (version.phase != Phase::kTerminating) {
+      ASSIGN_OR_RETURN(changed, at.source->LastDeletion(key, at.revision));
+    }
     at.revision = changed - 1;
-    ASSIGN_OR_RETURN(version, ReadNamespace(selection, at));
-    changed = version.mod_revision;
-  } while (version.phase == Phase::kTerminating);
+    ASSIGN_OR_RETURN(version, ReadObject(selection, key, at));
+  } while (version.phase == Phase::kTerminating ||
+           version.phase == Phase::kAbsent);
   if (version.phase == Phase::kActive) return at.revision;
-  return FailedPreconditionError(
-      "at revision " + std::to_string(at.revision) + " its object is " +
-      (version.phase == Phase::kAbsent ? "missing"
-                                       : "encrypted or unreadable") +
-      "; pass an earlier --to-revision or --to-time");
+  return FailedPreconditionError("at revision " + std::to_string(at.revision) +
+                                 " its object is encrypted or unreadable; pass "
+                                 "an earlier --to-revision or --to-time");
 }
 
-}  // namespace
-
-StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
-                                         State latest) {
-  StatusOr<int64_t> found = SearchBeforeDeletion(selection, latest);
-  if (found.ok()) return found;
-  return found.status().WithContext(
-      "cannot find when the deletion of namespace " + selection.space +
-      " began");
+std::string HowToGoBack(const Selection& selection, const std::string& key,
+                        State past) {
+  const StatusOr<int64_t> earlier = SearchBeforeDeletion(selection, key, past);
+  return "pass " +
+         (earlier.ok() ? "--to-revision " + std::to_string(*earlier)
+                       : "--archive URL --before-deletion") +
+         " to go back to before the deletion began";
 }
 
+// Whether the undo of one key brings back a deleted object in the namespace,
+// which Kubernetes' garbage collector may delete again.
 bool RevivesObject(const Selection& selection, const KeyValue* past,
                    const KeyValue* now) {
   // Only Events have a lease, and the collector ignores them.
@@ -80,13 +90,10 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
   const std::string then = " at revision " + std::to_string(past.revision);
   ASSIGN_OR_RETURN(const auto before, ReadNamespace(selection, past));
   if (before.phase == Phase::kTerminating) {
-    const StatusOr<int64_t> earlier = RevisionBeforeDeletion(selection, past);
     warnings.push_back(
         subject + " was already terminating" + then +
-        ": objects may be missing, and Kubernetes will delete it again; pass " +
-        (earlier.ok() ? "--to-revision " + std::to_string(*earlier)
-                      : "--archive URL --before-deletion") +
-        " to go back to before the deletion began");
+        ": objects may be missing, and Kubernetes will delete it again; " +
+        HowToGoBack(selection, selection.NamespaceKey(), past));
   } else if (before.phase == Phase::kAbsent) {
     warnings.push_back(subject + " did not exist" + then +
                        "; check its name and --etcd-prefix, or pass "
@@ -115,6 +122,67 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
         "done so since the deletion: its garbage collector may still have the "
         "deleted objects of " +
         subject + " in its queue, and would delete them again");
+  }
+  return warnings;
+}
+
+}  // namespace
+
+StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
+                                         State latest) {
+  const bool of_keys = selection.space.empty();
+  int64_t earliest = latest.revision;
+  int64_t last_written = 0;
+  for (const std::string& key :
+       of_keys ? selection.keys : std::vector{selection.NamespaceKey()}) {
+    const StatusOr<int64_t> found =
+        SearchBeforeDeletion(selection, key, latest);
+    RETURN_IF_ERROR(found.status().WithContext(
+        "cannot find when the deletion of " +
+        (of_keys ? Printable(key, SIZE_MAX) : "namespace " + selection.space) +
+        " began"));
+    ASSIGN_OR_RETURN(const ObjectVersion last,
+                     ReadObject(selection, key, {latest.source, *found}));
+    earliest = std::min(earliest, *found);
+    last_written = std::max(last_written, last.mod_revision);
+  }
+  if (last_written <= earliest) return earliest;
+  return FailedPreconditionError(
+      "no revision has all of these keys as they were before their deletions; "
+      "undo them one at a time");
+}
+
+void DeletionWarnings::Inspect(const KeyValue* past, const KeyValue* now) {
+  if (past == nullptr || (now != nullptr && now->value() == past->value())) {
+    return;
+  }
+  if (!selection_.space.empty()) {
+    if (past->key() == selection_.NamespaceKey()) return;
+    revives_ = revives_ || RevivesObject(selection_, past, now);
+  }
+  const std::optional<ObjectMeta> meta = ParseObjectMeta(past->value());
+  if (meta && meta->terminating && ++marked_ <= kNamedMarkedObjects) {
+    marked_keys_.push_back(past->key());
+  }
+}
+
+StatusOr<std::vector<std::string>> DeletionWarnings::List(State past,
+                                                          State now) const {
+  std::vector<std::string> warnings;
+  if (!selection_.space.empty()) {
+    ASSIGN_OR_RETURN(warnings,
+                     NamespaceWarnings(selection_, past, now, revives_));
+  }
+  for (const std::string& key : marked_keys_) {
+    warnings.push_back(Printable(key, SIZE_MAX) +
+                       " was already terminating at revision " +
+                       std::to_string(past.revision) +
+                       ", so Kubernetes will delete it again; " +
+                       HowToGoBack(selection_, key, past));
+  }
+  if (marked_ > marked_keys_.size()) {
+    warnings.push_back(std::to_string(marked_ - marked_keys_.size()) +
+                       " more objects were already terminating");
   }
   return warnings;
 }

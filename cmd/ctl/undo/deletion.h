@@ -9,27 +9,35 @@
 #include "cmd/ctl/undo/key_source.h"
 #include "cmd/ctl/undo/selection.h"
 
-// Kubernetes deletes a namespace over many revisions: it marks the namespace as
-// terminating, deletes its objects, and then the namespace itself. An undo must
-// go back to before the mark. REQUIRES: the selection has a namespace.
+// Kubernetes deletes an object over many revisions: it marks the object as
+// terminating, deletes what belongs to it, and then the object itself. An undo
+// must go back to before the mark.
 namespace strata::ctl::undo {
 
-// The revision before the namespace's most recent deletion began, searching
-// backwards from `latest`.
+// The revision before the most recent deletion of the selection's namespace
+// began, searching backwards from `latest`. Without a namespace, the earliest
+// such revision of the named keys, if it has the last version of each.
 StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
                                          State latest);
 
-// Whether the undo of one key brings back a deleted object in the namespace,
-// which Kubernetes' garbage collector may delete again. Null: the key is
-// absent.
-bool RevivesObject(const Selection& selection, const KeyValue* past,
-                   const KeyValue* now);
+// Collects the reasons why Kubernetes may delete again what an undo restores.
+class DeletionWarnings {
+ public:
+  // `selection` outlives this object.
+  explicit DeletionWarnings(const Selection& selection)
+      : selection_(selection) {}
 
-// Reasons why going back from `now` to `past` may not restore the namespace.
-// `revives` is whether RevivesObject holds for any key.
-StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
-                                                     State past, State now,
-                                                     bool revives);
+  // Takes both states of a selected key; null where it is absent.
+  void Inspect(const KeyValue* past, const KeyValue* now);
+  StatusOr<std::vector<std::string>> List(State past, State now) const;
+
+ private:
+  const Selection& selection_;
+  bool revives_ = false;  // a deleted object of the namespace
+  // The objects that would be restored with a mark, and the first few keys.
+  size_t marked_ = 0;
+  std::vector<std::string> marked_keys_;
+};
 
 }  // namespace strata::ctl::undo
 

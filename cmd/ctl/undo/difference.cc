@@ -26,10 +26,7 @@ class KeyComparer {
     }
     RETURN_IF_ERROR(options_.inspect(past, now));
     if (past == nullptr) {
-      return Queue(
-          {{.action = options_.keep_new ? Action::kKeep : Action::kDelete,
-            .key = now->key(),
-            .guard = now->mod_revision()}});
+      return Queue({NewKey(now->key(), now->mod_revision())});
     }
     const bool same_lease = now != nullptr && now->lease() == past->lease();
     const bool same = same_lease && now->value() == past->value();
@@ -39,9 +36,13 @@ class KeyComparer {
     if (past->lease() != 0 && !same_lease) {
       ASSIGN_OR_RETURN(const bool exists, options_.has_lease(past->lease()));
       if (!exists) {
+        // Its owner may have put the same value with a new lease.
+        const bool differs = now != nullptr && (now->value() != past->value() ||
+                                                now->lease() == 0);
         return Queue({{.action = Action::kLeaseGone,
                        .key = past->key(),
-                       .lease = past->lease()}});
+                       .lease = past->lease(),
+                       .guard = differs ? now->mod_revision() : 0}});
       }
     }
     return Queue({{.action = now == nullptr ? Action::kCreate : Action::kChange,
@@ -63,8 +64,15 @@ class KeyComparer {
     for (auto& [change, same] : batch_) {
       change.deadline = past[change.key];
       if (same && change.deadline == now[change.key]) continue;
-      if (change.deadline != 0 && change.deadline <= options_.wall_time) {
-        change = {.action = Action::kExpired, .key = change.key};
+      if (change.deadline != 0 && change.deadline <= options_.past_time) {
+        if (change.guard == 0) continue;  // absent then and now
+        change = NewKey(change.key, change.guard);
+      } else if (change.deadline != 0 &&
+                 change.deadline <= options_.wall_time) {
+        if (same && now[change.key] != 0) change.guard = 0;  // it was extended
+        change = {.action = Action::kExpired,
+                  .key = change.key,
+                  .guard = change.guard};
       }
       RETURN_IF_ERROR(add_(std::move(change)));
     }
@@ -78,6 +86,12 @@ class KeyComparer {
     Change change = {};
     bool same = false;  // at most the deadline differs
   };
+
+  Change NewKey(const std::string& key, int64_t guard) const {
+    return {.action = options_.keep_new ? Action::kKeep : Action::kDelete,
+            .key = key,
+            .guard = guard};
+  }
 
   static bool IsPut(Action action) {
     return action == Action::kCreate || action == Action::kChange;

@@ -17,6 +17,7 @@ struct DifferenceOptions {
   State now = {};
   bool keep_new = false;
   int64_t wall_time = 0;  // nanoseconds since 1970; for deadlines
+  int64_t past_time = 0;  // likewise, if `past` was chosen by a time
   // Lists the keys that were written between the states, if one server has
   // both. Without it, or if it is Unimplemented, all keys are read twice.
   std::function<DiffIterator(const Interval&)> server_diff = nullptr;

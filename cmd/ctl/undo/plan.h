@@ -24,6 +24,7 @@ struct PlanHeader {
   bool temporary = false;      // the file is removed when the plan is finished
   std::vector<std::string> warnings = {};
   std::string fingerprint = {};  // of the cluster at `revision`
+  std::string time = {};         // --to-time, as it was understood; not stored
 };
 
 // How far a plan has been applied.
@@ -36,7 +37,9 @@ struct Checkpoint {
   uint64_t written = 0;
   uint64_t conflicts = 0;
   uint64_t too_large = 0;
-  uint64_t expired = 0;  // their lease expired after planning
+  // Keys that keep another version, because the past one's lease or deadline
+  // has ended.
+  uint64_t expired = 0;
 };
 
 // A file with the changes of one undo, in the order of writing. It is locked

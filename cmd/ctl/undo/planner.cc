@@ -8,6 +8,7 @@
 #include "cmd/ctl/undo/deletion.h"
 #include "cmd/ctl/undo/difference.h"
 #include "cmd/ctl/undo/write_order.h"
+#include "cmd/text/point_in_time.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -59,6 +60,10 @@ class Planner {
   Status FindTarget() {
     RETURN_IF_ERROR(ReadPresent());
     header_.target = request_.to_revision;
+    if (request_.to_time) {
+      header_.time =
+          text::LocalTimeText(Timestamp(Duration(*request_.to_time)));
+    }
     if (request_.before_deletion) {
       // The archive may lag behind, so the cluster's history comes first.
       const auto found = RevisionBeforeDeletion(request_.selection, now());
@@ -82,7 +87,7 @@ class Planner {
         error.reason() == Reason::kTimesUnsupported) {
       return error.WithMessage(error.message() +
                                " (pass --to-revision N or --archive URL, or "
-                               "--before-deletion for a namespace)");
+                               "--before-deletion)");
     }
     ASSIGN_OR_RETURN(header_.target, found);
     return ReadPresent();  // it must not be older than the target
@@ -128,15 +133,12 @@ class Planner {
     ASSIGN_OR_RETURN(header_.fingerprint,
                      TakeFingerprint(now(), header_.any_key));
     uint64_t compared = 0;
-    const bool has_namespace = !request_.selection.space.empty();
-    bool revives = false;
+    DeletionWarnings deletions(request_.selection);
     const auto inspect = [&](const KeyValue* before, const KeyValue* after) {
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
       }
-      if (has_namespace && !revives) {
-        revives = RevivesObject(request_.selection, before, after);
-      }
+      deletions.Inspect(before, after);
       return checks_history() ? CheckSameHistory(before, after, header_.target)
                               : Status::Ok();
     };
@@ -146,6 +148,8 @@ class Planner {
         .now = now(),
         .keep_new = request_.keep_new,
         .wall_time = time.count(),
+        .past_time =
+            request_.before_deletion ? 0 : request_.to_time.value_or(0),
         .inspect = inspect,
         .has_lease = [this](int64_t id) { return cluster_.HasLease(id); }};
     if (archive_ == nullptr) {
@@ -157,9 +161,7 @@ class Planner {
         request_.selection, options,
         [order](Change change) { return order->Add(std::move(change)); }));
     if (compared == 0) RETURN_IF_ERROR(WarnUnlessKeysExist());
-    if (!has_namespace) return Status::Ok();
-    ASSIGN_OR_RETURN(auto warnings, NamespaceWarnings(request_.selection,
-                                                      past(), now(), revives));
+    ASSIGN_OR_RETURN(auto warnings, deletions.List(past(), now()));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
     }

@@ -20,7 +20,7 @@ struct PlanRequest {
   Selection selection = {};
   bool keep_new = false;
 
-  // Exactly one is set. before_deletion needs a namespace.
+  // Exactly one is set. before_deletion needs a namespace or named keys.
   int64_t to_revision = 0;
   std::optional<int64_t> to_time = std::nullopt;  // nanoseconds since 1970
   bool before_deletion = false;

@@ -48,6 +48,8 @@ FateWords WordsOf(Fate fate) {
               "it is too large; raise --max-request-bytes on the server and "
               "here"};
     case Fate::kExpired:
+      return {"expired", "its old version has expired, so it stays as it is"};
+    case Fate::kLeaseGone:
       return {"lease_gone", "its lease is gone"};
     default:
       return {"conflict", "it has changed since the plan was made"};
@@ -69,6 +71,10 @@ class TextPrinter : public Printer {
 
   Status Show(const Plan& plan, const Counts& counts) override {
     const PlanHeader& header = plan.header();
+    if (!header.time.empty()) {
+      out_ << "The state at " << header.time << " is revision " << header.target
+           << "\n";
+    }
     out_ << (plan.started() ? "Resuming the undo of " : "Undo of ")
          << header.arguments << " from revision " << header.revision
          << " to revision " << header.target
@@ -125,6 +131,7 @@ class TextPrinter : public Printer {
         out_ << " (lease " << LeaseText(change.lease) << " is gone)";
       }
       if (change.action == Action::kExpired) out_ << " (it has expired)";
+      if (IsLeftDifferent(change)) out_ << "; the current value stays";
       out_ << "\n";
     }
     if (unlisted > 0) {
@@ -149,6 +156,7 @@ class JsonPrinter : public Printer {
     json.Begin('{');
     json.Name("revision").Add(header.revision);
     json.Name("to_revision").Add(header.target);
+    if (!header.time.empty()) json.Name("to_time").Add(header.time);
     json.Name("archive").Add(header.origin);
     json.Name("warnings").Begin('[');
     for (const std::string& warning : header.warnings) json.Add(warning);
@@ -210,6 +218,7 @@ StatusOr<Counts> CountChanges(const Plan& plan) {
     ASSIGN_OR_RETURN(const Change change, reader.Next());
     ++counts.by_action[IndexOf(change.action)];
     counts.writes += IsWrite(change.action) ? 1 : 0;
+    counts.left_different += IsLeftDifferent(change) ? 1 : 0;
   }
   return counts;
 }

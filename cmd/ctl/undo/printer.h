@@ -18,6 +18,7 @@ namespace strata::ctl::undo {
 struct Counts {
   std::array<uint64_t, kActions> by_action = {};
   uint64_t writes = 0;
+  uint64_t left_different = 0;  // see IsLeftDifferent
 };
 
 // Reads them all, and so finds damage before anything is written.

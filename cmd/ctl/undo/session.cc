@@ -138,8 +138,10 @@ class Session {
     for (const std::string& warning : plan_->header().warnings) {
       *context_.err << "Warning: " << warning << "\n";
     }
-    if (options_.dry_run || (counts.writes == 0 && !plan_->started()))
+    if (options_.dry_run ||
+        (counts.writes + counts.left_different == 0 && !plan_->started())) {
       return {};
+    }
     if (!options_.yes && counts.writes > 0) {
       *context_.err << "Apply these changes? [y/N] " << std::flush;
       std::string answer;
@@ -166,19 +168,24 @@ class Session {
             if (context_.err_is_terminal) *context_.err << "\r\x1b[K";
             printer_->NotWritten(change, fate);
           }
-          progress.Add(1);
+          if (IsWrite(change.action)) progress.Add(1);
         });
     if (!status.ok()) {
       if (!plan_->started()) return status;
       return status.WithMessage(status.message() + "; " + ResumeAdvice());
     }
     const Checkpoint& done = plan_->checkpoint();
-    if (done.conflicts + done.too_large == 0) return {};
+    if (done.conflicts + done.too_large + done.expired == 0) return {};
     return {
         Status(Code::kAborted,
                "some keys were not written (" + std::to_string(done.conflicts) +
                    " in conflict, " + std::to_string(done.too_large) +
-                   " too large); a new undo shows what still differs"),
+                   " too large" +
+                   (done.expired == 0 ? ""
+                                      : ", " + std::to_string(done.expired) +
+                                            " whose old version has expired "
+                                            "and that you may want to delete") +
+                   "); a new undo shows what still differs"),
         kExitNotWritten};
   }
 

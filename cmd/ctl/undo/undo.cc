@@ -81,16 +81,15 @@ void AddPointFlags(undo::PlanRequest* request, Flags* flags) {
       "to-time", "",
       "The state at this time: 10m, \"2026-03-01 14:00\" or RFC 3339",
       [request](const std::string& text) {
-        const std::chrono::nanoseconds now =
-            std::chrono::system_clock::now().time_since_epoch();
-        ASSIGN_OR_RETURN(const text::PointInTime time,
-                         text::ParseLocalPointInTime(text, now.count()));
+        ASSIGN_OR_RETURN(const PointInTime time,
+                         text::ParseTimeFlag(text, Tense::kPast));
         request->to_time = time.nanos;
         return Status::Ok();
       },
       line::Kind::kText);
   flags->Add("before-deletion", &request->before_deletion,
-             "The state before the namespace's last deletion began");
+             "The state before the last deletion of --namespace, or else of "
+             "the --exact keys, began");
   flags->Group("Archive");
   flags->Add("archive", &request->archive.url,
              "Read the past from this archive, not from the cluster's history");
@@ -147,8 +146,9 @@ std::string CheckPlanFlags(const Flags& flags, bool all,
   if (flags.Given("to-revision") && request.to_revision <= 0) {
     return "--to-revision must be positive";
   }
-  if (request.before_deletion && request.selection.space.empty()) {
-    return "--before-deletion needs --namespace";
+  if (request.before_deletion && request.selection.space.empty() &&
+      request.selection.keys.empty()) {
+    return "--before-deletion needs --namespace or --exact";
   }
   if (!request.archive.url.empty()) return "";
   for (const Flag& flag : flags.all()) {
@@ -224,7 +224,7 @@ void AddUndo(Command* root) {
       "Shows the difference and asks before it writes. A key that changes in "
       "the\n"
       "meantime is never overwritten. Exits with 5 if it was declined or\n"
-      "interrupted, and with 7 if some keys were not written. Examples\n"
+      "interrupted, and with 7 if some keys are not as they were. Examples\n"
       "  undo --exact /app/config --to-revision 1200\n"
       "  undo --prefix /app/ --to-time 10m\n"
       "  undo --namespace shop --before-deletion\n"

@@ -587,7 +587,7 @@ TEST(ValuesTest, Durations) {
   EXPECT_EQ(line::ParseDuration("1\u00b5s").value(), microseconds(1));
   EXPECT_EQ(line::ParseDuration("1.\u03bcs").value(), microseconds(1));
   for (const char* bad : {"", "5", "s", ".s", "1.2.3s", "infs", "nans", "1e3s",
-                          "1 s", "3000000h"}) {
+                          "12M", "3000000h"}) {
     EXPECT_FALSE(line::ParseDuration(bad).ok()) << bad;
   }
 }

@@ -31,13 +31,18 @@ StatusOr<OptionalNumber> ParseRestorePoint(const std::string& word) {
   return InvalidArgumentError("expected a number of at least 1");
 }
 
-StatusOr<OptionalNumber> ParseRestoreTime(const std::string& word) {
-  if (word.empty()) return OptionalNumber();
-  constexpr int64_t kAnyNow = int64_t{1} << 61;
-  ASSIGN_OR_RETURN(const auto time, text::ParsePointInTime(word, kAnyNow));
+Status SetRestoreTime(const std::string& word, member::RestoreSource* source) {
+  source->to_time.reset();
+  if (word.empty()) return Status::Ok();
+  const int64_t now = text::SystemNanos();
+  ASSIGN_OR_RETURN(const PointInTime time, text::ParseRestoreTime(word, now));
   if (time.nanos <= 0)
     return InvalidArgumentError("expected a time after 1970");
-  return OptionalNumber(time.relative ? time.nanos - kAnyNow : time.nanos);
+  source->to_time =
+      time.nanos - (time.form == PointInTime::Form::kAge ? now : 0);
+  source->time_is_relative = time.relative;
+  source->time_is_local = time.local;
+  return Status::Ok();
 }
 
 }  // namespace
@@ -83,7 +88,9 @@ void AddRecoveryFlags(member::ServerOptions* options, line::Flags* flags) {
   flags->AddCustom(
       "restore-to-time", "",
       "Restore the state at this time: RFC 3339, or \"10 minutes ago\".",
-      line::Store(&source->to_time, ParseRestoreTime));
+      [source](const std::string& word) {
+        return SetRestoreTime(word, source);
+      });
   flags->AddCustom("restore-to-index", "",
                    "Restore the state after this log entry.",
                    line::Store(&source->to_index, ParseRestorePoint));

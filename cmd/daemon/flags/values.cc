@@ -63,6 +63,8 @@ StatusOr<server::AutoCompaction> ParseCompaction(
     keep.revisions = *count;
     return keep;
   }
+  RETURN_IF_ERROR(
+      RefuseCapitalM(retention).WithContext("auto-compaction-retention"));
   const StatusOr<Duration> period =
       line::ParseDuration(retention + (plain ? "h" : ""));
   if (!period.ok() || *period < Duration::zero()) {

@@ -54,7 +54,7 @@ export class History {
     };
     press.button = h('button', {type: 'button', 'data-at': at, 'aria-pressed': 'false', onclick: press},
         h('span', {}, whole(change.revision)),
-        h('small', {}, change.version ? `version ${whole(change.version)}` : 'deleted'),
+        h('small', {}, change.version ? `version ${whole(change.version)}` : change.expired ? 'expired' : 'deleted'),
         change.time && h('small', {class: 'when'}, moment(new Date(change.time))),
         change.user && h('small', {class: 'who'}, userOf(change)));
     return h('li', {}, press.button);

@@ -76,6 +76,11 @@ StatusOr<bool> GuardedLog::IsLeader() {
   return Guard("IsLeader", Code::kOk, [&] { return plugin_->IsLeader(); });
 }
 
+StatusOr<Timestamp> GuardedLog::ReadClock() {
+  return Guard("ReadClock", Code::kUnimplemented,
+               [&] { return plugin_->ReadClock(); });
+}
+
 Status GuardedLog::StoreSnapshot(
     uint64_t index, const std::function<Status(const Sink&)>& write) {
   const auto watched = [&](const Sink& sink) {

@@ -34,6 +34,7 @@ class GuardedLog final : public Replication {
   StatusOr<uint64_t> FetchSnapshot(const Sink& sink) override;
   Status Trim(uint64_t index) override;
   void Stop() override;
+  StatusOr<Timestamp> ReadClock() override;
 
   // Stops the plug-in if a call has made no progress since the last call of
   // this method. For a caller that makes one call at a time. Errors then

@@ -43,6 +43,8 @@ struct SharedDeps {
   engine::Store* store = nullptr;
   ReplicatedMachine* machine = nullptr;
   NodeCounters* counters = nullptr;
+  // As ClusterClock::WallNow.
+  std::function<int64_t()> wall_now = nullptr;
   // Gives a request of this instance the permissions of root.
   std::function<void(etcdserverpb::InternalRaftRequest*)> name_root = nullptr;
   // Says whether this server does what only one should, such as compacting.

@@ -360,7 +360,7 @@ void SharedLeases::ExpireDueAt(Time time) {
     const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
     request->mutable_lease_revoke()->set_id(id.value());
     context_->deps.name_root(request.get());
-    SetEntryTime(context_->loop->WallNow(), request.get());
+    SetEntryTime(context_->deps.wall_now(), request.get());
     auto proposal = std::make_unique<Proposal>();
     proposal->request = request.get();
     proposal->bytes = request->ByteSizeLong();

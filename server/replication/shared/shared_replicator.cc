@@ -75,7 +75,7 @@ void SharedReplicator::Start() {
   context_.loop->Post([this] { Tick(); });
 }
 
-Status SharedReplicator::CatchUp() {
+StatusOr<bool> SharedReplicator::CatchUp() {
   const auto progress = [this] {
     return context_.entries_read + context_.log.fetched_bytes();
   };
@@ -86,8 +86,11 @@ Status SharedReplicator::CatchUp() {
     const auto read = std::make_shared<std::promise<Status>>();
     Confirm([read](const Status& result) { read->set_value(result); });
     status = read->get_future().get();
-    if (roster_ && status.ok()) roster_->AwaitListed();
-    if (status.ok()) leases_.AwaitKnown();
+    if (status.ok()) {
+      if (roster_) roster_->AwaitListed();
+      leases_.AwaitKnown();
+      return true;
+    }
     // A server waits for its password to be corrected.
     if (roster_ && status.code() == Code::kUnauthenticated) break;
     if (status.code() != Code::kUnavailable) return status;
@@ -95,7 +98,7 @@ Status SharedReplicator::CatchUp() {
   }
   context_.logger->Warn("opened a local copy that may be out of date",
                         {{"error", status}});
-  return Status::Ok();
+  return false;
 }
 
 void SharedReplicator::Confirm(std::function<void(const Status&)> done) {
@@ -181,6 +184,18 @@ void SharedReplicator::PollLeader() {
                      });
 }
 
+void SharedReplicator::ReadClock(
+    const std::function<void(const StatusOr<int64_t>&)>& done) {
+  if (lacks_clock_) return done(0);
+  clock_thread_.Run(
+      [log = &context_.log] { return log->ReadClock(); },
+      [this, done](const StatusOr<Timestamp>& time) {
+        if (time.ok()) return done(Duration(time->time_since_epoch()).count());
+        lacks_clock_ = time.status().code() == Code::kUnimplemented;
+        lacks_clock_ ? done(0) : done(context_.ForCaller(time.status()));
+      });
+}
+
 // A program may never run long enough to lead and to trim the log. So it does
 // that before it stops, if a snapshot is due. It also lets a call of IsLeader
 // end, so that the plug-in knows whether it has a leadership to release.
@@ -191,7 +206,7 @@ void SharedReplicator::Drain(Draining state) {
     state.progress = progress;
     state.progressed_at = now;
   }
-  if (!state.decided && !leader_thread_.busy()) {
+  if (!state.decided && !leader_thread_.busy() && !clock_thread_.busy()) {
     if (trimmer_.IsDue() && !std::exchange(state.polled, true)) {
       next_leader_poll_ = now;
       PollLeader();
@@ -231,6 +246,7 @@ void SharedReplicator::Stop() {
   follower_.Join();
   trimmer_.Join();
   leader_thread_.Join();
+  clock_thread_.Join();
   if (roster_) roster_->Join();
   // What the threads have posted to the loop runs before this does.
   RunAndWait(context_.loop, [] {});

@@ -62,7 +62,8 @@ class SharedReplicator final : public Replicator {
   // Waits until the store has caught up with the log, for as long as it makes
   // progress, up to a limit. An unreachable log is not an error; one that the
   // store cannot follow is. Not on the loop.
-  Status CatchUp();
+  // Returns whether it has caught up.
+  StatusOr<bool> CatchUp();
 
   // Replicator.
   Capabilities capabilities() const override {
@@ -86,6 +87,8 @@ class SharedReplicator final : public Replicator {
     return roster_ ? roster_->CheckDeadlinesKept() : Status::Ok();
   }
   Status CheckReconfigurable() const override;
+  void ReadClock(
+      const std::function<void(const StatusOr<int64_t>&)>& done) override;
 
  private:
   struct Draining {
@@ -112,6 +115,8 @@ class SharedReplicator final : public Replicator {
   LogTrimmer trimmer_;
   std::optional<Roster> roster_;  // with NodeOptions::announce
   CallThread leader_thread_;
+  CallThread clock_thread_{&context_, "strata-clock"};
+  bool lacks_clock_ = false;
   Time next_leader_poll_ = {};
   Time confirmed_at_ = {};
   bool draining_ = false;

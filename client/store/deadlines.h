@@ -1,0 +1,21 @@
+#ifndef STRATA_CLIENT_STORE_DEADLINES_H_
+#define STRATA_CLIENT_STORE_DEADLINES_H_
+
+#include <span>
+#include <string_view>
+
+#include "base/status.h"
+#include "client/store/diff.h"
+#include "strata/sources.h"
+
+namespace strata::client {
+
+// ViewSource::ReadDeadlines over the network, for many keys in each call. etcd,
+// Strata 1.0 and the gRPC proxy show no deadlines.
+StatusOr<ViewSource::Deadlines> ReadDeadlines(
+    const ReadCall& call, std::span<const std::string_view> keys,
+    Revision revision, bool serializable);
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_STORE_DEADLINES_H_

@@ -1,0 +1,43 @@
+#ifndef STRATA_SERVER_STATE_HISTORY_AGE_H_
+#define STRATA_SERVER_STATE_HISTORY_AGE_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "base/logger.h"
+#include "base/loop.h"
+#include "base/types.h"
+#include "engine/store/store.h"
+
+namespace strata::server {
+
+// The stored time of a readable revision, if it has one.
+std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
+                                        Revision revision);
+
+// Applies a retention by age to the stored times of the revisions, for the
+// server and the library. Used by one thread at a time.
+class HistoryAge {
+ public:
+  // The pointers outlive this object.
+  HistoryAge(const engine::Store* store, Duration age, const Loop* loop,
+             Logger* logger)
+      : store_(store), age_(age), loop_(loop), logger_(logger) {}
+
+  // The revision that was current `age` before `wall_now`, or an earlier one
+  // where the times leave a doubt. It reads a summary of the whole history.
+  // Warns if a gap in the times has made all that precedes it too old.
+  Revision OldestToKeep(int64_t wall_now);
+
+ private:
+  const engine::Store* const store_;
+  const Duration age_;
+  const Loop* const loop_;
+  Logger* const logger_;
+  // The wall clock minus the monotonic one, at the last call.
+  std::optional<Duration> offset_;
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_STATE_HISTORY_AGE_H_
