@@ -148,7 +148,8 @@ class RestoreTest(unittest.TestCase):
             with self.subTest(flags):
                 self.check_alike(self.saved, *flags)
         damaged = self.root / "damaged.db"
-        damaged.write_bytes(self.saved.read_bytes()[:-1] + b"?")
+        whole = self.saved.read_bytes()
+        damaged.write_bytes(whole[:-1] + bytes([whole[-1] ^ 1]))
         for arguments in ([], [self.saved, "more"], ["nowhere"], [damaged], [self.saved, "--name=b"],
                           [self.saved, "--name="]):
             with self.subTest(arguments):
