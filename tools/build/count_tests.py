@@ -17,8 +17,8 @@ LOGS_MAX, LINES_MAX, LINE_MAX = 5, 25, 300  # of failed tests
 SLOWEST = 10
 # How googletest, unittest with verbosity=2 and plain scripts give the reason of a skip.
 SKIP = re.compile(r"""^\S+: Skipped\n(.*)|\.\.\. skipped ['"](.*)['"]$|^(?:\S+: )?SKIPPED: (.*)""", re.MULTILINE)
-# How googletest and unittest begin the report of a failure.
-FAILURE = re.compile(r"^\S+:\d+: Failure$|^(FAIL|ERROR): \w+ \(")
+# How googletest, unittest and the sanitizers begin the report of a failure.
+FAILURE = re.compile(r"^\S+:\d+: Failure$|^(FAIL|ERROR): \w+ \(|(ERROR|WARNING): \w+Sanitizer|: runtime error: ")
 UNITTEST_SKIPS = re.compile(r"^OK \(.*skipped=(\d+)", re.MULTILINE)
 
 

@@ -59,7 +59,8 @@ class CountTests(unittest.TestCase):
     def test_a_failure_shows_its_report_or_how_its_log_ends(self):
         lines = [f"line {at}" for at in range(100)]
         self.check_excerpt(lines, 75)
-        for report in ("a/b_test.cc:7: Failure", "FAIL: test_a (__main__.T.test_a)", "ERROR: setUpClass (__main__.T)"):
+        for report in ("a/b_test.cc:7: Failure", "FAIL: test_a (__main__.T.test_a)", "ERROR: setUpClass (__main__.T)",
+                       "==12==ERROR: AddressSanitizer: heap-buffer-overflow", "WARNING: ThreadSanitizer: data race"):
             self.check_excerpt(lines[:10] + [report] + lines, 10)
 
     def count_log(self, text, flags=()):
