@@ -44,6 +44,7 @@ constexpr ReasonRow kReasons[] = {
     {Reason::kTimeNotRecorded, "time_not_recorded"},
     {Reason::kTimesUnsupported, "times_unsupported"},
     {Reason::kDeadlinesUnsupported, "deadlines_unsupported"},
+    {Reason::kKeepUnsupported, "keep_unsupported"},
     {Reason::kRequirementFailed, "requirement_failed"},
     {Reason::kCompacted, "compacted", Code::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},
@@ -183,6 +184,7 @@ constexpr std::pair<std::string_view, Reason> kPhrases[] = {
     {": no space left: the disk of member ", Reason::kDiskFull},
     {"the member has been permanently removed", Reason::kMemberRemoved},
     {"cannot store a TTL: ", Reason::kDeadlinesUnsupported},
+    {"cannot change kept history: ", Reason::kKeepUnsupported},
 };
 
 // A server may put text around a known message, or change its first word: etcd

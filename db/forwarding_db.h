@@ -187,6 +187,26 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
     return this->ForwardWrite([&](Db& db) { return db.Txn(request); });
   }
 
+  Status Keep(const KeepRule& rule) override {
+    return this->ForwardWrite([&](Db& db) { return db.Keep(rule); });
+  }
+  Status RemoveKeepRule(std::string_view prefix) override {
+    return this->ForwardWrite(
+        [&](Db& db) { return db.RemoveKeepRule(prefix); });
+  }
+  StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override {
+    return this->ForwardRead([](Db& db) { return db.ListKeepRules(); });
+  }
+  StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const override {
+    return this->ForwardRead([&](Db& db) { return db.Gaps(options); });
+  }
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override {
+    return this->ForwardWrite(
+        [&](Db& db) { return db.Purge(request, progress); });
+  }
+
   // Gets each result that reads from the store after its call has returned.
   // `Wrapper` may replace it.
   template <typename Reader>

@@ -30,6 +30,8 @@ std::string_view TableName(Table table) {
       return "strataDeadlines";
     case Table::kLimits:
       return "strataLimits";
+    case Table::kKept:
+      return "strataKept";
   }
   CHECK(false) << "no table " << static_cast<int>(table);
   return "";

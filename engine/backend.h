@@ -35,9 +35,10 @@ enum class Table : uint8_t {
   kTimes,      // "strataTimes": engine/index/format.md
   kDeadlines,  // "strataDeadlines"
   kLimits,     // "strataLimits"
+  kKept,       // "strataKept": engine/keep/format.md
 };
 inline constexpr int kEtcdTableCount = 10;
-inline constexpr int kTableCount = 13;
+inline constexpr int kTableCount = 14;
 
 constexpr bool IsSideTable(Table table) {
   return static_cast<int>(table) >= kEtcdTableCount;
@@ -168,6 +169,8 @@ struct BackendSizes {
   uint64_t pending_bytes = 0;
   // By how much the current rows would be larger without compression.
   uint64_t saved_bytes = 0;
+  // About the part in use that rules keep. Only a Store sets it.
+  uint64_t kept_bytes = 0;
 };
 
 // The progress of a scrub.

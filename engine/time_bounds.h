@@ -15,7 +15,7 @@ struct TimeBounds {
   Revision latest = {};
   // If those differ: whether clocks are the cause, and not missing times.
   bool ambiguous = false;
-  Revision compacted = {};  // the store's; either bound may be before it
+  Revision compacted = {};  // nothing before it is kept; a bound may be
 };
 
 }  // namespace strata::engine

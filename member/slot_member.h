@@ -31,12 +31,13 @@ class SlotMember : public api::ForwardingDb<SlotMember, Member> {
     });
   }
   StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override {
-    return ForwardWrite([&](Db& db) {
-      return db.EraseCompacted([&](const EraseProgress& step) {
-        const embed::CallbackScope scope(this);
-        return progress == nullptr || progress(step);
-      });
-    });
+    return ForwardWrite(
+        [&](Db& db) { return db.EraseCompacted(AsCallback(progress)); });
+  }
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override {
+    return ForwardWrite(
+        [&](Db& db) { return db.Purge(request, AsCallback(progress)); });
   }
   Status Refresh() override { return Status::Ok(); }  // also without a node
   Revision revision() const override {
@@ -72,6 +73,14 @@ class SlotMember : public api::ForwardingDb<SlotMember, Member> {
   const std::shared_ptr<DbSlot>& slot() const { return slot_; }
 
  private:
+  // Borrows `progress`.
+  EraseWatch AsCallback(const EraseWatch& progress) {
+    return [this, &progress](const EraseProgress& step) {
+      const embed::CallbackScope scope(this);
+      return progress == nullptr || progress(step);
+    };
+  }
+
   // Shared with watches, which may outlive the Member.
   const std::shared_ptr<DbSlot> slot_ = std::make_shared<DbSlot>();
 };

@@ -14,6 +14,12 @@
 namespace strata {
 namespace {
 
+Record WithKey(std::string_view key, const Record& record) {
+  KeyValue kv = *record;
+  kv.key = key;
+  return Record::Copy(kv);
+}
+
 class PrefixedReader : public WatchReader {
  public:
   PrefixedReader(size_t prefix_size, std::unique_ptr<WatchReader> reader)
@@ -53,14 +59,18 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return Cut(db_->Range(AddPrefix(prefix_)(request)));
   }
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override {
+    ASSIGN_OR_RETURN(std::optional<Record> found,
+                     db_->Get(AddPrefix(prefix_)(key), revision));
+    if (found.has_value()) found = WithKey(key, *found);
+    return found;
+  }
   StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
       std::string_view key, Revision revision) override {
     ASSIGN_OR_RETURN(std::optional<RecordWithDeadline> found,
                      db_->GetWithDeadline(AddPrefix(prefix_)(key), revision));
-    if (!found.has_value()) return found;
-    KeyValue kv = *found->record;
-    kv.key = key;
-    found->record = Record::Copy(kv);
+    if (found.has_value()) found->record = WithKey(key, found->record);
     return found;
   }
   StatusOr<DeleteRangeResult> DeleteRange(
@@ -103,6 +113,32 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   }
   DiffIterator Diff(const DiffOptions& options) const override {
     return PrefixedDiff(*db_, prefix_, options);
+  }
+
+  Status Keep(const KeepRule& rule) override {
+    return db_->Keep({prefix_ + rule.prefix, rule.age, rule.max_bytes});
+  }
+  Status RemoveKeepRule(std::string_view prefix) override {
+    return db_->RemoveKeepRule(prefix_ + std::string(prefix));
+  }
+  StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override {
+    ASSIGN_OR_RETURN(std::vector<KeptPrefix> rules, db_->ListKeepRules());
+    std::erase_if(rules, [this](const KeptPrefix& kept) {
+      return !kept.rule.prefix.starts_with(prefix_);
+    });
+    for (KeptPrefix& kept : rules) kept.rule.prefix.erase(0, prefix_.size());
+    return rules;
+  }
+  StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const override {
+    return PrefixedGaps(*db_, prefix_, options);
+  }
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override {
+    if (request.key.empty() && !request.prefix)
+      return db_->Purge(request);  // refused
+    return db_->Purge({prefix_ + std::string(request.key), request.prefix},
+                      progress);
   }
 
   void KeepLeaseAliveAtOnce(LeaseId id, Answered<int64_t> done) override {

@@ -159,6 +159,23 @@ DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
           from, to};
 }
 
+StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
+                                               const std::string& prefix,
+                                               const GapOptions& options) {
+  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const api::KeyBounds bounds = BoundsUnder(prefix, keys.begin, keys.end);
+  ASSIGN_OR_RETURN(std::vector<HistoryGap> gaps,
+                   db.Gaps({.begin = bounds.begin,
+                            .end = bounds.end,
+                            .revision = options.revision}));
+  for (HistoryGap& gap : gaps) {
+    for (std::string* key : {&gap.begin, &gap.end, &gap.prefix}) {
+      key->erase(0, key->starts_with(prefix) ? prefix.size() : key->size());
+    }
+  }
+  return gaps;
+}
+
 void CutPrefix(size_t size, WatchedChange* change) {
   change->kv = WithoutPrefix(size, change->kv);
   if (change->prev) change->prev = WithoutPrefix(size, *change->prev);

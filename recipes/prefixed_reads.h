@@ -16,6 +16,10 @@ ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
 DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
                           const DiffOptions& options);
 
+StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
+                                               const std::string& prefix,
+                                               const GapOptions& options);
+
 // Removes the first `size` bytes of the change's keys.
 void CutPrefix(size_t size, WatchedChange* change);
 

@@ -5,6 +5,8 @@
 
 #include "rpc/api/deadline_call.h"
 #include "rpc/api/history_call.h"
+#include "rpc/api/keep_call.h"
+#include "rpc/api/keep_methods.h"
 #include "rpc/api/range_stream.h"
 #include "rpc/api/snapshot_stream.h"
 #include "rpc/auth/guard.h"
@@ -79,9 +81,11 @@ std::vector<UnaryMethod> Services::OwnMethods() {
   methods.push_back(
       MakeUnary(kGetWithDeadlineMethod, &kv_, &KvService::GetWithDeadline));
   for (const char* method :
-       {kRevisionAtMethod, kKeyHistoryMethod, kChangesMethod}) {
+       {kRevisionAtMethod, kKeyHistoryMethod, kChangesMethod, kGapsMethod}) {
     methods.push_back(kv_.History(method));
   }
+  methods.push_back(MakeUnary(kKeptRangeMethod, &kv_, &KvService::KeptRange));
+  AddKeepMethods(node_, &methods);
   Guard(node_, &methods);
   return methods;
 }

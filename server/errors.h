@@ -120,14 +120,6 @@ inline Status InvalidAuthManagement() {
 }
 inline Status AuthOldRevision() { return EtcdError(Reason::kAuthOldRevision); }
 
-// `why` names the member. A Client recognizes the first words.
-inline Status DeadlinesUnsupported(const std::string& why) {
-  return FailedPreconditionError(
-             "cannot store a TTL: " + why +
-             ", which drops deadlines; upgrade or replace it, or use a lease")
-      .WithReason(Reason::kDeadlinesUnsupported);
-}
-
 }  // namespace strata::errors
 
 #endif  // STRATA_SERVER_ERRORS_H_

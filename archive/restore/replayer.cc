@@ -16,6 +16,7 @@
 #include "server/directory/stored_cluster.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
+#include "server/tenants/stored_limits.h"
 
 namespace strata::archive {
 namespace {
@@ -237,7 +238,7 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
 // A skipped compaction is made up for if a transaction's outcome depends on it.
 bool Replayer::DefersCompaction(
     const etcdserverpb::InternalRaftRequest& request) {
-  if (request.has_compaction()) {
+  if (request.has_compaction() && !server::ChangesKept(request)) {
     const Revision revision(request.compaction().revision());
     if (revision <= store_->revision()) {
       deferred_compaction_ = std::max(deferred_compaction_, revision);

@@ -12,10 +12,13 @@
 #include "client/store/download.h"
 #include "client/store/erase.h"
 #include "client/store/history.h"
+#include "client/store/keep.h"
 #include "client/store/renewals.h"
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
 #include "client/waiter.h"
+#include "db/keep.h"
+#include "db/key_bounds.h"
 #include "db/reads.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
@@ -233,6 +236,15 @@ class RemoteDb : public Base {
              /*is_read=*/true));
     return client::DecodeRange(std::move(answer));
   }
+  StatusOr<std::optional<Record>> Get(std::string_view key,
+                                      Revision revision) override {
+    if (revision <= Revision()) return Db::Get(key, revision);
+    ASSIGN_OR_RETURN(RangeResult result,
+                     client::ReadPastRange(
+                         Reads(), {.range = {.key = key}, .revision = revision},
+                         options_.serializable));
+    return api::FirstRecord(std::move(result));
+  }
   StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
       std::string_view key, Revision revision) override {
     const RangeRequest request = {.range = {.key = key}, .revision = revision};
@@ -345,9 +357,22 @@ class RemoteDb : public Base {
   }
 
   StatusOr<ReadView> NewView(Revision revision) const override {
-    ASSIGN_OR_RETURN(const ReadView checked, Db::NewView(revision));
-    return client::RemoteView(Reads(), options_.serializable,
-                              checked.revision());
+    const StatusOr<ReadView> recent = Db::NewView(revision);
+    if (recent.status().reason() != Reason::kCompacted) {
+      RETURN_IF_ERROR(recent.status());
+      return client::RemoteView(Reads(), options_.serializable,
+                                recent->revision());
+    }
+    const auto kept = client::ListGaps(Reads(), {.key = api::kZeroKey},
+                                       revision, 1, options_.serializable);
+    if (kept.status().code() != Code::kUnimplemented)
+      RETURN_IF_ERROR(kept.status());
+    if (!kept.ok() || kept->oldest == Revision()) return recent.status();
+    if (revision < kept->oldest) {
+      return recent.status().WithHint("no rule keeps history before revision " +
+                                      std::to_string(kept->oldest.value()));
+    }
+    return client::RemoteView(Reads(), options_.serializable, revision);
   }
   StatusOr<Revision> RevisionAt(Timestamp time) const override {
     return client::RevisionAt(Reads(), time, options_.serializable);
@@ -398,6 +423,33 @@ class RemoteDb : public Base {
         core_->SettingsFor(options_, /*is_read=*/true).timeout, progress);
   }
 
+  Status Keep(const KeepRule& rule) override {
+    return ChangeKept(rpc::kSetKeepRuleMethod, rpc::EncodeKeepRule(rule));
+  }
+  Status RemoveKeepRule(std::string_view prefix) override {
+    return ChangeKept(rpc::kRemoveKeepRuleMethod,
+                      rpc::EncodeKeepRule({.prefix = std::string(prefix)}));
+  }
+  StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override {
+    ASSIGN_OR_RETURN(const std::string rules,
+                     client::CallKeep(Reads(), rpc::kListKeepRulesMethod, ""));
+    return rpc::DecodeKeptPrefixes(rules);
+  }
+  StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const override {
+    auto list = client::ListGaps(Reads(), api::KeyBounds::Of(options).range(),
+                                 options.revision, 0, options_.serializable);
+    if (list.status().code() == Code::kUnimplemented) return Db::Gaps(options);
+    RETURN_IF_ERROR(list.status());
+    return std::move(list->gaps);
+  }
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override {
+    RETURN_IF_ERROR(
+        ChangeKept(rpc::kPurgeMethod, rpc::EncodePurgeRequest(request)));
+    return api::EraseAfterPurge(this, progress);
+  }
+
   StatusOr<DbStats> GetStats() const override {
     ASSIGN_OR_RETURN(DbStats stats, Db::GetStats());
     ASSIGN_OR_RETURN(
@@ -433,6 +485,12 @@ class RemoteDb : public Base {
         method, std::move(request), core_->SettingsFor(options_, is_read));
     if (answer.ok()) return answer;
     return ExplainError(method, answer.status());
+  }
+  Status ChangeKept(std::string_view method, std::string request) {
+    const auto write = [this](std::string_view path, std::string bytes) {
+      return Wait(path, std::move(bytes), /*is_read=*/false);
+    };
+    return client::CallKeep(write, method, std::move(request)).status();
   }
   // May outlive this object.
   client::ReadCall Reads() const {

@@ -8,6 +8,7 @@
 
 #include "client/store/codec.h"
 #include "client/store/deadlines.h"
+#include "client/store/keep.h"
 #include "db/diff.h"
 #include "db/key_bounds.h"
 #include "rpc/api/diff_call.h"
@@ -28,7 +29,12 @@ class DiffPager {
     rpc::DiffCall request = form_;
     request.key = left_.range().key;
     request.range_end = left_.range().end;
-    ASSIGN_OR_RETURN(response_, call_(rpc::kDiffMethod, request.Encode()));
+    StatusOr<std::string> page = call_(rpc::kDiffMethod, request.Encode());
+    const Revision older =
+        form_.to > Revision() ? std::min(form_.from, form_.to) : form_.from;
+    RETURN_IF_ERROR(WithGapHint(page.status(), call_, left_.range(), older,
+                                form_.serializable));
+    response_ = *std::move(page);
     ASSIGN_OR_RETURN(rpc::DiffReply reply, rpc::DiffReply::Decode(response_));
     form_.to = reply.to;
     done_ = reply.resume.empty();
@@ -62,10 +68,7 @@ class CalledView : public ViewSource {
 
   Revision revision() const override { return revision_; }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
-    ASSIGN_OR_RETURN(
-        std::string response,
-        call_("/etcdserverpb.KV/Range", Encode(request, serializable_)));
-    return DecodeRange(std::move(response));
+    return ReadPastRange(call_, request, serializable_);
   }
   StatusOr<Deadlines> ReadDeadlines(
       std::span<const std::string_view> keys) const override {

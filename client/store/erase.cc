@@ -135,7 +135,8 @@ StatusOr<EraseResult> ClusterErasure::EraseAt(const std::string& endpoint,
   }
 }
 
-// All members report the archive and the shared log; the result has each once.
+// All members report the archive, the shared log and kept history; the result
+// has each once.
 void ClusterErasure::Add(EraseResult erased, const std::string& name) {
   if (erased_++ == 0 || erased.revision < result_.revision) {
     result_.revision = erased.revision;
@@ -143,7 +144,8 @@ void ClusterErasure::Add(EraseResult erased, const std::string& name) {
   }
   for (Remnant& remnant : erased.remnants) {
     if (remnant.kind == Remnant::Kind::kArchive ||
-        remnant.kind == Remnant::Kind::kReplication) {
+        remnant.kind == Remnant::Kind::kReplication ||
+        remnant.kind == Remnant::Kind::kKept) {
       std::erase_if(result_.remnants, [&](const Remnant& known) {
         if (known.description != remnant.description) return false;
         remnant.until = std::max(remnant.until, known.until);

@@ -6,6 +6,7 @@
 #include <tuple>
 #include <utility>
 
+#include "client/store/keep.h"
 #include "client/store/watches.h"
 #include "db/changes.h"
 #include "db/key_bounds.h"
@@ -69,7 +70,8 @@ class RemoteChanges : public ChangeSource {
         ReadHistoryPage(call_, rpc::kChangesMethod, next_, changes);
     // In a mixed cluster this may happen at any page.
     if (page.status().code() == Code::kUnimplemented) return BeginReplay();
-    RETURN_IF_ERROR(page.status());
+    RETURN_IF_ERROR(WithGapHint(page.status(), call_, keys_.range(),
+                                next_.after, next_.serializable));
     done_ = page->after >= page->until;
     if (!done_ && std::tie(page->after, page->taken) <=
                       std::tie(next_.after, next_.taken)) {
@@ -153,12 +155,15 @@ StatusOr<std::vector<WatchedChange>> KeyHistory(const ReadCall& call,
                                                 std::string_view key,
                                                 const HistoryOptions& options,
                                                 bool serializable) {
-  return api::RetryIfOvertaken([&] {
+  auto history = api::RetryIfOvertaken([&] {
     return ReadKeyPages(call, {.key = key,
                                .until = options.revision,
                                .limit = options.limit,
                                .serializable = serializable});
   });
+  RETURN_IF_ERROR(WithGapHint(history.status(), call, {.key = key},
+                              options.revision, serializable));
+  return history;
 }
 
 ChangeIterator Changes(ReadCall call, ReplayChanges replay,

@@ -82,6 +82,9 @@ std::string RequestText(const InternalRaftRequest& request) {
   if (request.has_put()) return PutText(request.put());
   if (request.has_txn()) return TxnText(request.txn());
   if (server::ChangesLimits(request)) return "change of limits";
+  if (server::ChangesKept(request)) {
+    return request.has_compaction() ? "purge" : "change of kept history";
+  }
   if (request.has_v2()) return V2Text(request.v2());
   if (request.has_delete_range()) {
     return "delete " + RangeText(request.delete_range().key(),

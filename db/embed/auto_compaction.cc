@@ -158,7 +158,7 @@ void AutoCompaction::CompactNow() {
     const CallbackScope scope(deps_.db);
     searched_at_.reset();
     const Revision keep = OldestToKeep();
-    if (keep > std::max(deps_.node->store()->compact_revision(), Revision(1)))
+    if (keep > std::max(deps_.node->store()->retained_revision(), Revision(1)))
       CompactTo(keep);
     done->Set(true);
   });
@@ -189,7 +189,7 @@ void AutoCompaction::CompactIfDue(bool forced) {
   if (deps_.node->replication().leader != deps_.node->member_id()) return;
   const engine::Store* const store = deps_.node->store();
   const Revision keep = OldestToKeep();
-  const Revision oldest = std::max(store->compact_revision(), Revision(1));
+  const Revision oldest = std::max(store->retained_revision(), Revision(1));
   if (keep <= oldest) return;
   const Time now = deps_.node_loop->Now();
   if (!due &&

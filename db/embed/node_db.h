@@ -105,6 +105,15 @@ class NodeDb : public Db {
   StatusOr<ShrinkProgress> Shrink(
       std::function<bool(const ShrinkProgress&)> progress) override;
   StatusOr<EraseResult> EraseCompacted(const EraseWatch& progress) override;
+  Status Keep(const KeepRule& rule) override;
+  Status RemoveKeepRule(std::string_view prefix) override;
+  StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override;
+  StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const override;
+  StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                              const EraseWatch& progress) override;
+  // Purge without the erasure.
+  Status Forget(const PurgeRequest& request);
   Revision revision() const override;
   bool closed() const override { return calls_->closed(); }
   StatusOr<ArchiveStatus> GetArchiveStatus() const override;
@@ -195,6 +204,9 @@ class NodeDb : public Db {
   Status Encode(const TxnRequest& txn,
                 etcdserverpb::InternalRaftRequest* proposal) const;
 
+  // Returns the reply to `start`, a call of the node's Keeper.
+  template <typename Start>
+  Status AskKeeper(const char* name, const Start& start);
   // Lets the last compaction free its space, unless a view may hold it back.
   void AwaitCompaction();
 

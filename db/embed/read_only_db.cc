@@ -23,6 +23,7 @@
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/past_range.h"
 #include "engine/txn_writes.h"
 #include "server/directory/read_only_store.h"
 #include "server/errors.h"
@@ -132,6 +133,9 @@ class ReadOnlyDb final : public Db {
       std::string_view key, const HistoryOptions& options) override;
   ChangeIterator Changes(const ChangesOptions& options) override;
   DiffIterator Diff(const DiffOptions& options) const override;
+  StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override;
+  StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const override;
   StatusOr<DbStats> GetStats() const override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   StatusOr<std::unique_ptr<WatchReader>> Watch(
@@ -172,6 +176,14 @@ class ReadOnlyDb final : public Db {
   StatusOr<EraseResult> EraseCompacted(
       const EraseWatch& /*progress*/) override {
     return Refuse("EraseCompacted");
+  }
+  Status Keep(const KeepRule& /*rule*/) override { return Refuse("Keep"); }
+  Status RemoveKeepRule(std::string_view /*prefix*/) override {
+    return Refuse("RemoveKeepRule");
+  }
+  StatusOr<EraseResult> Purge(const PurgeRequest& /*request*/,
+                              const EraseWatch& /*progress*/) override {
+    return Refuse("Purge");
   }
 
  private:
@@ -261,8 +273,7 @@ StatusOr<ReadView> ReadOnlyDb::NewView(Revision revision) const {
       [&](const CurrentStore::Pointer& state) -> StatusOr<ReadView> {
         const auto reader = state->store().Pin();
         if (revision <= Revision()) revision = reader->revision();
-        if (revision > reader->revision()) return errors::FutureRevision();
-        if (revision < reader->compacted()) return errors::Compacted();
+        RETURN_IF_ERROR(engine::CheckViewRevision(*reader, revision));
         return ReadView(
             std::make_shared<IntactView>(Hold(state, reader, revision), state));
       });
@@ -308,6 +319,19 @@ DiffIterator ReadOnlyDb::Diff(const DiffOptions& options) const {
   return NewStoredDiff(
       calls_, pins_, std::move(reader), options,
       [weak = WeakStore(*state)] { return CheckIntact(weak); });
+}
+
+StatusOr<std::vector<KeptPrefix>> ReadOnlyDb::ListKeepRules() const {
+  return Read<std::vector<KeptPrefix>>([](const CurrentStore::Pointer& state) {
+    return ReadKeepRules(state->store());
+  });
+}
+
+StatusOr<std::vector<HistoryGap>> ReadOnlyDb::Gaps(
+    const GapOptions& options) const {
+  return Read<std::vector<HistoryGap>>([&](const CurrentStore::Pointer& state) {
+    return ReadGaps(state->store(), options);
+  });
 }
 
 StatusOr<DbStats> ReadOnlyDb::GetStats() const {

@@ -9,6 +9,7 @@
 #include "db/embed/stored_diff.h"
 #include "db/embed/views.h"
 #include "engine/errors.h"
+#include "engine/store/past_range.h"
 #include "server/node/expirer.h"
 #include "server/replication/lost_log.h"
 
@@ -77,8 +78,7 @@ StatusOr<ReadView> NodeDb::NewLocalView() const {
 StatusOr<ReadView> NodeDb::PinView(Revision revision) const {
   std::shared_ptr<engine::PinnedReader> reader = node_->store()->Pin();
   if (revision <= Revision()) revision = reader->revision();
-  if (revision > reader->revision()) return errors::FutureRevision();
-  if (revision < reader->compacted()) return errors::Compacted();
+  RETURN_IF_ERROR(engine::CheckViewRevision(*reader, revision));
   return ReadView(
       std::make_shared<LocalView>(calls_, pins_, std::move(reader), revision));
 }

@@ -17,6 +17,7 @@
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/past_changes.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 #include "strata/sources.h"
@@ -67,13 +68,22 @@ class StoredChanges : public ChangeSource {
   std::optional<engine::PastChanges> reader_;  // unless there are no keys
 };
 
+[[gnu::noinline]] StatusOr<std::optional<Record>> ReadKeptRecord(
+    const engine::PinnedReader& reader, std::string_view key,
+    Revision revision) {
+  engine::PastReader past(reader);
+  ASSIGN_OR_RETURN(const auto found, past.Find(key, revision));
+  return found ? std::optional(Record::Copy(found->kv)) : std::nullopt;
+}
+
 }  // namespace
 
 StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,
                                          const ChangesOptions& options) {
   ASSIGN_OR_RETURN(const auto span,
                    api::RevisionSpan::Of(options, store.revision()));
-  if (span.after < store.compact_revision()) return errors::Compacted();
+  RETURN_IF_ERROR(engine::CheckChangesAfter(
+      store, api::KeyBounds::Of(options).range(), span.after));
   return span;
 }
 
@@ -100,9 +110,13 @@ StatusOr<std::vector<WatchedChange>> ReadHistory(
 StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
                                            std::string_view key,
                                            Revision revision) {
-  ASSIGN_OR_RETURN(engine::KeyCopy copy, store.CopyKey(key, revision));
-  if (copy.bytes == nullptr) return std::optional<Record>();
-  return std::optional<Record>(std::in_place, copy.kv, std::move(copy.bytes));
+  StatusOr<engine::KeyCopy> copy = store.CopyKey(key, revision);
+  if (!copy.ok()) {
+    if (copy.status().reason() != Reason::kCompacted) return copy.status();
+    return ReadKeptRecord(*store.Pin(), key, revision);
+  }
+  if (copy->bytes == nullptr) return std::optional<Record>();
+  return std::optional<Record>(std::in_place, copy->kv, std::move(copy->bytes));
 }
 
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time,
@@ -118,6 +132,17 @@ StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
   ASSIGN_OR_RETURN(const KeyValue kv,
                    engine::DecodeKeyValue(found.range.kvs[0]));
   return std::optional(RecordWithDeadline{Record::Copy(kv), found.deadline});
+}
+
+std::vector<KeptPrefix> ReadKeepRules(const engine::Store& store) {
+  return engine::KeptState(*store.Pin()->keyspace()).ListRules();
+}
+
+StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
+                                           const GapOptions& options) {
+  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  return engine::PastReader(*store.Pin())
+      .Gaps({keys.begin, keys.end}, options.revision, kGapsMax);
 }
 
 DbStats StatsOf(const engine::Store& store) {

@@ -39,6 +39,10 @@ std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
     const engine::Store& store, std::string_view key, Revision revision);
 
+std::vector<KeptPrefix> ReadKeepRules(const engine::Store& store);
+StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
+                                           const GapOptions& options);
+
 DbStats StatsOf(const engine::Store& store);
 
 }  // namespace strata::embed

@@ -7,6 +7,7 @@
 #include "db/embed/own_result.h"
 #include "engine/errors.h"
 #include "engine/keyspace/range_cursor.h"
+#include "engine/store/past_range.h"
 #include "server/errors.h"
 
 namespace strata::embed {
@@ -54,6 +55,7 @@ class CursorPageReader : public PageReader {
 }  // namespace
 
 std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
+  if (is_kept_) return ViewSource::NewPageReader(keys_only);
   return std::make_unique<CursorPageReader>(calls_.get(), keyspace_, revision_,
                                             keys_only);
 }
@@ -101,7 +103,7 @@ StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const CallGate::Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  StatusOr<RangeResult> result = reader_->Range(request);
+  StatusOr<RangeResult> result = engine::ReadPastRange(*reader_, request);
   if (result.ok()) OwnBytes(&*result);
   return result;
 }
@@ -112,7 +114,8 @@ StatusOr<ViewSource::Deadlines> LocalView::ReadDeadlines(
   if (call.refused()) return StoreClosedError();
   Deadlines deadlines(reader_->has_deadlines() ? keys.size() : 0);
   for (size_t i = 0; i < deadlines.size(); ++i) {
-    ASSIGN_OR_RETURN(deadlines[i], reader_->ReadDeadline(keys[i], revision_));
+    ASSIGN_OR_RETURN(deadlines[i],
+                     engine::ReadPastDeadline(*reader_, keys[i], revision_));
   }
   return deadlines;
 }

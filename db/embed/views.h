@@ -47,13 +47,14 @@ class ViewPins {
 // One revision of an embedded store, held against compaction. Thread-safe.
 class LocalView : public ViewSource {
  public:
-  // REQUIRES: a Call of `calls`; `reader` can read `revision`
+  // REQUIRES: a Call of `calls`; `revision` passes CheckViewRevision
   LocalView(std::shared_ptr<CallGate> calls, std::shared_ptr<ViewPins> pins,
             std::shared_ptr<engine::PinnedReader> reader, Revision revision)
       : calls_(std::move(calls)),
         reader_(reader.get()),
         keyspace_(reader_->keyspace()),
         revision_(revision),
+        is_kept_(revision < reader_->compacted()),
         hold_(std::move(pins), std::move(reader)) {}
 
   Revision revision() const override { return revision_; }
@@ -68,6 +69,7 @@ class LocalView : public ViewSource {
   const engine::PinnedReader* const reader_;
   const engine::Keyspace* const keyspace_;
   const Revision revision_;
+  const bool is_kept_;  // and so not held
   mutable ViewPins::Hold hold_;
 };
 

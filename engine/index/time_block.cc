@@ -154,9 +154,4 @@ std::optional<TimeSpan> TimeBlock::Summary() const {
   return span;
 }
 
-void TimeBlock::ClearBefore(Revision revision) {
-  std::fill_n(stamps_.begin(),
-              std::clamp<int64_t>(revision - base_, 0, kRevisions), Stamp());
-}
-
 }  // namespace strata::engine

@@ -65,7 +65,6 @@ class TimeBlock {
   // A name that Load has set is valid until the next Load.
   // REQUIRES: base() <= revision < end()
   Stamp& operator[](Revision revision) { return stamps_[revision - base_]; }
-  void ClearBefore(Revision revision);
 
  private:
   bool Parse(std::string_view in);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -22,7 +23,12 @@ constexpr std::string_view kSealRow = "c";
 
 // Every reader checks the sealed row, so a larger one is not checked.
 constexpr size_t kMaxSealedRowBytes = 4 << 10;
-constexpr int kMaxDroppedBlocks = 1 << 16;
+// The block at which the next thinning of compacted blocks begins.
+constexpr std::string_view kThinningRow = "d";
+constexpr int kMaxRetiredBlocks = 2048;
+// Once a block serves this many revisions, the rest of it stays, unless that
+// has another user's name. Each costs a search of the key table.
+constexpr size_t kDenseBlockRevisions = 16;
 
 std::string TimeRowKey(char kind, Revision revision) {
   return kind + meta::EncodeNumber(TimeBlock::BaseOf(revision).value());
@@ -81,13 +87,15 @@ StatusOr<Revision> CheckSeal(const View& view, std::string_view seal) {
   return !row && id.main <= compacted ? id.main : Revision();
 }
 
-void WriteTimeBlock(const TimeBlock& block, Batch* batch) {
-  const std::optional<TimeSpan> summary = block.Summary();
-  if (!summary.has_value()) return;
-  batch->Put(Table::kTimes, TimeRowKey(kSummaryRow, block.base()),
-             summary->Encode());
-  batch->Put(Table::kTimes, TimeRowKey(kBlockRow, block.base()),
-             block.Encode());
+// Leaves out the compacted revisions, and clears them in `block`.
+void WriteSummary(Revision compacted, TimeBlock* block, Batch* batch) {
+  for (Revision at = block->base(); at < std::min(compacted, block->end());
+       ++at)
+    (*block)[at] = {};
+  if (const std::optional<TimeSpan> summary = block->Summary()) {
+    batch->Put(Table::kTimes, TimeRowKey(kSummaryRow, block->base()),
+               summary->Encode());
+  }
 }
 
 Status EraseTimeTable(const View& view, Batch* batch) {
@@ -95,6 +103,83 @@ Status EraseTimeTable(const View& view, Batch* batch) {
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
     batch->Erase(Table::kTimes, row->key());
   }
+  return row->status();
+}
+
+// Drops the stamps before `end` that no row of the key table needs, and returns
+// whether there were any. Damage there is left to the rows' readers.
+bool ThinStamps(const View& view, Revision end, TimeBlock* block) {
+  end = std::min(end, block->end());
+  std::set<std::string_view> unneeded_users;
+  for (Revision at = block->base(); at < end; ++at) {
+    if (!(*block)[at].user.empty()) unneeded_users.insert((*block)[at].user);
+  }
+  const auto row = view.NewIterator(Table::kKey);
+  bool changed = false;
+  size_t needed = 0;
+  ChangeId next;
+  for (Revision at = block->base(); at < end; ++at) {
+    Stamp& stamp = (*block)[at];
+    if (!stamp.known()) continue;
+    if (next.main < at) {
+      row->Seek(RevisionKey({at, 0}, /*tombstone=*/false).view());
+      if (!row->status().ok()) break;
+      if (bool tombstone = false;
+          !row->Valid() || !ParseRevisionKey(row->key(), &next, &tombstone))
+        next.main = end;
+    }
+    if (next.main > at) {
+      stamp = {};
+      changed = true;
+      continue;
+    }
+    unneeded_users.erase(stamp.user);
+    if (++needed >= kDenseBlockRevisions && unneeded_users.empty()) break;
+  }
+  return changed;
+}
+
+// Returns whether the block remains. Leaves its summary to the caller.
+StatusOr<bool> ThinTimeBlock(const View& view, Revision base, Revision end,
+                             TimeBlock* block, Batch* batch) {
+  RETURN_IF_ERROR(ReadTimeBlock(view, base, block));
+  const bool changed = ThinStamps(view, end, block);
+  if (!block->Summary()) {
+    batch->Erase(Table::kTimes, TimeRowKey(kBlockRow, base));
+    return false;
+  }
+  if (changed)
+    batch->Put(Table::kTimes, TimeRowKey(kBlockRow, base), block->Encode());
+  return true;
+}
+
+// The block of a row of this kind; nothing for any other position.
+std::optional<Revision> BaseAt(const View::Iterator& row, char kind) {
+  if (!row.Valid() || row.key().size() != 1 + sizeof(uint64_t) ||
+      !row.key().starts_with(kind))
+    return std::nullopt;
+  const uint64_t base = LoadBig64(row.key().data() + 1);
+  if (base > INT64_MAX - 2 * TimeBlock::kRevisions) return std::nullopt;
+  return TimeBlock::BaseOf(Revision(static_cast<int64_t>(base)));
+}
+
+// Takes turns among the blocks before `end`, whose rows may have gone since.
+Status ThinAgain(const View& view, Revision end, int count, Batch* batch) {
+  const std::string first(1, kBlockRow);
+  ASSIGN_OR_RETURN(const std::string from,
+                   CopyOfRow(view, Table::kTimes, kThinningRow));
+  const auto row = view.NewIterator(Table::kTimes);
+  TimeBlock block;
+  for (row->Seek(std::max(from, first));; row->Next()) {
+    const std::optional<Revision> base = BaseAt(*row, kBlockRow);
+    if (!base || *base >= end) break;
+    if (count-- == 0) {
+      batch->Put(Table::kTimes, kThinningRow, row->key());
+      return Status::Ok();
+    }
+    RETURN_IF_ERROR(ThinTimeBlock(view, *base, end, &block, batch).status());
+  }
+  if (!from.empty()) batch->Erase(Table::kTimes, kThinningRow);
   return row->status();
 }
 
@@ -142,36 +227,45 @@ Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch) {
   for (Revision at = memtable.first(); at < end;) {
     if (is_valid && at == memtable.first()) {
       RETURN_IF_ERROR(ReadTimeBlock(view, at, &block));
-      block.ClearBefore(compacted);
+      if (block.base() < compacted) ThinStamps(view, compacted, &block);
     } else {
       block.Load(TimeBlock::BaseOf(at), "");
     }
     for (const Revision stop = std::min(end, block.end()); at < stop; ++at) {
       block[at] = memtable.StampAt(at);
     }
-    WriteTimeBlock(block, batch);
+    if (!block.Summary()) continue;
+    batch->Put(Table::kTimes, TimeRowKey(kBlockRow, block.base()),
+               block.Encode());
+    WriteSummary(compacted, &block, batch);
   }
   batch->Put(Table::kTimes, kSealRow, EncodeSeal(memtable));
   return Status::Ok();
 }
 
+// A block without a summary is retired. Two are thinned again for each one that
+// remains, so the unneeded ones stay a bounded share.
 Status DropTimesBefore(const View& view, Revision revision, Batch* batch) {
   const auto row = view.NewIterator(Table::kTimes);
   row->SeekToFirst();
-  for (int i = 0; i < kMaxDroppedBlocks && row->Valid() &&
-                  row->key().starts_with(kSummaryRow);
-       ++i, row->Next()) {
+  std::optional<Revision> first;
+  int remaining = 0;
+  for (int i = 0; i < kMaxRetiredBlocks; ++i, row->Next()) {
+    const std::optional<Revision> base = BaseAt(*row, kSummaryRow);
+    if (!base) break;
     const std::optional<TimeSpan> span = TimeSpan::Decode(row->value());
     if (span && span->first >= revision) break;
+    first = first.value_or(*base);
     batch->Erase(Table::kTimes, row->key());
-    batch->Erase(Table::kTimes, kBlockRow + std::string(row->key().substr(1)));
-    if (!span || span->last < revision) continue;
     TimeBlock block;
-    RETURN_IF_ERROR(ReadTimeBlock(view, revision, &block));
-    block.ClearBefore(revision);
-    WriteTimeBlock(block, batch);
+    ASSIGN_OR_RETURN(const bool remains,
+                     ThinTimeBlock(view, *base, revision, &block, batch));
+    WriteSummary(revision, &block, batch);
+    remaining += remains ? 1 : 0;
   }
-  return row->status();
+  RETURN_IF_ERROR(row->status());
+  return first ? ThinAgain(view, *first, 2 * remaining + 8, batch)
+               : Status::Ok();
 }
 
 }  // namespace strata::engine

@@ -39,8 +39,8 @@ Status ForEachTimeSpan(const View& view, Revision from,
 // Adds the table's changes to the `batch` that flushes `memtable` onto `view`.
 // A store without any stamp gets no table.
 Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch);
-// Adds the changes that drop the stamps before `revision`. Their number is
-// bounded; once the compaction has finished, flushes drop what is left.
+// Adds the changes that drop most stamps before `revision`, but none of a row
+// that `view` has. Their number is bounded; later flushes drop what is left.
 Status DropTimesBefore(const View& view, Revision revision, Batch* batch);
 
 }  // namespace strata::engine

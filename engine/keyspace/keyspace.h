@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_KEYSPACE_KEYSPACE_H_
 #define STRATA_ENGINE_KEYSPACE_KEYSPACE_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <deque>
@@ -22,6 +23,11 @@
 
 namespace strata::engine {
 
+namespace keep {
+struct Plan;      // engine/keep/table.h
+struct Progress;  // engine/keep/table.h
+}  // namespace keep
+
 // The readers' view of the store: the current and past keys, and where their
 // values are stored. The functions of range.h, read_changes.h and hash.h read
 // it; the apply thread and the background work change it.
@@ -40,6 +46,12 @@ struct Keyspace {
   Revision compact_revision() const {
     const ReaderLock shared(&lock);
     return compacted;
+  }
+  // The index and the key table can serve all revisions from this one on. It
+  // lags behind `compacted` until the versions that rules keep are saved.
+  Revision intact_revision() const {
+    const ReaderLock shared(&lock);
+    return std::min(saved, compacted);
   }
   std::shared_ptr<const ReadState> CurrentState() const {
     const ReaderLock shared(&lock);
@@ -69,6 +81,10 @@ struct Keyspace {
   KeyIndex index GUARDED_BY(lock);
   std::shared_ptr<const ReadState> state GUARDED_BY(lock);
   Revision compacted GUARDED_BY(lock){-1};  // -1: never
+  // Kept history. Null, and all is saved, if there has never been any.
+  std::shared_ptr<const keep::Plan> kept_plan GUARDED_BY(lock);
+  std::shared_ptr<const keep::Progress> kept_progress GUARDED_BY(lock);
+  Revision saved GUARDED_BY(lock){INT64_MAX};  // as in `kept_progress`
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
   mutable HistoryPins pins;

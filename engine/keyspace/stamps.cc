@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/index/time_table.h"
+#include "engine/keyspace/kept_state.h"
 #include "engine/keyspace/time_search.h"
 
 namespace strata::engine {
@@ -62,18 +63,47 @@ Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
   });
 }
 
+// Adds the times of `all`.
+Status SearchRecent(const TimedRevisions& all, TimeSearch* search) {
+  RETURN_IF_ERROR(SearchTimeTable(all, search));
+  for (Revision at = std::max(all.first, all.state->first_in_memtables());
+       at <= all.last; ++at) {
+    AddToSearch(at, all.state->MemtableOf(at)->StampAt(at), search);
+  }
+  return Status::Ok();
+}
+
+StatusOr<TimeBounds> SearchTimes(const Keyspace& keyspace, int64_t micros,
+                                 std::optional<int64_t> now) {
+  const KeptState kept(keyspace);
+  TimedRevisions all(keyspace);
+  TimeSearch recent(micros, now);
+  RETURN_IF_ERROR(SearchRecent(all, &recent));
+  TimeBounds bounds = recent.Finish(all.first - 1, all.last);
+  bounds.compacted = all.compacted;
+  if (bounds.earliest >= all.compacted || kept.oldest() >= kept.compacted())
+    return bounds;
+  TimeSearch search(micros, now);
+  RETURN_IF_ERROR(kept.AddJournalTimes(&search));
+  all.first = std::max(kept.intact(), Revision(2));
+  RETURN_IF_ERROR(SearchRecent(all, &search));
+  bounds = search.Finish(Revision(1), all.last);
+  bounds.compacted = kept.oldest();
+  RETURN_IF_ERROR(kept.Narrow(micros, &bounds));
+  return bounds;
+}
+
 }  // namespace
 
 StampReader::StampReader(const Keyspace& keyspace) {
   TimedRevisions all(keyspace);
   owned_ = std::move(all.state);
   state_ = owned_.get();
-  first_ = all.first;
   last_ = all.last;
 }
 
 StatusOr<Stamp> StampReader::At(Revision revision) {
-  if (revision < first_ || revision > last_) return Stamp();
+  if (revision <= Revision(1) || revision > last_) return Stamp();
   if (const Memtable* const memtable = state_->MemtableOf(revision)) {
     return memtable->StampAt(revision);
   }
@@ -116,27 +146,18 @@ Status AddStamps(const ReadState& state, ChangeList* list) {
 
 StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time,
                               std::optional<int64_t> wall_now) {
-  const TimedRevisions all(keyspace);
   std::optional<int64_t> now;
   if (wall_now.has_value()) {
     now = Stamp::MicrosOf(*wall_now);
   } else if (keyspace.clock != nullptr) {
     now = Stamp::MicrosOf(keyspace.clock->WallNow());
   }
-  TimeSearch search(
+  StatusOr<TimeBounds> bounds = SearchTimes(
+      keyspace,
       std::chrono::floor<std::chrono::microseconds>(time.time_since_epoch())
           .count(),
       now);
-  if (Status read = SearchTimeTable(all, &search); !read.ok()) {
-    keyspace.damage->ReportBackend(read);
-    return read;
-  }
-  for (Revision at = std::max(all.first, all.state->first_in_memtables());
-       at <= all.last; ++at) {
-    AddToSearch(at, all.state->MemtableOf(at)->StampAt(at), &search);
-  }
-  TimeBounds bounds = search.Finish(all.first - 1, all.last);
-  bounds.compacted = all.compacted;
+  keyspace.damage->ReportBackend(bounds.status());
   return bounds;
 }
 

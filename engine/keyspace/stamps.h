@@ -20,10 +20,11 @@ namespace strata::engine {
 // backend. Used by one thread; the keyspace must outlive it.
 class StampReader {
  public:
-  // Knows the revisions that are readable now.
+  // Knows the revisions that are readable now, or have a row in the key table.
   explicit StampReader(const Keyspace& keyspace);
 
-  // Unknown for any other revision. The name is valid until the next call.
+  // May be unknown for any other revision. The name is valid until the next
+  // call.
   StatusOr<Stamp> At(Revision revision);
 
  private:
@@ -34,7 +35,6 @@ class StampReader {
 
   std::shared_ptr<const ReadState> owned_;
   const ReadState* state_ = nullptr;
-  Revision first_;
   Revision last_;
   std::optional<Revision> sealed_;
   std::unique_ptr<TimeBlock> block_;
@@ -43,7 +43,8 @@ class StampReader {
 // Fills Change::stamp. REQUIRES: `list` was read from `state`, and pins it
 Status AddStamps(const ReadState& state, ChangeList* list);
 
-// Reads one summary for every 256 revisions that are not compacted.
+// Reads one summary for every 256 revisions that are not compacted, and for a
+// time before those, one for every 1,024 kept changes.
 // `wall_now` replaces the local clock, which tells stamps in the future.
 StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time,
                               std::optional<int64_t> wall_now = std::nullopt);

@@ -29,6 +29,9 @@ Status WriteImageOf(Backend* backend, const View& view,
 std::optional<CompressedFile> BackendImage::File() const {
   auto* const rows = dynamic_cast<Convertible*>(backend_);
   if (rows == nullptr) return std::nullopt;
+  // The dictionaries may have parts of values that were compacted or purged.
+  const auto compaction = view_->Get(Table::kMeta, meta::kScheduledCompact);
+  if (!compaction.ok() || compaction->has_value()) return std::nullopt;
   std::optional<CompressedFile> file = rows->FileOf(*view_);
   if (file) {
     file->write =

@@ -272,7 +272,10 @@ StatusOr<Deadlines::Due> Deadlines::FindDue(DeadlineTime now, size_t max_keys) {
 bool Deadlines::WantsSweep() const {
   if (count() == 0) return false;
   const Revision compacted = keyspace_->compact_revision();
-  if (!keyspace_->pins.MayCompact(compacted)) return false;
+  if (keyspace_->intact_revision() < compacted ||
+      !keyspace_->pins.MayCompact(compacted)) {
+    return false;
+  }
   const MutexLock lock(&mutex_);
   return summary_.sweeps_all || summary_.swept < compacted;
 }

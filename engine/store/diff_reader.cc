@@ -5,9 +5,11 @@
 #include <string_view>
 #include <utility>
 
+#include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/selection.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -26,23 +28,32 @@ StatusOr<std::unique_ptr<DiffReader>> DiffReader::New(
   request.from = std::max(request.from, Revision(1));
   if (request.to <= Revision()) request.to = reader.revision();
   for (const Revision at : {request.from, request.to}) {
-    RETURN_IF_ERROR(CheckRevision(at, reader.revision(), reader.compacted()));
+    if (at > reader.revision()) return errors::FutureRevision();
+    if (at >= reader.compacted()) continue;
+    RETURN_IF_ERROR(
+        PastReader(reader).CheckFloors(keep::KeySpan::Of(request.range), at));
   }
   reader.CountRanges(1);
   return std::unique_ptr<DiffReader>(new DiffReader(reader, request));
 }
 
 DiffReader::DiffReader(const PinnedReader& reader, const DiffRequest& request)
-    : keyspace_(reader.keyspace()),
+    : reader_(&reader),
+      keyspace_(reader.keyspace()),
       compacted_(reader.compacted()),
       from_(request.from),
       to_(request.to),
       rewritten_(request.rewritten),
       max_bytes_(std::max<size_t>(request.max_bytes, 1)),
       keys_(keyspace_, request.range, std::min(from_, to_),
-            std::max(from_, to_), max_bytes_) {}
+            std::max(from_, to_), max_bytes_) {
+  const auto [low, high] = std::minmax(from_, to_);
+  if (low < compacted_)
+    kept_.emplace(keep::KeySpan::Of(request.range), low, high);
+}
 
 StatusOr<size_t> DiffReader::Step(size_t work) {
+  if (kept_) return StepKept(work);
   size_t worked = 0;
   while (worked < work && !done() && !full()) {
     const bool skips =
@@ -67,17 +78,39 @@ StatusOr<size_t> DiffReader::CompareKey(const std::string& key) {
   }
   const size_t bytes = rows[0].size() + rows[1].size();
   absent_ = bytes == 0 ? absent_ + 1 : 0;
-  bool differs = bytes > 0;
-  if (!rewritten_ && !rows[0].empty() && !rows[1].empty()) {
-    ASSIGN_OR_RETURN(const KeyValue before, DecodeKeyValue(rows[0]));
-    ASSIGN_OR_RETURN(const KeyValue after, DecodeKeyValue(rows[1]));
-    differs = before.lease != after.lease || before.value != after.value;
-  }
-  if (differs) {
-    rows_.push_back({std::string(rows[0]), std::string(rows[1])});
-    row_bytes_ += sizeof(DiffRow) + bytes;
-  }
+  RETURN_IF_ERROR(AddIfDifferent(rows[0], rows[1]));
   return kCompareKeyWork + bytes / RangeScan::kBytesPerWork;
+}
+
+StatusOr<size_t> DiffReader::StepKept(size_t work) {
+  PastReader past(*reader_);
+  while (past.work() < work && !done() && !full()) {
+    if (!kept_->ready()) {
+      RETURN_IF_ERROR(kept_->Search(&past));
+      continue;
+    }
+    const std::string key = kept_->Take();
+    std::array<std::string, 2> rows;
+    for (size_t i = 0; i < rows.size(); ++i) {
+      ASSIGN_OR_RETURN(const auto found, past.Find(key, i == 0 ? from_ : to_));
+      if (found) rows[i] = EncodeKeyValue(found->kv);
+    }
+    RETURN_IF_ERROR(AddIfDifferent(rows[0], rows[1]));
+  }
+  return past.work();
+}
+
+Status DiffReader::AddIfDifferent(std::string_view before,
+                                  std::string_view after) {
+  if (before == after) return Status::Ok();
+  if (!rewritten_ && !before.empty() && !after.empty()) {
+    ASSIGN_OR_RETURN(const KeyValue old, DecodeKeyValue(before));
+    ASSIGN_OR_RETURN(const KeyValue now, DecodeKeyValue(after));
+    if (old.lease == now.lease && old.value == now.value) return Status::Ok();
+  }
+  rows_.push_back({std::string(before), std::string(after)});
+  row_bytes_ += sizeof(DiffRow) + before.size() + after.size();
+  return Status::Ok();
 }
 
 std::vector<DiffRow> DiffReader::TakeRows() {

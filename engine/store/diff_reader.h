@@ -11,6 +11,7 @@
 #include "base/status.h"
 #include "engine/keyspace/changed_keys.h"
 #include "engine/requests.h"
+#include "engine/store/kept_listing.h"
 
 namespace strata::engine {
 
@@ -38,7 +39,8 @@ struct DiffRow {
 // between steps this holds nothing of the store.
 class DiffReader {
  public:
-  // Copies the request's keys. OutOfRange for a compacted or future revision.
+  // Copies the request's keys. OutOfRange for a future revision, or a compacted
+  // one that is not kept.
   static StatusOr<std::unique_ptr<DiffReader>> New(const PinnedReader& reader,
                                                    DiffRequest request);
 
@@ -47,10 +49,12 @@ class DiffReader {
   StatusOr<size_t> Step(size_t work);
   std::vector<DiffRow> TakeRows();
 
-  bool done() const { return keys_.done(); }
+  bool done() const { return kept_ ? kept_->done() : keys_.done(); }
   bool full() const { return row_bytes_ >= max_bytes_; }
   // The rest of the diff begins at this key. REQUIRES: !done()
-  const std::string& position() const { return keys_.position(); }
+  const std::string& position() const {
+    return kept_ ? kept_->position() : keys_.position();
+  }
 
   Revision from() const { return from_; }
   Revision to() const { return to_; }
@@ -58,13 +62,18 @@ class DiffReader {
   size_t rows() const { return rows_.size(); }
   // More than the rows need in a message.
   size_t row_bytes() const { return row_bytes_; }
-  size_t memory_bytes() const { return row_bytes_ + keys_.memory_bytes(); }
+  size_t memory_bytes() const {
+    return row_bytes_ + (kept_ ? kept_->memory_bytes() : keys_.memory_bytes());
+  }
 
  private:
   DiffReader(const PinnedReader& reader, const DiffRequest& request);
 
   StatusOr<size_t> CompareKey(const std::string& key);
+  StatusOr<size_t> StepKept(size_t work);
+  Status AddIfDifferent(std::string_view before, std::string_view after);
 
+  const PinnedReader* const reader_;
   const Keyspace* const keyspace_;
   const Revision compacted_;
   const Revision from_;
@@ -73,6 +82,7 @@ class DiffReader {
   const size_t max_bytes_;
 
   ChangedKeys keys_;
+  std::optional<KeptDiffKeys> kept_;  // instead, for a compacted revision
   size_t absent_ = 0;  // consecutive keys that exist at neither revision
   std::vector<DiffRow> rows_;
   size_t row_bytes_ = 0;

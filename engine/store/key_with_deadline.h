@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/status.h"
+#include "engine/store/past_range.h"
+#include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 
 namespace strata::engine {
@@ -19,18 +21,13 @@ struct RangeWithDeadline {
 inline StatusOr<RangeWithDeadline> ReadKeyWithDeadline(const Store& store,
                                                        std::string_view key,
                                                        Revision revision) {
-  const bool current = revision <= Revision();
-  for (;;) {
-    ASSIGN_OR_RETURN(RangeResult range, store.Range({.range = {.key = key},
-                                                     .revision = revision}));
-    const auto deadline =
-        store.ReadDeadline(key, current ? range.revision : revision);
-    if (deadline.ok()) return RangeWithDeadline{std::move(range), *deadline};
-    // A write and a compaction may have come between the two reads.
-    if (!current || deadline.status().reason() != Reason::kCompacted) {
-      return deadline.status();
-    }
-  }
+  const auto reader = store.Pin();
+  if (revision <= Revision()) revision = reader->revision();
+  RangeWithDeadline found;
+  ASSIGN_OR_RETURN(found.range, ReadPastRange(*reader, {.range = {.key = key},
+                                                        .revision = revision}));
+  ASSIGN_OR_RETURN(found.deadline, ReadPastDeadline(*reader, key, revision));
+  return found;
 }
 
 }  // namespace strata::engine

@@ -7,7 +7,7 @@
 
 #include "engine/errors.h"
 #include "engine/key_value.h"
-#include "engine/keyspace/stamps.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -23,48 +23,60 @@ Status AddDeadline(const PinnedReader& reader, PastChange* change) {
   return Status::Ok();
 }
 
+// Returns false if `take` refuses the change. One that was purged is skipped.
+StatusOr<bool> TakeListed(PastReader* past, const KeptChanges::Listed& listed,
+                          bool prev_kv, const TakeChange& take) {
+  std::string before;
+  if (prev_kv) {
+    const auto found = past->Find(listed.key, listed.id.main - 1);
+    if (found.status().reason() != Reason::kCompacted)
+      RETURN_IF_ERROR(found.status());
+    if (found.ok() && found->has_value()) before = EncodeKeyValue((*found)->kv);
+  }
+  bool taken = true;
+  RETURN_IF_ERROR(past->ForEachChange(
+      listed.key, listed.id, [&](ChangeId id, PastChange change) {
+        if (!before.empty() && change.kv.version != 1)
+          change.prev = *DecodeKeyValue(before);
+        taken = id != listed.id || take(change);
+        return false;
+      }));
+  return taken;
+}
+
 }  // namespace
 
 StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
                                   Revision at, size_t max,
                                   const TakeChange& take) {
   const std::shared_ptr<PinnedReader> reader = store.Pin();
-  if (at <= Revision()) at = reader->revision();
-  // KeyChanges reports neither a bad revision nor damage; this read does.
-  const RangeRequest probe = {
-      .range = {.key = key}, .revision = at, .count_only = true};
-  RETURN_IF_ERROR(reader->Range(probe).status());
-  const std::vector<KeyChange> changes = store.KeyChanges(key, at, max);
-  if (changes.empty()) RETURN_IF_ERROR(reader->Range(probe).status());
-  StampReader stamps(*reader->keyspace());
-  // KeyChanges ignores the pin.
-  const Revision compacted = store.compact_revision();
-  if (at < compacted) return errors::Compacted();
+  PastReader past(*reader);
+  const KeptState& kept = past.kept();
+  if (at <= Revision()) at = kept.revision();
+  // Before a gap, the versions that remain are still listed.
+  const bool before_gap = at < kept.progress().gap.revision &&
+                          at >= kept.policy().FloorOf(key, kept.compacted());
+  if (!before_gap && (at < kept.compacted() || at > kept.revision()))
+    RETURN_IF_ERROR(past.Find(key, at).status());
+  Revision rest;
+  RETURN_IF_ERROR(past.ForEachChange(
+      key, EndOf(at), [&](ChangeId id, const PastChange& change) {
+        if (id.main > at) return true;  // not the last of its revision
+        if (max-- == 0 || !take(change)) {
+          rest = at;
+          return false;
+        }
+        at = id.main - 1;
+        return true;
+      }));
+  return rest;
+}
 
-  for (const KeyChange& listed : changes) {
-    PastChange change = {.is_delete = listed.version == 0,
-                         .kv = {.key = key, .mod_revision = listed.revision}};
-    const bool is_last = listed.revision <= compacted;
-    if (change.is_delete && is_last) return Revision();
-    RangeResult stored;
-    if (!change.is_delete) {
-      const Revision readable = is_last ? compacted : listed.revision;
-      ASSIGN_OR_RETURN(
-          stored, reader->Range({.range = {.key = key}, .revision = readable}));
-      if (stored.kvs.empty()) {
-        return DataLossError("the index lists a change that it cannot find");
-      }
-      ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kvs.front()));
-    }
-    const StatusOr<Stamp> stamp = stamps.At(listed.revision);
-    if (!stamp.ok()) reader->keyspace()->damage->ReportBackend(stamp.status());
-    ASSIGN_OR_RETURN(change.stamp, stamp);
-    RETURN_IF_ERROR(AddDeadline(*reader, &change));
-    if (!take(change)) return at;
-    if (is_last) return Revision();
-    at = listed.revision - 1;
-  }
-  return changes.size() < max ? Revision() : at;
+Status CheckChangesAfter(const Store& store, const KeyRange& range,
+                         Revision after) {
+  if (after >= store.compact_revision()) return Status::Ok();
+  const std::shared_ptr<PinnedReader> reader = store.Pin();
+  return PastReader(*reader).CheckFloors(keep::KeySpan::Of(range), after);
 }
 
 PastChanges::PastChanges(const KeyRange& range, bool prev_kv, Position start)
@@ -76,11 +88,61 @@ PastChanges::PastChanges(const KeyRange& range, bool prev_kv, Position start)
 
 Status PastChanges::ReadSome(const Store& store, Revision until,
                              const TakeChange& take) {
+  const std::shared_ptr<PinnedReader> pinned = store.Pin();
+  if (position_.after < pinned->compacted())
+    return ReadKept(*pinned, until, take);
+  kept_.reset();
+  const Status read = ReadRecent(store, *pinned, until, take);
+  // After a concurrent compaction, the next call finds out what is kept.
+  return read.reason() == Reason::kCompacted &&
+                 position_.after < store.compact_revision()
+             ? Status::Ok()
+             : read;
+}
+
+Status PastChanges::ReadKept(const PinnedReader& pinned, Revision until,
+                             const TakeChange& take) {
+  constexpr size_t kWorkMax = 16 << 10;
+  const keep::KeySpan keys = keep::KeySpan::Of({key_, end_});
+  PastReader past(pinned);
+  RETURN_IF_ERROR(past.CheckFloors(keys, position_.after));
+  const bool resumes = !kept_.has_value();
+  if (resumes) kept_.emplace(keys, position_.after);
+  std::deque<KeptChanges::Listed>& listed = *kept_->listed();
+  if (listed.empty())
+    RETURN_IF_ERROR(
+        kept_->ListMore(&past, std::min(until, pinned.compacted())));
+  for (uint64_t i = 0; resumes && i < position_.taken && !listed.empty() &&
+                       listed.front().id.main == position_.after + 1;
+       ++i) {
+    listed.pop_front();
+  }
+  size_t bytes = 0;
+  const TakeChange count = [&](const PastChange& change) {
+    bytes += change.kv.value.size();
+    return take(change);
+  };
+  for (; !listed.empty(); listed.pop_front(), ++position_.taken) {
+    if (const Revision before = listed.front().id.main - 1;
+        position_.after != before) {
+      position_ = {.after = before};
+      if (past.work() > kWorkMax || bytes > ChangeRequest().max_bytes)
+        return Status::Ok();
+    }
+    ASSIGN_OR_RETURN(const bool taken,
+                     TakeListed(&past, listed.front(), prev_kv_, count));
+    if (!taken) return Status::Ok();
+  }
+  position_ = {.after = kept_->until()};
+  return Status::Ok();
+}
+
+Status PastChanges::ReadRecent(const Store& store, const PinnedReader& pinned,
+                               Revision until, const TakeChange& take) {
   // Previous values may be large however small the changes are.
   constexpr uint64_t kChangesMax = 1000;
   constexpr uint64_t kChangesWithPrevMax = 16;
   const Position start = position_;
-  const std::shared_ptr<PinnedReader> pinned = store.Pin();
   ASSIGN_OR_RETURN(
       const ChangeList list,
       reader_.Read(store, {.from = start.after + 1,
@@ -107,7 +169,7 @@ Status PastChanges::ReadSome(const Store& store, Revision until,
       if (before.has_value()) {
         ASSIGN_OR_RETURN(change.prev, DecodeKeyValue(*before));
       }
-      RETURN_IF_ERROR(AddDeadline(*pinned, &change));
+      RETURN_IF_ERROR(AddDeadline(pinned, &change));
       if (!take(change)) return Status::Ok();
     }
     ++at.taken;

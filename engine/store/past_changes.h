@@ -12,6 +12,7 @@
 #include "engine/requests.h"
 #include "engine/stamp.h"
 #include "engine/store/change_reader.h"
+#include "engine/store/kept_listing.h"
 #include "engine/store/store.h"
 
 // Db's History and Changes on a store, for the library and the server.
@@ -35,6 +36,10 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
                                   Revision at, size_t max,
                                   const TakeChange& take);
 
+// OK if the changes of `range` after that revision are recent or kept.
+Status CheckChangesAfter(const Store& store, const KeyRange& range,
+                         Revision after);
+
 // Reads the changes of a range in the order in which they were applied. Holds
 // nothing of the store between two reads. Used by one thread at a time.
 class PastChanges {
@@ -48,17 +53,23 @@ class PastChanges {
   PastChanges(const KeyRange& range, bool prev_kv, Position start);
 
   // Examines a bounded number of changes, or one revision, up to `until`. It
-  // may find none. OutOfRange if a compaction has passed the position.
+  // may find none. OutOfRange if the position is compacted, and not kept.
   // REQUIRES: position().after < until <= store.revision()
   Status ReadSome(const Store& store, Revision until, const TakeChange& take);
   const Position& position() const { return position_; }
 
  private:
+  Status ReadRecent(const Store& store, const PinnedReader& pinned,
+                    Revision until, const TakeChange& take);
+  Status ReadKept(const PinnedReader& pinned, Revision until,
+                  const TakeChange& take);
+
   const std::string key_;
   const std::string end_;
   const bool prev_kv_;
   Position position_;
   ChangeReader reader_;
+  std::optional<KeptChanges> kept_;  // while the position is compacted
 };
 
 }  // namespace strata::engine

@@ -73,6 +73,7 @@ class PinnedReader {
   std::unique_ptr<CompareScan> Scan(const Compare& compare) const;
   // For a RangeCursor.
   const Keyspace* keyspace() const { return &keyspace_; }
+  const Deadlines* deadlines() const { return deadlines_; }
 
   // Like Store::Range.
   StatusOr<RangeResult> Range(const RangeRequest& request) const;

@@ -6,6 +6,7 @@
 
 #include "engine/index/run_format.h"
 #include "engine/key_value.h"
+#include "engine/keyspace/kept_state.h"
 #include "engine/meta.h"
 
 namespace strata::engine {
@@ -50,7 +51,10 @@ Purger::Purger(Worker* worker, Keyspace* keyspace, MemtableFlusher* flusher,
       directory_(files.directory) {}
 
 void Purger::AfterCompactions(const Done& done) {
-  Add({.done = done, .compaction = keyspace_->compact_revision()});
+  const KeptState kept(*keyspace_);
+  Add({.done = done,
+       .compaction = kept.compacted(),
+       .sweep = kept.policy().last_id});
 }
 
 void Purger::PurgeIndex(const Done& done) { Add({.done = done}); }
@@ -123,10 +127,16 @@ StatusOr<Revision> Purger::FinishedCompaction() const {
 
 Purger::Outcome Purger::PollCompaction(Revision at, Request* request) const {
   const StatusOr<Revision> finished = FinishedCompaction();
-  if (!finished.ok() || *finished >= at) return finished.status();
+  if (!finished.ok()) return finished.status();
+  if (*finished >= at) {
+    const KeptState kept(*keyspace_);
+    if (kept.sweeps().empty() || kept.sweeps().front().id > request->sweep)
+      return Status::Ok();
+  }
   const Time now = worker_->loop()->Now();
   // A later compaction may have replaced the one at `at`.
-  if (keyspace_->pins.MayCompact(keyspace_->compact_revision())) {
+  if (*finished >= at ||
+      keyspace_->pins.MayCompact(keyspace_->compact_revision())) {
     request->moved_at = now;
   }
   const std::string compaction =

@@ -44,6 +44,8 @@ class Purger {
     Done done = nullptr;
     // The compaction to wait for. Unset in a request to purge the index.
     std::optional<Revision> compaction = std::nullopt;
+    uint64_t sweep =
+        0;  // it also waits for those of kept history up to this ID
     Time began = {};
     Time moved_at = {};  // when it was last seen not to be held up
 

@@ -23,19 +23,6 @@ StatusOr<uint64_t> ReadNumber(const View& view, std::string_view name) {
   return LoadBig64(bytes->data());
 }
 
-// -1 if there was none.
-StatusOr<Revision> ReadCompaction(const View& view, std::string_view name) {
-  ASSIGN_OR_RETURN(auto bytes, view.Get(Table::kMeta, name));
-  if (!bytes.has_value()) return Revision(-1);
-  ChangeId id;
-  bool tombstone;
-  if (!ParseRevisionKey(*bytes, &id, &tombstone)) {
-    return DataLossError("meta record " + std::string(name) +
-                         " is not a revision: " + Printable(*bytes));
-  }
-  return id.main;
-}
-
 Status RestoreLeases(const View& view, LeaseTable* leases) {
   auto iterator = view.NewIterator(Table::kLease);
   for (iterator->SeekToFirst(); iterator->Valid(); iterator->Next()) {
@@ -63,6 +50,18 @@ const IndexFileOpener* OpenNamedFiles(const View& view,
 }
 
 }  // namespace
+
+StatusOr<Revision> ReadCompaction(const View& view, std::string_view name) {
+  ASSIGN_OR_RETURN(auto bytes, view.Get(Table::kMeta, name));
+  if (!bytes.has_value()) return Revision(-1);
+  ChangeId id;
+  bool tombstone;
+  if (!ParseRevisionKey(*bytes, &id, &tombstone)) {
+    return DataLossError("meta record " + std::string(name) +
+                         " is not a revision: " + Printable(*bytes));
+  }
+  return id.main;
+}
 
 StatusOr<Restored> Restore(const View& view, const StoreOptions& options,
                            Keyspace* keyspace, LeaseTable* leases,

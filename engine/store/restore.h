@@ -31,6 +31,9 @@ struct Restored {
   uint64_t read_bytes = 0;  // of the rows that were read in addition
 };
 
+// The revision in a compaction's record of the meta table; -1 if there is none.
+StatusOr<Revision> ReadCompaction(const View& view, std::string_view name);
+
 enum class NamedIndexFile { kUse, kIgnore };
 
 // Rebuilds the index, revisions and leases from the tables; see IndexBuilder.

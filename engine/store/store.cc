@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "engine/errors.h"
+#include "engine/keep/table.h"
 #include "engine/keyspace/hash.h"
 #include "engine/keyspace/key_copy.h"
 #include "engine/keyspace/range.h"
@@ -78,6 +79,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           &worker_, backend_.get(), options,
           [this]() REQUIRES(kWork) {
             shrinker_.WatchReaders();
+            kept_.Wake();
             compactor_.Resume();
             index_keeper_.Wake();
           },
@@ -95,6 +97,9 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           [this](Revision at)
               REQUIRES(kWork) { return index_keeper_.MayCompact(at); },
           [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
+      kept_(
+          &worker_, backend_.get(), &state_, work.yields_disk,
+          [this]() REQUIRES(kWork) { compactor_.Resume(); }, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
       conversion_(&worker_, backend_.get(), state_.flusher(), &shrinker_,
@@ -120,6 +125,7 @@ Status StoreImpl::Restore(const StoreOptions& options, Logger* logger) {
   ASSIGN_OR_RETURN(Restored restored,
                    state_.Open(std::move(view), options, logger));
   index_keeper_.Open(std::move(restored.index_files), restored.read_bytes);
+  RETURN_IF_ERROR(kept_.Open(restored));
   RETURN_IF_ERROR(compactor_.Open(restored.finished_compaction,
                                   restored.scheduled_compaction));
   scrub_.Start();
@@ -199,6 +205,21 @@ StatusOr<HashResult> StoreImpl::Hash() {
   return HashResult{hash, revision().value()};
 }
 
+BackendSizes StoreImpl::Sizes() const {
+  BackendSizes sizes = backend_->Sizes();
+  sizes.kept_bytes =
+      std::min(kept_.page_bytes(), sizes.in_use_bytes - sizes.pending_bytes);
+  return sizes;
+}
+
+Revision StoreImpl::retained_revision() const {
+  const Keyspace& space = keyspace();
+  const ReaderLock lock(&space.lock);
+  const bool holds =
+      space.kept_plan != nullptr && space.kept_plan->policy.holds();
+  return holds ? space.kept_plan->policy.held.revision : space.compacted;
+}
+
 StoreStats StoreImpl::stats() const {
   StoreStats stats;
   stats.txns = txns_.load(std::memory_order_relaxed);
@@ -254,6 +275,26 @@ StatusOr<TxnResult> StoreImpl::Txn(const TxnRequest& request) {
 }
 
 Status StoreImpl::Compact(Revision revision, std::function<void()> done) {
+  const bool released = revision <= this->revision() && kept_.Release(revision);
+  if (!released || revision > compact_revision())
+    return StartCompaction(revision, std::move(done));
+  if (done != nullptr) compactor_.AfterAll(done);
+  return Status::Ok();
+}
+
+Status StoreImpl::ChangeKept(const keep::KeepChange& change, Revision purge_at,
+                             const std::function<void()>& done) {
+  if (change.kind != keep::KeepChange::Kind::kPurge)
+    return kept_.Apply(change, compact_revision());
+  if (purge_at > revision()) return errors::FutureRevision();
+  RETURN_IF_ERROR(kept_.Apply(change, std::max(purge_at, compact_revision())));
+  if (purge_at > compact_revision()) return StartCompaction(purge_at, done);
+  if (done != nullptr) compactor_.AfterAll(done);
+  return Status::Ok();
+}
+
+Status StoreImpl::StartCompaction(Revision revision,
+                                  std::function<void()> done) {
   ASSIGN_OR_RETURN(const Revision previous, state_.SetCompacted(revision));
   if (const std::string counts = EncodeRowCounts(keyspace()); !counts.empty()) {
     state_.PutRecord(Table::kMeta, meta::kRowCounts, counts);
@@ -295,6 +336,7 @@ Status StoreImpl::Close() {
   {
     const WorkScope work(&worker_);
     status = state_.flusher()->FlushAll();
+    if (status.ok() && works_on_close_) kept_.Close();
     if (status.ok() && works_on_close_ && !compactor_.idle()) {
       index_keeper_.CatchUp();
       compactor_.Close();

@@ -27,6 +27,10 @@ struct LeaseRecord;  // engine/store/lease_table.h
 class PinnedReader;  // engine/store/pinned_reader.h
 class RowObserver;   // engine/store/range_usage.h
 
+namespace keep {
+struct KeepChange;  // engine/keep/policy.h
+}  // namespace keep
+
 // The contents of the backend: the complete state after one log entry.
 // Thread-safe. Must be destroyed before its Store.
 class StoreImage {
@@ -80,6 +84,9 @@ class Store {
   virtual std::vector<HashKvResult> CompactionHashes() const = 0;
   virtual Revision revision() const = 0;
   virtual Revision compact_revision() const = 0;
+  // Like compact_revision(), but a purge does not move it. Compact takes any
+  // later revision.
+  virtual Revision retained_revision() const { return compact_revision(); }
   // The last log entry whose effects reads can see, and the last in the
   // backend.
   virtual LogIndex applied() const = 0;
@@ -164,6 +171,13 @@ class Store {
   // freed in bounded steps on the flusher. `done`, which may be null, is called
   // there when the compaction is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
+  // Changes which history is kept. A purge also compacts, as Compact does with
+  // the other arguments, unless that revision has been compacted.
+  virtual Status ChangeKept(const keep::KeepChange& /*change*/,
+                            Revision /*purge_at*/,
+                            const std::function<void()>& /*done*/) {
+    return UnimplementedError("this store keeps no history past a compaction");
+  }
   // Calls `done` as Compact does, when all compactions so far have finished,
   // including one that Open has resumed; immediately if there is none.
   virtual void AfterCompactions(const std::function<void()>& done) { done(); }

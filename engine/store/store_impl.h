@@ -14,6 +14,7 @@
 #include "engine/keyspace/read_changes.h"
 #include "engine/store/applied_state.h"
 #include "engine/store/index_keeper.h"
+#include "engine/store/kept_history.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/open_store.h"
 #include "engine/store/purger.h"
@@ -64,7 +65,8 @@ class StoreImpl final : public Store {
   }
   bool reclaiming() const override { return pacer_.has_tasks(); }
   Duration write_delay() const override { return pacer_.Delay(); }
-  BackendSizes Sizes() const override { return backend_->Sizes(); }
+  BackendSizes Sizes() const override;
+  Revision retained_revision() const override;
   ScrubStats scrub_stats() const override { return scrub_.stats(); }
   StoreStats stats() const override;
   StatusOr<HashResult> Hash() override;
@@ -96,6 +98,8 @@ class StoreImpl final : public Store {
   }
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   Status Compact(Revision revision, std::function<void()> done) override;
+  Status ChangeKept(const keep::KeepChange& change, Revision purge_at,
+                    const std::function<void()>& done) override;
   void AfterCompactions(const std::function<void()>& done) override {
     compactor_.AfterAll(done);
   }
@@ -154,6 +158,7 @@ class StoreImpl final : public Store {
   void Check() const;
 
  private:
+  Status StartCompaction(Revision revision, std::function<void()> done);
   DamageRecovery* damage() const { return keyspace().damage; }
   const Keyspace& keyspace() const { return *state_.keyspace(); }
 
@@ -168,6 +173,7 @@ class StoreImpl final : public Store {
   WritePacer pacer_;
   ShrinkScheduler shrinker_;
   Compactor compactor_;
+  KeptHistory kept_;
   Scrub scrub_;
   RowConversion conversion_;
   IndexKeeper index_keeper_;

@@ -140,12 +140,33 @@ TEST_F(TimesTest, GoWithACompaction) {
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(At(599), "compacted");
     EXPECT_EQ(At(600), "600");
-    EXPECT_EQ(UserOf(599), "no time");
     Work();
   }
+  EXPECT_EQ(UserOf(599), "no time");
   const std::string table = TableBytes();
   EXPECT_EQ(table.find("former"), std::string::npos);
   EXPECT_LT(table.size(), 400U);
+}
+
+TEST_F(TimesTest, StayWhileTheirValueIsCurrent) {
+  const auto compact_at = [this](int64_t revision) {
+    WriteUpTo(revision);
+    ASSERT_EQ(store()->Compact(Revision(revision), nullptr), Status::Ok());
+    bed_->EndEntry();
+    Work();
+  };
+  store()->SetStamp({kStart, "founder"});
+  ASSERT_TRUE(store()->Put({.key = "quiet"}).ok());
+  bed_->EndEntry();
+  for (const int64_t revision : {10, 600, 1200}) {
+    compact_at(revision);
+    EXPECT_LT(TableBytes().size(), 200U);
+    EXPECT_EQ(UserOf(2), "founder");
+  }
+  ASSERT_TRUE(store()->DeleteRange({.range = {.key = "quiet"}}).ok());
+  bed_->EndEntry();
+  compact_at(1300);
+  EXPECT_EQ(TableBytes().find("founder"), std::string::npos);
 }
 
 TEST_F(TimesTest, AnotherProgramsWritesAreAGap) {
@@ -171,7 +192,6 @@ TEST_F(TimesTest, AnotherProgramsCompactionIsMadeUpFor) {
     batch->Put(Table::kMeta, meta::kScheduledCompact, RowKey(301));
     batch->Put(Table::kMeta, meta::kFinishedCompact, RowKey(301));
   });
-  EXPECT_EQ(UserOf(300), "no time");
   WriteUpTo(302, "current");
   EXPECT_EQ(TableBytes().find("former"), std::string::npos);
   EXPECT_EQ(UserOf(302), "current");

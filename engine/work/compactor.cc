@@ -137,6 +137,13 @@ Status Compactor::Open(Revision finished, Revision scheduled) {
   return Status::Ok();
 }
 
+StatusOr<Revision> Compactor::ErasingUpTo(const View& view) {
+  ASSIGN_OR_RETURN(const auto record,
+                   view.Get(Table::kMeta, meta::kCompactionProgress));
+  const Progress stored = Progress::Decode(record.value_or(std::string_view()));
+  return std::max(stored.swept, stored.stage);
+}
+
 // Replaces a waiting compaction: the new one frees all that it would have.
 void Compactor::Start(Revision at, uint64_t sequence, Callback done,
                       std::optional<CompactionHash> hash) {
@@ -247,7 +254,11 @@ Compactor::Compaction* Compactor::Front() {
 std::optional<Duration> Compactor::Wait(Compaction* job) {
   const int64_t from = held_from_.load(std::memory_order_acquire);
   const bool held = from > 0 && from <= job->at.value();
-  const bool read = held || !keyspace_->pins.MayCompact(job->at);
+  // The saver of kept history is a reader too, and begins after the flush. It
+  // comes before the pins, which may be taken at its position.
+  const bool unsaved = keyspace_->intact_revision() < job->at;
+  if (unsaved) flusher_->HasFlushed(job->sequence);
+  const bool read = held || unsaved || !keyspace_->pins.MayCompact(job->at);
   if ((read && job->waited >= kReaderPatience) || job->no_space > 0) {
     pacer_->End(kCompacting);
   } else {
@@ -478,10 +489,6 @@ Status Compactor::EraseBatch(const Compaction& job) {
     hashed_.Forget(change.id());
   }
   if (end == slice_.removed.size()) Record(job, AfterSlice(), &batch);
-  if (end == slice_.removed.size() && slice_.is_last) {
-    RETURN_IF_ERROR(DropTimesBefore(*keyspace_->CurrentState()->view,
-                                    progress_.stage, &batch));
-  }
   if (!batch.empty()) {
     const uint64_t before = RowBytes(backend_->Sizes());
     RETURN_IF_ERROR(backend_->Write(batch));
@@ -495,7 +502,14 @@ Status Compactor::EraseBatch(const Compaction& job) {
   flusher_->ResetRetry();
   Bump(&removed_changes_, end);
   slice_.removed.Pop(end);
-  return Status::Ok();
+  if (slice_.removed.size() > 0 || !slice_.is_last) return Status::Ok();
+  // Only now does the key table show which times are still needed.
+  batch.Clear();
+  RETURN_IF_ERROR(DropTimesBefore(*keyspace_->CurrentState()->view,
+                                  progress_.stage, &batch));
+  if (batch.empty()) return Status::Ok();
+  RETURN_IF_ERROR(backend_->Write(batch));
+  return flusher_->ShowBackend();
 }
 
 void Compactor::EndSlice(Compaction* job) {

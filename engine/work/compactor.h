@@ -73,6 +73,9 @@ class Compactor {
   // `scheduled` is later, that compaction is resumed. Either is -1 if there was
   // none.
   Status Open(Revision finished, Revision scheduled);
+  // The last revision that an unfinished compaction says it has worked on, or
+  // 0.
+  static StatusOr<Revision> ErasingUpTo(const View& view);
 
   // --- the apply thread ---
 

@@ -15,6 +15,7 @@
 #include "strata/diff.h"
 #include "strata/erase.h"
 #include "strata/iterator.h"
+#include "strata/keep.h"
 #include "strata/options.h"
 #include "strata/read_view.h"
 #include "strata/record.h"
@@ -137,8 +138,8 @@ class Db {
   // Closes the store. Call Close() first to learn of errors.
   virtual ~Db() = default;
 
-  // --- Reads. A compacted or future revision is OutOfRange; 0 is the current
-  // revision. ---
+  // --- Reads. A future revision is OutOfRange, and so is a compacted one
+  // unless it is kept (see Keep); 0 is the current revision. ---
 
   // Returns the key's value at `revision`, or nullopt if it did not exist.
   virtual StatusOr<std::optional<Record>> Get(std::string_view key,
@@ -166,8 +167,8 @@ class Db {
   StatusOr<ReadView> NewViewAt(Timestamp time) const;
 
   // Returns the puts and deletes of `key`, newest first. After a compaction the
-  // oldest entry is the value that the key had at the compacted revision, if
-  // any.
+  // oldest entry is the value that the key had at its oldest readable revision,
+  // if any.
   virtual StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options = {});
   // Errors are reported by ChangeIterator::status().
@@ -327,6 +328,43 @@ class Db {
   // whichever is smaller. The default, and a Client of etcd, read the range at
   // both revisions. Errors are reported by DiffIterator::status().
   virtual DiffIterator Diff(const DiffOptions& options) const;
+
+  // --- Kept history ---
+  //
+  // The versions that a rule covers survive compactions. Get, GetWithDeadline,
+  // views, iterators, History, Changes and Diff read them; Range, Txn and Watch
+  // are etcd's calls, and do not. A read that is not covered fails with
+  // Reason::kCompacted, and its hint says why. A view does not hold a kept
+  // revision. For a kept time, RevisionAt returns a revision at which the kept
+  // keys had the same state.
+  //
+  // On a Client all but Gaps need root. Keep, RemoveKeepRule and Purge fail
+  // with Reason::kKeepUnsupported while a member is etcd or a Strata
+  // before 1.2.
+
+  // Adds or replaces the rule of a prefix. It is stored with the data, and
+  // covers all history that is still readable. A shorter rule discards
+  // immediately.
+  virtual Status Keep(const KeepRule& rule);
+  // Its keys then follow the next shorter prefix. NotFound if there is no rule.
+  virtual Status RemoveKeepRule(std::string_view prefix);
+  // In the order of the prefixes.
+  virtual StatusOr<std::vector<KeptPrefix>> ListKeepRules() const;
+  // Lists the selected keys that cannot be read at a revision, in key order.
+  // After kGapsMax results, continue at the last one's `end`.
+  virtual StatusOr<std::vector<HistoryGap>> Gaps(
+      const GapOptions& options) const;
+
+  // Forgets the past versions of some keys, and then erases as EraseCompacted
+  // does. Deleted keys seem never to have existed. A current value stays, and
+  // its key is a gap before it; Changes omits what was purged.
+  //
+  // To etcd's calls this is a compaction of all history, but the calls above
+  // read that of the other keys until Compact takes it. ResourceExhausted,
+  // without any effect, if the disk has no space to save it. After an error,
+  // call it again.
+  virtual StatusOr<EraseResult> Purge(const PurgeRequest& request,
+                                      const EraseWatch& progress = nullptr);
 
  private:
   // Expires with this object, which tells the default views that it is gone. A

@@ -8,7 +8,7 @@
 
 #include "strata/types.h"
 
-// The progress and the result of Db::EraseCompacted.
+// The progress and the result of Db::EraseCompacted and Db::Purge.
 namespace strata {
 
 // In this order, for each member.
@@ -38,6 +38,7 @@ struct Remnant {
     kLog,          // the log of the backend "mem", which is its only storage
     kArchive,      // the continuous backup
     kReplication,  // the storage of a plug-in, such as PostgreSQL's tables
+    kKept,         // kept history, which only Db::Purge removes
   };
 
   Kind kind = Kind::kMember;

@@ -18,7 +18,7 @@ namespace strata {
 // The prefix applies to all reads and writes, to watches, and to the keys
 // of a lease, and so to the recipes too: a lock in `zoo` differs from the lock
 // of the same name in `db`. An open-ended range stops at the end of the prefix.
-// Revisions are those of the whole store.
+// So do rules and purges. Revisions are those of the whole store.
 //
 // Compact, Snapshot, Shrink, EraseCompacted, Refresh, Leases and GetStats
 // (except for `keys`) concern the whole store. Close does nothing. The result

@@ -71,6 +71,8 @@ enum class Reason {
   kTimesUnsupported = 26,
   // A server or a member of its cluster does not support keys with a TTL.
   kDeadlinesUnsupported = 27,
+  // The same for rules that keep history, and for purges.
+  kKeepUnsupported = 28,
   // A condition of Transaction::Require, such as a lock, does not hold.
   kRequirementFailed = 70,
 

@@ -50,7 +50,7 @@ struct WatchedChange {
   std::optional<Record> prev;
   // When the revision was requested, in whole microseconds, by the clock of the
   // member that received the request. Unset if etcd or Strata 1.0 wrote or sent
-  // it, and for a live key whose revision has been compacted.
+  // it, or if a release before 1.2 has compacted its revision.
   std::optional<Timestamp> time = std::nullopt;
   // Who was logged in. Empty without a `time` or a login, and for an expiry.
   std::string user = {};

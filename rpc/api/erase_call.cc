@@ -27,7 +27,7 @@ bool DecodeRemnant(std::string_view bytes, Remnant* remnant) {
   for (wire::Field field; reader.Next(&field);) {
     if (field.number == 1) {
       remnant->kind =
-          field.varint <= static_cast<uint64_t>(Remnant::Kind::kReplication)
+          field.varint <= static_cast<uint64_t>(Remnant::Kind::kKept)
               ? static_cast<Remnant::Kind>(field.varint)
               : Remnant::Kind::kFiles;
     }

@@ -13,10 +13,16 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/store/past_changes.h"
+#include "engine/store/past_range.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "proto/kv.pb.h"
+#include "rpc/api/encode.h"
+#include "rpc/api/header.h"
+#include "rpc/api/keep_call.h"
 #include "server/errors.h"
 #include "server/load/budget.h"
+#include "server/state/convert.h"
 
 namespace strata::rpc {
 namespace {
@@ -51,10 +57,13 @@ class HistoryRead {
   // Does a bounded amount of work. Returns true when the response is complete.
   StatusOr<bool> Step() {
     if (method_ == kChangesMethod) return ReadChanges();
-    RETURN_IF_ERROR(method_ == kKeyHistoryMethod ? ReadKey() : ReadTime());
+    RETURN_IF_ERROR(method_ == kKeyHistoryMethod ? ReadKey()
+                    : method_ == kGapsMethod     ? ReadGaps()
+                                                 : ReadTime());
     return true;
   }
   std::string* response() { return &response_; }
+  uint64_t bytes() const { return response_.size(); }
 
  private:
   Status ReadTime() {
@@ -63,6 +72,21 @@ class HistoryRead {
                      engine::BoundsAt(*store_->Pin()->keyspace(), time,
                                       node_->CheckedWallNow()));
     response_ = EncodeTimeBounds(bounds);
+    return Status::Ok();
+  }
+
+  Status ReadGaps() {
+    const auto reader = store_->Pin();
+    engine::PastReader past(*reader);
+    GapList list = {.oldest =
+                        past.kept().used() ? past.kept().oldest() : Revision()};
+    const size_t max =
+        call_.limit > 0 ? std::min<size_t>(call_.limit, kGapsMax) : kGapsMax;
+    ASSIGN_OR_RETURN(
+        list.gaps,
+        past.Gaps(engine::keep::KeySpan::Of({call_.key, call_.range_end}),
+                  call_.after, max));
+    response_ = list.Encode();
     return Status::Ok();
   }
 
@@ -89,7 +113,8 @@ class HistoryRead {
           "ChangesOptions::after must not be greater than "
           "ChangesOptions::until");
     }
-    if (call_.after < store_->compact_revision()) return errors::Compacted();
+    RETURN_IF_ERROR(engine::CheckChangesAfter(
+        *store_, {call_.key, call_.range_end}, call_.after));
     changes_.emplace(KeyRange{call_.key, call_.range_end}, call_.prev_kv,
                      engine::PastChanges::Position{call_.after, call_.taken});
     return Status::Ok();
@@ -154,6 +179,43 @@ class HistoryRead {
   std::string response_;
 };
 
+// Like HistoryRead.
+class KeptRangeRead {
+ public:
+  KeptRangeRead(server::Node* node, const RangeRequest& request)
+      : node_(node), range_(request) {}
+
+  StatusOr<bool> Step() {
+    ASSIGN_OR_RETURN(const bool done, range_.Step(*node_->store()->Pin()));
+    if (done)
+      response_ = EncodeRangeResponse(CurrentHeader(node_), range_.Take());
+    return done;
+  }
+  std::string* response() { return &response_; }
+  uint64_t bytes() const {
+    return range_.bytes() + range_.keys() * sizeof(std::string);
+  }
+
+ private:
+  server::Node* const node_;
+  engine::PastRange range_;
+  std::string response_;
+};
+
+RangeRequest WithOwnFields(const etcdserverpb::RangeRequest& request) {
+  RangeRequest range = server::FromProto(request);
+  const auto& fields =
+      etcdserverpb::RangeRequest::GetReflection()->GetUnknownFields(request);
+  for (int i = 0; i < fields.field_count(); ++i) {
+    const google::protobuf::UnknownField& field = fields.field(i);
+    if (field.type() != google::protobuf::UnknownField::TYPE_VARINT) continue;
+    if (field.number() == int{kUncountedField})
+      range.uncounted = field.varint() != 0;
+    if (field.number() == int{kMaxBytesField}) range.max_bytes = field.varint();
+  }
+  return range;
+}
+
 StatusOr<server::Access> AccessToHistory(server::Node* node,
                                          const server::Credentials& credentials,
                                          std::string_view method,
@@ -162,39 +224,31 @@ StatusOr<server::Access> AccessToHistory(server::Node* node,
   if (method == kRevisionAtMethod) return access;
   if (call.key.empty()) return errors::EmptyKey();
   RETURN_IF_ERROR(access.CheckRead(
-      {call.key, method == kChangesMethod ? call.range_end : ""}));
+      {call.key, method == kKeyHistoryMethod ? "" : call.range_end}));
   return access;
 }
 
-StatusOr<bool> ChargedHistoryStep(HistoryRead* read,
-                                  server::CallBudget* budget) {
+template <typename Read>
+StatusOr<bool> ChargedHistoryStep(Read* read, server::CallBudget* budget) {
   if (budget == nullptr) return read->Step();
   if (budget->cancelled()) return Status(Code::kCanceled, "context canceled");
   ASSIGN_OR_RETURN(const bool complete, read->Step());
-  const uint64_t cost = budget->CostOf(read->response()->size(), /*keys=*/0);
+  const uint64_t cost = budget->CostOf(read->bytes(), /*keys=*/0);
   RETURN_IF_ERROR(budget->CheckSize(cost));
   RETURN_IF_ERROR(budget->Reserve(cost));
   return complete;
 }
 
-}  // namespace
-
-void AnswerHistory(server::Node* node, server::ReadPool* pool,
-                   const server::Credentials& credentials,
-                   std::string_view method, const HistoryCall& call,
-                   const Reply& reply) {
+// `read` is shared only because a std::function must be copyable.
+template <typename Read>
+void RunInSlices(server::Node* node, server::ReadPool* pool,
+                 server::CallBudget* budget, const std::shared_ptr<Read>& read,
+                 const server::Access& checked, const Reply& reply) {
   using Next = server::ReadPool::Next;
-  StatusOr<server::Access> access =
-      AccessToHistory(node, credentials, method, call);
-  if (!access.ok()) return reply(access.status());
-  server::CallBudget* const budget = credentials.budget;
-  // Shared only because a std::function must be copyable.
-  const auto read = std::make_shared<HistoryRead>(node, method, call,
-                                                  HistoryBytesMax(budget));
   pool->Add(budget == nullptr ? nullptr : budget->account(),
-            [node, budget, read, checked = std::move(*access), reply] {
+            [node, budget, read, checked, reply] {
               if (budget != nullptr && !budget->cancelled() &&
-                  read->response()->empty() && !budget->WithinShare()) {
+                  read->bytes() == 0 && !budget->WithinShare()) {
                 return Next::kWait;
               }
               const auto complete = ChargedHistoryStep(read.get(), budget);
@@ -206,6 +260,33 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
                                 : StatusOr<std::string>(status));
               return Next::kDone;
             });
+}
+
+}  // namespace
+
+void AnswerHistory(server::Node* node, server::ReadPool* pool,
+                   const server::Credentials& credentials,
+                   std::string_view method, const HistoryCall& call,
+                   const Reply& reply) {
+  const auto access = AccessToHistory(node, credentials, method, call);
+  if (!access.ok()) return reply(access.status());
+  RunInSlices(node, pool, credentials.budget,
+              std::make_shared<HistoryRead>(
+                  node, method, call, HistoryBytesMax(credentials.budget)),
+              *access, reply);
+}
+
+void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
+                     const server::Credentials& credentials,
+                     const etcdserverpb::RangeRequest& request,
+                     const Reply& reply) {
+  const auto access =
+      AccessToHistory(node, credentials, kKeptRangeMethod,
+                      {.key = request.key(), .range_end = request.range_end()});
+  if (!access.ok()) return reply(access.status());
+  RunInSlices(node, pool, credentials.budget,
+              std::make_shared<KeptRangeRead>(node, WithOwnFields(request)),
+              *access, reply);
 }
 
 }  // namespace strata::rpc

@@ -17,6 +17,12 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
                    const server::Credentials& credentials,
                    std::string_view method, const HistoryCall& call,
                    const Reply& reply);
+// The same for kKeptRangeMethod. REQUIRES: `request` is valid, and has a
+// revision
+void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
+                     const server::Credentials& credentials,
+                     const etcdserverpb::RangeRequest& request,
+                     const Reply& reply);
 
 }  // namespace strata::rpc
 

@@ -203,16 +203,17 @@ StatusOr<std::string> ReadListedDeadlines(
         std::to_string(kMaxDeadlineKeys) + " keys");
   }
   std::string response = EncodeRangeResponse(CurrentHeader(node), {});
+  const auto reader = node->store()->Pin();
   for (const std::string_view key : keys) {
     if (key.empty()) return errors::EmptyKey();
     RETURN_IF_ERROR(access.CheckRead({.key = key}));
     ASSIGN_OR_RETURN(const std::optional<Timestamp> deadline,
-                     node->store()->ReadDeadline(key, revision));
+                     engine::ReadPastDeadline(*reader, key, revision));
     wire::AppendInt(
         &response, kDeadlineField,
         deadline ? Duration(deadline->time_since_epoch()).count() : 0);
   }
-  if (!node->store()->Pin()->has_deadlines()) {
+  if (!reader->has_deadlines()) {
     wire::AppendUint(&response, kNoDeadlinesField, 1);
   }
   RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
@@ -362,6 +363,18 @@ UnaryMethod KvService::History(const char* method) {
          std::move(reply));
   };
   return {.path = method, .call = std::move(call)};
+}
+
+void KvService::KeptRange(const server::Credentials& credentials,
+                          etcdserverpb::RangeRequest* request, Reply reply) {
+  if (request->revision() <= 0 || !server::CheckRange(*request).ok())
+    return Range(credentials, request, std::move(reply));
+  auto answer = [node = node_, pool = pool_, credentials,
+                 request](const Reply& send) {
+    AnswerKeptRange(node, pool.get(), credentials, *request, send);
+  };
+  Read(request, request->serializable(), credentials.origin, std::move(answer),
+       std::move(reply));
 }
 
 void KvService::GetWithDeadline(const server::Credentials& credentials,

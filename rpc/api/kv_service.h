@@ -44,6 +44,9 @@ class KvService {
   // See rpc/api/deadline_call.h.
   void GetWithDeadline(const server::Credentials& credentials,
                        etcdserverpb::RangeRequest* request, Reply reply);
+  // See rpc/api/keep_call.h.
+  void KeptRange(const server::Credentials& credentials,
+                 etcdserverpb::RangeRequest* request, Reply reply);
   // The method of rpc/api/diff_call.h.
   UnaryMethod Diff();
   // A method of rpc/api/history_call.h.

@@ -260,7 +260,9 @@ void HttpLeaderClient::Release(
                 std::ranges::count(response->headers, KnowsNewVoters()) > 0,
             .has_cluster_version = !versions->cluster.empty(),
             .keeps_deadlines =
-                std::ranges::count(response->headers, KeepsDeadlines()) > 0});
+                std::ranges::count(response->headers, KeepsDeadlines()) > 0,
+            .keeps_history =
+                std::ranges::count(response->headers, KeepsHistory()) > 0});
       });
 }
 

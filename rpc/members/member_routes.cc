@@ -283,6 +283,7 @@ std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
                                   node->membership().cluster_version}));
                          versions.headers.push_back(KnowsNewVoters());
                          versions.headers.push_back(KeepsDeadlines());
+                         versions.headers.push_back(KeepsHistory());
                          return versions;
                        }),
       BodilessGetRoute(

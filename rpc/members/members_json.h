@@ -30,6 +30,10 @@ inline HttpRequest::Header KnowsNewVoters() {
 inline HttpRequest::Header KeepsDeadlines() {
   return {"X-Strata-Keeps", "deadlines"};
 }
+// And for rules that keep history.
+inline HttpRequest::Header KeepsHistory() {
+  return {"X-Strata-Keeps-History", "rules"};
+}
 std::string EncodeVersionsJson(const Versions& versions);
 StatusOr<Versions> DecodeVersionsJson(std::string_view json);
 

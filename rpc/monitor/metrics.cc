@@ -10,6 +10,8 @@
 #include "base/bytes.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
+#include "engine/keyspace/kept_state.h"
+#include "engine/store/pinned_reader.h"
 #include "proto/rpc.pb.h"
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
@@ -393,6 +395,20 @@ void AddOurOwn(const server::NodeStats& stats, server::Node* node,
   out->Gauge("strata_backend_compression_saved_bytes",
              "Bytes that compression saves; they count toward the quota.",
              node->store()->Sizes().saved_bytes);
+  const auto reader = node->store()->Pin();
+  const engine::KeptState kept(*reader->keyspace());
+  const std::vector<KeptPrefix> rules = kept.ListRules();
+  out->Gauge(
+      "strata_kept_history_bytes",
+      "Compressed size in bytes of the history that is kept past compactions.",
+      kept.progress().Total().bytes);
+  out->Gauge("strata_kept_rules_cut_short",
+             "Number of rules that keep less than their age, because of their "
+             "budget or a full disk.",
+             std::ranges::count(rules, true, &KeptPrefix::cut_short));
+  out->Gauge("strata_kept_rules_with_gap",
+             "Number of rules whose history has lost versions on this member.",
+             std::ranges::count(rules, true, &KeptPrefix::lost));
 }
 
 void AddCertificates(const CertificateMonitor& certificates, Families* out) {

@@ -21,7 +21,8 @@ constexpr size_t kSummaryNumbers = 7;  // without `removed`
 bool MayBeWrite(const Command& command) {
   const auto* request =
       std::get_if<etcdserverpb::InternalRaftRequest>(&command);
-  if (request != nullptr && ChangesLimits(*request)) return true;
+  if (request != nullptr && (ChangesLimits(*request) || ChangesKept(*request)))
+    return true;
   return request != nullptr && !request->has_v2() && !request->has_range() &&
          !request->has_compaction() && !request->has_alarm() &&
          !request->has_lease_checkpoint() && !request->has_authenticate() &&

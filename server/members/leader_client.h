@@ -22,6 +22,7 @@ struct MemberRelease {
   bool knows_new_voters = false;
   bool has_cluster_version = true;
   bool keeps_deadlines = false;  // Strata 1.1 or later
+  bool keeps_history = false;    // 1.2 or later
 };
 
 // A lease as its leader knows it.

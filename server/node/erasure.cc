@@ -5,6 +5,8 @@
 #include <string>
 
 #include "base/mutex.h"
+#include "engine/keyspace/kept_state.h"
+#include "engine/store/pinned_reader.h"
 #include "server/directory/snapshotter.h"
 #include "server/members/member_context.h"
 #include "server/node/leftovers.h"
@@ -187,6 +189,16 @@ Status Erasure::Finish(const ArchiveOptions& archive) {
                                        DataPaths(options).wal +
                                        "; save a snapshot, and restore it into "
                                        "a new directory"});
+  }
+  if (engine::KeptState(*deps_.store->Pin()->keyspace())
+          .progress()
+          .Total()
+          .versions > 0) {
+    remnants.push_back(
+        {.kind = Remnant::Kind::kKept,
+         .description = "kept history has the versions that rules cover, or "
+                        "that a purge has saved; `stratactl purge` or the "
+                        "library's purge removes those of a key"});
   }
   if (!archive.url.empty()) {
     remnants.push_back(ArchiveRemnant(archive, world.loop->WallNow()));

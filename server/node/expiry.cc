@@ -35,7 +35,7 @@ Expiry::Expiry(MemberContext* member, engine::Store* store,
       proposals_(proposals),
       auth_(auth),
       had_deadlines_(store->deadlines()->count() > 0),
-      support_(member),
+      support_(member, Feature::kDeadlines),
       expirer_(
           {.loop = member->world.loop,
            .wall = &member->wall,
@@ -165,7 +165,7 @@ void Expiry::AdmitCaughtUp(etcdserverpb::InternalRaftRequest* request,
   if (!shares_ttl) return next(Status::Ok());
   request->mutable_header()->set_strata_deadline_count(expirer_.count());
   if (log.changes_members) return support_.Check(std::move(next));
-  next(proposals_->replicator()->CheckDeadlinesKept());
+  next(proposals_->replicator()->CheckSupport(Feature::kDeadlines));
 }
 
 }  // namespace strata::server

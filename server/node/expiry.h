@@ -7,7 +7,7 @@
 #include "base/status.h"
 #include "proto/raft_internal.pb.h"
 #include "server/auth/auth.h"
-#include "server/members/deadline_support.h"
+#include "server/members/feature_support.h"
 #include "server/members/member_context.h"
 #include "server/node/clock_poller.h"
 #include "server/node/expirer.h"
@@ -58,7 +58,7 @@ class Expiry {
   mutable std::atomic<bool> replayed_ = false;
   // The store has every entry that was committed before this.
   std::atomic<Time> caught_up_to_ = Time::min();
-  DeadlineSupport support_;
+  FeatureSupport support_;
   ClockPoller clocks_{member_, proposals_};
   Expirer expirer_;
 };

@@ -14,6 +14,7 @@
 #include "server/errors.h"
 #include "server/members/event_log.h"
 #include "server/node/expirer.h"
+#include "server/node/keeper.h"
 #include "server/state/command.h"
 #include "server/state/quota.h"
 #include "server/stats/describe_request.h"
@@ -72,6 +73,7 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
       proposals_(parts.proposals),
       peers_(parts.peers),
       expirer_(parts.expirer),
+      keeper_(parts.keeper),
       callers_(parts.callers),
       times_(&member->counters.request_times),
       max_memtable_bytes_(member->options.max_memtable_bytes),
@@ -89,10 +91,11 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                              member->options.persist_lease_checkpoints,
                          .hook = member->world.apply_hook,
                          .tenants = parts.tenants},
-               [compactions = parts.compactions,
+               [compactions = parts.compactions, keeper = parts.keeper,
                 logger = member->world.logger](Revision revision) {
                  logger->Info("finished scheduled compaction",
                               {{"compact-revision", revision.value()}});
+                 keeper->Notice();
                  compactions->Finished(revision);
                }),
       applied_(member, store_),
@@ -403,6 +406,7 @@ void MemberMachine::InstallSnapshot(const raft::Snapshot& snapshot,
         if (installed.ok()) {
           applier_.ForgetDamage();
           expirer_->Notice();
+          keeper_->Notice();
           callers_->KeepLeases([this](LeaseId id) {
             return store_->leases().Find(id).has_value();
           });

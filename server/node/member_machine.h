@@ -34,6 +34,7 @@
 namespace strata::server {
 
 class Expirer;       // server/node/expirer.h
+class Keeper;        // server/node/keeper.h
 class CallerLedger;  // server/callers/ledger.h
 
 // The state machine: applies entries to the store, responds to their proposers,
@@ -55,6 +56,7 @@ class MemberMachine final : public ReplicatedMachine {
     NewVoters* new_voters = nullptr;
     Tenants* tenants = nullptr;
     Expirer* expirer = nullptr;
+    Keeper* keeper = nullptr;
     CallerLedger* callers = nullptr;
   };
 
@@ -151,6 +153,7 @@ class MemberMachine final : public ReplicatedMachine {
   Proposals* const proposals_;
   Peers* const peers_;
   Expirer* const expirer_;
+  Keeper* const keeper_;
   CallerLedger* const callers_;
   RequestTimes* const times_;
   const uint64_t max_memtable_bytes_;

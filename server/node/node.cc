@@ -145,6 +145,7 @@ NodeImpl::NodeImpl(std::unique_ptr<MemberContext> member,
                                .new_voters = &new_voters_,
                                .tenants = &tenants_,
                                .expirer = expiry_.expirer(),
+                               .keeper = &keeper_,
                                .callers = &callers_}),
       workers_(member_.get(), store_.store.get(), &proposals_, &own_requests_,
                expiry_.clocks()),
@@ -212,6 +213,7 @@ Status NodeImpl::Start(DataDir dir) {
     return caught_up.status();
   }
   if (*caught_up) expiry_.SetReplayed();
+  keeper_.Start();
   // A replicator may report its term only once it has started.
   const Term term = std::max(replication().term, dir.hard_state.term);
   member_->world.logger->Info(
@@ -394,6 +396,7 @@ NodeStats NodeImpl::stats() const {
 }
 
 Status NodeImpl::Stop() {
+  keeper_.Stop();
   expiry_.Stop();
   member_->space->Stop();
   replicators_.Stop();

@@ -31,6 +31,7 @@ namespace strata::server {
 class CallerLedger;  // server/callers/ledger.h
 class Erasure;       // server/node/erasure.h
 class Expirer;       // server/node/expirer.h
+class Keeper;        // server/node/keeper.h
 class RequestTimes;  // server/stats/request_times.h
 class Tenants;       // server/tenants/tenants.h
 
@@ -180,6 +181,7 @@ class Node {
   virtual engine::Store* store() = 0;  // reads only
   // A read of the current revision must wait for it, after ReadIndex.
   virtual Expirer* expirer() = 0;
+  virtual Keeper* keeper() = 0;  // rules and purges
   // The time by which history ages, as Loop::WallNow. None while it has to be
   // compared with the other members' clocks. Any thread.
   virtual std::optional<int64_t> CheckedWallNow() const = 0;

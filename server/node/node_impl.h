@@ -19,6 +19,7 @@
 #include "server/members/peers.h"
 #include "server/members/publisher.h"
 #include "server/node/expiry.h"
+#include "server/node/keeper.h"
 #include "server/node/lease_requests.h"
 #include "server/node/member_machine.h"
 #include "server/node/member_store.h"
@@ -46,6 +47,7 @@ namespace strata::server {
 //   lease_requests      lease queries to the leader, through leader_questions
 //   auth                users, roles, and logins (server/auth/)
 //   expiry              puts with a TTL, and the deletes that end them
+//   keeper              the rules that keep history, and purges
 //   tenants             limits, and the usage of prefixes (server/tenants/)
 //   own_requests        the member's internal requests
 //   workers             background work
@@ -151,6 +153,7 @@ class NodeImpl final : public Node {
   Auth* auth() override { return auth_.get(); }
   engine::Store* store() override { return store_.store.get(); }
   Expirer* expirer() override { return expiry_.expirer(); }
+  Keeper* keeper() override { return &keeper_; }
   std::optional<int64_t> CheckedWallNow() const override {
     return expiry_.clocks()->CheckedWallNow();
   }
@@ -197,6 +200,8 @@ class NodeImpl final : public Node {
   const std::unique_ptr<engine::WatchHub> watch_hub_;
   OwnRequests own_requests_;
   Expiry expiry_{member_.get(), store_.store.get(), &proposals_, auth_.get()};
+  Keeper keeper_{member_.get(), store_.store.get(), &proposals_, auth_.get(),
+                 expiry_.clocks()};
   Publisher publisher_;
   Lessor lessor_;
   LeaseRequests lease_requests_;

@@ -108,7 +108,7 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
 // A halted member would never apply the request, so it proposes nothing.
 StatusOr<ApplyResult> Proposals::ReplyWhenHalted(
     const etcdserverpb::InternalRaftRequest& request) const {
-  if (!request.has_alarm() || ChangesLimits(request) ||
+  if (!request.has_alarm() || ChangesLimits(request) || ChangesKept(request) ||
       request.alarm().action() != etcdserverpb::AlarmRequest::GET) {
     return member_->damage.HaltedError(
         capabilities().shares_log ? Code::kUnavailable : Code::kDataLoss);

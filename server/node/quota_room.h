@@ -25,11 +25,11 @@ class QuotaRoom {
 
   // The quota counts live data, including unflushed data, not the file's size.
   // `memtable_bytes` is the store's current memtable_bytes(). Compressed rows
-  // count with their uncompressed size.
+  // count with their uncompressed size, and kept history has its own budget.
   static uint64_t Used(const engine::Store& store, uint64_t memtable_bytes) {
     const engine::BackendSizes sizes = store.Sizes();
-    return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes +
-           memtable_bytes;
+    return sizes.in_use_bytes - sizes.pending_bytes + sizes.saved_bytes -
+           sizes.kept_bytes + memtable_bytes;
   }
 
   // How many bytes may be added.

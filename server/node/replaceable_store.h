@@ -93,6 +93,13 @@ class ReplaceableStore : public engine::Store {
       const DeleteRangeRequest& request) override;
   StatusOr<TxnResult> Txn(const TxnRequest& request) override;
   Status Compact(Revision revision, std::function<void()> done) override;
+  Status ChangeKept(const engine::keep::KeepChange& change, Revision purge_at,
+                    const std::function<void()>& done) override {
+    return current_->ChangeKept(change, purge_at, done);
+  }
+  Revision retained_revision() const override {
+    return get()->retained_revision();
+  }
   void AfterCompactions(const std::function<void()>& done) override {
     current_->AfterCompactions(done);
   }

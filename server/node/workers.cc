@@ -38,7 +38,7 @@ void Workers::StartCompactor() {
                             member_->world.logger)]() mutable {
             const std::optional<int64_t> now = clocks->CheckedWallNow();
             const Revision keep = now ? age.OldestToKeep(*now) : Revision();
-            return keep > std::max(store->compact_revision(), Revision(1))
+            return keep > std::max(store->retained_revision(), Revision(1))
                        ? keep
                        : Revision();
           }},

@@ -16,6 +16,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "raft/types.h"
+#include "server/feature.h"
 #include "server/space/space_claim.h"
 #include "server/state/apply_result.h"
 #include "snapshot/snap_file.h"
@@ -181,9 +182,10 @@ class Replicator {
   // Why the members, the leader and the version can never be changed on
   // request, or OK. Any thread.
   virtual Status CheckReconfigurable() const { return Status::Ok(); }
-  // The refusal of a put with a TTL, if one of LiveMembers would drop it. Any
-  // thread.
-  virtual Status CheckDeadlinesKept() const { return Status::Ok(); }
+  // The refusal of a feature that one of LiveMembers lacks. Any thread.
+  virtual Status CheckSupport(Feature /*feature*/) const {
+    return Status::Ok();
+  }
   // Reads the log's own clock, in nanoseconds since 1970; 0 if it has none. On
   // the loop, one call at a time. After Stop, `done` may never be called.
   virtual void ReadClock(

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "engine/keep/coding.h"
+#include "engine/keep/policy.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
 #include "server/state/command.h"
@@ -94,12 +96,7 @@ StatusOr<ApplyResult> Applier::Dispatch(
   if (request.has_delete_range()) {
     return DeleteRange(FromProto(request.delete_range()), waiter);
   }
-  if (request.has_compaction()) {
-    const Revision revision(request.compaction().revision());
-    RETURN_IF_ERROR(
-        store_->Compact(revision, [this, revision] { compacted_(revision); }));
-    return ApplyResult(CompactResult{store_->revision()});
-  }
+  if (request.has_compaction() || ChangesKept(request)) return Compact(request);
   if (request.has_lease_grant()) return GrantLease(request.lease_grant());
   if (request.has_lease_revoke()) {
     return RevokeLease(LeaseId(request.lease_revoke().id()));
@@ -127,6 +124,23 @@ StatusOr<ApplyResult> Applier::Dispatch(
   }
   RETURN_IF_ERROR(cluster_->Apply(request, store_));
   return ApplyResult();
+}
+
+StatusOr<ApplyResult> Applier::Compact(
+    const etcdserverpb::InternalRaftRequest& request) {
+  const Revision revision(request.compaction().revision());
+  std::function<void()> done;
+  if (compacted_ != nullptr) done = [this, revision] { compacted_(revision); };
+  if (ChangesKept(request)) {
+    const auto change = engine::keep::DecodeRow<engine::keep::KeepChange>(
+        "", request.header().keep_change());
+    if (!change.ok())
+      return InvalidArgumentError("cannot decode the change of kept history");
+    RETURN_IF_ERROR(store_->ChangeKept(*change, revision, done));
+  } else {
+    RETURN_IF_ERROR(store_->Compact(revision, std::move(done)));
+  }
+  return ApplyResult(CompactResult{store_->revision()});
 }
 
 StatusOr<ApplyResult> Applier::Txn(TxnRequest request, Waiter waiter) {

@@ -93,6 +93,9 @@ class Applier {
       const etcdserverpb::InternalRaftRequest& request, LogIndex index,
       Waiter waiter);
 
+  // Also for a change of kept history.
+  StatusOr<ApplyResult> Compact(
+      const etcdserverpb::InternalRaftRequest& request);
   StatusOr<ApplyResult> Txn(TxnRequest request, Waiter waiter);
   StatusOr<ApplyResult> DeleteRange(DeleteRangeRequest request, Waiter waiter);
   StatusOr<ApplyResult> GrantLease(

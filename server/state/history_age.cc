@@ -36,7 +36,7 @@ Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   const Duration jump = std::max(age_, kShortestClockJump);
   const auto before =
       std::exchange(offset_, now.time_since_epoch() - loop_->Now());
-  if (keep <= std::max(bounds->compacted, Revision(1)) ||
+  if (keep <= std::max(store_->retained_revision(), Revision(1)) ||
       (before && *offset_ - *before <= jump)) {
     return keep;
   }

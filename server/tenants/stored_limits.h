@@ -14,6 +14,11 @@ etcdserverpb::InternalRaftRequest LimitRequest(const LimitChange& change);
 inline bool ChangesLimits(const etcdserverpb::InternalRaftRequest& request) {
   return request.has_alarm() && !request.header().limit_change().empty();
 }
+// Whether the request has an engine::keep::KeepChange, which travels in the
+// same way. That of a purge comes with a compaction.
+inline bool ChangesKept(const etcdserverpb::InternalRaftRequest& request) {
+  return !request.header().keep_change().empty();
+}
 
 // Stores the entry's change, and returns all limits. A change that fails has no
 // effect. On the apply thread. REQUIRES: ChangesLimits(request)

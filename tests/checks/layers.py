@@ -40,8 +40,8 @@ MAY_INCLUDE = {
 FOLDERS = {
     "base": ["base", "base/host", "base/loop", "base/posix"],
     "engine": ["engine", "engine/btree/page", "engine/btree", "engine/btree/zstd",
-               "engine/btree/reader", "engine/backends", "engine/index", "engine/keyspace", "engine/work",
-               "engine/store", "engine/watch"],
+               "engine/btree/reader", "engine/backends", "engine/index", "engine/keep", "engine/keyspace",
+               "engine/work", "engine/store", "engine/watch"],
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],

@@ -20,9 +20,7 @@ DEFAULTS = {
     # Neither replicated nor archived.
     "ReadOnlyDb": {"NewLocalView", "GetArchiveStatus", "WaitArchived"},
     # The protocol has no faster form of these.
-    "ClientImpl": {"Get", "Write", "NewLocalView", "Refresh", "GetArchiveStatus", "WaitArchived"},
-    # The record must be copied either way.
-    "PrefixedDb": {"Get"},
+    "ClientImpl": {"Write", "NewLocalView", "Refresh", "GetArchiveStatus", "WaitArchived"},
 }
 
 _CLASS = re.compile(r"\bclass (\w+)(?:\s+final)?\s*(:[^{;]*)?\{")

@@ -22,8 +22,8 @@ constexpr engine::Table kTables[] = {
     engine::Table::kCluster,        engine::Table::kKey,
     engine::Table::kLease,          engine::Table::kMembers,
     engine::Table::kMembersRemoved, engine::Table::kMeta,
-    engine::Table::kDeadlines,      engine::Table::kLimits,
-    engine::Table::kTimes,
+    engine::Table::kDeadlines,      engine::Table::kKept,
+    engine::Table::kLimits,         engine::Table::kTimes,
 };
 
 struct DbStatus {

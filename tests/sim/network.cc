@@ -100,7 +100,8 @@ class SimLeaderClient final : public server::LeaderClient {
           reply(server::MemberRelease{
               .version = node->level().ServerVersion(),
               .knows_new_voters = !network->etcds_.contains(member),
-              .keeps_deadlines = !network->etcds_.contains(member)});
+              .keeps_deadlines = !network->etcds_.contains(member),
+              .keeps_history = !network->etcds_.contains(member)});
         });
   }
   void ReadClock(

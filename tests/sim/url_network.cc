@@ -188,7 +188,8 @@ class UrlLeaderClient final : public server::LeaderClient {
     Ask(member, reply, [](server::Node* node) {
       return server::MemberRelease{.version = node->level().ServerVersion(),
                                    .knows_new_voters = true,
-                                   .keeps_deadlines = true};
+                                   .keeps_deadlines = true,
+                                   .keeps_history = true};
     });
   }
   void HashKv(MemberId member, Revision revision,

@@ -32,6 +32,11 @@ enum class Method {
   kShrink,         // ShrinkProgress
   kErase,          // EraseResult
   kAwaitExpiry,    // of the keys that `write` reads; std::monostate
+  // In these, `write` has the encoded argument, and the reply is
+  // std::monostate.
+  kKeep = 32,       // a KeepRule
+  kRemoveKeepRule,  // a KeepRule
+  kForget,          // a PurgeRequest
 };
 
 struct Request {
@@ -69,6 +74,8 @@ void Fields(auto& io, ArchiveStatus& m) {
 void Fields(auto& io, ShrinkProgress& m) {
   io(m.done, m.file_bytes, m.live_bytes, m.written_bytes);
 }
+void Fields(auto& io, KeepRule& m) { io(m.prefix, m.age, m.max_bytes); }
+void Fields(auto& io, PurgeRequest& m) { io(m.key, m.prefix); }
 void Fields(auto& io, Remnant& m) {
   io(m.kind, m.member, m.description, m.until);
 }

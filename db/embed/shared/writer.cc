@@ -37,6 +37,17 @@ StatusOr<WriteReply> ToReply(StatusOr<server::ApplyResult>* applied) {
       **applied);
 }
 
+Status ChangeKept(const Request& request, NodeDb* db) {
+  Decoder decoder{std::string(request.write)};
+  KeepRule rule;
+  PurgeRequest purge;
+  request.method == Method::kForget ? decoder(purge) : decoder(rule);
+  RETURN_IF_ERROR(decoder.Finish());
+  if (request.method == Method::kForget) return db->Forget(purge);
+  return request.method == Method::kKeep ? db->Keep(rule)
+                                         : db->RemoveKeepRule(rule.prefix);
+}
+
 }  // namespace
 
 Writer::Writer(const std::string& directory, const DbOptions& options,
@@ -236,6 +247,10 @@ std::string Writer::Query(const Request& request) {
       return EncodeReply(db_.GetArchiveStatus());
     case Method::kIsArchived:
       return EncodeReply(IsArchived(Revision(request.argument)));
+    case Method::kKeep:
+    case Method::kRemoveKeepRule:
+    case Method::kForget:
+      return Encode(ChangeKept(request, &db_));
     default:
       return Encode(InternalError("another process has sent an unknown call"));
   }

@@ -33,6 +33,7 @@ constexpr uint64_t kInstanceStops = 4;
 constexpr uint64_t kInstanceUsesServices = 8;
 constexpr uint64_t kInstanceHashesLogins = 16;
 constexpr uint64_t kInstanceKeepsDeadlines = 32;
+constexpr uint64_t kInstanceKeepsHistory = 64;
 
 bool DecodeAnnouncement(std::string_view bytes, snapshot::MemberRecord* record,
                         uint64_t* flags) {
@@ -94,7 +95,7 @@ void Roster::Tick() {
 
 uint64_t Roster::Flags() const {
   return kInstanceHashesLogins | kInstanceKeepsDeadlines |
-         (context_->leading ? kInstanceLeads : 0) |
+         kInstanceKeepsHistory | (context_->leading ? kInstanceLeads : 0) |
          (repeats_.value_or(false) ? kInstanceUsesServices : 0);
 }
 
@@ -300,13 +301,14 @@ std::vector<snapshot::MemberRecord> Roster::List() const {
   return records;
 }
 
-Status Roster::CheckDeadlinesKept() const {
+Status Roster::CheckSupport(Feature feature) const {
+  const uint64_t flag = feature == Feature::kDeadlines ? kInstanceKeepsDeadlines
+                                                       : kInstanceKeepsHistory;
   const MutexLock lock(&mutex_);
   for (const auto& [id, instance] : instances_) {
-    if (id == self_ || (instance.flags & kInstanceKeepsDeadlines) != 0)
-      continue;
-    return errors::DeadlinesUnsupported("instance " + HexId(id.value()) +
-                                        " runs an older Strata");
+    if (id == self_ || (instance.flags & flag) != 0) continue;
+    return Unsupported(
+        feature, "instance " + HexId(id.value()) + " runs an older Strata");
   }
   return Status::Ok();
 }

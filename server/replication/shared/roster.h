@@ -10,6 +10,7 @@
 
 #include "base/mutex.h"
 #include "base/status.h"
+#include "server/feature.h"
 #include "server/log_services.h"
 #include "server/replication/replicator.h"
 #include "server/replication/shared/appender.h"
@@ -51,7 +52,7 @@ class Roster {
 
   // Any thread.
   std::vector<snapshot::MemberRecord> List() const;
-  Status CheckDeadlinesKept() const;
+  Status CheckSupport(Feature feature) const;
   void Describe(ReplicatorStatus* status) const;  // its leader and trouble
 
  private:

@@ -83,8 +83,8 @@ class SharedReplicator final : public Replicator {
   void Stop() override;
   LeaseKeeper* lease_keeper() override { return &leases_; }
   std::vector<snapshot::MemberRecord> LiveMembers() const override;
-  Status CheckDeadlinesKept() const override {
-    return roster_ ? roster_->CheckDeadlinesKept() : Status::Ok();
+  Status CheckSupport(Feature feature) const override {
+    return roster_ ? roster_->CheckSupport(feature) : Status::Ok();
   }
   Status CheckReconfigurable() const override;
   void ReadClock(

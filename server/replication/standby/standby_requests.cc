@@ -40,7 +40,7 @@ Status Prepare(const EntrySource::Batch& batch, LogIndex expected,
 }  // namespace
 
 bool IsQuery(const etcdserverpb::InternalRaftRequest& request) {
-  if (ChangesLimits(request)) return false;
+  if (ChangesLimits(request) || ChangesKept(request)) return false;
   if (request.has_alarm()) {
     return request.alarm().action() == etcdserverpb::AlarmRequest::GET;
   }

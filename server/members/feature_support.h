@@ -1,5 +1,5 @@
-#ifndef STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
-#define STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
+#ifndef STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_
+#define STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_
 
 #include <atomic>
 #include <cstdint>
@@ -12,26 +12,29 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "server/feature.h"
 #include "server/members/leader_client.h"
 #include "server/members/member_context.h"
 
 namespace strata::server {
 
-// Knows whether the other members of a raft cluster keep deadlines. They are
-// asked at the first put with a TTL, and regularly from then on.
+// Knows whether the other members of a raft cluster have a feature. They are
+// asked at its first use, and regularly from then on.
 //
-// Only evidence refuses a put: a member counts as what it last said, and one
-// that has never responded is trusted, because it may never return. If it
-// turns out to be etcd, it drops the deadlines and still applies the deletes.
+// Only evidence refuses a request: a member counts as what it last said, and
+// one that has never responded is trusted, because it may never return. If it
+// turns out to be etcd, it ignores Strata's part of the entry, and applies the
+// rest.
 //
 // Thread-safe.
-class DeadlineSupport {
+class FeatureSupport {
  public:
   using Done = std::function<void(const Status&)>;
 
   // `member` outlives this object.
-  explicit DeadlineSupport(MemberContext* member) : member_(member) {}
-  ~DeadlineSupport() { *stopped_ = true; }
+  FeatureSupport(MemberContext* member, Feature feature)
+      : member_(member), feature_(feature) {}
+  ~FeatureSupport() { *stopped_ = true; }
 
   // Calls `done`, immediately or on the loop, with the refusal or with OK. It
   // waits up to a second for members that have not been asked, or that refused.
@@ -53,6 +56,7 @@ class DeadlineSupport {
   void Decide(bool impatient);
 
   MemberContext* const member_;
+  const Feature feature_;
   // Set under mutex_. Shared with responses, which may outlive this object.
   const std::shared_ptr<std::atomic<bool>> stopped_ =
       std::make_shared<std::atomic<bool>>(false);
@@ -65,4 +69,4 @@ class DeadlineSupport {
 
 }  // namespace strata::server
 
-#endif  // STRATA_SERVER_MEMBERS_DEADLINE_SUPPORT_H_
+#endif  // STRATA_SERVER_MEMBERS_FEATURE_SUPPORT_H_

@@ -1,4 +1,4 @@
-#include "server/members/deadline_support.h"
+#include "server/members/feature_support.h"
 
 #include <algorithm>
 #include <chrono>
@@ -15,7 +15,7 @@ constexpr Duration kSupportPatience = std::chrono::seconds(1);
 
 }  // namespace
 
-void DeadlineSupport::Check(Done done) {
+void FeatureSupport::Check(Done done) {
   const raft::ConfState members = member_->cluster.conf_state();
   MutexLock lock(&mutex_);
   const auto supports = [this](MemberId id) REQUIRES(mutex_) {
@@ -39,7 +39,7 @@ void DeadlineSupport::Check(Done done) {
   });
 }
 
-void DeadlineSupport::Stop() {
+void FeatureSupport::Stop() {
   std::vector<Done> waiting;
   {
     const MutexLock lock(&mutex_);
@@ -49,12 +49,12 @@ void DeadlineSupport::Stop() {
   for (const Done& done : waiting) done(errors::Stopped());
 }
 
-void DeadlineSupport::Poll() {
+void FeatureSupport::Poll() {
   member_->timers.After(kSupportPoll, [this] { Poll(); });
   AskAll();
 }
 
-void DeadlineSupport::AskAll() {
+void FeatureSupport::AskAll() {
   if (*stopped_) return;
   std::vector<MemberId> others = member_->OtherMembers();
   {
@@ -78,8 +78,8 @@ void DeadlineSupport::AskAll() {
   }
 }
 
-void DeadlineSupport::Heard(MemberId id,
-                            const StatusOr<MemberRelease>& release) {
+void FeatureSupport::Heard(MemberId id,
+                           const StatusOr<MemberRelease>& release) {
   {
     const MutexLock lock(&mutex_);
     const auto found = peers_.find(id);
@@ -88,18 +88,21 @@ void DeadlineSupport::Heard(MemberId id,
     peer.asking = false;
     peer.asked = true;
     if (release.ok()) {
+      const bool has = feature_ == Feature::kDeadlines
+                           ? release->keeps_deadlines
+                           : release->keeps_history;
       peer.refusal =
-          release->keeps_deadlines
-              ? Status::Ok()
-              : errors::DeadlinesUnsupported(
-                    "member " + HexId(id.value()) + " runs " +
-                    (release->knows_new_voters ? "an older Strata" : "etcd"));
+          has ? Status::Ok()
+              : Unsupported(feature_,
+                            "member " + HexId(id.value()) + " runs " +
+                                (release->knows_new_voters ? "an older Strata"
+                                                           : "etcd"));
     }
   }
   Decide(false);
 }
 
-void DeadlineSupport::Decide(bool impatient) {
+void FeatureSupport::Decide(bool impatient) {
   std::vector<Done> waiting;
   Status verdict;
   {

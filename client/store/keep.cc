@@ -1,0 +1,62 @@
+#include "client/store/keep.h"
+
+#include <utility>
+
+#include "base/wire.h"
+#include "client/store/codec.h"
+#include "rpc/api/history_call.h"
+
+namespace strata::client {
+
+StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
+                               std::string request) {
+  StatusOr<std::string> response = call(method, std::move(request));
+  if (response.status().code() != Code::kUnimplemented) return response;
+  return UnimplementedError(
+             "the server has no rules or purges: it is etcd, a proxy, or a "
+             "Strata before 1.2")
+      .WithReason(Reason::kKeepUnsupported);
+}
+
+StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
+                                Revision revision, int64_t limit,
+                                bool serializable) {
+  const rpc::HistoryCall request = {.key = range.key,
+                                    .range_end = range.end,
+                                    .after = revision,
+                                    .limit = limit,
+                                    .serializable = serializable};
+  ASSIGN_OR_RETURN(const std::string response,
+                   call(rpc::kGapsMethod, request.Encode()));
+  return rpc::GapList::Decode(response);
+}
+
+Status WithGapHint(const Status& error, const ReadCall& call,
+                   const KeyRange& range, Revision revision,
+                   bool serializable) {
+  if (error.reason() != Reason::kCompacted) return error;
+  const auto list = ListGaps(call, range, revision, 1, serializable);
+  if (!list.ok() || list->oldest == Revision() || list->gaps.empty())
+    return error;
+  return error.WithHint(list->gaps.front().ToString());
+}
+
+StatusOr<RangeResult> ReadPastRange(const ReadCall& call,
+                                    const RangeRequest& request,
+                                    bool serializable) {
+  StatusOr<std::string> recent =
+      call("/etcdserverpb.KV/Range", Encode(request, serializable));
+  if (recent.ok()) return DecodeRange(*std::move(recent));
+  if (recent.status().reason() != Reason::kCompacted) return recent.status();
+  std::string bytes = Encode(request, serializable);
+  wire::AppendNonZero(&bytes, rpc::kUncountedField, request.uncounted ? 1 : 0);
+  wire::AppendNonZero(&bytes, rpc::kMaxBytesField,
+                      static_cast<int64_t>(request.max_bytes));
+  StatusOr<std::string> kept = call(rpc::kKeptRangeMethod, std::move(bytes));
+  if (kept.ok()) return DecodeRange(*std::move(kept));
+  if (kept.status().code() == Code::kUnimplemented) return recent.status();
+  return WithGapHint(kept.status(), call, request.range, request.revision,
+                     serializable);
+}
+
+}  // namespace strata::client

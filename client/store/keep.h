@@ -1,0 +1,34 @@
+#ifndef STRATA_CLIENT_STORE_KEEP_H_
+#define STRATA_CLIENT_STORE_KEEP_H_
+
+#include <string_view>
+#include <vector>
+
+#include "client/store/diff.h"
+#include "rpc/api/keep_call.h"
+
+// Kept history over the network, by the methods of rpc/api/keep_call.h.
+namespace strata::client {
+
+// Calls a method of strata.Keep, and explains the error of a server without it.
+StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
+                               std::string request);
+
+// Unimplemented if a member lacks the method. `limit`: 0 for kGapsMax.
+StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
+                                Revision revision, int64_t limit,
+                                bool serializable);
+
+// gRPC carries no hint. If `error` says that `revision` is compacted, this asks
+// why.
+Status WithGapHint(const Status& error, const ReadCall& call,
+                   const KeyRange& range, Revision revision, bool serializable);
+
+// etcd's Range, and Strata's if the revision is compacted.
+StatusOr<RangeResult> ReadPastRange(const ReadCall& call,
+                                    const RangeRequest& request,
+                                    bool serializable);
+
+}  // namespace strata::client
+
+#endif  // STRATA_CLIENT_STORE_KEEP_H_

@@ -1,0 +1,66 @@
+// The defaults of Db's calls for kept history.
+
+#include "db/keep.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "db/key_bounds.h"
+#include "db/reads.h"
+
+namespace strata {
+namespace {
+
+Status KeepsNothing() {
+  return UnimplementedError("this Db keeps no history past a compaction")
+      .WithReason(Reason::kKeepUnsupported);
+}
+
+}  // namespace
+
+Status Db::Keep(const KeepRule& /*rule*/) { return KeepsNothing(); }
+
+Status Db::RemoveKeepRule(std::string_view /*prefix*/) {
+  return KeepsNothing();
+}
+
+StatusOr<std::vector<KeptPrefix>> Db::ListKeepRules() const {
+  return KeepsNothing();
+}
+
+// NOLINTNEXTLINE(google-default-arguments): see db.h
+StatusOr<EraseResult> Db::Purge(const PurgeRequest& /*request*/,
+                                const EraseWatch& /*progress*/) {
+  return KeepsNothing();
+}
+
+StatusOr<std::vector<HistoryGap>> Db::Gaps(const GapOptions& options) const {
+  api::KeyBounds keys = api::KeyBounds::Of(options);
+  const Status read = api::CheckReadable(
+      *this, keys.begin, std::max(options.revision, Revision(1)));
+  if (read.reason() != Reason::kCompacted) RETURN_IF_ERROR(read);
+  if (read.ok() || keys.empty()) return std::vector<HistoryGap>();
+  ASSIGN_OR_RETURN(const RangeResult now,
+                   Range({.range = {.key = keys.begin}, .count_only = true}));
+  ASSIGN_OR_RETURN(const Revision oldest,
+                   api::FindOldestRevision(*this, keys.begin, now.revision));
+  return std::vector{HistoryGap{.begin = std::move(keys.begin),
+                                .end = std::move(keys.end),
+                                .oldest_revision = oldest}};
+}
+
+StatusOr<EraseResult> api::EraseAfterPurge(Db* db, const EraseWatch& progress) {
+  StatusOr<EraseResult> erased = db->EraseCompacted(progress);
+  if (!erased.ok()) {
+    return erased.status().WithHint(
+        "the purged versions can no longer be read, but may still be in the "
+        "files; purge again");
+  }
+  erased->keeps_deleted_keys = false;
+  std::erase_if(erased->remnants, [](const Remnant& remnant) {
+    return remnant.kind == Remnant::Kind::kKept;
+  });
+  return erased;
+}
+
+}  // namespace strata

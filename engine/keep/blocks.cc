@@ -1,0 +1,199 @@
+#include "engine/keep/blocks.h"
+
+#include <zstd.h>
+#include <zstd_errors.h>
+
+#include <algorithm>
+
+#include "base/shortage.h"
+#include "engine/index/key_record.h"
+#include "engine/index/read_probe.h"
+
+namespace strata::engine::keep {
+namespace {
+
+// The first level whose window spans a block of large values.
+constexpr int kBlockLevel = 3;
+
+// Stores a number as its difference from `base`, which the reader already has.
+void Relative(FieldWriter& write, int64_t& number, int64_t base) {
+  const uint64_t step =
+      static_cast<uint64_t>(number) - static_cast<uint64_t>(base);
+  write(step << 1 ^ (0 - (step >> 63)));
+}
+void Relative(FieldReader& read, int64_t& number, int64_t base) {
+  uint64_t zigzag = 0;
+  read(zigzag);
+  number = static_cast<int64_t>(static_cast<uint64_t>(base) +
+                                (zigzag >> 1 ^ (0 - (zigzag & 1))));
+}
+void Relative(auto& io, ChangeId& id, const ChangeId& base) {
+  int64_t main = id.main.value();
+  Relative(io, main, base.main.value());
+  id.main = Revision(main);
+  io(id.sub);
+}
+
+// What usually repeats is next to the value, so that one match covers both.
+void ItemFields(auto& io, Version& m, const Version& previous) {
+  Relative(io, m.end, previous.begin);
+  Relative(io, m.begin, m.end);
+  Relative(io, m.stamp.micros, previous.stamp.micros);
+  Relative(io, m.deadline_millis, previous.deadline_millis);
+  Relative(io, m.kv.version, previous.kv.version);
+  io(m.deleted);
+  if (m.deleted) {
+    Relative(io, m.delete_stamp.micros, m.stamp.micros);
+    io(m.delete_stamp.user);
+  }
+  io(m.kv.create_revision, m.kv.lease, m.stamp.user, m.kv.key, m.kv.value);
+  m.kv.mod_revision = m.begin.main;
+}
+
+void ItemFields(auto& io, JournalEntry& m, const JournalEntry& previous) {
+  Relative(io, m.id, previous.id);
+  Relative(io, m.micros, previous.micros);
+  io(m.key);
+}
+
+template <typename Item>
+void WriteItems(std::span<const Item> items, std::string* plain) {
+  plain->clear();
+  FieldWriter write(plain);
+  Item previous;
+  for (Item item : items) {
+    ItemFields(write, item, previous);
+    previous = item;
+  }
+}
+
+void AppendChange(uint64_t main, uint32_t sub, std::string* row) {
+  AppendBig64(row, main);
+  row->resize(row->size() + sizeof sub);
+  StoreBig32(row->data() + row->size() - sizeof sub, sub);
+}
+
+}  // namespace
+
+bool Precedes(const Version& a, const Version& b) {
+  if (a.kv.key == b.kv.key) return a.begin > b.begin;
+  if (HeadOf(a.kv.key) != HeadOf(b.kv.key)) return a.kv.key < b.kv.key;
+  return RowKeyOf(kVersionsRow, a.kv.key) < RowKeyOf(kVersionsRow, b.kv.key);
+}
+
+std::string VersionRowKey(std::string_view key, ChangeId begin) {
+  std::string row = RowKeyOf(kVersionsRow, key);
+  AppendChange(~static_cast<uint64_t>(begin.main.value()), ~begin.sub, &row);
+  return row;
+}
+
+std::string JournalRowKey(char kind, ChangeId id) {
+  std::string row(1, kind);
+  AppendChange(id.main.value(), id.sub, &row);
+  return row;
+}
+
+template <typename Item>
+Status Block<Item>::Load(std::string_view key, std::string_view value) {
+  ProbeRead();
+  key_.clear();
+  items_.clear();
+  ASSIGN_OR_RETURN(const BlockRow row, DecodeRow<BlockRow>(key, value));
+  if (row.plain_bytes > kMaxBackendValueBytes) return InvalidRow(key);
+  plain_ = std::make_unique_for_overwrite<char[]>(row.plain_bytes);
+  plain_bytes_ = ZSTD_decompress(plain_.get(), row.plain_bytes,
+                                 row.frame.data(), row.frame.size());
+  if (ZSTD_getErrorCode(plain_bytes_) == ZSTD_error_memory_allocation)
+    return OutOfMemoryError();
+  if (plain_bytes_ != row.plain_bytes) return InvalidRow(key);
+  FieldReader read({plain_.get(), plain_bytes_});
+  items_.reserve(std::clamp<int64_t>(row.count, 0, 4096));
+  for (Item previous; read.more(); previous = items_.back()) {
+    ItemFields(read, items_.emplace_back(), previous);
+  }
+  if (!read.ok() || items_.empty() || std::ssize(items_) != row.count) {
+    items_.clear();
+    return InvalidRow(key);
+  }
+  key_ = key;
+  usage_ = {row.owner, std::ssize(key) + std::ssize(value), row.count};
+  return Status::Ok();
+}
+template class Block<Version>;
+template class Block<JournalEntry>;
+
+BlockEncoder::~BlockEncoder() { ZSTD_freeCCtx(context_); }
+
+StatusOr<std::string> BlockEncoder::Encode(std::span<const Version> items,
+                                           uint64_t owner) {
+  WriteItems(items, &plain_);
+  return Compress(
+      {.owner = owner,
+       .count = std::ssize(items),
+       .oldest = std::ranges::min_element(items, {}, &Version::end)->end.main});
+}
+
+StatusOr<std::string> BlockEncoder::Encode(
+    std::span<const JournalEntry> items) {
+  WriteItems(items, &plain_);
+  return Compress(
+      {.count = std::ssize(items), .oldest = items.front().id.main});
+}
+
+StatusOr<std::string> BlockEncoder::Compress(BlockRow row) {
+  if (context_ == nullptr) context_ = ZSTD_createCCtx();
+  if (context_ == nullptr) return OutOfMemoryError();
+  const size_t bound = ZSTD_compressBound(plain_.size());
+  const auto frame = std::make_unique_for_overwrite<char[]>(bound);
+  const size_t size = ZSTD_compressCCtx(
+      context_, frame.get(), bound, plain_.data(), plain_.size(), kBlockLevel);
+  if (ZSTD_isError(size) != 0) return OutOfMemoryError();
+  row.plain_bytes = plain_.size();
+  row.frame = {frame.get(), size};
+  return EncodeRow(row);
+}
+
+Status VersionCursor::Seek(std::string_view key, ChangeId at) {
+  const Version wanted = {.kv = {.key = key}, .begin = at};
+  const std::vector<Version>& items = block_.items();
+  if (get() == nullptr || Precedes(wanted, items.front()) ||
+      Precedes(items.back(), wanted)) {
+    row_->Seek(VersionRowKey(key, at));
+    RETURN_IF_ERROR(Enter());
+    if (get() == nullptr) return Status::Ok();
+  }
+  at_ = std::ranges::lower_bound(items, wanted, Precedes) - items.begin();
+  return get() != nullptr ? Status::Ok() : InvalidRow(block_.key());
+}
+
+Status VersionCursor::Next() {
+  if (++at_ < block_.items().size()) return Status::Ok();
+  row_->Next();
+  return Enter();
+}
+
+Status VersionCursor::Enter() {
+  at_ = SIZE_MAX;
+  if (!row_->Valid() || !row_->key().starts_with(kVersionsRow))
+    return row_->status();
+  at_ = 0;
+  if (row_->key() == block_.key()) return Status::Ok();
+  ++blocks_read_;
+  return block_.Load(row_->key(), row_->value());
+}
+
+Status ForEachJournalEntry(
+    const View& view, Revision after,
+    const std::function<bool(const JournalEntry&)>& visit) {
+  Block<JournalEntry> block;
+  return ForEachRow(view, JournalRowKey(kJournalRow, EndOf(after)),
+                    [&](auto key, auto value) -> StatusOr<bool> {
+                      RETURN_IF_ERROR(block.Load(key, value));
+                      return std::ranges::all_of(
+                          block.items(), [&](const JournalEntry& entry) {
+                            return entry.id.main <= after || visit(entry);
+                          });
+                    });
+}
+
+}  // namespace strata::engine::keep

@@ -1,0 +1,81 @@
+#include "engine/keep/check.h"
+
+#include <algorithm>
+#include <functional>
+
+namespace strata::engine::keep {
+
+Status TableChecker::Add(std::string_view key, std::string_view value) {
+  switch (key.empty() ? '\0' : key.front()) {
+    case kPolicyRow:
+      return DecodeRow<Policy>(key, value).status();
+    case kProgressRow: {
+      ASSIGN_OR_RETURN(stored_, DecodeRow<Progress>(key, value));
+      return Status::Ok();
+    }
+    case kSweepRow:
+      return DecodeRow<Sweep>(key, value).status();
+    case kJournalRow:
+      return AddJournal(key, value);
+    case kSummaryRow:
+      return DecodeRow<TimeSpan>(key, value).status();
+    case kMarkRow: {
+      ASSIGN_OR_RETURN(const Mark mark, DecodeRow<Mark>(key, value));
+      if (key != RowKeyOf(kMarkRow, mark.key)) return InvalidRow(key);
+      counted_.other_bytes += std::ssize(key) + std::ssize(value);
+      return Status::Ok();
+    }
+    case kVersionsRow:
+      return AddVersions(key, value);
+    default:
+      return Status::Ok();  // of a later release
+  }
+}
+
+Status TableChecker::AddVersions(std::string_view key, std::string_view value) {
+  Block<Version> block;
+  RETURN_IF_ERROR(block.Load(key, value));
+  const std::vector<Version>& items = block.items();
+  const auto conflict = [](const Version& a, const Version& b) {
+    return !Precedes(a, b) || (a.kv.key == b.kv.key && b.end > a.begin);
+  };
+  if (VersionRowKey(items.front().kv.key, items.front().begin) <=
+          last_versions_row_ ||
+      VersionRowKey(items.back().kv.key, items.back().begin) != key ||
+      std::ranges::adjacent_find(items, conflict) != items.end()) {
+    return InvalidRow(key);
+  }
+  last_versions_row_ = key;
+  counted_.AddUsage(block.usage());
+  return Status::Ok();
+}
+
+Status TableChecker::AddJournal(std::string_view key, std::string_view value) {
+  Block<JournalEntry> block;
+  RETURN_IF_ERROR(block.Load(key, value));
+  const std::vector<JournalEntry>& items = block.items();
+  if (items.front().id <= counted_.journal_tail ||
+      JournalRowKey(kJournalRow, items.back().id) != key ||
+      std::ranges::adjacent_find(items, std::greater_equal<>(),
+                                 &JournalEntry::id) != items.end()) {
+    return InvalidRow(key);
+  }
+  counted_.journal_tail = items.back().id;
+  counted_.other_bytes += block.usage().bytes;
+  return Status::Ok();
+}
+
+Status TableChecker::Finish() const {
+  const auto text = [](const Usage& usage) {
+    return std::to_string(usage.versions) + " versions in " +
+           std::to_string(usage.bytes) + " bytes";
+  };
+  const Usage found = counted_.Total();
+  const Usage recorded = stored_.Total();
+  if (found.versions == recorded.versions && found.bytes == recorded.bytes)
+    return Status::Ok();
+  return DataLossError("the table of kept history has " + text(found) +
+                       ", but should have " + text(recorded));
+}
+
+}  // namespace strata::engine::keep

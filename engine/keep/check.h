@@ -1,0 +1,36 @@
+#ifndef STRATA_ENGINE_KEEP_CHECK_H_
+#define STRATA_ENGINE_KEEP_CHECK_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+#include "engine/keep/blocks.h"
+
+namespace strata::engine::keep {
+
+// Verifies the rows of Table::kKept: their checksums, the order of all versions
+// and changes, and the recorded sizes. Used by one thread.
+class TableChecker {
+ public:
+  // In key order. DataLoss for a faulty row; the next one may still follow.
+  Status Add(std::string_view key, std::string_view value);
+  // DataLoss if rows are missing.
+  Status Finish() const;
+
+  // The sizes of the valid rows.
+  const Progress& counted() const { return counted_; }
+
+ private:
+  Status AddVersions(std::string_view key, std::string_view value);
+  Status AddJournal(std::string_view key, std::string_view value);
+
+  Progress stored_;
+  Progress counted_;
+  std::string last_versions_row_;
+};
+
+}  // namespace strata::engine::keep
+
+#endif  // STRATA_ENGINE_KEEP_CHECK_H_

@@ -1,0 +1,216 @@
+#include "engine/keep/policy.h"
+
+#include <iterator>
+#include <set>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/strings.h"
+
+namespace strata::engine::keep {
+namespace {
+
+std::string_view PrefixOf(const Region& region) { return region.rule.prefix; }
+
+const Region& NoRegion() {
+  static const Region none;
+  return none;
+}
+
+const Region& ParentOf(const Policy& policy, std::string_view prefix) {
+  return prefix.empty() ? NoRegion()
+                        : policy.RegionOf(prefix.substr(0, prefix.size() - 1));
+}
+
+Region* FindRegion(std::string_view prefix, Policy* policy) {
+  const auto at =
+      std::ranges::lower_bound(policy->regions, prefix, {}, PrefixOf);
+  return at != policy->regions.end() && PrefixOf(*at) == prefix ? &*at
+                                                                : nullptr;
+}
+
+Floor LowerFloor(const Floor& a, const Floor& b) {
+  return a.revision <= b.revision ? a : b;
+}
+
+Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
+  RETURN_IF_ERROR(CheckRule(rule));
+  std::vector<Region>& regions = policy->regions;
+  Region* const old = FindRegion(rule.prefix, policy);
+  if (old != nullptr && !old->removed && old->rule == rule) return Status::Ok();
+  if (old == nullptr && regions.size() >= kKeepRulesMax) {
+    return InvalidArgumentError("a store has at most " +
+                                std::to_string(kKeepRulesMax) +
+                                " rules that keep history, counting recently "
+                                "removed ones; use shorter prefixes");
+  }
+  Region region = {.rule = rule};
+  if (rule.age > Duration::zero()) {
+    const bool has_id = old != nullptr && !old->removed && old->owner != 0;
+    region.owner = has_id ? old->owner : ++policy->last_id;
+    region.floor = LowerFloor(policy->RegionOf(rule.prefix).floor, base);
+  }
+  if (old != nullptr) {
+    *old = std::move(region);
+  } else {
+    regions.insert(std::ranges::lower_bound(
+                       regions, std::string_view(rule.prefix), {}, PrefixOf),
+                   std::move(region));
+  }
+  return Status::Ok();
+}
+
+Status RemoveRule(std::string_view prefix, const Floor& base, Policy* policy) {
+  Region* const region = FindRegion(prefix, policy);
+  if (region == nullptr || region->removed) {
+    return NotFoundError("no rule has the prefix \"" + Printable(prefix, 256) +
+                         '"');
+  }
+  region->removed = true;
+  region->floor = LowerFloor(region->floor, base);
+  return Status::Ok();
+}
+
+// Makes removed regions follow the rules around them. A parent comes first.
+void FollowParents(Policy* policy) {
+  for (auto at = policy->regions.begin(); at != policy->regions.end();) {
+    if (at->removed) {
+      const Region& rule = policy->RuleOf(PrefixOf(*at));
+      at->owner = rule.owner;
+      if (rule.floor.revision > at->floor.revision) at->floor = rule.floor;
+    }
+    const bool needless =
+        at->removed &&
+        at->floor.revision == ParentOf(*policy, PrefixOf(*at)).floor.revision;
+    at = needless ? policy->regions.erase(at) : std::next(at);
+  }
+}
+
+void ApplyTrim(const Trim& trim, const Floor& base, Policy* policy,
+               std::vector<Sweep>* sweeps) {
+  Region* const region = FindRegion(trim.rule.prefix, policy);
+  const Floor floor = LowerFloor(trim.floor, base);
+  if (region == nullptr || region->removed || region->rule != trim.rule ||
+      floor.revision <= region->floor.revision) {
+    return;
+  }
+  sweeps->push_back({.keys = KeySpan::OfPrefix(trim.rule.prefix),
+                     .owner = region->owner,
+                     .after = region->floor.revision,
+                     .until = floor.revision});
+  region->floor = floor;
+  region->cut_short = trim.cut_short;
+}
+
+}  // namespace
+
+KeySpan KeySpan::Of(const KeyRange& range) {
+  KeySpan span = {std::string(range.key), std::string(range.end)};
+  if (range.single()) span.end = span.begin + '\0';
+  if (range.open_ended()) span.end.clear();
+  return span;
+}
+
+KeySpan KeySpan::OfPrefix(std::string_view prefix) {
+  return prefix.empty() ? KeySpan() : Of({prefix, PrefixEnd(prefix)});
+}
+
+KeySpan KeySpan::Within(const KeySpan& other) const {
+  return {std::max(begin, other.begin),
+          !other.end.empty() && EndsAfter(other.end) ? other.end : end};
+}
+
+Status CheckRule(const KeepRule& rule) {
+  if (rule.age < Duration::zero())
+    return InvalidArgumentError("the age of a rule must not be negative");
+  if (rule.prefix.size() <= kKeepPrefixBytesMax) return Status::Ok();
+  return InvalidArgumentError("the prefix of a rule has at most " +
+                              std::to_string(kKeepPrefixBytesMax) + " bytes");
+}
+
+// If the nearest prefix does not match, a matching one is a prefix of both.
+const Region& Policy::RegionOf(std::string_view key) const {
+  for (;;) {
+    const auto after = std::ranges::upper_bound(regions, key, {}, PrefixOf);
+    if (after == regions.begin()) return NoRegion();
+    const std::string_view prefix = PrefixOf(*std::prev(after));
+    if (key.starts_with(prefix)) return *std::prev(after);
+    key = key.substr(0, std::ranges::mismatch(key, prefix).in1 - key.begin());
+  }
+}
+
+const Region& Policy::RuleOf(std::string_view key) const {
+  const Region* region = &RegionOf(key);
+  while (region->removed) region = &ParentOf(*this, PrefixOf(*region));
+  return *region;
+}
+
+Revision Policy::LowestFloor(Revision compacted) const {
+  Revision lowest = Base(compacted);
+  for (const Region& region : regions)
+    lowest = std::min(lowest, region.floor.revision);
+  return lowest;
+}
+
+std::vector<KeySpan> Policy::Split(const KeySpan& keys) const {
+  if (keys.empty()) return {};
+  std::set<std::string> bounds = {keys.begin};
+  for (const Region& region : regions) {
+    KeySpan span = KeySpan::OfPrefix(PrefixOf(region));
+    if (keys.Contains(span.begin)) bounds.insert(std::move(span.begin));
+    if (!span.end.empty() && keys.Contains(span.end))
+      bounds.insert(std::move(span.end));
+  }
+  std::vector<KeySpan> parts;
+  for (const std::string& bound : bounds) {
+    if (!parts.empty()) parts.back().end = bound;
+    parts.push_back({bound, keys.end});
+  }
+  return parts;
+}
+
+StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
+                                           const Floor& base,
+                                           Revision compacted) {
+  using enum KeepChange::Kind;
+  const std::string& prefix = change.rule.prefix;
+  const uint64_t owner = RegionOf(prefix).owner;
+  if (change.kind == kSet) RETURN_IF_ERROR(SetRule(change.rule, base, this));
+  if (change.kind == kRemove) RETURN_IF_ERROR(RemoveRule(prefix, base, this));
+  FollowParents(this);
+  std::vector<Sweep> sweeps;
+  if (RegionOf(prefix).owner != owner) {
+    sweeps.push_back({.kind = Sweep::Kind::kAssign,
+                      .keys = KeySpan::OfPrefix(prefix),
+                      .until = compacted});
+  }
+  for (const Trim& trim : change.trims) ApplyTrim(trim, base, this, &sweeps);
+  if (change.purges > purges) {
+    // Another program has served this copy during a purge, of any key.
+    purges = change.purges;
+    held = {};
+    for (Region& region : regions) {
+      if (region.owner != 0) region.floor = {Base(compacted), change.micros};
+    }
+    sweeps.push_back({.kind = Sweep::Kind::kAssign, .until = compacted});
+  } else if (base.revision < compacted) {
+    held = base;
+  }
+  if (change.kind == kPurge) {
+    ++purges;
+    sweeps.push_back({.kind = Sweep::Kind::kPurge,
+                      .keys = change.purged,
+                      .until = compacted});
+  }
+  FollowParents(this);
+  for (Sweep& sweep : sweeps) sweep.id = ++last_id;
+  return sweeps;
+}
+
+std::vector<Sweep> Policy::Release(const Floor& to, Revision compacted) {
+  const Floor before =
+      std::exchange(held, to.revision < compacted ? to : Floor());
+  return {{.id = ++last_id, .after = before.revision, .until = to.revision}};
+}
+
+}  // namespace strata::engine::keep

@@ -1,0 +1,150 @@
+#ifndef STRATA_ENGINE_KEEP_POLICY_H_
+#define STRATA_ENGINE_KEEP_POLICY_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "base/types.h"
+#include "engine/requests.h"
+#include "strata/keep.h"
+
+// Which history is kept. Only log entries change it, so all members agree.
+// These are values, and do no I/O.
+namespace strata::engine::keep {
+
+// The keys in [begin, end).
+struct KeySpan {
+  static KeySpan Of(const KeyRange& range);
+  static KeySpan OfKey(std::string_view key) { return Of({.key = key}); }
+  static KeySpan OfPrefix(std::string_view prefix);
+  friend bool operator==(const KeySpan&, const KeySpan&) = default;
+
+  bool EndsAfter(std::string_view key) const {
+    return end.empty() || key < end;
+  }
+  bool Contains(std::string_view key) const {
+    return key >= begin && EndsAfter(key);
+  }
+  bool empty() const { return !EndsAfter(begin); }
+  KeySpan Within(const KeySpan& other) const;
+
+  std::string begin = std::string(1, '\0');
+  std::string end = {};  // empty: no bound
+};
+void Fields(auto& io, KeySpan& m) { io(m.begin, m.end); }
+
+inline constexpr Revision kNever(INT64_MAX);
+inline constexpr int64_t kUnknownTime = INT64_MAX;
+
+// The oldest revision at which some keys can be read. Every version of theirs
+// that has ended after it is stored.
+struct Floor {
+  Revision revision = {};
+  // By this time the store had reached the revision. 0: from its beginning.
+  int64_t micros = kUnknownTime;
+};
+void Fields(auto& io, Floor& m) { io(m.revision, m.micros); }
+void Fields(auto& io, KeepRule& m) { io(m.prefix, m.age, m.max_bytes); }
+
+// The keys of a prefix, except those of longer regions. A removed rule leaves a
+// region behind for as long as its floor is higher than that around it.
+struct Region {
+  KeepRule rule = {};
+  bool removed = false;
+  uint64_t owner = 0;  // the ID of the rule that keeps its versions; 0: none
+  Floor floor = {.revision = kNever};
+  bool cut_short = false;
+};
+void Fields(auto& io, Region& m) {
+  io(m.rule, m.removed, m.owner, m.floor, m.cut_short);
+}
+
+// Raises the floor of a rule, unless the rule has changed since.
+struct Trim {
+  KeepRule rule = {};
+  Floor floor = {};
+  bool cut_short = false;
+};
+void Fields(auto& io, Trim& m) { io(m.rule, m.floor, m.cut_short); }
+
+// The content of a log entry.
+struct KeepChange {
+  enum class Kind { kTrim, kSet, kRemove, kPurge };
+
+  Kind kind = Kind::kTrim;
+  KeepRule rule = {};
+  KeySpan purged = {};
+  std::vector<Trim> trims = {};   // for any kind; they are applied last
+  uint64_t purges = 0;            // the proposer's Policy::purges
+  int64_t micros = kUnknownTime;  // when it was proposed
+};
+void Fields(auto& io, KeepChange& m) {
+  io(m.kind, m.rule, m.purged, m.trims, m.purges, m.micros);
+}
+
+// Background work that removes what a change has made unreadable.
+struct Sweep {
+  enum class Kind {
+    kTrim,    // of the blocks of `owner`
+    kAssign,  // of all blocks, which may also get another owner
+    kPurge,   // of all that the keys had before their records at `until`
+  };
+
+  uint64_t id = 0;
+  Kind kind = Kind::kTrim;
+  KeySpan keys = {};
+  uint64_t owner = 0;
+  Revision after = {};  // it concerns the changes in (after, until]
+  Revision until = {};
+};
+void Fields(auto& io, Sweep& m) {
+  io(m.id, m.kind, m.keys, m.owner, m.after, m.until);
+}
+
+// InvalidArgument, naming the field.
+Status CheckRule(const KeepRule& rule);
+
+// Invariants: the floor of a key never falls, and that of a region with an
+// owner is at most the base. Throughout, `compacted` is the store's compacted
+// revision.
+struct Policy {
+  // The floor of the keys without a rule.
+  Revision Base(Revision compacted) const {
+    return holds() ? held.revision : std::max(compacted, Revision(1));
+  }
+  bool holds() const { return held.revision > Revision(); }
+  // One without an owner if no prefix matches.
+  const Region& RegionOf(std::string_view key) const;
+  // The region of the rule that `key` follows.
+  const Region& RuleOf(std::string_view key) const;
+  Revision FloorOf(std::string_view key, Revision compacted) const {
+    return std::min(Base(compacted), RegionOf(key).floor.revision);
+  }
+  Revision LowestFloor(Revision compacted) const;
+  // Splits `keys` where the region changes.
+  std::vector<KeySpan> Split(const KeySpan& keys) const;
+
+  // Both return the sweeps that must follow. `base` is Base() with its time,
+  // and `compacted` includes the compaction of a purge. An error changes
+  // nothing.
+  StatusOr<std::vector<Sweep>> Apply(const KeepChange& change,
+                                     const Floor& base, Revision compacted);
+  // A user has compacted up to `to`. REQUIRES: holds()
+  std::vector<Sweep> Release(const Floor& to, Revision compacted);
+
+  std::vector<Region> regions = {};  // by prefix
+  // A purge has compacted further than users have. They have come this far.
+  Floor held = {};
+  uint64_t last_id = 0;  // of a rule or a sweep
+  uint64_t purges = 0;   // so far
+};
+void Fields(auto& io, Policy& m) { io(m.regions, m.held, m.last_id, m.purges); }
+
+}  // namespace strata::engine::keep
+
+#endif  // STRATA_ENGINE_KEEP_POLICY_H_

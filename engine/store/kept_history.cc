@@ -1,0 +1,232 @@
+#include "engine/store/kept_history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/shortage.h"
+#include "engine/keyspace/kept_state.h"
+#include "engine/meta.h"
+#include "engine/store/kept_step.h"
+#include "engine/work/compactor.h"
+#include "engine/work/write_pacer.h"
+
+namespace strata::engine {
+namespace {
+
+constexpr Duration kRebuildPoll = std::chrono::milliseconds(50);
+// The steps bound it on a clock that does not advance.
+constexpr Duration kKeptCloseTime = std::chrono::seconds(1);
+constexpr int kKeptCloseSteps = 64;
+// A compaction may be what ends a full disk, so a save gives way after this
+// many attempts, which take a few seconds.
+constexpr int kSaveAttemptsMax = 7;
+// A leaf is at least a quarter full.
+constexpr int64_t kPageBytesPerByteMax = 4;
+
+}  // namespace
+
+Status KeptHistory::Open(const Restored& restored) {
+  const std::shared_ptr<const View> view = keyspace_->CurrentState()->view;
+  ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
+  if (!plan) return Status::Ok();
+  ASSIGN_OR_RETURN(keep::Progress progress, keep::ReadProgress(*view));
+  progress.saved =
+      std::max(progress.saved, plan->policy.LowestFloor(restored.compacted()));
+  ASSIGN_OR_RETURN(const Revision begun, Compactor::ErasingUpTo(*view));
+  const WorkScope work(worker_);
+  unrecorded_gap_ =
+      std::max(begun, restored.finished_compaction) > progress.saved;
+  if (unrecorded_gap_) {
+    RecordGap(KeptState(*keyspace_).WithTime(restored.compacted()),
+              "etcd or an older Strata has compacted this database", &progress);
+  }
+  Publish(std::move(progress));
+  {
+    const WriterLock lock(&keyspace_->lock);
+    keyspace_->kept_plan = std::make_shared<keep::Plan>(*std::move(plan));
+  }
+  Wake();
+  return Status::Ok();
+}
+
+void KeptHistory::RecordGap(const keep::Floor& gap, const char* cause,
+                            keep::Progress* progress) const {
+  logger_->Warn(
+      "kept history has a gap; before its end, only single versions can be "
+      "read",
+      {{"after-revision", progress->saved.value()},
+       {"up-to-revision", gap.revision.value()},
+       {"cause", cause}});
+  progress->gap = gap;
+  progress->saved = gap.revision;
+  progress->position = {};
+}
+
+// What a purge holds counts for the quota, because a compaction frees it.
+void KeptHistory::Publish(keep::Progress progress) {
+  page_bytes_ =
+      std::max<int64_t>(progress.page_bytes - progress.UsageOf(0).bytes, 0);
+  auto shared = std::make_shared<const keep::Progress>(std::move(progress));
+  const WriterLock lock(&keyspace_->lock);
+  keyspace_->saved = shared->saved;
+  keyspace_->kept_progress.swap(shared);
+}
+
+// --- the plan ---
+
+Status KeptHistory::Apply(const keep::KeepChange& change, Revision compacted) {
+  const KeptState kept(*keyspace_);
+  keep::Policy policy = kept.policy();
+  keep::Floor base = kept.WithTime(policy.Base(kept.compacted()));
+  if (base.micros == keep::kUnknownTime) base.micros = change.micros;
+  ASSIGN_OR_RETURN(auto sweeps, policy.Apply(change, base, compacted));
+  if (!kept.used()) Publish({.saved = base.revision});
+  if (change.purges > kept.policy().purges) {
+    logger_->Warn(
+        "discarding kept history, because this database has missed a purge "
+        "while etcd or an older Strata served it");
+  }
+  SetPlan(kept, std::move(policy), std::move(sweeps));
+  return Status::Ok();
+}
+
+bool KeptHistory::Release(Revision revision) {
+  const KeptState kept(*keyspace_);
+  if (!kept.policy().holds() || revision <= kept.policy().held.revision)
+    return false;
+  keep::Policy policy = kept.policy();
+  auto sweeps = policy.Release(kept.WithTime(revision), kept.compacted());
+  SetPlan(kept, std::move(policy), std::move(sweeps));
+  return true;
+}
+
+// A trim absorbs a waiting one of the same owner, which bounds the queue.
+void KeptHistory::SetPlan(const KeptState& old, keep::Policy policy,
+                          std::vector<keep::Sweep> added) {
+  const auto plan = std::make_shared<keep::Plan>();
+  std::vector<keep::Sweep>& sweeps = plan->sweeps;
+  sweeps.assign(old.sweeps().begin(), old.sweeps().end());
+  for (keep::Sweep& sweep : added) {
+    constexpr auto kTrim = keep::Sweep::Kind::kTrim;
+    if (sweep.kind == kTrim && sweeps.size() > 1 &&
+        sweeps.back().kind == kTrim && sweeps.back().owner == sweep.owner) {
+      sweep.after = sweeps.back().after;
+      state_->EraseRecord(Table::kKept, keep::SweepRowKey(sweeps.back().id));
+      sweeps.pop_back();
+    }
+    state_->PutRecord(Table::kKept, keep::SweepRowKey(sweep.id),
+                      keep::EncodeRow(sweep));
+    sweeps.push_back(std::move(sweep));
+  }
+  state_->PutRecord(Table::kKept, {&keep::kPolicyRow, 1},
+                    keep::EncodeRow(policy));
+  plan->policy = std::move(policy);
+  const WriterLock lock(&keyspace_->lock);
+  keyspace_->kept_plan = plan;
+}
+
+// --- work ---
+
+void KeptHistory::Wake() {
+  if (posted_) return;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->kept_plan == nullptr) return;
+  }
+  const KeptState kept(*keyspace_);
+  posted_ = unrecorded_gap_ || kept.intact() < kept.compacted() ||
+            !kept.sweeps().empty();
+  if (posted_) worker_->Post(this, &KeptHistory::Step);
+}
+
+void KeptHistory::Step() {
+  const std::optional<Duration> pause = Advance();
+  posted_ = pause.has_value();
+  if (!pause) return on_idle_();
+  worker_->Post(this, &KeptHistory::Step, *pause);
+}
+
+void KeptHistory::Close() {
+  const Time deadline = worker_->loop()->Now() + kKeptCloseTime;
+  for (int i = 0; posted_ && i < kKeptCloseSteps; ++i) {
+    if (!Advance() || no_space_ > 0 || worker_->loop()->Now() >= deadline)
+      return;
+  }
+}
+
+std::optional<Duration> KeptHistory::Advance() {
+  MemtableFlusher* const flusher = state_->flusher();
+  if (!flusher->broken().ok()) return std::nullopt;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return kRebuildPoll;
+  }
+  const Time began = worker_->loop()->Now();
+  const StatusOr<bool> worked = RunStep();
+  if (worked.ok()) {
+    if (!*worked) return std::nullopt;
+    return yields_ ? (worker_->loop()->Now() - began) / 2 : Duration::zero();
+  }
+  if (IsDamage(worked.status()) && keyspace_->damage->NoteIndexDamage())
+    return kRebuildPoll;
+  if (!flusher->Survives(worked.status())) return std::nullopt;
+  if (!IsShortage(worked.status())) ++no_space_;
+  return flusher->NextRetry();
+}
+
+StatusOr<bool> KeptHistory::RunStep() {
+  const KeptState kept(*keyspace_);
+  ASSIGN_OR_RETURN(const std::optional<keep::Plan> plan,
+                   keep::ReadPlan(kept.view()));
+  if (!plan) return false;
+  ASSIGN_OR_RETURN(const Revision compacted,
+                   ReadCompaction(kept.view(), meta::kScheduledCompact));
+  KeptStep step(keyspace_, state_->deadlines(), &kept, &*plan, compacted);
+  StatusOr<Batch> batch = step.Run();
+  const bool erased = batch.status().reason() == Reason::kCompacted;
+  if (erased || (no_space_ >= kSaveAttemptsMax && step.target() > Revision())) {
+    keep::Progress progress = kept.progress();
+    RecordGap(kept.WithTime(compacted),
+              erased ? "another program has begun to compact this database"
+                     : "the disk is full",
+              &progress);
+    RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
+    return true;
+  }
+  RETURN_IF_ERROR(batch.status());
+  if (step.worked() || unrecorded_gap_) {
+    RETURN_IF_ERROR(
+        Commit(*std::move(batch), step.progress(), kept.progress()));
+  } else {
+    Publish(step.progress());  // Open computes the same
+  }
+  return step.worked();
+}
+
+// The row has an estimate of this commit's pages, which the next one corrects.
+Status KeptHistory::Commit(Batch batch, keep::Progress progress,
+                           const keep::Progress& before) {
+  const int64_t bytes = std::max<int64_t>(progress.Total().bytes, 0);
+  const auto grow = [&](int64_t by) {
+    progress.page_bytes =
+        std::clamp(before.page_bytes + by, bytes, bytes * kPageBytesPerByteMax);
+  };
+  grow(2 * (bytes - before.Total().bytes));
+  batch.Put(Table::kKept, {&keep::kProgressRow, 1}, keep::EncodeRow(progress));
+  const uint64_t size = RowBytes(backend_->Sizes());
+  RETURN_IF_ERROR(backend_->Write(batch));
+  // If the view stayed behind, the next step would replace blocks that are
+  // gone.
+  if (const Status shown = state_->flusher()->ShowBackend(); !shown.ok()) {
+    return InternalError("cannot read kept history after a commit: " +
+                         shown.message());
+  }
+  grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
+  Publish(std::move(progress));
+  state_->flusher()->ResetRetry();
+  no_space_ = 0;
+  unrecorded_gap_ = false;
+  return Status::Ok();
+}
+
+}  // namespace strata::engine

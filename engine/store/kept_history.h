@@ -1,0 +1,97 @@
+#ifndef STRATA_ENGINE_STORE_KEPT_HISTORY_H_
+#define STRATA_ENGINE_STORE_KEPT_HISTORY_H_
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "engine/keep/policy.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/store/applied_state.h"
+#include "engine/store/restore.h"
+#include "engine/work/worker.h"
+
+namespace strata::engine {
+
+class KeptState;  // engine/keyspace/kept_state.h
+
+// Owns a store's kept history (engine/keep/format.md). The apply thread changes
+// the plan, which readers obey immediately. Work carries it out, one KeptStep
+// at a time, and the compactor erases nothing that it has not saved.
+//
+// A store that has never had a rule or a purge has no plan, and this does
+// nothing.
+class KeptHistory {
+ public:
+  // `yields`: WorkOptions::yields_disk. `on_idle` is called, as work, when all
+  // is saved and swept. The pointers outlive this object.
+  KeptHistory(Worker* worker, Backend* backend, AppliedState* state,
+              bool yields, std::function<void()> on_idle, Logger* logger)
+      : worker_(worker),
+        backend_(backend),
+        state_(state),
+        keyspace_(state->keyspace()),
+        yields_(yields),
+        on_idle_(std::move(on_idle)),
+        logger_(logger) {}
+
+  // Call once, after the state has been opened and before the compactor is.
+  Status Open(const Restored& restored);
+
+  // --- the apply thread ---
+
+  // A purge must be followed by the compaction at `compacted`.
+  Status Apply(const keep::KeepChange& change, Revision compacted);
+  // Call for each compaction that a user requests. Returns whether it discards
+  // history that a purge has saved. REQUIRES: `revision` exists
+  bool Release(Revision revision);
+
+  // --- any thread ---
+
+  // See BackendSizes::kept_bytes.
+  uint64_t page_bytes() const {
+    return page_bytes_.load(std::memory_order_relaxed);
+  }
+
+  // --- work ---
+
+  // After each flush.
+  void Wake() REQUIRES(kWork);
+  // Works briefly, so that programs that run for a moment make progress.
+  void Close() REQUIRES(kWork);
+
+ private:
+  void SetPlan(const KeptState& old, keep::Policy policy,
+               std::vector<keep::Sweep> added);
+  void Publish(keep::Progress progress);
+  void RecordGap(const keep::Floor& gap, const char* cause,
+                 keep::Progress* progress) const;
+
+  void Step() REQUIRES(kWork);
+  // Returns the pause before the next step, or nothing if none is needed.
+  std::optional<Duration> Advance() REQUIRES(kWork);
+  // Returns whether there was work.
+  StatusOr<bool> RunStep() REQUIRES(kWork);
+  Status Commit(Batch batch, keep::Progress progress,
+                const keep::Progress& before) REQUIRES(kWork);
+
+  Worker* const worker_;
+  Backend* const backend_;
+  AppliedState* const state_;
+  Keyspace* const keyspace_;
+  const bool yields_;
+  const std::function<void()> on_idle_;
+  Logger* const logger_;
+  std::atomic<uint64_t> page_bytes_ = 0;
+
+  bool posted_ GUARDED_BY(kWork) = false;
+  bool unrecorded_gap_ GUARDED_BY(kWork) = false;
+  int no_space_ GUARDED_BY(kWork) = 0;  // consecutive commits that did not fit
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_STORE_KEPT_HISTORY_H_

@@ -1,0 +1,152 @@
+#include "engine/store/past_range.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "engine/errors.h"
+#include "engine/keyspace/selection.h"
+#include "engine/store/past_reader.h"
+
+namespace strata::engine {
+namespace {
+
+bool SortsBefore(SortTarget target, const KeyValue& a, const KeyValue& b) {
+  switch (target) {
+    case SortTarget::kVersion:
+      return a.version < b.version;
+    case SortTarget::kCreate:
+      return a.create_revision < b.create_revision;
+    case SortTarget::kMod:
+      return a.mod_revision < b.mod_revision;
+    case SortTarget::kValue:
+      return a.value < b.value;
+    case SortTarget::kKey:
+      break;
+  }
+  return a.key < b.key;
+}
+
+}  // namespace
+
+PastRange::PastRange(const RangeRequest& request)
+    : request_(request),
+      single_(request.range.single()),
+      rest_(keep::KeySpan::Of(request.range)) {
+  request_.range = {};
+  if (request_.limit <= 0) request_.limit = INT64_MAX;
+  if (request_.max_bytes == 0) request_.max_bytes = UINT64_MAX;
+}
+
+bool PastRange::sorts() const {
+  return request_.sort_target != SortTarget::kKey ||
+         request_.sort_order == SortOrder::kDescend;
+}
+
+StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
+  PastReader past(reader);
+  result_.revision = past.kept().revision();
+  std::set<std::string> keys = {rest_.begin};
+  if (!single_) {
+    RETURN_IF_ERROR(past.CheckFloors(rest_, request_.revision));
+    ASSIGN_OR_RETURN(keys, past.NextKeys(&rest_));
+  }
+  for (const std::string& key : keys) {
+    ASSIGN_OR_RETURN(const auto found, past.Find(key, request_.revision));
+    if (found) Add(found->kv);
+    if (result_.more && request_.uncounted && !sorts()) return true;
+  }
+  return single_ || rest_.empty();
+}
+
+void PastRange::Add(KeyValue kv) {
+  ++result_.count;
+  const KeyState state = {.id = {kv.mod_revision},
+                          .create_revision = kv.create_revision,
+                          .version = kv.version};
+  if (request_.count_only || !Passes(request_, state) ||
+      (result_.more && !sorts()))
+    return;
+  if (request_.keys_only && request_.sort_target != SortTarget::kValue)
+    kv.value = {};
+  bytes_ += rows_.emplace_back(EncodeKeyValue(kv)).size();
+  // Sorting after each row would take quadratic time.
+  const int slack = sorts() ? 2 : 1;
+  if (std::ssize(rows_) / slack > request_.limit ||
+      (!sorts() && bytes_ > request_.max_bytes)) {
+    SortAndCut(/*is_final=*/!sorts());
+  }
+}
+
+void PastRange::SortAndCut(bool is_final) {
+  if (sorts()) {
+    const bool descends = request_.sort_order == SortOrder::kDescend;
+    std::ranges::stable_sort(
+        rows_, [&](const std::string& a, const std::string& b) {
+          return SortsBefore(request_.sort_target,
+                             *DecodeKeyValue(descends ? b : a),
+                             *DecodeKeyValue(descends ? a : b));
+        });
+  }
+  while (std::ssize(rows_) > request_.limit ||
+         (is_final && bytes_ > request_.max_bytes && rows_.size() > 1)) {
+    bytes_ -= rows_.back().size();
+    rows_.pop_back();
+    result_.more = true;
+  }
+}
+
+RangeResult PastRange::Take() {
+  SortAndCut(/*is_final=*/true);
+  const auto rows =
+      std::make_shared<std::vector<std::string>>(std::move(rows_));
+  for (std::string& row : *rows) {
+    if (std::string_view before, after;
+        request_.keys_only && SplitAtValue(row, &before, &after)) {
+      row = std::string(before).append(after);
+    }
+    result_.kvs.push_back(row);
+  }
+  result_.pin = rows;
+  return std::move(result_);
+}
+
+StatusOr<RangeResult> ReadPastRange(const PinnedReader& reader,
+                                    const RangeRequest& request) {
+  if (request.revision <= Revision() || request.revision >= reader.compacted())
+    return reader.Range(request);
+  reader.CountRanges(1);
+  for (PastRange range(request);;) {
+    ASSIGN_OR_RETURN(const bool done, range.Step(reader));
+    if (done) return range.Take();
+  }
+}
+
+StatusOr<std::optional<Timestamp>> ReadPastDeadline(const PinnedReader& reader,
+                                                    std::string_view key,
+                                                    Revision revision) {
+  if (revision > reader.keyspace()->revision()) return errors::FutureRevision();
+  if (revision >= reader.compacted()) return reader.ReadDeadline(key, revision);
+  PastReader past(reader);
+  ASSIGN_OR_RETURN(const auto found, past.Find(key, revision));
+  return found ? found->deadline : std::nullopt;
+}
+
+Status CheckViewRevision(const PinnedReader& reader, Revision revision) {
+  if (revision > reader.revision()) return errors::FutureRevision();
+  if (revision >= reader.compacted()) return Status::Ok();
+  const PastReader past(reader);
+  const Revision oldest = past.kept().oldest();
+  if (revision >= oldest) return Status::Ok();
+  // The hint names the rule that reaches furthest.
+  const std::vector<keep::Region>& regions = past.kept().policy().regions;
+  const auto furthest = std::ranges::find(
+      regions, oldest,
+      [](const keep::Region& region) { return region.floor.revision; });
+  return past.CheckFloors(keep::KeySpan::OfPrefix(furthest == regions.end()
+                                                      ? ""
+                                                      : furthest->rule.prefix),
+                          revision);
+}
+
+}  // namespace strata::engine

@@ -1,0 +1,58 @@
+#ifndef STRATA_ENGINE_STORE_RECENT_ROWS_H_
+#define STRATA_ENGINE_STORE_RECENT_ROWS_H_
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "engine/keep/policy.h"
+#include "engine/keyspace/kept_state.h"
+#include "engine/keyspace/stamps.h"
+
+namespace strata::engine {
+
+class Deadlines;  // engine/store/deadlines.h
+
+inline ChangeId ChangeBefore(ChangeId id) {
+  return id.sub > 0 ? ChangeId{id.main, id.sub - 1} : EndOf(id.main - 1);
+}
+
+// Reads single changes of the index and the key table, from KeptState::intact
+// on, whether or not they are compacted. It leaves damage to its caller, so
+// background work can use it too. Used by one thread; the arguments outlive it.
+class RecentRows {
+ public:
+  RecentRows(const Keyspace* keyspace, const Deadlines* deadlines,
+             const KeptState* kept)
+      : keyspace_(*keyspace), deadlines_(*deadlines), kept_(*kept) {}
+
+  // The first `max` keys that may have a change from `since` on.
+  StatusOr<std::vector<std::string>> Keys(const keep::KeySpan& span,
+                                          Revision since, size_t max) const;
+  // The last change up to `at`, which may be a delete.
+  StatusOr<std::optional<KeyState>> Last(std::string_view key,
+                                         ChangeId at) const;
+  // Nothing if the key did not exist.
+  StatusOr<std::optional<KeyState>> RecordAt(std::string_view key,
+                                             Revision at) const;
+
+  // Both results are valid until the next call of the same method. The first is
+  // Reason::kCompacted if another program has erased a compacted row.
+  StatusOr<KeyValue> Value(const KeyState& put);
+  StatusOr<Stamp> StampOf(Revision revision);
+  // Of the key's record at that revision, in milliseconds since 1970; 0: none.
+  StatusOr<int64_t> DeadlineAt(std::string_view key, Revision revision) const;
+
+ private:
+  const Keyspace& keyspace_;
+  const Deadlines& deadlines_;
+  const KeptState& kept_;
+  std::shared_ptr<const ReadState> value_owner_;
+  std::optional<StampReader> stamps_;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_STORE_RECENT_ROWS_H_

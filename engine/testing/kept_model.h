@@ -1,0 +1,68 @@
+#ifndef STRATA_ENGINE_TESTING_KEPT_MODEL_H_
+#define STRATA_ENGINE_TESTING_KEPT_MODEL_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace strata::testing {
+
+// Kept history for a fixed set of keys, without regions, blocks or background
+// work.
+struct KeptModel {
+  struct Change {
+    int64_t revision = 0;
+    std::string value = {};  // empty: a delete
+  };
+  struct Key {
+    std::vector<Change> changes = {};
+    int64_t floor = 1;
+    int64_t purged = 0;  // it is unknown before this revision
+  };
+  struct Rule {
+    bool keeps = false;
+    int64_t floor = 1;
+  };
+
+  // Null if there is none.
+  const Rule* RuleOf(std::string key) const {
+    for (key.resize(std::min<size_t>(key.size(), 8));; key.pop_back()) {
+      if (const auto found = rules.find(key); found != rules.end())
+        return &found->second;
+      if (key.empty()) return nullptr;
+    }
+  }
+  // Call after each change of `rules` or `base`.
+  void RaiseFloors() {
+    for (auto& [name, key] : keys) {
+      const Rule* const rule = RuleOf(name);
+      key.floor = std::max(key.floor,
+                           rule != nullptr && rule->keeps ? rule->floor : base);
+    }
+  }
+  void Purge(Key* key) const {
+    const bool exists =
+        !key->changes.empty() && !key->changes.back().value.empty();
+    key->changes.erase(key->changes.begin(),
+                       key->changes.end() - (exists ? 1 : 0));
+    key->purged = exists ? key->changes.back().revision : 0;
+  }
+  static bool Knows(const Key& key, int64_t at) {
+    return at >= std::max(key.floor, key.purged);
+  }
+  static std::string ValueAt(const Key& key, int64_t at) {
+    const auto after =
+        std::ranges::upper_bound(key.changes, at, {}, &Change::revision);
+    return after == key.changes.begin() ? "" : std::prev(after)->value;
+  }
+
+  std::map<std::string, Key> keys;
+  std::map<std::string, Rule> rules;  // their prefixes have at most 8 bytes
+  int64_t base = 1;                   // of the last compaction
+};
+
+}  // namespace strata::testing
+
+#endif  // STRATA_ENGINE_TESTING_KEPT_MODEL_H_

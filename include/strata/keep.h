@@ -1,0 +1,85 @@
+#ifndef STRATA_INCLUDE_STRATA_KEEP_H_
+#define STRATA_INCLUDE_STRATA_KEEP_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "strata/types.h"
+
+// The arguments and results of Db's calls for kept history. See docs/keep.md.
+namespace strata {
+
+inline constexpr uint64_t kKeepBytesDefault = uint64_t{1} << 30;
+inline constexpr size_t kKeepRulesMax = 1024;
+inline constexpr size_t kKeepPrefixBytesMax = 1024;
+
+// What the keys of a prefix remember past a compaction. A key follows the rule
+// with the longest prefix.
+struct KeepRule {
+  friend bool operator==(const KeepRule&, const KeepRule&) = default;
+
+  std::string prefix = {};  // empty: all keys
+  // How long a version is kept after it was replaced or deleted. Zero keeps
+  // nothing, and Duration::max() has no limit.
+  Duration age = {};
+  // Beyond this compressed size the oldest versions go. 0: kKeepBytesDefault.
+  uint64_t max_bytes = 0;
+};
+
+// A rule, and what it holds.
+struct KeptPrefix {
+  KeepRule rule = {};
+  // The history is complete from here on. The time is unset if it is unknown,
+  // or if the store has had no write.
+  Revision oldest_revision = {};
+  std::optional<Timestamp> oldest_time = std::nullopt;
+  // What compactions have handed to the rule. On a Client, of one member.
+  uint64_t bytes = 0;
+  uint64_t versions = 0;
+  // `max_bytes` or a full disk, and not the age, has set the oldest revision.
+  bool cut_short = false;
+  // A loss has set it: see HistoryGap::Cause::kLost.
+  bool lost = false;
+};
+
+// Keys are selected as in IteratorOptions.
+struct GapOptions {
+  std::string_view prefix = {};
+  std::string_view begin = {};
+  std::string_view end = {};
+  Revision revision = {};  // 0: revision 1, so that every gap is listed
+};
+inline constexpr size_t kGapsMax = 4096;
+
+// Keys whose state before some revision is unknown.
+struct HistoryGap {
+  enum class Cause {
+    kNoRule,  // they were compacted, and no rule keeps them
+    kTooOld,  // their rule does not reach back so far
+    kPurged,  // it is one key, which existed when it was purged
+    // etcd or an older Strata has compacted, a compaction found the disk full,
+    // or a repair has lost data. Get and History still find what was kept.
+    kLost,
+  };
+  // Names the keys, the cause and the oldest time.
+  std::string ToString() const;
+
+  std::string begin = {};
+  std::string end = {};  // exclusive; empty: no bound
+  Cause cause = Cause::kNoRule;
+  std::string prefix = {};        // of the rule that these keys follow, if any
+  Revision oldest_revision = {};  // at which they can be read
+  std::optional<Timestamp> oldest_time = std::nullopt;
+};
+
+struct PurgeRequest {
+  std::string_view key = {};
+  bool prefix = false;  // all keys that begin with `key`, which may be empty
+};
+
+}  // namespace strata
+
+#endif  // STRATA_INCLUDE_STRATA_KEEP_H_

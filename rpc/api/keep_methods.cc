@@ -1,0 +1,53 @@
+#include "rpc/api/keep_methods.h"
+
+#include <string>
+#include <string_view>
+
+#include "engine/keyspace/kept_state.h"
+#include "engine/store/pinned_reader.h"
+#include "rpc/api/keep_call.h"
+#include "server/node/keeper.h"
+
+namespace strata::rpc {
+namespace {
+
+// Calls `reply` unless it returns an error.
+Status ServeKeep(server::Node* node, std::string_view method,
+                 std::string_view bytes, const Reply& reply) {
+  const auto done = [reply](const Status& status) {
+    status.ok() ? reply(std::string()) : reply(status);
+  };
+  if (method == kListKeepRulesMethod) {
+    node->ReadIndex([node, reply](const Status& read) {
+      if (!read.ok()) return reply(read);
+      const auto rules =
+          engine::KeptState(*node->store()->Pin()->keyspace()).ListRules();
+      reply(EncodeKeptPrefixes(rules));
+    });
+  } else if (method == kPurgeMethod) {
+    ASSIGN_OR_RETURN(const PurgeRequest request, DecodePurgeRequest(bytes));
+    node->keeper()->Purge(request, done);
+  } else {
+    ASSIGN_OR_RETURN(const KeepRule rule, DecodeKeepRule(bytes));
+    method == kSetKeepRuleMethod ? node->keeper()->Set(rule, done)
+                                 : node->keeper()->Remove(rule.prefix, done);
+  }
+  return Status::Ok();
+}
+
+}  // namespace
+
+void AddKeepMethods(server::Node* node, std::vector<UnaryMethod>* methods) {
+  for (const char* method : {kSetKeepRuleMethod, kRemoveKeepRuleMethod,
+                             kListKeepRulesMethod, kPurgeMethod}) {
+    const auto call = [node, method](
+                          const server::Credentials&, std::string_view bytes,
+                          google::protobuf::Arena*, const Reply& reply) {
+      const Status status = ServeKeep(node, method, bytes, reply);
+      if (!status.ok()) reply(status);
+    };
+    methods->push_back({.path = method, .call = call});
+  }
+}
+
+}  // namespace strata::rpc

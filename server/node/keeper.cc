@@ -1,0 +1,289 @@
+#include "server/node/keeper.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "engine/keyspace/kept_trims.h"
+#include "engine/store/pinned_reader.h"
+#include "engine/store/store.h"
+#include "server/auth/auth.h"
+#include "server/errors.h"
+#include "server/node/clock_poller.h"
+#include "server/node/proposals.h"
+#include "server/space/disk_space.h"
+
+namespace strata::server {
+namespace {
+
+constexpr Duration kKeeperPeriod = std::chrono::seconds(1);
+constexpr Duration kAgingPeriodMax = std::chrono::minutes(10);
+// Kept history gives way while writes still have this much space.
+constexpr int64_t kScarceHeadroomBytes = 16 << 20;
+// Less than this would not make a full disk accept writes again.
+constexpr uint64_t kWorthFreeingBytes = 4 << 20;
+constexpr std::string_view kPurgeKey("\0strata-purge", 13);
+
+StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
+                          const engine::keep::KeySpan& keys) {
+  ASSIGN_OR_RETURN(
+      const engine::ChangeList list,
+      store.ReadChanges({.from = revision, .end = revision + 1, .held = true}));
+  return std::ranges::any_of(list.changes, [&](const engine::Change& change) {
+    std::string_view key;
+    return change.tombstone && engine::DecodeKey(change.kv, &key) &&
+           keys.Contains(key);
+  });
+}
+
+}  // namespace
+
+Keeper::Keeper(MemberContext* member, const engine::Store* store,
+               Proposals* proposals, const Auth* auth,
+               const ClockPoller* clocks)
+    : member_(member),
+      store_(store),
+      proposals_(proposals),
+      auth_(auth),
+      clocks_(clocks),
+      support_(member, Feature::kKeptHistory) {
+  const MutexLock lock(&anchor_->mutex);
+  anchor_->keeper = this;
+}
+
+void Keeper::Start() {
+  running_ = member_->world.source == nullptr;  // a standby decides nothing
+  Notice();
+}
+
+void Keeper::Stop() {
+  StopLooking();
+  support_.Stop();
+}
+
+void Keeper::StopLooking() {
+  running_ = false;
+  const MutexLock lock(&anchor_->mutex);
+  anchor_->keeper = nullptr;
+}
+
+// --- users' requests ---
+
+void Keeper::Admit(const Done& done, const std::function<void()>& next) {
+  const auto catch_up = [this, done, next](const Status& supported) {
+    if (!supported.ok()) return done(supported);
+    proposals_->replicator()->ReadIndex(
+        [done, next](const Status& read) { read.ok() ? next() : done(read); });
+  };
+  if (proposals_->capabilities().changes_members)
+    return support_.Check(catch_up);
+  catch_up(proposals_->replicator()->CheckSupport(Feature::kKeptHistory));
+}
+
+// etcd applies the entry as a compaction, or as a query.
+void Keeper::Propose(KeepChange change, Revision purge_at, const Done& done) {
+  change.purges = engine::KeptState(*store_->Pin()->keyspace()).policy().purges;
+  change.micros = engine::Stamp::MicrosOf(member_->wall.WallNow());
+  const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
+  if (change.kind == KeepChange::Kind::kPurge) {
+    request->mutable_compaction()->set_revision(purge_at.value());
+  } else {
+    request->mutable_alarm()->set_action(etcdserverpb::AlarmRequest::GET);
+  }
+  request->mutable_header()->set_keep_change(engine::keep::EncodeRow(change));
+  proposals_->ProposeOwn(request, Term(), done);
+}
+
+void Keeper::Set(const KeepRule& rule, const Done& done) {
+  if (const Status valid = engine::keep::CheckRule(rule); !valid.ok())
+    return done(valid);
+  Admit(done, [this, rule, done] {
+    KeepChange change = {.kind = KeepChange::Kind::kSet, .rule = rule};
+    if (const std::optional<int64_t> now = clocks_->CheckedWallNow()) {
+      const auto trim = engine::TrimByAge(*store_->Pin()->keyspace(), rule,
+                                          {Revision(1)}, *now);
+      if (!trim.ok()) return done(trim.status());
+      if (trim->has_value()) change.trims.push_back(**trim);
+    }
+    Propose(std::move(change), Revision(), [this, done](const Status& status) {
+      Notice();
+      done(status);
+    });
+  });
+}
+
+void Keeper::Remove(std::string_view prefix, const Done& done) {
+  const KeepChange change = {.kind = KeepChange::Kind::kRemove,
+                             .rule = {.prefix = std::string(prefix)}};
+  Admit(done, [this, change, done] { Propose(change, Revision(), done); });
+}
+
+void Keeper::Purge(const PurgeRequest& request, const Done& done) {
+  using engine::keep::KeySpan;
+  if (request.key.empty() && !request.prefix) return done(errors::EmptyKey());
+  const KeepChange change = {.kind = KeepChange::Kind::kPurge,
+                             .purged = request.prefix
+                                           ? KeySpan::OfPrefix(request.key)
+                                           : KeySpan::OfKey(request.key)};
+  Admit(done, [this, change, done] { PurgeNow(change, done); });
+}
+
+// Assumes that old versions have the average size, and do not compress.
+Status Keeper::CheckSpaceToSave() const {
+  const auto reader = store_->Pin();
+  const engine::Keyspace& keyspace = *reader->keyspace();
+  double old_share = 0;
+  {
+    const ReaderLock lock(&keyspace.lock);
+    const engine::KeyIndex& index = keyspace.index;
+    const uint64_t changes =
+        Total(index.frozen()).changes + index.delta().summary().changes;
+    const uint64_t rows = std::max(
+        changes - std::min(changes, index.swept().garbage), index.live());
+    old_share = static_cast<double>(rows - index.live()) /
+                static_cast<double>(rows + 1);
+  }
+  const engine::BackendSizes sizes = store_->Sizes();
+  const auto needed = static_cast<int64_t>(
+      old_share * static_cast<double>(sizes.in_use_bytes - sizes.kept_bytes +
+                                      store_->memtable_bytes()));
+  const SpaceGate& gate = *member_->space->gate();
+  const auto reusable = static_cast<int64_t>(
+      sizes.file_bytes - std::min(sizes.file_bytes, sizes.in_use_bytes));
+  if (needed == 0 ||
+      (gate.Check().ok() && needed <= gate.local_headroom() + reusable))
+    return Status::Ok();
+  return ResourceExhaustedError(
+             "cannot purge: saving the history of the other keys may take " +
+             std::to_string(needed) +
+             " bytes, which the disk lacks; free some space, or compact first")
+      .WithReason(Reason::kDiskFull);
+}
+
+// A compaction leaves the deletes of its own revision, with their keys. So if
+// the last write has deleted a purged key, another revision must follow.
+void Keeper::PurgeNow(const KeepChange& change, const Done& done) {
+  if (const Status space = CheckSpaceToSave(); !space.ok()) return done(space);
+  const Revision last = store_->revision();
+  const StatusOr<bool> named = DeletesAny(*store_, last, change.purged);
+  if (!named.ok()) return done(named.status());
+  if (!*named) return Propose(change, last, done);
+  const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
+  etcdserverpb::TxnRequest* const txn = request->mutable_txn();
+  etcdserverpb::PutRequest* const put =
+      txn->add_success()->mutable_request_put();
+  put->set_key(std::string(kPurgeKey));
+  put->set_value("0");  // a watcher that decodes every value can take this one
+  txn->add_success()->mutable_request_delete_range()->set_key(put->key());
+  auth_->NameRoot(request.get());
+  proposals_->ProposeOwn(
+      request, Term(), [this, change, last, done](const Status& written) {
+        if (!written.ok())
+          return done(written.WithContext(
+              "cannot purge: a write must follow the key's deletion"));
+        Propose(change, last + 1, done);
+      });
+}
+
+// --- floors ---
+
+void Keeper::Notice() {
+  if (!running_ ||
+      engine::KeptState(*store_->Pin()->keyspace()).policy().regions.empty())
+    return;
+  next_aging_ = 0;
+  PostLook(Duration::zero());
+}
+
+void Keeper::PostLook(Duration delay) {
+  const bool is_timer = delay > Duration::zero();
+  if (is_timer && timer_set_.exchange(true)) return;
+  member_->world.background->After(delay, [anchor = anchor_, is_timer] {
+    const MutexLock lock(&anchor->mutex);
+    Keeper* const keeper = anchor->keeper;
+    if (keeper == nullptr) return;
+    if (is_timer) keeper->timer_set_ = false;
+    if (keeper->Look()) keeper->PostLook(kKeeperPeriod);
+  });
+}
+
+bool Keeper::Look() {
+  KeepChange change;
+  {
+    const auto reader = store_->Pin();
+    const engine::KeptState kept(*reader->keyspace());
+    if (kept.policy().regions.empty()) return false;
+    const bool leads = !proposals_->capabilities().shares_log ||
+                       proposals_->leader() == member_->self;
+    // Until then, the sizes include what has been trimmed.
+    if (!leads || trimming_ || !kept.sweeps().empty()) return true;
+    auto trims = DueTrims(*reader, kept);
+    reader->keyspace()->damage->ReportBackend(trims.status());
+    if (!trims.ok() || trims->empty()) return true;
+    change.trims = *std::move(trims);
+  }
+  trimming_ = true;
+  Propose(std::move(change), Revision(), [this](const Status& status) {
+    if (!status.ok()) next_aging_ = 0;
+    trimming_ = false;
+  });
+  return true;
+}
+
+// Free pages of the database are returned to a full disk by themselves.
+bool Keeper::NeedsDiskSpace() const {
+  const engine::BackendSizes sizes = store_->Sizes();
+  const SpaceGate& gate = *member_->space->gate();
+  // A leader that is short of space alone gives up its leadership instead.
+  const bool scarce =
+      !gate.Check().ok() || (!proposals_->capabilities().shares_log &&
+                             gate.local_headroom() < kScarceHeadroomBytes);
+  return scarce && sizes.kept_bytes >= kWorthFreeingBytes &&
+         sizes.file_bytes + sizes.pending_bytes <
+             sizes.in_use_bytes + kScarceHeadroomBytes;
+}
+
+StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(
+    const engine::PinnedReader& reader, const engine::KeptState& kept) {
+  const std::optional<int64_t> now = clocks_->CheckedWallNow();
+  const bool ages = now && (*now >= next_aging_ ||
+                            *now < next_aging_ - kAgingPeriodMax.count());
+  const bool disk_full = NeedsDiskSpace();
+  const uint64_t total = kept.progress().Total().bytes;
+  Duration period = kAgingPeriodMax;
+  std::vector<engine::keep::Trim> trims;
+  for (const engine::keep::Region& region : kept.policy().regions) {
+    if (region.removed ||
+        region.floor.revision >= kept.policy().Base(kept.compacted()))
+      continue;
+    period = std::min(period, engine::TrimInterval(region.rule));
+    std::optional<engine::keep::Trim> trim;
+    if (ages) {
+      ASSIGN_OR_RETURN(trim, engine::TrimByAge(*reader.keyspace(), region.rule,
+                                               region.floor, *now));
+    }
+    uint64_t budget =
+        region.rule.max_bytes != 0 ? region.rule.max_bytes : kKeepBytesDefault;
+    // A small rule would lose its history, and free nothing.
+    const uint64_t bytes = kept.progress().UsageOf(region.owner).bytes;
+    if (disk_full && 2 * bytes * kept.progress().usage.size() >= total)
+      budget = std::min(budget, bytes - 1);
+    if (!trim) {
+      ASSIGN_OR_RETURN(trim, engine::TrimBySize(kept, region, budget));
+    }
+    if (!trim) continue;
+    if (trim->cut_short && (!region.cut_short || disk_full)) {
+      member_->world.logger->Warn(
+          disk_full ? "discarding the oldest kept history, because the disk is "
+                      "nearly full"
+                    : "discarding kept history before its age, because its "
+                      "rule is over budget; raise the rule's max-bytes",
+          {{"prefix", Printable(region.rule.prefix, 256)}, {"bytes", bytes}});
+    }
+    trims.push_back(*std::move(trim));
+  }
+  if (ages) next_aging_ = *now + period.count();
+  return trims;
+}
+
+}  // namespace strata::server

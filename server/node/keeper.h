@@ -1,0 +1,88 @@
+#ifndef STRATA_SERVER_NODE_KEEPER_H_
+#define STRATA_SERVER_NODE_KEEPER_H_
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/mutex.h"
+#include "engine/keep/policy.h"
+#include "server/members/feature_support.h"
+
+namespace strata::engine {
+class KeptState;     // engine/keyspace/kept_state.h
+class PinnedReader;  // engine/store/pinned_reader.h
+class Store;         // engine/store/store.h
+}  // namespace strata::engine
+
+namespace strata::server {
+
+class Auth;         // server/auth/auth.h
+class ClockPoller;  // server/node/clock_poller.h
+class Proposals;    // server/node/proposals.h
+
+// Proposes a member's changes of kept history: users' rules and purges and,
+// while it leads, the floors that ages, budgets and a full disk call for.
+// Thread-safe.
+class Keeper {
+ public:
+  using Done = std::function<void(const Status&)>;
+
+  // All outlive this object.
+  Keeper(MemberContext* member, const engine::Store* store,
+         Proposals* proposals, const Auth* auth, const ClockPoller* clocks);
+  ~Keeper() { StopLooking(); }
+
+  // Call once the replicator has started, and before it stops.
+  void Start();
+  void Stop();
+  // A compaction has finished, or a snapshot has replaced the store.
+  void Notice();
+
+  // As in Db, for a caller that may do so. `done` is called once, on any
+  // thread.
+  void Set(const KeepRule& rule, const Done& done);
+  void Remove(std::string_view prefix, const Done& done);
+  // Does not erase.
+  void Purge(const PurgeRequest& request, const Done& done);
+
+ private:
+  using KeepChange = engine::keep::KeepChange;
+  // Shared with timers, which may outlive this object.
+  struct Anchor {
+    Mutex mutex;
+    Keeper* keeper GUARDED_BY(mutex) = nullptr;
+  };
+
+  // Runs `next` once all members support it, and this one has caught up.
+  void Admit(const Done& done, const std::function<void()>& next);
+  void Propose(KeepChange change, Revision purge_at, const Done& done);
+  Status CheckSpaceToSave() const;
+  void PurgeNow(const KeepChange& change, const Done& done);
+
+  void StopLooking();
+  void PostLook(Duration delay);
+  // Returns whether to look again.
+  bool Look();
+  bool NeedsDiskSpace() const;
+  StatusOr<std::vector<engine::keep::Trim>> DueTrims(
+      const engine::PinnedReader& reader, const engine::KeptState& kept);
+
+  MemberContext* const member_;
+  const engine::Store* const store_;
+  Proposals* const proposals_;
+  const Auth* const auth_;
+  const ClockPoller* const clocks_;
+  FeatureSupport support_;
+  const std::shared_ptr<Anchor> anchor_ = std::make_shared<Anchor>();
+  std::atomic<bool> running_ = false;
+  std::atomic<bool> timer_set_ = false;
+  std::atomic<bool> trimming_ = false;   // a proposal is in flight
+  std::atomic<int64_t> next_aging_ = 0;  // by the wall clock
+};
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_NODE_KEEPER_H_
