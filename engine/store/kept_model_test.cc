@@ -189,8 +189,10 @@ class KeptTest : public ::testing::Test {
     const auto result = ReadPastRange(
         *store()->Pin(), {.range = range, .revision = Revision(at)});
     std::string text;
-    for (const KeyValue& kv : result.ok() ? *result : RangeResult())
+    for (size_t i = 0; result.ok() && i < result->size(); ++i) {
+      const KeyValue kv = DecodeKeyValue(result->kvs[i]).value();
       text += Line(kv.key, kv.value);
+    }
     return OrError(result.status(), text);
   }
   std::string Expected(const KeyRange& range, int64_t at) {

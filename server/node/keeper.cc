@@ -18,10 +18,7 @@ namespace {
 
 constexpr Duration kKeeperPeriod = std::chrono::seconds(1);
 constexpr Duration kAgingPeriodMax = std::chrono::minutes(10);
-// Kept history gives way while writes still have this much space.
-constexpr int64_t kScarceHeadroomBytes = 16 << 20;
-// Less than this would not make a full disk accept writes again.
-constexpr uint64_t kWorthFreeingBytes = 4 << 20;
+constexpr Duration kLowDiskPeriod = std::chrono::milliseconds(100);
 constexpr std::string_view kPurgeKey("\0strata-purge", 13);
 
 StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
@@ -134,7 +131,7 @@ Status Keeper::CheckSpaceToSave() const {
   const engine::Keyspace& keyspace = *reader->keyspace();
   double old_share = 0;
   {
-    const ReaderLock lock(&keyspace.lock);
+    const engine::ReaderLock lock(&keyspace.lock);
     const engine::KeyIndex& index = keyspace.index;
     const uint64_t changes =
         Total(index.frozen()).changes + index.delta().summary().changes;
@@ -203,7 +200,9 @@ void Keeper::PostLook(Duration delay) {
     Keeper* const keeper = anchor->keeper;
     if (keeper == nullptr) return;
     if (is_timer) keeper->timer_set_ = false;
-    if (keeper->Look()) keeper->PostLook(kKeeperPeriod);
+    if (!keeper->Look()) return;
+    keeper->PostLook(keeper->member_->space->reserve()->low() ? kLowDiskPeriod
+                                                              : kKeeperPeriod);
   });
 }
 
@@ -230,17 +229,19 @@ bool Keeper::Look() {
   return true;
 }
 
-// Free pages of the database are returned to a full disk by themselves.
+// Kept history gives way while writes still have some space, unless it is too
+// small to help. The database's free pages return to a full disk by themselves.
 bool Keeper::NeedsDiskSpace() const {
+  // Like DiskSpace's thresholds, it follows the size of the log's segments.
+  const uint64_t margin = member_->options.wal_segment_bytes / 4;
   const engine::BackendSizes sizes = store_->Sizes();
   const SpaceGate& gate = *member_->space->gate();
-  // A leader that is short of space alone gives up its leadership instead.
-  const bool scarce =
-      !gate.Check().ok() || (!proposals_->capabilities().shares_log &&
-                             gate.local_headroom() < kScarceHeadroomBytes);
-  return scarce && sizes.kept_bytes >= kWorthFreeingBytes &&
-         sizes.file_bytes + sizes.pending_bytes <
-             sizes.in_use_bytes + kScarceHeadroomBytes;
+  // One full disk of a cluster refuses no writes: another member then leads.
+  const bool alone = member_->cluster.conf_state().voters.size() <= 1;
+  const bool scarce = std::cmp_less(
+      alone ? gate.local_headroom() : gate.quorum_headroom(), margin);
+  return scarce && sizes.kept_bytes >= margin / 4 &&
+         sizes.file_bytes + sizes.pending_bytes < sizes.in_use_bytes + margin;
 }
 
 StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(

@@ -70,6 +70,11 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   void SetStall(Stall stall, bool stalled);
 
   bool locally_full() const { return full_; }
+  // The headroom that a quorum of the members has.
+  void SetQuorumHeadroom(std::optional<int64_t> bytes) {
+    quorum_headroom_ = bytes.value_or(kNoLimit);
+  }
+  int64_t quorum_headroom() const { return quorum_headroom_; }
   // Does not count the requests in flight.
   int64_t local_headroom() const { return limit_ - released_; }
   int64_t released() const { return released_; }
@@ -107,6 +112,7 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   std::atomic<int64_t> released_{0};
   std::atomic<int64_t> limit_{kNoLimit};
   std::atomic<int64_t> cluster_limit_{kNoLimit};
+  std::atomic<int64_t> quorum_headroom_{kNoLimit};
   std::atomic<bool> full_{false};
   std::atomic<bool> cluster_full_{false};
   std::atomic<int> stalls_{0};

@@ -177,6 +177,35 @@ TEST_P(EachStoreTest, NoFileKeepsASecret) {
   EXPECT_EQ(Find(), Paths());
 }
 
+TEST_P(EachStoreTest, APurgeReachesWhatAnErasureLeaves) {
+  const std::string gone = std::string("ann/") + kSecret;
+  Open();
+  CHECK_OK(db_->Keep({.age = Duration::max()}));
+  const Revision first = db_->Put("bob", "old")->revision;
+  for (int i = 0; i < 1200; ++i) {
+    CHECK_OK(db_->Put(i % 2 == 0 ? gone : "ann/token", Filler() + kSecret));
+    if (i % 400 == 0) Open();
+  }
+  CHECK_OK(db_->Put("ann/token", model_["ann/token"] = "new"));
+  CHECK_OK(db_->Compact(db_->Put("bob", model_["bob"] = "new")->revision));
+  const EraseResult erased = db_->EraseCompacted().value();
+  ASSERT_EQ(erased.remnants.size(), 1U);
+  EXPECT_EQ(erased.remnants[0].kind, Remnant::Kind::kKept);
+  CHECK_OK(db_->Delete(gone));
+  ASSERT_TRUE(IsIn("snap"));
+
+  const PurgeRequest ann = {.key = "ann/", .prefix = true};
+  const auto cancel = [](const EraseProgress&) { return false; };
+  EXPECT_EQ(db_->Purge(ann, cancel).status().code(), Code::kCanceled);
+  Open();
+  EXPECT_TRUE(db_->History(gone).value().empty());
+  EXPECT_TRUE(db_->Purge(ann).value().remnants.empty());
+  EXPECT_EQ(Find(), Paths());
+  Open();
+  ExpectModel();
+  EXPECT_EQ(db_->Get("bob", first).value().value()->value, "old");
+}
+
 TEST_P(EachStoreTest, ShrinkClearsTheDatabase) {
   Fill();
   ASSERT_TRUE(IsIn("snap"));

@@ -173,6 +173,7 @@ LogIndex ClusterSpace::Tick() {
         *headroom - gate->in_flight());
   }
   gate->SetCluster(budget, cluster_.full);
+  gate->SetQuorumHeadroom(cluster_.headroom);
   return release;
 }
 
