@@ -126,6 +126,7 @@ StatusOr<std::unique_ptr<Member>> StartGuarded(std::string directory,
                                                MemberOptions options,
                                                LaunchMember launch) {
   const StandardDescriptorGuard standard_descriptors;
+  options.db = embed::WithEtcdLimits(std::move(options.db));
   ASSIGN_OR_RETURN(ServerOptions server, ToServerOptions(directory, options));
   DbOptions storage;  // without the fields that a Member ignores
   storage.env = options.db.env;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/limits.h"
 #include "base/memory.h"
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
@@ -24,6 +25,10 @@ constexpr uint64_t kMemoryShrinkBytes = 1 << 20;
 constexpr uint64_t kLogSegmentBytes = 16 << 20;
 // Each raft snapshot costs several syncs, and no follower needs frequent ones.
 constexpr uint64_t kSnapshotEntries = 100'000;
+// Leaves space for the headers of a log entry and of a raft message, so that
+// the store can still become a cluster.
+constexpr uint64_t kLibraryRequestBytes =
+    limits::kMaxLogRecordBytes - (64 << 10);
 
 Status Require(bool holds, const std::string& field, const std::string& what) {
   if (holds) return Status::Ok();
@@ -172,6 +177,27 @@ StatusOr<bool> HasStore(Env* env, const server::DataPaths& paths) {
 }
 
 }  // namespace
+
+DbOptions WithEtcdLimits(DbOptions options) {
+  if (options.max_request_bytes == DbOptions::kDefaultRequestBytes) {
+    options.max_request_bytes = limits::kMaxRequestBytes;
+  }
+  if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
+    options.max_txn_ops = limits::kMaxTxnOps;
+  }
+  return options;
+}
+
+// kDefaultTxnOps stays: it is more than fit into any write.
+DbOptions WithDefaultLimits(DbOptions options) {
+  if (options.in_memory || options.replication != nullptr) {
+    return WithEtcdLimits(std::move(options));
+  }
+  if (options.max_request_bytes == DbOptions::kDefaultRequestBytes) {
+    options.max_request_bytes = kLibraryRequestBytes;
+  }
+  return options;
+}
 
 void KeepLogShort(server::NodeOptions* node) {
   node->wal_segment_bytes = kLogSegmentBytes;

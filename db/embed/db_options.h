@@ -8,6 +8,11 @@
 
 namespace strata::embed {
 
+// Replaces the limits that `options` does not set with etcd's.
+DbOptions WithEtcdLimits(DbOptions options);
+// Replaces them with the defaults for its kind of store. Not for a Member.
+DbOptions WithDefaultLimits(DbOptions options);
+
 // The options of the node behind an embedded store. InvalidArgument, naming the
 // field, for a value with which the store could not work.
 StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,

@@ -10,6 +10,7 @@
 #include "base/loop/combining_loop.h"
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
+#include "db/embed/db_options.h"
 #include "db/embed/node_db.h"
 #include "server/node/node.h"
 #include "strata/db.h"
@@ -19,7 +20,8 @@ namespace strata::embed {
 // The Db behind Db::Open: it owns its node and the node's threads.
 class LocalDb final : public NodeDb {
  public:
-  explicit LocalDb(DbOptions options) : NodeDb(std::move(options)) {}
+  explicit LocalDb(DbOptions options)
+      : NodeDb(WithDefaultLimits(std::move(options))) {}
   ~LocalDb() override { Stop().IgnoreError(); }
 
   // With a hook, only WriteGroup may write.

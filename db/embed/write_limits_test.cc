@@ -48,8 +48,10 @@ bool Mentions(const Status& status, const std::string& text) {
          status.ToString().find(text) != std::string::npos;
 }
 
-TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
-  const auto db = Db::Open(LimitsPath("default")).value();
+TEST(WriteLimitsTest, EtcdsLimitsHoldIfTheyAreSet) {
+  const auto db = Db::Open(LimitsPath("etcd"), {.max_request_bytes = 1536 << 10,
+                                                .max_txn_ops = 128})
+                      .value();
   const std::string large(1536 << 10, 'v');
   EXPECT_EQ(db->Put("k", large.substr(64)).status(), Status::Ok());
   EXPECT_EQ(db->Put("k", large).status(),
@@ -73,7 +75,7 @@ TEST(WriteLimitsTest, TheDefaultsAreEtcdsAndSoAreTheOlderCallsErrors) {
 }
 
 TEST(WriteLimitsTest, ADeletedRangeIsOneOperationWhateverFollowsIt) {
-  const auto db = Db::Open(LimitsPath("replace")).value();
+  const auto db = Db::Open(LimitsPath("replace"), {.max_txn_ops = 128}).value();
   ASSERT_EQ(db->Put("k5old", "v").status(), Status::Ok());
   WriteBatch batch;
   batch.DeletePrefix("k");
@@ -145,9 +147,7 @@ TEST(WriteLimitsTest, ALargeBatchIsOneRevisionForEveryReader) {
   constexpr int kPuts = 70'000;  // more than the watch window holds
   const std::string directory = LimitsPath("batch");
   const auto db = Db::Open(directory, {.batch_interval = std::chrono::hours(1),
-                                       .batch_changes = 2 * kPuts,
-                                       .max_request_bytes = 8 << 20,
-                                       .max_txn_ops = kPuts})
+                                       .batch_changes = 2 * kPuts})
                       .value();
   const auto watch = db->Watch({.range = {"k", "l"}}).value();
   ASSERT_EQ(db->Write(BatchOfPuts(kPuts)).value().revision, Revision(2));

@@ -42,6 +42,11 @@ struct AutoCompactionOptions {
 };
 
 struct DbOptions {
+  // The values of limits that are not set. No program would choose these
+  // numbers, so any other value counts as set.
+  static constexpr uint64_t kDefaultRequestBytes = (64 << 20) - 65'539;
+  static constexpr uint64_t kDefaultTxnOps = 999'999'893;
+
   // The identity of the member if a server later serves this directory. An
   // existing directory keeps its own.
   std::string name = "default";
@@ -86,13 +91,15 @@ struct DbOptions {
 
   // The largest write, from 1 KiB to 512 MiB: its keys and values, plus up to
   // 64 bytes for the call and about 10 for each operation. And the most
-  // operations in a batch or transaction; at least 1. The defaults are etcd's.
+  // operations in a batch or transaction; at least 1. By default, a store on
+  // disk that is not replicated takes 64 MiB less 64 KiB, and any number of
+  // operations. Other stores have etcd's limits of 1.5 MiB and 128.
   // A directory opens with any limits, whatever those were when it was written.
   //
   // A write beyond a limit is InvalidArgument, with etcd's message. Its hint,
   // which ToString() includes, gives the name and value of the option.
-  uint64_t max_request_bytes = 1536 << 10;
-  uint64_t max_txn_ops = 128;
+  uint64_t max_request_bytes = kDefaultRequestBytes;
+  uint64_t max_txn_ops = kDefaultTxnOps;
 
   // Opens an existing store for reading only, also while a program or stratad
   // writes to it. The Db changes no file, needs no write permission, and never

@@ -163,7 +163,9 @@ TEST_P(TransactionTest, WritesNothingAfterAnError) {
   const auto read_all = [](Transaction& txn) {
     return txn.Range({.range = {"k", "l"}}).status();
   };
-  EXPECT_EQ(fails(read_all).reason(), Reason::kTooManyOps);
+  if (!IsLocal() && TestedKind() != DbKind::kShared) {
+    EXPECT_EQ(fails(read_all).reason(), Reason::kTooManyOps);
+  }
   EXPECT_EQ(Transact(db_, read_all).status(), Status::Ok());
   EXPECT_EQ(Text(db_->Get("b")), "(none)");
   EXPECT_EQ(Transact(db_, nullptr).status().code(), Code::kInvalidArgument);

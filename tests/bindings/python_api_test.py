@@ -285,6 +285,13 @@ class EmbeddedTest(AnyStore, stores.Case):
     def new_db(self):
         return strata.open(self.folder / "db", durability="none")
 
+    def test_errors_name_the_limit(self):
+        self.db.put(b"k", bytes(2 << 20))
+        self.db.txn(then=[Range(b"none")] * 129)
+        self.assertRaisesRegex(strata.Error, " max_request_bytes", self.db.put, b"k", bytes(64 << 20))
+        self.db = self.enterContext(strata.open(self.folder / "set", max_request_bytes="1.5MiB", max_txn_ops=128))
+        super().test_errors_name_the_limit()
+
 
 class RemoteTest(AnyStore, stores.Case):
 
