@@ -12,7 +12,8 @@
 namespace strata {
 
 // The permissions of new files and directories. The umask does not apply.
-struct FileModes {
+// Aligned, so that with clang an atomic of it does not need libatomic.
+struct alignas(8) FileModes {
   uint32_t file = 0600;
   uint32_t directory = 0700;
 };
