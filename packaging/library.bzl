@@ -2,15 +2,25 @@
 
 load("@strata_rules//:defs.bzl", "CcInfo", "cc_common")
 
+def _objects(target, with_deps):
+    # Position-independent, so that they can go into a shared library.
+    return [
+        file
+        for linked in target[CcInfo].linking_context.linker_inputs.to_list()
+        if with_deps or linked.owner == target.label
+        for library in linked.libraries
+        for file in library.pic_objects or library.objects
+    ]
+
 def _installed_library_impl(ctx):
-    info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps + ctx.attr.separate.keys()])
-    separate = {target.label: name for target, name in ctx.attr.separate.items()}
-    objects = {}
-    for linked in info.linking_context.linker_inputs.to_list():
-        for library in linked.libraries:
-            # Position-independent, so that it can go into a shared library.
-            for file in library.pic_objects or library.objects:
-                objects[file] = separate.get(linked.owner, "libstrata.a")
+    info = cc_common.merge_cc_infos(cc_infos = [dep[CcInfo] for dep in ctx.attr.deps + ctx.attr.alone.keys()])
+    objects = {
+        (file, "lib{}.a".format(name)): file
+        for targets, with_deps in [(ctx.attr.alone, False), (ctx.attr.archives, True)]
+        for target, names in targets.items()
+        for name in names.split(" ")
+        for file in _objects(target, with_deps)
+    }
     roots = [
         header
         for dep in ctx.attr.deps
@@ -21,7 +31,7 @@ def _installed_library_impl(ctx):
     folder = ctx.actions.declare_directory(ctx.label.name)
     arguments = ctx.actions.args()
     arguments.add(folder.path)
-    for file, archive in objects.items():
+    for file, archive in objects:
         arguments.add(file, format = "--object=%s:" + archive)
     for target, place in ctx.attr.copies.items():
         arguments.add_all(target.files, format_each = "--copy=%s:" + place)
@@ -31,7 +41,7 @@ def _installed_library_impl(ctx):
     ctx.actions.run(
         executable = "/usr/bin/python3",
         arguments = ["-B", ctx.file._collect.path, arguments],
-        inputs = objects.keys() + headers + ctx.files.copies + [ctx.file._collect],
+        inputs = objects.values() + headers + ctx.files.copies + [ctx.file._collect],
         outputs = [folder],
         mnemonic = "InstalledLibrary",
         progress_message = "Collecting the library",
@@ -39,15 +49,16 @@ def _installed_library_impl(ctx):
     return [DefaultInfo(files = depset([folder]), runfiles = ctx.runfiles([folder]))]
 
 installed_library = rule(
-    doc = """A folder with libstrata.a, of all that `deps` are made of, and include/.""",
+    doc = """A folder with the archives, and include/ with the headers of `deps`.""",
     implementation = _installed_library_impl,
     attrs = {
+        "alone": attr.label_keyed_string_dict(providers = [CcInfo], doc = "Like `archives`, without dependencies."),
+        "archives": attr.label_keyed_string_dict(
+            providers = [CcInfo],
+            doc = "Libraries, and the archives that get their objects and those of their dependencies.",
+        ),
         "copies": attr.label_keyed_string_dict(allow_files = True, doc = "More files, and the subfolder for each."),
         "deps": attr.label_list(providers = [CcInfo]),
-        "separate": attr.label_keyed_string_dict(
-            providers = [CcInfo],
-            doc = "Libraries whose own objects go into another archive, and its name.",
-        ),
         "_collect": attr.label(default = "//packaging:library/collect.py", allow_single_file = True),
     },
 )

@@ -1,17 +1,17 @@
 # find_package(Strata) gives Strata::strata, the store within a program,
 # Strata::member, a cluster member within a program, and Strata::client, for
-# clusters. All are libstrata.a, and link what they need. Strata::postgres, if it
-# is installed, is the PostgreSQL plug-in.
+# clusters. Each has its own archive, and links what that needs.
+# Strata::postgres, if it is installed, is the PostgreSQL plug-in.
 # Strata::c is the C API, a shared library.
 get_filename_component(_strata_prefix "${CMAKE_CURRENT_LIST_DIR}/../../.." ABSOLUTE)
 
-function(_strata_target name)
+function(_strata_target name archive)
   if(TARGET Strata::${name})
     return()
   endif()
   add_library(Strata::${name} STATIC IMPORTED)
   set_target_properties(Strata::${name} PROPERTIES
-    IMPORTED_LOCATION "${_strata_prefix}/lib/libstrata.a"
+    IMPORTED_LOCATION "${_strata_prefix}/lib/lib${archive}.a"
     INTERFACE_COMPILE_FEATURES cxx_std_20
     INTERFACE_INCLUDE_DIRECTORIES "${_strata_prefix}/include"
     # The older headers (strata.h, base/status.h) are searched after the program's own.
@@ -19,9 +19,9 @@ function(_strata_target name)
     INTERFACE_LINK_LIBRARIES "${ARGN}")
 endfunction()
 
-_strata_target(strata protobuf leveldb crypto crypt zstd)
-_strata_target(client nghttp2 ssl crypto z)
-_strata_target(member protobuf leveldb nghttp2 ssl crypto crypt cares zstd z)
+_strata_target(strata strata protobuf leveldb crypto crypt zstd)
+_strata_target(client strata-client nghttp2 ssl crypto z)
+_strata_target(member strata-member protobuf leveldb nghttp2 ssl crypto crypt cares zstd z)
 
 if(NOT TARGET Strata::postgres AND EXISTS "${_strata_prefix}/lib/libstrata-postgres.a")
   add_library(Strata::postgres STATIC IMPORTED)

@@ -4,6 +4,7 @@ library_test.py docs/install.md packaging/install LIBRARY STRATAD PROGRAM.cc...
 
 They are built as the page says, with other names in the place of `program`.
 """
+import contextlib
 import itertools
 import os
 import pathlib
@@ -26,6 +27,25 @@ PACKAGES = {"embedded": "strata", "lock": "strata", "client": "strata-client", "
 CMAKE = """cmake_minimum_required(VERSION 3.13)
 project(outside CXX)
 """
+
+OPENS = {"strata": 'Db::Open("db")', "strata-client": 'Client::Connect("unix:///nonexistent")',
+         "strata-member": 'Member::Start("member")'}
+NEIGHBORS = {
+    "kv.proto": 'syntax = "proto3"; message KeyValue { repeated string names = 1; map<string, int64> sizes = 2; }',
+    "opens.cc": """#include <strata/client.h>
+#include <strata/member.h>
+bool Opens() { return strata::OPEN.ok(); }
+""",
+    "older.cc": """#include <gtest/gtest.h>
+#include "kv.pb.cc"
+bool Opens();
+TEST(Neighbors, Work) {
+  KeyValue message;
+  message.add_names(std::string("ann@example").substr(0, 3));
+  EXPECT_NE(message.DebugString().find("ann"), std::string::npos);
+  EXPECT_TRUE(Opens());
+}
+"""}
 
 
 def run(*command: str | pathlib.Path, **variables: str) -> str:
@@ -102,13 +122,37 @@ class LibraryTest(unittest.TestCase):
             run("g++", "-o", self.folder / "all", "-Wl,--allow-multiple-definition", *objects,
                 *run("pkg-config", "--libs", *packages, **found).split())
 
-    def test_all_of_it_links(self) -> None:
-        """With the libraries that the packages name, nothing is undefined."""
-        found = {"PKG_CONFIG_PATH": str(self.prefix / "lib/pkgconfig")}
-        libraries = run("pkg-config", "--libs", *sorted(set(PACKAGES.values())), **found).split()
-        run("g++", "-shared", "-o", self.folder / "all.so", "-Wl,--no-undefined", "-Wl,--whole-archive",
-            self.prefix / "lib/libstrata.a", self.prefix / "lib/libstrata-postgres.a",
-            "-Wl,--no-whole-archive", *libraries)
+    def flags(self, *arguments: str) -> list[str]:
+        return run("pkg-config", *arguments, PKG_CONFIG_PATH=str(self.prefix / "lib/pkgconfig")).split()
+
+    def test_each_archive_needs_only_what_it_declares(self) -> None:
+        """So it links whichever of its objects a program's templates draw in."""
+        lines = [shown("find_package")[0]]
+        (self.folder / "empty.cc").touch()
+        for package in sorted(set(PACKAGES.values())):
+            whole = f"-Wl,--no-undefined,--whole-archive,{self.prefix}/lib/lib{package}.a,--no-whole-archive"
+            run("g++", "-shared", "-o", self.folder / "all.so", whole, *self.flags("--libs", package))
+            target = "Strata::" + package.removeprefix("strata-")
+            whole = f"-Wl,--no-undefined,--whole-archive,$<TARGET_FILE:{target}>,--no-whole-archive"
+            lines += [f"add_library({package} SHARED empty.cc)", f"target_link_options({package} PRIVATE {whole})",
+                      f"target_link_libraries({package} {target})"]
+        (self.folder / "CMakeLists.txt").write_text(CMAKE + "\n".join(lines), encoding="utf-8")
+        run("cmake", "-S", self.folder, "-B", self.folder / "build", f"-DCMAKE_PREFIX_PATH={self.prefix}")
+        run("cmake", "--build", self.folder / "build")
+
+    def test_beside_googletest_older_code_and_own_messages(self) -> None:
+        self.enterContext(contextlib.chdir(self.folder))
+        for name, text in NEIGHBORS.items():
+            pathlib.Path(name).write_text(text, encoding="utf-8")
+        run("protoc", "--cpp_out=.", "kv.proto")
+        run("g++", "-std=c++17", "-O0", "-c", "older.cc")
+        others = ["-lgtest_main", "-lgtest", "-lprotobuf"]
+        for package, call in OPENS.items():
+            run("g++", "-std=c++20", "-c", "opens.cc", f"-DOPEN={call}", *self.flags("--cflags", package))
+            ours = self.flags("--libs", package)
+            for order in ["opens.o", "older.o", *ours, *others], ["older.o", "opens.o", *others, *ours]:
+                run("g++", *order)
+                self.assertIn("[  PASSED  ] 1 test", run("./a.out"))
 
     def test_cmake_accepts_the_version_of_earlier_releases(self) -> None:
         (self.folder / "CMakeLists.txt").write_text(CMAKE + "find_package(Strata 0.1 REQUIRED)\n", encoding="utf-8")
