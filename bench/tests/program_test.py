@@ -112,7 +112,7 @@ class ProgramTest(unittest.TestCase):
                          "^2 records, keys of 6 B.*replaced by a later one.*: 1 record;")
         for content in (b'text , id \n"a, b", 10\n  \n "c, d" , 20\n,\n', b"sep=;\ntext;id;\na, b;10;\nc, d;20;\n",
                         b'"text"|"id"|"x,y,z,w"\ra, b|10\rc, d|20',
-                        b'{"text":"a\\n\\tb","id":10}\r{"id":"20","text":"c, d"}'):
+                        b'{"text":"a\\n\\tb","id":10,"mean":NaN}\r{"id":"20","text":"c, d"}'):
             self.assertIn('2 records, keys of 2 B, values of 4 B; the key is the field "id"; means',
                           described("a", content, "--data-value TEXT"))
         described("files/one", b"\0binary")

@@ -16,6 +16,10 @@ class CodeUnits {
     width_ = bytes.substr(big_endian_ ? 0 : 2, 2) == kZeros ? 4 : 2;
   }
 
+  std::string ByteOrderMark() const {
+    const std::string zeros(width_ - 2, '\0');
+    return big_endian_ ? zeros + "\xfe\xff" : "\xff\xfe" + zeros;
+  }
   bool empty() const { return bytes_.empty(); }
   uint32_t Peek() const {
     if (bytes_.size() < width_) return kReplacement;
@@ -43,6 +47,10 @@ class CodeUnits {
 bool IsWideText(std::string_view bytes) {
   return bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff") ||
          (bytes.size() >= 2 && (bytes[0] == '\0' || bytes[1] == '\0'));
+}
+
+std::string ByteOrderMarkOf(std::string_view bytes) {
+  return CodeUnits(bytes).ByteOrderMark();
 }
 
 std::string DecodeText(std::string_view bytes) {

@@ -12,6 +12,8 @@ inline constexpr std::string_view kUtf8ByteOrderMark = "\xef\xbb\xbf";
 // Whether `bytes` is UTF-16 or UTF-32: it begins with such a byte order mark,
 // or has a zero among its first two bytes.
 bool IsWideText(std::string_view bytes);
+// The byte order mark of that encoding. REQUIRES: IsWideText(bytes)
+std::string ByteOrderMarkOf(std::string_view bytes);
 
 // Converts UTF-16 and UTF-32 to UTF-8, and drops a byte order mark. Invalid
 // code units become U+FFFD. Any other text is returned as it is.

@@ -15,6 +15,8 @@ void AddDbKeys(Command* db);     // and get, history
 void AddDbHistory(Command* db);  // diff and ttl
 void AddDbWrite(Command* db);    // put and del
 void AddDbStatus(Command* db);   // and hash
+void AddDbExport(Command* db);
+void AddDbImport(Command* db);
 void AddDbDump(Command* db);
 void AddDbCompact(Command* db);
 void AddDbConvert(Command* db);

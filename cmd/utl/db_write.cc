@@ -1,4 +1,6 @@
 // db put and db del: writes through the library, and so through the log.
+#include "cmd/utl/db_write.h"
+
 #include <sys/stat.h>
 
 #include <functional>
@@ -20,11 +22,10 @@ namespace strata::utl {
 namespace {
 
 struct WriteArguments {
-  Target target;
+  WriteTarget target;
   std::string key;
   std::string value;
   Duration ttl{};
-  bool create = false;
   bool prefix = false;
 };
 
@@ -37,7 +38,7 @@ StatusOr<DbOptions> ExclusiveOptions(Env* env, const std::string& directory,
   if (!backend && !create && !env->Exists(WalIn(directory))) {
     return NotFoundError(directory +
                          " holds no store; check the path, or create one with "
-                         "db put --create");
+                         "db put --create or db import --create");
   }
   DbOptions options = {.backend = backend.value_or(BackendKind::kBtree),
                        .env = env,
@@ -67,33 +68,9 @@ StatusOr<std::unique_ptr<Db>> JoinSharedStore(Env* env,
   return Db::Open(directory, adopting);
 }
 
-StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env,
-                                          const WriteArguments& arguments) {
-  const auto& [file, data_dir] = arguments.target;
-  if (file.empty() == data_dir.empty()) {
-    return InvalidArgumentError(
-        "specify one data directory, as the last argument or with --data-dir");
-  }
-  const std::string& directory = file.empty() ? data_dir : file;
-  ASSIGN_OR_RETURN(const DbOptions options,
-                   ExclusiveOptions(env, directory, arguments.create));
-  auto db = Db::Open(directory, options);
-  if (db.status().reason() == Reason::kClusterDirectory) {
-    return db.status().WithMessage(
-        directory +
-        " belongs to a cluster with several members, and a write to one "
-        "member's files would not reach the others; write to the running "
-        "cluster with stratactl");
-  }
-  const std::string meeting_place =
-      server::layout::InMember(directory, server::layout::kProcesses);
-  if (!IsLockHeld(db.status()) || !env->Exists(meeting_place)) return db;
-  return JoinSharedStore(env, directory, options.file_mode);
-}
-
 Status PutKey(const Context& context, const WriteArguments& arguments,
               std::optional<Duration> ttl) {
-  ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments));
+  ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments.target));
   ASSIGN_OR_RETURN(
       const PutResult put,
       db->Put({.key = arguments.key, .value = arguments.value, .ttl = ttl}));
@@ -109,7 +86,7 @@ Status DeleteKeys(const Context& context, const WriteArguments& arguments) {
   // It may come from an unset shell variable.
   if (arguments.key.empty()) return InvalidArgumentError("the key is empty");
   const std::string end = arguments.prefix ? PrefixEnd(arguments.key) : "";
-  ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments));
+  ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments.target));
   ASSIGN_OR_RETURN(const DeleteRangeResult result,
                    db->DeleteRange({.range = {arguments.key, end}}));
   if (context.format == Format::kSimple) {
@@ -121,13 +98,6 @@ Status DeleteKeys(const Context& context, const WriteArguments& arguments) {
   return db->Close();
 }
 
-void AddWriteTarget(Command* command, Target* target) {
-  command->yields_abbreviations = true;
-  command->positionals.Add("DIR", &target->file, "The data directory");
-  command->flags.Add("data-dir", &target->data_dir,
-                     "The data directory, instead of DIR");
-}
-
 void AddDbPut(Command* db) {
   auto options = std::make_shared<WriteArguments>();
   Command* command = db->Add("put", "CHANGES THE STORE: write a key");
@@ -137,7 +107,7 @@ void AddDbPut(Command* db) {
   AddWriteTarget(command, &options->target);
   command->flags.Add("ttl", &options->ttl,
                      "Delete the key after this time, such as 90s or 14d");
-  command->flags.Add("create", &options->create,
+  command->flags.Add("create", &options->target.create,
                      "Create the store if the directory holds none");
   command->notes =
       "The store must be closed, or open as shared. Example:\n\n"
@@ -178,6 +148,37 @@ void AddDbDel(Command* db) {
 }
 
 }  // namespace
+
+StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target) {
+  const auto& [file, data_dir] = static_cast<const Target&>(target);
+  if (file.empty() == data_dir.empty()) {
+    return InvalidArgumentError(
+        "specify one data directory, as the last argument or with --data-dir");
+  }
+  const std::string& directory = file.empty() ? data_dir : file;
+  ASSIGN_OR_RETURN(DbOptions options,
+                   ExclusiveOptions(env, directory, target.create));
+  options.max_request_bytes = target.max_request_bytes;
+  auto db = Db::Open(directory, options);
+  if (db.status().reason() == Reason::kClusterDirectory) {
+    return db.status().WithMessage(
+        directory +
+        " belongs to a cluster with several members, and a write to one "
+        "member's files would not reach the others; write to the running "
+        "cluster with stratactl");
+  }
+  const std::string meeting_place =
+      server::layout::InMember(directory, server::layout::kProcesses);
+  if (!IsLockHeld(db.status()) || !env->Exists(meeting_place)) return db;
+  return JoinSharedStore(env, directory, options.file_mode);
+}
+
+void AddWriteTarget(Command* command, Target* target) {
+  command->yields_abbreviations = true;
+  command->positionals.Add("DIR", &target->file, "The data directory");
+  command->flags.Add("data-dir", &target->data_dir,
+                     "The data directory, instead of DIR");
+}
 
 void AddDbWrite(Command* db) {
   AddDbPut(db);

@@ -19,7 +19,8 @@ namespace {
 
 constexpr char kAbout[] =
     "stratautl: inspects, verifies and restores Strata and etcd data "
-    "directories. db keys, get, history, diff, ttl, hash and status also work "
+    "directories. db keys, get, history, diff, ttl, export, hash and status "
+    "also work "
     "while Strata has the directory open. A command changes nothing unless its "
     "help says so.";
 
@@ -43,6 +44,8 @@ void AddCommands(Command* root) {
   AddDbKeys(db);
   AddDbHistory(db);
   AddDbWrite(db);
+  AddDbExport(db);
+  AddDbImport(db);
   AddDbStatus(db);
   AddDbDump(db);
   AddDbAdvice(db);

@@ -1,0 +1,108 @@
+"""stratautl db export and db import."""
+import base64
+import datetime
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+from programs import STRATAD, STRATAUTL, run, start_member
+
+
+def lines(*records: dict[str, str]) -> bytes:
+    return "".join(json.dumps(record) + "\n" for record in records).encode()
+
+
+def exported(store: pathlib.Path, *flags: str) -> list[dict[str, str]]:
+    done = subprocess.run([STRATAUTL, "db", "export", store, *flags], capture_output=True, check=True)
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def seconds(record: dict[str, str]) -> float:
+    return datetime.datetime.fromisoformat(record["deadline"]).timestamp()
+
+
+class RecordsTest(unittest.TestCase):
+    def load(self, content: bytes, *flags: str, error: str = "") -> dict[str, object]:
+        """Imports into a new self.store, and returns the summary."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.store = folder / "store"
+        (folder / "in").write_bytes(content)
+        done = run(STRATAUTL, "db", "import", folder / "in", self.store, "--create", "-w", "json", *flags)
+        self.assertEqual(done.returncode, 1 if error else 0, done.stderr)
+        self.assertIn(error, done.stderr)
+        return json.loads(done.stdout)
+
+    def stored(self, content: bytes, *flags: str) -> dict[str, str]:
+        self.load(content, *flags)
+        return {record["key"]: record["value"] for record in exported(self.store)}
+
+    def test_any_bytes_and_deadlines_survive_a_pipe(self) -> None:
+        every = base64.b64encode(bytes(range(256))).decode()
+        records = [{"key_base64": every, "value": ""}, {"key": " a\n", "value_base64": every},
+                   {"key": "large", "value": "x" * (2 << 20)}, {"key": "ü", "value": '"\\\r\n\u2028😀'}]
+        expiring = {"key": "üü", "value": "v", "deadline": "2090-01-01T00:00:00+02:00"}
+        summary = self.load(lines(*records, expiring, {"key": "old", "value": "", "deadline": "2001-01-01T00:00:00Z"}))
+        self.assertEqual((summary["written"], summary["expired"], summary["keys_in_store"]), (5, 1, 5))
+        copy = self.store.with_name("copy")
+        subprocess.run(["sh", "-c", '"$0" db export "$1" | "$0" db import - "$2" --create', STRATAUTL, self.store,
+                        copy], capture_output=True, check=True)
+        *plain, last = exported(copy)
+        self.assertEqual(plain, records)
+        self.assertAlmostEqual(seconds(last), seconds(expiring), delta=60)
+        self.assertEqual(exported(copy, "--prefix", " "), records[1:2])
+
+    def test_a_running_member_is_exported_and_its_leased_keys_still_expire(self) -> None:
+        member = start_member(STRATAD, "3.5")
+        self.addCleanup(member.close)
+        member.put("k", "old")
+        member.must("put", "k", "new", "--lease", member.must("lease", "grant", "3600").split()[1])
+        record, = exported(member.data_dir)
+        self.assertEqual(record["value"], "new")
+        self.assertAlmostEqual(seconds(record), datetime.datetime.now().timestamp() + 3600, delta=60)
+
+    def test_csv_as_people_save_it(self) -> None:
+        for content in (b'key,value\n007," a,""b""\r\nc"\n2,\n', b'Value;ID;\r" a,""b""\r\nc";007;\r;;\r;2;',
+                        'sep=|\nkey | value\n007 | " a,""b""\r\nc"\n\n2 | \n'.encode("utf-16")):
+            self.assertEqual(self.stored(content), {"007": ' a,"b"\r\nc', "2": ""})
+        self.assertEqual(self.stored(b"a| 1,2,3 \n", "--columns=key,value", "--key-prefix=p/"), {"p/a": " 1,2,3 "})
+        self.assertEqual(self.stored(b"id,deadline\n1,soon\n"), {"1": '{"id":"1","deadline":"soon"}'})
+        # Surrogate pairs at both alignments to the end of a read.
+        value = "😀" * 20_000 + "x" + "😀" * 20_000
+        for encoding in "utf-16-le", "utf-16-be", "utf-32":
+            self.assertEqual(self.stored(f"key,value\nk,{value}".encode(encoding)), {"k": value})
+
+    def test_json_is_stored_as_it_is_spelled(self) -> None:
+        line = '{"id": 123456789012345678901, "a": {"b": [1.10, NaN, "}\\","]}, "c": -Infinity}'
+        self.assertEqual(self.stored(line.encode()), {"123456789012345678901": line})
+        self.assertEqual(self.stored(line.encode(), "--key-field=c", "--value-field=a"),
+                         {"-Infinity": '{"b": [1.10, NaN, "}\\","]}'})
+
+    def test_a_bad_line_is_named_and_all_before_it_are_written(self) -> None:
+        good = lines(*({"key": f"k{number}", "value": "v"} for number in range(1500)))
+        for bad, error in ((b'{"key":', "not a JSON object"), (b'{"key":"","value":""}', "the key is empty"),
+                           (b'{"key":"a"}', 'the field "value" is missing'),
+                           (b'{"key":"a","value":"","ttl":5}', 'the field "ttl" would be lost'),
+                           (b'{"key":"a","value_base64":"?"}', 'the field "value_base64" is not base64'),
+                           (b'{"key":"a","value":"","deadline":"01/02/2090"}', 'the deadline "01/02/2090"'),
+                           (lines({"key": "a", "value": "v" * 5000}), 'the record "a" has'),
+                           (b"x" * (2 << 20), "it is longer than")):
+            summary = self.load(good + bad + b'\n{"key":"z","value":""}', "--max-request-bytes=4kB",
+                                error=f"line 1501: {error}")
+            self.assertEqual((summary["written"], summary["keys_in_store"]), (1500, 1500))
+
+    def test_csv_that_could_be_misread_is_refused(self) -> None:
+        for content, error in ((b"a,1\nb,2\n", "--columns"), (b"a,1\n", "--columns"),
+                               (b'# note\n{"key":"a","value":"b"}', "line 1: not a JSON object"),
+                               (b"key,value,unit\na,1,m\n", '"unit" would be lost'),
+                               (b'key,value\r\na,"1\r\n2"\r\nb\r\n', "line 4: there is 1 field"),
+                               (b'key,value\na,"1\nb,2\n', "line 2: a quote is not closed"),
+                               (b'key,value\na,"1"2\n', "follows a closing quote"),
+                               (b"key,value\na,1\nkey,value\n", "line 3: this row repeats the header"),
+                               (b"key,a,a\n", "twice"), (b"key,value\na,\xe9\n", "line 2: not UTF-8")):
+            self.load(content, error=error)
+
+
+if __name__ == "__main__":
+    unittest.main()
