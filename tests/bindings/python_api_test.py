@@ -5,6 +5,7 @@ import copy
 import gc
 import pickle
 import time
+import urllib.request
 import uuid
 
 import stores  # sets sys.path
@@ -134,6 +135,26 @@ class AnyStore:
         pairs = [(b"%03d" % number, bytes(500)) for number in range(300)]
         self.assertEqual(before + 3, self.db.load(iter(pairs), batch_puts=100))
         self.assertEqual(pairs, [record[:2] for record in self.db.iterator()])
+
+    def test_a_load_takes_an_iterator_and_says_how_far_it_got(self):
+        with strata.open(in_memory=True) as other:
+            other.load({b"a": b"1", b"b": b"2"})
+            self.db.load(other.iterator())
+        self.assertEqual([(b"a", b"1"), (b"b", b"2")], [record[:2] for record in self.db.iterator()])
+        self.assertRaisesRegex(strata.InvalidArgumentError, "the first 2 pairs; the next key is b'e'", self.db.load,
+                               dict.fromkeys([b"c", b"d", b"e", b""], b""), batch_puts=2)
+        self.assertEqual([b"a", b"b", b"c", b"d"], keys(self.db.iterator()))
+        self.assertRaisesRegex(TypeError, "at the key b'f'", self.db.load, {b"f": None})
+
+    def test_a_mapping_is_updated_in_batches_that_fit(self):
+        mapping, before = self.db.mapping("m/", ttl=3600), self.db.revision()
+        items = {str(number): number for number in range(300)}
+        mapping.update(items, last=1)
+        self.assertEqual((before + 3, items | {"last": 1}), (self.db.revision(), dict(mapping.items())))
+        self.assertIsNotNone(self.db.get_with_deadline(b"m/last").deadline)
+        large = {"a": "x" * 1_000_000, "b": "y" * 1_400_000, "c": 3}
+        self.assertRaises(TypeError, mapping.update, large, d=object(), e=5)
+        self.assertEqual([*large.values(), None, None], [mapping.get(key) for key in "abcde"])
 
     def test_transactions(self):
         revision, = self.fill(b"k")
@@ -324,6 +345,12 @@ class MemberPortTest(AnyStore, stores.Case):
         url = stores.new_url()
         self.enterContext(strata.member(self.folder / "db", client_url=url))
         return strata.connect(url, call_timeout=stores.PATIENCE)
+
+    def test_the_quota_is_etcds(self):
+        url = stores.new_url()
+        with strata.member(self.folder / "other", client_url=url), urllib.request.urlopen(url + "/metrics") as page:
+            quota, = (line.split()[1] for line in page if line.startswith(b"etcd_server_quota_backend_bytes"))
+        self.assertEqual(2 << 30, float(quota))
 
 
 class PostgresTest(AnyStore, stores.Case):

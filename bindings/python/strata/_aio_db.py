@@ -13,7 +13,7 @@ from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Await
 from types import TracebackType
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
-from . import _db, _lease, _lock, _member, _view, errors
+from . import _db, _lease, _load, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
 from ._aio_recipes import Election, Lock, Transaction, acquire, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
@@ -22,7 +22,7 @@ from ._batch import Batch
 from ._blocking import T
 from ._mapping import Codec
 from ._member import Leadership
-from ._native import Bytes, Self, Timeout, integer, lib, to_bytes, to_seconds
+from ._native import Bytes, Self, Timeout, lib, to_bytes, to_seconds
 from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
 from ._times import Moment
@@ -31,7 +31,7 @@ from ._units import Duration, Size
 
 P = ParamSpec("P")
 Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
-Pairs = _db.Pairs | AsyncIterable[tuple[Bytes, Bytes]]
+Pairs = _load.Pairs | AsyncIterable[_load.Pair]
 
 # A long wait returns its thread after this time, so that it can be canceled, and others get a turn.
 _SLICE_SECONDS = 0.5
@@ -93,14 +93,14 @@ _MAINTAIN = operator.attrgetter("maintenance.run")
 
 async def _chunks(pairs: Pairs) -> AsyncGenerator[list[tuple[bytes, bytes]], None]:
     if not isinstance(pairs, AsyncIterable):
-        for chunk in _db._chunks(pairs):
+        for chunk in _load.chunks(pairs):
             yield chunk
         return
     chunk, size = [], 0
-    async for key, value in pairs:
-        chunk.append((to_bytes(key, "key"), to_bytes(value, "value")))
-        size += 1 + len(key) + len(value)
-        if size >= _db._CHUNK_BYTES:
+    async for item in pairs:
+        chunk.append(pair := _load.to_pair(item))
+        size += 1 + len(pair[0]) + len(pair[1])
+        if size >= _load.CHUNK_BYTES:
             yield chunk
             chunk, size = [], 0
     yield chunk
@@ -276,9 +276,10 @@ class Db(_Reader):
     async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
         loader = self._blocking._new_loader(batch_puts, batch_bytes)
-        async for chunk in _chunks(pairs):
-            await self._threads.write(functools.partial(_db._load_chunk, loader, chunk))
-        return await self._threads.write(lambda: integer(lib.strata_loader_finish, loader))
+        with loader.reporting():
+            async for chunk in _chunks(pairs):
+                await self._threads.write(functools.partial(loader.put, chunk))
+            return await self._threads.write(loader.finish)
 
     async def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
                   otherwise: Iterable[Operation] = ()) -> TxnResult:

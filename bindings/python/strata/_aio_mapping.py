@@ -1,4 +1,5 @@
 """The mapping of strata.aio."""
+import functools
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any
 
@@ -88,8 +89,8 @@ class Mapping(FrozenMapping):
         return await self._atomically(lambda own: own.setdefault(key, default))
 
     async def update(self, other: Any = (), /, **more: Any) -> None:
-        for key, value in dict(other, **more).items():
-            await self.set(key, value)
+        for batch in self._blocking._batches(dict(other), more):  # a copy: other tasks may change `other`
+            await self._db._threads.write(functools.partial(self._blocking._put_all, batch))
 
     async def clear(self) -> None:
         await self._db._threads.write(self._blocking.clear)

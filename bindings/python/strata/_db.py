@@ -5,7 +5,6 @@ import datetime
 import functools
 import itertools
 import time
-from collections import abc
 from collections.abc import Callable, Generator, Iterable
 from typing import Any, cast
 
@@ -16,8 +15,9 @@ from ._erase import EraseProgress, EraseResult, erase
 from ._iterators import Changes, Diff, Watch
 from ._keys import Scan, select
 from ._lease import Lease
+from ._load import Loader, Pairs, chunks
 from ._mapping import Codec, Mapping
-from ._native import (Bytes, Path, Timeout, address, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
+from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_c_error, integer, lib, owned,
                       to_bytes, to_int, to_milliseconds)
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
@@ -26,27 +26,6 @@ from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_
 from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
-
-Pairs = abc.Mapping[bytes, Bytes] | Iterable[tuple[Bytes, Bytes]]
-
-# A bulk load passes this much at a time to its Runner, which may switch threads for each call.
-_CHUNK_BYTES = 1 << 16
-
-
-def _chunks(pairs: Pairs) -> Generator[list[tuple[bytes, bytes]], None, None]:
-    chunk, size = [], 0
-    for key, value in pairs.items() if isinstance(pairs, abc.Mapping) else pairs:
-        pair = to_bytes(key, "key"), to_bytes(value, "value")
-        chunk.append(pair)
-        size += 1 + len(pair[0]) + len(pair[1])
-        if size >= _CHUNK_BYTES:
-            yield chunk
-            chunk, size = [], 0
-    yield chunk
-
-
-def _load_chunk(loader: Any, chunk: list[tuple[bytes, bytes]]) -> None:
-    _core.load(address(loader), chunk)
 
 
 class Db(_core.Db, Reader):
@@ -190,18 +169,19 @@ class Db(_core.Db, Reader):
         self.write(batch, sync=sync)
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
-        """Puts a dict, or any number of pairs, in bounded memory, waits for the disk once, and returns the revision.
+        """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
 
-        It is not atomic: after an error the store has the pairs up to some point. A limit of 0 is the default.
+        It is not atomic: an error says how many pairs were written. A limit of 0 is the default.
         """
         loader = self._new_loader(batch_puts, batch_bytes)
-        for chunk in _chunks(pairs):
-            self._run(functools.partial(_load_chunk, loader, chunk))
-        return self._run(lambda: integer(lib.strata_loader_finish, loader))
+        with loader.reporting():
+            for chunk in chunks(pairs):
+                self._run(functools.partial(loader.put, chunk))
+            return self._run(loader.finish)
 
-    def _new_loader(self, batch_puts: int, batch_bytes: Size) -> Any:
+    def _new_loader(self, batch_puts: int, batch_bytes: Size) -> Loader:
         limits = to_int(batch_puts, "batch_puts"), to_size(batch_bytes, "batch_bytes")
-        return owned("strata_loader", lib.strata_loader_new, self._handle, *limits)
+        return Loader(owned("strata_loader", lib.strata_loader_new, self._handle, *limits))
 
     def txn(self, when: Iterable[Compare] = (), then: Iterable[Operation] = (),
             otherwise: Iterable[Operation] = ()) -> TxnResult:

@@ -1,11 +1,13 @@
 """The keys under a prefix as a mapping, with str keys and encoded values."""
 import collections.abc as abc
 import copy
+import itertools
 import json
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from ._blocking import T
+from ._load import Chunk, batches, put_all
 from ._native import Self
 from ._results import Record
 from ._times import Moment
@@ -125,7 +127,7 @@ class FrozenMapping(abc.Mapping[str, Any]):
 
 
 class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
-    """From Db.mapping. Each call goes to the store, and is atomic, except update(), which puts one key at a time.
+    """From Db.mapping. Each call goes to the store, and is atomic, except update(), which writes in batches.
 
     A value that you read is a copy: after changing it, store it again, or use modify().
     """
@@ -146,6 +148,26 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
     def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> None:
         """Stores a value that expires after `ttl`, or else after the mapping's."""
         self._put(key, self._encode(value), ttl)
+
+    def update(self, other: Any = (), /, **more: Any) -> None:
+        """Like dict.update, in batches. After an error the mapping has the items up to some point."""
+        for batch in self._batches(other, more):
+            self._put_all(batch)
+
+    def _batches(self, other: Any, more: dict[str, Any]) -> Iterator[Chunk]:
+        items = other
+        if isinstance(other, abc.Mapping):
+            items = other.items()
+        elif hasattr(other, "keys"):
+            items = ((key, other[key]) for key in other.keys())
+        return batches((self._stored(key), self._encode(value)) for key, value in itertools.chain(items, more.items()))
+
+    def _put_all(self, batch: Chunk) -> None:
+        if isinstance(self._source, Transaction):
+            for key, data in batch:
+                self._source.put(key, data, ttl=self._ttl)
+        else:
+            put_all(self._source.write, batch, self._ttl)
 
     def __delitem__(self, key: str) -> None:
         self._atomically(lambda own, txn: txn.delete(own._existing(key).key))
