@@ -18,6 +18,7 @@
 
 namespace strata::engine {
 
+class CacheBudget;  // engine/keyspace/cache_budget.h
 class IndexFile;
 class IndexFileOpener;  // engine/store/index_files.h
 
@@ -95,6 +96,8 @@ struct StoreOptions {
   const std::vector<std::string>* revoked_keys = nullptr;
   // The limit of the RowCache, which CopyKey and a RangeCursor fill.
   uint64_t cache_bytes = 0;
+  // If set, the cache shares this with others instead. Must outlive the Store.
+  CacheBudget* cache_budget = nullptr;
 };
 
 }  // namespace strata::engine

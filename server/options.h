@@ -123,6 +123,7 @@ struct NodeOptions {
   // DataPaths decides where the index files are. With changes = 0 there are no
   // such files, and each start rebuilds the index.
   engine::IndexFileOptions index_file = {};
+  engine::CacheBudget* cache_budget = nullptr;       // see StoreOptions
   uint64_t cache_bytes = 0;                          // see StoreOptions
   uint64_t snapshot_count = limits::kSnapshotCount;  // 0: the default
   uint64_t snapshot_bytes = uint64_t{512} << 20;     // log bytes; 0: no limit
@@ -186,6 +187,9 @@ struct NodeOptions {
   // Off: entries are not written to the log, and the directory cannot be opened
   // again. For a single member whose Env does not outlive it.
   bool keep_log = true;
+  // The disk reserve is sized for the largest request so far, and not for
+  // max_request_bytes. For a limit that is far above the usual requests.
+  bool reserve_follows_requests = false;
 
   // This member hands the leadership to another voter whenever it can.
   bool avoid_leadership = false;

@@ -294,6 +294,7 @@ Setters StoreSetters(DbOptions* db) {
       {"error_if_exists", &db->error_if_exists},
       {"file_mode", OctalMode{&db->file_mode}},
       {"keep_age", &db->auto_compaction.keep_age},
+      {"keep_bytes", ByteSize(&db->auto_compaction.keep_bytes)},
       {"keep_revisions", &db->auto_compaction.keep_revisions},
       {"level", &db->level},
       {"lock_timeout", TimeLimit{&db->lock_timeout}},

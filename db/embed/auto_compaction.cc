@@ -10,6 +10,7 @@
 #include "db/embed/callbacks.h"
 #include "engine/errors.h"
 #include "server/errors.h"
+#include "server/layout.h"
 #include "server/node/quota_room.h"
 
 namespace strata::embed {
@@ -28,25 +29,41 @@ constexpr uint64_t kLeastGrowthBytes = 1 << 20;
 // The growth is checked whenever this fraction of the data has been written.
 constexpr uint64_t kCheckShare = 32;
 constexpr uint64_t kTimesFileBytesMax = 1 << 20;
+// The most that one check reads for keep_bytes, and the most that is written
+// between two checks.
+constexpr uint64_t kCountedBytesMax = 64 << 20;
+constexpr uint64_t kUncountedBytesMax = 4 << 20;
+// With keep_bytes, the history leaves this much of the disk to the log and the
+// reserve, besides a quarter of the store's size.
+constexpr uint64_t kDiskMarginBytes = 128 << 20;
+// A store at its quota frees this fraction of it, besides what is missing.
+constexpr uint64_t kQuotaSlackShare = 16;
 
 }  // namespace
 
 AutoCompaction::AutoCompaction(const AutoCompactionOptions& keep, Deps deps)
     : keep_(keep),
       deps_(std::move(deps)),
+      times_path_(JoinPath(deps_.member_dir, server::layout::kRetention)),
+      sizes_path_(JoinPath(deps_.member_dir, server::layout::kHistorySizes)),
       age_(deps_.node->store(), keep.keep_age, deps_.node_loop,
            OrStderr(deps_.logger)),
       times_(keep.keep_age),
+      sizes_(deps_.node->store(), static_cast<uint64_t>(keep.keep_bytes)),
       last_compaction_(deps_.node_loop->Now()),
       least_bytes_(LiveBytes()),
       loop_(NewThreadedLoop("strata-history")) {
   ScheduleCheck();
   if (by_age()) Load();
+  if (by_size()) {
+    const auto saved = ReadFile(deps_.env, sizes_path_, kTimesFileBytesMax);
+    if (saved.ok()) sizes_.Decode(*saved);
+  }
   Schedule(loop_.get());
 }
 
 void AutoCompaction::Load() {
-  const auto bytes = ReadFile(deps_.env, deps_.path, kTimesFileBytesMax);
+  const auto bytes = ReadFile(deps_.env, times_path_, kTimesFileBytesMax);
   if (bytes.status().code() == Code::kNotFound) return;
   if (bytes.ok() && times_.Decode(*bytes, deps_.node->store()->revision())) {
     return;
@@ -54,7 +71,7 @@ void AutoCompaction::Load() {
   deps_.logger->Warn(
       "cannot read the ages of the revisions; the history is kept as if it had "
       "been written now",
-      {{"path", deps_.path},
+      {{"path", times_path_},
        {"error",
         bytes.ok() ? DataLossError("checksum mismatch") : bytes.status()}});
 }
@@ -78,6 +95,7 @@ void AutoCompaction::Tick() {
   if (!unsaved_ && now && times_.IsDue(*now)) Sample();
   // The time of an earlier program's last compaction is not known.
   CompactIfDue(/*forced=*/!std::exchange(has_ticked_, true));
+  SaveSizes(kCountedBytesMax);
 }
 
 // Short programs together may write much, though none makes a compaction due.
@@ -86,6 +104,7 @@ void AutoCompaction::Finish(bool thoroughly) {
   Sample();
   searched_at_.reset();
   if (deps_.propose_replicated == nullptr) CompactIfDue(/*forced=*/thoroughly);
+  SaveSizes(kLeastGrowthBytes);
 }
 
 void AutoCompaction::Sample() {
@@ -106,15 +125,67 @@ void AutoCompaction::SaveIfFlushed() {
   if (!unsaved_ || deps_.node->store()->flushed() < *unsaved_) return;
   unsaved_.reset();
   const Status saved =
-      WriteFileAtomically(deps_.env, deps_.path, times_.Encode());
+      WriteFileAtomically(deps_.env, times_path_, times_.Encode());
   if (saved.ok()) return;
   deps_.logger->Warn(
       "cannot save the ages of the revisions; after a restart the history is "
       "kept longer than keep_age",
-      {{"path", deps_.path}, {"error", saved}});
+      {{"path", times_path_}, {"error", saved}});
+}
+
+// The file only spares the next program from reading the history again.
+void AutoCompaction::SaveSizes(uint64_t least_unsaved_bytes) {
+  if (unsaved_size_bytes_ < least_unsaved_bytes) return;
+  unsaved_size_bytes_ = 0;
+  WriteFileAtomically(deps_.env, sizes_path_, sizes_.Encode()).IgnoreError();
+}
+
+bool AutoCompaction::CountSizes() {
+  const StatusOr<uint64_t> read = sizes_.Advance(kCountedBytesMax);
+  if (read.status().reason() == Reason::kCompacted) return true;
+  if (!std::exchange(counting_fails_, !read.ok()) && !read.ok()) {
+    deps_.logger->Warn("cannot read the history; it may outgrow keep_bytes",
+                       {{"error", read.status()}});
+  }
+  if (!read.ok()) return false;
+  unsaved_size_bytes_ += *read;
+  return *read > 0;
+}
+
+Revision AutoCompaction::OldestBySize() {
+  if (!by_size()) return {};
+  CountSizes();
+  auto limit = static_cast<uint64_t>(keep_.keep_bytes);
+  if (const auto free = deps_.env->FreeBytes(deps_.member_dir); free.ok()) {
+    const engine::BackendSizes file = deps_.node->store()->Sizes();
+    const uint64_t reusable =
+        file.file_bytes - std::min(file.file_bytes, file.in_use_bytes);
+    // What is left then covers the growth until the next compaction is due.
+    const uint64_t wanted =
+        kDiskMarginBytes + file.in_use_bytes / kGrowthShare * 2;
+    if (*free < wanted && *free + reusable < wanted &&
+        !deps_.node->store()->reclaiming()) {
+      limit = std::min(
+          limit,
+          sizes_.bytes() - std::min(sizes_.bytes(), wanted - *free - reusable));
+    }
+  }
+  return sizes_.OldestWithin(limit);
+}
+
+Revision AutoCompaction::OldestAfterFreeing(uint64_t bytes) {
+  bytes += std::min(LiveBytes() / kQuotaSlackShare, sizes_.bytes() / 2);
+  while (sizes_.bytes() < bytes && CountSizes()) continue;
+  if (sizes_.bytes() <= bytes) return deps_.node->store()->revision();
+  return sizes_.OldestWithin(sizes_.bytes() - bytes);
 }
 
 Revision AutoCompaction::OldestToKeep() {
+  return std::max(OldestByAgeAndCount(), OldestBySize());
+}
+
+Revision AutoCompaction::OldestByAgeAndCount() {
+  if (!by_age() && keep_.keep_revisions == 0) return {};
   const Revision by_count =
       deps_.node->store()->revision() - keep_.keep_revisions;
   if (!by_age()) return by_count;
@@ -152,14 +223,17 @@ bool AutoCompaction::HasGrown() {
 }
 
 // Also on a follower: its quota refuses the write, and not the leader's.
-void AutoCompaction::CompactNow() {
+void AutoCompaction::CompactNow(uint64_t missing_bytes, Revision freed_to) {
   const auto done = std::make_shared<Reply<bool>>();
-  loop_->Post([this, done] {
+  loop_->Post([this, done, missing_bytes, freed_to] {
     const CallbackScope scope(deps_.db);
     searched_at_.reset();
-    const Revision keep = OldestToKeep();
-    if (keep > std::max(deps_.node->store()->compact_revision(), Revision(1)))
-      CompactTo(keep);
+    Revision keep = OldestToKeep();
+    const Revision compacted = deps_.node->store()->compact_revision();
+    if (by_size() && missing_bytes > 0 && compacted <= freed_to) {
+      keep = std::max(keep, OldestAfterFreeing(missing_bytes));
+    }
+    if (keep > std::max(compacted, Revision(1))) CompactTo(keep);
     done->Set(true);
   });
   done->Take();
@@ -167,7 +241,8 @@ void AutoCompaction::CompactNow() {
 
 void AutoCompaction::ScheduleCheck() {
   until_check_ = static_cast<int64_t>(
-      std::max(LiveBytes() / kCheckShare, kLeastGrowthBytes));
+      std::clamp<uint64_t>(LiveBytes() / kCheckShare, kLeastGrowthBytes,
+                           by_size() ? kUncountedBytesMax : UINT64_MAX));
 }
 
 void AutoCompaction::CheckGrowth(bool waits) {

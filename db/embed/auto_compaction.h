@@ -12,6 +12,7 @@
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/loop/combining_loop.h"
+#include "db/embed/history_sizes.h"
 #include "db/embed/revision_times.h"
 #include "proto/raft_internal.pb.h"
 #include "server/node/node.h"
@@ -36,9 +37,9 @@ class AutoCompaction {
     server::Node* node = nullptr;
     CombiningLoop* node_loop = nullptr;
     Env* env = nullptr;
-    std::string path = {};  // of the file with the RevisionTimes
+    std::string member_dir = {};
     Logger* logger = nullptr;
-    int64_t quota_bytes = 0;  // as in DbOptions
+    int64_t quota_bytes = 0;  // negative: no limit
     // Set for a replicated store: proposes, and waits only until Close.
     std::function<Status(const etcdserverpb::InternalRaftRequest&)>
         propose_replicated = nullptr;
@@ -48,7 +49,10 @@ class AutoCompaction {
 
   // Discards the history that need not be kept, however little that is. Does
   // not wait for the space. Any thread but the store's own, before Finish.
-  void CompactNow();
+  //
+  // With keep_bytes, it also discards `missing_bytes` of the rest, unless there
+  // is a compaction after `freed_to`, whose space is still to come.
+  void CompactNow(uint64_t missing_bytes, Revision freed_to);
 
   // Counts a write. Returns true, to one caller, when so much was written that
   // it should call CheckGrowth: a fast writer cannot wait for a timer.
@@ -71,12 +75,19 @@ class AutoCompaction {
 
  private:
   bool by_age() const { return keep_.keep_age > Duration::zero(); }
+  bool by_size() const { return keep_.keep_bytes > 0; }
   void Load();
   void Schedule(Loop* loop);
   void Tick();
   void Sample();
   // The oldest revision to keep; 0 or less: all.
   Revision OldestToKeep();
+  Revision OldestByAgeAndCount();
+  Revision OldestBySize();
+  Revision OldestAfterFreeing(uint64_t bytes);
+  // Advances sizes_ by a bounded step. Returns whether it counted anything.
+  bool CountSizes();
+  void SaveSizes(uint64_t least_unsaved_bytes);
   Revision ExpiredByTimes(int64_t wall_now);
   uint64_t LiveBytes() const;
   bool HasGrown();
@@ -87,10 +98,15 @@ class AutoCompaction {
 
   const AutoCompactionOptions keep_;
   const Deps deps_;
+  const std::string times_path_;
+  const std::string sizes_path_;
 
   // Bound to loop_ until Finish.
   server::HistoryAge age_;
   RevisionTimes times_;
+  HistorySizes sizes_;
+  uint64_t unsaved_size_bytes_ = 0;  // that sizes_ has read since it was saved
+  bool counting_fails_ = false;
   std::optional<LogIndex> unsaved_;  // the entry of the last unsaved sample
   Time last_compaction_;             // or the start
   uint64_t least_bytes_;             // of live data, since then

@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
+#include "engine/keyspace/cache_budget.h"
 #include "server/directory/data_dir.h"
 #include "server/replication/replicator.h"
 
@@ -135,6 +136,8 @@ Status CheckDbOptions(const DbOptions& options) {
   RETURN_IF_ERROR(Require(options.auto_compaction.keep_revisions >= 0,
                           "auto_compaction.keep_revisions",
                           "zero or positive"));
+  RETURN_IF_ERROR(Require(options.auto_compaction.keep_bytes >= 0,
+                          "auto_compaction.keep_bytes", "zero or positive"));
   RETURN_IF_ERROR(Require(options.create_if_missing || !options.in_memory,
                           "create_if_missing", "true for an in-memory store"));
   RETURN_IF_ERROR(Require(
@@ -146,12 +149,10 @@ Status CheckDbOptions(const DbOptions& options) {
                        "kNone unless the backend is kBtree");
 }
 
-uint64_t CacheBytes(const DbOptions& options) {
-  if (options.cache_bytes != 0)
-    return std::max<int64_t>(0, options.cache_bytes);
-  // Read once, so that an Open reads no file for it.
-  static const uint64_t memory_bytes = AvailableMemoryBytes();
-  return memory_bytes / 8;
+// The memory is read once, so that an Open reads no file for it.
+engine::CacheBudget* ProcessCacheBudget() {
+  static engine::CacheBudget budget(AvailableMemoryBytes() / 8);
+  return &budget;
 }
 
 // The files of an in-memory store are in an Env of its own.
@@ -185,10 +186,12 @@ DbOptions WithEtcdLimits(DbOptions options) {
   if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
     options.max_txn_ops = limits::kMaxTxnOps;
   }
+  if (options.quota_bytes == DbOptions::kDefaultQuota) options.quota_bytes = 0;
   return options;
 }
 
-// kDefaultTxnOps stays: it is more than fit into any write.
+// kDefaultTxnOps stays: it is more than fit into any write. kDefaultQuota
+// stays until StoreQuota knows the size of the store.
 DbOptions WithDefaultLimits(DbOptions options) {
   if (options.in_memory || options.replication != nullptr) {
     return WithEtcdLimits(std::move(options));
@@ -265,7 +268,10 @@ StatusOr<server::NodeOptions> ToNodeOptions(const std::string& directory,
     node.replication_timeout = options.replication_timeout;
   }
   node.index_file.write_on_close = true;
-  node.cache_bytes = CacheBytes(options);
+  node.cache_bytes = std::max<int64_t>(0, options.cache_bytes);
+  if (options.cache_bytes == 0) node.cache_budget = ProcessCacheBudget();
+  node.reserve_follows_requests =
+      options.max_request_bytes == kLibraryRequestBytes;
   if (options.in_memory) KeepInMemory(&node);
   return node;
 }

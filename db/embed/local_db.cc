@@ -19,23 +19,28 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
   if (options().in_memory) memory_env_ = NewMemoryEnv();
   Env* const env = options().in_memory ? memory_env_.get() : options().env;
   RETURN_IF_ERROR(CheckExistence(env, node, options()));
-  ASSIGN_OR_RETURN(own_archive_,
+  ASSIGN_OR_RETURN(threads_->archive,
                    archive::Service::New(options().archive, node, env,
                                          OrStderr(options().logger)));
+  if (options().backend == BackendKind::kLevelDb) {
+    threads_->compaction = NewLazyLoop("strata-compact");
+  }
   const server::NodeDeps world{
       .env = env,
-      .loop = &node_loop_,
-      .flusher = flush_loop_.get(),
-      .background = log_loop_.get(),
-      .compactor = compaction_loop_.get(),
-      .helper = flush_loop_.get(),
-      .watch_feeder = watch_loop_.get(),
-      .random_seed = own_archive_ == nullptr ? 0 : Random::SeedFromSystem(),
+      .loop = &threads_->node,
+      .flusher = threads_->flush.get(),
+      .background = threads_->log.get(),
+      .compactor = threads_->compaction.get(),
+      .helper = threads_->flush.get(),
+      .watch_feeder = threads_->watch.get(),
+      .random_seed =
+          threads_->archive == nullptr ? 0 : Random::SeedFromSystem(),
       .logger = options().logger,
       .after_flush = [this](const Status& status) { OnFlush(status); },
       .on_fatal = [this](const Status& status) { OnFatal(status); },
       .replication = options().replication.get(),
-      .observer = own_archive_ == nullptr ? nullptr : own_archive_->observer(),
+      .observer = threads_->archive == nullptr ? nullptr
+                                               : threads_->archive->observer(),
       .apply_hook = hook};
   StatusOr<std::unique_ptr<server::Node>> opened =
       server::Node::Open(node, world);
@@ -47,15 +52,15 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
             "remove the other members first");
   }
   own_node_ = *std::move(opened);
-  if (own_archive_ != nullptr) own_archive_->Start(own_node_.get());
+  if (threads_->archive != nullptr) threads_->archive->Start(own_node_.get());
   Attach({.node = own_node_.get(),
-          .loop = &node_loop_,
-          .flusher = flush_loop_.get(),
-          .watch_feeder = watch_loop_.get(),
+          .loop = &threads_->node,
+          .flusher = threads_->flush.get(),
+          .watch_feeder = threads_->watch.get(),
           .env = env,
           .member_dir = server::DataPaths(node).member,
           .replicated = options().replication != nullptr,
-          .archive = own_archive_.get()});
+          .archive = threads_->archive.get()});
   return Status::Ok();
 }
 
@@ -72,24 +77,38 @@ void LocalDb::OnFatal(const Status& status) {
   options().on_fatal(status);
 }
 
+bool LocalDb::Threads::IncludeCaller() const {
+  return node.InLoop() || flush->InLoop() || log->InLoop() || watch->InLoop() ||
+         (archive != nullptr && archive->InLoop());
+}
+
 Status LocalDb::Close() {
-  if (CallbackScope::Inside(this) || node_loop_.InLoop() ||
-      flush_loop_->InLoop() || log_loop_->InLoop() || watch_loop_->InLoop() ||
-      (own_archive_ != nullptr && own_archive_->InLoop())) {
-    return WouldDeadlock("Close");
+  {
+    const MutexLock lock(&threads_mutex_);
+    if (CallbackScope::Inside(this) ||
+        (threads_ != nullptr && threads_->IncludeCaller())) {
+      return WouldDeadlock("Close");
+    }
   }
-  return Stop();
+  Status stopped = Stop();
+  // The threads of a domain that has failed may never end.
+  const FaultDomain* const domain = FaultDomain::Current();
+  if (domain != nullptr && domain->failed()) return stopped;
+  std::unique_ptr<Threads> ending;  // joined without the mutex
+  const MutexLock lock(&threads_mutex_);
+  ending.swap(threads_);
+  return stopped;
 }
 
 Status LocalDb::Stop(Closing closing) {
   const MutexLock lock(&close_mutex_);
   if (own_node_ == nullptr) return close_status_;
   Detach(closing);
-  if (own_archive_ != nullptr) {
-    own_archive_->Drain(/*briefly=*/closing == Closing::kQuickly);
+  if (threads_->archive != nullptr) {
+    threads_->archive->Drain(/*briefly=*/closing == Closing::kQuickly);
   }
   close_status_ = own_node_->Stop();
-  if (own_archive_ != nullptr) own_archive_->Stop();
+  if (threads_->archive != nullptr) threads_->archive->Stop();
   Release();
   own_node_.reset();
   memory_env_.reset();

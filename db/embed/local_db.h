@@ -33,6 +33,17 @@ class LocalDb final : public NodeDb {
   using NodeDb::node;
 
  private:
+  struct Threads {
+    bool IncludeCaller() const;
+
+    CombiningLoop node{NewLazyLoop("strata")};
+    std::unique_ptr<Loop> flush = NewLazyLoop("strata-flush");
+    std::unique_ptr<Loop> log = NewLazyLoop("strata-log");
+    std::unique_ptr<Loop> compaction;  // only for LevelDB
+    std::unique_ptr<Loop> watch = NewLazyLoop("strata-watch");
+    std::unique_ptr<archive::Service> archive;  // null: none
+  };
+
   Status CheckLocalCopy() const override;
   void OnFatal(const Status& status);
 
@@ -42,14 +53,10 @@ class LocalDb final : public NodeDb {
   Mutex close_mutex_;  // held while the store is closing
   Status close_status_ GUARDED_BY(close_mutex_);
 
-  CombiningLoop node_loop_{NewLazyLoop("strata")};
-  std::unique_ptr<Loop> flush_loop_ = NewLazyLoop("strata-flush");
-  std::unique_ptr<Loop> log_loop_ = NewLazyLoop("strata-log");
-  std::unique_ptr<Loop> compaction_loop_ =
-      options().backend == BackendKind::kLevelDb ? NewLazyLoop("strata-compact")
-                                                 : nullptr;
-  std::unique_ptr<Loop> watch_loop_ = NewLazyLoop("strata-watch");
-  std::unique_ptr<archive::Service> own_archive_;  // null: none
+  // Guards the pointer against Close, which ends the threads once own_node_ is
+  // gone: a program may keep a closed Db for long.
+  Mutex threads_mutex_;
+  std::unique_ptr<Threads> threads_ = std::make_unique<Threads>();
   // Destroyed first, because it runs on the loops.
   std::unique_ptr<server::Node> own_node_;
 };

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "archive/writer/service.h"
-#include "server/layout.h"
 #include "snapshot/db_snapshot.h"
 
 namespace strata::embed {
@@ -18,16 +17,16 @@ void NodeDb::Attach(const Deps& deps) {
   replicated_ = deps.replicated;
   archive_ = deps.archive;
   gate_.Open(node_->store());
+  quota_.emplace(&options_, node_->store(), deps.member_dir);
   const AutoCompactionOptions& keep = options_.auto_compaction;
-  if (keep.keep_age == Duration::zero() && keep.keep_revisions == 0) return;
-  AutoCompaction::Deps parts = {
-      .db = this,
-      .node = node_,
-      .node_loop = loop_,
-      .env = deps.env,
-      .path = JoinPath(deps.member_dir, server::layout::kRetention),
-      .logger = options_.logger,
-      .quota_bytes = options_.quota_bytes};
+  if (!HasRetention(keep)) return;
+  AutoCompaction::Deps parts = {.db = this,
+                                .node = node_,
+                                .node_loop = loop_,
+                                .env = deps.env,
+                                .member_dir = deps.member_dir,
+                                .logger = options_.logger,
+                                .quota_bytes = quota_->bytes()};
   if (deps.replicated) {
     parts.propose_replicated = [this](const auto& request) {
       return ProposeReplicated(request, std::nullopt).status();

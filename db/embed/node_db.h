@@ -20,6 +20,7 @@
 #include "db/embed/own_result.h"
 #include "db/embed/pending_calls.h"
 #include "db/embed/reused_request.h"
+#include "db/embed/store_quota.h"
 #include "db/embed/views.h"
 #include "db/embed/watch_reader.h"
 #include "db/embed/write_gate.h"
@@ -113,7 +114,8 @@ class NodeDb : public Db {
   struct GroupedWrite {
     etcdserverpb::InternalRaftRequest* request = nullptr;  // validated
     bool sync = true;
-    Status status = {};  // the outcome
+    bool etcd_quota = false;  // its process has set a quota of 0
+    Status status = {};       // the outcome
   };
   // Makes independent writes with one sync. Their results go to the node's
   // ApplyHook. REQUIRES: not replicated, and not called from a callback
@@ -171,7 +173,12 @@ class NodeDb : public Db {
   StatusOr<server::ApplyResult> Write(
       etcdserverpb::InternalRaftRequest* request,
       std::optional<bool> sync = std::nullopt);
-  Status CheckQuota(const etcdserverpb::InternalRaftRequest& request);
+  Status CheckQuota(const etcdserverpb::InternalRaftRequest& request,
+                    bool etcd_quota = false);
+  // Compacts as the retention allows, and waits, while `missing` returns bytes.
+  Status MakeRoom(const std::function<uint64_t()>& missing);
+  // Adds what fills the store to the error of a full disk.
+  Status ExplainFullDisk(const Status& error);
   // Notifies the automatic compaction of a write that adds `bytes`.
   void NoteWrite(uint64_t bytes) {
     if (auto_compaction_ != nullptr && auto_compaction_->AddWritten(bytes)) {
@@ -217,6 +224,7 @@ class NodeDb : public Db {
   Loop* flusher_ = nullptr;
   Loop* watch_feeder_ = nullptr;
   archive::Service* archive_ = nullptr;
+  std::optional<StoreQuota> quota_;
 
   WriteGate gate_{options_.max_tail_bytes};
   mutable PendingCalls pending_;
@@ -224,8 +232,9 @@ class NodeDb : public Db {
   ReusedRequest::Slot txn_request_;
   WatchReaders readers_;
   const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
-  // The last compaction that the quota has waited for to the end, or in vain.
+  // The last compaction that the quota has waited for at all, and to its end.
   std::atomic<int64_t> awaited_compaction_ = 0;
+  std::atomic<int64_t> freed_compaction_ = 0;
   std::unique_ptr<AutoCompaction> auto_compaction_;  // null if off or closed
 
   Mutex snapshot_mutex_;  // two snapshots to one path would share a temporary

@@ -17,17 +17,21 @@ Status NameLimit(const Status& error,
                           "; raise the option, or write less at a time");
   }
   if (error.reason() == Reason::kTooManyOps) {
+    if (options.max_txn_ops == DbOptions::kDefaultTxnOps) {
+      return error.WithHint("transactions nest at most " +
+                            std::to_string(server::kMaxTxnDepth) + " deep");
+    }
     return error.WithHint("DbOptions::max_txn_ops is " +
                           std::to_string(options.max_txn_ops) +
                           ", and transactions nest at most " +
                           std::to_string(server::kMaxTxnDepth) +
                           " deep; raise the option, or write less at a time");
   }
-  if (error.reason() == Reason::kNoSpace) {
+  // The Db's own quota has given a hint.
+  if (error.reason() == Reason::kNoSpace && error.hint().empty()) {
     return error.WithHint(
-        "the store has reached DbOptions::quota_bytes, or its disk is full; "
-        "delete keys and compact, or raise the option. In a Member, a prefix "
-        "may have reached its limit");
+        "a prefix has reached its limit, or a member its "
+        "DbOptions::quota_bytes; delete keys and compact, or raise the limit");
   }
   return error;
 }

@@ -48,6 +48,37 @@ bool Mentions(const Status& status, const std::string& text) {
          status.ToString().find(text) != std::string::npos;
 }
 
+TEST(WriteLimitsTest, ByDefaultAStoreOnDiskTakesWhatMembersCanExchange) {
+  const std::string large((64 << 20) - (64 << 10), 'v');
+  for (const bool shared : {false, true}) {
+    const auto db = Db::Open(LimitsPath("default"), {.shared = shared}).value();
+    const size_t bytes = shared ? 3 << 20 : large.size() - 64;
+    EXPECT_EQ(db->Put("a", large.substr(0, bytes)).status(), Status::Ok());
+    EXPECT_PRED2(Mentions, db->Put("a", large).status(),
+                 "max_request_bytes is 67043328");
+    EXPECT_EQ(db->Write(BatchOfPuts(1000)).status(), Status::Ok());
+    EXPECT_EQ(db->Txn(TxnOfReads(1000)).status(), Status::Ok());
+  }
+}
+
+TEST(WriteLimitsTest, AProcessWithEtcdsLimitsSharesAStoreWithTheDefaults) {
+  const auto first = Db::Open(LimitsPath("shared"), {.shared = true}).value();
+  const auto second =
+      Db::Open(LimitsPath("shared"),
+               {.quota_bytes = 0,
+                .max_request_bytes = 1536 << 10,
+                .max_txn_ops = 128,
+                .shared = true,
+                .given_options = {"quota_bytes", "max_request_bytes"}})
+          .value();
+  const auto third = Db::Open(LimitsPath("shared"), {.shared = true}).value();
+  ASSERT_EQ(first->Close(), Status::Ok());
+  const std::string large(2 << 20, 'v');
+  EXPECT_PRED2(Mentions, second->Put("k", large).status(), "is 1572864");
+  EXPECT_PRED2(Mentions, second->Write(BatchOfPuts(129)).status(), "is 128");
+  EXPECT_EQ(third->Put("k", large).status(), Status::Ok());
+}
+
 TEST(WriteLimitsTest, EtcdsLimitsHoldIfTheyAreSet) {
   const auto db = Db::Open(LimitsPath("etcd"), {.max_request_bytes = 1536 << 10,
                                                 .max_txn_ops = 128})

@@ -46,8 +46,9 @@ std::optional<StatusOr<server::PlainWrite::Result>> NodeDb::WriteNow(
   if (replicated_ || !write.is_plain()) return result;
   const engine::Store* const store = node_->store();
   const uint64_t memtable_bytes = store->memtable_bytes();
-  const server::QuotaRoom quota(options_.quota_bytes, store);
-  if (write.quota_cost() < quota.Left(memtable_bytes) &&
+  const uint64_t left =
+      server::QuotaRoom(quota_->bytes(), store).Left(memtable_bytes);
+  if (write.quota_cost() < left && !quota_->IsWarningDue(left) &&
       gate_.IsClear(memtable_bytes)) {
     loop_->RunIfIdle([&] { result = node_->WriteNow(write, sync); });
   }
@@ -59,8 +60,10 @@ StatusOr<server::ApplyResult> NodeDb::Write(InternalRaftRequest* request,
                                             std::optional<bool> sync) {
   RETURN_IF_ERROR(CheckQuota(*request));
   StatusOr<server::ApplyResult> result = Propose(request, sync);
-  if (result.ok() || result.status().reason() != Reason::kNoSpace)
-    return result;
+  if (result.ok()) return result;
+  if (result.status().reason() != Reason::kNoSpace) {
+    return ExplainFullDisk(result.status());
+  }
   // The request fits, so the alarm is outdated: a server, a client or an
   // earlier release has left it.
   RETURN_IF_ERROR(ClearSpaceAlarms());
@@ -73,7 +76,8 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
   Status admitted = call.refused() ? StoreClosedError() : ClearSpaceAlarms();
   uint64_t bytes = 0;
   for (GroupedWrite& write : writes) {
-    write.status = admitted.ok() ? CheckQuota(*write.request) : admitted;
+    write.status =
+        admitted.ok() ? CheckQuota(*write.request, write.etcd_quota) : admitted;
     if (!write.status.ok()) continue;
     node_->auth()->NameRoot(write.request);
     bytes += write.request->ByteSizeLong();
@@ -102,6 +106,17 @@ void NodeDb::WriteGroup(std::span<GroupedWrite> writes) {
   };
   // On the loop, so that the replies come one at a time.
   if (!done) loop_->RunUntilDone(&done, [&] { loop_->Post(propose); });
+  for (GroupedWrite& write : writes) {
+    write.status = ExplainFullDisk(write.status);
+  }
+}
+
+Status NodeDb::ExplainFullDisk(const Status& error) {
+  if (error.reason() != Reason::kDiskFull ||
+      error.code() != Code::kResourceExhausted || InCallback()) {
+    return error;
+  }
+  return error.WithHint(quota_->ExplainFullDisk());
 }
 
 Status NodeDb::ClearSpaceAlarms() {
@@ -122,37 +137,62 @@ Status NodeDb::ClearSpaceAlarms() {
   return Status::Ok();
 }
 
-Status NodeDb::CheckQuota(const InternalRaftRequest& request) {
+Status NodeDb::CheckQuota(const InternalRaftRequest& request, bool etcd_quota) {
   const uint64_t cost = server::QuotaCost(request);
   if (cost > 0) NoteWrite(cost);
-  const auto fits = [&] {
-    const engine::Store* const store = node_->store();
-    return cost < server::QuotaRoom(options_.quota_bytes, store)
-                      .Left(store->memtable_bytes());
+  uint64_t quota =
+      quota_->bytes() < 0 ? UINT64_MAX : static_cast<uint64_t>(quota_->bytes());
+  const auto used = [store = node_->store()] {
+    return server::QuotaRoom::Used(*store, store->memtable_bytes());
   };
-  if (cost == 0 || fits()) return Status::Ok();
+  const uint64_t before = used();
+  if (!replicated_ && quota_->IsWarningDue(quota - std::min(quota, before)) &&
+      !InCallback()) {
+    const CallbackScope scope(this);
+    quota_->WarnOfHistory();
+  }
+  if (etcd_quota) quota = std::min<uint64_t>(quota, server::kDefaultQuotaBytes);
+  if (cost == 0 || before + cost < quota) return Status::Ok();
   // A request that could never be accepted says so, as in etcd.
   if (request.ByteSizeLong() > options_.max_request_bytes) {
     return errors::RequestTooLarge();
   }
-  if (InCallback()) return errors::NoSpace();
+  if (InCallback()) {
+    return errors::NoSpace().WithHint(
+        "the store has reached DbOptions::quota_bytes");
+  }
+  const auto missing = [&] {
+    return std::max(used() + cost + 1, quota) - quota;
+  };
+  Status made = cost < quota ? MakeRoom(missing) : errors::NoSpace();
+  if (made.reason() != Reason::kNoSpace) return made;
+  return made.WithHint(quota_->ExplainFull(quota, cost));
+}
+
+Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
+  const engine::Store& store = *node_->store();
   // Other writers may take the space that a compaction has freed.
-  for (int round = 0; round < kCompactionRounds && !fits(); ++round) {
-    if (auto_compaction_ != nullptr) auto_compaction_->CompactNow();
-    const Revision at = node_->store()->compact_revision();
-    if (at.value() <= awaited_compaction_) break;
+  for (int round = 0; round < kCompactionRounds && missing() > 0; ++round) {
+    const Revision freed_to(freed_compaction_);
+    if (auto_compaction_ != nullptr) {
+      auto_compaction_->CompactNow(missing(), freed_to);
+    }
+    const Revision at = store.compact_revision();
+    if (at <= freed_to) break;
+    if (at.value() <= awaited_compaction_ && IsCompactionHeld(store)) break;
     const auto done = WhenCompacted(at);
     bool freed = false;
     for (auto polls = kCompactionWait / kCompactionPoll; !freed && polls > 0;
          --polls) {
-      if (fits()) return Status::Ok();
+      if (missing() == 0) return Status::Ok();
       if (calls_->closed()) return StoreClosedError();
       freed = done->WaitFor(kCompactionPoll);
     }
     awaited_compaction_ = at.value();
     if (!freed) break;
+    freed_compaction_ = at.value();
   }
-  return fits() ? Status::Ok() : errors::NoSpace();
+  return missing() == 0 ? Status::Ok() : errors::NoSpace();
 }
 
 StatusOr<server::ApplyResult> NodeDb::Propose(InternalRaftRequest* request,

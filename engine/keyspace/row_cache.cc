@@ -280,12 +280,15 @@ void RowCache::GrowTable() {
     const uint64_t count = std::min({doubled, needed + kFirstBuckets,
                                      2 * eighth, 3 * eighth - table_.count});
     const bool allowed = count > table_.count;
-    if (allowed && RowsThatFit(table_.count) <= rows) {
+    if (allowed && RowsThatFit(table_.count) <= rows &&
+        TryTake(count * kBytesPerBucket)) {
       grown = Table::WithBuckets(count);
+      Return((grown.count == 0 ? count : table_.count) * kBytesPerBucket);
     }
     crowded_.store(grown.count == 0, std::memory_order_relaxed);
     if (grown.count == 0) {
-      next_growth_ = added_ + count / 8;
+      // Without a table, added_ does not advance.
+      next_growth_ = table_.count == 0 ? 0 : added_ + count / 8;
       return;
     }
     for (size_t i = 0; i < table_.listed.size(); ++i)
@@ -306,10 +309,15 @@ void RowCache::GrowTable() {
 }
 
 uint64_t RowCache::segment_bytes() const {
-  return std::min(kMaxSegmentBytes, limit_ / 8);
+  return std::min(kMaxSegmentBytes, limit_ / (share_ ? 64 : 8));
 }
 
 bool RowCache::BeginSegment() {
+  // A cache that gets no memory must not stop its readers for every row.
+  if (free_ == nullptr) {
+    if (!TryTake(segment_bytes())) return false;
+    Return(segment_bytes());
+  }
   const uint64_t mean_bytes = copied_bytes_ / std::max<uint64_t>(1, copies_);
   // With room for segments' unused ends, and for rows that are larger than
   // those so far.
@@ -318,7 +326,14 @@ bool RowCache::BeginSegment() {
                                    limit_ / 8 * 5 / segment_bytes());
   const WriterLock lock(&lock_);
   LargeBuffer segment;
-  if (segments_.size() < wanted) segment = NewLargeBuffer(segment_bytes());
+  if (segments_.size() > 1 && share_ && share_->IsExcessive()) {
+    segments_.pop_front();
+    ++first_segment_;
+    Return(segment_bytes());
+  } else if (segments_.size() < wanted && TryTake(segment_bytes())) {
+    segment = NewLargeBuffer(segment_bytes());
+    if (segment == nullptr) Return(segment_bytes());
+  }
   if (segment == nullptr && segments_.empty()) return false;
   // First, because it may throw.
   segments_.emplace_back();

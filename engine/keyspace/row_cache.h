@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "base/thread_annotations.h"
 #include "engine/index/key_filter.h"
 #include "engine/index/key_record.h"
+#include "engine/keyspace/cache_budget.h"
 #include "engine/keyspace/rw_lock.h"
 
 namespace strata::engine {
@@ -137,6 +139,11 @@ class RowCache {
 
   // Call before any other method. Without it, nothing is cached.
   void set_limit(uint64_t bytes) { limit_ = bytes; }
+  // Likewise, for a limit that other caches share. It must outlive this one.
+  void ShareBudget(CacheBudget* budget) {
+    limit_ = budget->limit();
+    share_.emplace(budget);
+  }
 
   bool empty() const { return empty_.load(std::memory_order_relaxed); }
   // Returns the place of any row with this tag, and optionally its stamp.
@@ -189,9 +196,16 @@ class RowCache {
   void Add(std::span<const Entry> entries) REQUIRES(adding_);
   void GrowTable() REQUIRES(adding_);
   bool BeginSegment() REQUIRES(adding_);
+  bool TryTake(uint64_t bytes) REQUIRES(adding_) {
+    return !share_ || share_->TryTake(bytes);
+  }
+  void Return(uint64_t bytes) REQUIRES(adding_) {
+    if (share_) share_->Return(bytes);
+  }
 
   const std::function<uint64_t()> count_rows_;
   uint64_t limit_ = 0;
+  std::optional<CacheBudget::Share> share_;  // used under adding_
   std::atomic<bool> empty_ = true;
   std::atomic<bool> crowded_ = false;
 
@@ -207,8 +221,8 @@ class RowCache {
   // Held alone only to replace the table or a segment, by the adding thread.
   mutable RwLock lock_;
   Table table_ GUARDED_BY(lock_);
-  // The copies, oldest first. A segment is reused, but never freed, so the
-  // address of a copy may always be prefetched.
+  // The copies, oldest first. A segment may be reused or freed, so outside
+  // ReadCopies the address of a copy may only be prefetched.
   std::deque<LargeBuffer> segments_ GUARDED_BY(lock_);
   uint64_t first_segment_ GUARDED_BY(lock_) = 0;
 };

@@ -50,6 +50,31 @@ TEST_F(RowCacheTest, WithoutALimitNothingIsKept) {
   EXPECT_EQ(cache_.bytes(), 0u);
 }
 
+TEST_F(RowCacheTest, CachesShareABudgetAndReturnIt) {
+  constexpr uint64_t kLimit = 1 << 20;
+  CacheBudget budget(kLimit);
+  std::deque<RowCache> caches;
+  const auto fill = [&](RowCache* cache) {
+    for (int row = 0; row < 1000; ++row) cache->AddCopy(Id(row), Row(row));
+    uint64_t total = 0;
+    for (const RowCache& each : caches) total += each.bytes();
+    EXPECT_LE(total, kLimit);
+  };
+  for (int i = 0; i < 4; ++i) {
+    caches.emplace_back([] { return 1000; }).ShareBudget(&budget);
+    fill(&caches.back());
+  }
+  EXPECT_GT(caches.front().bytes(), kLimit / 2);
+  for (RowCache& cache : caches) fill(&cache);
+  for (const RowCache& cache : caches) {
+    EXPECT_GT(cache.bytes(), kLimit / 8);
+    EXPECT_TRUE(cache.Find(Id(999).tag()).known());
+  }
+  while (caches.size() > 1) caches.pop_front();
+  fill(&caches.back());
+  EXPECT_GT(caches.back().bytes(), kLimit / 2);
+}
+
 TEST_F(RowCacheTest, PlacesSurviveTheGrowthOfTheTable) {
   cache_.set_limit(1 << 30);
   AddPlaces(100'000);

@@ -108,6 +108,9 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       snapshot_(kSnapshotBounds) {
   CHECK(options.flusher != nullptr);
   keyspace().cache.set_limit(options.cache_bytes);
+  if (options.cache_budget != nullptr) {
+    keyspace().cache.ShareBudget(options.cache_budget);
+  }
   if (work.yields_disk) return;
   compactor_.StopYielding();
   index_keeper_.StopYielding();

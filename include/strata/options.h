@@ -20,9 +20,9 @@
 
 namespace strata {
 
-// How much history automatic compaction keeps. If both are zero, there is no
-// automatic compaction. If both are set, a revision is kept as long as either
-// one requires it. Neither may be negative.
+// How much history automatic compaction keeps. If all are zero, there is no
+// automatic compaction. With keep_age and keep_revisions, a revision is kept as
+// long as either one requires it. None may be negative.
 //
 // More may be kept for a while: a compaction may visit every key, so it waits
 // until there is one revision to discard for every ten keys, until the data has
@@ -39,6 +39,10 @@ struct AutoCompactionOptions {
   Duration keep_age = Duration::zero();
   // Keeps the current revision and this many before it.
   int64_t keep_revisions = 0;
+  // Keeps at most about this many bytes of overwritten and deleted records,
+  // before compression, whatever the other two require. The oldest also go
+  // before the quota would refuse a write of this Db, and as the disk fills.
+  int64_t keep_bytes = 0;
 };
 
 struct DbOptions {
@@ -46,6 +50,7 @@ struct DbOptions {
   // numbers, so any other value counts as set.
   static constexpr uint64_t kDefaultRequestBytes = (64 << 20) - 65'539;
   static constexpr uint64_t kDefaultTxnOps = 999'999'893;
+  static constexpr int64_t kDefaultQuota = (int64_t{2} << 30) + 65'539;
 
   // The identity of the member if a server later serves this directory. An
   // existing directory keeps its own.
@@ -84,10 +89,16 @@ struct DbOptions {
   // the Db. If it throws, that is logged.
   std::function<void(const Status&)> on_fatal = nullptr;
 
-  // A write that would take the live data past this is refused with
-  // ResourceExhausted. Writes work again once enough data is deleted and
-  // compacted. 0: 2 GiB, as in etcd; negative: no limit.
-  int64_t quota_bytes = 0;
+  // A write that would take the data and its history past this is refused with
+  // ResourceExhausted, whose hint gives the bytes of each and the remedy.
+  // 0: 2 GiB, as in etcd; negative: no limit. By default, a store on disk that
+  // is not replicated gets its size plus a quarter of the free space at Open,
+  // and at least 2 GiB. Other stores get 2 GiB.
+  //
+  // Past half of it, a store that is mostly history, and has neither
+  // auto_compaction nor replicas, logs a warning; without a `logger`, to
+  // stderr.
+  int64_t quota_bytes = kDefaultQuota;
 
   // The largest write, from 1 KiB to 512 MiB: its keys and values, plus up to
   // 64 bytes for the call and about 10 for each operation. And the most
@@ -188,7 +199,8 @@ struct DbOptions {
 
   // The most memory for what gets and iterators remember: where they found
   // values in the file and, with compression, the decompressed values. It is
-  // taken as they read. 0: an eighth of the memory; negative: none.
+  // taken as they read. Negative: none. All stores of a process that leave it
+  // at 0 share an eighth of the memory.
   int64_t cache_bytes = 0;
 };
 

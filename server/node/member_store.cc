@@ -46,6 +46,7 @@ engine::StoreOptions MakeStoreOptions(MemberContext* member) {
   options.shrink = member->options.shrink;
   options.index_file = IndexFilesOf(*member);
   options.cache_bytes = member->options.cache_bytes;
+  options.cache_budget = member->options.cache_budget;
   options.flusher = member->world.flusher;
   options.helper = member->world.helper;
   options.on_fatal = [member](const Status& status) { member->Fail(status); };

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "engine/key_value.h"
 #include "server/space/reserve_env.h"
+#include "server/space/space_cost.h"
 
 namespace strata::server {
 namespace {
@@ -69,17 +70,21 @@ DiskSpace::Sizes DiskSpace::SizesOf(const NodeOptions& options) {
   // LevelDB does not split a write, so a whole flush may go into a write buffer
   // that is nearly full.
   const uint64_t table =
-      options.leveldb.write_buffer_bytes + limits::kMemtableBytes + request;
-  const uint64_t copied =
-      leveldb ? kMergedTables * table : kCopiedValues * request;
-  return {.segment = segment,
-          .unit = std::max(segment / kUnitsPerSegment, kLeastUnitBytes),
-          .copied = Signed(copied),
-          .copies = leveldb ? 1 : kCommitsInUse,
-          .log_releases =
-              options.max_wals > 0 && options.backend != BackendKind::kMem,
-          .log_elsewhere = !options.wal_dir.empty(),
-          .may_shrink = options.shrink.free_fraction < 1};
+      options.leveldb.write_buffer_bytes + limits::kMemtableBytes;
+  return {
+      .segment = segment,
+      .unit = std::max(segment / kUnitsPerSegment, kLeastUnitBytes),
+      .copied = Signed(leveldb ? kMergedTables * table : 0),
+      .copied_requests = Signed(leveldb ? kMergedTables : kCopiedValues),
+      .copies = leveldb ? 1 : kCommitsInUse,
+      .least_request = Signed(options.reserve_follows_requests
+                                  ? std::min(request, limits::kMaxRequestBytes)
+                                  : request),
+      .most_request = Signed(request),
+      .log_releases =
+          options.max_wals > 0 && options.backend != BackendKind::kMem,
+      .log_elsewhere = !options.wal_dir.empty(),
+      .may_shrink = options.shrink.free_fraction < 1};
 }
 
 DiskSpace::DiskSpace(const NodeOptions& options, const NodeDeps& world,
@@ -213,9 +218,12 @@ int64_t DiskSpace::NeededReserve(int64_t backlog) {
   const int64_t live =
       Signed(sizes.in_use_bytes - sizes.pending_bytes) + backlog;
   reserve_.SetDataBytes(static_cast<uint64_t>(live));
+  const int64_t request = std::clamp(BytesOfCost(gate_->largest_claim()),
+                                     sizes_.least_request, sizes_.most_request);
   const int64_t besides_tombstones =
       kReserveUnits * sizes_.unit +
-      std::min(sizes_.copied, sizes_.copies * live);
+      std::min(sizes_.copied + sizes_.copied_requests * request,
+               sizes_.copies * live);
   // A tombstone is smaller than the plain record that it deletes. While that
   // bound leaves much headroom, no better one is needed.
   const int64_t plain = live + Signed(sizes.saved_bytes);

@@ -74,9 +74,13 @@ class DiskSpace : public std::enable_shared_from_this<DiskSpace> {
   struct Sizes {
     int64_t segment = 0;
     int64_t unit = 0;  // the thresholds are multiples of it
-    // The bytes that the backend may have to copy before it frees anything.
+    // The bytes that the backend may have to copy before it frees anything:
+    // these, and this many of the largest request.
     int64_t copied = 0;
+    int64_t copied_requests = 0;
     int64_t copies = 0;  // but no more than this many times its live data
+    int64_t least_request = 0;  // the bounds of that request's assumed size
+    int64_t most_request = 0;
     bool log_releases = false;
     bool log_elsewhere = false;  // --wal-dir is set
     bool may_shrink = false;

@@ -27,6 +27,8 @@ EntryEffect EffectOf(const raft::Entry& entry);
 constexpr int64_t CostOfBytes(uint64_t encoded_bytes) {
   return static_cast<int64_t>(encoded_bytes) * 5 / 2;
 }
+// The most encoded bytes that a request with this cost has.
+constexpr int64_t BytesOfCost(int64_t cost) { return cost * 2 / 5; }
 
 }  // namespace strata::server
 

@@ -69,6 +69,9 @@ std::optional<SpaceClaim> SpaceGate::Claim(int64_t cost) {
       return std::nullopt;
     }
   } while (!claimed_.compare_exchange_weak(before, before + cost));
+  int64_t largest = largest_claim_;
+  while (largest < cost && !largest_claim_.compare_exchange_weak(largest, cost))
+    continue;
   return SpaceClaim(&released_, cost);
 }
 

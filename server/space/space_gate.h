@@ -74,6 +74,7 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   int64_t local_headroom() const { return limit_ - released_; }
   int64_t released() const { return released_; }
   int64_t in_flight() const { return claimed_ - released_; }
+  int64_t largest_claim() const { return largest_claim_; }
 
   // Runs `task` on the loop, unless the gate is stopped before.
   void Post(std::function<void()> task, Duration delay = Duration::zero());
@@ -107,6 +108,7 @@ class SpaceGate : public std::enable_shared_from_this<SpaceGate> {
   std::atomic<int64_t> released_{0};
   std::atomic<int64_t> limit_{kNoLimit};
   std::atomic<int64_t> cluster_limit_{kNoLimit};
+  std::atomic<int64_t> largest_claim_{0};
   std::atomic<bool> full_{false};
   std::atomic<bool> cluster_full_{false};
   std::atomic<int> stalls_{0};

@@ -56,6 +56,29 @@ class ProcessTest(stores.Case):
                 assert os.wait()[1] == 0
             """)
 
+    def test_a_store_that_fills_with_history_warns_without_logging(self) -> None:
+        self.run_script("""
+            import io, strata, time
+            sys.stderr = io.StringIO()
+            with strata.open("db", quota_bytes="10MB") as db:
+                for _ in range(60):
+                    db.put(b"k", bytes(100_000), sync=False)
+            while "mostly history" not in sys.stderr.getvalue():
+                time.sleep(0.01)
+            """)
+
+    def test_a_closed_store_has_no_threads(self) -> None:
+        self.run_script("""
+            import strata, time
+            closed = []
+            for _ in range(10):
+                with strata.open("db", keep_bytes="1MB") as db:
+                    db.put(b"k", b"v")
+                closed.append(db)
+            while len(os.listdir("/proc/self/task")) >= 10:
+                time.sleep(0.01)
+            """)
+
     def test_ctrl_c_interrupts_a_watch_which_stays_usable(self):
         self.run_script("""
             import strata

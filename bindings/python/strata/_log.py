@@ -11,9 +11,9 @@ _shows_warnings = False
 
 def _emit(level: int, line: bytes) -> None:
     logger = logging.getLogger("strata")
-    # Without a handler Python prints to stderr. A failing backup or a clock that discards history is worth that; a
-    # peer that restarts is not.
-    if _shows_warnings or _LEVELS[level] == logging.ERROR or logger.hasHandlers():
+    # Without a handler Python prints to stderr. A failing backup, a clock that discards history or advice for the
+    # programmer is worth that; a peer that restarts is not.
+    if _shows_warnings or b' advice="' in line or _LEVELS[level] == logging.ERROR or logger.hasHandlers():
         logger.log(_LEVELS[level], line.decode(errors="replace"))
 
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/env.h"
+#include "base/limits.h"
 #include "base/text.h"
 #include "db/embed/shared/messages.h"
 
@@ -26,6 +27,7 @@ void ForEachCommonOption(const auto& visit, auto&... options) {
   visit("max_request_bytes", kEqual, options.max_request_bytes...);
   visit("keep_age", kEqual, options.auto_compaction.keep_age...);
   visit("keep_revisions", kEqual, options.auto_compaction.keep_revisions...);
+  visit("keep_bytes", kEqual, options.auto_compaction.keep_bytes...);
   visit("file_mode", kEqual, options.file_mode...);
   visit("archive_url", kEqual, options.archive.url...);
   visit("archive_key_file", kEqual, options.archive.key_file...);
@@ -33,7 +35,6 @@ void ForEachCommonOption(const auto& visit, auto&... options) {
   visit("directory_mode", kDefault, options.directory_mode...);
   visit("compression", kDefault, options.compression...);
   visit("max_tail_bytes", kDefault, options.max_tail_bytes...);
-  visit("max_txn_ops", kDefault, options.max_txn_ops...);
   visit("sync_interval", kDefault, options.durability.interval...);
   visit("archive_interval", kDefault, options.archive.interval...);
   visit("", kDefault, options.archive.base_interval...);
@@ -64,6 +65,16 @@ std::string OptionText(std::string_view name, const T& value) {
   }
 }
 
+template <typename T>
+bool IsUnsetLimit(const T& value) {
+  if constexpr (std::is_integral_v<T>) {
+    return std::cmp_equal(value, DbOptions::kDefaultQuota) ||
+           std::cmp_equal(value, DbOptions::kDefaultRequestBytes);
+  } else {
+    return false;
+  }
+}
+
 // Processes have different working directories.
 Status MakeAbsolute(std::string* path) {
   if (path->empty()) return Status::Ok();
@@ -78,8 +89,6 @@ StatusOr<std::string> EncodeCommonOptions(const DbOptions& options) {
   RETURN_IF_ERROR(MakeAbsolute(&common.archive.key_file));
   RETURN_IF_ERROR(MakeAbsolute(&common.archive.s3.ca_file));
   RETURN_IF_ERROR(MakeAbsolute(&common.archive.s3.credentials_file));
-  // It limits the calls of one process, so adopting it must not refuse any.
-  common.max_txn_ops = std::max(common.max_txn_ops, DbOptions().max_txn_ops);
   Encoder encoder;
   encoder(options.archive.key_file);
   ForEachCommonOption(
@@ -104,16 +113,30 @@ Status AdoptCommonOptions(std::string encoded, DbOptions* own) {
     RETURN_IF_ERROR(MakeAbsolute(&own->archive.key_file));
   }
 
+  const auto is_given = [own](std::string_view name) {
+    return std::ranges::count(own->given_options, name) > 0;
+  };
+  if (own->quota_bytes == 0 &&
+      (common.quota_bytes == DbOptions::kDefaultQuota ||
+       !is_given("quota_bytes"))) {
+    own->quota_bytes = common.quota_bytes;
+  }
+  if (own->max_request_bytes == limits::kMaxRequestBytes &&
+      (common.max_request_bytes == DbOptions::kDefaultRequestBytes ||
+       !is_given("max_request_bytes"))) {
+    own->max_request_bytes = common.max_request_bytes;
+  }
+
   const bool adopts_url = own->archive.url.empty();
   std::string conflicts;
   const auto adopt = [&](std::string_view name, OptionRule rule, auto& field,
                          const auto& running, const auto& by_default) {
-    if (field == by_default &&
-        std::ranges::count(own->given_options, name) == 0) {
+    if (field == by_default && !is_given(name)) {
       if (rule != OptionRule::kWithUrl || adopts_url) field = running;
     } else if (rule == OptionRule::kEqual && field != running) {
       conflicts.append(conflicts.empty() ? "" : ", ").append(name);
-      conflicts.append("=").append(OptionText(name, running));
+      conflicts.append("=").append(
+          IsUnsetLimit(running) ? "(the default)" : OptionText(name, running));
     }
   };
   const DbOptions defaults;

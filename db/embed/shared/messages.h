@@ -38,13 +38,16 @@ struct Request {
   Method method = Method::kWrite;
   int64_t argument = 0;
   std::string_view write = {};  // an InternalRaftRequest
+  bool etcd_quota = false;      // see NodeDb::GroupedWrite
 };
 
 using WriteReply = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                 TxnResult, LeaseId>;
 
 // Each lists the fields of a message, for both encoding and decoding.
-void Fields(auto& io, Request& m) { io(m.method, m.argument, m.write); }
+void Fields(auto& io, Request& m) {
+  io(m.method, m.argument, m.write, m.etcd_quota);
+}
 void Fields(auto& /*io*/, std::monostate& /*m*/) {}
 void Fields(auto& io, RangeResult& m) {
   io(m.kvs, m.more, m.count, m.revision, m.pin);

@@ -207,7 +207,8 @@ Status Writer::AddWrite(CallId call, const Request& request,
     // The node's IDs come from the clock, so they may repeat after a takeover.
     write->mutable_lease_grant()->set_id(static_cast<int64_t>(call >> 1));
   }
-  writes->push_back({call, request.argument != 0, std::move(*write)});
+  writes->push_back(
+      {call, request.argument != 0, request.etcd_quota, std::move(*write)});
   return Status::Ok();
 }
 
@@ -293,7 +294,9 @@ void Writer::Commit(std::vector<Write>* writes) {
   group.reserve(writes->size());
   bool syncs = false;
   for (Write& write : *writes) {
-    group.push_back({.request = &write.request, .sync = write.sync});
+    group.push_back({.request = &write.request,
+                     .sync = write.sync,
+                     .etcd_quota = write.etcd_quota});
     syncs |= write.sync;
   }
   const Time began = MonotonicNow();

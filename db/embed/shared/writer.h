@@ -36,6 +36,7 @@ class Writer final : private server::ApplyHook {
   struct Write {
     CallId call = 0;
     bool sync = false;
+    bool etcd_quota = false;
     etcdserverpb::InternalRaftRequest request = {};
   };
 
