@@ -58,11 +58,14 @@ std::string HistorySizes::Encode() const {
 }
 
 void HistorySizes::ForgetCompacted() {
-  const Revision compacted = store_->compact_revision();
-  while (marks_.size() > 1 && marks_.front().revision < compacted) {
+  const Revision retained = store_->retained_revision();
+  while (marks_.size() > 1 && marks_.front().revision < retained) {
     marks_.pop_front();
   }
-  marks_.front().revision = std::max(marks_.front().revision, compacted);
+  marks_.front().revision = std::max(marks_.front().revision, retained);
+  // What a purge has saved still counts, as far as it was counted before.
+  const Revision compacted = store_->compact_revision();
+  if (marks_.back().revision < compacted) Add({compacted, marks_.back().total});
 }
 
 StatusOr<uint64_t> HistorySizes::Advance(uint64_t max_bytes) {

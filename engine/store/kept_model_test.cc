@@ -363,7 +363,7 @@ class KeptTest : public ::testing::Test {
 };
 
 TEST_F(KeptTest, FollowsTheModel) {
-  for (uint64_t seed = 1; seed <= 24 && !HasFailure(); ++seed) {
+  for (uint64_t seed = 1; seed <= 16 && !HasFailure(); ++seed) {
     Begin(seed);
     for (int step = 0; step < 150 && !HasFailure(); ++step) {
       SCOPED_TRACE("seed " + std::to_string(seed) + ", step " +

@@ -67,6 +67,14 @@ void PastRange::Add(KeyValue kv) {
   if (request_.count_only || !Passes(request_, state) ||
       (result_.more && !sorts()))
     return;
+  // Without an order or a filter, etcd sorts only the first keys, and one more.
+  const bool filters =
+      std::max({request_.min_mod_revision, request_.max_mod_revision,
+                request_.min_create_revision, request_.max_create_revision}) >
+      Revision();
+  if (request_.sort_order == SortOrder::kNone && !filters &&
+      std::ssize(rows_) > request_.limit)
+    return;
   if (request_.keys_only && request_.sort_target != SortTarget::kValue)
     kv.value = {};
   bytes_ += rows_.emplace_back(EncodeKeyValue(kv)).size();

@@ -34,7 +34,7 @@ enum class Method {
   kAwaitExpiry,    // of the keys that `write` reads; std::monostate
   // In these, `write` has the encoded argument, and the reply is
   // std::monostate.
-  kKeep = 32,       // a KeepRule
+  kKeep,            // a KeepRule
   kRemoveKeepRule,  // a KeepRule
   kForget,          // a PurgeRequest
 };
