@@ -251,7 +251,8 @@ FakeEnv::Verdict FakeEnv::TakeFault(const DiskAccess& access) {
     return Verdict{.status = reads ? fault.status : AsWriteError(fault.status),
                    .acts = access.operation == DiskOperation::kWrite,
                    .is_fault = true,
-                   .bytes_max = fault.bytes};
+                   .bytes_max = fault.bytes,
+                   .offset = fault.offset};
   }
   return Verdict{};
 }

@@ -58,6 +58,24 @@ struct DiskFault {
   uint64_t count = 1;          // matching operations that then fail
   uint64_t bytes = 0;          // bytes that a failing write still writes
   Status status = ErrnoError("injected", 5);  // EIO: DataLoss
+  // Where a write's bytes go instead of its own offset.
+  std::optional<uint64_t> offset = std::nullopt;
+
+  // A write that returns OK, and changes nothing.
+  static DiskFault LostWrite(const std::string& path_part, uint64_t skip = 0) {
+    return {.operation = DiskOperation::kWrite,
+            .path_part = path_part,
+            .skip = skip,
+            .status = Status::Ok()};
+  }
+  // A write that returns OK, and goes to `offset` of the same file.
+  static DiskFault MisdirectedWrite(const std::string& path_part,
+                                    uint64_t offset, uint64_t skip = 0) {
+    DiskFault fault = LostWrite(path_part, skip);
+    fault.bytes = UINT64_MAX;
+    fault.offset = offset;
+    return fault;
+  }
 };
 
 // An in-memory disk with only the guarantees of env.h. It can lose power, fill
@@ -147,7 +165,8 @@ class FakeEnv : public Env {
     Status status;
     bool acts = true;  // it changes the disk, whatever the status
     bool is_fault = false;
-    uint64_t bytes_max = UINT64_MAX;  // of a write
+    uint64_t bytes_max = UINT64_MAX;                // of a write
+    std::optional<uint64_t> offset = std::nullopt;  // see DiskFault
   };
   Verdict Admit(const DiskAccess& access);
   Verdict TakeFault(const DiskAccess& access);

@@ -599,5 +599,16 @@ TEST(PowerLoss, SyncedBytesSurviveRandomWork) {
   }
 }
 
+TEST(FakeEnvSilentFaultTest, WritesAreLostOrMisdirected) {
+  FakeEnv env;
+  const auto file = MakeSynced(&env, "a", "......");
+  env.Inject(DiskFault::LostWrite("a"));
+  env.Inject(DiskFault::MisdirectedWrite("a", 4));
+  EXPECT_TRUE(file->WriteAt(0, "1").ok());
+  EXPECT_TRUE(file->WriteAt(1, "2").ok());
+  EXPECT_TRUE(file->WriteAt(2, "3").ok());
+  EXPECT_EQ(Read(&env, "a"), "..3.2.");
+}
+
 }  // namespace
 }  // namespace strata

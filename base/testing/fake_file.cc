@@ -99,6 +99,7 @@ Status FakeFile::WriteAt(uint64_t offset, std::string_view data) {
     return ErrnoError(What("write", offset), error);
   }
   const FakeEnv::Verdict verdict = env_->Admit(access);
+  offset = verdict.offset.value_or(offset);
   const uint64_t room = env_->Room(content(), offset, data.size());
   const uint64_t n = std::min(verdict.bytes_max, room);
   if (verdict.acts && n > 0) {

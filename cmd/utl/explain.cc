@@ -150,6 +150,9 @@ void PageExplainer::AddMark() {
       Number(counts.used_pages));
   Add(at + engine::btree::kChecksumBytes + 8, 8, "grown pages",
       Number(counts.grown_pages));
+  if (counts.root_link == 0) return;
+  Add(at + engine::btree::kChecksumBytes + 16, 2 * engine::btree::kLinkBytes,
+      "links", "the checksums of the root and the freelist");
 }
 
 void PageExplainer::AddFreelist() {
@@ -191,6 +194,10 @@ void PageExplainer::AddElements(uint64_t at, uint64_t end,
         DescribeKey(bucket, item.key));
     AddValue(item, key_at + item.key.size(), label, number, bucket);
   }
+  const std::string_view links = engine::btree::LinksOf(page);
+  if (AllZero(links)) return;
+  Add(links.data() - bytes_.data(), links.size(), label + "links",
+      "the checksum of each element's page");
 }
 
 void PageExplainer::AddValue(const Item& item, uint64_t at,

@@ -322,7 +322,7 @@ TEST_F(ReadOnlyTest, FailsOnceEtcdHasTheDirectory) {
   EXPECT_EQ(ValueOf(*reader, "k"), "1");
 
   // Its first commit leaves zeros behind a meta.
-  ASSERT_EQ(OpenFile(kDatabase)->WriteAt(80, std::string(24, '\0')),
+  ASSERT_EQ(OpenFile(kDatabase)->WriteAt(80, std::string(32, '\0')),
             Status::Ok());
   EXPECT_EQ(reader->Get("k").status().code(), Code::kFailedPrecondition);
   EXPECT_EQ(view.Get("k").status().code(), Code::kFailedPrecondition);

@@ -1,5 +1,6 @@
 #include "engine/btree/checker.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bytes.h"
@@ -15,10 +16,18 @@ Checker::Checker(const PageSource& source, const Meta& meta, CheckDepth depth,
       reached_(meta.high_water, false),
       heads_(meta.high_water, false) {}
 
-void Checker::Walk() {
+void Checker::Walk(const Mark& mark) {
   reached_[0] = reached_[1] = true;
   if (meta_.freelist != kNoFreelist) WalkFreelist(PageId(meta_.freelist));
-  WalkTree(PageId(meta_.root.root), 0);
+  WalkTree(RootOf(meta_, mark), 0);
+  if (!faultless_ || depth_ == CheckDepth::kBranches || mark.used_pages == 0) {
+    return;
+  }
+  const uint64_t used = std::count(reached_.begin(), reached_.end(), true);
+  if (used == mark.used_pages) return;
+  Fault(DataLossError(source_.path() + ": " + std::to_string(used) +
+                      " pages are in use, but " +
+                      std::to_string(mark.used_pages) + " are recorded"));
 }
 
 void Checker::WalkFreelist(PageId id) {
@@ -29,9 +38,9 @@ void Checker::WalkFreelist(PageId id) {
   }
 }
 
-void Checker::WalkTree(PageId root, int depth) {
+void Checker::WalkTree(const PageRef& root, int depth) {
   const int outer = std::exchange(leaf_depth_, -1);
-  WalkPage(root, {}, depth);
+  WalkPage(root.id, {{}, {}, root.link}, depth);
   leaf_depth_ = outer;
 }
 
@@ -52,6 +61,10 @@ void Checker::WalkPage(PageId id, const Bounds& bounds, int depth) {
     return;
   }
   if (!Reach(id, uint64_t{source_.header(id).overflow} + 1)) return;
+  if (BreaksLink(page->run(), bounds.link)) {
+    Fault(id, kWrongVersion);
+    return;
+  }
   Show(id, *page, /*is_inline=*/false, depth);
   if (page->is_leaf()) {
     if (leaf_depth_ < 0) leaf_depth_ = depth;
@@ -69,7 +82,7 @@ void Checker::WalkBranch(PageId id, const Page& page, const Bounds& bounds,
   if (page.count() < least) Fault(id, "a branch has too few children");
   if (!CheckItems(id, page, bounds, &items)) return;
   for (size_t i = 0; i < items.size() && !stopped_; ++i) {
-    Bounds inner = {items[i].key, bounds.high};
+    Bounds inner = {items[i].key, bounds.high, items[i].link};
     if (i + 1 < items.size()) inner.high = items[i + 1].key;
     WalkPage(items[i].child, inner, depth + 1);
   }
@@ -82,7 +95,7 @@ void Checker::WalkLeaf(PageId id, const Page& page, const Bounds& bounds,
   for (const Item& item : items) {
     if (item.flags != kBucketFlag) continue;
     bucket_.push_back(item.key);
-    WalkBucket(id, item.value, depth);
+    WalkBucket(id, item, depth);
     bucket_.pop_back();
   }
 }
@@ -92,18 +105,18 @@ void Checker::Show(PageId id, const Page& page, bool is_inline,
   if (visitor_) visitor_({id, page, is_inline, depth, bucket_});
 }
 
-void Checker::WalkBucket(PageId id, std::string_view value, int depth) {
-  StatusOr<Bucket> bucket = ParseBucket(source_, id, value);
+void Checker::WalkBucket(PageId id, const Item& item, int depth) {
+  StatusOr<Bucket> bucket = ParseBucket(source_, id, item);
   if (!bucket.ok()) {
     Fault(bucket.status());
   } else if (bucket->root != 0) {
     if (depth_ == CheckDepth::kBranches) {
-      WalkBranchesOf(PageId(bucket->root));
+      WalkBranchesOf(bucket->top());
     } else {
-      WalkTree(PageId(bucket->root), depth + 1);
+      WalkTree(bucket->top(), depth + 1);
     }
   } else if (auto header =
-                 Load<PageHeader>(value.data() + sizeof(BucketHeader));
+                 Load<PageHeader>(item.value.data() + sizeof(BucketHeader));
              header.id != 0 || header.overflow != 0) {
     Fault(id, "inline bucket: has a page number");
   } else {
@@ -112,14 +125,14 @@ void Checker::WalkBucket(PageId id, std::string_view value, int depth) {
   }
 }
 
-void Checker::WalkBranchesOf(PageId root) {
-  const int levels = LevelsBelow(root, /*left=*/true);
-  const int right = LevelsBelow(root, /*left=*/false);
+void Checker::WalkBranchesOf(const PageRef& root) {
+  const int levels = LevelsBelow(root.id, /*left=*/true);
+  const int right = LevelsBelow(root.id, /*left=*/false);
   if (levels < 0 || right < 0) return;
   if (levels == right) {
-    WalkBranchLevel(root, {}, levels);
+    WalkBranchLevel(root.id, {{}, {}, root.link}, levels);
   } else {
-    Fault(root, "the leaves are not all at the same depth");
+    Fault(root.id, "the leaves are not all at the same depth");
   }
 }
 
@@ -151,7 +164,7 @@ void Checker::WalkBranchLevel(PageId id, const Bounds& bounds,
     return;
   }
   if (!Reach(id, 1) || levels_below == 0) return;
-  StatusOr<Page> page = source_.Read(id);
+  StatusOr<Page> page = Follow(source_, {id, bounds.link});
   if (!page.ok()) {
     Fault(page.status());
     return;
@@ -163,7 +176,7 @@ void Checker::WalkBranchLevel(PageId id, const Bounds& bounds,
   std::vector<Item> items;
   if (!CheckItems(id, *page, bounds, &items)) return;
   for (size_t i = 0; i < items.size() && !stopped_; ++i) {
-    Bounds inner = {items[i].key, bounds.high};
+    Bounds inner = {items[i].key, bounds.high, items[i].link};
     if (i + 1 < items.size()) inner.high = items[i + 1].key;
     WalkBranchLevel(items[i].child, inner, levels_below - 1);
   }
@@ -176,7 +189,7 @@ bool Checker::CheckItems(PageId id, const Page& page, const Bounds& bounds,
   for (int i = 0; i < page.count(); ++i) {
     const auto where = [i] { return "element " + std::to_string(i) + ": "; };
     Item item;
-    if (!page.Get(i, &item))
+    if (!GetLinked(page, i, &item))
       return Fault(id, where() + "points outside the page");
     if (item.flags > kBucketFlag) return Fault(id, where() + "unknown flags");
     if (item.key.empty()) return Fault(id, where() + "empty key");
@@ -256,6 +269,7 @@ bool Checker::Fault(PageId page, std::string_view what) {
 }
 
 bool Checker::Fault(const Status& fault) {
+  faultless_ = false;
   if (!stopped_ && !report_(fault)) stopped_ = true;
   return false;
 }

@@ -53,7 +53,8 @@ class Checker {
   // Sets the visitor that Walk() of kAll or kStrict calls for each page.
   void SetVisitor(Visitor visitor) { visitor_ = std::move(visitor); }
 
-  void Walk();
+  // Also compares the pages with what `mark` knows of them.
+  void Walk(const Mark& mark = {});
 
   // Each page below the high water mark must be in the tree or in `free`, not
   // in both. After Walk() of kAll or kStrict.
@@ -74,18 +75,19 @@ class Checker {
   struct Bounds {
     std::string_view low;
     std::optional<std::string_view> high;
+    uint32_t link = 0;  // to its top page
   };
 
-  void WalkTree(PageId root, int depth);
+  void WalkTree(const PageRef& root, int depth);
   void WalkPage(PageId id, const Bounds& bounds, int depth);
   // Walks only the branches of a tree.
-  void WalkBranchesOf(PageId root);
+  void WalkBranchesOf(const PageRef& root);
   void WalkBranchLevel(PageId id, const Bounds& bounds, int levels_below);
   // How many levels are below `root`, along one edge; -1 after a fault.
   int LevelsBelow(PageId root, bool left);
   void WalkBranch(PageId id, const Page& page, const Bounds& bounds, int depth);
   void WalkLeaf(PageId id, const Page& page, const Bounds& bounds, int depth);
-  void WalkBucket(PageId id, std::string_view value, int depth);
+  void WalkBucket(PageId id, const Item& item, int depth);
   void Show(PageId id, const Page& page, bool is_inline, int depth) const;
   // Checks the page but not its children, before any descent.
   bool CheckItems(PageId id, const Page& page, const Bounds& bounds,
@@ -104,6 +106,7 @@ class Checker {
   std::vector<std::string_view> bucket_;  // the one being walked
   std::vector<bool> reached_;
   std::vector<bool> heads_;
+  bool faultless_ = true;
   bool stopped_ = false;
   int leaf_depth_ = -1;  // of the tree being walked, once a leaf was met
 };

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/memory.h"
-#include "engine/btree/page/descent.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -16,19 +15,11 @@ StatusOr<std::optional<Item>> FindOnLeaf(const PageSource& source, PageId id,
   const std::string_view key = descent.key();
   const int at = descent.LowerBound(leaf);
   Item item;
-  if (at < 0 || (at < leaf.count() && !leaf.Get(at, &item))) {
+  if (at < 0 || (at < leaf.count() && !GetLinked(leaf, at, &item))) {
     return source.Damaged(id, kOutside);
   }
   if (at == leaf.count() || item.key != key) return std::optional<Item>();
   return std::optional<Item>(item);
-}
-
-// The child of a branch at `at`.
-StatusOr<PageId> ChildAt(const PageSource& source, PageId id,
-                         const Page& branch, int at) {
-  Item item;
-  if (at < 0 || !branch.Get(at, &item)) return source.Damaged(id, kOutside);
-  return item.child;
 }
 
 Status TooDeep(const PageSource& source, PageId id) {
@@ -38,7 +29,8 @@ Status TooDeep(const PageSource& source, PageId id) {
 }  // namespace
 
 StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
-                             std::string_view value) {
+                             const Item& item) {
+  std::string_view value = item.value;
   if (value.size() < sizeof(BucketHeader)) {
     return source.Damaged(where, "a bucket has no header");
   }
@@ -53,6 +45,7 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
       return source.Damaged(where,
                             "a bucket has both a root and an inline page");
     }
+    bucket.link = item.link;
     return bucket;
   }
   value.remove_prefix(sizeof(BucketHeader));
@@ -66,34 +59,55 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
   return bucket;
 }
 
+StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
+                        Descent* descent, PageId* id) {
+  // Otherwise the caller has a checksum of the value, and the links would only
+  // add cache misses.
+  const bool follows = source.checks_each_use();
+  PageRef ref = bucket.top();
+  for (int depth = 0; depth <= kMaxDepth; ++depth) {
+    *id = ref.id;
+    ASSIGN_OR_RETURN(const Page page,
+                     follows ? Follow(source, ref) : source.Read(*id));
+    if (bucket.root == 0) return bucket.leaf;
+    if (page.is_leaf()) return page;
+    const int at = descent->Enter(page);
+    Item item;
+    if (at < 0 || !page.Get(at, &item) ||
+        (follows && !RefToChild(page, at, &ref))) {
+      return source.Damaged(*id, kOutside);
+    }
+    ref.id = item.child;
+    if (ref.id < source.high_water()) {
+      descent->Prefetch({source.at(ref.id), source.page_size()});
+    }
+  }
+  return TooDeep(source, ref.id);
+}
+
 StatusOr<std::optional<Item>> Find(const PageSource& source,
                                    const Bucket& bucket, std::string_view key) {
   if (!bucket.exists) return std::optional<Item>();
-  if (bucket.root == 0) {
-    RETURN_IF_ERROR(source.Verify(bucket.where));
-    return FindOnLeaf(source, bucket.where, bucket.leaf, Descent(key));
-  }
-  PageId id(bucket.root);
   Descent descent(key);
-  for (int depth = 0; depth <= kMaxDepth; ++depth) {
-    ASSIGN_OR_RETURN(Page page, source.Read(id));
-    if (page.is_leaf()) return FindOnLeaf(source, id, page, descent);
-    ASSIGN_OR_RETURN(id, ChildAt(source, id, page, descent.Enter(page)));
-    if (id < source.high_water())
-      descent.Prefetch({source.at(id), source.page_size()});
-  }
-  return TooDeep(source, id);
+  PageId id;
+  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, &descent, &id));
+  return FindOnLeaf(source, id, leaf, descent);
 }
 
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                             std::string_view name) {
-  ASSIGN_OR_RETURN(std::optional<Item> item,
-                   Find(source, Bucket::AtRoot(root), name));
+  Descent descent(name);
+  PageId id;
+  ASSIGN_OR_RETURN(const Page leaf,
+                   FindLeaf(source, Bucket::AtRoot(root), &descent, &id));
+  ASSIGN_OR_RETURN(const auto item, FindOnLeaf(source, id, leaf, descent));
   if (!item) return Bucket();
   if (item->flags != kBucketFlag) {
     return source.Damaged(root, "'" + std::string(name) + "' is not a bucket");
   }
-  return ParseBucket(source, root, item->value);
+  ASSIGN_OR_RETURN(Bucket bucket, ParseBucket(source, id, *item));
+  if (bucket.root == 0) bucket.link = LinkTo(leaf.run());
+  return bucket;
 }
 
 void Cursor::SeekToFirst() { Start(nullptr); }
@@ -121,39 +135,42 @@ void Cursor::Start(const std::string_view* key) {
   valid_ = false;
   status_ = Status::Ok();
   if (!bucket_->exists) return;
-  if (bucket_->root == 0) {
-    status_ = source_->Verify(bucket_->where);
-    if (!status_.ok()) return;
-    Descend(bucket_->where, bucket_->leaf, key);
-  } else {
-    PageId root(bucket_->root);
-    StatusOr<Page> page = source_->Read(root);
-    if (!page.ok()) return Fail(page.status());
-    Descend(root, *page, key);
-  }
+  const StatusOr<Page> page = Follow(*source_, bucket_->top());
+  if (!page.ok()) return Fail(page.status());
+  Descend(bucket_->top(), bucket_->root == 0 ? bucket_->leaf : *page, key);
   if (status_.ok()) Settle();
 }
 
-void Cursor::Descend(PageId id, Page page, const std::string_view* key) {
+void Cursor::Descend(PageRef ref, Page page, const std::string_view* key) {
   for (;;) {
+    const PageId id = ref.id;
     if (path_.size() > kMaxDepth) return Fail(TooDeep(*source_, id));
     int at = 0;
     if (key != nullptr) {
       at = page.is_leaf() ? page.LowerBound(*key) : page.ChildFor(*key);
       if (at < 0) return Fail(source_->Damaged(id, kOutside));
     }
-    path_.push_back({id, page, at});
+    path_.push_back({ref, page, at});
     if (page.is_leaf()) return;
     if (page.count() == 0) {
       return Fail(source_->Damaged(id, "a branch has no children"));
     }
-    StatusOr<PageId> child = ChildAt(*source_, id, page, at);
-    if (!child.ok()) return Fail(child.status());
-    StatusOr<Page> next = source_->Read(*child);
-    if (!next.ok()) return Fail(next.status());
-    id = *child;
-    page = *next;
+    if (!EnterChild(&ref, &page)) return;
   }
+}
+
+bool Cursor::EnterChild(PageRef* ref, Page* page) {
+  const Level& branch = path_.back();
+  *ref = branch.ref;
+  const StatusOr<Page> child = RefToChild(branch.page, branch.at, ref)
+                                   ? Follow(*source_, *ref)
+                                   : source_->Damaged(branch.ref.id, kOutside);
+  if (!child.ok()) {
+    Fail(child.status());
+    return false;
+  }
+  *page = *child;
+  return true;
 }
 
 void Cursor::Settle() {
@@ -161,7 +178,7 @@ void Cursor::Settle() {
     Level& leaf = path_.back();
     if (leaf.at < leaf.page.count()) {
       if (!leaf.page.Get(leaf.at, &item_)) {
-        return Fail(source_->Damaged(leaf.id, kOutside));
+        return Fail(source_->Damaged(leaf.ref.id, kOutside));
       }
       if (item_.flags == flags_) {
         valid_ = true;
@@ -182,15 +199,10 @@ bool Cursor::NextLeaf() {
     if (path_.empty()) return false;
     ++path_.back().at;
   } while (path_.back().at >= path_.back().page.count());
-  Level& branch = path_.back();
-  StatusOr<PageId> child = ChildAt(*source_, branch.id, branch.page, branch.at);
-  StatusOr<Page> page =
-      child.ok() ? source_->Read(*child) : StatusOr<Page>(child.status());
-  if (!page.ok()) {
-    Fail(page.status());
-    return false;
-  }
-  Descend(*child, *page, nullptr);
+  PageRef ref;
+  Page page;
+  if (!EnterChild(&ref, &page)) return false;
+  Descend(ref, page, nullptr);
   if (status_.ok()) LookAhead();
   return status_.ok();
 }

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "engine/backend.h"
+#include "engine/btree/page/descent.h"
+#include "engine/btree/page/link.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -16,20 +18,30 @@ struct Bucket {
   bool exists = false;
   uint64_t root = 0;  // 0: inline
   uint64_t sequence = 0;
-  Page leaf;     // if inline
-  PageId where;  // a page to name if the inline leaf is damaged
+  Page leaf;          // if inline
+  PageId where;       // a page to name if the inline leaf is damaged
+  uint32_t link = 0;  // to the root or, if inline, to `where`
 
-  static Bucket AtRoot(PageId root) {
+  // The first page that a read of the bucket depends on.
+  PageRef top() const { return {root == 0 ? where : PageId(root), link}; }
+
+  static Bucket AtRoot(PageId root, uint32_t link = 0) {
     Bucket bucket;
     bucket.exists = true;
     bucket.root = root.value();
+    bucket.link = link;
     return bucket;
   }
 };
 
-// Reads the value of an element with kBucketFlag; `where` is its page.
+// Reads an element with kBucketFlag; `where` is its page.
 StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
-                             std::string_view value);
+                             const Item& item);
+
+// The leaf that the search reaches, and its number. A source that verifies
+// each use also compares each page with its parent. REQUIRES: bucket.exists
+StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
+                        Descent* descent, PageId* id);
 
 // The element of exactly this key, with whichever flags.
 StatusOr<std::optional<Item>> Find(const PageSource& source,
@@ -57,14 +69,16 @@ class Cursor : public View::Iterator {
 
  private:
   struct Level {
-    PageId id;
+    PageRef ref;
     Page page;
     int at;
   };
 
   // Descends from `page` to a leaf, along `key` or, if it is null, the left
   // edge.
-  void Descend(PageId id, Page page, const std::string_view* key);
+  void Descend(PageRef ref, Page page, const std::string_view* key);
+  // Reads the child at the position in the last page of the path.
+  bool EnterChild(PageRef* ref, Page* page);
   void Start(const std::string_view* key);
   // Advances from the position, which may be a leaf's end, to the next value.
   void Settle();

@@ -52,6 +52,7 @@ Status CopyUsedPages(const PageSource& source, const std::vector<bool>& heads,
   for (uint64_t id = 2; id < high_water; ++id) {
     if (heads[id]) {
       RETURN_IF_ERROR(source.Verify(PageId(id)));
+      RETURN_IF_ERROR(CheckLinks(source, PageId(id)));
       used_end = id + source.header(PageId(id)).overflow + 1;
     }
     if (id >= used_end) {
@@ -120,7 +121,8 @@ class Database : public FileBackend {
 
   bool CanSearchLater(const FoundMeta& found) const;
   StatusOr<std::vector<PageRun>> LoadFreelist(const PageSource& source,
-                                              const Meta& meta);
+                                              const Meta& meta,
+                                              const Mark& mark);
   // Continues the search for free pages, if there is one. Returns the number of
   // pages read.
   uint64_t SearchFreePages(uint64_t pages);
@@ -198,13 +200,18 @@ Status Database::Load() {
     scrubber_.Start(PageId(meta.high_water), {});
     return Publish(meta, *found.mark, rule);
   }
+  const Mark mark = found.mark.value_or(Mark());
   ASSIGN_OR_RETURN(std::vector<PageRun> free,
-                   LoadFreelist(Source(meta, rule), meta));
+                   LoadFreelist(Source(meta, rule), meta, mark));
   scrubber_.Start(PageId(meta.high_water), free);
   if (meta.freelist == kNoFreelist) scrubber_.AllChecked();
   AddFreePages(free, TxId(meta.tx));
   const uint64_t unused = freelist_.free_count() + freelist_.pending_count();
-  return Publish(meta, {.used_pages = meta.high_water - unused}, rule);
+  return Publish(meta,
+                 {.used_pages = meta.high_water - unused,
+                  .root_link = mark.root_link,
+                  .freelist_link = mark.freelist_link},
+                 rule);
 }
 
 // `free` is what the opened state does not use. A reader from before the open
@@ -282,7 +289,8 @@ PageSource Database::Source(const Meta& meta, ChecksumRule rule) const {
 // A stored list with a checksum was written by Strata, and is trusted. One
 // without is checked against the branches. Without a list all trees are walked.
 StatusOr<std::vector<PageRun>> Database::LoadFreelist(const PageSource& source,
-                                                      const Meta& meta) {
+                                                      const Meta& meta,
+                                                      const Mark& mark) {
   const bool stored = meta.freelist != kNoFreelist;
   Status first;
   Checker checker(source, meta,
@@ -294,9 +302,11 @@ StatusOr<std::vector<PageRun>> Database::LoadFreelist(const PageSource& source,
   std::vector<PageRun> free;
   if (stored) {
     ASSIGN_OR_RETURN(free, Freelist::Decode(source, PageId(meta.freelist)));
+    RETURN_IF_ERROR(
+        CheckLink(source, {PageId(meta.freelist), mark.freelist_link}));
     if (source.checksum_rule() == ChecksumRule::kEverywhere) return free;
   }
-  checker.Walk();
+  checker.Walk(mark);
   if (stored) {
     checker.ExpectUnreached(free);
   } else {
@@ -399,6 +409,7 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
   const State& current = Current();
   // A page that was corrupted after it was verified must not be copied under a
   // new checksum.
+  RETURN_IF_ERROR(current.CheckRoot());
   Transaction tx(current.verifying_source(), current.meta(), &freelist_,
                  &buffers_,
                  {.fill = shrink ? 1.0 : options_.fill_fraction,
@@ -438,7 +449,9 @@ Status Database::TryCommit(const Changes& changes, bool shrink, bool* decided) {
 Mark Database::MarkAfter(const Transaction& tx) const {
   const State& current = Current();
   Mark mark = {.used_pages = tx.UsedPages(current.mark().used_pages),
-               .grown_pages = current.mark().grown_pages};
+               .grown_pages = current.mark().grown_pages,
+               .root_link = tx.root_link(),
+               .freelist_link = tx.freelist_link()};
   if (search_ != nullptr) {
     mark.grown_pages += tx.meta().high_water - current.meta().high_water;
   }
@@ -641,7 +654,7 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   if (Status metas = file_->CheckMetas(); !metas.ok()) {
     report(metas.message());
   }
-  checker.Walk();
+  checker.Walk(current.mark());
   if (faultless) scrubber_.AllChecked();
   // Otherwise each page below a damaged one would be reported separately.
   const auto compare = [&](const std::vector<PageRun>& free) {
@@ -666,13 +679,6 @@ Status Database::Check(const std::function<void(const std::string&)>& report) {
   if (!faultless) return Status::Ok();
   // In the opened state.
   if (search_ != nullptr) search_->ReportFaults(report);
-  uint64_t used = current.meta().high_water;
-  for (const PageRun& run : checker.Unreached()) used -= run.count;
-  if (used != current.mark().used_pages) {
-    report(file_->path() + ": " + std::to_string(used) +
-           " pages are in use, but " +
-           std::to_string(current.mark().used_pages) + " are recorded");
-  }
   return Status::Ok();
 }
 
@@ -707,7 +713,7 @@ Status Database::WriteSnapshot(const View& view, const Sink& sink) {
     fault = s;
     return false;
   });
-  checker.Walk();
+  checker.Walk(state.mark());
   RETURN_IF_ERROR(fault);
   std::optional<Mark> mark;
   if (source.checksum_rule() == ChecksumRule::kEverywhere) mark = state.mark();

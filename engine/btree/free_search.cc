@@ -33,7 +33,7 @@ FreeSearch::FreeSearch(const FoundMeta& found)
       leaves_(found.meta.high_water, false) {
   CHECK(found.mark && found.mark->used_pages > 0);
   Reach(PageId(0), 2);
-  Name(PageId(found.meta.root.root), kNames, "");
+  Name(RootOf(found.meta, *found.mark), kNames);
 }
 
 uint64_t FreeSearch::Step(const PageSource& source, uint64_t pages) {
@@ -55,7 +55,7 @@ uint64_t FreeSearch::Step(const PageSource& source, uint64_t pages) {
 }
 
 uint64_t FreeSearch::Read(const PageSource& source, const Todo& todo) {
-  const StatusOr<Page> page = source.Read(todo.id);
+  const StatusOr<Page> page = Follow(source, {todo.id, todo.link});
   if (!page.ok() || (page->is_leaf() && todo.levels != kNames)) {
     odd_ = true;
     return 1;
@@ -86,10 +86,10 @@ void FreeSearch::NameChildren(const Todo& todo, const Page& branch) {
   const int levels = todo.levels == kNames ? kNames : todo.levels - 1;
   for (int i = 0; i < branch.count(); ++i) {
     Item item;
-    odd_ |= !branch.Get(i, &item);
+    odd_ |= !GetLinked(branch, i, &item);
     odd_ |= i == 0 && !todo.key.empty() && item.key != todo.key;
     if (odd_) return;
-    Name(item.child, levels, item.key);
+    Name({item.child, item.link, item.key}, levels);
   }
 }
 
@@ -97,27 +97,28 @@ void FreeSearch::NameBuckets(const PageSource& source, PageId id,
                              const Page& leaf) {
   for (int i = 0; i < leaf.count(); ++i) {
     Item item;
-    odd_ |= !leaf.Get(i, &item);
+    odd_ |= !GetLinked(leaf, i, &item);
     if (odd_) return;
     if (item.flags != kBucketFlag) continue;
-    const StatusOr<Bucket> bucket = ParseBucket(source, id, item.value);
+    const StatusOr<Bucket> bucket = ParseBucket(source, id, item);
     odd_ |= !bucket.ok();
     if (odd_) return;
     if (bucket->root == 0) continue;
     const int levels = LevelsBelow(source, PageId(bucket->root));
     odd_ |= levels < 0;
     if (odd_) return;
-    Name(PageId(bucket->root), levels, "");
+    Name(bucket->top(), levels);
   }
 }
 
-void FreeSearch::Name(PageId id, int levels, std::string_view key) {
+void FreeSearch::Name(const PageRef& page, int levels) {
+  const PageId id = page.id;
   Reach(id, 1);
   if (odd_) return;
   if (levels == 0) {
     leaves_[id.value()] = true;
   } else {
-    todo_.push_back({id, levels, std::string(key)});
+    todo_.push_back({id, levels, std::string(page.low), page.link});
   }
 }
 
@@ -162,7 +163,7 @@ void FreeSearch::WalkAll(const PageSource& source) {
                     faults_.push_back(fault);
                     return faults_.size() < kFaultsMax;
                   });
-  checker.Walk();
+  checker.Walk({.root_link = found_.mark->root_link});
   reached_.assign(reached_.size(), true);
   used_ = reached_.size();
   for (const PageRun& run : checker.Unreached()) {

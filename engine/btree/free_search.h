@@ -60,6 +60,7 @@ class FreeSearch {
     PageId id;
     int levels;
     std::string key = {};  // its parent's key; "" for a root
+    uint32_t link;
   };
   static constexpr int kNames = -1;
 
@@ -69,7 +70,7 @@ class FreeSearch {
 
   void NameChildren(const Todo& todo, const Page& branch);
   void NameBuckets(const PageSource& source, PageId id, const Page& leaf);
-  void Name(PageId id, int levels, std::string_view key);
+  void Name(const PageRef& page, int levels);
   void Reach(PageId first, uint64_t count);
   // The next leaf that is to be read; the high water mark if there is none.
   PageId NextOpenLeaf();

@@ -289,11 +289,67 @@ TEST_F(FreeSearchTest, BucketsInBucketsAreFound) {
 
 // --- Damage. ---
 
+// Commits that overwrite one key reuse a few pages, so many an older version
+// has the same keys.
+class LostWriteTest : public FreeSearchTest {
+ protected:
+  // Loses each page of several commits. Returns how often a get, a scan, a
+  // scrub, a snapshot or a commit over that page has not noticed.
+  int CountUnnoticed() {
+    Open(SearchOptions());
+    Put(0, 400, 'a');
+    int unnoticed = 0;
+    for (char letter = 'b'; letter < 'k'; ++letter) {
+      const std::string before = File();
+      Put(200, 201, letter);
+      const std::string after = File();
+      for (size_t at = 2 * kPageSize; at < before.size(); at += kPageSize) {
+        std::string file = after;
+        if (file.replace(at, kPageSize, before, at, kPageSize) == after)
+          continue;
+        ReplaceFile(file);
+        unnoticed += UseWithoutError();
+      }
+      ReplaceFile(after);
+      Open(SearchOptions());
+    }
+    return unnoticed;
+  }
+
+  int UseWithoutError() {
+    backend_.reset();
+    auto opened = OpenDatabase(&env_, kPath, {.initial_mmap_bytes = 0},
+                               Logger::Null(), kByHand);
+    if (!opened.ok()) return 0;
+    backend_ = *std::move(opened);
+    const auto view = backend_->NewView().value();
+    const auto row = view->NewIterator(Table::kKey);
+    for (row->SeekToFirst(); row->Valid();) row->Next();
+    Batch batch;
+    batch.Put(Table::kKey, Key(200), "new");
+    const auto drop = [](std::string_view) { return Status::Ok(); };
+    const bool passed[] = {
+        row->status().ok(), view->Get(Table::kKey, Key(200)).ok(),
+        Scrub().empty(), backend_->WriteSnapshot(*view, drop).ok(),
+        backend_->Write(batch).ok()};
+    return static_cast<int>(std::ranges::count(passed, true));
+  }
+};
+
+TEST_F(LostWriteTest, EveryUseNoticesAnOlderPage) {
+  EXPECT_EQ(CountUnnoticed(), 0);
+}
+
+TEST_F(LostWriteTest, FindsUncheckedLinks) {
+  const planted::Scope bug("btree/links_not_checked");
+  EXPECT_GT(CountUnnoticed(), 0);
+}
+
 class DamagedTest : public FreeSearchTest {
  protected:
   void SetUp() override {
     MakeFile();
-    before_ = File();
+    before_ = WithoutLinks(File());
     layout_ = LayoutOf(before_);
   }
 
@@ -309,6 +365,10 @@ class DamagedTest : public FreeSearchTest {
       char* const at =
           bytes + kHeaderBytes + (header.count - 1) * kElementBytes;
       auto last = Load<BranchElement>(at);
+      // Without links, the search notices only a different number of pages.
+      if (child != 0 &&
+          Load<PageHeader>(&file[last.child * kPageSize]).overflow > 0)
+        continue;
       last.child = child == 0 ? first.child : child;
       twice_ = last.child;
       std::memcpy(at, &last, sizeof last);

@@ -206,6 +206,7 @@ Tree Inspection::TreeOf(int slot) const {
   Tree tree;
   tree.meta = metas_.metas[slot];
   tree.meta.high_water = std::min(tree.meta.high_water, pages());
+  tree.mark = metas_.marks[slot].value_or(Mark());
   tree.notes = std::make_shared<PageNotes>(tree.meta.high_water);
   tree.raw = PageSource(data(), tree.meta.page_size,
                         PageId(tree.meta.high_water), &path());
@@ -263,7 +264,7 @@ PageMap MapPages(const Tree& tree, const Checker::Report& report,
     mapper.Add(page);
     if (visit) visit(page);
   });
-  checker.Walk();
+  checker.Walk(tree.mark);
   mapper.AddFreelist(checker);
   mapper.MarkDamaged();
   if (tree.meta.freelist == kNoFreelist) return std::move(mapper.map());

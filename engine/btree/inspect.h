@@ -21,6 +21,7 @@ struct Tree {
   PageSource source;  // checks the checksums
   PageSource raw;     // does not, to read damaged pages
   std::shared_ptr<PageNotes> notes;
+  Mark mark;  // zeros if the meta has none
 };
 
 // A file opened for inspection; nothing is ever written. Used by one thread.

@@ -48,8 +48,10 @@ StatusOr<Touches> LeafPass::Next(const PageSource& source, PageId root,
     }
     if (names.key() != bucket_) key_.clear();
     bucket_ = names.key();
-    ASSIGN_OR_RETURN(const Bucket bucket,
-                     ParseBucket(source, root, names.value()));
+    ASSIGN_OR_RETURN(
+        const Bucket bucket,
+        ParseBucket(source, root,
+                    {kBucketFlag, names.key(), names.value(), {}}));
     if (bucket.root == 0) {
       FinishBucket();
     } else {

@@ -111,7 +111,7 @@ TEST_F(PinnedBackendTest, DetectsAForeignPageInAFileThatEtcdHasUsed) {
   writer_.reset();
   const auto file = env_.Open(kPinnedPath, OpenMode::kReadWrite).value();
   for (const uint64_t mark_at : {80, 4096 + 80}) {
-    ASSERT_EQ(file->WriteAt(mark_at, std::string(24, '\0')), Status::Ok());
+    ASSERT_EQ(file->WriteAt(mark_at, std::string(32, '\0')), Status::Ok());
   }
   const auto reader = PinnedBackend::Open(&env_, kPinnedPath).value();
   ASSERT_EQ(Verify(reader.get(), 'a'), Status::Ok());

@@ -59,11 +59,12 @@ uint64_t Scrubber::CheckOne(const PageSource& source, const Report& report) {
     ++position_;
     return 1;
   }
-  const Status status = source.Verify(id);
+  Status status = source.Verify(id);
   const uint64_t pages =
       status.ok() ? uint64_t{source.header(id).overflow} + 1 : 1;
   position_ += pages;
   lost_ = !status.ok();
+  if (status.ok()) status = CheckLinks(source, id);
   if (!status.ok()) {
     pass_faultless_ = false;
     report(status.message());

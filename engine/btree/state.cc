@@ -23,6 +23,7 @@ StatusOr<std::unique_ptr<State>> State::Make(
     std::shared_ptr<const PageNotes> notes) {
   std::unique_ptr<State> state(
       new State(source, meta, mark, std::move(mapping), std::move(notes)));
+  RETURN_IF_ERROR(state->CheckRoot());
   for (int i = 0; i < kTableCount; ++i) {
     ASSIGN_OR_RETURN(
         state->tables_[i],

@@ -35,6 +35,11 @@ class State {
     return tables_[static_cast<int>(table)];
   }
 
+  // DataLoss unless the file has this state's version of the root page.
+  Status CheckRoot() const {
+    return Follow(verifying_source_, RootOf(meta_, mark_)).status();
+  }
+
   void Pin() { pins_.fetch_add(1, std::memory_order_relaxed); }
   // Orders the view's reads before any rewrite of the pages.
   void Unpin() { pins_.fetch_sub(1, std::memory_order_release); }

@@ -57,13 +57,10 @@ Status Transaction::Apply(std::string_view name,
     ASSIGN_OR_RETURN(root,
                      merge.MergeInline(bucket.where, bucket.leaf, changes));
   } else {
-    ASSIGN_OR_RETURN(root, merge.Merge(PageId(bucket.root), changes));
+    ASSIGN_OR_RETURN(root, merge.Merge(bucket.top(), changes));
   }
   if (!root) return Status::Ok();
-  ASSIGN_OR_RETURN(std::string value,
-                   BucketValue(bucket, std::move(*root), &merge));
-  PutBucket(name, std::move(value));
-  return Status::Ok();
+  return PutBucket(name, bucket, std::move(*root), &merge);
 }
 
 Status Transaction::CreateBucket(std::string_view name) {
@@ -71,9 +68,7 @@ Status Transaction::CreateBucket(std::string_view name) {
                    FindBucket(source_, PageId(meta_.root.root), name));
   if (bucket.exists) return Status::Ok();
   TreeMerge merge(&source_, this, buffers_, options_.fill);
-  ASSIGN_OR_RETURN(std::string value, BucketValue(bucket, Node(), &merge));
-  PutBucket(name, std::move(value));
-  return Status::Ok();
+  return PutBucket(name, bucket, Node(), &merge);
 }
 
 Status Transaction::Touch(std::string_view bucket,
@@ -87,20 +82,17 @@ Status Transaction::Touch(std::string_view bucket,
 }
 
 StatusOr<bool> Transaction::Finish() {
-  std::vector<Change> changes;
+  std::vector<Change> changes = buckets_;
   if (options_.shrink)
     changes.push_back({.key = {}, .value = {}, .touch = true});
-  for (const auto& bucket : buckets_) {
-    changes.push_back(
-        {.key = bucket->first, .value = bucket->second, .flags = kBucketFlag});
-  }
   SortChanges(&changes);
   TreeMerge merge(&source_, this, buffers_, options_.fill);
   ASSIGN_OR_RETURN(std::optional<Node> root,
-                   merge.Merge(PageId(meta_.root.root), changes));
+                   merge.Merge({PageId(meta_.root.root)}, changes));
   if (!root) return false;
-  ASSIGN_OR_RETURN(PageId id, merge.WriteRoot(std::move(*root)));
-  meta_.root.root = id.value();
+  ASSIGN_OR_RETURN(const PageRef page, merge.WriteRoot(std::move(*root)));
+  meta_.root.root = page.id.value();
+  root_link_ = page.link;
   RETURN_IF_ERROR(WriteFreelist());
   std::sort(
       dirty_.begin(), dirty_.end(),
@@ -108,23 +100,28 @@ StatusOr<bool> Transaction::Finish() {
   return true;
 }
 
-// The element of the bucket in its parent: with the tree's root, or with its
+// Sets the bucket's element in its parent: with the tree's root, or with its
 // one leaf if that is small.
-StatusOr<std::string> Transaction::BucketValue(const Bucket& bucket, Node root,
-                                               TreeMerge* merge) {
+Status Transaction::PutBucket(std::string_view name, const Bucket& bucket,
+                              Node root, TreeMerge* merge) {
   BucketHeader header = {0, bucket.sequence};
-  std::string value;
+  std::string& value = bucket_bytes_.emplace_back();
+  PageRef page;
   if (CanBeInline(root)) {
     const Piece leaf = WholeNode(root);
     value.resize(sizeof header + leaf.bytes);
     EncodePiece(leaf, PageId(0), 0, value.data() + sizeof header);
   } else {
-    ASSIGN_OR_RETURN(PageId id, merge->WriteRoot(std::move(root)));
-    header.root = id.value();
+    ASSIGN_OR_RETURN(page, merge->WriteRoot(std::move(root)));
+    header.root = page.id.value();
     value.resize(sizeof header);
   }
   std::memcpy(value.data(), &header, sizeof header);
-  return value;
+  buckets_.push_back({.key = bucket_bytes_.emplace_back(name),
+                      .value = value,
+                      .flags = kBucketFlag,
+                      .link = page.link});
+  return Status::Ok();
 }
 
 // bbolt's rule: one leaf of at most a quarter page without buckets in it.
@@ -134,19 +131,14 @@ bool Transaction::CanBeInline(const Node& root) const {
                       [](const Item& item) { return item.flags != 0; });
 }
 
-void Transaction::PutBucket(std::string_view name, std::string value) {
-  buckets_.push_back(std::make_unique<std::pair<std::string, std::string>>(
-      name, std::move(value)));
-}
-
-StatusOr<PageId> Transaction::WritePiece(const Piece& piece) {
+StatusOr<PageRef> Transaction::WritePiece(const Piece& piece) {
   const uint64_t pages = PagesForBytes(piece.bytes, meta_.page_size);
   const PageId id = AllocatePages(pages);
   const size_t bytes = pages * meta_.page_size;
   char* const run = buffers_->Take(bytes);
   EncodePiece(piece, id, static_cast<uint32_t>(pages - 1), run);
   AddDirty(id, {run, bytes}, piece.bytes);
-  return id;
+  return PageRef{id, LinkTo({run, bytes})};
 }
 
 void Transaction::AddDirty(PageId first, std::span<char> run, size_t bytes) {
@@ -155,9 +147,9 @@ void Transaction::AddDirty(PageId first, std::span<char> run, size_t bytes) {
   dirty_.push_back({first, {run.data(), run.size()}});
 }
 
-StatusOr<Page> Transaction::ReadPage(PageId id) {
-  auto dirty = FindDirty(id);
-  if (dirty == dirty_.end()) return source_.Read(id);
+StatusOr<Page> Transaction::ReadPage(const PageRef& ref) {
+  auto dirty = FindDirty(ref.id);
+  if (dirty == dirty_.end()) return Follow(source_, ref);
   Page page;
   const char* reason = nullptr;
   CHECK(Page::Parse(dirty->bytes, &page, &reason)) << reason;
@@ -219,6 +211,7 @@ Status Transaction::WriteFreelist() {
   std::copy(list.begin(), list.end(), run);
   AddDirty(id, {run, list.size()}, list.size());
   meta_.freelist = id.value();
+  freelist_link_ = LinkTo({run, list.size()});
   return Status::Ok();
 }
 

@@ -1,7 +1,7 @@
 #ifndef STRATA_ENGINE_BTREE_TRANSACTION_H_
 #define STRATA_ENGINE_BTREE_TRANSACTION_H_
 
-#include <memory>
+#include <deque>
 #include <span>
 #include <string>
 #include <string_view>
@@ -69,6 +69,8 @@ class Transaction : private NodeSink {
 
   TxId id() const { return TxId(meta_.tx); }
   const Meta& meta() const { return meta_; }
+  uint32_t root_link() const { return root_link_; }
+  uint32_t freelist_link() const { return freelist_link_; }
   // Sorted.
   const std::vector<DirtyRun>& dirty() const { return dirty_; }
   // The pages that are no longer used, including those that only this
@@ -80,8 +82,8 @@ class Transaction : private NodeSink {
   }
 
  private:
-  StatusOr<PageId> WritePiece(const Piece& piece) override;
-  StatusOr<Page> ReadPage(PageId id) override;
+  StatusOr<PageRef> WritePiece(const Piece& piece) override;
+  StatusOr<Page> ReadPage(const PageRef& ref) override;
   void FreePage(PageId id) override;
 
   // dirty_.end() if the transaction did not write the page.
@@ -89,10 +91,9 @@ class Transaction : private NodeSink {
   PageId AllocatePages(uint64_t count);
   // `bytes` of `run` are the page; the rest becomes zeros and the checksum.
   void AddDirty(PageId first, std::span<char> run, size_t bytes);
-  StatusOr<std::string> BucketValue(const Bucket& bucket, Node root,
-                                    TreeMerge* merge);
+  Status PutBucket(std::string_view name, const Bucket& bucket, Node root,
+                   TreeMerge* merge);
   bool CanBeInline(const Node& root) const;
-  void PutBucket(std::string_view name, std::string value);
   void CutTail();
   Status WriteFreelist();
 
@@ -101,12 +102,15 @@ class Transaction : private NodeSink {
   Freelist* const freelist_;
   PageBuffers* const buffers_;
   Meta meta_;  // as it will be
+  uint32_t root_link_ = 0;
+  uint32_t freelist_link_ = 0;
   std::vector<DirtyRun> dirty_;
   std::vector<PageRun> freed_;
   uint64_t allocated_pages_ = 0;
   uint64_t freed_pages_ = 0;
   // The changes to the bucket of buckets.
-  std::vector<std::unique_ptr<std::pair<std::string, std::string>>> buckets_;
+  std::vector<Change> buckets_;
+  std::deque<std::string> bucket_bytes_;  // their names and values
 };
 
 }  // namespace strata::engine::btree

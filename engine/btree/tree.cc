@@ -17,10 +17,11 @@ constexpr double kSmall = 0.45;
 // The fill of a split in the middle of a tree: both halves get free space.
 constexpr double kMiddleFill = 0.5;
 
-Item ChildItem(std::string_view first_key, PageId child) {
+Item ChildItem(std::string_view first_key, const PageRef& child) {
   Item item;
   item.key = first_key;
-  item.child = child;
+  item.child = child.id;
+  item.link = child.link;
   return item;
 }
 
@@ -49,7 +50,7 @@ Status KindMismatch(const Change& change) {
 }  // namespace
 
 StatusOr<std::optional<Node>> TreeMerge::Merge(
-    PageId root, std::span<const Change> changes) {
+    const PageRef& root, std::span<const Change> changes) {
   ASSIGN_OR_RETURN(std::optional<Node> node,
                    MergePage(root, changes, /*rightmost=*/true, 0));
   if (!node) return node;
@@ -68,30 +69,34 @@ StatusOr<std::optional<Node>> TreeMerge::MergeInline(
   return node;
 }
 
-StatusOr<PageId> TreeMerge::WriteRoot(Node root) {
+StatusOr<PageRef> TreeMerge::WriteRoot(Node root) {
   for (;;) {
-    if (!root.leaf && root.items.size() == 1) return root.items[0].child;
+    if (!root.leaf && root.items.size() == 1) {
+      return PageRef{root.items[0].child, root.items[0].link};
+    }
     const std::vector<Piece> pieces = Pieces(root);
     if (pieces.size() == 1) {
-      StatusOr<PageId> id = sink_->WritePiece(pieces[0]);
+      StatusOr<PageRef> page = sink_->WritePiece(pieces[0]);
       buffers_->GiveItems(std::move(root.items));
-      return id;
+      return page;
     }
     Node parent;
     parent.leaf = false;
     parent.rightmost = true;
     for (const Piece& piece : pieces) {
-      ASSIGN_OR_RETURN(PageId id, sink_->WritePiece(piece));
-      parent.items.push_back(ChildItem(piece.items[0].key, id));
+      ASSIGN_OR_RETURN(const PageRef page, sink_->WritePiece(piece));
+      parent.items.push_back(ChildItem(piece.items[0].key, page));
     }
     root = std::move(parent);
   }
 }
 
 StatusOr<std::optional<Node>> TreeMerge::MergePage(
-    PageId id, std::span<const Change> changes, bool rightmost, int depth) {
+    const PageRef& ref, std::span<const Change> changes, bool rightmost,
+    int depth) {
+  const PageId id = ref.id;
   if (depth > kMaxDepth) return source_->Damaged(id, "the tree is too deep");
-  ASSIGN_OR_RETURN(Page page, source_->Read(id));
+  ASSIGN_OR_RETURN(Page page, Follow(*source_, ref));
   std::optional<Node> node;
   if (page.is_leaf()) {
     ASSIGN_OR_RETURN(node, MergeLeaf(id, page, changes));
@@ -114,7 +119,7 @@ StatusOr<std::optional<Node>> TreeMerge::MergeLeaf(
     node.touched |= change.touch;
     if (change.touch) continue;
     for (; next < page.count(); ++next) {
-      if (!page.Get(next, &item)) return source_->Damaged(id, kOutside);
+      if (!GetLinked(page, next, &item)) return source_->Damaged(id, kOutside);
       if (!KeyLess(item.key, change.key)) break;
       node.items.push_back(item);
     }
@@ -126,7 +131,8 @@ StatusOr<std::optional<Node>> TreeMerge::MergeLeaf(
     } else {
       const bool smaller = found && change.value.size() < item.value.size();
       (smaller ? node.shrunk : node.grown) = true;
-      node.items.push_back({change.flags, change.key, change.value, {}});
+      node.items.push_back(
+          {change.flags, change.key, change.value, {}, change.link});
     }
   }
   if (!node.shrunk && !node.grown && !node.touched) {
@@ -146,7 +152,7 @@ StatusOr<std::optional<Node>> TreeMerge::MergeBranch(
   children.done = buffers_->TakeItems();
   int next = 0;
   for (const Part& part : parts) {
-    if (&part != &parts.back()) Prefetch(*source_, (&part + 1)->page);
+    if (&part != &parts.back()) Prefetch(*source_, (&part + 1)->page.id);
     const bool last = part.child + 1 == page.count();
     ASSIGN_OR_RETURN(
         std::optional<Node> node,
@@ -174,22 +180,18 @@ StatusOr<std::vector<TreeMerge::Part>> TreeMerge::Divide(
   std::vector<Part> parts;
   while (!changes.empty()) {
     const int child = page.ChildFor(changes.front().key);
-    Item item;
-    if (child < 0 || !page.Get(child, &item)) {
-      return source_->Damaged(id, kOutside);
-    }
+    PageRef ref;
+    if (!RefToChild(page, child, &ref)) return source_->Damaged(id, kOutside);
     size_t count = changes.size();
     if (child + 1 < page.count()) {
-      std::string_view end;
-      if (!page.Key(child + 1, &end)) return source_->Damaged(id, kOutside);
       for (count = 0; count < changes.size(); ++count) {
-        if (!KeyLess(changes[count].key, end)) break;
+        if (!KeyLess(changes[count].key, ref.high)) break;
       }
     }
     if (count == 0 || (!parts.empty() && child <= parts.back().child)) {
       return source_->Damaged(id, "keys are out of order");
     }
-    parts.push_back({child, item.child, changes.first(count)});
+    parts.push_back({child, ref, changes.first(count)});
     changes = changes.subspan(count);
   }
   return parts;
@@ -199,15 +201,15 @@ Status TreeMerge::AddPages(PageId id, const Page& page, int from, int to,
                            Children* children) {
   for (int i = from; i < to; ++i) {
     Item item;
-    if (!page.Get(i, &item)) return source_->Damaged(id, kOutside);
+    if (!GetLinked(page, i, &item)) return source_->Damaged(id, kOutside);
     if (children->open && TooSmall(*children->open)) {
-      ASSIGN_OR_RETURN(Node node, TakeApart(item.child));
+      ASSIGN_OR_RETURN(Node node, TakeApart(item));
       ASSIGN_OR_RETURN(children->open,
                        JoinNodes(std::move(*children->open), std::move(node)));
       ++children->gone;
     } else {
       RETURN_IF_ERROR(CloseOpen(children));
-      children->done.push_back(ChildItem(item.key, item.child));
+      children->done.push_back(item);
     }
   }
   return Status::Ok();
@@ -254,7 +256,7 @@ Status TreeMerge::CloseOpen(Children* children) {
 }
 
 Status TreeMerge::JoinBefore(Children* children) {
-  const PageId before = children->done.back().child;
+  const Item before = children->done.back();
   children->done.pop_back();
   ASSIGN_OR_RETURN(Node node, TakeApart(before));
   ASSIGN_OR_RETURN(children->open,
@@ -312,13 +314,17 @@ StatusOr<Node> TreeMerge::TakeEdge(Node* node, bool last) {
     return child;
   }
   const auto edge = last ? node->items.end() - 1 : node->items.begin();
-  const PageId page = edge->child;
+  const Item child = *edge;
   node->items.erase(edge);
-  return TakeApart(page);
+  return TakeApart(child);
 }
 
-StatusOr<Node> TreeMerge::TakeApart(PageId id) {
-  ASSIGN_OR_RETURN(Page page, sink_->ReadPage(id));
+StatusOr<Node> TreeMerge::TakeApart(const Item& child) {
+  const PageId id = child.child;
+  ASSIGN_OR_RETURN(Page page, sink_->ReadPage({id, child.link, child.key}));
+  if (!page.is_leaf() && page.count() == 0) {
+    return source_->Damaged(id, "a branch has no children");
+  }
   Node node;
   node.leaf = page.is_leaf();
   if (!AppendItems(page, &node.items)) return source_->Damaged(id, kOutside);
@@ -332,10 +338,12 @@ bool TreeMerge::IsOnePiece(const Node& node) const {
 }
 
 Status TreeMerge::WritePieces(const Node& node, std::vector<Item>* items) {
-  CHECK(node.leaf || node.items.size() >= 2) << "a branch has only one child";
+  if (!node.leaf && node.items.size() < 2) {
+    return DataLossError(source_->path() + ": a branch has only one child");
+  }
   for (const Piece& piece : Pieces(node)) {
-    ASSIGN_OR_RETURN(PageId id, sink_->WritePiece(piece));
-    items->push_back(ChildItem(piece.items[0].key, id));
+    ASSIGN_OR_RETURN(const PageRef page, sink_->WritePiece(piece));
+    items->push_back(ChildItem(piece.items[0].key, page));
   }
   return Status::Ok();
 }

@@ -20,15 +20,16 @@ struct Change {
   // The key is unchanged, but its leaf is rewritten, merged with the neighbours
   // that are also marked this way.
   bool touch = false;
+  uint32_t link = 0;  // to a bucket's root
 };
 
 // Receives the nodes that a merge builds, and the pages that it frees.
 class NodeSink {
  public:
   virtual ~NodeSink() = default;
-  virtual StatusOr<PageId> WritePiece(const Piece& piece) = 0;
+  virtual StatusOr<PageRef> WritePiece(const Piece& piece) = 0;
   // A page as it is now: WritePiece() may have made it.
-  virtual StatusOr<Page> ReadPage(PageId id) = 0;
+  virtual StatusOr<Page> ReadPage(const PageRef& ref) = 0;
   // The page is no longer part of the tree. Bytes read from it stay valid.
   virtual void FreePage(PageId id) = 0;
 };
@@ -52,21 +53,21 @@ class TreeMerge {
 
   // The tree's new root as a node not yet written; nothing if no change made a
   // difference. REQUIRES: `changes` sorted by key, no key twice.
-  StatusOr<std::optional<Node>> Merge(PageId root,
+  StatusOr<std::optional<Node>> Merge(const PageRef& root,
                                       std::span<const Change> changes);
 
   // The same for a bucket that is one leaf inside a value on page `id`.
   StatusOr<std::optional<Node>> MergeInline(PageId id, const Page& leaf,
                                             std::span<const Change> changes);
 
-  // Writes the result of a merge, and returns the id of the root page.
-  StatusOr<PageId> WriteRoot(Node root);
+  // Writes the result of a merge, and returns the root page.
+  StatusOr<PageRef> WriteRoot(Node root);
 
  private:
   // The changes that belong to one child of a branch.
   struct Part {
     int child;
-    PageId page;
+    PageRef page;
     std::span<const Change> changes;
   };
   // The new children of a branch, built from left to right.
@@ -77,7 +78,7 @@ class TreeMerge {
     int gone = 0;  // dropped, or joined with a neighbour
   };
 
-  StatusOr<std::optional<Node>> MergePage(PageId id,
+  StatusOr<std::optional<Node>> MergePage(const PageRef& ref,
                                           std::span<const Change> changes,
                                           bool rightmost, int depth);
   StatusOr<std::optional<Node>> MergeLeaf(PageId id, const Page& page,
@@ -104,7 +105,7 @@ class TreeMerge {
   StatusOr<Node> JoinNodes(Node left, Node right);
   Status JoinInside(Node* left, Node* right);
   StatusOr<Node> TakeEdge(Node* node, bool last);
-  StatusOr<Node> TakeApart(PageId id);
+  StatusOr<Node> TakeApart(const Item& child);
 
   bool IsOnePiece(const Node& node) const;
   Status WritePieces(const Node& node, std::vector<Item>* items);

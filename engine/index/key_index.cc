@@ -93,7 +93,10 @@ template <typename Complete>
                      FindIn(frozen(), key, EndOf(newest_), &buffer, &record));
     if (found) previous = record.newest;
   }
-  CHECK(previous.id < change->newest.id || previous.id == ChangeId());
+  if (previous.id >= change->newest.id) [[unlikely]] {
+    return DataLossError("the key table is out of order at revision " +
+                         std::to_string(change->newest.id.main.value()));
+  }
   change->live_before = !previous.tombstone();
   change->LimitValue(options_.value_bytes);
   if (!complete(previous)) return Status::Ok();

@@ -216,7 +216,7 @@ Status AppliedState::AddDeletes(const DeleteRangeRequest& request,
     }));
     for (const std::string_view key : keys) {
       ASSIGN_OR_RETURN(const bool existed, WriteTombstone(key));
-      CHECK(existed) << "delete of a missing key";
+      if (!existed) return DataLossError("the key index lists a missing key");
     }
     result->deleted = std::ssize(keys);
   }
@@ -308,7 +308,7 @@ StatusOr<Revision> AppliedState::RevokeLease(LeaseId id) {
        revoked_keys_ != nullptr ? *revoked_keys_ : leases_.Keys(id)) {
     const StatusOr<bool> existed = WriteTombstone(key);
     if (!existed.ok()) return Fail(existed.status());
-    CHECK(*existed) << "a lease has a missing key";
+    if (!*existed) return Fail(DataLossError("a lease has a missing key"));
   }
   if (revoked_keys_ != nullptr) return EndChanges();
   leases_.Remove(id);

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/memory.h"
+#include "engine/btree/page/link.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -79,11 +80,12 @@ class Descent {
       PrefetchLines(page.data() + middle - each_side, 2 * each_side);
     };
     PrefetchLines(page.data(), kAroundChild);
-    const size_t children = page.size() / (kElementBytes + kRevisionKeyBytes);
+    const size_t children =
+        page.size() / (kElementBytes + kRevisionKeyBytes + kLinkBytes);
     if (RowsUpTo(end_) > static_cast<double>(children)) {
       const size_t keys = kHeaderBytes + children * kElementBytes;
       around(part(keys), kAroundChild);
-      around(keys + part(page.size() - keys), kAroundChild);
+      around(keys + part(children * kRevisionKeyBytes), kAroundChild);
     }
     // The row's offset is in its element, and the leaf begins with those.
     const size_t elements = page.size() / kLeafShareOfElements;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/env.h"
+#include "engine/btree/page/link.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -45,10 +46,16 @@ struct Mark {
   uint64_t used_pages = 0;  // metas included; 0: not counted
   // Pages that the file grew by since its free pages were known last.
   uint64_t grown_pages = 0;
+  uint32_t root_link = 0;  // link.h
+  uint32_t freelist_link = 0;
 
   friend bool operator==(const Mark&, const Mark&) = default;
 };
-static_assert(sizeof(Mark) == 16);
+static_assert(sizeof(Mark) == 24);
+
+inline PageRef RootOf(const Meta& meta, const Mark& mark) {
+  return {PageId(meta.root.root), mark.root_link};
+}
 
 uint64_t MetaChecksum(const Meta& meta);
 

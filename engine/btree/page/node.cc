@@ -55,7 +55,7 @@ void StoreElement(const Item& item, bool leaf, size_t position, char* out) {
 bool AppendItems(const Page& page, std::vector<Item>* items, int first) {
   for (int i = first; i < page.count(); ++i) {
     Item item;
-    if (!page.Get(i, &item)) return false;
+    if (!GetLinked(page, i, &item)) return false;
     items->push_back(item);
   }
   return true;
@@ -115,6 +115,12 @@ void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out) {
     copier.Add(item.key);
     copier.Add(item.value);
     data += item.key.size() + item.value.size();
+  }
+  std::fill(out + data, out + piece.bytes, '\0');
+  if (piece.bytes - data < piece.items.size() * kLinkBytes) return;
+  for (const Item& item : piece.items) {
+    StoreLittle32(out + data, item.link);
+    data += kLinkBytes;
   }
 }
 

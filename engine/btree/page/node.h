@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "engine/btree/page/link.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -34,7 +35,8 @@ struct Node {
 bool AppendItems(const Page& page, std::vector<Item>* items, int first = 0);
 
 inline size_t ItemBytes(const Item& item) {
-  return kElementBytes + item.key.size() + item.value.size();
+  return kElementBytes + item.key.size() + item.value.size() +
+         (HasLink(item) ? kLinkBytes : 0);
 }
 // The size of the node when encoded as a page.
 size_t NodeBytes(const Node& node);
@@ -57,6 +59,7 @@ Piece WholeNode(const Node& node);
 std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill);
 
 // Writes a page without its checksum: overwrites piece.bytes bytes of `out`.
+// It gets links if those bytes have space for one per item.
 // REQUIRES: at most kMaxElements items
 void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out);
 

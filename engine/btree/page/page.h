@@ -82,6 +82,7 @@ struct Item {
   std::string_view key;
   std::string_view value;  // of a leaf
   PageId child;            // of a branch
+  uint32_t link = 0;       // to the child, or to a bucket's root: link.h
 };
 
 // a < b. Revision keys differ in their first eight bytes, so this is usually
@@ -128,6 +129,7 @@ class Page {
   bool is_leaf() const { return leaf_; }
   int count() const { return count_; }
   size_t bytes() const { return bytes_; }
+  std::string_view run() const { return {data_, bytes_}; }
 
   // False if the element leads outside the page. REQUIRES: 0 <= i < count()
   bool Key(int i, std::string_view* key) const {
@@ -228,6 +230,7 @@ class PageSource {
   // Returns a copy that verifies the checksum at each use.
   PageSource CheckedAgain() const;
   ChecksumRule checksum_rule() const { return checksum_rule_; }
+  bool checks_each_use() const { return known_ == nullptr; }
 
   // The branch or leaf page `id`; DataLoss if it is not one.
   StatusOr<Page> Read(PageId id) const {

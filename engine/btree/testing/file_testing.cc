@@ -64,6 +64,27 @@ std::string WithoutChecksums(std::string file) {
   return file;
 }
 
+std::string WithoutLinks(std::string file) {
+  const Layout layout = LayoutOf(file);
+  const size_t size = layout.meta.page_size;
+  const std::string path = "a file in memory";
+  const PageSource source(file.data(), size, PageId(layout.meta.high_water),
+                          &path);
+  for (uint64_t first : FirstPages(layout)) {
+    const StatusOr<Page> page = source.Read(PageId(first));
+    const std::string_view links = page.ok() ? LinksOf(*page) : "";
+    if (links.empty()) continue;
+    std::memset(&file[links.data() - file.data()], 0, links.size());
+    ClearChecksum(&file, layout, first);
+    Seal(&file[first * size], page->bytes());
+  }
+  auto mark = Load<Mark>(
+      &file[layout.slot * size + kHeaderBytes + sizeof(Meta) + kChecksumBytes]);
+  mark.root_link = mark.freelist_link = 0;
+  return file.replace(layout.slot * size, size,
+                      EncodeMeta(layout.meta, layout.slot, mark));
+}
+
 bool HasMark(const std::string& file, const Layout& layout, int slot) {
   const size_t size = layout.meta.page_size;
   return CheckMark(std::string_view(file).substr(slot * size, size)) ==

@@ -37,6 +37,10 @@ std::string WithoutChecksums(std::string file);
 // Whether meta `slot` has it.
 bool HasMark(const std::string& file, const Layout& layout, int slot);
 
+// The file as release 1.1 would have written it, so that a test can change a
+// page and seal it again.
+std::string WithoutLinks(std::string file);
+
 }  // namespace strata::engine::btree
 
 #endif  // STRATA_ENGINE_BTREE_TESTING_FILE_TESTING_H_

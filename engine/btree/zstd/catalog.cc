@@ -13,6 +13,13 @@ namespace {
 constexpr std::string_view kUsageKey = "usage";
 constexpr std::string_view kPlainFromKey = "plain";
 
+std::string CopyTrailer(std::string_view dictionary) {
+  std::string trailer(2 * sizeof(uint32_t), '\0');
+  StoreLittle32(trailer.data(), static_cast<uint32_t>(dictionary.size()));
+  StoreLittle32(&trailer[sizeof(uint32_t)], crc32c::Value(dictionary));
+  return trailer + "Copy";
+}
+
 // Calls `count` with the dictionary of each compressed row of the element.
 // Returns by how much its rows would be larger as plain elements.
 template <typename Count>
@@ -33,7 +40,7 @@ std::optional<CompressionUsage> DecodeUsage(std::string_view bytes) {
                ConsumeVarint64(&bytes, &usage.saved_bytes);
   while (valid && !bytes.empty()) {
     uint64_t id = 0;
-    valid = usage.rows.size() <= kMaxDictionaries &&
+    valid = usage.rows.size() <= kMaxDictionaryRecords &&
             ConsumeVarint64(&bytes, &id) &&
             ConsumeVarint64(&bytes, &usage.rows[DictionaryId{id}]);
   }
@@ -68,15 +75,14 @@ StatusOr<RowDecompressor::Dictionaries> ReadDictionaries(
   Cursor record(&source, &bucket);
   for (record.SeekToFirst(); record.Valid(); record.Next()) {
     const std::string_view value = record.value();
-    std::string bytes(value.substr(std::min(value.size(), sizeof(uint32_t))));
-    const bool valid = record.key().size() == sizeof(DictionaryId) &&
-                       dictionaries.size() < kMaxDictionaries &&
-                       value == DictionaryValue(bytes);
-    auto loaded = valid ? RowDecompressor::LoadDictionary(bytes)
-                        : DataLossError("a compression dictionary is damaged");
+    auto stored = StoredDictionary::Parse(record.key(), value);
+    if (stored && stored->is_copy) continue;
+    auto loaded = stored && dictionaries.size() < kMaxDictionaryRecords
+                      ? RowDecompressor::LoadDictionary(stored->bytes)
+                      : DataLossError("a compression dictionary is damaged");
     if (!loaded.ok()) return ErrorAt(source, value, loaded.status());
-    catalog->newest = DictionaryId{LoadBig64(record.key().data())};
-    catalog->newest_dictionary = std::move(bytes);
+    catalog->newest = stored->id;
+    catalog->newest_dictionary = std::move(stored->bytes);
     dictionaries[catalog->newest] = *std::move(loaded);
   }
   RETURN_IF_ERROR(record.status());
@@ -121,6 +127,32 @@ std::string DictionaryValue(std::string_view dictionary) {
   StoreLittle32(value.data(), crc32c::Value(dictionary));
   value += dictionary;
   return value;
+}
+
+// A value that fills a page shares its leaf with no other.
+std::string DictionaryCopyValue(std::string_view dictionary,
+                                uint32_t page_size) {
+  std::string padded(dictionary);
+  padded.resize(std::max(padded.size(), page_size - kCopyTrailerBytes));
+  return DictionaryValue(padded + CopyTrailer(dictionary));
+}
+
+std::optional<StoredDictionary> StoredDictionary::Parse(
+    std::string_view key, std::string_view value) {
+  if (key.size() != sizeof(DictionaryId) || value.size() <= sizeof(uint32_t)) {
+    return std::nullopt;
+  }
+  std::string bytes(value.substr(sizeof(uint32_t)));
+  if (value != DictionaryValue(bytes)) return std::nullopt;
+  const uint64_t id = LoadBig64(key.data());
+  if (bytes.size() > kCopyTrailerBytes) {
+    std::string original = bytes.substr(
+        0, Load<uint32_t>(&bytes[bytes.size() - kCopyTrailerBytes]));
+    if (bytes.ends_with(CopyTrailer(original))) {
+      return StoredDictionary{DictionaryId{id + 1}, std::move(original), true};
+    }
+  }
+  return StoredDictionary{DictionaryId{id}, std::move(bytes)};
 }
 
 StatusOr<CompressionCatalog> CompressionCatalog::Read(const PageSource& source,

@@ -18,7 +18,9 @@ namespace strata::engine::btree {
 
 inline constexpr std::string_view kDictionaryBucket = "zstdDictionaries";
 inline constexpr std::string_view kUsageBucket = "zstdUsage";
-inline constexpr size_t kMaxDictionaries = 64;
+// An older file, which has no copies, may have a dictionary in each record.
+inline constexpr size_t kMaxDictionaryRecords = 64;
+inline constexpr size_t kMaxDictionaries = kMaxDictionaryRecords / 2;
 
 inline bool IsCatalogBucket(std::string_view name) {
   return name == kDictionaryBucket || name == kUsageBucket;
@@ -43,6 +45,27 @@ struct CompressionUsage {
 // A record of kDictionaryBucket.
 std::string DictionaryKey(DictionaryId id);
 std::string DictionaryValue(std::string_view dictionary);
+
+// For a repair, each dictionary has a copy on other pages, under the ID before
+// its own. Release 1.1 takes that for an unused dictionary, and erases it.
+inline DictionaryId CopyIdOf(DictionaryId id) {
+  return DictionaryId{static_cast<uint64_t>(id) - 1};
+}
+inline DictionaryId DictionaryIdAfter(DictionaryId id) {
+  return DictionaryId{static_cast<uint64_t>(id) + 2};
+}
+std::string DictionaryCopyValue(std::string_view dictionary,
+                                uint32_t page_size);
+
+struct StoredDictionary {
+  // Nothing unless this is an intact record of kDictionaryBucket.
+  static std::optional<StoredDictionary> Parse(std::string_view key,
+                                               std::string_view value);
+
+  DictionaryId id;  // by which rows name it, even if this is the copy
+  std::string bytes;
+  bool is_copy = false;
+};
 
 struct CompressionCatalog {
   // Damage is DataLoss with file and offset. A plain file has an empty catalog.

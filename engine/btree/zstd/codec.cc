@@ -160,7 +160,8 @@ std::optional<std::string> TrainDictionary(const Samples& samples) {
     sizes.push_back(samples.rows()[i].size());
   }
   if (!IsWorthTraining(joined, sizes.size())) return std::nullopt;
-  std::string dictionary(std::min(joined.size() / 8, kMaxDictionaryBytes), 0);
+  std::string dictionary(
+      std::min(joined.size() / 8, kMaxDictionaryBytes - kCopyTrailerBytes), 0);
   const size_t bytes =
       ZDICT_trainFromBuffer(dictionary.data(), dictionary.size(), joined.data(),
                             sizes.data(), static_cast<unsigned>(sizes.size()));

@@ -22,6 +22,8 @@ namespace strata::engine::btree {
 enum class DictionaryId : uint64_t { kNone = 0 };
 
 inline constexpr size_t kMaxDictionaryBytes = 64 << 10;
+// Ends the copy of a dictionary (catalog.h), which must be within that limit.
+inline constexpr size_t kCopyTrailerBytes = 12;
 
 // The parts of a key that has the form of engine::RevisionKey.
 struct KeyParts {

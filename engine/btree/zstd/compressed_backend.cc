@@ -291,11 +291,15 @@ Status CompressedBackend::Train(const std::vector<Change>& rows,
   if (!loaded.ok()) return Status::Ok();
   const DictionaryId last =
       dictionaries_.empty() ? newest_ : dictionaries_.rbegin()->first;
-  const DictionaryId id{static_cast<uint64_t>(last) + 1};
+  const DictionaryId id = DictionaryIdAfter(last);
   const std::string key = DictionaryKey(id);
   const std::string value = DictionaryValue(*dictionary);
-  const Change put = {.key = key, .value = value};
-  RETURN_IF_ERROR(file_->WriteCompressed({}, {{kDictionaryBucket, {put}}}));
+  const std::string copy_key = DictionaryKey(CopyIdOf(id));
+  const std::string copy =
+      DictionaryCopyValue(*dictionary, view->state().meta().page_size);
+  const std::vector<Change> puts = {{.key = copy_key, .value = copy},
+                                    {.key = key, .value = value}};
+  RETURN_IF_ERROR(file_->WriteCompressed({}, {{kDictionaryBucket, puts}}));
   dictionaries_[id] = *std::move(loaded);
   PublishDictionaries();
   newest_ = id;
@@ -343,10 +347,16 @@ Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
   };
   Arena keys;
   std::vector<Change> erased;
+  const auto erase = [&](DictionaryId id) {
+    erased.push_back(
+        {.key = keys.Copy(DictionaryKey(id)), .value = {}, .erase = true});
+  };
   for (const auto& entry : dictionaries_) {
     if (!unused(entry)) continue;
-    const std::string_view key = keys.Copy(DictionaryKey(entry.first));
-    erased.push_back({.key = key, .value = {}, .erase = true});
+    // In an older file, that ID may be another dictionary's.
+    const DictionaryId copy = CopyIdOf(entry.first);
+    if (!dictionaries_.contains(copy)) erase(copy);
+    erase(entry.first);
   }
   const std::map<std::string, std::string> records = usage.Encode();
   std::vector<Change> totals;

@@ -272,7 +272,7 @@ TEST_F(CompressionTest, ReadersRunWhileDictionariesChange) {
     CHECK_OK(backend_->Write(EraseFirst(count, &rows_)));
   }
   done = true;
-  EXPECT_EQ(CatalogOf(env_).newest, DictionaryId{3});
+  EXPECT_EQ(CatalogOf(env_).newest, DictionaryId{6});
 }
 
 TEST_F(CompressionTest, ASmallRowTakesFewBytesBesidesItsContent) {
@@ -394,7 +394,7 @@ TEST_F(CompressionTest, AConversionResumesAndReusesThePagesThatItFrees) {
   }
   EXPECT_EQ(Holds(backend_.get(), rows_), Status::Ok());
   EXPECT_LT(backend_->Sizes().in_use_bytes, plain / 4);
-  EXPECT_LT(backend_->Sizes().file_bytes, plain + plain / 8);
+  EXPECT_LT(backend_->Sizes().file_bytes, plain + plain / 6);
 }
 
 TEST_F(CompressionTest, APurgeConvertsWhatWasWrittenWhileCompressionWasOff) {
@@ -597,7 +597,7 @@ class CompressionFlipTest : public CompressionTest {
     CHECK_OK(backend_->Write(Append(1, 200, &rows_)));
     CHECK_OK(backend_->Write(EraseFirst(170, &rows_)));
     backend_.reset();
-    file_ = Bytes(&env_);
+    file_ = WithoutLinks(Bytes(&env_));
     layout_ = LayoutOf(file_);
     const auto raw = OpenDatabase(&env_, kPath, kOptions, Logger::Null());
     row_ = Scan(*(*raw)->NewView().value())->rbegin()->second;

@@ -207,7 +207,9 @@ void Spooler::Train(uint64_t bytes) {
   }
   auto dictionary = trainer_.TrainBetter(samples, &image_->compressor);
   if (!dictionary) return;
-  const DictionaryId id{image_->dictionaries.size() + 1};
+  const DictionaryId id = DictionaryIdAfter(
+      image_->dictionaries.empty() ? DictionaryId::kNone
+                                   : image_->dictionaries.rbegin()->first);
   image_->compressor = RowCompressor(id, *dictionary);
   image_->dictionaries[id] = *std::move(dictionary);
 }
@@ -450,7 +452,7 @@ Status Rebuilder::CopyItem(PageId id, const Item& item, int depth, Target* to) {
 StatusOr<std::string> Rebuilder::CopyBucket(PageId id, const Item& item,
                                             int depth, bool key_table) {
   if (depth > kMaxDepth) return source_.Damaged(id, "the tree is too deep");
-  ASSIGN_OR_RETURN(const Bucket bucket, ParseBucket(source_, id, item.value));
+  ASSIGN_OR_RETURN(const Bucket bucket, ParseBucket(source_, id, item));
   BulkLoader tree(out_);
   GroupPacker rows(image_->meta.page_size,
                    [&](std::string_view key, std::string_view value) {
@@ -479,6 +481,9 @@ Status Rebuilder::AddCatalog() {
   for (const auto& [id, bytes] : image_->dictionaries) {
     const bool newest = id == image_->dictionaries.rbegin()->first;
     if (!newest && !usage_.rows.contains(id)) continue;
+    RETURN_IF_ERROR(dictionaries.Add(
+        ImageItem::Of(DictionaryKey(CopyIdOf(id)),
+                      DictionaryCopyValue(bytes, out_->page_size()))));
     RETURN_IF_ERROR(dictionaries.Add(
         ImageItem::Of(DictionaryKey(id), DictionaryValue(bytes))));
   }

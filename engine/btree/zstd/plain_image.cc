@@ -47,8 +47,7 @@ class ImagePass {
   }
 
   StatusOr<std::string> CopyBucket(PageId leaf, const Item& item, int nesting) {
-    ASSIGN_OR_RETURN(const Bucket bucket,
-                     ParseBucket(source_, leaf, item.value));
+    ASSIGN_OR_RETURN(const Bucket bucket, ParseBucket(source_, leaf, item));
     BulkLoader tree(out_);
     const bool key_table = nesting == 1 && item.key == TableName(Table::kKey) &&
                            view_->state().meta().compressed();

@@ -17,18 +17,19 @@ template <typename Visit>
 Status WalkItems(const PageSource& source, const Bucket& bucket,
                  WalkOrder order, const Visit& visit, int depth = 0) {
   if (!bucket.exists) return Status::Ok();
-  const PageId id = bucket.root == 0 ? bucket.where : PageId(bucket.root);
+  const PageId id = bucket.top().id;
   if (depth > kMaxDepth) return source.Damaged(id, "the tree is too deep");
-  ASSIGN_OR_RETURN(Page page, source.Read(id));
+  ASSIGN_OR_RETURN(Page page, Follow(source, bucket.top()));
   if (bucket.root == 0) page = bucket.leaf;
   for (int i = 0; i < page.count(); ++i) {
     const int at = order == WalkOrder::kAscending ? i : page.count() - 1 - i;
     Item item;
-    if (!page.Get(at, &item)) return source.Damaged(id, kOutside);
+    if (!GetLinked(page, at, &item)) return source.Damaged(id, kOutside);
     RETURN_IF_ERROR(page.is_leaf()
                         ? visit(id, item)
-                        : WalkItems(source, Bucket::AtRoot(item.child), order,
-                                    visit, depth + 1));
+                        : WalkItems(source,
+                                    Bucket::AtRoot(item.child, item.link),
+                                    order, visit, depth + 1));
   }
   return Status::Ok();
 }
@@ -39,22 +40,15 @@ inline StatusOr<std::optional<Item>> FindFloor(const PageSource& source,
                                                const Bucket& bucket,
                                                std::string_view key) {
   if (!bucket.exists) return std::optional<Item>();
-  PageId id = bucket.root == 0 ? bucket.where : PageId(bucket.root);
   Descent descent(key);
-  for (int depth = 0; depth <= kMaxDepth; ++depth) {
-    ASSIGN_OR_RETURN(Page page, source.Read(id));
-    if (bucket.root == 0) page = bucket.leaf;
-    if (page.is_leaf() && page.count() == 0) return std::optional<Item>();
-    const int at = page.is_leaf() ? page.ChildFor(key) : descent.Enter(page);
-    Item item;
-    if (at < 0 || !page.Get(at, &item)) return source.Damaged(id, kOutside);
-    if (page.is_leaf()) {
-      const bool found = item.flags == 0 && !KeyLess(key, item.key);
-      return found ? std::optional(item) : std::nullopt;
-    }
-    id = item.child;
-  }
-  return source.Damaged(id, "the tree is too deep");
+  PageId id;
+  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, &descent, &id));
+  if (leaf.count() == 0) return std::optional<Item>();
+  const int at = leaf.ChildFor(key);
+  Item item;
+  if (at < 0 || !leaf.Get(at, &item)) return source.Damaged(id, kOutside);
+  const bool found = item.flags == 0 && !KeyLess(key, item.key);
+  return found ? std::optional(item) : std::nullopt;
 }
 
 }  // namespace strata::engine::btree
