@@ -515,4 +515,19 @@ StatusOr<RestoreBackupOptions> ParseRestoreOptions(
   return restore;
 }
 
+StatusOr<RepairOptions> ParseRepairOptions(const char* const* settings) {
+  RepairOptions repair;
+  const Setters setters = {
+      {"directory_mode", OctalMode{&repair.directory_mode}},
+      {"disable_auth", &repair.disable_auth},
+      {"file_mode", OctalMode{&repair.file_mode}},
+      {"max_listed", &repair.max_listed},
+      {"quorum_lost", &repair.quorum_lost},
+      {"skip_revisions", &repair.skip_revisions},
+      {"wal_dir", &repair.wal_dir},
+  };
+  RETURN_IF_ERROR(Apply(settings, setters));
+  return repair;
+}
+
 }  // namespace strata::c

@@ -21,6 +21,7 @@ void AddDbConvert(Command* db);
 void AddDbCopy(Command* db);
 void AddDbRewrite(Command* db);
 void AddDbAdvice(Command* db);
+void AddDbRepair(Command* db);
 void AddWalDump(Command* wal);
 void AddWalCheck(Command* wal);
 void AddArchiveList(Command* archive);

@@ -46,6 +46,7 @@ void AddCommands(Command* root) {
   AddDbStatus(db);
   AddDbDump(db);
   AddDbAdvice(db);
+  AddDbRepair(db);
   AddDbCopy(db);
   AddDbConvert(db);
   AddDbRewrite(db);

@@ -174,4 +174,51 @@ Status DropTimesBefore(const View& view, Revision revision, Batch* batch) {
   return row->status();
 }
 
+StatusOr<Revision> UncheckedSeal(const View& view) {
+  ASSIGN_OR_RETURN(const std::string row,
+                   CopyOfRow(view, Table::kTimes, kSealRow));
+  std::string_view seal = row;
+  uint64_t checksum = 0;
+  ChangeId id;
+  bool tombstone = false;
+  const bool valid = ConsumeVarint64(&seal, &checksum) &&
+                     ParseRevisionKey(seal, &id, &tombstone);
+  return valid ? id.main : Revision();
+}
+
+bool IsTimeBlockKey(std::string_view key) {
+  return key.size() == 1 + sizeof(uint64_t) && key[0] == kBlockRow &&
+         LoadBig64(&key[1]) % TimeBlock::kRevisions == 0 &&
+         LoadBig64(&key[1]) < INT64_MAX - TimeBlock::kRevisions;
+}
+
+Status ResealTimes(const View& view, Revision last, Batch* batch) {
+  const auto row = view.NewIterator(Table::kTimes);
+  TimeBlock block;
+  for (row->SeekToFirst(); row->Valid(); row->Next()) {
+    if (!IsTimeBlockKey(row->key())) {
+      batch->Erase(Table::kTimes, row->key());
+      continue;
+    }
+    const Revision base(static_cast<int64_t>(LoadBig64(&row->key()[1])));
+    block.Load(base, row->value());
+    if (block.end() > last + 1) {
+      for (Revision at = std::max(base, last + 1); at < block.end(); ++at) {
+        block[at] = {};
+      }
+      batch->Erase(Table::kTimes, row->key());
+      WriteTimeBlock(block, batch);
+    } else if (const std::optional<TimeSpan> summary = block.Summary()) {
+      batch->Put(Table::kTimes, TimeRowKey(kSummaryRow, base),
+                 summary->Encode());
+    }
+  }
+  if (block.base() >= Revision()) {
+    batch->Put(
+        Table::kTimes, kSealRow,
+        '\0' + std::string(RevisionKey({last, 0}, /*tombstone=*/false).view()));
+  }
+  return row->status();
+}
+
 }  // namespace strata::engine

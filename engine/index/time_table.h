@@ -43,6 +43,15 @@ Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch);
 // bounded; once the compaction has finished, flushes drop what is left.
 Status DropTimesBefore(const View& view, Revision revision, Batch* batch);
 
+// For a repair, whose key table may lack the sealed row.
+
+// As SealedRevision, but without a look at the key table.
+StatusOr<Revision> UncheckedSeal(const View& view);
+bool IsTimeBlockKey(std::string_view key);
+// Adds the changes that make the table valid for a key table that ends at
+// `last`, whichever of its rows are missing.
+Status ResealTimes(const View& view, Revision last, Batch* batch);
+
 }  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_INDEX_TIME_TABLE_H_

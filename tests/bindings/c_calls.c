@@ -382,6 +382,14 @@ static void restore(strata_db* db) {
   FAILS(STRATA_ALREADY_EXISTS,
         strata_restore(backup, test_path("restored"), NULL, NULL));
   INVALID(strata_restore(NULL, test_path("other"), NULL, NULL));
+
+  const strata_repair_report* report;
+  snprintf(backup, sizeof backup, "%s", test_path("restored"));
+  OK(strata_repair(backup, test_path("repaired"), NULL, NULL, NULL, &report));
+  EXPECT(report->complete && report->keys == 3 && report->faults[0] == NULL);
+  strata_free(report);
+  INVALID(strata_repair(NULL, test_path("other"), NULL, NULL, NULL, &report));
+  INVALID(strata_repair(backup, test_path("other"), NULL, NULL, NULL, NULL));
 }
 
 static void count_reports(void* count, int level, const char* line) {

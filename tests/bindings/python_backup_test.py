@@ -11,6 +11,34 @@ import stores  # sets sys.path
 import strata
 
 
+class RepairTest(stores.Case):
+
+    def test_a_damaged_value(self) -> None:
+        data = {b"%04d" % number: b"value %04d;" % number * 20 for number in range(2000)}
+        old, new = self.folder / "old", self.folder / "new"
+        with strata.open(self.folder / "db") as db:
+            db.load(data)
+            db.snapshot(self.folder / "backup")
+        strata.restore(self.folder / "backup", old)  # so that the log lacks the values
+        strata.open(old).close()
+        file = old / "member/snap/db"
+        file.write_bytes(file.read_bytes().replace(b"value 0500;", b"VALUE 0500;"))
+        self.assertRaisesRegex(strata.DataLossError, "strata.repair", strata.open, old)
+        with strata.open(old, read_only=True) as db:
+            self.assertRaisesRegex(strata.DataLossError, "key .?0[45]", list, db.iterator())
+
+        self.assertRaises(ZeroDivisionError, strata.repair, old, new, progress=lambda _: 1 / 0)
+        steps = []
+        report = strata.repair(old, new, progress=lambda now: steps.append(now.step))
+        self.assertEqual({"checking", "searching", "copying", "replaying", "finishing"}, set(steps))
+        self.assertEqual((False, {}), (report.complete, report.uncertain_keys))
+        self.assertIn(report.lost_keys[b"0500"], report.lost_revisions[0])
+        self.assertIn("checksum mismatch", report.faults[0])
+        with strata.open(new) as db:
+            self.assertEqual({key: value for key, value in data.items() if key not in report.lost_keys},
+                             {record.key: record.value for record in db.iterator()})
+
+
 class RestoreTest(stores.Case):
 
     def restored(self, source: object, **options: object) -> tuple[int, int, bytes]:

@@ -51,7 +51,7 @@ FOLDERS = {
                "server/tenants", "server/history", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
-               "server/replication/seed",
+               "server/replication/seed", "server/repair",
                "server/members", "server/node", "server/rejoin"],
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],

@@ -20,6 +20,7 @@ from ._mapping import Codec, FrozenMapping, Mapping
 from ._member import Leadership, Member, MemberInfo
 from ._open import connect, member, open, restore
 from ._operations import Compare, Delete, Operation, Put, Range, Txn
+from ._repair import RepairProgress, RepairReport, repair
 from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
                        RecordWithDeadline, Response, Stats, TxnResult)
 from ._transaction import Transaction
@@ -37,6 +38,7 @@ __all__ = [
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Diff", "KeyDiff", "RecordWithDeadline",
     "Transaction", "Mapping", "FrozenMapping", "Codec", "Lock", "Election", "Leader",
+    "repair", "RepairProgress", "RepairReport",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",
     "Error", "AbortedError", "AlreadyExistsError", "CanceledError", "ClosedError", "CompactedError", "DataLossError",

@@ -11,7 +11,7 @@ import functools
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
-from . import _db, _open
+from . import _db, _open, _repair
 from ._aio_db import Db, Lease, Member, Opening, P, View
 from ._aio_mapping import FrozenMapping, Mapping
 from ._aio_recipes import Election, Lock, Transaction
@@ -20,7 +20,7 @@ from ._aio_workers import Threads, Workers
 from ._blocking import T
 
 __all__ = ["open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Lease",
-           "Diff", "Transaction", "Mapping", "FrozenMapping", "Lock", "Election"]
+           "Diff", "Transaction", "Mapping", "FrozenMapping", "Lock", "Election", "repair"]
 
 _Store = TypeVar("_Store", bound=Db)
 
@@ -46,3 +46,4 @@ open = _opener(_open.open, Db)
 member = _opener(_open.member, Member)
 connect = _opener(_open.connect, Db)
 restore = _in_thread(_open.restore)
+repair = _in_thread(_repair.repair)

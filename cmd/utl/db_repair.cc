@@ -1,0 +1,157 @@
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/posix/owner.h"
+#include "cmd/utl/commands.h"
+#include "cmd/utl/output.h"
+#include "cmd/utl/progress.h"
+#include "server/repair/repair.h"
+
+namespace strata::utl {
+namespace {
+
+// The store was written, but something is lost or uncertain.
+constexpr int kExitIncompleteRepair = 7;
+// Of each list, unless the output is JSON.
+constexpr size_t kRepairLinesShown = 20;
+
+struct RepairArguments {
+  std::string data_dir;
+  std::string to;
+  RepairOptions repair;
+};
+
+Json ReportJson(const Context& context, const RepairReport::Key& key) {
+  return {{"key", Bytes(context, key.key)}, {"revision", key.revision.value()}};
+}
+Json ReportJson(const Context&, const RepairReport::Revisions& range) {
+  return {{"first", range.first.value()}, {"last", range.last.value()}};
+}
+template <typename Item>
+Json ReportJson(const Context& context, const std::vector<Item>& items) {
+  Json list = Json::array();
+  for (const Item& item : items) list.push_back(ReportJson(context, item));
+  return list;
+}
+
+std::string ReportLine(const RepairReport::Key& key) {
+  return Printable(key.key) + " (revision " +
+         std::to_string(key.revision.value()) + ")";
+}
+std::string ReportLine(const RepairReport::Revisions& range) {
+  return std::to_string(range.first.value()) +
+         (range.first == range.last
+              ? ""
+              : " to " + std::to_string(range.last.value()));
+}
+std::string ReportLine(const std::string& text) { return text; }
+
+template <typename Item>
+void PrintReportList(const Context& context, const char* title,
+                     const std::vector<Item>& items) {
+  if (items.empty()) return;
+  *context.out << "\n" << title << ":\n";
+  for (size_t i = 0; i < std::min(items.size(), kRepairLinesShown); ++i) {
+    *context.out << "  " << ReportLine(items[i]) << "\n";
+  }
+  if (items.size() > kRepairLinesShown)
+    *context.out << "  and more, which a repair with -w json lists\n";
+}
+
+void PrintRepairReport(const Context& context, const std::string& directory,
+                       const RepairReport& report) {
+  Json json = {{"data_dir", directory},
+               {"complete", report.complete},
+               {"revision", report.revision.value()},
+               {"keys", report.keys},
+               {"lost_key_count", report.lost_key_count},
+               {"uncertain_key_count", report.uncertain_key_count}};
+  if (context.format == Format::kJson) {
+    json["lost_keys"] = ReportJson(context, report.lost_keys);
+    json["uncertain_keys"] = ReportJson(context, report.uncertain_keys);
+    json["lost_revisions"] = ReportJson(context, report.lost_revisions);
+    json["uncertain_revisions"] =
+        ReportJson(context, report.uncertain_revisions);
+    json["incomplete_tables"] = report.incomplete_tables;
+    json["warnings"] = report.warnings;
+    json["faults"] = report.faults;
+    return PrintFields(context, json);
+  }
+  PrintFields(context, json);
+  PrintReportList(context, "Damage", report.faults);
+  PrintReportList(context, "Lost keys, which the new store has as deleted",
+                  report.lost_keys);
+  PrintReportList(context,
+                  "Uncertain keys, which may have been changed or deleted",
+                  report.uncertain_keys);
+  PrintReportList(context, "Revisions with a lost value",
+                  report.lost_revisions);
+  PrintReportList(context, "Revisions that may lack changes of unknown keys",
+                  report.uncertain_revisions);
+  PrintReportList(context, "Tables that may be incomplete",
+                  report.incomplete_tables);
+  PrintReportList(context, "Warnings", report.warnings);
+}
+
+StatusOr<RepairReport> RepairWithProgress(const Context& context,
+                                          const RepairArguments& arguments) {
+  Progress progress(context, "repair", "", 0);
+  RepairOptions options = arguments.repair;
+  options.env = context.env;
+  options.progress = [&progress](const RepairProgress& now) {
+    progress.Say(
+        now.step +
+        (now.total == 0
+             ? ""
+             : ", " + std::to_string(now.done * 100 / now.total) + "%"));
+    return true;
+  };
+  return server::repair::RepairDirectory(arguments.data_dir, arguments.to,
+                                         options);
+}
+
+line::Outcome RunRepair(const Context& context,
+                        const RepairArguments& arguments) {
+  ASSIGN_OR_RETURN(const RepairReport report,
+                   RepairWithProgress(context, arguments));
+  PrintRepairReport(context, arguments.to, report);
+  *context.err << RootOwnerNote(context.env, arguments.to);
+  return line::Outcome::Silently(report.complete ? 0 : kExitIncompleteRepair);
+}
+
+}  // namespace
+
+void AddDbRepair(Command* db) {
+  auto arguments = std::make_shared<RepairArguments>();
+  RepairOptions& repair = arguments->repair;
+  Command* command = db->Add(
+      "repair", "Write a working store from what is intact in a damaged one");
+  line::Flags& flags = command->flags;
+  flags
+      .Add("data-dir", &arguments->data_dir,
+           "The damaged data directory, not in use; it is only read")
+      ->required = true;
+  flags.Add("to", &arguments->to, "The new data directory")->required = true;
+  flags.Add("wal-dir", &repair.wal_dir,
+            "The damaged member's --wal-dir, if it has one");
+  flags.Add("quorum-lost", &repair.quorum_lost,
+            "Repair a cluster's member, as a new cluster of one");
+  flags.Add("disable-auth", &repair.disable_auth,
+            "Turn authentication off in the new store");
+  flags.Add("skip-revisions", &repair.skip_revisions,
+            "Move the revision a billion ahead, and compact the history");
+  flags.Add("max-listed", &repair.max_listed,
+            "Maximum length of each list in the report");
+  command->notes =
+      "Uses the intact pages, the index files and the log, and reports the "
+      "keys\n"
+      "and revisions that are lost or uncertain. Exits with 0 if there are "
+      "none,\n"
+      "with 7 if the new store is incomplete, and with 1 if none was written.\n"
+      "Example:\n\n"
+      "  stratautl db repair --data-dir data --to data.new -w json "
+      ">report.json";
+  SetRun(command, arguments, RunRepair);
+}
+
+}  // namespace strata::utl

@@ -1,0 +1,32 @@
+#ifndef STRATA_SERVER_REPAIR_ATTEMPT_H_
+#define STRATA_SERVER_REPAIR_ATTEMPT_H_
+
+#include <string>
+
+#include "server/repair/damaged_file.h"
+#include "server/repair/damaged_log.h"
+#include "server/repair/draft.h"
+#include "server/repair/file_state.h"
+#include "server/repair/findings.h"
+#include "server/repair/page_search.h"
+
+namespace strata::server::repair {
+
+// What the steps share that build a database from one state of the file.
+struct Attempt {
+  const RepairOptions& options;
+  const DamagedFile& file;
+  const FoundPages& found;  // empty if the newest state is whole
+  const DamagedLog& log;
+  const std::string& index_directory;
+  const FileState& state;
+  // Later commits may have added rows to the key table that the log lacks.
+  bool is_outdated;
+
+  Draft draft;
+  Findings findings;
+};
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_ATTEMPT_H_

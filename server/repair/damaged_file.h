@@ -1,0 +1,90 @@
+#ifndef STRATA_SERVER_REPAIR_DAMAGED_FILE_H_
+#define STRATA_SERVER_REPAIR_DAMAGED_FILE_H_
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/env.h"
+#include "engine/btree/cursor.h"
+#include "engine/btree/page/meta.h"
+#include "strata/repair.h"
+
+namespace strata::server::repair {
+
+namespace btree = engine::btree;
+
+// The keys in [low, high) of a bucket, whose pages its tree does not reach. An
+// empty `high` is no end.
+struct Gap {
+  bool Contains(std::string_view key) const {
+    return key >= low && (high.empty() || key < high);
+  }
+
+  std::string low = {};
+  std::string high = {};
+};
+
+// REQUIRES: `gaps` are in order
+bool IsInGap(const std::vector<Gap>& gaps, std::string_view key);
+
+// The intact pages of a database file with any contents, or of a missing one.
+// Holds its lock, and writes nothing. Used by one thread.
+class DamagedFile {
+ public:
+  struct Walked {
+    std::vector<Gap> gaps = {};  // in order
+    uint64_t pages = 0;          // intact ones
+    std::vector<std::string> faults = {};
+  };
+  // The item points into the file.
+  using Visit = std::function<Status(const btree::Item&)>;
+
+  // `options` must outlive the result.
+  static StatusOr<std::unique_ptr<DamagedFile>> Open(
+      const std::string& path, const RepairOptions* options);
+
+  const btree::MetaPair& metas() const { return metas_; }
+  const btree::PageSource& source() const { return source_; }
+  uint64_t pages() const { return source_.high_water().value(); }
+  // If not, as in etcd's files, a page without a checksum counts as intact.
+  bool has_checksums() const { return has_checksums_; }
+
+  // DataLoss unless the page is intact, agrees with `ref`, and has valid
+  // elements in order.
+  StatusOr<btree::Page> Read(const btree::PageRef& ref) const;
+
+  // Visits the elements that the bucket's tree reaches, in order. Fails only if
+  // `visit` does, or the repair is canceled during `step`.
+  StatusOr<Walked> Walk(const btree::Bucket& bucket, const char* step,
+                        const Visit& visit) const;
+
+ private:
+  class Walker;
+
+  DamagedFile(std::string path, const RepairOptions* options)
+      : path_(std::move(path)), options_(options) {}
+  Status Load();
+  void GuessLayout(uint64_t bytes);
+
+  const std::string path_;
+  const RepairOptions* const options_;
+  std::unique_ptr<File> file_;
+  std::unique_ptr<Mapping> mapping_;
+  btree::MetaPair metas_;
+  btree::PageSource source_;  // verifies nothing
+  bool has_checksums_ = true;
+};
+
+// REQUIRES: `page` is from DamagedFile::Read
+inline btree::Item ItemAt(const btree::Page& page, int i) {
+  btree::Item item;
+  btree::GetLinked(page, i, &item);
+  return item;
+}
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_DAMAGED_FILE_H_

@@ -1,0 +1,210 @@
+#include "server/repair/damaged_log.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "base/crc32c.h"
+#include "server/repair/findings.h"
+#include "wal/tail.h"
+#include "wal/unsynced_log.h"
+
+namespace strata::server::repair {
+namespace {
+
+// Sectors that the disk cannot read become invalid bytes.
+StatusOr<std::string> ReadDespiteErrors(const File& file) {
+  constexpr uint64_t kLargestSegment = uint64_t{1} << 30;
+  constexpr size_t kBlockBytes = 4096;
+  ASSIGN_OR_RETURN(const uint64_t size, file.Size());
+  std::string bytes(std::min(size, kLargestSegment), '\0');
+  if (file.ReadAt(0, bytes.size(), bytes.data()).ok()) return bytes;
+  for (size_t at = 0; at < bytes.size(); at += kBlockBytes) {
+    const size_t count = std::min(kBlockBytes, bytes.size() - at);
+    Status read = file.ReadAt(at, count, &bytes[at]);
+    if (read.ok()) continue;
+    if (!IsDamage(read)) return read;
+    std::fill_n(&bytes[at], count, '\xff');
+  }
+  return bytes;
+}
+
+bool ContinuesChecksum(const wal::Frame& frame, uint32_t crc) {
+  return frame.kind == wal::Frame::Kind::kRecord &&
+         crc32c::Extend(crc, frame.record.data) == frame.record.crc;
+}
+
+// The next record from `at` on that the checksum in the one before it confirms.
+// Sets `*crc` to that checksum.
+std::optional<uint64_t> Resynchronize(std::string_view bytes, uint64_t at,
+                                      uint32_t* crc) {
+  for (; at < bytes.size(); at += wal::kLengthBytes) {
+    const wal::Frame before = wal::ParseFrame(bytes, at);
+    if (before.kind != wal::Frame::Kind::kRecord) continue;
+    *crc = before.record.crc;
+    if (ContinuesChecksum(wal::ParseFrame(bytes, at + before.bytes), *crc))
+      return at + before.bytes;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
+                                      const RepairOptions* options) {
+  DamagedLog log(options);
+  std::vector<wal::SegmentName> names;
+  if (options->env->Exists(directory)) {
+    ASSIGN_OR_RETURN(const auto files, options->env->List(directory));
+    for (const std::string& file : files) {
+      if (const auto name = wal::SegmentName::Parse(file))
+        names.push_back(*name);
+      log.unsynced_ |= file == wal::kUnsyncedMarker;
+    }
+  }
+  if (names.empty()) log.faults_.push_back(directory + ": there is no log");
+  ASSIGN_OR_RETURN(
+      log.segments_,
+      wal::OpenSegments(options->env, directory, names, OpenMode::kReadOnly));
+  for (size_t i = 0; i < names.size(); ++i) {
+    RETURN_IF_ERROR(log.segments_[i].file->Lock());
+    RETURN_IF_ERROR(ShowProgress(*options, {"checking", i, names.size()}));
+    // Until its first entry, only a segment's name says where the log is.
+    log.last_ = std::max(names[i].first_index, LogIndex(1)) - 1;
+    log.ends_in_damage_ = false;
+    RETURN_IF_ERROR(log.Scan(i, [&log](const StatusOr<wal::Record>& record) {
+      if (const Status noted = log.Note(record); !noted.ok()) {
+        NoteFault(noted, &log.faults_);
+        log.ends_in_damage_ = true;
+      }
+      return Status::Ok();
+    }));
+  }
+  return log;
+}
+
+// A sector of zeros before intact records may be a torn write, or a lost one.
+// So unlike an open, this continues after it.
+Status DamagedLog::Scan(size_t segment, const VisitRecord& visit) const {
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   ReadDespiteErrors(*segments_[segment].file));
+  uint32_t crc = wal::ParseFrame(bytes, 0).record.crc;
+  for (uint64_t at = 0;;) {
+    const wal::Frame frame = wal::ParseFrame(bytes, at);
+    const auto damage = [&] {
+      return DataLossError(segments_[segment].path + " offset " +
+                           std::to_string(at) + ": invalid record");
+    };
+    if (ContinuesChecksum(frame, crc)) {
+      RETURN_IF_ERROR(visit(frame.record));
+      crc = frame.record.crc;
+      at += frame.bytes;
+      continue;
+    }
+    const wal::Tail::Kind tail =
+        wal::ExamineTail(bytes, at, WalOptions().max_batch_bytes).kind;
+    if (tail == wal::Tail::Kind::kClean && at > 0) return Status::Ok();
+    const std::optional<uint64_t> next = Resynchronize(bytes, at, &crc);
+    if (!next && tail == wal::Tail::Kind::kTorn) return Status::Ok();
+    RETURN_IF_ERROR(visit(damage()));
+    if (!next) return Status::Ok();
+    at = *next;
+  }
+}
+
+// No checksum covers a record's type.
+Status DamagedLog::Note(const StatusOr<wal::Record>& record) {
+  RETURN_IF_ERROR(record.status());
+  if (record->type == wal::RecordType::kEntry) {
+    ASSIGN_OR_RETURN(const raft::Entry entry, raft::DecodeEntry(record->data));
+    if (entry.index <= committed_)
+      return DataLossError("the log repeats a committed entry");
+    NoteEntry(entry);
+  } else if (record->type == wal::RecordType::kState) {
+    ASSIGN_OR_RETURN(const auto state, raft::DecodeHardState(record->data));
+    committed_ = state.commit;
+    if (received_.index != LogIndex() && committed_ >= received_.index &&
+        !Has(received_.index, received_.term)) {
+      // The leader's snapshot has replaced the entries up to it.
+      std::erase_if(spans_, [&](const Span& span) {
+        return span.term < received_.term && span.last >= received_.index;
+      });
+      last_ = std::max(last_, std::exchange(received_, {}).index);
+    }
+  } else if (record->type == wal::RecordType::kSnapshot) {
+    ASSIGN_OR_RETURN(received_, wal::DecodeSnapshot(record->data));
+    // A restore writes one entry for each member, and then a snapshot.
+    restored_ |= received_.index != LogIndex() && !has_requests_;
+  } else if (record->type == wal::RecordType::kMetadata) {
+    if (metadata_.empty()) metadata_ = record->data;
+  } else if (!record->data.empty()) {
+    return DataLossError("the log has a record of an unknown type");
+  }
+  return Status::Ok();
+}
+
+void DamagedLog::NoteEntry(const raft::Entry& entry) {
+  DropFrom(entry.index);
+  if (spans_.empty() || spans_.back().last + 1 != entry.index ||
+      spans_.back().term != entry.term) {
+    spans_.push_back({entry.index, entry.index, entry.term});
+  }
+  last_ = spans_.back().last = entry.index;
+  has_requests_ |= entry.type == raft::EntryType::kNormal;
+  ends_in_damage_ = false;
+}
+
+void DamagedLog::DropFrom(LogIndex index) {
+  while (!spans_.empty() && spans_.back().first >= index) spans_.pop_back();
+  if (spans_.empty()) return;
+  spans_.back().last = std::min(spans_.back().last, index - 1);
+}
+
+bool DamagedLog::Has(LogIndex index, Term term) const {
+  const auto span = std::ranges::lower_bound(spans_, index, {}, &Span::last);
+  return span != spans_.end() && span->first <= index && span->term == term;
+}
+
+bool DamagedLog::MayEndEarly(LogIndex applied) const {
+  const LogIndex read = spans_.empty() ? LogIndex() : spans_.back().last;
+  return ends_in_damage_ || (last_ < applied && !unsynced_) ||
+         std::max(last_, committed_) > std::max(read, applied);
+}
+
+bool DamagedLog::Continues(LogIndex applied) const {
+  // Damage may hide the snapshot record of a restore.
+  if (applied == LogIndex() && (restored_ || !faults_.empty())) return false;
+  for (const Span& span : spans_) {
+    if (span.first <= applied + 1) applied = std::max(applied, span.last);
+  }
+  return applied == last_ && !MayEndEarly(applied);
+}
+
+Status DamagedLog::ForEach(
+    LogIndex after, const char* step,
+    const std::function<Status(const raft::Entry&)>& visit) const {
+  constexpr uint64_t kEntriesPerProgress = 1024;
+  const LogIndex begin = after;
+  for (size_t i = 0; i < segments_.size() && after < last_; ++i) {
+    if (i + 1 < segments_.size() &&
+        segments_[i + 1].name.first_index <= after + 1)
+      continue;
+    RETURN_IF_ERROR(Scan(i, [&](const StatusOr<wal::Record>& record) -> Status {
+      if (!record.ok() || record->type != wal::RecordType::kEntry)
+        return Status::Ok();
+      const StatusOr<raft::Entry> entry = raft::DecodeEntry(record->data);
+      if (!entry.ok() || entry->index <= after ||
+          !Has(entry->index, entry->term))
+        return Status::Ok();
+      if ((after - begin) % kEntriesPerProgress == 0) {
+        RETURN_IF_ERROR(
+            ShowProgress(*options_, {step, after - begin, last_ - begin}));
+      }
+      after = entry->index;
+      return visit(*entry);
+    }));
+  }
+  return Status::Ok();
+}
+
+}  // namespace strata::server::repair

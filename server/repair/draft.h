@@ -1,0 +1,51 @@
+#ifndef STRATA_SERVER_REPAIR_DRAFT_H_
+#define STRATA_SERVER_REPAIR_DRAFT_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/env.h"
+#include "engine/backend.h"
+
+namespace strata::server::repair {
+
+// The new database while it is written, in batches of bounded size and without
+// syncs. Used by one thread.
+class Draft {
+ public:
+  // Returns false to end the scan.
+  using Visit = std::function<StatusOr<bool>(std::string_view key,
+                                             std::string_view value)>;
+
+  Draft(Env* env, std::string path, Compression compression)
+      : env_(env), path_(std::move(path)), compression_(compression) {}
+
+  // Creates the file if it is missing. Required first, and after Release.
+  Status Open();
+  StatusOr<std::unique_ptr<engine::Backend>> Release();
+
+  Status Put(engine::Table table, std::string_view key, std::string_view value);
+  // For a bounded number of other changes.
+  engine::Batch* batch() { return &batch_; }
+  // Writes the changes so far, and returns a view that has them.
+  StatusOr<std::shared_ptr<const engine::View>> Commit();
+
+  // Whether the key table had this row at the last commit.
+  StatusOr<bool> HasRow(std::string_view key);
+  // Commits, and visits the rows from `from` on. `visit` may make changes.
+  Status Scan(engine::Table table, std::string_view from, const Visit& visit);
+
+ private:
+  Env* const env_;
+  const std::string path_;
+  const Compression compression_;
+  std::unique_ptr<engine::Backend> backend_;
+  engine::Batch batch_;
+  size_t batch_bytes_ = 0;
+};
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_DRAFT_H_

@@ -1,0 +1,89 @@
+#include "server/repair/findings.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+
+namespace strata::server::repair {
+
+Status ShowProgress(const RepairOptions& options, const RepairProgress& now) {
+  if (options.progress == nullptr || options.progress(now)) return Status::Ok();
+  return Status(Code::kCanceled, "the repair was canceled");
+}
+
+void NoteFault(const Status& fault, std::vector<std::string>* faults) {
+  constexpr size_t kFaultsListed = 100;
+  if (faults->size() < kFaultsListed &&
+      std::ranges::count(*faults, fault.message()) == 0) {
+    faults->push_back(fault.message());
+  }
+}
+
+bool Findings::lost_auth_rows() const {
+  return LostRowsOf(Table::kAuth) || LostRowsOf(Table::kAuthUsers) ||
+         LostRowsOf(Table::kAuthRoles);
+}
+
+bool Findings::lost_history() const {
+  return !report_.lost_revisions.empty() ||
+         !report_.uncertain_revisions.empty();
+}
+
+void Findings::DoubtRevisions(Revision first, Revision last) {
+  AddRange({first, last}, &report_.uncertain_revisions);
+  doubted_up_to_ = std::max(doubted_up_to_, last);
+}
+
+void Findings::DoubtAfter(Revision revision) {
+  AddRange({revision + 1, revision + 1}, &report_.uncertain_revisions);
+  doubted_up_to_ = std::max(doubted_up_to_, revision);
+}
+
+void Findings::LoseValueAt(Revision revision) {
+  AddRange({revision, revision}, &report_.lost_revisions);
+}
+
+void Findings::AddRange(RepairReport::Revisions range,
+                        std::vector<RepairReport::Revisions>* ranges) const {
+  if (ranges->empty() ||
+      (range.first > ranges->back().last + 1 && ranges->size() < max_listed_)) {
+    return ranges->push_back(range);
+  }
+  ranges->back() = {std::min(ranges->back().first, range.first),
+                    std::max(ranges->back().last, range.last)};
+}
+
+void Findings::LoseKey(std::string_view key, Revision revision) {
+  if (++report_.lost_key_count > max_listed_) return;
+  report_.lost_keys.push_back({std::string(key), revision});
+}
+
+void Findings::DoubtKey(std::string_view key, Revision revision) {
+  if (++report_.uncertain_key_count > max_listed_) return;
+  report_.uncertain_keys.push_back({std::string(key), revision});
+}
+
+void Findings::LoseUnknownBucket(const std::string& name) {
+  report_.incomplete_tables.push_back(Printable(name));
+  Warn("this release does not know the bucket " + Printable(name) +
+       ", and has left it out");
+}
+
+void Findings::Warn(std::string warning) {
+  if (std::ranges::count(report_.warnings, warning) > 0) return;
+  report_.warnings.push_back(std::move(warning));
+}
+
+RepairReport Findings::Report() const {
+  RepairReport report = report_;
+  for (int i = 0; i < kTableCount; ++i) {
+    if (!tables_[i]) continue;
+    report.incomplete_tables.emplace_back(TableName(static_cast<Table>(i)));
+  }
+  report.complete = !lost_history() && report.uncertain_key_count == 0 &&
+                    report.incomplete_tables.empty();
+  return report;
+}
+
+}  // namespace strata::server::repair

@@ -1,0 +1,280 @@
+#include "server/repair/repair.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "engine/backends/backend_dir.h"
+#include "engine/btree/zstd/catalog.h"
+#include "server/directory/data_dir.h"
+#include "server/directory/restore.h"
+#include "server/layout.h"
+#include "server/repair/identity.h"
+#include "server/repair/key_table.h"
+#include "server/repair/replay.h"
+#include "server/repair/tables.h"
+
+namespace strata::server::repair {
+namespace {
+
+using Origin = FileState::Origin;
+
+// Each costs a walk through the file.
+constexpr size_t kStatesTried = 4;
+constexpr int64_t kSkippedRevisions = 1'000'000'000;
+
+Status RejoinInstead(const std::string& advice) {
+  return FailedPreconditionError(
+      advice +
+      ". That loses nothing. Only if they are lost too, repeat the repair with "
+      "--quorum-lost "
+      "(quorum_lost in the library), which creates a new cluster of one");
+}
+
+class Repair {
+ public:
+  Repair(const NodeOptions& damaged, const RepairOptions* options)
+      : options_(*options),
+        env_(options->env),
+        damaged_(damaged.data_dir),
+        paths_(damaged) {}
+
+  StatusOr<RepairReport> Run(const std::string& directory) {
+    RETURN_IF_ERROR(CheckPaths(directory));
+    ASSIGN_OR_RETURN(file_, DamagedFile::Open(paths_.database, &options_));
+    ASSIGN_OR_RETURN(log_, DamagedLog::Open(paths_.wal, &options_));
+    RETURN_IF_ERROR(FindStates());
+    ASSIGN_OR_RETURN(identity_, Identity::Read(env_, paths_.snap, *file_,
+                                               states_[0], *log_));
+    if (identity_.has_other_voters && !options_.quorum_lost) {
+      return RejoinInstead(damaged_ +
+                           " belongs to a member of a cluster. While the other "
+                           "members have a quorum, let it rejoin them: "
+                           "start it with --auto-rejoin, or remove it, add it "
+                           "again and start it with an empty directory");
+    }
+    RestoreOptions member = NewMember(directory);
+    ASSIGN_OR_RETURN(staging_, BeginRestore(env_, member));
+    ASSIGN_OR_RETURN(RepairReport report, BuildBest());
+    RETURN_IF_ERROR(ShowProgress(options_, {"finishing"}));
+    member.snapshot = staging_->scratch().Path("db");
+    if (options_.skip_revisions) {
+      report.revision = member.new_revision =
+          std::min(report.revision, Revision(INT64_MAX - kSkippedRevisions)) +
+          kSkippedRevisions;
+    }
+    ASSIGN_OR_RETURN(const RestoredMember made,
+                     StageSnapshot(env_, member, *staging_, Logger::Null()));
+    RETURN_IF_ERROR(staging_->Install());
+    for (const std::string& alarm : made.cleared_alarms)
+      report.warnings.push_back("cleared the alarm " + alarm);
+    for (const auto* faults :
+         {&std::as_const(states_[0].faults), &log_->faults()}) {
+      for (const std::string& fault : *faults)
+        NoteFault(DataLossError(fault), &faults_);
+    }
+    report.faults = std::move(faults_);
+    return report;
+  }
+
+ private:
+  Status CheckPaths(const std::string& directory) const {
+    if (damaged_.empty() || directory.empty() ||
+        (damaged_ + directory).find('\0') != std::string::npos) {
+      return InvalidArgumentError(
+          "a directory's name is empty or has a NUL character");
+    }
+    if ((directory + "/")
+            .starts_with(layout::WithoutLastSlashes(damaged_) + "/")) {
+      return InvalidArgumentError("a repair does not change " + damaged_ +
+                                  "; name a new directory outside it");
+    }
+    RETURN_IF_ERROR(
+        env_->List(paths_.member)
+            .status()
+            .WithContext(damaged_ + " is not a readable data directory"));
+    if (!options_.wal_dir.empty())
+      RETURN_IF_ERROR(env_->List(paths_.wal).status());
+    if (env_->Exists(engine::BackendPath(paths_.snap, BackendKind::kLevelDb))) {
+      return FailedPreconditionError(
+          damaged_ +
+          " uses the LevelDB backend; run `stratautl db convert --to btree` on "
+          "a copy, and repair that");
+    }
+    if (!env_->Exists(paths_.database) && !Wal::Exists(env_, paths_.wal)) {
+      return NotFoundError(damaged_ + " has neither a database nor a log");
+    }
+    if (env_->Exists(paths_.shared) && !options_.quorum_lost) {
+      return RejoinInstead(damaged_ +
+                           " is only a copy of a replication log's tables. "
+                           "Start the instance with an empty directory");
+    }
+    if (CheckRestoreOptions(env_, NewMember(directory)).status().reason() ==
+        Reason::kDirectoryNotEmpty) {
+      return Status(Code::kAlreadyExists,
+                    directory + " is not an empty directory; name a new one",
+                    Reason::kDirectoryNotEmpty);
+    }
+    return Status::Ok();
+  }
+
+  RestoreOptions NewMember(const std::string& directory) const {
+    const snapshot::MemberRecord& self = identity_.self;
+    RestoreOptions member = {.name = self.name,
+                             .data_dir = directory,
+                             .initial_advertise_peer_urls = self.peer_urls,
+                             .move_snapshot = true};
+    for (const std::string& url : self.peer_urls) {
+      if (!member.initial_cluster.empty()) member.initial_cluster += ",";
+      member.initial_cluster += self.name + "=" + url;
+    }
+    return member;
+  }
+
+  // Keeps the best few. A root that is ahead of the log may be from before a
+  // restore.
+  Status AddState(const btree::PageRef& root, Origin origin) {
+    StatusOr<FileState> state =
+        FileState::Read(*file_, root, origin, found_.last_bucket);
+    if (!state.ok()) {
+      if (origin != Origin::kSearch) NoteFault(state.status(), &faults_);
+      return IsDamage(state.status()) ? Status::Ok() : state.status();
+    }
+    states_.push_back(*std::move(state));
+    std::ranges::stable_sort(
+        states_, std::greater(), [this](const FileState& one) {
+          return std::tuple(one.newest(), !log_->MayEndEarly(one.applied),
+                            one.applied, one.buckets.size());
+        });
+    if (states_.size() > kStatesTried) states_.pop_back();
+    return Status::Ok();
+  }
+
+  // Leaves at least one, and checks the first.
+  Status FindStates() {
+    const btree::MetaPair& metas = file_->metas();
+    std::vector<btree::PageId> named;
+    for (int slot = 0; slot < 2; ++slot) {
+      if (!metas.faults[slot].empty()) {
+        faults_.push_back(paths_.database + ": meta " + std::to_string(slot) +
+                          ": " + metas.faults[slot]);
+        continue;
+      }
+      const bool newest =
+          slot == metas.Newest() && metas.faults[1 - slot].empty();
+      const auto root = btree::RootOf(
+          metas.metas[slot], metas.marks[slot].value_or(btree::Mark()));
+      if (file_->Read(root).ok()) named.push_back(root.id);
+      RETURN_IF_ERROR(
+          AddState(root, newest ? Origin::kNewestMeta : Origin::kOtherMeta));
+    }
+    if (!states_.empty() && states_[0].newest()) {
+      RETURN_IF_ERROR(states_[0].Check(*file_));
+      if (states_[0].whole() && log_->Continues(states_[0].applied))
+        return Status::Ok();
+    }
+    ASSIGN_OR_RETURN(found_, FoundPages::Search(*file_, options_));
+    for (const btree::PageId root : found_.roots) {
+      if (std::ranges::count(named, root) == 0)
+        RETURN_IF_ERROR(AddState({root}, Origin::kSearch));
+    }
+    if (states_.empty()) states_.push_back(FileState::Unknown());
+    return states_[0].newest() ? Status::Ok() : states_[0].Check(*file_);
+  }
+
+  // Any whole state that the log continues gives the exact store, even the
+  // empty one. Otherwise the newest state is completed as far as possible.
+  StatusOr<RepairReport> BuildBest() {
+    states_.emplace_back();
+    const FileState& best = states_[0];
+    for (FileState& state : states_) {
+      const bool trusted =
+          state.has_links || state.origin != Origin::kSearch || &state == &best;
+      if (!trusted || !log_->Continues(state.applied) ||
+          log_->last() < best.applied)
+        continue;
+      if (&state != &best) RETURN_IF_ERROR(state.Check(*file_));
+      if (!state.whole()) continue;
+      ASSIGN_OR_RETURN(RepairReport report,
+                       Build(state, /*is_outdated=*/false));
+      // The log has no entry for revisions that were skipped.
+      if (state.newest() ||
+          report.revision >= std::max(found_.newest, best.compacted))
+        return report;
+    }
+    // A log that begins later shows that the metas are older than the file.
+    const bool is_current = best.newest() ? log_->first() <= best.applied + 1
+                                          : best.applied == log_->last() &&
+                                                log_->Continues(best.applied) &&
+                                                best.has_links;
+    return Build(best, !is_current);
+  }
+
+  StatusOr<RepairReport> Build(const FileState& state, bool is_outdated) {
+    const ScratchDir& scratch = staging_->scratch();
+    RETURN_IF_ERROR(env_->RemoveAll(scratch.Path("db")));
+    const bool compressed = !found_.dictionary_leaves.empty() ||
+                            states_[0].buckets.contains(btree::kUsageBucket);
+    Attempt attempt = {
+        .options = options_,
+        .file = *file_,
+        .found = found_,
+        .log = *log_,
+        .index_directory = paths_.index,
+        .state = state,
+        .is_outdated = is_outdated,
+        .draft = Draft(env_, scratch.Path("db"),
+                       compressed ? Compression::kZstd : Compression::kNone),
+        .findings = Findings(options_.max_listed)};
+    if (!file_->has_checksums()) {
+      attempt.findings.Warn(
+          "pages that etcd wrote have no checksum, so damage inside their "
+          "values cannot be found");
+    }
+    RETURN_IF_ERROR(ShowProgress(options_, {"copying"}));
+    RETURN_IF_ERROR(attempt.draft.Open());
+    RETURN_IF_ERROR(CopyTables(&attempt));
+    ASSIGN_OR_RETURN(const CopiedKeys keys, CopyKeys(&attempt));
+    RETURN_IF_ERROR(ReconcileTables(keys.last, &attempt));
+    ASSIGN_OR_RETURN(
+        const Replayed replayed,
+        ReplayLog(keys, identity_.level, scratch.Path("index"), &attempt));
+    RETURN_IF_ERROR(DeleteLostValues(keys, &attempt));
+    RETURN_IF_ERROR(ReconcileTables(replayed.revision, &attempt));
+    RETURN_IF_ERROR(
+        SettleAuth(identity_.has_logins || found_.has_accounts, &attempt));
+    RETURN_IF_ERROR(attempt.draft.Release().status());
+    RepairReport report = attempt.findings.Report();
+    report.revision = replayed.revision;
+    report.keys = replayed.keys;
+    return report;
+  }
+
+  const RepairOptions& options_;
+  Env* const env_;
+  const std::string damaged_;
+  const DataPaths paths_;
+  std::unique_ptr<DamagedFile> file_;
+  std::optional<DamagedLog> log_;
+  FoundPages found_;
+  std::vector<FileState> states_;  // the newest first
+  Identity identity_;
+  std::vector<std::string> faults_;
+  std::unique_ptr<Staging> staging_;
+};
+
+}  // namespace
+
+StatusOr<RepairReport> RepairDirectory(const std::string& damaged,
+                                       const std::string& directory,
+                                       const RepairOptions& options) {
+  NodeOptions node;
+  node.data_dir = damaged;
+  node.wal_dir = options.wal_dir;
+  return Repair(node, &options).Run(directory);
+}
+
+}  // namespace strata::server::repair

@@ -1,0 +1,82 @@
+#include "server/repair/row_decoder.h"
+
+#include <map>
+#include <utility>
+
+#include "engine/btree/zstd/catalog.h"
+
+namespace strata::server::repair {
+namespace {
+
+using DictionaryBytes = std::map<btree::DictionaryId, std::string>;
+
+// The wrong dictionary would give wrong values without an error, so an ID that
+// has two different ones gets none.
+void AddDictionary(const btree::Item& row, DictionaryBytes* all) {
+  const auto stored = btree::StoredDictionary::Parse(row.key, row.value);
+  if (!stored) return;
+  std::string& bytes =
+      all->try_emplace(stored->id, stored->bytes).first->second;
+  if (bytes != stored->bytes) bytes.clear();
+}
+
+bool IsPlausible(const Row& row) {
+  constexpr Revision kHighest(INT64_MAX - 2);
+  // etcdutl's --bump-revision leaves a row without any field.
+  return row.id.main > Revision() && row.id.main < kHighest &&
+         (row.tombstone || row.bytes.empty() ||
+          row.kv.mod_revision == row.id.main);
+}
+
+}  // namespace
+
+Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
+                        const FoundPages& found) {
+  DictionaryBytes own;
+  const auto add = [&own](const btree::Item& row) {
+    AddDictionary(row, &own);
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(
+      file.Walk(state.BucketOf(btree::kDictionaryBucket), "checking", add)
+          .status());
+  DictionaryBytes others;
+  for (const btree::PageId id : found.dictionary_leaves) {
+    const StatusOr<btree::Page> leaf = file.Read({id});
+    for (int i = 0; leaf.ok() && i < leaf->count(); ++i)
+      AddDictionary(ItemAt(*leaf, i), &others);
+  }
+  own.merge(others);
+  btree::RowDecompressor::Dictionaries loaded;
+  for (const auto& [id, bytes] : own) {
+    auto dictionary = btree::RowDecompressor::LoadDictionary(bytes);
+    if (bytes.empty() || IsDamage(dictionary.status())) continue;
+    ASSIGN_OR_RETURN(loaded[id], std::move(dictionary));
+  }
+  decompressor_.emplace(std::move(loaded));
+  return Status::Ok();
+}
+
+StatusOr<bool> RowDecoder::ForEachRow(
+    const btree::Item& element,
+    const std::function<Status(const Row&)>& visit) {
+  bool all = true;
+  btree::ElementRows rows(element.key, element.value);
+  for (; rows.Valid(); rows.Next()) {
+    const auto plain = decompressor_->Decompress(rows.row(), &buffer_);
+    if (!plain.ok() && !IsDamage(plain.status())) return plain.status();
+    const StatusOr<KeyValue> kv =
+        plain.ok() ? DecodeKeyValue(*plain) : plain.status();
+    Row row;
+    if (kv.ok()) row = {.bytes = *plain, .kv = *kv};
+    if (kv.ok() && ParseRevisionKey(rows.key(), &row.id, &row.tombstone) &&
+        IsPlausible(row)) {
+      RETURN_IF_ERROR(visit(row));
+    } else {
+      all = false;
+    }
+  }
+  return all && rows.status().ok();
+}
+
+}  // namespace strata::server::repair

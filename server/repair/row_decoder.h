@@ -1,0 +1,41 @@
+#ifndef STRATA_SERVER_REPAIR_ROW_DECODER_H_
+#define STRATA_SERVER_REPAIR_ROW_DECODER_H_
+
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "engine/btree/zstd/codec.h"
+#include "engine/key_value.h"
+#include "server/repair/file_state.h"
+#include "server/repair/page_search.h"
+
+namespace strata::server::repair {
+
+// A valid row of the key table. Borrows its bytes.
+struct Row {
+  engine::ChangeId id = {};
+  bool tombstone = false;
+  std::string_view bytes = {};
+  KeyValue kv = {};
+};
+
+// Decodes the key table's elements, with each dictionary of which one copy is
+// intact. Used by one thread.
+class RowDecoder {
+ public:
+  Status Load(const DamagedFile& file, const FileState& state,
+              const FoundPages& found);
+
+  // Visits the rows that can be decoded, and returns whether all can.
+  StatusOr<bool> ForEachRow(const btree::Item& element,
+                            const std::function<Status(const Row&)>& visit);
+
+ private:
+  std::optional<btree::RowDecompressor> decompressor_;
+  std::string buffer_;
+};
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_ROW_DECODER_H_

@@ -1,0 +1,164 @@
+#include "server/repair/tables.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "engine/btree/zstd/catalog.h"
+#include "engine/index/time_table.h"
+#include "engine/meta.h"
+#include "engine/store/deadline_rows.h"
+
+namespace strata::server::repair {
+namespace {
+
+// Of several versions of a row, the longest is kept: blocks grow until a
+// compaction makes a part of them unnecessary.
+Status CopyFoundRows(Table table, Attempt* attempt) {
+  const auto leaves = attempt->found.leaves.find(table);
+  if (leaves == attempt->found.leaves.end()) return Status::Ok();
+  std::vector<std::pair<std::string_view, std::string_view>> rows;
+  for (const btree::PageId id : leaves->second) {
+    const StatusOr<btree::Page> leaf = attempt->file.Read({id});
+    for (int i = 0; leaf.ok() && i < leaf->count(); ++i) {
+      const btree::Item row = ItemAt(*leaf, i);
+      const bool wanted = IsInGap(attempt->state.GapsOf(table), row.key) ||
+                          (attempt->is_outdated && table != Table::kLease);
+      if (wanted && RecognizeRow(row) == table)
+        rows.emplace_back(row.key, row.value);
+    }
+  }
+  std::ranges::sort(rows, {}, [](const auto& row) {
+    return std::pair(row.first, row.second.size());
+  });
+  for (const auto& [key, value] : rows)
+    RETURN_IF_ERROR(attempt->draft.Put(table, key, value));
+  return Status::Ok();
+}
+
+Status CopyTable(Table table, Attempt* attempt) {
+  const FileState& state = attempt->state;
+  // A side table changes with the key table, so an outdated one lacks rows even
+  // if the log has all requests for the others.
+  const bool outdated =
+      attempt->is_outdated &&
+      (IsSideTable(table) || !attempt->log.Continues(state.applied));
+  const auto copy = [&](const btree::Item& row) {
+    return row.flags == 0 ? attempt->draft.Put(table, row.key, row.value)
+                          : Status::Ok();
+  };
+  ASSIGN_OR_RETURN(
+      const auto walked,
+      attempt->file.Walk(state.BucketOf(TableName(table)), "copying", copy));
+  if (!outdated && walked.gaps.empty() && state.GapsOf(table).empty())
+    return Status::Ok();
+  attempt->findings.LoseRowsOf(table);
+  return CopyFoundRows(table, attempt);
+}
+
+// Derives the queue and the summary from the blocks. A deadline after `last`
+// would expire the put that gets that revision next.
+Status RebuildDeadlines(Revision last, Draft* draft) {
+  engine::DeadlineSummary summary = {.revision = last};
+  const auto rebuild = [&](std::string_view key,
+                           std::string_view value) -> StatusOr<bool> {
+    draft->batch()->Erase(Table::kDeadlines, key);
+    ChangeId name;
+    auto block = engine::DecodeDeadlineBlock(value);
+    if (!engine::ParseDeadlineBlockKey(key, &name) || !block.ok()) return true;
+    std::erase_if(*block,
+                  [last](const auto& one) { return one.put.main > last; });
+    if (block->empty()) return true;
+    if (name.main > last) name = block->back().put;
+    summary.count += block->size();
+    const auto first = std::ranges::min(*block, {}, &engine::PutDeadline::time);
+    draft->batch()->Put(Table::kDeadlines,
+                        engine::DeadlineQueueKey({first.time, name}), "");
+    RETURN_IF_ERROR(draft->Put(Table::kDeadlines,
+                               engine::DeadlineBlockKey(name),
+                               engine::EncodeDeadlineBlock(*block)));
+    return true;
+  };
+  RETURN_IF_ERROR(draft->Scan(Table::kDeadlines, "", rebuild));
+  if (summary.count == 0) return Status::Ok();
+  return draft->Put(Table::kDeadlines, engine::DeadlineSummary::kKey,
+                    summary.Encode());
+}
+
+}  // namespace
+
+Status CopyTables(Attempt* attempt) {
+  for (int i = 0; i < kTableCount; ++i) {
+    const auto table = static_cast<Table>(i);
+    if (table != Table::kKey) RETURN_IF_ERROR(CopyTable(table, attempt));
+  }
+  for (const auto& [name, bucket] : attempt->state.buckets) {
+    if (!TableNamed(name) && !btree::IsCatalogBucket(name))
+      attempt->findings.LoseUnknownBucket(name);
+  }
+  return Status::Ok();
+}
+
+Status ReconcileTables(Revision last, Attempt* attempt) {
+  Draft& draft = attempt->draft;
+  Findings& findings = attempt->findings;
+  for (const std::string_view derived :
+       {engine::meta::kIndexFile, engine::meta::kRowCounts,
+        engine::meta::kCompactionProgress}) {
+    draft.batch()->Erase(Table::kMeta, derived);
+  }
+  if (attempt->state.whole() && !attempt->is_outdated &&
+      !findings.lost_history())
+    return Status::Ok();
+  // The compaction runs again, for the obsolete rows from free pages.
+  draft.batch()->Erase(Table::kMeta, engine::meta::kFinishedCompact);
+  RETURN_IF_ERROR(RebuildDeadlines(last, &draft));
+  ASSIGN_OR_RETURN(const auto view, draft.Commit());
+  RETURN_IF_ERROR(engine::ResealTimes(*view, last, draft.batch()));
+
+  if (findings.LostRowsOf(Table::kTimes))
+    findings.Warn("some revisions may have lost their time and user");
+  if (findings.LostRowsOf(Table::kDeadlines))
+    findings.Warn("keys with a TTL may have lost it, and then do not expire");
+  if (findings.LostRowsOf(Table::kLease))
+    findings.Warn(
+        "leases may be lost; their keys are listed as uncertain, and do not "
+        "expire");
+  if (findings.LostRowsOf(Table::kLimits))
+    findings.Warn("limits of prefixes may be lost or outdated");
+  return Status::Ok();
+}
+
+Status SettleAuth(bool was_used, Attempt* attempt) {
+  constexpr std::string_view kEnabledRow = "authEnabled";
+  Findings& findings = attempt->findings;
+  if (attempt->options.disable_auth) {
+    findings.Warn(
+        "authentication is off, as requested: every client may read and write");
+    return attempt->draft.Put(Table::kAuth, kEnabledRow, std::string(1, '\0'));
+  }
+  if (!findings.lost_auth_rows()) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto view, attempt->draft.Commit());
+  ASSIGN_OR_RETURN(const auto enabled, view->Get(Table::kAuth, kEnabledRow));
+  ASSIGN_OR_RETURN(const auto root, view->Get(Table::kAuthUsers, "root"));
+  if (enabled != "\1" &&
+      !(findings.LostRowsOf(Table::kAuth) && (was_used || root))) {
+    findings.Warn(
+        "users and roles may be lost, if there were any. Nothing shows that "
+        "authentication was on, so it is off: every client may read and write");
+    return Status::Ok();
+  }
+  if (!root) {
+    return FailedPreconditionError(
+        "authentication may have been on, and the user root is lost; repeat "
+        "the repair with --disable-auth "
+        "(disable_auth in the library), and create the users again before "
+        "clients can connect");
+  }
+  findings.Warn(
+      "users, roles and passwords may be lost or outdated. Authentication is "
+      "on; review them as root");
+  return attempt->draft.Put(Table::kAuth, kEnabledRow, "\1");
+}
+
+}  // namespace strata::server::repair

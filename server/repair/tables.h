@@ -1,0 +1,23 @@
+#ifndef STRATA_SERVER_REPAIR_TABLES_H_
+#define STRATA_SERVER_REPAIR_TABLES_H_
+
+#include "server/repair/attempt.h"
+
+// The repair of all tables but the key table.
+namespace strata::server::repair {
+
+// Copies their intact rows, and notes which of them have lost some.
+Status CopyTables(Attempt* attempt);
+
+// Makes the tables agree with each other and with a key table that ends at
+// `last`, whatever Attempt::findings has lost. Runs before the log is replayed,
+// and again when the findings are final.
+Status ReconcileTables(Revision last, Attempt* attempt);
+
+// Decides whether the new store has authentication on. `was_used`: the damaged
+// store shows signs of it outside the tables that were copied.
+Status SettleAuth(bool was_used, Attempt* attempt);
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_TABLES_H_
