@@ -111,6 +111,13 @@ Status Status::WithHint(std::string hint) const {
 constexpr std::string_view kEtcdPrefix = "etcdserver: ";
 
 Status Status::AsEmbedded() const {
+  if (IsDamage(*this) && hint().empty()) {
+    return WithHint(
+               "to recover all that is intact, close the store and run "
+               "`stratautl db repair --data-dir DIR --to NEW`, or call "
+               "RepairStore (C++), strata_repair (C) or strata.repair (Python)")
+        .AsEmbedded();
+  }
   if (message().find(kEtcdPrefix) == std::string::npos) return *this;
   Status marked(code_, "", reason_);
   marked.message_.reset(new Text{message(), hint(), /*embedded=*/true});

@@ -7,37 +7,6 @@
 namespace strata::utl {
 namespace {
 
-std::string Decimal(LogIndex index) { return std::to_string(index.value()); }
-std::string Decimal(Revision revision) {
-  return std::to_string(revision.value());
-}
-
-std::string StateText(int slot, const StateFacts& state) {
-  return "meta " + std::to_string(slot) + " points to transaction " +
-         std::to_string(state.transaction) + ", an intact tree at revision " +
-         Decimal(state.revision) + ", with the log applied up to entry " +
-         Decimal(state.applied);
-}
-
-// Advises copying an intact state out of a damaged file.
-void AdviseState(const Facts& facts, int slot, std::vector<Advice>* all) {
-  const StateFacts& state = facts.db.states[slot];
-  if (facts.db.whole() || !state.whole() || slot != facts.db.newest) return;
-  Advice advice;
-  advice.action = "stratautl db copy --out NEW " + facts.db.path +
-                  ", then replace the file with NEW";
-  advice.why = StateText(slot, state);
-  if (facts.log.GoesOnFrom(state.applied)) {
-    advice.why += "; the log has all later changes, up to entry " +
-                  Decimal(facts.log.last_index);
-    advice.loses = "nothing";
-    all->insert(all->begin(), std::move(advice));
-    return;
-  }
-  advice.loses = "any changes after that revision";
-  all->push_back(std::move(advice));
-}
-
 // The damage is in files that a start does not need.
 void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
   if (facts.rebuilds_log) {
@@ -56,24 +25,6 @@ void AdviseStart(const Facts& facts, std::vector<Advice>* all) {
       {.action = (files.empty() ? "" : files + ", then ") + "start the member",
        .why = "a trial start succeeded without the damaged data",
        .loses = "nothing"});
-}
-
-// A log that still has its first entry can rebuild the db file.
-void AdviseReplay(const Facts& facts, std::vector<Advice>* all) {
-  if ((facts.db.whole() && facts.start_fault.empty()) || !facts.log.whole() ||
-      facts.log.first_index != LogIndex(1) || facts.log.restored ||
-      facts.db.is_leveldb) {
-    return;
-  }
-  std::string files = facts.db.path;
-  for (const auto* list : {&facts.snap_files, &facts.bad_snap_files}) {
-    for (const std::string& file : *list) files += ", " + file;
-  }
-  all->push_back({.action = "move away " + files + ", then start the member",
-                  .why = "the log has every entry from the first to " +
-                         Decimal(facts.log.last_index) +
-                         ", so the member rebuilds the db file at startup",
-                  .loses = "nothing"});
 }
 
 void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
@@ -111,28 +62,7 @@ void AdviseOtherMembers(const Facts& facts, std::vector<Advice>* all) {
   all->push_back(std::move(advice));
 }
 
-// The db file is intact, but the member cannot start with the other files.
-void AdviseDbAlone(const Facts& facts, std::vector<Advice>* all) {
-  if (!facts.db.whole() || facts.starts ||
-      (facts.log.whole() && facts.start_fault.empty())) {
-    return;
-  }
-  const StateFacts& state = facts.db.states[facts.db.newest];
-  all->push_back(
-      {.action = std::string(facts.others.empty()
-                                 ? ""
-                                 : "only if the other members are lost too, "
-                                   "because it creates a new cluster: ") +
-                 "cp " + facts.db.path +
-                 " COPY, then etcdctl snapshot restore COPY "
-                 "--skip-hash-check --data-dir NEW",
-       .why = "the db file is intact at revision " + Decimal(state.revision) +
-              ", with the log applied up to entry " + Decimal(state.applied),
-       .loses =
-           "the changes in the log after entry " + Decimal(state.applied)});
-}
-
-// A LevelDB cannot be restored from until it is a db file.
+// A LevelDB cannot be repaired until it is a db file.
 void AdviseConvert(const Facts& facts, std::vector<Advice>* all) {
   if (!facts.db.is_leveldb) return;
   all->push_back(
@@ -160,16 +90,32 @@ void AdviseBackups(const Facts& facts, std::vector<Advice>* all) {
        .loses = "all changes after revision " + std::to_string(best.revision)});
 }
 
-// The last resort: dump the records that are still readable.
-void AdviseDump(const Facts& facts, std::vector<Advice>* all) {
-  if (facts.db.whole() || facts.db.newest < 0) return;
-  const StateFacts& state = facts.db.states[facts.db.newest];
-  if (state.faults == 0) return;
+void AdviseRepair(const Facts& facts, std::vector<Advice>* all) {
+  if (facts.starts || facts.db.is_leveldb ||
+      (!facts.db.exists && !facts.log.exists))
+    return;
+  std::string action = "stratautl db repair --data-dir " +
+                       (facts.has_data_dir ? facts.data_dir : "DIR") +
+                       " --to NEW";
+  if (!facts.wal_dir.empty()) action += " --wal-dir " + facts.wal_dir;
+  if (!facts.has_data_dir) {
+    action = "unless it is there, copy the file to DIR/member/snap/db; then " +
+             action;
+  } else if (!facts.others.empty()) {
+    action =
+        "only if the other members are lost too, because it creates a new "
+        "cluster: " +
+        action + " --quorum-lost";
+  }
   all->push_back(
-      {.action = "stratautl db dump -w json " + facts.db.path +
-                 ", and write the recovered records to a new store",
-       .why = std::to_string(state.records) + " records can still be read",
-       .loses = "the records on damaged pages, and all history"});
+      {.action = action,
+       .why = "it writes a working store from the intact pages, the index "
+              "files and the log",
+       .loses =
+           facts.db.whole() && facts.log.GoesOnFrom(
+                                   facts.db.states[facts.db.newest].applied)
+               ? "nothing"
+               : "only what none of those has, and its report names that"});
 }
 
 }  // namespace
@@ -183,17 +129,13 @@ std::vector<Advice> Advise(const Facts& facts) {
                    "an empty one",
          .why = "the directory is only a copy of a replication log",
          .loses = "nothing, provided that the log's database is intact"});
-    AdviseDump(facts, &all);
     return all;
   }
   AdviseStart(facts, &all);
-  AdviseReplay(facts, &all);
   AdviseOtherMembers(facts, &all);
-  AdviseDbAlone(facts, &all);
+  AdviseRepair(facts, &all);
   AdviseConvert(facts, &all);
-  for (int slot = 0; slot < 2; ++slot) AdviseState(facts, slot, &all);
   AdviseBackups(facts, &all);
-  AdviseDump(facts, &all);
   return all;
 }
 

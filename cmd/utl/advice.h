@@ -16,7 +16,7 @@ struct StateFacts {
   uint64_t transaction = 0;
   uint64_t faults = 0;           // in its tree
   std::string first_fault = {};  // with file and offset
-  uint64_t records = 0;          // readable records
+  uint64_t records = 0;          // on the pages that were reached
   Revision revision = {};
   LogIndex applied = {};  // the last log entry applied
   std::vector<snapshot::MemberRecord> members = {};  // of its members table
@@ -45,7 +45,6 @@ struct LogFacts {
   LogIndex first_index = {};
   LogIndex last_index = {};
   std::string torn = {};
-  bool restored = false;  // from a backup, whose data is not in the log
 
   bool whole() const { return exists && faults.empty(); }
   // Whether the log has every entry after `applied`.
@@ -66,6 +65,8 @@ struct Facts {
   DbFacts db = {};
   LogFacts log = {};  // empty without a data directory
   bool has_data_dir = false;
+  std::string data_dir = {};
+  std::string wal_dir = {};        // if one was named
   bool copies_shared_log = false;  // then it has no log or .snap files
   std::vector<std::string> snap_files = {};  // the intact ones
   std::vector<std::string> bad_snap_files = {};

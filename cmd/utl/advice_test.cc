@@ -21,6 +21,7 @@ Facts WholeMember() {
                         .revision = Revision(8),
                         .applied = LogIndex(17)};
   facts.has_data_dir = true;
+  facts.data_dir = "data";
   facts.log.exists = true;
   facts.log.first_index = LogIndex(5);
   facts.log.last_index = LogIndex(20);
@@ -48,44 +49,17 @@ TEST(AdviceTest, NothingForWholeFiles) {
   EXPECT_TRUE(Advise(WholeMember()).empty());
 }
 
-TEST(AdviceTest, TheOtherMetaAndTheLogLoseNothing) {
-  Facts facts = WholeMember();
-  DamageMeta0(&facts);
-  const auto advice = Advise(facts);
-  ASSERT_EQ(advice.size(), 1);
-  EXPECT_TRUE(Says(advice[0], "db copy"));
-  EXPECT_TRUE(Says(advice[0], "meta 1 points to transaction 6"));
-  EXPECT_TRUE(Says(advice[0], "revision 8"));
-  EXPECT_EQ(advice[0].loses, "nothing");
-}
-
-TEST(AdviceTest, TheOtherMetaAloneMayLoseSomething) {
-  Facts facts = WholeMember();
-  DamageMeta0(&facts);
-  facts.has_data_dir = false;
-  facts.log = {};
-  const auto alone = Advise(facts);
-  ASSERT_EQ(alone.size(), 1);
-  EXPECT_NE(alone[0].loses, "nothing");
-  // Nor is a log of use that begins later.
-  facts = WholeMember();
-  DamageMeta0(&facts);
-  facts.log.first_index = LogIndex(19);
-  EXPECT_NE(Advise(facts)[0].loses, "nothing");
-}
-
-TEST(AdviceTest, ALogFromTheFirstEntryMakesTheFileAgain) {
-  Facts facts = WholeMember();
-  DamageTree(&facts);
-  facts.log.first_index = LogIndex(1);
-  facts.snap_files = {"a.snap"};
-  const auto advice = Advise(facts);
-  ASSERT_FALSE(advice.empty());
-  EXPECT_TRUE(Says(advice[0], "move away db, a.snap"));
-  EXPECT_EQ(advice[0].loses, "nothing");
-  // Salvaging the readable data is the last resort.
-  EXPECT_TRUE(Says(advice.back(), "db dump"));
-  EXPECT_TRUE(Says(advice.back(), "30 records"));
+TEST(AdviceTest, ASoleMemberIsRepaired) {
+  std::vector<Facts> damaged(4, WholeMember());
+  DamageMeta0(&damaged[0]);
+  DamageTree(&damaged[1]);
+  damaged[2].log.faults = {"wal offset 77: crc mismatch"};
+  damaged[3].db = DbFacts();
+  for (const Facts& facts : damaged) {
+    const auto advice = Advise(facts);
+    ASSERT_EQ(advice.size(), 1);
+    EXPECT_EQ(advice[0].action, "stratautl db repair --data-dir data --to NEW");
+  }
 }
 
 TEST(AdviceTest, OtherMembersHaveEverything) {
@@ -99,16 +73,6 @@ TEST(AdviceTest, OtherMembersHaveEverything) {
   EXPECT_TRUE(Says(advice[0], "bee (http://b:2380)"));
 }
 
-TEST(AdviceTest, AWholeDbOutlivesItsLog) {
-  Facts facts = WholeMember();
-  facts.log.faults = {"wal offset 77: crc mismatch"};
-  const auto advice = Advise(facts);
-  ASSERT_EQ(advice.size(), 1);
-  EXPECT_TRUE(Says(advice[0], "snapshot restore"));
-  EXPECT_TRUE(Says(advice[0], "revision 9"));
-  EXPECT_TRUE(Says(advice[0], "after entry 18"));
-}
-
 TEST(AdviceTest, TheNewestWholeSnapshotIsChosen) {
   Facts facts = WholeMember();
   DamageTree(&facts);
@@ -117,18 +81,8 @@ TEST(AdviceTest, TheNewestWholeSnapshotIsChosen) {
                    {.path = "bad", .fault = "no", .revision = 9}};
   const auto advice = Advise(facts);
   ASSERT_FALSE(advice.empty());
-  EXPECT_TRUE(Says(advice[0], "snapshot restore best"));
-  EXPECT_TRUE(Says(advice[0], "after revision 7"));
-}
-
-TEST(AdviceTest, AMissingFileIsMadeFromTheWholeLog) {
-  Facts facts = WholeMember();
-  facts.db = DbFacts();
-  facts.db.path = "db";
-  facts.log.first_index = LogIndex(1);
-  const auto advice = Advise(facts);
-  ASSERT_EQ(advice.size(), 1);
-  EXPECT_EQ(advice[0].loses, "nothing");
+  EXPECT_TRUE(Says(advice.back(), "snapshot restore best"));
+  EXPECT_TRUE(Says(advice.back(), "after revision 7"));
 }
 
 }  // namespace

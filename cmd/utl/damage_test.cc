@@ -82,6 +82,11 @@ TEST_F(DamageTest, WhatIsOnADamagedPageIsShown) {
   EXPECT_NE(got.err.find("offset " + std::to_string(value / 4096 * 4096)),
             std::string::npos)
       << got.err;
+  EXPECT_NE(RunLine(&env_, {"db", "dump", kDb}).out.find("DAMAGED: "),
+            std::string::npos);
+  EXPECT_NE(RunLine(&env_, {"db", "dump", kDb, "-w", "json"})
+                .out.find(R"("damaged":true)"),
+            std::string::npos);
 }
 
 TEST_F(DamageTest, FilesInUseAreRefused) {

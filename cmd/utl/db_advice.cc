@@ -167,7 +167,6 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
   log.first_index = report.first_index;
   log.last_index = report.last_index;
   log.torn = report.torn;
-  log.restored = report.restored;
   const int newest = facts->db.newest;
   if (newest >= 0 && facts->db.states[newest].applied > log.last_index &&
       log.faults.empty()) {
@@ -183,6 +182,8 @@ StatusOr<LogReport> ReadLog(const Context& context, Facts* facts) {
 Status ReadDirectory(const Context& context, const std::string& data_dir,
                      const std::string& wal_dir, Facts* facts) {
   facts->has_data_dir = true;
+  facts->data_dir = data_dir;
+  facts->wal_dir = wal_dir;
   server::NodeOptions member;
   member.data_dir = data_dir;
   facts->copies_shared_log =
@@ -201,7 +202,8 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
     return alone || member.id == facts->self;
   });
   if (!facts->db.whole() || !facts->log.exists) return Status::Ok();
-  const Status start = TrialStart(context.env, data_dir, facts->log.directory);
+  const Status start = TrialStart(context.env, data_dir, facts->log.directory,
+                                  facts->bad_snap_files);
   facts->starts = start.ok();
   if (!start.ok() && facts->db.newest >= 0) {
     const auto left =
@@ -209,6 +211,9 @@ Status ReadDirectory(const Context& context, const std::string& data_dir,
                              facts->db.states[facts->db.newest].applied);
     facts->rebuilds_log = left.ok() && left->has_value();
   }
+  // A trial ends where a start replaces the .snap file that was moved away.
+  facts->starts |= start.code() == Code::kUnimplemented && facts->log.whole() &&
+                   !facts->bad_snap_files.empty();
   // Other errors are about flags and membership, and are not damage.
   if (IsDamage(start) || start.code() == Code::kNotFound) {
     facts->start_fault = start.message();

@@ -3,14 +3,17 @@
 #include "cmd/utl/commands.h"
 #include "cmd/utl/db_reader.h"
 #include "cmd/utl/describe.h"
+#include "cmd/utl/live_store.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata::utl {
 namespace {
 
 struct DumpArguments {
-  Target target;
+  LiveTarget target;
   std::string bucket;
   bool secrets = false;
 };
@@ -34,10 +37,15 @@ Json ChangeJson(std::string_view key, std::string_view value) {
   return json;
 }
 
+// Page 0 is a meta, and has no records.
+bool IsLogged(const Record& record) { return record.page.value() == 0; }
+
 Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
   Json json = {{"bucket", bucket},
                {"page", record.page.value()},
                {"element", record.element}};
+  if (IsLogged(record)) json["log"] = true;
+  if (record.damaged) json["damaged"] = true;
   const Json change = bucket == engine::TableName(engine::Table::kKey)
                           ? ChangeJson(record.key, record.value)
                           : Json();
@@ -54,18 +62,36 @@ Json RecordJson(const std::string& bucket, const Record& record, bool secrets) {
   return json;
 }
 
-void DumpBucket(const Context& context, const std::string& bucket, bool secrets,
-                DbReader* reader, Rows* rows) {
-  reader->ForEach(bucket, [&](const Record& record) {
-    if (context.format == Format::kJson) {
-      *context.out << Dump(RecordJson(bucket, record, secrets)) << "\n";
-    } else {
-      rows->Add({bucket, record.page.value(), record.element,
-                 DescribeKey(bucket, record.key),
+void DumpRecord(const Context& context, const std::string& bucket, bool secrets,
+                const Record& record, Rows* rows) {
+  if (context.format == Format::kJson) {
+    *context.out << Dump(RecordJson(bucket, record, secrets)) << "\n";
+    return;
+  }
+  rows->Add({bucket, IsLogged(record) ? Json("log") : Json(record.page.value()),
+             record.element, DescribeKey(bucket, record.key),
+             (record.damaged ? "DAMAGED: " : "") +
                  DescribeValue(bucket, record.key, record.value)});
+}
+
+// Visits the changes of keys that only the log has.
+Status ForEachLoggedChange(const engine::Store& store,
+                           const std::function<bool(const Record&)>& visit) {
+  const Revision end = store.revision() + 1;
+  Revision next = store.Pin()->keyspace()->CurrentState()->first_in_memtables();
+  while (next < end) {
+    ASSIGN_OR_RETURN(
+        const engine::ChangeList list,
+        store.ReadChanges({.from = next, .end = end, .held = true}));
+    for (const engine::Change& change : list.changes) {
+      visit({{},
+             0,
+             engine::RevisionKey(change.id, change.tombstone).view(),
+             change.kv});
     }
-    return true;
-  });
+    next = list.next;
+  }
+  return Status::Ok();
 }
 
 Status DumpFile(const Context& context, const DumpArguments& options) {
@@ -78,7 +104,15 @@ Status DumpFile(const Context& context, const DumpArguments& options) {
   std::vector<std::string> names = {options.bucket};
   if (options.bucket.empty()) names = reader->BucketNames();
   for (const std::string& name : names) {
-    DumpBucket(context, name, options.secrets, reader.get(), &rows);
+    const auto dump = [&](const Record& record) {
+      DumpRecord(context, name, options.secrets, record, &rows);
+      return true;
+    };
+    reader->ForEach(name, dump);
+    if (name != engine::TableName(engine::Table::kKey)) continue;
+    const auto live = OpenIfLogIsAhead(context, options.target, reader.get());
+    if (live != nullptr)
+      RETURN_IF_ERROR(ForEachLoggedChange(live->store(), dump));
   }
   rows.Finish();
   return reader->Finish();
@@ -90,12 +124,16 @@ void AddDbDump(Command* db) {
   auto options = std::make_shared<DumpArguments>();
   Command* command = db->Add("dump", "Print every record of every bucket");
   AddTarget(command, &options->target, "FILE");
+  command->flags.Add("wal-dir", &options->target.wal_dir,
+                     "The member's --wal-dir, if it has one");
   command->flags.Add("bucket", &options->bucket, "Print only this bucket");
   command->flags.Add("secrets", &options->secrets,
                      "Include password hashes in JSON output");
   command->notes =
       "JSON output has one record per line, with full keys and values in\n"
-      "base64. Example, the server's metadata:\n\n"
+      "base64. A record of a damaged page is marked, and may be wrong. A data\n"
+      "directory's dump includes the changes of keys that only its log has.\n"
+      "Example, the server's metadata:\n\n"
       "  stratautl db dump --bucket meta data/member/snap/db";
   SetRun(command, options, DumpFile);
 }

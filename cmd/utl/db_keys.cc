@@ -44,8 +44,8 @@ struct KeyState {
   std::string value;  // only for get
 };
 
-// The db file, which may be damaged; or, if Strata has that open, the current
-// state of its directory. Exactly one is set.
+// The db file, which may be damaged; or, if Strata has that open or its log has
+// more, the current state of its directory. Exactly one is set.
 struct KeySource {
   std::unique_ptr<DbReader> file = nullptr;
   std::shared_ptr<const server::ReadOnlyStore> live = nullptr;
@@ -57,7 +57,11 @@ StatusOr<KeySource> OpenKeySource(const Context& context,
                                   const LiveTarget& target) {
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
   auto file = DbReader::Open(context, path);
-  if (file.ok()) return KeySource{.file = *std::move(file)};
+  if (file.ok()) {
+    auto live = OpenIfLogIsAhead(context, target, file->get());
+    if (live != nullptr) return KeySource{.live = std::move(live)};
+    return KeySource{.file = *std::move(file)};
+  }
   if (!IsLockHeld(file.status())) return file.status();
   auto live = OpenLiveStore(context, target);
   if (live.ok()) return KeySource{.live = *std::move(live)};

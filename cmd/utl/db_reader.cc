@@ -20,13 +20,13 @@ constexpr uint64_t kFaultsShown = 100;
 constexpr uint64_t kNamePagesMax = 256;
 
 // Passes a leaf's records to `visit`. Returns false as soon as `visit` does.
-bool VisitLeaf(PageId id, const engine::btree::Page& leaf,
+bool VisitLeaf(PageId id, const engine::btree::Page& leaf, bool damaged,
                const std::function<bool(const Record&)>& visit) {
   engine::btree::Item item;
   for (int i = 0; i < leaf.count(); ++i) {
     if (!leaf.Get(i, &item)) return true;  // the tree walk reports the fault
     if (item.flags != 0) continue;
-    if (!visit({id, i, item.key, item.value})) return false;
+    if (!visit({id, i, item.key, item.value, damaged})) return false;
   }
   return true;
 }
@@ -45,7 +45,7 @@ Status FaultLog::Result(const std::string& path) const {
   if (count_ == 0) return Status::Ok();
   return DataLossError(path + " is damaged: " + std::to_string(count_) +
                        (count_ == 1 ? " fault" : " faults") +
-                       "; only the readable data is shown");
+                       "; what is shown may be incomplete or wrong");
 }
 
 engine::btree::PageMap MapTree(const Context& context,
@@ -82,6 +82,7 @@ StatusOr<std::unique_ptr<DbReader>> DbReader::Open(const Context& context,
     return DataLossError(path + ": no valid meta page");
   }
   const engine::btree::Tree tree = file->TreeOf(newest);
+  RETURN_IF_ERROR(CheckLink(tree.raw, RootOf(tree.meta, tree.mark)));
   return std::unique_ptr<DbReader>(
       new DbReader(context, std::move(file), faults, tree));
 }
@@ -122,7 +123,7 @@ void DbReader::ForEach(std::string_view bucket,
     bool more = true;
     const Status read =
         decoder.ForEachRow(record.key, record.value, [&](auto key, auto row) {
-          more = visit({record.page, record.element, key, row});
+          more = visit({record.page, record.element, key, row, record.damaged});
           return more;
         });
     if (!read.ok()) faults_.Add(read);
@@ -134,14 +135,15 @@ void DbReader::ForEachStored(std::string_view bucket,
                              const std::function<bool(const Record&)>& visit) {
   const PageId root(tree_.meta.root.root);
   auto found = engine::btree::FindBucket(tree_.source, root, bucket);
-  if (!found.ok()) {
+  const bool root_damaged = !found.ok();
+  if (root_damaged) {
     faults_.Add(found.status());
     found = engine::btree::FindBucket(tree_.raw, root, bucket);
     if (!found.ok()) return;
   }
   if (!found->exists) return;
   if (found->root == 0) {
-    VisitLeaf(found->where, found->leaf, visit);
+    VisitLeaf(found->where, found->leaf, root_damaged, visit);
     return;
   }
   // Walk only this bucket's tree.
@@ -161,9 +163,9 @@ void DbReader::ForEachStored(std::string_view bucket,
         page.is_inline ? Status::Ok() : tree_.source.ChecksumStateOf(page.id);
     if (go_on && !sum.ok()) faults_.Add(sum);
     if (!go_on || !page.page.is_leaf() || !page.bucket.empty()) return;
-    go_on = VisitLeaf(page.id, page.page, visit);
+    go_on = VisitLeaf(page.id, page.page, !sum.ok(), visit);
   });
-  checker.Walk();
+  checker.Walk({.root_link = found->link});
 }
 
 void DbReader::ForEachChange(

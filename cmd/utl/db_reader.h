@@ -37,6 +37,7 @@ struct Record {
   int element;
   std::string_view key;
   std::string_view value;
+  bool damaged = false;  // its page is, so it may be wrong
 };
 
 // One change of the key table.
@@ -46,8 +47,8 @@ struct ChangeRecord {
   KeyValue kv;
 };
 
-// Reads a possibly damaged db file. Records on damaged pages may be missing,
-// and Finish() then returns an error. Used by one thread.
+// Reads a possibly damaged db file. Records on damaged pages may be missing or
+// wrong, and Finish() then returns an error. Used by one thread.
 class DbReader {
  public:
   // Not OK if the file is missing, in use, or has no valid meta page.

@@ -2,6 +2,7 @@
 
 #include "base/logger.h"
 #include "base/loop/lazy_loop.h"
+#include "engine/meta.h"
 
 namespace strata::utl {
 
@@ -43,6 +44,26 @@ StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
                                       .env = context.env,
                                       .logger = Logger::Null(),
                                       .clock = NewLazyLoop("clock")});
+}
+
+std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(
+    const Context& context, const LiveTarget& target, DbReader* file) {
+  const std::string data_dir = DataDirOf(context.env, target);
+  if (data_dir.empty()) return nullptr;
+  const auto log = wal::ReadLiveLog(
+      context.env, target.wal_dir.empty() ? WalIn(data_dir) : target.wal_dir,
+      LogIndex(file->MetaNumber(engine::meta::kConsistentIndex).value_or(0)));
+  if (log.ok() && log->entries.empty()) return nullptr;
+  auto live = OpenLiveStore(context, target);
+  if (live.ok()) return *std::move(live);
+  const Status error =
+      live.status().WithContext("the last writes may be missing");
+  if (IsDamage(error)) {
+    file->faults()->Add(error);
+  } else {
+    *context.err << "warning: " << error.message() << "\n";
+  }
+  return nullptr;
 }
 
 }  // namespace strata::utl

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "cmd/utl/command.h"
 #include "cmd/utl/context.h"
+#include "cmd/utl/db_reader.h"
 #include "cmd/utl/target.h"
 #include "server/directory/read_only_store.h"
 #include "strata/level.h"
@@ -34,6 +35,12 @@ StatusOr<std::string> LiveDataDir(const Context& context,
 StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
     const Context& context, const LiveTarget& target,
     std::optional<Level> level = std::nullopt);
+
+// Opens that state if the target is a directory whose log has writes that
+// `file`, its database, lacks; otherwise returns null. If they cannot be read,
+// reports that as a fault of `file` or as a warning.
+std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(
+    const Context& context, const LiveTarget& target, DbReader* file);
 
 }  // namespace strata::utl
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -44,6 +45,43 @@ class LiveTest : public testing::Test {
   FakeEnv env_;
   std::unique_ptr<Db> db_;
 };
+
+TEST_F(LiveTest, ACrashedStoreReadsLikeARunningOne) {
+  const auto crashed = env_.AfterPowerLoss(PowerLoss::Nothing());
+  for (const Line& line : {Line{"db", "keys", kData},
+                           {"db", "get", "color", "--data-dir", kData},
+                           {"db", "history", "color", kData}}) {
+    const LineResult result = RunLine(crashed.get(), line);
+    EXPECT_EQ(result.out + result.err, Output(line));
+  }
+  const LineResult dump =
+      RunLine(crashed.get(), {"db", "dump", "-w", "json", kData});
+  EXPECT_NE(dump.out.find(R"("log":true,"revision":7)"), std::string::npos);
+}
+
+TEST(UnsyncedAdviceTest, AnOpenRebuildsTheLog) {
+  FakeEnv env;
+  DbOptions options = {.btree = {.initial_mmap_bytes = 0},
+                       .durability = {.mode = DurabilityMode::kNone},
+                       .env = &env};
+  const auto db = Db::Open(kData, options).value();
+  const Line advice = {"db", "advice", kData};
+  std::unique_ptr<FakeEnv> crashed;
+  // Only a burst of writes defers the log's syncs, and only for a while.
+  do {
+    do {
+      ASSERT_TRUE(db->Put("color", std::string(100'000, 'f')).ok());
+    } while (!env.Exists(std::string(kLog) + "/unsynced"));
+    ASSERT_TRUE(db->Put("color", "red").ok());
+    while (db->GetStats()->unflushed_bytes > 0) std::this_thread::yield();
+    crashed = env.AfterPowerLoss(PowerLoss::Nothing());
+  } while (RunLine(crashed.get(), advice).code == 0);
+  EXPECT_NE(RunLine(crashed.get(), advice).out.find("1. open the store"),
+            std::string::npos);
+  options.env = crashed.get();
+  EXPECT_TRUE(Db::Open(kData, options).value()->Get("color")->has_value());
+  EXPECT_EQ(RunLine(crashed.get(), advice).code, 0);
+}
 
 TEST_F(LiveTest, ARunningStoreReadsLikeAStoppedOne) {
   EXPECT_EQ(Output({"db", "get", "color", kDb}), "color\nblue\n");

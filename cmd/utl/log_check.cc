@@ -31,15 +31,6 @@ void NoteEntry(raft::Entry entry, LogReport* report) {
   }
 }
 
-void NoteSnapshot(WalSnapshot snapshot, LogReport* report) {
-  // A restore writes one entry for each member, and then a snapshot.
-  if (snapshot.index > LogIndex() && snapshot.index == report->last_index &&
-      snapshot.index.value() == report->membership_changes.size()) {
-    report->restored = true;
-  }
-  report->snapshots.push_back(std::move(snapshot));
-}
-
 // One pass over the bytes: counts, snapshots, and damage wherever it is.
 Status LookAtBytes(const Context& context, const std::string& directory,
                    LogReport* report) {
@@ -54,7 +45,7 @@ Status LookAtBytes(const Context& context, const std::string& directory,
       report->metadata = data;
     } else if (piece.record->type == wal::RecordType::kSnapshot) {
       auto snapshot = wal::DecodeSnapshot(data);
-      if (snapshot.ok()) NoteSnapshot(std::move(*snapshot), report);
+      if (snapshot.ok()) report->snapshots.push_back(std::move(*snapshot));
     } else if (piece.record->type == wal::RecordType::kEntry) {
       auto entry = raft::DecodeEntry(data);
       if (entry.ok()) NoteEntry(std::move(*entry), report);

@@ -22,8 +22,6 @@ struct LogReport {
   std::vector<WalSnapshot> snapshots;
   // The last snapshot that replaced entries which this log never had.
   LogIndex received_snapshot;
-  // The data began with a restored backup, so the entries do not hold it all.
-  bool restored = false;
   // The membership changes that can be read, even in a damaged log.
   std::vector<raft::Entry> membership_changes;
   std::vector<raft::Entry> entries;  // after the oldest usable snapshot

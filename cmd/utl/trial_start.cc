@@ -1,5 +1,6 @@
 #include "cmd/utl/trial_start.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -38,7 +39,8 @@ class UnchangedFile : public File {
 // because a start installs a received database by renaming it.
 class UnchangedEnv : public Env {
  public:
-  explicit UnchangedEnv(Env* env) : env_(env) {}
+  UnchangedEnv(Env* env, std::vector<std::string> hidden)
+      : env_(env), hidden_(std::move(hidden)) {}
 
   StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                        OpenMode mode) override {
@@ -52,7 +54,11 @@ class UnchangedEnv : public Env {
     return env_->Exists(OnDisk(path));
   }
   StatusOr<std::vector<std::string>> List(const std::string& path) override {
-    return env_->List(path);
+    ASSIGN_OR_RETURN(auto names, env_->List(path));
+    std::erase_if(names, [&](const std::string& name) {
+      return std::ranges::count(hidden_, JoinPath(path, name)) > 0;
+    });
+    return names;
   }
   Status MakeDirs(const std::string&) override { return Status::Ok(); }
   Status Rename(const std::string& from, const std::string& to) override {
@@ -70,14 +76,16 @@ class UnchangedEnv : public Env {
   }
 
   Env* const env_;
+  const std::vector<std::string> hidden_;  // paths that List omits
   std::map<std::string, std::string> renamed_from_;
 };
 
 }  // namespace
 
 Status TrialStart(Env* env, const std::string& data_dir,
-                  const std::string& wal_dir) {
-  UnchangedEnv unchanged(env);
+                  const std::string& wal_dir,
+                  const std::vector<std::string>& moved_away) {
+  UnchangedEnv unchanged(env, moved_away);
   server::NodeOptions options;
   options.data_dir = data_dir;
   options.wal_dir = wal_dir;

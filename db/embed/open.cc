@@ -86,14 +86,19 @@ namespace strata {
 
 StatusOr<std::unique_ptr<Db>> Db::Open(const std::string& directory,
                                        DbOptions options) {
-  if (options.shared) {
-    return Contain([&] {
-      return embed::shared::OpenShared(directory, std::move(options));
-    });
-  }
   const auto make = options.read_only ? embed::OpenReadOnly : embed::OpenLocal;
-  return Contain(
-      [&] { return embed::OpenGuarded(directory, std::move(options), make); });
+  return Contain([&] {
+    auto db = options.shared
+                  ? embed::shared::OpenShared(directory, std::move(options))
+                  : embed::OpenGuarded(directory, std::move(options), make);
+    if (const Status& error = db.status(); IsDamage(error)) {
+      // NotFound, for a part of the log, would mean that there is no store.
+      db = Status(Code::kDataLoss, error.message(), error.reason())
+               .WithHint(error.hint())
+               .AsEmbedded();
+    }
+    return db;
+  });
 }
 
 }  // namespace strata

@@ -238,7 +238,11 @@ void RowReader::CopyAndVerify() {
 Status RowReader::SearchAndCopy(const WantedRow& wanted, KeyValue* kv) {
   const KeyState key = wanted.state();
   const std::shared_ptr<const ReadState> state = ForOneRange(state_);
-  ASSIGN_OR_RETURN(const std::string_view row, keyspace_.Value(*state, key));
+  const StatusOr<std::string_view> found = keyspace_.Value(*state, key);
+  if (IsDamage(found.status())) {
+    return found.status().WithContext("key " + Printable(wanted.key));
+  }
+  ASSIGN_OR_RETURN(const std::string_view row, found);
   if (key.id.main < state->first_in_memtables()) Remember(wanted, row);
   char* const to = memory_->Allocate(row.size());
   bytes_ += row.size();

@@ -22,6 +22,16 @@ void DamageAlarms::Report(const Status& damage, bool halted) {
   if (halted_ || (!damage_.ok() && !halted)) return;
   damage_ = damage;
   halted_ = halted;
+  if (!may_have_peers_) {
+    return logger_->Error(
+        halted ? "the database is damaged, and a write depends on the damaged "
+                 "data; the store accepts no more writes"
+               : "the database is damaged; reads of the damaged data fail",
+        {{"error", damage},
+         {"advice",
+          "close the store; `stratautl db repair` recovers all that is intact, "
+          "and `stratautl db advice` lists the other options"}});
+  }
   logger_->Error(
       halted ? "the database is damaged, and a write depends on the damaged "
                "data; this member applies no more writes"
@@ -40,7 +50,8 @@ void DamageAlarms::Clear() {
 
 Status DamageAlarms::HaltedError(Code code) const {
   const MutexLock lock(&mutex_);
-  return Status(code, "this member's database is damaged: " + damage_.message(),
+  const std::string whose = may_have_peers_ ? "this member's" : "the";
+  return Status(code, whose + " database is damaged: " + damage_.message(),
                 Reason::kDamaged);
 }
 

@@ -29,9 +29,13 @@ namespace strata::server {
 // Nothing survives a restart; the scrub finds the damage again. Thread-safe.
 class DamageAlarms {
  public:
-  // `clock` and `logger` must outlive this object.
-  DamageAlarms(MemberId self, Loop* clock, Logger* logger)
-      : self_(self), clock_(clock), logger_(logger) {}
+  // `clock` and `logger` must outlive this object. Unless `may_have_peers`,
+  // the messages suit an embedded store too.
+  DamageAlarms(MemberId self, bool may_have_peers, Loop* clock, Logger* logger)
+      : self_(self),
+        may_have_peers_(may_have_peers),
+        clock_(clock),
+        logger_(logger) {}
 
   // See StoreOptions::on_damage.
   void Report(const Status& damage, bool halted);
@@ -58,6 +62,7 @@ class DamageAlarms {
 
  private:
   const MemberId self_;
+  const bool may_have_peers_;
   Loop* const clock_;
   Logger* const logger_;
 

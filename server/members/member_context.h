@@ -38,7 +38,7 @@ struct MemberContext {
         cluster(dir.snapshot_membership, dir.snapshot_conf_state,
                 options.max_learners),
         joins_as_learner(JoinsAsLearner(options, self)),
-        damage(self, world.loop, world.logger),
+        damage(self, world.transport != nullptr, world.loop, world.logger),
         history(Random(world.random_seed ^ self.value()).Next() ^
                 static_cast<uint64_t>(world.loop->WallNow())),
         timers(world.loop) {}

@@ -307,8 +307,13 @@ class UtlTest(unittest.TestCase):
         done = utl("db", "advice", "--data-dir", self.data, "-w", "json")
         self.assertEqual(done.returncode, 1)
         first = json.loads(done.stdout)["advice"][0]
-        self.assertEqual(first["loses"], "nothing")
-        self.assertIn(f"meta {1 - newest} points to", first["why"])
+        self.assertEqual(first["action"], f"stratautl db repair --data-dir {self.data} --to NEW")
+
+        def repair(name):
+            self.must("db", "repair", "--data-dir", self.data, "--to", self.root / name)
+            with Server(ETCD, self.root / name) as member:
+                self.assertEqual(self.served_hashes(member, (45,)), hashes)
+        repair("from the other meta")
         copy = self.root / "copy"
         self.must("db", "copy", "--out", copy, "--data-dir", self.data)
         copy.replace(database(self.data))
@@ -319,11 +324,7 @@ class UtlTest(unittest.TestCase):
         advice = json.loads(utl("db", "advice", "--data-dir", self.data, "-w", "json").stdout)
         self.assertEqual(advice["advice"], [])
         database(self.data).write_bytes(bytes(len(good)))
-        done = utl("db", "advice", "--data-dir", self.data)
-        self.assertIn("move away " + str(database(self.data)), done.stdout)
-        database(self.data).unlink()
-        with Server(ETCD, self.data) as member:
-            self.assertEqual(self.served_hashes(member, (45,)), hashes)
+        repair("from the log")
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ HERE = pathlib.Path(os.path.abspath(__file__)).parent
 sys.path[:0] = [str(HERE.parent / "harness")]
 
 import server
-from cluster import Cluster
+from cluster import Cluster, wait
 from server import Server
 
 STRATAD, STRATAUTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
@@ -63,17 +63,35 @@ class Advice(unittest.TestCase):
         self.assertEqual(member.serves(), starts, member.log_tail())
         member.kill()
 
-    def assert_restore_only(self) -> None:
-        self.assertEqual([action[:3] for action in self.advice(self.data)], ["cp "])
+    def follow(self, action: str, *more: str) -> subprocess.CompletedProcess[str]:
+        """Runs the command in a piece of advice, which writes the directory NEW."""
+        shutil.rmtree(self.root / "NEW", ignore_errors=True)
+        words = action.partition("stratautl ")[2].partition(", ")[0].split()
+        return subprocess.run([STRATAUTL, *words, *more], cwd=self.root, capture_output=True, text=True)
+
+    def assert_new_has(self, value: str) -> None:
+        with Server(STRATAD, self.root / "NEW") as member:
+            self.assertIn(value.encode(), member.ctl("get", "key").stdout)
+            member.put("key", "later")
+
+    def assert_repair_only(self, value: str, complete: bool = True) -> None:
+        action, = self.advice(self.data)
+        before = state(self.data)
+        done = self.follow(action, "-w", "json")
+        self.assertEqual(state(self.data), before)
+        self.assertEqual(done.returncode, 0 if complete else 7, done.stdout + done.stderr)
+        self.assertEqual([one["key"] for one in json.loads(done.stdout)["uncertain_keys"]],
+                         [] if complete else ["a2V5"])
+        self.assert_new_has(value)
         self.assert_starts(False)
 
     def test_a_damaged_log_and_a_missing_one(self) -> None:
         self.fill(8)
         self.assertEqual(self.advice(self.data), [])
         flip(files(self.data, "*.wal")[0], b"VALUE03")
-        self.assert_restore_only()
+        self.assert_repair_only("VALUE07")
         shutil.rmtree(self.data / "member/wal")
-        self.assert_restore_only()
+        self.assert_repair_only("VALUE07", complete=False)
 
     def test_a_log_behind_the_database(self) -> None:
         self.fill(2)
@@ -82,18 +100,14 @@ class Advice(unittest.TestCase):
         (self.data / "member/wal").rename(self.root / "elsewhere")
         self.assertEqual(self.advice(self.data, f"--wal-dir={self.root}/elsewhere"), [])
         (self.root / "old").rename(self.data / "member/wal")
-        self.assert_restore_only()
+        self.assert_repair_only("VALUE01", complete=False)
 
     def test_a_database_behind_the_snap_file(self) -> None:
         self.fill(2)
         old = files(self.data, "db")[0].read_bytes()
         self.fill(25)
         files(self.data, "db")[0].write_bytes(old)
-        action = self.advice(self.data)[0]
-        self.assert_starts(False)
-        for path in action.removeprefix("move away ").removesuffix(", then start the member").split(", "):
-            os.remove(path)
-        self.assert_starts(True)
+        self.assert_repair_only("VALUE24")
 
     def test_snap_files_and_segments(self) -> None:
         self.fill(85, size=1_000_000)
@@ -103,7 +117,8 @@ class Advice(unittest.TestCase):
         files(self.data, "*.wal")[0].unlink()
         for path in snaps[1:]:
             flip(path, b"default")
-        self.assert_restore_only()
+        self.assertEqual(self.advice(self.data), [f"move away {', '.join(map(str, snaps))}, then start the member"])
+        self.assert_starts(False)
         for path in snaps:
             path.unlink()
         # As in a directory of etcd 3.8, the database has all that they had.
@@ -117,13 +132,61 @@ class Advice(unittest.TestCase):
                         "--data-dir", restored], check=True, capture_output=True)
         self.assertEqual(self.advice(restored), [])
         files(restored, "db")[0].unlink()
-        done = subprocess.run([STRATAUTL, "db", "advice", restored], capture_output=True, text=True)
-        self.assertIn("use --snapshots to search", done.stdout)
+        self.assertEqual(self.follow(self.advice(restored)[0]).returncode, 7)
+
+    def test_an_empty_snap_file(self) -> None:
+        self.fill(25)
+        snap = files(self.data, "*.snap")[-1]
+        snap.write_bytes(b"")
+        self.assertEqual(self.advice(self.data), [f"move away {snap}, then start the member"])
+        snap.unlink()
+        self.assert_starts(True)
+
+    def test_a_backup_and_a_file_alone(self) -> None:
+        (self.root / "backups").mkdir()
+        with Server(STRATAD, self.data) as member:
+            member.put("key", "SAVED")
+            member.must("snapshot", "save", str(self.root / "backups/one"))
+            member.stop()
+        file = files(self.data, "db")[0]
+        flip(file, b"All1")
+        repair, restore = self.advice(file, f"--snapshots={self.root}/backups")
+        self.assertEqual(self.follow(restore).returncode, 0)
+        self.assert_new_has("SAVED")
+        (self.root / "DIR/member/snap").mkdir(parents=True)
+        shutil.copy(file, self.root / "DIR/member/snap/db")
+        self.assertEqual(self.follow(repair).returncode, 7)
+        self.assert_new_has("SAVED")
+
+    def test_lost_users_do_not_open_the_store(self) -> None:
+        with Server(STRATAD, self.data, flags=["--bcrypt-cost=4"]) as member:
+            member.put("key", "SECRET")
+            # The long names put the last user on another page than root.
+            for name in ("root", *(letter * 1000 for letter in "xyz")):
+                member.must("user", "add", name + ":password")
+            member.must("auth", "enable")
+            member.stop()
+        shutil.rmtree(self.data / "member/wal")
+        file = files(self.data, "db")[0]
+        file.write_bytes(file.read_bytes().replace(b"zz\x12", b"zy\x12"))
+        action, = self.advice(self.data)
+        self.assertIn("Authentication is on", self.follow(action).stdout)
+        with Server(STRATAD, self.root / "NEW") as member:
+            self.assertNotEqual(member.ctl("get", "key").returncode, 0)
+            self.assertIn(b"SECRET", member.ctl("get", "key", "--user=root:password").stdout)
+        file.write_bytes(file.read_bytes().replace(b"root", b"toot"))
+        self.assertIn("--disable-auth", self.follow(action).stderr)
+        self.assertFalse((self.root / "NEW/member").exists())
+        self.assertIn("authentication is off", self.follow(action, "--disable-auth").stdout)
+        self.assert_new_has("SECRET")
 
     def test_a_damaged_log_beside_leveldb(self) -> None:
         self.fill(8, flags=("--backend=leveldb",))
         flip(files(self.data, "*.wal")[0], b"VALUE03")
         self.assertIn("db convert", self.advice(self.data)[0])
+        subprocess.run([STRATAUTL, "db", "convert", "--to=btree", "--data-dir", self.data],
+                       check=True, capture_output=True)
+        self.assert_repair_only("VALUE07")
 
     def test_a_member_of_a_cluster_is_replaced(self) -> None:
         with Cluster([STRATAD] * 3, flags=[*FLAGS, "--snapshot-catchup-entries=2"]) as cluster:
@@ -143,8 +206,16 @@ class Advice(unittest.TestCase):
             actions = self.advice(member.data_dir)
             self.assertIn(f"member remove {member_id:x}", actions[0])
             self.assertIn("only if the other members are lost", actions[1])
+            self.assertIn("let it rejoin", self.follow(actions[1].removesuffix("--quorum-lost")).stderr)
+            self.assertEqual(self.follow(actions[1]).returncode, 0)
+            self.assert_new_has("after a snapshot")
             shutil.rmtree(member.data_dir / "member/wal")
             self.assertIn("member remove ID", self.advice(member.data_dir)[0])
+            wait("the removal", lambda: leader.ctl("member", "remove", f"{member_id:x}").returncode == 0)
+            cluster.members.remove(member)
+            self.addCleanup(member.close)
+            cluster.add(STRATAD, learner=False)
+            cluster.check_equal()
 
 
 if __name__ == "__main__":

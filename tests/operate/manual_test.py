@@ -14,6 +14,7 @@ happens there:
     <!-- test: s3 -->        s3.example serves my-bucket; without MinIO the block is skipped
     <!-- test: postgres -->  db.example:5432 runs PostgreSQL
     <!-- test: kine -->      it gets the database kubernetes, with kine's table
+    <!-- test: damaged -->   /var/lib/strata/app is a stopped store whose file has lost its head
     <!-- test: reset -->     everything so far ends, and its files are gone
 """
 import os
@@ -154,6 +155,8 @@ class World:
             self.places["db.example:5432"] = f"127.0.0.1:{self.database.port}"
         elif what == "kine":
             self.fill_kine()
+        elif what == "damaged":
+            self.damage()
         elif what == "reset":
             self.close()
             self.begin()
@@ -167,6 +170,15 @@ class World:
                         "user add alice:secret", "user grant-role alice root", "auth enable"):
             wrong = self.run(f"stratactl --command-timeout=50s {command}", ["..."])
             assert not wrong, wrong
+
+    def damage(self) -> None:
+        self.start(f"stratad --name app --data-dir /var/lib/strata/app --listen-client-urls http://{LOCAL} "
+                   f"--advertise-client-urls http://{LOCAL} --listen-peer-urls http://{ADDRESSES['a']}:2380")
+        wrong = self.run(f"stratactl --command-timeout=50s --endpoints {LOCAL} put greeting hello", ["OK"])
+        assert not wrong, wrong
+        self.end("app", signal.SIGTERM)
+        with open(self.root / "data/app/member/snap/db", "r+b") as file:
+            file.write(bytes(8192))
 
     def archive(self) -> None:
         (self.root / "backup/archive").mkdir()

@@ -219,6 +219,9 @@ class Stores(Case):
         self.assertEqual(advice(), (0, []))
         (instance.data_dir / "member/snap/db").write_bytes(b"x" * 20_000)
         self.assertEqual(advice(), (1, ["move the data directory away, and start the instance with an empty one"]))
+        instance.data_dir.rename(self.folder / "damaged")
+        instance.start()
+        instance.put("key", "after the advice")
 
     def test_a_server_that_restarts_during_the_upload_fails_the_import(self):
         with server.Server(STRATAD, self.folder / "data", level="3.5") as member:
