@@ -489,6 +489,51 @@ TEST(RepairTest, AnOlderLogDoesNotPassForTheLastWrites) {
   EXPECT_FALSE(RepairAndCheck(env.get(), truth).report.complete);
 }
 
+TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
+  constexpr int kVersions = 3000;
+  const auto key_of = [](int i) { return "key" + std::to_string(i % 100); };
+  FakeEnv source;
+  {
+    const auto db = OpenOn(&source, "/first").value();
+    CHECK_OK(db->Keep({"key", Duration::max()}));
+    for (int i = 2; i < kVersions; ++i)
+      CHECK_OK(db->Put(key_of(i), std::to_string(i) + std::string(300, '.')));
+    CHECK_OK(db->Compact(db->revision()));
+    CHECK_OK(db->Shrink());
+    CHECK_OK(db->Snapshot("/backup"));
+    CHECK_OK(
+        RestoreBackup("/backup", "/old", {.env = &source}));  // without a log
+  }
+  const auto file = btree::Inspection::Open(&source, kDamagedDb).value();
+  std::vector<uint64_t> pages;  // the root, and then the leaf with the rules
+  btree::MapPages(
+      file->TreeOf(file->metas().Newest()), [](const Status&) { return true; },
+      [&](const btree::Checker::Visit& visit) {
+        if (!visit.bucket.empty() && visit.bucket[0] == "strataKept")
+          pages.push_back(visit.id.value());
+      });
+  ASSERT_GT(pages.size(), 8U);
+  for (const uint64_t page : {pages[0], pages[1], pages[2], pages.back()}) {
+    const auto env = source.AfterPowerLoss(PowerLoss::Everything());
+    Patch(env.get(), kDamagedDb, page * kPage, std::string(64, 'x'));
+    EXPECT_FALSE(
+        RepairStore("/old", "/new", {.env = env.get()}).value().complete);
+    const auto db = OpenOn(env.get(), "/new").value();
+    EXPECT_TRUE(db->ListKeepRules().value().at(0).lost);
+    int lost = 0;
+    for (int i = 2; i < kVersions; ++i) {
+      const auto found = db->Get(key_of(i), Revision(i));
+      lost += found.ok() ? 0 : 1;
+      ASSERT_TRUE(
+          found.ok() ? found->has_value() &&
+                           (**found)->value.starts_with(std::to_string(i) + ".")
+                     : found.status().reason() == Reason::kCompacted)
+          << i;
+    }
+    EXPECT_LT(lost, kVersions / 5) << "page " << page;
+  }
+}
+
 TEST(RepairTest, ARefusedOrFailedRepairLeavesNoStore) {
   FakeEnv env;
   const auto repair = [&env](const char* from, const char* to,

@@ -23,10 +23,12 @@ bool Purges(const keep::Sweep& sweep, std::string_view key, Revision revision) {
   return IsPurge(sweep) && revision <= sweep.until && sweep.keys.Contains(key);
 }
 
-// Whether `next` can be the change after `previous`.
+// Whether `next` can be the change after `previous`. A repair puts a delete in
+// the place of a lost value, so anything may follow one.
 bool Continues(const std::optional<KeyState>& previous, const KeyState& next) {
-  const int64_t version = previous ? previous->version : 0;
-  return next.tombstone() ? version > 0 : next.version == version + 1;
+  if (!previous) return next.version == 1;
+  return previous->tombstone() || next.tombstone() ||
+         next.version == previous->version + 1;
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 
 #include "engine/btree/zstd/catalog.h"
 #include "engine/index/time_table.h"
+#include "engine/keep/blocks.h"
 #include "engine/key_value.h"
 #include "engine/store/deadline_rows.h"
 #include "engine/store/lease_table.h"
@@ -73,6 +74,12 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
 
 std::optional<Table> RecognizeRow(const btree::Item& row) {
   if (engine::IsTimeBlockKey(row.key)) return Table::kTimes;
+  // A kept version never changes, so even an outdated block is true.
+  if (row.key.starts_with(engine::keep::kVersionsRow) &&
+      engine::keep::DecodeRow<engine::keep::BlockRow>(row.key, row.value)
+          .ok()) {
+    return Table::kKept;
+  }
   if (ChangeId name; engine::ParseDeadlineBlockKey(row.key, &name)) {
     const auto block = engine::DecodeDeadlineBlock(row.value);
     if (block.ok() && !block->empty() && block->back().put <= name &&

@@ -13,6 +13,7 @@
 #include "server/directory/restore.h"
 #include "server/layout.h"
 #include "server/repair/identity.h"
+#include "server/repair/kept_table.h"
 #include "server/repair/key_table.h"
 #include "server/repair/replay.h"
 #include "server/repair/tables.h"
@@ -239,6 +240,7 @@ class Repair {
     RETURN_IF_ERROR(CopyTables(&attempt));
     ASSIGN_OR_RETURN(const CopiedKeys keys, CopyKeys(&attempt));
     RETURN_IF_ERROR(ReconcileTables(keys.last, &attempt));
+    RETURN_IF_ERROR(ReconcileKeptHistory(keys.last, &attempt));
     ASSIGN_OR_RETURN(
         const Replayed replayed,
         ReplayLog(keys, identity_.level, scratch.Path("index"), &attempt));
