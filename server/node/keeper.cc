@@ -35,7 +35,7 @@ StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
 
 }  // namespace
 
-Keeper::Keeper(MemberContext* member, const engine::Store* store,
+Keeper::Keeper(MemberContext* member, engine::Store* store,
                Proposals* proposals, const Auth* auth,
                const ClockPoller* clocks)
     : member_(member),
@@ -230,18 +230,31 @@ bool Keeper::Look() {
 }
 
 // Kept history gives way while writes still have some space, unless it is too
-// small to help. The database's free pages return to a full disk by themselves.
-bool Keeper::NeedsDiskSpace() const {
-  // Like DiskSpace's thresholds, it follows the size of the log's segments.
-  const uint64_t margin = member_->options.wal_segment_bytes / 4;
+// small to help. Before each trim, the database returns its free pages to the
+// disk.
+bool Keeper::NeedsDiskSpace() {
+  // Three quarters of the headroom at which DiskSpace calls the space low.
+  const uint64_t margin = member_->options.wal_segment_bytes / 16 * 3;
   const engine::BackendSizes sizes = store_->Sizes();
   const SpaceGate& gate = *member_->space->gate();
   // One full disk of a cluster refuses no writes: another member then leads.
   const bool alone = member_->cluster.conf_state().voters.size() <= 1;
-  const bool scarce = std::cmp_less(
-      alone ? gate.local_headroom() : gate.quorum_headroom(), margin);
-  return scarce && sizes.kept_bytes >= margin / 4 &&
-         sizes.file_bytes + sizes.pending_bytes < sizes.in_use_bytes + margin;
+  const bool scarce =
+      std::cmp_less(alone ? member_->space->ScarceHeadroom().value_or(INT64_MAX)
+                          : gate.quorum_headroom(),
+                    margin);
+  if (shrinking_) return false;
+  const bool shrunk = shrunk_.exchange(false);
+  if (!scarce || sizes.kept_bytes < margin / 4) return false;
+  if (shrunk) return true;
+  shrinking_ = true;
+  store_->ReleaseSpace([this](const StatusOr<ShrinkProgress>& end) {
+    member_->space->Refresh();
+    // While a reader holds the pages, a trim would free nothing either.
+    shrunk_ = end.ok();
+    shrinking_ = false;
+  });
+  return false;
 }
 
 StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(

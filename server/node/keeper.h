@@ -31,8 +31,8 @@ class Keeper {
   using Done = std::function<void(const Status&)>;
 
   // All outlive this object.
-  Keeper(MemberContext* member, const engine::Store* store,
-         Proposals* proposals, const Auth* auth, const ClockPoller* clocks);
+  Keeper(MemberContext* member, engine::Store* store, Proposals* proposals,
+         const Auth* auth, const ClockPoller* clocks);
   ~Keeper() { StopLooking(); }
 
   // Call once the replicator has started, and before it stops.
@@ -66,12 +66,12 @@ class Keeper {
   void PostLook(Duration delay);
   // Returns whether to look again.
   bool Look();
-  bool NeedsDiskSpace() const;
+  bool NeedsDiskSpace();
   StatusOr<std::vector<engine::keep::Trim>> DueTrims(
       const engine::PinnedReader& reader, const engine::KeptState& kept);
 
   MemberContext* const member_;
-  const engine::Store* const store_;
+  engine::Store* const store_;
   Proposals* const proposals_;
   const Auth* const auth_;
   const ClockPoller* const clocks_;
@@ -80,6 +80,8 @@ class Keeper {
   std::atomic<bool> running_ = false;
   std::atomic<bool> timer_set_ = false;
   std::atomic<bool> trimming_ = false;   // a proposal is in flight
+  std::atomic<bool> shrinking_ = false;  // for lack of disk space
+  std::atomic<bool> shrunk_ = false;     // since the last look
   std::atomic<int64_t> next_aging_ = 0;  // by the wall clock
 };
 

@@ -95,15 +95,16 @@ TEST_P(TimeTest, HistoryChangesAndWatchesAgreeOnEveryKindOfWrite) {
   }
 }
 
-TEST_P(TimeTest, TimesGoWithTheirRevisions) {
+TEST_P(TimeTest, OnlyCurrentValuesKeepTheirTimesPastACompaction) {
   Put("old", "1");
+  const Timestamp written = TimeOf(db_, "old").value();
   const Timestamp then = NextMoment();
   const Revision kept = Put("new", "1");
   ASSERT_EQ(db_->Compact(kept), Status::Ok());
   EXPECT_EQ(db_->RevisionAt(then).status().reason(), Reason::kCompacted);
   EXPECT_EQ(db_->RevisionAt(Timestamp::min()).status().reason(),
             Reason::kCompacted);
-  EXPECT_EQ(TimeOf(db_, "old"), std::nullopt);
+  EXPECT_EQ(TimeOf(db_, "old"), written);
   EXPECT_EQ(db_->RevisionAt(TimeOf(db_, "new").value()).value(), kept);
 }
 
