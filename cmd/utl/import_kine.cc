@@ -3,6 +3,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/logger.h"
@@ -28,14 +29,21 @@ struct ImportKineOptions {
   TransferOptions transfer = {};
 };
 
+// These providers of Kubernetes authenticate a value together with its key.
+bool IsBoundToItsKey(std::string_view value) {
+  return value.starts_with("k8s:enc:aesgcm:") ||
+         value.starts_with("k8s:enc:kms:");
+}
+
 // Visits the keys, with those in the folder `from` moved to the folder `to`.
 Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
-                       const KineTable::Visitor& visit) {
+                       std::ostream* err, const KineTable::Visitor& visit) {
   if (to.empty()) return table->ForEachKey(visit);
   for (std::string* folder : {&from, &to}) {
     if (!folder->ends_with('/')) *folder += '/';
   }
   bool found = false;
+  bool warned = false;
   RETURN_IF_ERROR(table->ForEachKey([&](KeyValue kv) {
     if (!kv.key.starts_with(from)) {
       if (!kv.key.starts_with(to)) return visit(kv);
@@ -45,6 +53,13 @@ Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
           "choose another prefix");
     }
     found = true;
+    if (from != to && IsBoundToItsKey(kv.value) &&
+        !std::exchange(warned, true)) {
+      *err << "warning: Kubernetes cannot decrypt values of aesgcm or kms "
+              "under another prefix, such as "
+           << Printable(kv.key)
+           << "; store them unencrypted first, or omit --to-prefix\n";
+    }
     const std::string key = to + std::string(kv.key.substr(from.size()));
     kv.key = key;
     return visit(kv);
@@ -57,13 +72,14 @@ Status ForEachMovedKey(KineTable* table, std::string from, std::string to,
 
 // Writes the keys and their leases to a new database, and returns the number of
 // keys.
-StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table,
+StatusOr<uint64_t> CopyKeys(const Context& context, KineTable* table,
                             const ImportKineOptions& options,
                             const std::string& path, Transfer* transfer) {
-  ASSIGN_OR_RETURN(const auto database,
-                   engine::OpenBtreeBackend(
-                       env, path, {.initial_mmap_bytes = 0, .fsync = false},
-                       Logger::Null()));
+  ASSIGN_OR_RETURN(
+      const auto database,
+      engine::OpenBtreeBackend(context.env, path,
+                               {.initial_mmap_bytes = 0, .fsync = false},
+                               Logger::Null()));
   engine::Batch batch;
   uint64_t keys = 0;
   uint64_t bytes = 0;
@@ -85,8 +101,8 @@ StatusOr<uint64_t> CopyKeys(Env* env, KineTable* table,
     written = bytes;
     return transfer->Report("reading kine's table", bytes, 0);
   };
-  RETURN_IF_ERROR(
-      ForEachMovedKey(table, options.from_prefix, options.to_prefix, add));
+  RETURN_IF_ERROR(ForEachMovedKey(table, options.from_prefix, options.to_prefix,
+                                  context.err, add));
   RETURN_IF_ERROR(database->Write(batch));
   return keys;
 }
@@ -107,9 +123,8 @@ Status ImportKine(const Context& context, const ImportKineOptions& options,
       .snapshot = transfer->ScratchPath("db"),
       .move_snapshot = true,
       .new_revision = table->revision() + 1};
-  ASSIGN_OR_RETURN(
-      const uint64_t keys,
-      CopyKeys(context.env, table.get(), options, source.snapshot, transfer));
+  ASSIGN_OR_RETURN(const uint64_t keys, CopyKeys(context, table.get(), options,
+                                                 source.snapshot, transfer));
   return transfer->Import(
       source, {.confirm = [&table] { return table->CheckUnused(); }},
       {{"keys", keys}});
@@ -143,7 +158,8 @@ void AddReplicationImportKine(Command* replication) {
   command->flags.Add("from-prefix", &options->from_prefix,
                      "The prefix that --to-prefix replaces");
   command->notes =
-      "Stop every k3s server and kine first. Writes to Strata's database,\n"
+      "Stop every k3s server and kine first. If you copy an SQLite file,\n"
+      "copy its directory. Always writes to Strata's database in PostgreSQL,\n"
       "which may be kine's, and does not change kine's table. Keys, values,\n"
       "their revisions and leases are kept; the history is not. After an\n"
       "interruption, run it again. Example:\n\n"

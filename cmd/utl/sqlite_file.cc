@@ -95,6 +95,11 @@ StatusOr<std::string> SqliteUriOf(const std::string& path) {
   return has_log ? uri : uri + "?immutable=1";
 }
 
+bool LacksLogIndex(const std::string& path) {
+  return access((path + "-wal").c_str(), F_OK) == 0 &&
+         access((path + "-shm").c_str(), F_OK) != 0;
+}
+
 }  // namespace
 
 Status QuerySqlite(const std::string& path, const std::string& sql,
@@ -114,8 +119,12 @@ Status QuerySqlite(const std::string& path, const std::string& sql,
     RETURN_IF_ERROR(visit(StatementRow(api, statement)));
   }
   if (result == kSqliteDone) return Status::Ok();
-  return FailedPreconditionError("cannot read " + path +
-                                 " with SQLite: " + api.errmsg(db));
+  return FailedPreconditionError(
+      "cannot read " + path + " with SQLite: " + api.errmsg(db) +
+      (LacksLogIndex(path)
+           ? ". It has a -wal file, for which SQLite must create a -shm file; "
+             "copy the whole directory to a place where you can write"
+           : ""));
 }
 
 StatusOr<bool> IsSqliteInUse(const std::string& path) {

@@ -48,8 +48,8 @@ line::Outcome Transfer::Run(const Context& context, TransferOptions options,
   }
   if (options.url.empty()) {
     return InvalidArgumentError(
-        "specify the database with --replication-url "
-        "postgres://user@host/database");
+        "specify the database with --replication-url: the PostgreSQL in which "
+        "Strata keeps the store, whatever the data comes from");
   }
   RETURN_IF_ERROR(postgres::CheckConnectionString(options.url)
                       .WithContext("--replication-url"));
