@@ -51,6 +51,7 @@ enum class Rule {
   kUser,
   kMemberList,  // kUser, unless a flag makes it kAnyone
   kRoot,
+  kCompactor,  // kRoot, or see IsKubernetesCompactor
   // Checked by the handler, or when the log entry is applied (Access::Check):
   // the verdict depends on the request, or must follow the order of the log.
   kCheckedLater,
@@ -67,7 +68,7 @@ constexpr MethodRule kRules[] = {
     {"/etcdserverpb.KV/Put", Rule::kCheckedLater},
     {"/etcdserverpb.KV/DeleteRange", Rule::kCheckedLater},
     {"/etcdserverpb.KV/Txn", Rule::kCheckedLater},
-    {"/etcdserverpb.KV/Compact", Rule::kRoot},
+    {"/etcdserverpb.KV/Compact", Rule::kCompactor},
     {"/strata.KV/Diff", Rule::kCheckedLater},
     {"/strata.KV/Put", Rule::kCheckedLater},
     {"/strata.KV/Txn", Rule::kCheckedLater},
@@ -145,6 +146,16 @@ Status LegacyError(const Status& refusal) {
                 refusal.reason());
 }
 
+// API servers take turns to compact by writing this key, outside their prefix.
+// Only a grant of that single key shows that the user is meant to be one; a
+// range that happens to contain it does not.
+bool IsKubernetesCompactor(const StatusOr<server::Access>& access) {
+  const std::string key = "compact_rev_key";
+  const std::string next = key + '\0';
+  return access.ok() && access->CheckWrite({.key = key}).ok() &&
+         !access->CheckWrite({.key = next}).ok();
+}
+
 class CallerCheck {
  public:
   CallerCheck(server::Node* node, const std::string& path)
@@ -167,6 +178,10 @@ class CallerCheck {
     }
     if (rule_ == Rule::kMemberList) {
       return node_->auth()->CheckMemberList(credentials);
+    }
+    if (rule_ == Rule::kCompactor &&
+        IsKubernetesCompactor(node_->auth()->AccessOf(credentials))) {
+      return Status::Ok();
     }
     Status allowed = rule_ == Rule::kUser
                          ? node_->auth()->CheckUser(credentials)

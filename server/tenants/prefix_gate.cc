@@ -32,6 +32,16 @@ void VisitPuts(const etcdserverpb::InternalRaftRequest& request,
   if (request.has_txn()) VisitPuts(request.txn(), visit);
 }
 
+// Whether `compare` is true only for one existing version of `key`.
+bool RequiresVersion(const etcdserverpb::Compare& compare,
+                     std::string_view key) {
+  using etcdserverpb::Compare;
+  return compare.key() == key && compare.range_end().empty() &&
+         compare.result() == Compare::EQUAL &&
+         ((compare.target() == Compare::MOD && compare.mod_revision() > 0) ||
+          (compare.target() == Compare::VERSION && compare.version() > 0));
+}
+
 // Leaves one charge for each account.
 template <typename Combine>
 PrefixCharges Combined(PrefixCharges charges, const Combine& combine) {
@@ -44,6 +54,7 @@ PrefixCharges Combined(PrefixCharges charges, const Combine& combine) {
     }
     combined.back().bytes = combine(combined.back().bytes, charge.bytes);
     combined.back().keys = combine(combined.back().keys, charge.keys);
+    combined.back().may_use_margin &= charge.may_use_margin;
   }
   return combined;
 }
@@ -57,8 +68,9 @@ void AppendCharges(PrefixCharges more, PrefixCharges* charges) {
 StatusOr<PrefixCharges> PrefixGate::Reserve(
     const etcdserverpb::InternalRaftRequest& request) const {
   if (TakeAmpleRoom(request) || !IsPermitted(request)) return PrefixCharges();
-  PrefixCharges charges =
-      request.has_put() ? ChargesOf(request.put()) : ChargesOf(request.txn());
+  PrefixCharges charges = request.has_put()
+                              ? ChargesOf(request.put(), Compares())
+                              : ChargesOf(request.txn());
   for (const PrefixLedger::Charge& charge : charges) counter_->Settle(charge);
   RETURN_IF_ERROR(ledger_->Reserve(charges, request.header().username()));
   return charges;
@@ -90,43 +102,54 @@ bool PrefixGate::IsPermitted(
   return permitted;
 }
 
-PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put) const {
+PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put,
+                                    const Compares& holding) const {
   PrefixCharges charges = ledger_->AccountsOf(put.key());
   if (charges.empty()) return charges;
-  int64_t bytes = RowBytesOf(put);
-  if (put.ignore_value()) {
+  const bool updates = std::ranges::any_of(holding, [&](const auto& compare) {
+    return RequiresVersion(compare, put.key());
+  });
+  const auto new_bytes = static_cast<int64_t>(put.value().size());
+  // If the key is gone, the client should learn that from its failed compare.
+  int64_t old_bytes = new_bytes;
+  if (put.ignore_value() || updates) {
     // The apply meets the same error.
     store_
         ->Visit(put.key(), Revision(),
                 [&](const KeyValue& kv) {
-                  bytes += static_cast<int64_t>(kv.value.size());
+                  old_bytes = static_cast<int64_t>(kv.value.size());
                 })
         .IgnoreError();
   }
+  const int64_t bytes = RowBytesOf(put) + (put.ignore_value() ? old_bytes : 0);
   bool creates = false;
-  if (std::ranges::any_of(charges, &PrefixLedger::Charge::limits_keys)) {
+  if (!updates &&
+      std::ranges::any_of(charges, &PrefixLedger::Charge::limits_keys)) {
     const auto last = store_->KeyChanges(put.key(), Revision(INT64_MAX), 1);
     creates = last.empty() || last.front().version == 0;
   }
   for (PrefixLedger::Charge& charge : charges) {
     charge.bytes = bytes;
     charge.keys = creates ? 1 : 0;
+    charge.may_use_margin =
+        updates && new_bytes - old_bytes <= kMaxUpdateGrowthBytes;
   }
   return charges;
 }
 
 PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::TxnRequest& txn) const {
-  PrefixCharges charges = ChargesOf(txn.success());
-  AppendCharges(ChargesOf(txn.failure()), &charges);
+  PrefixCharges charges = ChargesOf(txn.success(), txn.compare());
+  AppendCharges(ChargesOf(txn.failure(), Compares()), &charges);
   return Combined(std::move(charges),
                   [](int64_t a, int64_t b) { return std::max(a, b); });
 }
 
-PrefixCharges PrefixGate::ChargesOf(const Ops& branch) const {
+PrefixCharges PrefixGate::ChargesOf(const Ops& branch,
+                                    const Compares& holding) const {
   PrefixCharges charges;
   for (const etcdserverpb::RequestOp& op : branch) {
     if (op.has_request_put())
-      AppendCharges(ChargesOf(op.request_put()), &charges);
+      AppendCharges(ChargesOf(op.request_put(), holding), &charges);
     if (op.has_request_txn())
       AppendCharges(ChargesOf(op.request_txn()), &charges);
   }

@@ -17,8 +17,16 @@ using PrefixCharges = std::vector<PrefixLedger::Charge>;
 // Checks a request against the limits of prefixes, before it is proposed. Only
 // puts count, and a transaction costs each prefix as much as the branch that
 // costs it more. Thread-safe.
+//
+// Kubernetes updates an object before it deletes it. So an update may exceed a
+// limit of bytes by a margin, if its transaction requires a certain version of
+// the key, and the value hardly grows. That adds mostly history, which the next
+// compaction frees.
 class PrefixGate {
  public:
+  // The conditions of a namespace that is being deleted take about half.
+  static constexpr int64_t kMaxUpdateGrowthBytes = 4096;
+
   // All outlive this object.
   PrefixGate(PrefixLedger* ledger, PrefixCounter* counter,
              const engine::Store* store, const AuthStore* auth)
@@ -34,12 +42,15 @@ class PrefixGate {
 
  private:
   using Ops = google::protobuf::RepeatedPtrField<etcdserverpb::RequestOp>;
+  using Compares = google::protobuf::RepeatedPtrField<etcdserverpb::Compare>;
 
   bool TakeAmpleRoom(const etcdserverpb::InternalRaftRequest& request) const;
   bool IsPermitted(const etcdserverpb::InternalRaftRequest& request) const;
-  PrefixCharges ChargesOf(const etcdserverpb::PutRequest& put) const;
+  // `holding` are the compares that are true if the put or branch is applied.
+  PrefixCharges ChargesOf(const etcdserverpb::PutRequest& put,
+                          const Compares& holding) const;
   PrefixCharges ChargesOf(const etcdserverpb::TxnRequest& txn) const;
-  PrefixCharges ChargesOf(const Ops& branch) const;
+  PrefixCharges ChargesOf(const Ops& branch, const Compares& holding) const;
 
   PrefixLedger* const ledger_;
   PrefixCounter* const counter_;

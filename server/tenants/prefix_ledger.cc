@@ -23,6 +23,16 @@ struct alignas(64) PrefixLedger::Account {
     return limit.bytes > 0 &&
            std::cmp_greater(used_bytes() + reserved_bytes + more, limit.bytes);
   }
+  // The margin has space for two updates of the largest value.
+  bool FitsMargin(int64_t more) const {
+    constexpr int64_t kSmallMargin = 4 << 20;
+    const auto bytes =
+        static_cast<int64_t>(std::min<uint64_t>(limit.bytes, INT64_MAX / 4));
+    const int64_t start = std::max(bytes, least_used_bytes);
+    const int64_t margin =
+        std::max(start / 4, std::min(2 * start, kSmallMargin));
+    return used_bytes() + reserved_bytes + more <= start + margin;
+  }
   bool ExceedsKeys(int64_t more) const {
     return limit.keys > 0 && more > 0 &&
            std::cmp_greater(usage.keys + reserved_keys + more, limit.keys);
@@ -41,6 +51,9 @@ struct alignas(64) PrefixLedger::Account {
   Revision last_revision;
   engine::RangeUsage before_last;
 
+  // Since the limit was set or first counted. A prefix that has been over its
+  // limit all that time needs a margin too, which then starts here.
+  int64_t least_used_bytes = 0;
   uint64_t compactions = 0;
   uint64_t exceeded = 0;
   Time next_warning = Time::min();
@@ -114,8 +127,10 @@ void PrefixLedger::SetLimits(const LimitsByPrefix& limits) {
       entry.account = std::make_shared<Account>();
       entry.account->prefix = prefix;
     }
-    if (entry.account->limit != limit)
+    if (entry.account->limit != limit) {
       entry.account->next_warning = Time::min();
+      entry.account->least_used_bytes = entry.account->used_bytes();
+    }
     entry.account->limit = limit;
     entries_.push_back(std::move(entry));
   }
@@ -266,10 +281,10 @@ Status PrefixLedger::Reserve(std::span<const Charge> charges,
     const MutexLock lock(&mutex_);
     for (const Charge& charge : charges) {
       Account& account = *charge.account;
-      if (!account.ExceedsBytes(charge.bytes) &&
-          !account.ExceedsKeys(charge.keys)) {
-        continue;
-      }
+      const bool fits =
+          !account.ExceedsBytes(charge.bytes) ||
+          (charge.may_use_margin && account.FitsMargin(charge.bytes));
+      if (fits && !account.ExceedsKeys(charge.keys)) continue;
       ++account.exceeded;
       refused = refused || !account.limit.report_only;
       if (const Time now = clock_->Now();
@@ -345,6 +360,10 @@ void PrefixLedger::EndCount(const Count& count, Account* account) {
   const engine::RangeUsage error = count.scan.usage() - count.assumed;
   account->usage = account->usage + error;
   account->before_last = account->before_last + error;
+  if (account->state == State::kUncounted ||
+      account->used_bytes() < account->least_used_bytes) {
+    account->least_used_bytes = account->used_bytes();
+  }
   if (account->compactions != count.compactions) {
     account->state = State::kStale;
   } else if (HistoryRows(written) != 0) {

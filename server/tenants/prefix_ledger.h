@@ -48,6 +48,7 @@ class PrefixLedger final : public engine::RowObserver {
     bool limits_keys = false;  // otherwise `keys` need not be set
     int64_t bytes = 0;
     int64_t keys = 0;
+    bool may_use_margin = false;  // beyond the limit of bytes; see PrefixGate
   };
   // A count in progress.
   struct Count {

@@ -95,6 +95,22 @@ class TenantsTest : public testing::Test {
     return requests::Put(
         key, std::string(bytes - key.size() - kRowOverheadBytes, 'v'));
   }
+  // As Kubernetes writes it.
+  Request Update(const std::string& key, size_t bytes) {
+    Request request;
+    etcdserverpb::Compare* const compare = request.mutable_txn()->add_compare();
+    compare->set_key(key);
+    compare->set_target(etcdserverpb::Compare::MOD);
+    node_->store()
+        ->Visit(key, Revision(),
+                [&](const KeyValue& kv) {
+                  compare->set_mod_revision(kv.mod_revision.value());
+                })
+        .IgnoreError();
+    *request.mutable_txn()->add_success()->mutable_request_put() =
+        Sized(key, bytes).put();
+    return request;
+  }
   bool Fits(const Request& request) {
     const Status status = node_.Propose(request).status();
     EXPECT_TRUE(status.ok() || status.reason() == Reason::kNoSpace) << status;
@@ -201,6 +217,30 @@ TEST_F(TenantsTest, AFullPrefixRefusesOnlyItsPutsUntilItIsCompacted) {
   ASSERT_TRUE(Fits(LimitRequest({.remove_all = true})));
   EXPECT_EQ(node_->tenants()->gate(), nullptr);
   EXPECT_TRUE(Fits(Sized("/a/k", 3000)));
+}
+
+TEST_F(TenantsTest, OnlyUpdatesThatHardlyGrowGetTheMargin) {
+  Limit("/a/", {.bytes = 10'000});
+  ASSERT_TRUE(Fits(Sized("/a/k", 10'000)));
+  EXPECT_FALSE(Fits(Sized("/a/k", 100)));
+  EXPECT_FALSE(Fits(Update("/a/new", 100)));
+  EXPECT_FALSE(Fits(Update("/a/k", 15'000)));
+  Request smuggling = Update("/a/k", 100);
+  *smuggling.mutable_txn()->add_success()->mutable_request_put() =
+      Sized("/a/new", 100).put();
+  EXPECT_FALSE(Fits(smuggling));
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Fits(Update("/a/k", 10'000)), i < 2);
+  // Compactions give the margin back, but do not move it.
+  for (const size_t bytes : {12'000, 14'000, 16'000, 18'000}) {
+    CompactAll();
+    EXPECT_EQ(Fits(Update("/a/k", bytes)), bytes < 18'000);
+  }
+}
+
+TEST_F(TenantsTest, APrefixFarOverANewLimitHasAMarginToo) {
+  ASSERT_TRUE(Fits(Sized("/a/k", 10'000)));
+  Limit("/a/", {.bytes = 100});
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Fits(Update("/a/k", 10'000)), i < 2);
 }
 
 TEST_F(TenantsTest, OnlyNewKeysCountForALimitOfKeys) {
