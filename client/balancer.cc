@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/etcd_errors.h"
 #include "client/refusals.h"
 
 namespace strata::client {
@@ -15,6 +16,15 @@ constexpr Duration kRepeatAfter = std::chrono::milliseconds(25);
 constexpr Duration kRepeatFor = std::chrono::milliseconds(2500);
 // A call may always log in this many times, and more within kRepeatFor.
 constexpr int kLoginsMin = 3;
+// A member whose queue is full refuses immediately, and so does release 1.1.0.
+constexpr Duration kRatePause = std::chrono::milliseconds(100);
+
+// The call was not applied, and time will help. A lack of memory has another
+// text, and the limit of leases has the same.
+bool IsRateRefusal(std::string_view method, const Status& status) {
+  return status == EtcdError(Reason::kTooManyRequests) &&
+         !method.ends_with("/LeaseGrant");
+}
 
 }  // namespace
 
@@ -33,7 +43,7 @@ class Balancer::Task {
 
   const std::string method;
   CallSettings settings;
-  const Time begun;
+  Time begun;  // of its timeout
   uint64_t id = 0;
   Loop::TimerId timer = 0;
   std::shared_ptr<Member> only;    // null: any member
@@ -64,6 +74,7 @@ class Balancer::SingleCall : public Task {
   const Done done;
   std::shared_ptr<Connection> connection;  // null: waiting
   Connection::CallId call = 0;
+  Duration rate_waited = {};
 };
 
 // A stream that is waiting to be opened at a member.
@@ -188,6 +199,7 @@ Balancer::Balancer(const ClientOptions& options, Loop* loop,
                    Connector* connector, uint64_t random_seed)
     : loop_(loop),
       call_timeout_(options.call_timeout),
+      rate_limit_wait_(options.rate_limit_wait),
       members_(loop, connector, options, random_seed,
                [this] { PlaceWaiting(); }),
       login_(this, options, [this](const Status& s) { LoggedIn(s); }) {}
@@ -367,11 +379,26 @@ std::optional<Duration> Balancer::RepeatAfter(SingleCall* call,
   return kRepeatAfter;
 }
 
+bool Balancer::WaitOutRate(SingleCall* call, const Status& refusal) {
+  if (!IsRateRefusal(call->method, refusal)) return false;
+  const Time now = loop_->Now();
+  call->rate_waited += now - call->begun;
+  if (call->rate_waited >= rate_limit_wait_) return false;
+  call->begun = now;
+  call->connection = nullptr;
+  const Duration timeout = call->settings.timeout;
+  Add(Remove(call->id), timeout > Duration::zero()
+                            ? std::min(kRatePause, timeout / 4)
+                            : kRatePause);
+  return true;
+}
+
 void Balancer::Ended(uint64_t id, CallEnd end) {
   const auto found = tasks_.find(id);
   if (found == tasks_.end()) return;
   auto* const call = static_cast<SingleCall*>(found->second.get());
   if (!end.answer.ok()) {
+    if (WaitOutRate(call, end.answer.status())) return;
     if (const auto after = RepeatAfter(call, end)) {
       call->connection = nullptr;
       return PlaceAfter(*after, call);

@@ -71,10 +71,14 @@ class Balancer : public Channel {
   std::optional<Duration> Redirect(Task* task, const Status& refusal);
   // Returns the delay before a retry, or nullopt if the call is not retried.
   std::optional<Duration> RepeatAfter(SingleCall* call, const CallEnd& end);
+  // Queues a call again that a rate limit has refused, unless it has waited for
+  // ClientOptions::rate_limit_wait.
+  bool WaitOutRate(SingleCall* call, const Status& refusal);
   Status ExpiredError(const Task& task) const;
 
   Loop* const loop_;
   const Duration call_timeout_;
+  const Duration rate_limit_wait_;
   Members members_;
   Login login_;
   uint64_t last_id_ = 0;

@@ -165,6 +165,19 @@ TEST_P(BalancerTest, ReportsTheRefusalIfNoTokenIsAccepted) {
   EXPECT_EQ(Put(), kOldRevision);
 }
 
+TEST_P(BalancerTest, ACallWaitsOutARateBeyondItsTimeoutIfAskedTo) {
+  using std::chrono::seconds;
+  static constexpr char kRate[] = "etcdserver: too many requests";
+  for (const int wait : {0, 2, 4}) {
+    Start({.call_timeout = seconds(1), .rate_limit_wait = seconds(wait)},
+          [this, until = loop_->Now() + seconds(3)](auto&&...) {
+            return loop_->Now() < until ? ResourceExhaustedError(kRate)
+                                        : Status::Ok();
+          });
+    EXPECT_EQ(Put(), wait > 3 && !GetParam() ? "echo" : kRate);
+  }
+}
+
 INSTANTIATE_TEST_SUITE_P(CallsAndStreams, BalancerTest, testing::Bool());
 
 }  // namespace

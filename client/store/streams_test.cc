@@ -193,6 +193,19 @@ TEST_F(WatchesTest, ResumesAfterTheLastEventThroughAnyNumberOfTokens) {
   EXPECT_EQ(dropped_tokens_, 50);
 }
 
+TEST_F(WatchesTest, ALimitEndsOnlyAWatchThatHasNeverRun) {
+  const std::string limit = "etcdserver: too many requests";
+  Watch("old");
+  last().Send(Created(4));
+  Break(UnavailableError("restart"));
+  Watch("new");
+  last().Send(Refused(limit));
+  last().Send(Refused(limit));
+  Wait();
+  EXPECT_EQ(Seen(), Lines{"new: " + limit});
+  EXPECT_EQ(Requests(), Lines{"old from 5"});
+}
+
 TEST_F(WatchesTest, DropsRepeatedEventsWithoutSkippingOthers) {
   Watch("k");
   last().Send(Created(4));

@@ -272,6 +272,7 @@ bool Watches::OnMessage(Link* link, std::string_view message) {
   Watch& watch = *watches_.at(id);
   watch.member_id = member_id;
   watch.denied = false;
+  watch.has_run = true;
   if (watch.spec.start == Revision()) watch.spec.start = update.revision + 1;
   return Deliver(id, std::move(update));
 }
@@ -312,6 +313,12 @@ bool Watches::OnCanceled(Link* link, Id id, WatchUpdate update) {
   if (why.code() == Code::kPermissionDenied &&
       !std::exchange(watches_.at(id)->denied, true)) {
     why = Status(Code::kUnauthenticated, why.message(), why.reason());
+  }
+  // The member may still count the watchers of a broken connection.
+  if (why.reason() == Reason::kTooManyRequests && watches_.at(id)->has_run &&
+      !watches_.at(id)->member_id && opener_.Retry(EtcdError(why.reason()))) {
+    Unlink(id);
+    return true;
   }
   // Only the current link has the latest token.
   const bool resume =

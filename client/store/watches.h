@@ -116,6 +116,7 @@ class Watches {
     Link* link = nullptr;  // null: in waiting_
     std::optional<int64_t> member_id = {};
     bool denied = false;  // since it was last created
+    bool has_run = false;
   };
 
   // Sends the create requests of the waiting watches.

@@ -202,6 +202,15 @@ class Program {
     return PrepareClient(command);
   }
 
+  // A command that would stop halfway always does. A probe or a measurement
+  // never does, and a script that has set a timeout relies on it.
+  bool WaitsOutRates(const Command& command) const {
+    const std::string name = command.name();
+    if (name == "undo" || name == "make-mirror") return true;
+    return name != "health" && name != "perf" && world_.program != "etcdctl" &&
+           !root_.flags.Given("command-timeout");
+  }
+
   Status PrepareClient(const Command& command) {
     if (!settings_.discovery_srv.empty() && !command.offline) {
       ASSIGN_OR_RETURN(const auto found,
@@ -213,6 +222,8 @@ class Program {
     if (root_.flags.Given("command-timeout")) {
       context_.stream_timeout = settings_.command_timeout;
     }
+    if (WaitsOutRates(command))
+      context_.client.rate_limit_wait = std::chrono::minutes(10);
     if (settings_.max_request_bytes != 0) {
       context_.max_request_bytes = settings_.max_request_bytes;
     }

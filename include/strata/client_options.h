@@ -65,6 +65,11 @@ struct ClientOptions {
 
   Env* env = Env::Posix();
   Logger* logger = Logger::Null();
+
+  // A call over the caller's rate limit waits at the member, which refuses it
+  // with Reason::kTooManyRequests before its timeout. The client repeats it for
+  // this long, each time with a new timeout.
+  Duration rate_limit_wait = Duration::zero();
 };
 
 }  // namespace strata

@@ -171,6 +171,11 @@ class Session {
           if (IsWrite(change.action)) progress.Add(1);
         });
     if (!status.ok()) {
+      if (status.reason() == Reason::kNoSpace) {
+        status = status.WithMessage(status.message() +
+                                    "; deleted values still count, so raise "
+                                    "the prefix's limit or the quota");
+      }
       if (!plan_->started()) return status;
       return status.WithMessage(status.message() + "; " + ResumeAdvice());
     }
