@@ -19,6 +19,15 @@ namespace {
 
 constexpr Duration kPreparePoll = std::chrono::milliseconds(20);
 
+server::rejoin::Restore RestoreOf(const ServerOptions& options) {
+  using server::rejoin::Restore;
+  if (options.restore.any()) return Restore::kNamedBackup;
+  return options.archive_bootstrap == ArchiveBootstrap::kRestore &&
+                 !options.archive.url.empty()
+             ? Restore::kOwnArchive
+             : Restore::kNothing;
+}
+
 }  // namespace
 
 RejoinDriver::~RejoinDriver() {
@@ -29,6 +38,7 @@ Status RejoinDriver::Prepare(PeerPort* port, rpc::TlsContext* client_tls,
                              server::NodeOptions* node) {
   network_ = rpc::peer::NewRejoinNetwork(port->transport()->client());
   server::rejoin::Start start = link_->start;
+  start.restore = RestoreOf(*options_);
   std::unique_ptr<FirstData> first_data;
   if (!Wal::Exists(options_->env, server::DataPaths(*node).wal)) {
     ASSIGN_OR_RETURN(first_data,

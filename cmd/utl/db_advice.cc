@@ -301,6 +301,12 @@ void Print(const Context& context, const Facts& facts,
                          ? "\nNo damage found; no action is needed.\n"
                          : "\nThis file is intact. To check the log too, name "
                            "the data directory.\n");
+    // A member may not have logged its own removal.
+    if (facts.has_data_dir && !facts.others.empty()) {
+      *context.out
+          << "If the cluster has removed this member, only `stratautl snapshot "
+             "save FILE --data-dir DIR` and a restore can use its data.\n";
+    }
     return;
   }
   *context.out << "\nRecovery options, least data loss first:\n";

@@ -57,6 +57,9 @@ class LogSummarizer {
     for (const Change& change : undecided_) {
       if (change.removed == MemberId()) summary_.write = change.point;
     }
+    // Another leader may have replaced an uncommitted first mark with its own.
+    std::optional<Lineage>& lineage = summary_.lineage;
+    if (lineage && lineage->since > summary_.commit) lineage->id = 0;
     return std::move(summary_);
   }
 
@@ -77,6 +80,8 @@ class LogSummarizer {
       undecided_.pop_back();
     }
     summary_.last = {entry.term, entry.index};
+    if (const auto mark = DecodeMark(entry.data))
+      summary_.lineage = mark->lineage;
     const auto* change = DecodeCommand(entry, &command_).ok()
                              ? std::get_if<raft::ConfChange>(&command_)
                              : nullptr;
@@ -94,6 +99,7 @@ class LogSummarizer {
   void AddSnapshot(const LogSummary::Point& point) {
     if (point > summary_.last) {
       undecided_.clear();
+      summary_.lineage.reset();
       summary_.last = summary_.write = point;
     }
     Commit(point.index);

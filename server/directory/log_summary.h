@@ -11,6 +11,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "base/types.h"
+#include "server/history/history.h"
 
 namespace strata::server {
 
@@ -40,12 +41,15 @@ struct LogSummary {
   Point write = {};
   LogIndex commit = {};                // known to be committed
   std::vector<MemberId> removed = {};  // the members that it has removed last
+  // Of its last mark, if it has one. Not among the numbers.
+  std::optional<Lineage> lineage = {};
 };
 
 // Whether `other` may have acknowledged writes that `own` lacks. A write need
 // not be known as committed, because a member that crashed may not have learned
 // that. The entries of elections and restarts do not count: members that are
 // stopped one after another always differ in those.
+// REQUIRES: their lineages are not known to differ
 bool HasLaterCommits(const LogSummary& other, const LogSummary& own);
 
 // "entry 12 of term 3"

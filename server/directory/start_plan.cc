@@ -21,18 +21,55 @@ StartPlan WaitBecause(Cause cause, std::string why) {
   return {Action::kWait, cause, UnavailableError(std::move(why))};
 }
 
-StartPlan LaterCommitsPlan(const std::string& why) {
-  return {Action::kWait, Cause::kLaterCommits,
+// --recovery-discard-later-commits overrides it.
+StartPlan RefuseRecovery(Cause cause, const std::string& why) {
+  return {Action::kWait, cause,
           Status(Code::kFailedPrecondition, "refusing to recover: " + why,
                  Reason::kLaterCommits)};
 }
 
+bool HasOtherLineage(const Peer& peer, const StartFacts::Disk& own) {
+  return peer.data && own.data &&
+         LineagesDiffer(peer.data->lineage, own.data->lineage);
+}
+
+// The log alone does not tell: restored data was never written to it.
+bool HasNothingToLose(const std::optional<LogSummary>& log,
+                      const std::optional<DataSummary>& data) {
+  return log && log->write.index == LogIndex() && data &&
+         data->lineage.origin == Origin::kFounded;
+}
+
+// A peer with data of another lineage, which no recovery has given up yet.
+const Peer* PeerWithOtherData(const StartFacts& facts) {
+  for (const Peer& peer : *facts.peers) {
+    if (HasOtherLineage(peer, facts.disk) &&
+        !HasNothingToLose(peer.log, peer.data) &&
+        !WasRecoveredFrom(facts.disk.data->lineage, peer.data->lineage)) {
+      return &peer;
+    }
+  }
+  return nullptr;
+}
+
+StartPlan OtherLineagePlan(const StartFacts& facts, const Peer& peer,
+                           const std::string& advice) {
+  return RefuseRecovery(
+      Cause::kOtherLineage,
+      "the logs of different lineages cannot be compared. Member " +
+          facts.flags.name + " has " + facts.disk.data->Text() +
+          ", and member " + peer.name + " has " + peer.data->Text() + ". " +
+          advice);
+}
+
 // The peer with the latest log, of those that have commits that `own` lacks.
 const Peer* PeerWithLaterCommits(const std::vector<Peer>& peers,
-                                 const LogSummary& own) {
+                                 const StartFacts::Disk& own) {
   const Peer* latest = nullptr;
   for (const Peer& peer : peers) {
-    if (!peer.log || !HasLaterCommits(*peer.log, own)) continue;
+    if (!own.log || !peer.log || HasOtherLineage(peer, own) ||
+        !HasLaterCommits(*peer.log, *own.log))
+      continue;
     if (latest == nullptr || peer.log->last > latest->log->last) latest = &peer;
   }
   return latest;
@@ -56,17 +93,34 @@ StartPlan PlanForcing(const StartFacts& facts) {
             FailedPreconditionError("--recover-from names a damaged member (" +
                                     facts.disk.damage + ")")};
   }
-  const Peer* const later =
-      facts.disk.log ? PeerWithLaterCommits(peers, *facts.disk.log) : nullptr;
+  const Peer* const later = PeerWithLaterCommits(peers, facts.disk);
+  const Peer* const other = PeerWithOtherData(facts);
   if (!facts.flags.discard_later_commits) {
     if (later != nullptr) {
-      return LaterCommitsPlan(
+      return RefuseRecovery(
+          Cause::kLaterCommits,
           "member " + later->name + " has later writes than " +
-          facts.flags.name + ": its log ends at " +
-          PointText(later->log->last) + ", and this one at " +
-          PointText(facts.disk.log->last) +
-          ". Start all members with --recover-from " + later->name +
-          kDiscardAdvice);
+              facts.flags.name + ": its log ends at " +
+              PointText(later->log->last) + ", and this one at " +
+              PointText(facts.disk.log->last) +
+              ". Start all members with --recover-from " + later->name +
+              kDiscardAdvice);
+    }
+    if (other != nullptr) {
+      return OtherLineagePlan(
+          facts, *other,
+          "Choose one: start all members with --recover-from and its name, and "
+          "with --recovery-discard-later-commits, which sets the other's files "
+          "aside");
+    }
+    if (const auto old = std::ranges::find_if(peers, &Peer::hides_log);
+        old != peers.end()) {
+      return RefuseRecovery(
+          Cause::kUnknownLog,
+          "member " + old->name +
+              " runs etcd or Strata 1.0, and may have later writes. Start it "
+              "with this release, so that the logs are compared" +
+              kDiscardAdvice);
     }
     const std::string silent = PeersWithoutLog(peers, /*only_silent=*/true);
     if (!silent.empty() && !facts.peers_had_time) {
@@ -81,11 +135,20 @@ StartPlan PlanForcing(const StartFacts& facts) {
   if (later != nullptr) {
     plan.status = FailedPreconditionError(
         "the recovery discards the later writes of member " + later->name);
+  } else if (other != nullptr) {
+    plan.status =
+        FailedPreconditionError("the recovery gives up the data of member " +
+                                other->name + ", " + other->data->Text());
   } else if (!unknown.empty()) {
     plan.status = FailedPreconditionError(
         "the recovery loses any writes that reached only " + unknown);
   }
   return plan;
+}
+
+// Whether a cluster that has moved did so from another lineage than `own`.
+bool IsUnrelated(const Lineage& moved, const Lineage& own) {
+  return moved.parent != 0 && !WasRecoveredFrom(moved, own);
 }
 
 // For a member that the recovered cluster does not have. A move gives no member
@@ -94,18 +157,29 @@ StartPlan PlanYielding(const StartFacts& facts) {
   for (const Peer& peer : *facts.peers) {
     if (facts.flags.discard_later_commits || !facts.disk.log ||
         !peer.used_recovery_id || !peer.moved_log ||
-        !HasLaterCommits(*facts.disk.log, *peer.moved_log)) {
+        HasNothingToLose(facts.disk.log, facts.disk.data)) {
       continue;
     }
-    return LaterCommitsPlan(
+    if (HasOtherLineage(peer, facts.disk) &&
+        IsUnrelated(peer.data->lineage, facts.disk.data->lineage)) {
+      return OtherLineagePlan(
+          facts, peer,
+          "The cluster is recovered from that one. To give this member's data "
+          "up, start it with --recovery-discard-later-commits. To keep it "
+          "instead, give all members that flag, its name in --recover-from, "
+          "and a new --recovery-id");
+    }
+    if (!HasLaterCommits(*facts.disk.log, *peer.moved_log)) continue;
+    return RefuseRecovery(
+        Cause::kLaterCommits,
         "member " + facts.flags.name + " has later writes than " + peer.name +
-        " had when it recovered the cluster: its log ends at " +
-        PointText(facts.disk.log->last) + ", and that one ended at " +
-        PointText(peer.moved_log->last) +
-        ". Start all members with --recover-from " + facts.flags.name +
-        ", a new --recovery-id and --recovery-discard-later-commits, which "
-        "loses the writes since that recovery. Or give this member's writes "
-        "up, by starting it with only that last flag added");
+            " had when it recovered the cluster: its log ends at " +
+            PointText(facts.disk.log->last) + ", and that one ended at " +
+            PointText(peer.moved_log->last) +
+            ". Start all members with --recover-from " + facts.flags.name +
+            ", a new --recovery-id and --recovery-discard-later-commits, which "
+            "loses the writes since that recovery. Or give this member's "
+            "writes up, by starting it with only that last flag added");
   }
   return {Action::kJoin, Cause::kSuperseded};
 }
@@ -147,6 +221,15 @@ std::optional<StartPlan> PlanRecovery(const StartFacts& facts) {
       "give all members a new --recovery-id");
 }
 
+// The warning for a member that ignores its --restore-* flags, if it has any.
+Status NotRestoring(const StartFacts::Flags& flags, const std::string& why) {
+  if (!flags.restore_flags) return Status::Ok();
+  return FailedPreconditionError(
+      "not restoring, because " + why +
+      ". The --restore-* flags act only when all members of a new cluster are "
+      "empty; remove them once it is restored");
+}
+
 StartPlan PlanWithLog(const StartFacts& facts) {
   const StartFacts::Disk& disk = facts.disk;
   if (facts.flags.force) {
@@ -158,7 +241,8 @@ StartPlan PlanWithLog(const StartFacts& facts) {
                 "that only other members have. Their revisions are used again, "
                 "so restart clients that watch or cache")};
   }
-  StartPlan plan{Action::kOpen, Cause::kHasData};
+  StartPlan plan{Action::kOpen, Cause::kHasData,
+                 NotRestoring(facts.flags, "this member has data")};
   if (facts.flags.new_recovery_id && disk.failure.ok()) {
     if (std::optional<StartPlan> recovery = PlanRecovery(facts)) {
       return *std::move(recovery);
@@ -185,7 +269,8 @@ StartPlan PlanRestoring(const StartFacts::Flags& flags, Cause cause) {
   if (flags.restorer == flags.name) return {Action::kRestore, cause};
   return WaitBecause(Cause::kNotRestorer,
                      "member " + flags.restorer +
-                         " has yet to restore the cluster; see its log");
+                         " has yet to restore the cluster, and needs the same "
+                         "flags and backup for that; see its log");
 }
 
 // For a new cluster whose archive has data, and is not what the flags name.
@@ -239,6 +324,14 @@ StartPlan PlanWithUnreadableArchive(const StartFacts& facts) {
 // For a member of a cluster that has no data yet.
 StartPlan PlanFirstData(const StartFacts& facts) {
   const StartFacts::Flags& flags = facts.flags;
+  if (facts.peers_founded) {
+    if (!flags.restore_flags) return {Action::kFound, Cause::kLateFounder};
+    return WaitBecause(Cause::kPeersFounded,
+                       "this member is set to restore, but its peers have "
+                       "founded an empty cluster. To restore, stop them, move "
+                       "their directories away, and give all members the same "
+                       "--restore-* flags. To join them, remove those flags");
+  }
   if (!flags.archive.empty()) {
     if (!facts.archive) return {Action::kWait, Cause::kNeedsArchive};
     if (!facts.archive->error.ok()) return PlanWithUnreadableArchive(facts);
@@ -247,6 +340,14 @@ StartPlan PlanFirstData(const StartFacts& facts) {
     }
   }
   if (flags.restore_flags) return PlanRestoring(flags, Cause::kRestoreFlags);
+  if (!facts.restoring_peers.empty()) {
+    return WaitBecause(
+        Cause::kPeerRestores,
+        "not founding an empty cluster while " +
+            JoinCommas(facts.restoring_peers) +
+            " may have a backup to restore. If this lasts, give all members "
+            "the same --restore-* and --archive-* flags");
+  }
   if (flags.recover_from.empty()) return {Action::kFound, Cause::kNoBackup};
   return StopBecause(
       facts, Cause::kNothingToRecover,
@@ -271,14 +372,19 @@ StartPlan DecideStart(const StartFacts& facts) {
   if (disk.contents == Contents::kLog) return PlanWithLog(facts);
   if (flags.auto_rejoin) {
     if (disk.contents == Contents::kRemains || disk.had_id) {
-      return {Action::kJoin, Cause::kDamaged};
+      return {Action::kJoin, Cause::kDamaged,
+              NotRestoring(flags, "this member has had data")};
     }
   } else if (flags.has_source) {
     return {Action::kOpen, Cause::kHasSource};
   } else if (disk.contents == Contents::kRemains) {
     return {Action::kOpen, Cause::kIncomplete};
   }
-  if (flags.join_existing || (flags.auto_rejoin && !facts.all_empty)) {
+  if (flags.join_existing) {
+    return {Action::kJoin, Cause::kEmpty,
+            NotRestoring(flags, "this member joins an existing cluster")};
+  }
+  if (flags.auto_rejoin && !facts.all_empty) {
     return {Action::kJoin, Cause::kEmpty};
   }
   return PlanFirstData(facts);

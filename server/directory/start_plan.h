@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/log_summary.h"
+#include "server/history/data_summary.h"
 
 // What the start of a member does with its data directory. The rule: data is
 // set aside only if it is damaged, or if an operator's command gave it up.
@@ -46,6 +47,7 @@ struct StartFacts {
     std::string damage = {};  // found earlier; empty: none
     // Needed only for a new recovery ID. Unset: unreadable.
     std::optional<LogSummary> log = {};
+    std::optional<DataSummary> data = {};
   };
 
   // A member of --initial-cluster, as it responds during a recovery.
@@ -58,6 +60,8 @@ struct StartFacts {
     bool has_this_member = false;  // with its present id and URL
     bool may_elect = false;        // most of its voters run
     std::optional<LogSummary> log = {};
+    std::optional<DataSummary> data = {};
+    bool hides_log = false;  // it runs a release that does not describe it
     // The log with which it has moved the cluster to other addresses.
     std::optional<LogSummary> moved_log = {};
   };
@@ -77,6 +81,9 @@ struct StartFacts {
   bool peers_had_time = false;  // those that do not respond are not starting
   // With --auto-rejoin: all listed members were empty at one moment.
   bool all_empty = false;
+  // Those of them that are set to restore, and have not ruled that out.
+  std::vector<std::string> restoring_peers = {};
+  bool peers_founded = false;  // an empty cluster, since that moment
   std::optional<Archive> archive = {};
 };
 
@@ -119,7 +126,11 @@ struct StartPlan {
     kMayElect,
     kSilentPeers,
     kLaterCommits,
+    kOtherLineage,
+    kUnknownLog,
     kNotRestorer,
+    kPeerRestores,
+    kPeersFounded,
     // kWait with --auto-rejoin, and otherwise kRefuse
     kArchiveHasData,
     kRestoreFlagsOutdated,

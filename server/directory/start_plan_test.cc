@@ -55,6 +55,18 @@ void NotFirst(StartFacts* f) { f->flags.restorer = "0"; }
 void Log(StartFacts* f) {
   f->disk.contents = Contents::kLog;
   f->disk.log = LogUpTo(10);
+  f->disk.data = {
+      {.id = 0xa, .origin = Origin::kFounded, .base = 1, .family = 0xa},
+      Revision(7),
+      6};
+}
+void JustRestored(StartFacts* f) {
+  f->disk.data->lineage = {
+      .parent = 0xc, .origin = Origin::kRestored, .base = 2};
+}
+void WasForced(StartFacts* f) {
+  f->disk.data->lineage = {
+      .id = 0xd, .origin = Origin::kForced, .family = 0xb, .forcings = 1};
 }
 void Remains(StartFacts* f) { f->disk.contents = Contents::kRemains; }
 void HadId(StartFacts* f) { f->disk.had_id = true; }
@@ -106,6 +118,31 @@ void MovedEarlier(StartFacts* f) {
   Recovered(f);
   f->peers->back().moved_log = LogUpTo(9);
 }
+void OldRelease(StartFacts* f) {
+  AddPeer(f, {.name = "old", .responds = true, .hides_log = true});
+}
+// These change the last peer.
+void SameData(StartFacts* f) { f->peers->back().data = f->disk.data; }
+void OtherData(StartFacts* f) {
+  f->peers->back().data = {
+      {.id = 0xb, .origin = Origin::kFounded, .base = 1, .family = 0xb},
+      Revision(2),
+      1};
+}
+void Adopted(StartFacts* f) {
+  f->peers->back().data = DataSummary{{.id = 0xb, .parent = 0xa}};
+}
+void Cloned(StartFacts* f) {
+  f->peers->back().data =
+      DataSummary{{.id = 0xb, .parent = 0xa, .origin = Origin::kCloned}};
+}
+void FromBackup(StartFacts* f) {
+  f->peers->back().data->lineage.origin = Origin::kRestored;
+}
+void NoWrite(StartFacts* f) { f->peers->back().log->write = {}; }
+
+void PeerRestores(StartFacts* f) { f->restoring_peers = {"b"}; }
+void PeersFounded(StartFacts* f) { f->peers_founded = true; }
 void Waited(StartFacts* f) { f->peers_had_time = true; }
 void AllEmpty(StartFacts* f) { f->flags.auto_rejoin = f->all_empty = true; }
 
@@ -153,14 +190,16 @@ void CheckCases(const std::vector<StartCase>& cases) {
     EXPECT_EQ(plan.status.ok(), each.says.empty()) << plan.status;
     EXPECT_THAT(plan.status.message(), ::testing::HasSubstr(each.says));
     EXPECT_EQ(plan.status.reason() == Reason::kLaterCommits,
-              plan.cause == kLaterCommits);
+              plan.cause == kLaterCommits || plan.cause == kOtherLineage ||
+                  plan.cause == kUnknownLog);
   }
 }
 
 TEST(StartPlanTest, ADirectoryThatHasHadData) {
   CheckCases({
       {{Log}, kOpen, kHasData},
-      {{Log, Joins, Archived, RestoresOwn, RestoresGiven}, kOpen, kHasData},
+      {{Log, Joins, Archived, RestoresOwn}, kOpen, kHasData},
+      {{Log, RestoresGiven}, kOpen, kHasData, "not restoring"},
       {{Log, Rejoins, WasDamaged}, kOpen, kHasData},
       {{Log, Broke}, kRefuse, kFailed, "broken"},
       {{Log, Rejoins, Broke}, kJoin, kDamaged},
@@ -174,7 +213,7 @@ TEST(StartPlanTest, ADirectoryThatHasHadData) {
       {{Log, Forces, Rejoins, Agreed}, kForce, kForceFlag, "compares no logs"},
       {{Log, Forces, Rejoins, Broke}, kRefuse, kFailed, "broken"},
       {{Remains, RestoresGiven}, kOpen, kIncomplete},
-      {{Remains, AllEmpty, RestoresGiven}, kJoin, kDamaged},
+      {{Remains, AllEmpty, RestoresGiven}, kJoin, kDamaged, "not restoring"},
       {{HadId, AllEmpty}, kJoin, kDamaged},
   });
 }
@@ -209,12 +248,59 @@ TEST(StartPlanTest, ARecovery) {
   });
 }
 
+TEST(StartPlanTest, LogsThatCannotBeCompared) {
+  CheckCases({
+      {{Log, FromA, Later, OtherData},
+       kWait,
+       kOtherLineage,
+       "a has lineage a (founded) at revision 7, with 6 keys, and member later "
+       "has lineage b (founded) at revision 2, with 1 key."},
+      {{Log, FromA, Equal, OtherData}, kWait, kOtherLineage, "Choose one"},
+      {{Log, JustRestored, FromA, Later, OtherData},
+       kWait,
+       kOtherLineage,
+       "a new lineage (restored)"},
+      {{Log, FromA, Later, OtherData, Discards}, kForce, kRecovery, "gives up"},
+      {{Log, FromA, Later, OtherData, NoWrite}, kForce, kRecovery},
+      {{Log, FromA, Equal, OtherData, NoWrite, FromBackup},
+       kWait,
+       kOtherLineage,
+       "(restored)"},
+      {{Log, WasForced, FromA, Later, OtherData}, kForce, kRecovery},
+      {{Log, FromA, Equal, SameData}, kForce, kRecovery},
+      {{Log, JustRestored, FromA, Equal, SameData}, kForce, kRecovery},
+      {{Log, FromA, Later, SameData}, kWait, kLaterCommits, "from later"},
+      {{Log, FromA, Equal, Adopted}, kForce, kRecovery},
+      {{Log, FromB, MovedEqual, Cloned}, kJoin, kSuperseded},
+      {{Log, JustRestored, FromB, MovedEqual, Cloned},
+       kWait,
+       kOtherLineage,
+       "(cloned)"},
+      {{Log, FromA, OldRelease, Waited}, kWait, kUnknownLog, "old runs"},
+      {{Log, FromA, OldRelease, Discards}, kForce, kRecovery, "only old"},
+  });
+}
+
+TEST(StartPlanTest, MembersThatDisagreeAboutRestoring) {
+  CheckCases({
+      {{AllEmpty, PeerRestores}, kWait, kPeerRestores, "b may have a backup"},
+      {{AllEmpty, PeerRestores, NoneArchived, RestoresOwn},
+       kWait,
+       kPeerRestores,
+       "same --restore-*"},
+      {{AllEmpty, PeerRestores, RestoresGiven}, kRestore, kRestoreFlags},
+      {{AllEmpty, RestoresGiven, NotFirst}, kWait, kNotRestorer, "same flags"},
+      {{AllEmpty, PeersFounded, PeerRestores}, kFound, kLateFounder},
+      {{AllEmpty, PeersFounded, RestoresGiven}, kWait, kPeersFounded, "empty"},
+  });
+}
+
 TEST(StartPlanTest, AnEmptyDirectory) {
   CheckCases({
       {{}, kFound, kNoBackup},
       {{Forces}, kFound, kNoBackup},
       {{Follows, Archived}, kOpen, kHasSource},
-      {{Joins, Archived, RestoresGiven}, kJoin, kEmpty},
+      {{Joins, Archived, RestoresGiven}, kJoin, kEmpty, "not restoring"},
       {{Rejoins, RestoresGiven}, kJoin, kEmpty},
       {{AllEmpty, Joins}, kJoin, kEmpty},
       {{AllEmpty}, kFound, kNoBackup},

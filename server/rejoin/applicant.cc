@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "server/directory/identity.h"
+#include "server/directory/start_plan.h"
 #include "server/rejoin/old_files.h"
 #include "server/state/removed.h"
 
@@ -87,7 +88,9 @@ PeerState Applicant::Describe() const {
   return {.condition = MayFound() ? Condition::kEmpty : Condition::kWaiting,
           .name = context_->options.name,
           .nonce = context_->record.get().nonce,
-          .cluster = first_cluster_};
+          .cluster = first_cluster_,
+          .restores = options_.restore != Restore::kNothing &&
+                      has_backup_.value_or(true)};
 }
 
 void Applicant::Dialed(const Urls& urls) {
@@ -176,7 +179,7 @@ void Applicant::Evaluate(const std::vector<Urls>& asked, Answers answers) {
   }
   last_nonces_.clear();
   if (const PeerState* const fellow = FindFellowFounder(answers)) {
-    return Found(fellow->founders, fellow->level);
+    return FoundIfAgreed(fellow->founders, fellow);
   }
   const StatusOr<Leader> leader = FindLeader(answers);
   if (!leader.ok()) return Wait(leader.status().message());
@@ -214,12 +217,14 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
   const bool listening = context_->deps.loop->Now() < listen_until_;
   std::vector<uint64_t> nonces = {record.nonce};
   std::string missing;
+  restoring_peers_.clear();
   for (size_t i = 0; i < answers.size(); ++i) {
     const bool listed = i < listed_.size();
     std::string obstacle = Obstacle(answers[i]);
     if (MayFound() && Is(answers[i], Condition::kEmpty)) {
       if (!listed) continue;
       nonces.push_back(answers[i]->nonce);
+      if (answers[i]->restores) restoring_peers_.push_back(listed_[i].name);
       if (answers[i]->cluster == first_cluster_ &&
           answers[i]->name == listed_[i].name) {
         continue;
@@ -254,7 +259,7 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
         "other members to --initial-cluster");
   }
   if (!stable || listening || called) return Wait("");
-  if (options_.check_founding == nullptr) return Found(nonces, std::nullopt);
+  if (options_.check_founding == nullptr) return FoundIfAgreed(nonces, nullptr);
   options_.check_founding(
       strand_.Bind([this, nonces](const StatusOr<Founding>& founding) {
         Checked(nonces, founding);
@@ -264,9 +269,10 @@ void Applicant::TryToFound(const std::vector<Urls>& asked,
 void Applicant::Checked(const std::vector<uint64_t>& founders,
                         const StatusOr<Founding>& founding) {
   if (!founding.ok()) return done_(founding.status());
+  has_backup_ = founding->action != Founding::Action::kFound;
   switch (founding->action) {
     case Founding::Action::kFound:
-      return Found(founders, std::nullopt);
+      return FoundIfAgreed(founders, nullptr);
     case Founding::Action::kWait:
       return Wait(founding->reason);
     case Founding::Action::kRestored:
@@ -274,6 +280,27 @@ void Applicant::Checked(const std::vector<uint64_t>& founders,
           context_->record.Save({.phase = Record::Phase::kStarted,
                                  .wal_dir = context_->options.wal_dir}));
   }
+}
+
+// The archive is not among the facts: either check_founding has just read it,
+// or `fellow` may have written it.
+void Applicant::FoundIfAgreed(const std::vector<uint64_t>& founders,
+                              const PeerState* fellow) {
+  const StartPlan plan = DecideStart(
+      {.flags = {.auto_rejoin = true,
+                 .restore_flags = options_.restore == Restore::kNamedBackup},
+       .all_empty = true,
+       .restoring_peers = restoring_peers_,
+       .peers_founded = fellow != nullptr});
+  if (plan.action != StartPlan::Action::kFound)
+    return Wait(plan.status.message());
+  if (fellow == nullptr) return Found(founders, std::nullopt);
+  if (options_.restore != Restore::kNothing && has_backup_.value_or(true)) {
+    context_->deps.logger->Warn(
+        "not restoring the archive, because the peers have founded the "
+        "cluster");
+  }
+  Found(founders, fellow->level);
 }
 
 void Applicant::Found(const std::vector<uint64_t>& founders,
@@ -403,6 +430,12 @@ Status Applicant::Accept(const Admission& admission) {
     ASSIGN_OR_RETURN(record.set_aside, NextSet(env, context_->options));
   }
   RETURN_IF_ERROR(context_->record.Save(record));
+  // One that has seen all members empty has waited for this cluster's restore.
+  if (options_.restore == Restore::kNamedBackup && !has_backup_.has_value()) {
+    context_->deps.logger->Warn(
+        "not restoring, because the cluster runs already; this member copies "
+        "its data");
+  }
   context_->Count(Step::kAdmitted, HexId(admission.cluster.self.value()));
   context_->deps.logger->Info(
       "auto-rejoin: admitted under a new id, without a vote",

@@ -26,6 +26,7 @@ class Applicant {
     // When to give up, so that the old files can serve again; unset: never.
     std::optional<Time> deadline = {};
     FoundingCheck check_founding = nullptr;  // null: always kFound
+    Restore restore = Restore::kNothing;
   };
   // OK: the record is kChosen, the deadline has passed, or the directory has
   // been restored.
@@ -55,6 +56,9 @@ class Applicant {
   void TryToFound(const std::vector<Urls>& asked, const Answers& answers);
   void Checked(const std::vector<uint64_t>& founders,
                const StatusOr<Founding>& founding);
+  // Founds, unless the members disagree about restoring.
+  void FoundIfAgreed(const std::vector<uint64_t>& founders,
+                     const PeerState* fellow);
   void Found(const std::vector<uint64_t>& founders, std::optional<Level> level);
   void ApplyTo(const Leader& leader);
   Status Remember(const Leader& leader);
@@ -76,6 +80,9 @@ class Applicant {
   bool dialed_by_unknown_ = false;
   Time listen_until_ = {};
   std::vector<uint64_t> last_nonces_;  // of the last poll, if all were empty
+  std::vector<std::string> restoring_peers_;  // at that poll
+  // By the last check_founding; unset before the first.
+  std::optional<bool> has_backup_;
   Strand strand_;
 };
 

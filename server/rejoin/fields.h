@@ -63,6 +63,9 @@ class FieldReader {
     const Json* const field = snapshot::FindField(*json_, name);
     if (field != nullptr && !Read(*field, value)) ok_ = false;
   }
+  bool Has(const char* name) const {
+    return snapshot::FindField(*json_, name) != nullptr;
+  }
   bool ok() const { return ok_; }
 
  private:

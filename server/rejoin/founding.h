@@ -20,6 +20,13 @@ struct Founding {
   std::string reason = {};  // for kWait; empty: nothing to log
 };
 
+// What a member is set to restore if its cluster has no data.
+enum class Restore {
+  kNothing,
+  kOwnArchive,  // unless that is empty too
+  kNamedBackup,
+};
+
 // Calls its argument once, on any thread. An error ends the start.
 using FoundingCheck =
     std::function<void(std::function<void(StatusOr<Founding>)>)>;

@@ -20,6 +20,8 @@ void StateFields(Visitor& field, T* state) {
   field("recoveryIDs", &state->recovery_ids);
   field("log", &state->log);
   field("movedLog", &state->moved_log);
+  field("data", &state->data);
+  field("restores", &state->restores);
 }
 
 template <typename Visitor, typename T>
@@ -58,6 +60,7 @@ StatusOr<PeerState> DecodePeerState(const std::string& text) {
     return Malformed("member state", text);
   }
   state.condition = static_cast<PeerState::Condition>(condition);
+  state.omits_log = !reader.Has("log");
   return state;
 }
 

@@ -10,6 +10,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/log_summary.h"
+#include "server/history/data_summary.h"
 #include "server/options.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"
@@ -33,8 +34,12 @@ struct PeerState {
   std::string name = {};
   uint64_t nonce = 0;      // of a member that runs no node; see Record::nonce
   ClusterId cluster = {};  // for kEmpty, the cluster that it would found
+  // For kEmpty: it may have a backup to restore, so no peer may found.
+  bool restores = false;
   // Of a member that runs, or waits for a recovery.
   std::optional<LogSummary> log = {};
+  std::optional<DataSummary> data = {};
+  bool omits_log = false;  // set by decoding: release 1.0.0 lacks that field
   // The rest is set for kRunning.
   MemberId id = {};
   MemberId leader = {};

@@ -4,6 +4,7 @@
 
 #include "server/directory/data_dir.h"
 #include "server/directory/identity.h"
+#include "server/rejoin/stored_data.h"
 
 namespace strata::server::rejoin {
 namespace {
@@ -51,6 +52,10 @@ Status Recovery::Start(Done done) {
       ReadLogSummary(context_->deps.env, DataPaths(context_->options).wal);
   if (own.ok()) {
     facts_.disk.log = *own;
+    // If the database is damaged, the node reports that when it opens.
+    if (const auto lineage = ReadLineage(*context_, *own); lineage.ok()) {
+      facts_.disk.data = DataSummary{.lineage = *lineage};
+    }
     context_->deps.logger->Info("--recover-from: comparing this member's log",
                                 {{"last-entry", PointText(own->last)},
                                  {"last-write", PointText(own->write)}});
@@ -71,7 +76,8 @@ void Recovery::Poll() {
            Note(answers);
            const StartPlan plan = DecideStart(facts_);
            if (plan.action != StartPlan::Action::kWait) return done_(plan);
-           context_->LogWait(plan.status.message());
+           CountKeysIfNeeded();
+           context_->LogWait(DecideStart(facts_).status.message());
            strand_.After(context_->Timeouts(1) / 2, [this] { Poll(); });
          });
 }
@@ -80,11 +86,18 @@ void Recovery::Note(const Answers& answers) {
   for (size_t i = 0; i < answers.size(); ++i) {
     StartFacts::Peer& peer = (*facts_.peers)[i];
     // Stopping a peer, as to change its flags, does not give its writes up.
-    peer = {.name = peer.name, .log = peer.log};
+    peer = {.name = peer.name,
+            .log = peer.log,
+            .data = peer.data,
+            .hides_log = peer.hides_log};
     if (!answers[i].ok()) continue;
     const PeerState& state = *answers[i];
     peer.responds = true;
     peer.log = state.log;
+    peer.data = state.data;
+    // A member with a nonce has no usable data.
+    peer.hides_log = state.condition == PeerState::Condition::kForeign ||
+                     (state.omits_log && state.nonce == 0);
     if (state.condition != PeerState::Condition::kRunning) continue;
     peer.cluster = state.cluster;
     peer.leads = state.id == state.leader;
@@ -92,6 +105,24 @@ void Recovery::Note(const Answers& answers) {
     peer.has_this_member = HasThisMember(state);
     peer.may_elect = MostVotersRun(state, answers);
     peer.moved_log = state.moved_log;
+  }
+}
+
+// Only for an operator who has to choose, because this member does not respond
+// to its peers while it counts.
+void Recovery::CountKeysIfNeeded() {
+  std::optional<DataSummary>& own = facts_.disk.data;
+  const auto differs = [&own](const StartFacts::Peer& peer) {
+    return peer.data && !peer.used_recovery_id &&
+           LineagesDiffer(peer.data->lineage, own->lineage);
+  };
+  if (counted_ || !own) return;
+  counted_ = std::ranges::any_of(*facts_.peers, differs) ||
+             DecideStart(facts_).cause == StartPlan::Cause::kOtherLineage;
+  if (!counted_) return;
+  if (const Status counted = CountKeys(*context_, &*own); !counted.ok()) {
+    context_->deps.logger->Warn("--recover-from: cannot count the keys",
+                                {{"error", counted}});
   }
 }
 

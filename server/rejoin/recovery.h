@@ -38,10 +38,12 @@ class Recovery {
 
   // This member's; unset if it is damaged.
   const std::optional<LogSummary>& log() const { return facts_.disk.log; }
+  const std::optional<DataSummary>& data() const { return facts_.disk.data; }
 
  private:
   void Poll();
   void Note(const Answers& answers);
+  void CountKeysIfNeeded();
   bool HasThisMember(const PeerState& peer) const;
 
   Context* const context_;
@@ -50,6 +52,7 @@ class Recovery {
   Done done_;
   std::vector<Urls> urls_;  // of facts_.peers
   Time patient_until_ = {};
+  bool counted_ = false;
   Strand strand_;
 };
 

@@ -41,6 +41,7 @@ void SurvivorFields(Visitor& field, T* survivor) {
   field("recoveryID", &survivor->recovery_id);
   field("archivedRevision", &survivor->archived_revision);
   field("archiveError", &survivor->archive_error);
+  field("data", &survivor->data);
 }
 
 }  // namespace

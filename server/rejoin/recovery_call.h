@@ -2,12 +2,14 @@
 #define STRATA_SERVER_REJOIN_RECOVERY_CALL_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
+#include "server/history/data_summary.h"
 #include "snapshot/snap_file.h"
 
 // The gRPC method behind `stratactl cluster recover`. It needs no quorum, and
@@ -58,6 +60,7 @@ struct Survivor {
   std::string recovery_id = {};    // with which its node was started
   uint64_t archived_revision = 0;  // 0: it has no archive, or `archive_error`
   std::string archive_error = {};
+  std::optional<DataSummary> data = {};  // unset up to release 1.1.0
 };
 
 std::string Encode(const RecoverRequest& request);

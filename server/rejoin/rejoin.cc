@@ -60,7 +60,8 @@ StatusOr<StartFacts> Rejoin::GatherFacts(const Start& start) {
                 .force = options.force_new_cluster,
                 .recover_from = start.recover_from,
                 .new_recovery_id = !start.recovery_id.empty(),
-                .discard_later_commits = start.discard_later_commits},
+                .discard_later_commits = start.discard_later_commits,
+                .restore_flags = start.restore == Restore::kNamedBackup},
       .disk = {.failure = start.failure,
                .had_id = record.phase > Phase::kEmpty,
                .has_new_id = record.phase == Phase::kChosen,
@@ -138,7 +139,8 @@ void Rejoin::FindId(const Start& start, Contents contents,
         "the cluster is already recovered, name another");
   }
   Applicant::Options options{.may_found = start.may_found,
-                             .check_founding = start.check_founding};
+                             .check_founding = start.check_founding,
+                             .restore = start.restore};
   if (contents == Contents::kLog && !record.forgetful &&
       (start.failure.ok() || (start.was_running && IsDamage(start.failure)))) {
     options.deadline =
@@ -300,7 +302,8 @@ void Rejoin::Describe(std::function<void(const PeerState&)> reply) {
     if (node_ == nullptr) {
       return reply(
           {.condition = PeerState::Condition::kWaiting,
-           .log = recovery_ != nullptr ? recovery_->log() : std::nullopt});
+           .log = recovery_ != nullptr ? recovery_->log() : std::nullopt,
+           .data = recovery_ != nullptr ? recovery_->data() : std::nullopt});
     }
     PeerState state = DescribeNode(*node_);
     state.nonce = context_.record.get().nonce;
@@ -333,7 +336,13 @@ bool MayHeal(const Status& failure) {
   return IsDamage(failure) || IsMemberRemoved(failure);
 }
 
-PeerState DescribeNode(const Node& node) {
+DataSummary DescribeData(Node& node) {
+  return {.lineage = node.history().lineage,
+          .revision = node.store()->revision(),
+          .keys = static_cast<uint64_t>(node.store()->stats().keys)};
+}
+
+PeerState DescribeNode(Node& node) {
   const ReplicatorStatus status = node.replication();
   const snapshot::Membership membership = node.membership();
   // A node does not track which of its entries are writes.
@@ -348,6 +357,7 @@ PeerState DescribeNode(const Node& node) {
   PeerState state{.condition = PeerState::Condition::kRunning,
                   .cluster = node.cluster_id(),
                   .log = std::move(log),
+                  .data = DescribeData(node),
                   .id = node.member_id(),
                   .leader = status.leader,
                   .level = node.level()};

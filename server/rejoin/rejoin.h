@@ -34,6 +34,7 @@ struct Start {
   bool discard_later_commits = false;
   bool skips_revisions = false;  // the caller does so after a recovery
   FoundingCheck check_founding = nullptr;
+  Restore restore = Restore::kNothing;  // which check_founding does
 };
 
 // Gives a member that has lost its data a new id and a fresh copy.
@@ -125,7 +126,8 @@ bool MayHeal(const Status& failure);
 
 // Describes a running member. Those without the option respond too, so that
 // others do not mistake them for etcd. Any thread.
-PeerState DescribeNode(const Node& node);
+PeerState DescribeNode(Node& node);
+DataSummary DescribeData(Node& node);
 // The reply of such a member to an application.
 Status RejoinDisabledError();
 

@@ -239,7 +239,7 @@ Status Member::Start() {
   // First, because a disk without power cannot be read.
   if (env_->powered_off()) env_->Crash(PowerLoss::Random(seed_ + lives_));
   if (options_.auto_rejoin) {
-    StartRejoin({});
+    StartRejoin(start_flags_);
     return Status::Ok();
   }
   if (rot_met_) FlipBack();
@@ -322,7 +322,7 @@ void Member::StartRejoin(server::rejoin::Start start) {
       options_, server::rejoin::Deps{.env = env_.get(),
                                      .loop = background_.get(),
                                      .network = rejoin_network_.get(),
-                                     .logger = Logger::Null(),
+                                     .logger = rejoin_logger_,
                                      .progress = &progress_,
                                      .random_seed = (seed_ << 20) + lives_});
   network_->SetRejoin(options_.initial_advertise_peer_urls[0], id_,

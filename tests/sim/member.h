@@ -92,6 +92,12 @@ class Member {
   // Reverts a flipped bit, as from a backup; false if there is none.
   bool Repair();
   void set_may_found(bool may_found) { may_found_ = may_found; }
+  // From the next start on: the flags for a restore or a recovery, and where
+  // the decisions about them are logged.
+  void SetStartFlags(server::rejoin::Start flags, Logger* logger) {
+    start_flags_ = std::move(flags);
+    rejoin_logger_ = logger;
+  }
   // Called before the process closes its own node.
   void SetOnClose(std::function<void(Member*)> on_close) {
     on_close_ = std::move(on_close);
@@ -160,6 +166,8 @@ class Member {
   bool rot_hidden_ = false;  // in WithoutRot
   uint64_t rots_found_ = 0;
   bool may_found_ = true;
+  server::rejoin::Start start_flags_;
+  Logger* rejoin_logger_ = Logger::Null();
   bool has_run_ = false;  // under id_
   bool reused_id_ = false;
   std::set<MemberId> lost_ids_;

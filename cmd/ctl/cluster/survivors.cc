@@ -17,8 +17,17 @@ std::string_view WithoutScheme(std::string_view url) {
 }
 
 bool AreOfOneCluster(const Survivor& a, const Survivor& b) {
+  if (a.data && b.data &&
+      server::LineagesDiffer(a.data->lineage, b.data->lineage))
+    return false;
   return a.cluster == b.cluster &&
          (a.history == b.history || a.history == 0 || b.history == 0);
+}
+
+std::string DataText(const Survivor& survivor) {
+  return survivor.name + " has " +
+         (survivor.data ? survivor.data->Text()
+                        : "revision " + std::to_string(survivor.revision));
 }
 
 // Adds the client URLs of the members that `survivor` is connected to. Stored
@@ -76,7 +85,8 @@ StatusOr<std::vector<Survivor>> FindSurvivors(Context& context) {
       if (AreOfOneCluster(other, *survivor)) continue;
       return FailedPreconditionError(
           other.endpoint + " and " + endpoints[i] +
-          " belong to different clusters; pass the members of only one");
+          " belong to different clusters; pass the members of only one. " +
+          DataText(other) + ", and " + DataText(*survivor));
     }
     if (std::ranges::count(found, survivor->id, &Survivor::id) > 0) continue;
     AddConnected(*survivor, &endpoints);

@@ -1,0 +1,20 @@
+#ifndef STRATA_SERVER_REJOIN_STORED_DATA_H_
+#define STRATA_SERVER_REJOIN_STORED_DATA_H_
+
+#include "base/status.h"
+#include "server/directory/log_summary.h"
+#include "server/history/data_summary.h"
+#include "server/rejoin/context.h"
+
+// Describes the data of a member that runs no node. Changes no file.
+namespace strata::server::rejoin {
+
+// Quick, unless the directory was restored and has had no leader since.
+StatusOr<Lineage> ReadLineage(const Context& context, const LogSummary& log);
+
+// Adds the revision and the keys. It may read the whole database.
+Status CountKeys(const Context& context, DataSummary* data);
+
+}  // namespace strata::server::rejoin
+
+#endif  // STRATA_SERVER_REJOIN_STORED_DATA_H_
