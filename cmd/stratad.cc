@@ -44,20 +44,31 @@ void RaiseFileLimit() {
   setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+// Without an audit log, SIGHUP ends the process, as it ends etcd.
+sigset_t AwaitedSignals(bool audits) {
+  sigset_t signals = StopSignals();
+  if (audits) sigaddset(&signals, SIGHUP);
+  return signals;
+}
+
 // Call before a second thread exists.
-void PrepareProcess() {
+void PrepareProcess(bool audits) {
   RaiseFileLimit();
-  const sigset_t signals = StopSignals();
+  const sigset_t signals = AwaitedSignals(audits);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
 }
 
-void WaitForSignal(strata::Logger* logger) {
-  const sigset_t signals = StopSignals();
+// Returns false for SIGHUP.
+bool WaitForSignal(bool audits, strata::Logger* logger) {
+  const sigset_t awaited = AwaitedSignals(audits);
   int signal = 0;
-  sigwait(&signals, &signal);
+  sigwait(&awaited, &signal);
+  if (signal == SIGHUP) return false;
+  const sigset_t signals = StopSignals();
   pthread_sigmask(SIG_UNBLOCK, &signals, nullptr);
   logger->Info("received signal; shutting down",
                {{"signal", signal == SIGTERM ? "terminated" : "interrupt"}});
+  return true;
 }
 
 // Returns true if a signal arrived during the pause.
@@ -75,7 +86,9 @@ bool PauseOrStop(strata::Duration duration) {
 int EndRemoved(strata::Logger* logger) {
   logger->Warn(
       "the member has been permanently removed from the cluster; to add it "
-      "again, remove its data directory first");
+      "again, remove its data directory first. To start a new cluster from its "
+      "data, run `stratautl snapshot save FILE --data-dir DIR`, and restore "
+      "that file (docs/recovery.md)");
   return EXIT_SUCCESS;
 }
 
@@ -87,7 +100,8 @@ int Run(const strata::daemon::StratadOptions& options) {
   }
   strata::Logger* const log = logger->get();
   const strata::Status status = strata::daemon::Serve(
-      options, log, PauseOrStop, [log] { WaitForSignal(log); },
+      options, log, PauseOrStop,
+      [&] { return WaitForSignal(!options.audit.path.empty(), log); },
       [log](const strata::Status& fatal) {
         if (strata::server::IsMemberRemoved(fatal)) std::_Exit(EndRemoved(log));
         log->Error("fatal error; exiting", {{"error", fatal}});
@@ -111,12 +125,14 @@ std::optional<int> RunProxy(
     const std::vector<std::string>& arguments,
     const std::map<std::string, std::string>& environment) {
   if (!strata::daemon::IsProxyCommand(arguments)) return std::nullopt;
-  PrepareProcess();
+  PrepareProcess(/*audits=*/false);
   const auto socket = environment.find("NOTIFY_SOCKET");
   return strata::daemon::RunProxyCommand(
       arguments,
       {.notify_socket = socket == environment.end() ? "" : socket->second,
-       .wait = WaitForSignal});
+       .wait = [](strata::Logger* logger) {
+         WaitForSignal(/*audits=*/false, logger);
+       }});
 }
 
 }  // namespace
@@ -138,6 +154,6 @@ int main(int argc, char** argv) {
         strata::daemon::CheckConfig(line.options, &std::cout, &std::cerr));
   }
   if (!line.serve) return output.Finish(line.exit_code);
-  PrepareProcess();
+  PrepareProcess(!line.options.audit.path.empty());
   return Run(line.options);
 }

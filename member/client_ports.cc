@@ -194,12 +194,14 @@ Status ClientPorts::Start(const ServerOptions& options,
     return call.asks_for_leader && !finds_leader() ? errors::NoLeader()
                                                    : Status::Ok();
   };
+  grpc.refused = std::bind_front(&rpc::CallerGate::Refused, &gate_);
   const rpc::GatewayOptions gateway = {
       .level = node->level(),
       .loop = timer,
       .max_request_bytes = grpc.max_request_bytes,
       .max_concurrent_streams = grpc.max_concurrent_streams,
       .admit = grpc.admit,
+      .refused = grpc.refused,
       .leader_streams = &leader_streams_,
       .node_loop = parts_.loops.node,
       .http_threads = &http_threads_};
@@ -303,6 +305,7 @@ std::string ClientPorts::MetricsPage() {
 
 void ClientPorts::Shutdown(Duration grace) {
   monitor_.reset();
+  gate_.StopDelaying();
   if (mux_ != nullptr) mux_->Shutdown();
   if (grpc_ != nullptr) grpc_->Shutdown(grace);
   if (http_ != nullptr) http_->Shutdown(grace);

@@ -11,10 +11,12 @@
 #include "member/orders.h"
 #include "member/readiness.h"
 #include "server/errors.h"
+#include "server/rejoin/rejoin.h"
 
 namespace strata::member {
 namespace {
 
+using rpc::peer::Mismatch;
 using server::rejoin::RecoverRequest;
 using server::rejoin::Survivor;
 
@@ -28,10 +30,23 @@ struct Isolation {
   bool refused = false;   // a majority runs, so the quorum may not be lost
 };
 
+std::string MismatchText(Mismatch mismatch) {
+  if (mismatch == Mismatch::kVersion) return "their versions are incompatible";
+  return "it does not belong to the cluster at its peers' URLs, which has "
+         "another cluster ID, as after a restore with a new token. If the "
+         "peers have the right data, move this member's data directory away "
+         "and replace the member";
+}
+
 Isolation FindIsolation(const QuorumDeps& deps) {
   const server::Node& node = *deps.node;
   if (node.replication().leader != MemberId() || !HasCopy(node)) return {};
-  const server::PeerReport report = node.peer_report();
+  server::PeerReport report = node.peer_report();
+  // These are refused before the members have greeted each other.
+  for (const rpc::peer::PeerStats& peer : deps.peers()) {
+    if (peer.mismatch != Mismatch::kNone)
+      report.refusals[peer.member] = MismatchText(peer.mismatch);
+  }
   size_t voters = 0;
   std::vector<std::string> missing;
   std::vector<std::string> refusing;
@@ -91,6 +106,7 @@ Survivor DescribeSurvivor(const QuorumDeps& deps) {
       .damage = node.CheckDamage().message(),
       .auto_rejoin = deps.options->node.auto_rejoin};
   survivor.peer_urls = deps.options->node.initial_advertise_peer_urls;
+  survivor.data = server::rejoin::DescribeData(node);
   survivor.recovery_id = deps.options->recovery_id;
   if (deps.archived != nullptr) {
     const StatusOr<Revision> archived = deps.archived();
@@ -131,16 +147,17 @@ StatusOr<std::string> ServeRecover(const QuorumDeps& deps,
 }
 
 void ServeWithPassword(const QuorumDeps& deps, const RecoverRequest& request,
-                       rpc::Reply reply) {
+                       std::string* verified_user, rpc::Reply reply) {
   server::Auth* const auth = deps.node->auth();
   const auto kept = auth->store().PasswordOf(request.user);
   const server::Caller caller{.user = request.user,
                               .revision = kept.ok() ? kept->revision : 0};
   auth->logins()->Check(
       request.user, request.password, kept.ok() ? kept->hash : "",
-      [deps, request, auth, caller,
+      [deps, request, auth, caller, verified_user,
        reply = std::move(reply)](const StatusOr<bool>& right) {
         if (!right.ok()) return reply(right.status());
+        if (*right && verified_user != nullptr) *verified_user = request.user;
         if (*right)
           return reply(
               ServeRecover(deps, request, auth->store().AccessOf(caller)));
@@ -166,7 +183,8 @@ rpc::UnaryMethod RecoverMethod(const QuorumDeps& deps) {
     if (!request.ok()) return reply(request.status());
     const server::Auth* const auth = deps.node->auth();
     if (auth->store().enabled() && !request->user.empty()) {
-      return ServeWithPassword(deps, *request, std::move(reply));
+      return ServeWithPassword(deps, *request, credentials.verified_user,
+                               std::move(reply));
     }
     reply(ServeRecover(deps, *request, auth->AccessOf(credentials)));
   };

@@ -2,12 +2,14 @@
 #define STRATA_MEMBER_LOST_QUORUM_H_
 
 #include <functional>
+#include <vector>
 
 #include "base/logger.h"
 #include "base/loop.h"
 #include "base/status.h"
 #include "member/options.h"
 #include "rpc/api/unary.h"
+#include "rpc/peer/stats.h"
 #include "server/node/node.h"
 #include "server/rejoin/recovery_call.h"
 #include "server/replication/transport.h"
@@ -24,6 +26,7 @@ struct QuorumDeps {
   Logger* logger = nullptr;
   // Restarts the member with other options. Must not block.
   std::function<void(ServerOptions)> restart = nullptr;
+  std::function<std::vector<rpc::peer::PeerStats>()> peers = nullptr;
   // archive::Service::NewestRevision; null without an archive.
   std::function<StatusOr<Revision>()> archived = nullptr;
 };

@@ -263,6 +263,9 @@ Status RunningServer::Open() {
   RETURN_IF_ERROR(ServeClients(std::move(listeners)));
   readiness_.emplace(node_.get(), options_.node.advertise_client_urls,
                      claims_.get(), [this] { ReportReady(); });
+  if (audit_ != nullptr && hooks_.on_audit_log != nullptr) {
+    hooks_.on_audit_log([log = audit_.get()] { log->ReopenSoon(); });
+  }
   return Status::Ok();
 }
 
@@ -304,9 +307,9 @@ Status RunningServer::PrepareWithoutRejoin(server::NodeOptions* node) {
   }
   const server::StartPlan plan = server::DecideStart(facts);
   node->force_new_cluster = plan.action == Action::kForce;
-  if (node->force_new_cluster) logger_->Warn(plan.status.message());
   if (plan.action == Action::kRefuse) return plan.status;
   if (plan.action != Action::kWait && plan.action != Action::kRestore) {
+    if (!plan.status.ok()) logger_->Warn(plan.status.message());
     return Status::Ok();
   }
   // It has to read an archive or a snapshot first.
@@ -323,7 +326,8 @@ QuorumDeps RunningServer::Quorum() const {
                      .node = node_.get(),
                      .transport = peers_->transport(),
                      .logger = logger_,
-                     .restart = link_->restart};
+                     .restart = link_->restart,
+                     .peers = [this] { return peers_->Stats(); }};
   if (archive_ != nullptr) {
     deps.archived = [this] { return archive_->NewestRevision(); };
   }
@@ -510,6 +514,7 @@ Status RunningServer::Stop() {
   worker_.reset();
   hasher_.reset();
   ports_.reset();  // the node's last replies to HTTP requests have used it
+  if (hooks_.on_audit_log != nullptr) hooks_.on_audit_log(nullptr);
   audit_.reset();
   logger_->Info("stopped", {{"data-dir", options_.node.data_dir}});
   node_.reset();

@@ -65,6 +65,9 @@ struct ServerHooks {
   std::function<void(const Status&)> after_flush = nullptr;  // see NodeDeps
   const ServerExtension* extension = nullptr;
   Logger* archive_logger = nullptr;  // null: `logger`
+  // Gets a thread-safe function that reopens the audit log, and null before
+  // that log is closed. Any thread.
+  std::function<void(std::function<void()>)> on_audit_log = nullptr;
 };
 
 // Returns the error, if any, with which Start would refuse the options for the

@@ -22,8 +22,45 @@ void AfterCatchingUp(server::Node* node, const std::function<void()>& done) {
   node->ReadIndex([done](const Status&) { done(); });
 }
 
-void ServeSetLimits(server::Node* node, std::string_view bytes,
-                    const rpc::Reply& reply) {
+std::string CallerNameOf(const server::Access& access) {
+  return std::string(server::kUserCaller) + access.caller().user;
+}
+
+// For a user other than root: the limit that applies to it, and those of the
+// prefixes that it may read entirely.
+server::Limits VisibleLimits(server::Limits limits,
+                             const server::Access& access) {
+  if (access.CheckRoot().ok()) return limits;
+  std::erase_if(limits.prefixes, [&](const auto& limit) {
+    const std::string end = PrefixEnd(limit.first);
+    return !access.CheckRead({limit.first, end}).ok();
+  });
+  std::string own = CallerNameOf(access);
+  if (!limits.callers.contains(own)) own = server::kEveryCaller;
+  std::erase_if(limits.callers,
+                [&](const auto& limit) { return limit.first != own; });
+  return limits;
+}
+
+// It measures nothing, because no limit applies to this call.
+server::UsageReport OwnUsage(server::Node* node, const server::Access& access) {
+  server::UsageReport report = {
+      .member = node->member_id(),
+      .limits = VisibleLimits(node->tenants()->limits(), access),
+      .limited = node->tenants()->limited()};
+  std::erase_if(report.limited, [&](const server::PrefixUsage& usage) {
+    return !report.limits.prefixes.contains(usage.prefix);
+  });
+  if (auto usage = node->callers()->UsageOf(CallerNameOf(access))) {
+    report.callers.push_back(*std::move(usage));
+  }
+  return report;
+}
+
+void ServeSetLimits(server::Node* node, const server::Access& access,
+                    std::string_view bytes, const rpc::Reply& reply) {
+  if (Status root = access.CheckRoot(); !root.ok())
+    return reply(std::move(root));
   const StatusOr<server::LimitChange> change =
       server::LimitChange::Decode(bytes);
   if (!change.ok()) return reply(change.status());
@@ -39,14 +76,16 @@ void ServeSetLimits(server::Node* node, std::string_view bytes,
                 });
 }
 
-void ServeGetLimits(server::Node* node, std::string_view /*bytes*/,
-                    const rpc::Reply& reply) {
-  AfterCatchingUp(node,
-                  [node, reply] { reply(node->tenants()->limits().Encode()); });
+void ServeGetLimits(server::Node* node, const server::Access& access,
+                    std::string_view /*bytes*/, const rpc::Reply& reply) {
+  AfterCatchingUp(node, [node, access, reply] {
+    reply(VisibleLimits(node->tenants()->limits(), access).Encode());
+  });
 }
 
-void ServeGetUsage(server::Node* node, std::string_view bytes,
-                   const rpc::Reply& reply) {
+void ServeGetUsage(server::Node* node, const server::Access& access,
+                   std::string_view bytes, const rpc::Reply& reply) {
+  if (!access.CheckRoot().ok()) return reply(OwnUsage(node, access).Encode());
   const auto finish = [node, reply](StatusOr<server::UsageReport> report) {
     if (!report.ok()) return reply(report.status());
     report->member = node->member_id();
@@ -70,9 +109,10 @@ void AddTenantMethods(server::Node* node,
                           const server::Credentials& credentials,
                           std::string_view request, google::protobuf::Arena*,
                           const rpc::Reply& reply) {
-      Status allowed = node->auth()->CheckRoot(credentials);
+      const auto access = node->auth()->AccessOf(credentials);
+      Status allowed = access.ok() ? access->CheckUser() : access.status();
       if (!allowed.ok()) return reply(std::move(allowed));
-      serve(node, request, reply);
+      serve(node, *access, request, reply);
     };
     methods->push_back({.path = method.first, .call = call});
     rpc::AwaitToken(node, &methods->back());

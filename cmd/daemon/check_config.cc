@@ -91,6 +91,14 @@ Status CheckPaths(const StratadOptions& options) {
     if (IsLogFile(output))
       RETURN_IF_ERROR(check("--log-outputs", output, false));
   }
+  if (const std::string& audit = options.audit.path; !audit.empty()) {
+    // A start does not create its directory.
+    if (access(DirName(audit).c_str(), F_OK) != 0) {
+      const int error = errno;
+      return ErrnoError("--audit-log: " + DirName(audit), error);
+    }
+    RETURN_IF_ERROR(check("--audit-log", audit, false));
+  }
   if (!options.node.wal_dir.empty()) {
     RETURN_IF_ERROR(check("--wal-dir", options.node.wal_dir, true));
   }

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "base/posix/posix_env.h"
 #include "base/strings.h"
 #include "cmd/daemon/flags/feature_gates.h"
@@ -16,6 +17,23 @@
 
 namespace strata::daemon {
 namespace {
+
+// A member opens another one whenever it restarts its node. Thread-safe.
+class CurrentAuditLog {
+ public:
+  void Set(std::function<void()> reopen) {
+    const MutexLock lock(&mutex_);
+    reopen_ = std::move(reopen);
+  }
+  void Reopen() {
+    const MutexLock lock(&mutex_);
+    if (reopen_ != nullptr) reopen_();
+  }
+
+ private:
+  Mutex mutex_;
+  std::function<void()> reopen_ GUARDED_BY(mutex_);
+};
 
 void LogStart(const StratadOptions& options, Logger* logger) {
   for (const std::string& warning : options.warnings) logger->Warn(warning);
@@ -33,7 +51,7 @@ void LogStart(const StratadOptions& options, Logger* logger) {
 
 Status Serve(const StratadOptions& options, Logger* logger,
              const std::function<bool(Duration)>& pause,
-             const std::function<void()>& wait,
+             const std::function<bool()>& wait,
              const std::function<void(const Status&)>& on_fatal) {
   LogStart(options, logger);
   member::ServerOptions server_options = options;
@@ -52,13 +70,17 @@ Status Serve(const StratadOptions& options, Logger* logger,
       logger->Warn("failed to notify systemd", {{"error", sent}});
     }
   };
+  CurrentAuditLog audit_log;
   const StatusOr<std::unique_ptr<member::Server>> server =
-      member::StartWithStandby(std::move(server_options), {.logger = logger,
-                                                           .pause = pause,
-                                                           .on_fatal = on_fatal,
-                                                           .on_ready = notify});
+      member::StartWithStandby(
+          std::move(server_options),
+          {.logger = logger,
+           .pause = pause,
+           .on_fatal = on_fatal,
+           .on_ready = notify,
+           .on_audit_log = std::bind_front(&CurrentAuditLog::Set, &audit_log)});
   if (!server.ok()) return line::WithReplicationFlags(server.status());
-  wait();
+  while (!wait()) audit_log.Reopen();
   return (*server)->Stop();
 }
 

@@ -38,6 +38,7 @@ Json DescribePrefixes(server::UsageReport report) {
         {{"caller", caller},
          {"requests_per_second", limit.requests_per_second},
          {"written_bytes_per_second", limit.written_bytes_per_second},
+         {"read_bytes_per_second", limit.read_bytes_per_second},
          {"watchers", limit.watchers},
          {"leases", limit.leases},
          {"report_only", limit.report_only}});

@@ -14,6 +14,7 @@ namespace strata::console {
 //                "exceeded":0}],
 //    "caller_limits":[{"caller":"user:a","requests_per_second":10,
 //                      "written_bytes_per_second":0,"watchers":0,"leases":0,
+//                      "read_bytes_per_second":0,
 //                      "report_only":false}]}
 //
 // `node` outlives the route.

@@ -30,6 +30,7 @@ Json DescribeCaller(const server::CallerUsage& usage) {
           {"seconds", Seconds(usage.time)},
           {"refused", usage.refused},
           {"over_limit", usage.over_limit},
+          {"delayed", usage.delayed},
           {"requests_per_second", usage.requests_per_second},
           {"written_bytes_per_second", usage.written_bytes_per_second},
           {"sent_bytes_per_second", usage.sent_bytes_per_second},

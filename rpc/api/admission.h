@@ -8,6 +8,10 @@
 #include "base/loop.h"
 #include "base/status.h"
 
+namespace strata::server {
+struct Credentials;  // server/auth/credentials.h
+}  // namespace strata::server
+
 namespace strata::rpc {
 
 // The metadata of a call that the server uses, independent of the transport.
@@ -27,6 +31,11 @@ inline std::string_view WithoutBearer(std::string_view token) {
 // Returns an error if a call is rejected based on its metadata. Called once per
 // call, on any thread.
 using Admission = std::function<Status(const CallMetadata&)>;
+
+// Learns of a call of the method `path` that was refused for its size, and so
+// has not reached that method. Any thread.
+using RefusalObserver = std::function<void(
+    std::string_view path, const server::Credentials&, const Status& why)>;
 
 }  // namespace strata::rpc
 

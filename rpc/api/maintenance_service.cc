@@ -9,6 +9,7 @@
 #include "rpc/api/propose.h"
 #include "server/state/alarms.h"
 #include "server/stats/status_extension.h"
+#include "strata/version.h"
 
 namespace strata::rpc {
 namespace {
@@ -34,6 +35,15 @@ std::string AlarmText(const server::AlarmRecord& alarm) {
   return text;
 }
 
+bool AsksForVersion(const etcdserverpb::StatusRequest& request) {
+  const std::string bytes = request.SerializeAsString();
+  wire::Reader reader(bytes);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == server::StatusExtension::kVersionField) return true;
+  }
+  return false;
+}
+
 std::string AlarmAnswer(Level level, const ResponseHeader& header,
                         const server::AlarmResult& result) {
   etcdserverpb::AlarmResponse response;
@@ -49,7 +59,7 @@ std::string AlarmAnswer(Level level, const ResponseHeader& header,
 }  // namespace
 
 // A handler owns its reply. NOLINTNEXTLINE(performance-unnecessary-value-param)
-void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
+void MaintenanceService::Status(etcdserverpb::StatusRequest* in, Reply reply) {
   const server::ReplicatorStatus replication = node_->replication();
   const engine::BackendSizes sizes = node_->store()->Sizes();
   etcdserverpb::StatusResponse response;
@@ -87,6 +97,7 @@ void MaintenanceService::Status(etcdserverpb::StatusRequest*, Reply reply) {
       .awaits_vote = AwaitsVote(*node_),
       .disk_full = server::IsLocalDiskFull(node_->CheckDiskSpace()),
       .warnings = std::move(peers.unreachable)};
+  if (AsksForVersion(*in)) extension.version = kVersion;
   if (const StepBoard* const board = StepBoard::Of(logger_)) {
     for (const auto& step : board->Running())
       extension.steps.push_back(step.Text());

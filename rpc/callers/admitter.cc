@@ -28,7 +28,8 @@ constexpr std::array<uint64_t, 2> kCapacities = {
 Admitter::Admitter(const GateOptions& options)
     : options_(options),
       slow_log_(options.node->slow_log()),
-      identifier_(options.node->auth(), options.node->callers()) {}
+      identifier_(options.node->auth(), options.node->callers()),
+      delayed_(options.clock) {}
 
 Admitted Admitter::Start(const CallKind* kind,
                          const server::Credentials& credentials) {
@@ -76,12 +77,15 @@ void Admitter::Weigh(Effect effect, Admitted* call) {
     charge.max_recent_bytes = MaxRecentBytes(call->began);
   }
   const auto queue = static_cast<size_t>(charge.queue);
+  const uint64_t delayed =
+      charge.queue == server::Queue::kReads ? delayed_.size() : 0;
   const uint64_t used =
-      std::min(kCapacities[queue], weights_[queue].load(kUnordered));
+      std::min(kCapacities[queue], weights_[queue].load(kUnordered) + delayed);
   charge.max_weight = kShare * (kCapacities[queue] - used);
 }
 
-Status Admitter::Admit(std::string_view request, bool waits, Admitted* call) {
+std::optional<Status> Admitter::Admit(std::string_view request, bool waits,
+                                      Admitted* call) {
   const CallKind& kind = *call->kind;
   const Identity& identity = call->identity;
   const Effect effect = kind.EffectOf(request);
@@ -89,7 +93,9 @@ Status Admitter::Admit(std::string_view request, bool waits, Admitted* call) {
   if (call->record != nullptr) call->record->SetRequest(request, effect, auth);
   server::Charge& charge = call->charge;
   charge.bytes = request.size();
-  charge.writes = effect == Effect::kWrite;
+  charge.lane = effect == Effect::kWrite ? server::Lane::kWrite
+                : kind.Lists(request)    ? server::Lane::kList
+                                         : server::Lane::kGet;
   charge.grants_lease = kind.grants_lease;
   charge.vital = kind.vital;
   // While auth is off, everyone is root, and may do what only root would. The
@@ -99,16 +105,41 @@ Status Admitter::Admit(std::string_view request, bool waits, Admitted* call) {
   if (waits) Weigh(effect, call);
 
   const server::Verdict verdict = identity.account->Begin(charge, call->began);
+  if (verdict.delay) return std::nullopt;
+  return Apply(verdict, call);
+}
+
+void Admitter::Delay(const Admitted& call,
+                     const server::Credentials& credentials,
+                     std::function<void(const Decision&)> decided) {
+  delayed_.Add({.account = call.identity.account.get(),
+                .charge = call.charge,
+                .timeout = credentials.timeout,
+                .budget = credentials.budget,
+                .done = std::move(decided)});
+}
+
+Status Admitter::Conclude(const Decision& decision, Admitted* call) {
+  call->began = options_.clock->Now();  // the wait does not make it slow
+  if (decision) return Apply(*decision, call);
+  call->charge = {};
+  return Status(Code::kCanceled, "context canceled");
+}
+
+Status Admitter::Apply(const server::Verdict& verdict, Admitted* call) {
+  server::Charge& charge = call->charge;
   if (call->record != nullptr) call->record->SetVerdict(verdict);
   const bool overload = verdict.exceeds == server::kOverload;
   if (verdict.warn) {
     options_.logger->Warn(
         overload          ? "overloaded; refusing requests of a heavy caller"
         : verdict.refused ? "refusing requests of a caller over its limit"
-                          : "a caller is over a limit that only reports",
-        {{"caller", Printable(identity.account->name(), 256)},
-         {"exceeds", verdict.exceeds},
-         {"call", kind.name}});
+        : verdict.exceeds.empty()
+            ? "delaying requests of a caller over its rate"
+            : "a caller is over a limit that only reports",
+        {{"caller", Printable(call->identity.account->name(), 256)},
+         {"exceeds", verdict.exceeds.empty() ? "a rate" : verdict.exceeds},
+         {"call", call->kind->name}});
   }
   if (verdict.refused) {
     charge = {};
@@ -116,7 +147,7 @@ Status Admitter::Admit(std::string_view request, bool waits, Admitted* call) {
     return overload ? AsSent(errors::TooManyRequests(), options_.node->level())
                     : errors::TooManyRequests();
   }
-  if (waits) {
+  if (charge.weight > 0) {
     weights_[static_cast<size_t>(charge.queue)].fetch_add(charge.weight,
                                                           kUnordered);
   }
@@ -148,9 +179,10 @@ void Admitter::Finish(const Status& result, std::string_view response,
                                                           kUnordered);
     server::CallerAccount& account = *call->identity.account;
     const Duration took = options_.clock->Now() - call->began;
+    account.AddRead(charge, response.size(), call->began + took);
     account.End(charge, took);
     account.AddSent(response.size());
-    if (charge.writes && slow_log_->IsSlow(took) &&
+    if (charge.lane == server::Lane::kWrite && slow_log_->IsSlow(took) &&
         !account.name().starts_with(server::kUserCaller)) {
       slow_log_->CallerWaited(took, call->kind->name, account.name());
     }

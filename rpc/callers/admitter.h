@@ -5,7 +5,9 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -13,6 +15,7 @@
 #include "rpc/callers/call_kind.h"
 #include "rpc/callers/gate.h"
 #include "rpc/callers/identifier.h"
+#include "rpc/callers/rate_queue.h"
 
 namespace strata::rpc {
 
@@ -38,6 +41,7 @@ class Admitter {
  public:
   static constexpr uint64_t kShare = 16;
   // With the writes, fewer than the calls at which a poller stops reading.
+  // Delayed calls count too.
   static constexpr uint64_t kMaxReads = limits::kMaxCallsPerPoller * 3 / 4;
 
   explicit Admitter(const GateOptions& options);
@@ -57,12 +61,22 @@ class Admitter {
   void Confirm(const server::Credentials& credentials, Identity* identity);
 
   // Charges `request`, and returns the error if it is refused. If it `waits`,
-  // it counts toward overload until Finish.
-  Status Admit(std::string_view request, bool waits, Admitted* call);
+  // it counts toward overload until Finish. Returns nothing if a rate delays
+  // it; call Delay then.
+  std::optional<Status> Admit(std::string_view request, bool waits,
+                              Admitted* call);
+  // Calls `decided` once, on any thread, possibly before it returns. That must
+  // keep the credentials valid, and pass its argument to Conclude.
+  using Decision = std::optional<server::Verdict>;
+  void Delay(const Admitted& call, const server::Credentials& credentials,
+             std::function<void(const Decision&)> decided);
+  Status Conclude(const Decision& decision, Admitted* call);
+  void StopDelaying() { delayed_.Release(); }
   // Ends a call, whether it was refused or not.
   void Finish(const Status& result, std::string_view response, Admitted* call);
 
  private:
+  Status Apply(const server::Verdict& verdict, Admitted* call);
   void Weigh(Effect effect, Admitted* call);
   uint64_t MaxRecentBytes(Time now);
   void NoteLease(std::string_view response, const Identity& owner) const;
@@ -71,6 +85,7 @@ class Admitter {
   server::SlowLog* const slow_log_;
   std::deque<CallKind> kinds_;
   CallerIdentifier identifier_;
+  RateQueue delayed_;
   std::array<std::atomic<uint64_t>, 2> weights_ = {};  // by server::Queue
   // Reading the size of the memtable takes a lock, so the result is cached.
   std::atomic<uint64_t> max_recent_bytes_ = UINT64_MAX;

@@ -103,6 +103,17 @@ void AuditLog::Add(std::string_view fields, bool important) {
   ScheduleFlush(kBatchDelay);
 }
 
+void AuditLog::ReopenSoon() {
+  loop_->Post([this] {
+    if (const Status opened = Reopen(); opened.ok()) {
+      logger_->Info("reopened the audit log", {{"path", options_.path}});
+    } else {
+      logger_->Warn("cannot reopen the audit log; keeping the old file",
+                    {{"error", opened}});
+    }
+  });
+}
+
 void AuditLog::ScheduleFlush(Duration delay) {
   if (closing_ || std::exchange(scheduled_, true)) return;
   loop_->After(delay, [this] { Flush(); });

@@ -42,6 +42,9 @@ class AuditLog {
   // put before them.
   void Add(std::string_view fields, bool important);
 
+  // Soon closes the file and opens its path again, as each batch does anyway.
+  void ReopenSoon();
+
   AuditLevel level() const { return options_.level; }
   uint64_t written() const { return written_; }
   uint64_t lost() const { return lost_; }

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
+#include "server/rejoin/recovery_call.h"
 #include "server/tenants/limit.h"
 
 namespace strata::rpc {
@@ -96,6 +97,8 @@ bool IsRefusal(const Status& result) {
          result.reason() == Reason::kPermissionDenied ||
          result.reason() == Reason::kInvalidAuthToken ||
          result.reason() == Reason::kUserEmpty ||
+         result.reason() == Reason::kUserNotFound ||
+         result.reason() == Reason::kNoSpace ||
          result.reason() == Reason::kAuthOldRevision ||
          result.reason() == Reason::kTooManyRequests ||
          result.reason() == Reason::kRequestTooLarge;
@@ -180,15 +183,70 @@ void AuditRecord::DescribeHandCoded(std::string_view request) {
     AddLimits("set", change->set);
     return;
   }
-  // A read has its range where a RangeRequest does.
-  etcdserverpb::RangeRequest range;
-  if (effect_ != Effect::kRead ||
-      !range.ParseFromArray(request.data(), static_cast<int>(request.size()))) {
-    return;
+  if (kind_->name == "Cluster.Recover") return DescribeRecovery(request);
+  AddOwnFields(kind_->name, request);
+}
+
+// Without an ID it only asks for the member's state. The list of members is
+// left out, because a URL may have a password.
+void AuditRecord::DescribeRecovery(std::string_view request) {
+  const auto order = server::rejoin::DecodeRecoverRequest(request);
+  if (!order.ok()) return;
+  if (!order->user.empty()) AddRequestField("user", order->user);
+  if (order->id.empty()) return AddRaw("dry_run", "true");
+  AddRequestField("recovery_id", order->id);
+  AddRequestField("from", order->from);
+  AddRequestField("member", HexId(order->member.value()));
+  AddRaw("last_index", std::to_string(order->last_index));
+  if (order->skip_revisions) AddRaw("skip_revisions", "true");
+}
+
+// Of a singular field the last value counts, as in the handlers.
+void AuditRecord::AddOwnFields(const std::string& message,
+                               std::string_view bytes) {
+  for (const AuditedField& field : AuditedFields()) {
+    if (field.message != message) continue;
+    wire::Field last;  // its number is 0 until one is found
+    wire::Reader reader(bytes);
+    for (wire::Field value; reader.Next(&value);) {
+      if (value.number != field.number) continue;
+      if (field.repeated) {
+        truncated_ = truncated_ || fields_.size() > kMaxFieldsBytes;
+        if (truncated_) break;
+        last.number != 0 ? fields_.push_back(',') : AddRaw(field.name, "[");
+        AddOwnValue(field, value);
+      }
+      last = value;
+    }
+    if (last.number == 0) continue;
+    if (field.repeated) {
+      fields_ += ']';
+    } else if (last.varint != 0 || !last.bytes.empty()) {
+      AddRaw(field.name, "");
+      AddOwnValue(field, last);
+    }
   }
-  if (!range.key().empty()) AddRequestField("key", range.key());
-  if (!range.range_end().empty())
-    AddRequestField("range_end", range.range_end());
+}
+
+void AuditRecord::AddOwnValue(const AuditedField& field,
+                              const wire::Field& value) {
+  switch (field.type) {
+    case AuditedField::Type::kText:
+      return AppendText(value.bytes, &fields_);
+    case AuditedField::Type::kId:
+      return AppendText(HexId(value.varint), &fields_);
+    case AuditedField::Type::kNumber:
+      fields_ += std::to_string(static_cast<int64_t>(value.varint));
+      return;
+    case AuditedField::Type::kBool:
+      fields_ += value.varint != 0 ? "true" : "false";
+      return;
+    case AuditedField::Type::kMessage:
+      fields_ += '{';
+      AddOwnFields(std::string(field.message).append(".").append(field.name),
+                   value.bytes);
+      fields_ += '}';
+  }
 }
 
 void AuditRecord::AddLimits(std::string_view name,
@@ -216,6 +274,7 @@ void AuditRecord::AddLimits(std::string_view name,
     add("caller", caller, limit.report_only,
         {{"requests_per_second", limit.requests_per_second},
          {"written_bytes_per_second", limit.written_bytes_per_second},
+         {"read_bytes_per_second", limit.read_bytes_per_second},
          {"watchers", limit.watchers},
          {"leases", limit.leases}});
   }
@@ -236,6 +295,14 @@ void AuditRecord::AddRequestField(std::string_view name,
 void AuditRecord::AddFields(const google::protobuf::Message& message) {
   std::vector<const FieldDescriptor*> fields;
   message.GetReflection()->ListFields(message, &fields);
+  // The first value of an enum is not sent, but is an argument like the others.
+  const google::protobuf::Descriptor& type = *message.GetDescriptor();
+  for (int i = 0; effect_ == Effect::kAdmin && i < type.field_count(); ++i) {
+    if (type.field(i)->enum_type() != nullptr &&
+        std::ranges::count(fields, type.field(i)) == 0) {
+      fields.push_back(type.field(i));
+    }
+  }
   for (const FieldDescriptor* const field : fields) {
     if (!IsLogged(field)) continue;
     AddRaw(field->name(), "");
@@ -319,7 +386,10 @@ void AuditRecord::Finish(std::string_view caller, const Status& result,
   if (!IsAtLevel() && !foreign_lease && !refusal && !verdict_.audit) return;
   if (!undescribed_.empty()) Describe(undescribed_);
   std::string line = "\"caller\":";
-  AppendText(caller, &line);
+  AppendText(verified_user_.empty()
+                 ? std::string(caller)
+                 : std::string(server::kUserCaller) + verified_user_,
+             &line);
   AppendTextField("address", credentials_.peer, &line);
   AppendTextField("call", kind_->name, &line);
   line.append(",\"request\":{").append(fields_).append("}");

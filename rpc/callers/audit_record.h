@@ -7,8 +7,10 @@
 #include <string_view>
 
 #include "base/status.h"
+#include "base/wire.h"
 #include "rpc/callers/audit_log.h"
 #include "rpc/callers/call_kind.h"
+#include "rpc/callers/own_requests.h"
 #include "server/auth/credentials.h"
 #include "server/callers/account.h"
 #include "server/callers/ledger.h"
@@ -41,6 +43,8 @@ class AuditRecord {
   // For a call that has no message.
   void AddRequestField(std::string_view name, std::string_view bytes);
   void SetVerdict(const server::Verdict& verdict) { verdict_ = verdict; }
+  // See server::Credentials. That user replaces the caller.
+  std::string* verified_user() { return &verified_user_; }
 
   // Adds the line to the log, if its level asks for it.
   void Finish(std::string_view caller, const Status& result,
@@ -50,6 +54,9 @@ class AuditRecord {
   bool IsAtLevel() const;
   void Describe(std::string_view request);
   void DescribeHandCoded(std::string_view request);
+  void DescribeRecovery(std::string_view request);
+  void AddOwnFields(const std::string& message, std::string_view bytes);
+  void AddOwnValue(const AuditedField& field, const wire::Field& value);
   void AddLimits(std::string_view name, const server::Limits& limits);
   void AddFields(const google::protobuf::Message& message);
   void AddValue(const google::protobuf::Message& message,
@@ -65,6 +72,7 @@ class AuditRecord {
   const server::Credentials credentials_;
   Effect effect_;
   server::Verdict verdict_;
+  std::string verified_user_;
   std::string undescribed_;  // the request, if it is unlikely to be logged
   std::string fields_;       // of the request, as JSON
   bool truncated_ = false;

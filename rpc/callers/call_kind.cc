@@ -71,6 +71,8 @@ CallKind CallKind::Of(std::string_view path, bool through_log) {
   if (kind.method == nullptr) {
     kind.method = pool->FindMethodByName("etcdserverpb." + kind.name);
   }
+  kind.reads_keys = IsOneOf(service, {"KV", "History"});
+  kind.is_range = IsOneOf(method, {"Range", "RangeStream", "GetWithDeadline"});
   kind.is_txn = method == "Txn";
   kind.is_alarm = kind.name == "Maintenance.Alarm";
   kind.is_watch = kind.name == "Watch.Watch";
@@ -91,10 +93,24 @@ CallKind CallKind::Of(std::string_view path, bool through_log) {
                IsOneOf(kind.name, {"Lease.LeaseKeepAlive", "Lease.LeaseRevoke",
                                    "KV.Compact", "Maintenance.Alarm",
                                    "Lock.Unlock", "Election.Resign"});
-  // Root logs in as its host, which may have limits.
+  // Root logs in and recovers as its host, which may have limits. An operator
+  // needs the members to see their usage.
   kind.exempt = kind.vital || is_login || service == "Health" ||
-                kind.name == "Maintenance.Status";
+                IsOneOf(kind.name, {"Maintenance.Status", "Cluster.MemberList",
+                                    "Cluster.Recover"});
   return kind;
+}
+
+bool CallKind::Lists(std::string_view request) const {
+  if (!is_range) return reads_keys;
+  wire::Reader reader(request);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == etcdserverpb::RangeRequest::kRangeEndFieldNumber &&
+        !field.bytes.empty()) {
+      return true;
+    }
+  }
+  return false;
 }
 
 Effect CallKind::EffectOf(std::string_view request) const {

@@ -20,6 +20,8 @@ struct CallKind {
 
   // A transaction may only read, and so may a call of Alarm.
   Effect EffectOf(std::string_view request) const;
+  // Whether a request that only reads may return many keys or versions.
+  bool Lists(std::string_view request) const;
 
   std::string name = {};  // "KV.Put"
   // Null if the method's messages are not in a .proto file.
@@ -28,6 +30,8 @@ struct CallKind {
   bool proposes = false;  // it waits for the log, even if it only reads
   bool vital = false;     // see server::Charge; it is also exempt
   bool exempt = false;    // from every caller's limits
+  bool reads_keys = false;
+  bool is_range = false;  // its request is a RangeRequest
   bool is_txn = false;
   bool is_alarm = false;
   bool is_watch = false;

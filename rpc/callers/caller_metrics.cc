@@ -33,7 +33,9 @@ constexpr CallerFamily kCallerCounters[] = {
      "Requests refused because their caller was over a limit, or the heaviest "
      "under overload."},
     {"strata_caller_over_limit_total",
-     "Requests that were served because their caller's limit only reports."}};
+     "Requests that were served because their caller's limit only reports."},
+    {"strata_caller_delayed_total",
+     "Requests that were served after waiting for their caller's rate."}};
 
 Families::Labels LabelOf(std::string_view caller) {
   return {{"caller", Printable(caller, SIZE_MAX)}};
@@ -58,7 +60,8 @@ CallerMetrics::Counters CallerMetrics::CountersOf(
           static_cast<double>(usage.sent_bytes),
           std::chrono::duration<double>(usage.time).count(),
           static_cast<double>(usage.refused),
-          static_cast<double>(usage.over_limit)};
+          static_cast<double>(usage.over_limit),
+          static_cast<double>(usage.delayed)};
 }
 
 void CallerMetrics::UpdateOthers(const std::vector<server::CallerUsage>& all,

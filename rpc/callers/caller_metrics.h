@@ -30,7 +30,7 @@ class CallerMetrics {
   std::string Text();
 
  private:
-  using Counters = std::array<double, 7>;
+  using Counters = std::array<double, 8>;
 
   static Counters CountersOf(const server::CallerUsage& usage);
   // `all` has every caller. The first `listed` are not among the others.

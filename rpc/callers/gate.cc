@@ -1,7 +1,9 @@
 #include "rpc/callers/gate.h"
 
+#include <functional>
 #include <memory>
 #include <new>
+#include <optional>
 #include <utility>
 
 #include "rpc/callers/admitter.h"
@@ -42,6 +44,64 @@ Reply OnArena(MeteredReply&& metered, google::protobuf::Arena* arena) {
   };
 }
 
+// One unary method behind the gate.
+class MeteredMethod : public std::enable_shared_from_this<MeteredMethod> {
+ public:
+  MeteredMethod(Admitter* admitter, const UnaryMethod& method)
+      : admitter_(admitter),
+        kind_(admitter->Keep(CallKind::Of(method.path, method.through_log))),
+        serve_(method.call) {
+    if (CallObserver* const observer = admitter->options().observer) {
+      stats_ = observer->Find(method.path);
+    }
+  }
+
+  void Call(const server::Credentials& given, std::string_view request,
+            google::protobuf::Arena* arena, Reply reply) const {
+    MeteredReply metered = {admitter_, admitter_->Start(kind_, given),
+                            std::move(reply)};
+    if (const std::optional<Status> admitted =
+            admitter_->Admit(request, /*waits=*/true, &metered.call)) {
+      return Serve(*admitted, given, request, arena, std::move(metered));
+    }
+    const auto kept = std::make_shared<MeteredReply>(std::move(metered));
+    admitter_->Delay(
+        kept->call, given,
+        [self = shared_from_this(), kept, given, copy = std::string(request),
+         arena](const Admitter::Decision& decision) {
+          const Status admitted =
+              self->admitter_->Conclude(decision, &kept->call);
+          self->Serve(admitted, given, copy, arena, std::move(*kept));
+        });
+  }
+
+ private:
+  void Serve(const Status& admitted, server::Credentials credentials,
+             std::string_view request, google::protobuf::Arena* arena,
+             MeteredReply&& metered) const {
+    if (!admitted.ok()) {
+      if (stats_ != nullptr) stats_->CountRefused(admitted.code());
+      return metered(admitted);
+    }
+    credentials.caller = metered.call.identity.account->name();
+    if (metered.call.record != nullptr) {
+      credentials.verified_user = metered.call.record->verified_user();
+    }
+    // Only gRPC has an origin. Its calls are the hot path, and save an
+    // allocation. The gateway's reply owns the arena, so it cannot be kept
+    // there.
+    if (credentials.origin == nullptr) {
+      return serve_(credentials, request, arena, std::move(metered));
+    }
+    serve_(credentials, request, arena, OnArena(std::move(metered), arena));
+  }
+
+  Admitter* const admitter_;
+  const CallKind* const kind_;
+  const decltype(UnaryMethod::call) serve_;
+  CallStats* stats_ = nullptr;
+};
+
 }  // namespace
 
 CallerGate::CallerGate(const GateOptions& options)
@@ -50,34 +110,11 @@ CallerGate::CallerGate(const GateOptions& options)
 CallerGate::~CallerGate() = default;
 
 std::vector<UnaryMethod> CallerGate::Wrap(std::vector<UnaryMethod> methods) {
-  CallObserver* const observer = admitter_->options().observer;
   for (UnaryMethod& method : methods) {
-    method.call =
-        [admitter = admitter_.get(),
-         kind = admitter_->Keep(CallKind::Of(method.path, method.through_log)),
-         stats = observer == nullptr ? nullptr : observer->Find(method.path),
-         serve = std::move(method.call)](
-            const server::Credentials& given, std::string_view request,
-            google::protobuf::Arena* arena, Reply reply) {
-          MeteredReply metered = {admitter, admitter->Start(kind, given),
-                                  std::move(reply)};
-          Status admitted =
-              admitter->Admit(request, /*waits=*/true, &metered.call);
-          if (!admitted.ok()) {
-            if (stats != nullptr) stats->CountRefused(admitted.code());
-            return metered(std::move(admitted));
-          }
-          server::Credentials credentials = given;
-          credentials.caller = metered.call.identity.account->name();
-          // Only gRPC has an origin. Its calls are the hot path, and save an
-          // allocation. The gateway's reply owns the arena, so it cannot be
-          // kept there.
-          if (given.origin == nullptr) {
-            return serve(credentials, request, arena, std::move(metered));
-          }
-          serve(credentials, request, arena,
-                OnArena(std::move(metered), arena));
-        };
+    // Shared, because the transports copy their methods.
+    method.call = std::bind_front(
+        &MeteredMethod::Call,
+        std::make_shared<MeteredMethod>(admitter_.get(), method));
   }
   return methods;
 }
@@ -97,7 +134,8 @@ std::vector<StreamMethod> CallerGate::Wrap(std::vector<StreamMethod> streams) {
 
 HttpRoute CallerGate::Wrap(HttpRoute route) {
   route.open = [admitter = admitter_.get(),
-                kind = admitter_->Keep({.name = route.path}),
+                kind =
+                    admitter_->Keep({.name = route.path, .reads_keys = true}),
                 open = std::move(route.open)](HttpRequest request,
                                               std::shared_ptr<HttpSink> sink) {
     return OpenMeteredRoute(admitter, kind, open, std::move(request),
@@ -105,5 +143,16 @@ HttpRoute CallerGate::Wrap(HttpRoute route) {
   };
   return route;
 }
+
+void CallerGate::Refused(std::string_view path,
+                         const server::Credentials& credentials,
+                         const Status& why) {
+  if (admitter_->options().audit == nullptr) return;
+  const CallKind kind = CallKind::Of(path, /*through_log=*/false);
+  Admitted call = admitter_->Start(&kind, credentials);
+  admitter_->Finish(why, "", &call);
+}
+
+void CallerGate::StopDelaying() { admitter_->StopDelaying(); }
 
 }  // namespace strata::rpc

@@ -52,10 +52,12 @@ class WatchSink : public StreamSink {
   void Finish(const Status&) override { ADD_FAILURE() << "the stream ended"; }
 };
 
-// The gate's clock is stopped, so no rate recovers.
+// The gate's clock moves only when a test moves it.
 class GateTest : public testing::Test {
  protected:
   void Start(AuditLevel level = AuditLevel::kAdmin) {
+    // Past the real clock, by which the ledger opens its accounts.
+    world_.RunFor(NewThreadedLoop("real")->Now() + std::chrono::hours(1));
     CHECK_OK(env_.MakeDirs("/logs"));
     audit_ = *AuditLog::Open({.path = "/logs/audit", .level = level}, &env_,
                              NewThreadedLoop("audit"), Logger::Null());
@@ -72,10 +74,12 @@ class GateTest : public testing::Test {
     const auto answer = std::make_shared<std::promise<StatusOr<std::string>>>();
     auto future = answer->get_future();
     std::ranges::find(methods_, path, &UnaryMethod::path)
-        ->call({.token = token, .peer = peer}, request.SerializeAsString(),
-               &arena_, [answer](StatusOr<std::string> result) {
+        ->call({.token = token, .timeout = {}, .peer = peer},
+               request.SerializeAsString(), &arena_,
+               [answer](StatusOr<std::string> result) {
                  answer->set_value(std::move(result));
                });
+    world_.RunFor(Duration(1));  // refuses it, if it is delayed
     return future.get();
   }
 
@@ -128,13 +132,15 @@ class GateTest : public testing::Test {
     methods_ = gate_->Wrap(std::move(methods_));
   }
 
-  // Returns how many of the calls are admitted. `peer` is static.
+  // Returns how many of the calls are not refused yet. `peer` is static.
   size_t Flood(const char* peer, const std::string& path, size_t count,
-               const std::string& request = "x") {
+               const std::string& request = "x",
+               server::Credentials credentials = {}) {
+    credentials.peer = peer;
     const auto method = std::ranges::find(methods_, path, &UnaryMethod::path);
     const size_t before = refusals_;
     for (size_t i = 0; i < count; ++i) {
-      method->call({.peer = peer}, request, &arena_,
+      method->call(credentials, request, &arena_,
                    [this](const StatusOr<std::string>& result) {
                      refusals_ +=
                          result.status().reason() == Reason::kTooManyRequests;
@@ -239,6 +245,58 @@ TEST_F(GateTest, ALimitRefusesOnlyItsCallerAndNeverRoot) {
            R"("reason":"too_many_requests","exceeds":"requests_per_second"})");
 }
 
+TEST_F(GateTest, ARateDelaysWithinTheDeadlineAndOnlyItsCaller) {
+  using std::chrono::milliseconds;
+  Start();
+  Stall();
+  ledger()->SetLimits({{"*", {.requests_per_second = 10}}});
+  EXPECT_EQ(Flood("a:1", kPut, 100, "x", {.timeout = milliseconds(4100)}),
+            100u);
+  Flood("b:1", kPut, 5);
+  Flood("a:1", kRevoke, 1);
+  EXPECT_EQ(waiting_["host:b"].size(), 5u);
+  EXPECT_EQ(waiting_["host:a"].size(), 11u);
+  Flood("a:1", kRange, 1, "x", {.timeout = milliseconds(200)});  // it overtakes
+  world_.RunFor(milliseconds(2050));
+  EXPECT_EQ(waiting_["host:a"].size(), 31u);
+  EXPECT_EQ(refusals_, 0u);
+  world_.RunFor(milliseconds(1100));
+  EXPECT_EQ(waiting_["host:a"].size(), 41u);
+  EXPECT_EQ(refusals_, 61u);
+  EXPECT_EQ(UsageOf("host:a").delayed, 30u);
+  EXPECT_EQ(UsageOf("host:a").refused, 61u);
+}
+
+TEST_F(GateTest, TheQueuesAreBoundedAndLeaveSpaceForOthers) {
+  Start();
+  Stall();
+  ledger()->SetLimits({{"*", {.requests_per_second = 1}}});
+  EXPECT_EQ(Flood("a:1", kRange, 5000), 1 + RateQueue::kMaxRequests / 2);
+  EXPECT_EQ(Flood("b:1", kPut, 50, std::string(1 << 20, '\0')), 17u);
+  EXPECT_EQ(Flood("c:1", kRange, 100), 100u);
+  world_.RunFor(2 * RateQueue::kMaxWait);
+  EXPECT_NEAR(waiting_["host:a"].size(), 31, 1);
+  EXPECT_EQ(Flood("a:1", kRange, 5000), 1 + RateQueue::kMaxRequests / 2);
+}
+
+TEST_F(GateTest, AWaitEndsWithItsClientItsLimitOrTheMember) {
+  Start();
+  Stall();
+  ledger()->SetLimits({{"*", {.requests_per_second = 1}}});
+  server::CallBudget gone(nullptr);
+  Flood("a:1", kPut, 10, "x", {.budget = &gone});
+  for (const char* peer : {"a:1", "b:1"}) Flood(peer, kPut, 10);
+  gone.Cancel();
+  ledger()->SetLimits({{"host:b", {.requests_per_second = 1}}});
+  world_.RunFor(std::chrono::milliseconds(100));
+  EXPECT_EQ(waiting_["host:a"].size(), 11u);
+  EXPECT_EQ(waiting_["host:b"].size(), 1u);
+  gate_->StopDelaying();
+  Flood("b:1", kPut, 1);
+  EXPECT_EQ(waiting_["host:b"].size(), 11u);
+  EXPECT_EQ(refusals_, 0u);
+}
+
 TEST_F(GateTest, ATransactionWritesOnlyIfItMay) {
   Start();
   pb::TxnRequest txn;
@@ -264,9 +322,9 @@ TEST_F(GateTest, LeasesCountUntilAnyoneEndsThem) {
   EXPECT_TRUE(Call("a", kGrant, ForLease<pb::LeaseGrantRequest>(3)).ok());
 }
 
-TEST_F(GateTest, AWatcherOverTheLimitIsRefusedAlone) {
+TEST_F(GateTest, OnlyTheLimitOfWatchersRefusesAWatcher) {
   Start();
-  ledger()->SetLimits({{"host:w", {.watchers = 2}}});
+  ledger()->SetLimits({{"host:w", {.requests_per_second = 1, .watchers = 2}}});
   const auto streams = gate_->Wrap(member_.services()->Streams());
   const auto open = [&] {
     return std::ranges::find(streams, "/etcdserverpb.Watch/Watch",
@@ -361,6 +419,7 @@ TEST(CallKindTest, ANewMethodIsAdministrationUnlessItSaysOtherwise) {
   const CallKind set = CallKind::Of("/strata.Tenants/SetLimits", true);
   EXPECT_EQ(set.effect, Effect::kAdmin);
   EXPECT_TRUE(set.exempt);
+  EXPECT_TRUE(CallKind::Of("/etcdserverpb.Cluster/MemberList", false).exempt);
 }
 
 }  // namespace

@@ -16,12 +16,15 @@ using std::chrono::milliseconds;
 
 class LedgerTest : public testing::Test {
  protected:
-  // Returns how many of the requests are served.
+  // Returns how many of the requests are served without waiting.
   int Send(const std::string& caller, int count, const Charge& charge = {}) {
     const auto account = ledger_.AccountOf(caller);
     int served = 0;
     for (int i = 0; i < count; ++i) {
-      served += account->Begin(charge, clock_->Now()).refused ? 0 : 1;
+      Verdict verdict = account->Begin(charge, clock_->Now());
+      if (verdict.delay)
+        verdict = account->Retry(charge, /*last=*/true, clock_->Now());
+      served += verdict.refused ? 0 : 1;
     }
     return served;
   }
@@ -55,12 +58,25 @@ TEST_F(LedgerTest, ARateAllowsOneSecondsWorth) {
 
 TEST_F(LedgerTest, AWriteLargerThanTheRateIsPaidForAfterwards) {
   ledger_.SetLimits({{"user:a", {.written_bytes_per_second = 100}}});
-  EXPECT_EQ(Send("user:a", 2, {.bytes = 350, .writes = true}), 1);
+  EXPECT_EQ(Send("user:a", 2, {.bytes = 350, .lane = Lane::kWrite}), 1);
   EXPECT_EQ(Send("user:a", 2, {.bytes = 350}), 2);
   Pass(2);
-  EXPECT_EQ(Send("user:a", 1, {.bytes = 10, .writes = true}), 0);
+  EXPECT_EQ(Send("user:a", 1, {.bytes = 10, .lane = Lane::kWrite}), 0);
   Pass(1);
-  EXPECT_EQ(Send("user:a", 9, {.bytes = 10, .writes = true}), 5);
+  EXPECT_EQ(Send("user:a", 9, {.bytes = 10, .lane = Lane::kWrite}), 5);
+}
+
+TEST_F(LedgerTest, AListHoldsUpOnlyListsAndAGetEverything) {
+  ledger_.SetLimits({{"user:a", {.read_bytes_per_second = 100}}});
+  const Charge list = {.lane = Lane::kList};
+  ledger_.AccountOf("user:a")->AddRead(list, 350, clock_->Now());
+  Pass(2);
+  EXPECT_EQ(Send("user:a", 1, list), 0);
+  EXPECT_EQ(Send("user:a", 1) + Send("user:a", 1, {.lane = Lane::kWrite}), 2);
+  Pass(1);
+  EXPECT_EQ(Send("user:a", 5, {.lane = Lane::kList, .weight = 1}), 1);
+  ledger_.AccountOf("user:a")->AddRead({}, 150, clock_->Now());
+  EXPECT_EQ(Send("user:a", 1) + Send("user:a", 1, list), 0);
 }
 
 TEST_F(LedgerTest, OwnLimitsReplaceThoseOfEveryCaller) {

@@ -1,6 +1,8 @@
 #include "rpc/callers/metered_route.h"
 
+#include <functional>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,10 +43,23 @@ class MeteredExchange : public HttpSink {
         sink_(std::move(sink)),
         call_(admitter->Start(kind, settings_.credentials())) {}
 
-  Status Admit(bool exempt) {
-    const MutexLock lock(&mutex_);
-    call_.charge.exempt = exempt;
-    return admitter_->Admit("", /*waits=*/true, &call_);
+  // Calls `serve`, now or after a delay, or else replies with the refusal.
+  // `serve` keeps this object alive.
+  void Admit(bool exempt, const std::function<void()>& serve) {
+    MutexLock lock(&mutex_);
+    if (ended_) return;
+    Admitted call = call_;
+    call.charge.exempt = exempt;
+    const std::optional<Status> admitted =
+        admitter_->Admit("", /*waits=*/true, &call);
+    lock.Unlock();
+    if (admitted) return Proceed(*admitted, std::move(call), serve);
+    admitter_->Delay(
+        call, settings_.credentials(),
+        [this, call, serve](const Admitter::Decision& decision) mutable {
+          const Status result = Conclude(decision, &call);
+          Proceed(result, std::move(call), serve);
+        });
   }
 
   void OnBody(std::string_view bytes) {
@@ -77,6 +92,26 @@ class MeteredExchange : public HttpSink {
   void ReadMore() override { sink_->ReadMore(); }
 
  private:
+  Status Conclude(const Admitter::Decision& decision, Admitted* call) {
+    const MutexLock lock(&mutex_);
+    return admitter_->Conclude(decision, call);
+  }
+
+  // call_ gets its charge only here, so End never returns one that is not held.
+  void Proceed(const Status& admitted, Admitted call,
+               const std::function<void()>& serve) {
+    {
+      const MutexLock lock(&mutex_);
+      call_ = std::move(call);
+      if (ended_) {
+        call_.record = nullptr;  // End has written it
+        return admitter_->Finish(admitted, "", &call_);
+      }
+    }
+    if (admitted.ok()) return serve();
+    Reply(GatewayError(admitted, admitter_->options().node->level()));
+  }
+
   void AuditKeys() REQUIRES(mutex_) {
     const auto json =
         nlohmann::json::parse(body_, nullptr, /*allow_exceptions=*/false);
@@ -98,26 +133,46 @@ class MeteredExchange : public HttpSink {
   bool ended_ GUARDED_BY(mutex_) = false;
 };
 
-class MeteredBody : public HttpHandler {
+// After a delay, another thread than the transport's ends the body, so the
+// mutex keeps the handler's callbacks apart.
+class MeteredBody : public HttpHandler,
+                    public std::enable_shared_from_this<MeteredBody> {
  public:
-  MeteredBody(std::shared_ptr<MeteredExchange> exchange,
+  MeteredBody(std::shared_ptr<MeteredExchange> exchange, bool exempt,
               std::shared_ptr<HttpHandler> handler)
-      : exchange_(std::move(exchange)), handler_(std::move(handler)) {}
+      : exchange_(std::move(exchange)),
+        exempt_(exempt),
+        handler_(std::move(handler)) {}
 
   bool OnBody(std::string_view bytes) override {
     exchange_->OnBody(bytes);
+    const MutexLock lock(&mutex_);
     return handler_->OnBody(bytes);
   }
-  void OnBodyEnd() override { handler_->OnBodyEnd(); }
-  void OnWritable() override { handler_->OnWritable(); }
+  void OnBodyEnd() override {
+    exchange_->Admit(exempt_, [self = shared_from_this()] { self->Serve(); });
+  }
+  void OnWritable() override {
+    const MutexLock lock(&mutex_);
+    handler_->OnWritable();
+  }
   void OnDone() override {
     exchange_->End(Status(Code::kCanceled, "context canceled"), "");
-    handler_->OnDone();
+    const MutexLock lock(&mutex_);
+    std::exchange(handler_, nullptr)->OnDone();
   }
 
  private:
+  void Serve() {
+    const MutexLock lock(&mutex_);
+    if (handler_ != nullptr) handler_->OnBodyEnd();
+  }
+
   const std::shared_ptr<MeteredExchange> exchange_;
-  const std::shared_ptr<HttpHandler> handler_;
+  const bool exempt_;
+
+  Mutex mutex_;
+  std::shared_ptr<HttpHandler> handler_ GUARDED_BY(mutex_);  // null: done
 };
 
 }  // namespace
@@ -132,14 +187,11 @@ std::shared_ptr<HttpHandler> OpenMeteredRoute(
       settings.ok() ? *std::move(settings) : CallSettings{.peer = request.peer},
       std::move(sink));
   // Without auth the operator is just a host, and must still see the reports.
-  server::Node* const node = admitter->options().node;
-  const Status admitted = exchange->Admit(
-      /*exempt=*/request.method == "GET" && !node->auth()->store().enabled());
-  std::shared_ptr<HttpHandler> handler =
-      admitted.ok()
-          ? begin(std::move(request), exchange)
-          : ReplyAfterBody(exchange, GatewayError(admitted, node->level()));
-  return std::make_shared<MeteredBody>(std::move(exchange), std::move(handler));
+  const bool exempt = request.method == "GET" &&
+                      !admitter->options().node->auth()->store().enabled();
+  std::shared_ptr<HttpHandler> handler = begin(std::move(request), exchange);
+  return std::make_shared<MeteredBody>(std::move(exchange), exempt,
+                                       std::move(handler));
 }
 
 }  // namespace strata::rpc

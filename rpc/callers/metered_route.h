@@ -8,8 +8,8 @@
 
 namespace strata::rpc {
 
-// Charges an exchange of the console as one read, and calls `begin`
-// unless it is refused.
+// Charges an exchange of the console as one read. The handler from `begin`
+// sees the end of the body only once the read is admitted.
 std::shared_ptr<HttpHandler> OpenMeteredRoute(
     Admitter* admitter, const CallKind* kind,
     const decltype(HttpRoute::open)& begin, HttpRequest request,

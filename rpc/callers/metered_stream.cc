@@ -1,6 +1,8 @@
 #include "rpc/callers/metered_stream.h"
 
 #include <atomic>
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -36,6 +38,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
   }
   void Write(StreamMessage message) override {
     account_.load()->AddSent(message.size());
+    if (kind_->reads_keys) ChargeRead(message.size());
     if (!has_many_requests_ && kind_->effect == Effect::kWrite) {
       const MutexLock lock(&mutex_);
       response_ = message.Flatten();
@@ -51,8 +54,11 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
     ForwardingSink::Finish(status);
   }
 
-  // Returns the error that ends the call, if the message is refused.
-  Status OnMessage(std::string_view bytes) {
+  bool has_many_requests() const { return has_many_requests_; }
+
+  // Returns the error that ends the call, if the message is refused. Returns
+  // nothing if it is a call's only request, and Delay has to follow.
+  std::optional<Status> OnMessage(std::string_view bytes) {
     const MutexLock lock(&mutex_);
     if (ended_) return Status::Ok();
     if (!has_many_requests_) {
@@ -62,7 +68,19 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
       return admitter_->Admit(bytes, /*waits=*/false, &call_);
     }
     if (kind_->is_watch) return Status::Ok();  // its handler calls the meter
-    return Serve(bytes, {}, Status::Ok());
+    return Serve(bytes, {.exempt = true}, Status::Ok());
+  }
+
+  // `resume` keeps this object alive.
+  void Delay(std::function<void(const Status&)> resume) {
+    MutexLock lock(&mutex_);
+    const Admitted call = call_;
+    lock.Unlock();
+    admitter_->Delay(
+        call, credentials_,
+        [this, resume = std::move(resume)](const Admitter::Decision& decision) {
+          resume(Conclude(decision));
+        });
   }
 
   void End(const Status& status) {
@@ -96,15 +114,28 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
   }
 
  private:
+  Status Conclude(const Admitter::Decision& decision) {
+    const MutexLock lock(&mutex_);
+    if (ended_) return Status(Code::kCanceled, "context canceled");
+    return admitter_->Conclude(decision, &call_);
+  }
+
+  void ChargeRead(size_t bytes) {
+    const MutexLock lock(&mutex_);
+    if (ended_) return;
+    account_.load()->AddRead(call_.charge, bytes,
+                             admitter_->options().clock->Now());
+  }
+
   // Charges and audits one of many requests, whose result is `allowed` unless a
-  // limit refuses it.
+  // limit refuses it. These are watchers and renewals, which no rate delays.
   Status Serve(std::string_view request, const server::Charge& charge,
                const Status& allowed) REQUIRES(mutex_) {
     if (call_.identity.provisional) Confirm();
     Admitted one = admitter_->Start(kind_, credentials_, call_.identity,
                                     admitter_->options().clock->Now());
     one.charge = charge;
-    const Status admitted = admitter_->Admit(request, /*waits=*/false, &one);
+    const Status admitted = *admitter_->Admit(request, /*waits=*/false, &one);
     const Status& result = admitted.ok() ? allowed : admitted;
     admitter_->Finish(result, "", &one);
     return result;
@@ -137,6 +168,7 @@ class MeteredSink : public ForwardingSink, public server::WatcherMeter {
   std::atomic<server::CallerAccount*> account_;
 };
 
+// For a call with many requests.
 class MeteredHandler : public StreamHandler {
  public:
   MeteredHandler(std::shared_ptr<MeteredSink> sink,
@@ -144,7 +176,7 @@ class MeteredHandler : public StreamHandler {
       : sink_(std::move(sink)), handler_(std::move(handler)) {}
 
   bool OnMessage(std::string_view bytes) override {
-    const Status admitted = sink_->OnMessage(bytes);
+    const Status admitted = *sink_->OnMessage(bytes);
     if (admitted.ok()) return handler_->OnMessage(bytes);
     sink_->Finish(admitted);
     return false;
@@ -161,6 +193,65 @@ class MeteredHandler : public StreamHandler {
   const std::shared_ptr<StreamHandler> handler_;
 };
 
+// For a call with one request. If that is delayed, another thread than the
+// transport's delivers it, so the mutex keeps the handler's callbacks apart.
+class DelayingHandler : public StreamHandler,
+                        public std::enable_shared_from_this<DelayingHandler> {
+ public:
+  DelayingHandler(std::shared_ptr<MeteredSink> sink,
+                  std::shared_ptr<StreamHandler> handler)
+      : sink_(std::move(sink)), handler_(std::move(handler)) {}
+
+  bool OnMessage(std::string_view bytes) override {
+    {
+      const MutexLock lock(&mutex_);
+      if (const auto admitted = sink_->OnMessage(bytes))
+        return Deliver(*admitted, bytes);
+      delayed_ = true;
+    }
+    sink_->Delay(std::bind_front(&DelayingHandler::Resume, shared_from_this(),
+                                 std::string(bytes)));
+    return false;
+  }
+  void OnWritable() override {
+    const MutexLock lock(&mutex_);
+    handler_->OnWritable();
+  }
+  void OnReadsDone() override {
+    const MutexLock lock(&mutex_);
+    reads_done_ = true;
+    if (!delayed_) handler_->OnReadsDone();
+  }
+  void OnDone() override {
+    const MutexLock lock(&mutex_);
+    sink_->End(Status(Code::kCanceled, "context canceled"));
+    std::exchange(handler_, nullptr)->OnDone();
+  }
+
+ private:
+  bool Deliver(const Status& admitted, std::string_view bytes)
+      REQUIRES(mutex_) {
+    if (admitted.ok()) return handler_->OnMessage(bytes);
+    sink_->Finish(admitted);
+    return false;
+  }
+
+  void Resume(const std::string& bytes, const Status& admitted) {
+    const MutexLock lock(&mutex_);
+    delayed_ = false;
+    if (handler_ == nullptr) return;
+    if (Deliver(admitted, bytes)) sink_->ReadMore();
+    if (reads_done_) handler_->OnReadsDone();
+  }
+
+  const std::shared_ptr<MeteredSink> sink_;
+
+  Mutex mutex_;
+  std::shared_ptr<StreamHandler> handler_ GUARDED_BY(mutex_);  // null: done
+  bool delayed_ GUARDED_BY(mutex_) = false;
+  bool reads_done_ GUARDED_BY(mutex_) = false;
+};
+
 }  // namespace
 
 std::shared_ptr<StreamHandler> OpenMeteredStream(
@@ -169,6 +260,10 @@ std::shared_ptr<StreamHandler> OpenMeteredStream(
     std::shared_ptr<StreamSink> sink) {
   auto metered = std::make_shared<MeteredSink>(admitter, kind, std::move(sink));
   std::shared_ptr<StreamHandler> handler = begin(metered);
+  if (!metered->has_many_requests()) {
+    return std::make_shared<DelayingHandler>(std::move(metered),
+                                             std::move(handler));
+  }
   return std::make_shared<MeteredHandler>(std::move(metered),
                                           std::move(handler));
 }

@@ -9,8 +9,9 @@
 namespace strata::rpc {
 
 // Opens a call with `begin`, and charges each of its messages as a request. A
-// refusal ends a call that has only one; on a watch stream it affects only the
-// new watcher. Streams do not count toward overload, as they may last for days.
+// call that has only one may be delayed, and ends if it is refused. On a watch
+// stream a refusal affects only the new watcher. Streams do not count toward
+// overload, as they may last for days.
 std::shared_ptr<StreamHandler> OpenMeteredStream(
     Admitter* admitter, const CallKind* kind,
     const decltype(StreamMethod::open)& begin,

@@ -25,7 +25,10 @@ struct CallSettings {
   // A client certificate does not identify a user here: it may be a
   // proxy's.
   server::Credentials credentials() const {
-    return {.token = token, .peer = peer, .peer_certificate = peer_certificate};
+    return {.token = token,
+            .timeout = timeout.value_or(Duration::max()),
+            .peer = peer,
+            .peer_certificate = peer_certificate};
   }
   // Whether the timeout is too short for any call.
   bool expired() const;

@@ -65,6 +65,7 @@ class UnaryPlace : public std::enable_shared_from_this<UnaryPlace> {
                               std::shared_ptr<server::CallBudget> budget,
                               const HttpReply& reply) const;
   HttpResponse Answer(const StatusOr<std::string>& answer) const;
+  void ReportTooLarge(const HttpRequest& head) const;
 
  private:
   const GatewayOptions& options() const { return world_->options; }
@@ -122,6 +123,8 @@ class UnaryPlace::Call : public std::enable_shared_from_this<Call> {
     }
     server::Credentials credentials = settings_.credentials();
     credentials.budget = budget_.get();
+    // It must not wait for a rate while it holds a permit that others need.
+    if (place_->world_->semaphore != nullptr) credentials.timeout = {};
     place_->method_.call(
         credentials, request_, &arena_,
         [self = shared_from_this()](StatusOr<std::string> answer) {
@@ -172,6 +175,8 @@ std::shared_ptr<UnaryPlace::Call> UnaryPlace::Serve(
       settings.ok() ? Read(body) : settings.status();
   if (request.ok() && settings->expired()) request = DeadlineExceeded();
   if (!request.ok()) {
+    if (request.status().code() == Code::kResourceExhausted)
+      ReportTooLarge(head);
     reply(Answer(request.status()));
     return nullptr;
   }
@@ -207,12 +212,16 @@ class UnaryExchange : public HttpHandler {
     return true;
   }
   void OnBodyEnd() override {
-    if (!refused_.ok()) return sink_->Reply(place_->Answer(refused_));
+    if (!refused_.ok()) {
+      OnTooLarge();
+      return sink_->Reply(place_->Answer(refused_));
+    }
     call_ = place_->Serve(request_, std::exchange(body_, {}), budget_,
                           [sink = sink_](HttpResponse response) {
                             sink->Reply(std::move(response));
                           });
   }
+  void OnTooLarge() override { place_->ReportTooLarge(request_); }
   void OnWritable() override {}
   void OnDone() override {
     if (const auto call = std::exchange(call_, nullptr)) call->GiveUp();
@@ -241,6 +250,15 @@ StatusOr<std::string> UnaryPlace::Read(const std::string& body) const {
                                   std::to_string(max) + ")");
   }
   return request;
+}
+
+void UnaryPlace::ReportTooLarge(const HttpRequest& head) const {
+  if (options().refused == nullptr) return;
+  const StatusOr<CallSettings> settings = ReadCallSettings(head);
+  options().refused(method_.path,
+                    settings.ok() ? settings->credentials()
+                                  : server::Credentials{.peer = head.peer},
+                    ResourceExhaustedError("the request is too large"));
 }
 
 HttpResponse UnaryPlace::Answer(const StatusOr<std::string>& answer) const {
@@ -302,7 +320,8 @@ std::vector<HttpRoute> GatewayRoutes(const GatewayOptions& options,
           [place](HttpRequest request, std::shared_ptr<HttpSink> sink) {
             return std::make_shared<UnaryExchange>(place, std::move(request),
                                                    std::move(sink));
-          }};
+          },
+          [place](const HttpRequest& head) { place->ReportTooLarge(head); }};
       routes.push_back(PostRoute(std::move(route), options.level));
     }
   }

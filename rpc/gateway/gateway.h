@@ -27,6 +27,7 @@ struct GatewayOptions {
   uint64_t max_request_bytes = limits::kMaxRequestBytes;
   uint32_t max_concurrent_streams = UINT32_MAX;  // calls beyond it wait
   Admission admit = {};                          // as in the gRPC server
+  RefusalObserver refused = {};                  // may be unset
   LeaderStreams* leader_streams = nullptr;  // outlives the routes; null: none
   // Both or neither. A unary response that is produced on `node_loop` is
   // converted to JSON on the thread of `http_threads` that received its

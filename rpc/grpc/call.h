@@ -40,6 +40,7 @@ class GrpcCall : public std::enable_shared_from_this<GrpcCall> {
     kWritable,   // the stream is writable again
     kAnswered,   // a unary response is ready to be sent
     kExpired,    // the deadline has passed
+    kTooLarge,   // it was refused for its size; with the error's text
     kOver,       // closed in both directions; a stream's last event
   };
 

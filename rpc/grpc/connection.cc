@@ -392,6 +392,10 @@ GrpcCall* GrpcConnection::Find(int32_t stream) const {
 
 void GrpcConnection::Refuse(GrpcCall* call, const Status& status) {
   call->http2_.refused = true;
+  if (call->http2_.is_grpc() && status.code() == Code::kResourceExhausted &&
+      shared_->options.refused != nullptr) {
+    Add(call, GrpcCall::Event::kTooLarge, status.message());
+  }
   call->http2_.is_grpc() ? SubmitEnd(call, status) : SubmitReset(call);
 }
 

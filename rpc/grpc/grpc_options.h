@@ -43,6 +43,7 @@ struct GrpcServerOptions {
   bool certificates_name_users = false;
   // Unset: all calls are served.
   Admission admit = {};
+  RefusalObserver refused = {};  // may be unset
 };
 
 }  // namespace strata::rpc

@@ -73,6 +73,7 @@ void HttpCall::Handle(Event event, std::string bytes) {
       return End();
     case Event::kAnswered:
     case Event::kExpired:
+    case Event::kTooLarge:
       return;
   }
 }
@@ -97,6 +98,7 @@ void HttpCall::Deliver() {
     pieces_.pop_front();
     body_bytes_ += piece.size();
     if (handler_ != nullptr && body_bytes_ > route_->max_body_bytes) {
+      handler_->OnTooLarge();
       DropHandler();
       too_long_ = true;
     }

@@ -61,11 +61,18 @@ Status GrpcShared::Admit(const GrpcCall& call, bool is_stream) const {
   return options.admit(MetadataOf(call.head(), is_stream));
 }
 
+void GrpcShared::ReportTooLarge(const GrpcCall& call, std::string why) const {
+  const GrpcMethod& method = *call.head().method;
+  options.refused(method.is_stream() ? method.stream.path : method.unary.path,
+                  CredentialsOf(call), ResourceExhaustedError(std::move(why)));
+}
+
 server::Credentials GrpcShared::CredentialsOf(const GrpcCall& call) const {
   const ConnectionInfo& connection = call.connection()->info();
   server::Credentials credentials{
       .token = call.head().token,
       .budget = call.budget(),
+      .timeout = call.head().timeout.value_or(Duration::max()),
       .peer = connection.peer,
       .peer_certificate = connection.certificate_name};
   if (options.certificates_name_users) {

@@ -49,6 +49,8 @@ struct GrpcShared {
   const GrpcMethod* Find(std::string_view path) const;
   static CallMetadata MetadataOf(const CallHeaders& head, bool is_stream);
   Status Admit(const GrpcCall& call, bool is_stream) const;
+  // REQUIRES: options.refused is set
+  void ReportTooLarge(const GrpcCall& call, std::string why) const;
   // The caller's credentials. The result points into `call`.
   server::Credentials CredentialsOf(const GrpcCall& call) const;
 

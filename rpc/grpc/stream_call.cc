@@ -43,6 +43,7 @@ void GrpcStreamCall::Happened(Event event, std::string bytes) {
       return worker_->Closed(this);
     case Event::kOpened:
     case Event::kAnswered:
+    case Event::kTooLarge:
       return;
   }
 }

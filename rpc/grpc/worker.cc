@@ -225,7 +225,11 @@ void GrpcWorker::HandleEvents() {
     const GrpcCall::Event event = events_.front().event;
     std::string bytes = std::move(events_.front().bytes);
     events_.pop_front();
-    call->Happened(event, std::move(bytes));
+    if (event == GrpcCall::Event::kTooLarge) {
+      shared_->ReportTooLarge(*call, std::move(bytes));
+    } else {
+      call->Happened(event, std::move(bytes));
+    }
   }
 }
 

@@ -206,13 +206,14 @@ bool HttpConnection::OnHead() {
     Refuse(404, "404 page not found");
     return false;
   }
-  if (parser_->announced_bytes() > route->max_body_bytes) {
-    Refuse(413, "request body too large");
-    return false;
-  }
   request.peer = info_.peer;
   request.tls = info_.tls;
   request.certificate_name = info_.certificate_name;
+  if (parser_->announced_bytes() > route->max_body_bytes) {
+    if (route->too_large != nullptr) route->too_large(request);
+    Refuse(413, "request body too large");
+    return false;
+  }
   request.account = output_.account();
   const ResponseForm form = {.http_1_0 = parser_->http_1_0(),
                              .head_only = request.method == "HEAD",
@@ -239,6 +240,7 @@ bool HttpConnection::OnHead() {
 bool HttpConnection::OnBodyPiece(std::string_view bytes) {
   body_bytes_ += bytes.size();
   too_long_ = body_bytes_ > max_body_bytes_;
+  if (too_long_ && handler_ != nullptr) handler_->OnTooLarge();
   if (too_long_) return false;
   if (!begun_) read_deadline_.Set(shared_->options.body_timeout);
   // The exchange can end before its body does; the rest is discarded.

@@ -87,6 +87,8 @@ class HttpHandler {
   virtual bool OnBody(std::string_view bytes) = 0;
   // The body is complete.
   virtual void OnBodyEnd() = 0;
+  // The body has exceeded the route's limit. The transport sends the refusal.
+  virtual void OnTooLarge() {}
   // The sink may be writable again.
   virtual void OnWritable() = 0;
   // The response is complete, or the connection was closed.
@@ -108,6 +110,8 @@ struct HttpRoute {
   std::function<std::shared_ptr<HttpHandler>(HttpRequest request,
                                              std::shared_ptr<HttpSink> sink)>
       open;
+  // Called instead, if the announced length exceeds the limit. May be unset.
+  std::function<void(const HttpRequest&)> too_large = nullptr;
 };
 
 // A route whose handler takes the whole body and returns a whole response.

@@ -15,6 +15,11 @@ using etcdserverpb::InternalRaftRequest;
 
 constexpr Duration kRetryPause = std::chrono::milliseconds(100);
 
+// The reason is not sent, but the audit log decides by it.
+Status AsUnknown(const Status& error) {
+  return Status(Code::kUnknown, error.message(), error.reason());
+}
+
 }  // namespace
 
 void AddCreateCompare(const std::string& key, Revision created,
@@ -181,7 +186,7 @@ void Claim::End(StatusOr<Held> outcome) {
     // Delete the key, or later claimants would wait until its lease expires. A
     // key from an earlier claim stays: that claimant may hold the name.
     if (made_key_) DeleteKey();
-    outcome = Status(Code::kUnknown, outcome.status().message());
+    outcome = AsUnknown(outcome.status());
   }
   std::exchange(done_, nullptr)(std::move(outcome));
 }
@@ -220,7 +225,7 @@ void Claim::DeleteKey() {
 Reply AsOwnClient(Reply reply) {
   return [reply = std::move(reply)](StatusOr<std::string> answer) {
     if (answer.ok()) return reply(std::move(answer));
-    reply(Status(Code::kUnknown, answer.status().message()));
+    reply(AsUnknown(answer.status()));
   };
 }
 

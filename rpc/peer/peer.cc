@@ -235,6 +235,7 @@ PeerStats Peer::stats() const {
   PeerStats stats = counters_->Read();
   stats.member = options_.member;
   stats.active = active_since_ != 0;
+  if (messages_in_ != nullptr) stats.mismatch = messages_in_->mismatch();
   if (const Time gone_at = counters_->gone_at; gone_at != Time::min()) {
     stats.gone_for = options_.client->Now() - gone_at;
   }

@@ -43,6 +43,9 @@ class SnapshotCounters {
   Histogram took_{kBounds};
 };
 
+// Why the process at a peer's URLs has refused the last call of this member.
+enum class Mismatch { kNone, kCluster, kVersion };
+
 // One peer's statistics since it was added, for the etcd_network_peer_*
 // metrics. A value.
 struct PeerStats {
@@ -51,6 +54,7 @@ struct PeerStats {
 
   MemberId member = {};
   bool active = false;
+  Mismatch mismatch = Mismatch::kNone;
   // The time since its process was last seen to exit; max: it never was.
   Duration gone_for = Duration::max();
   uint64_t sent_bytes = 0;

@@ -19,6 +19,13 @@ constexpr int kUnknownSender = 404;
 constexpr int kGone = 410;
 constexpr int kTryLater = 503;
 
+// etcd's protocol has only these texts.
+Mismatch MismatchIn(std::string_view refusal) {
+  if (refusal.starts_with("cluster ID mismatch")) return Mismatch::kCluster;
+  return refusal.starts_with("incompatible version") ? Mismatch::kVersion
+                                                     : Mismatch::kNone;
+}
+
 }  // namespace
 
 class StreamReader::Stream : public FetchHandler {
@@ -64,6 +71,7 @@ bool StreamReader::Begin(const HttpResponse& head) {
   working_ = true;
   was_working_ = true;
   was_there_ = true;
+  mismatch_ = Mismatch::kNone;
   reads_zstd_ = std::ranges::any_of(head.headers, [](const auto& header) {
     return header.first == "X-Strata-Accept" && header.second == "zstd";
   });
@@ -156,6 +164,7 @@ void StreamReader::Ended(const Status& status) {
   fetch_ = nullptr;
   if (stopped_) return;
   NoticeRefusal(status);
+  mismatch_ = MismatchIn(refusal_);
   options_.urls->Failed(url_);
   if (status_ == kGone && verdict_.ok()) options_.removed();
   LogEnd(status);

@@ -15,6 +15,7 @@
 #include "rpc/http/client.h"
 #include "rpc/peer/codec.h"
 #include "rpc/peer/greeter.h"
+#include "rpc/peer/stats.h"
 #include "rpc/peer/urls.h"
 
 namespace strata::rpc::peer {
@@ -57,6 +58,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   bool working() const { return working_; }
   // Whether the peer last announced support for zstd snapshots. Any thread.
   bool reads_zstd() const { return reads_zstd_; }
+  Mismatch mismatch() const { return mismatch_; }  // any thread
 
  private:
   class Stream;
@@ -72,6 +74,7 @@ class StreamReader : public std::enable_shared_from_this<StreamReader> {
   const Options options_;
   std::atomic<bool> working_ = false;
   std::atomic<bool> reads_zstd_ = false;
+  std::atomic<Mismatch> mismatch_ = Mismatch::kNone;
   bool stopped_ = false;
   bool was_working_ = false;  // since the last dial
   bool was_there_ = false;    // since it was last gone

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_AUTH_CREDENTIALS_H_
 #define STRATA_SERVER_AUTH_CREDENTIALS_H_
 
+#include <chrono>
 #include <string>
 #include <string_view>
 
@@ -20,6 +21,8 @@ struct Credentials {
   CallBudget* budget = nullptr;
   // Null: the call continues on whichever thread ends its wait.
   CallOrigin* origin = nullptr;
+  // How long the client waits for the response; max: it has not said.
+  std::chrono::nanoseconds timeout = std::chrono::nanoseconds::max();
 
   // These name the caller in usage and logs, and grant nothing.
   std::string_view peer = {};  // "127.0.0.1:34567"
@@ -28,6 +31,9 @@ struct Credentials {
   // Set by rpc/callers/gate.h: "user:ann", and for a stream its meter.
   std::string_view caller = {};
   WatcherMeter* watchers = nullptr;
+  // A unary method that checks a password itself names the user here before it
+  // replies. Null without an audit log.
+  std::string* verified_user = nullptr;
 };
 
 // An owning copy of Credentials, which may outlive the call.

@@ -34,12 +34,34 @@ Verdict CallerAccount::Begin(const Charge& charge, Time now) {
     return {};
   }
   const MutexLock lock(&mutex_);
-  Verdict verdict;
-  if (const std::string_view limit = Spend(charge, now); !limit.empty()) {
-    verdict = Exceed(limit, !limits_.report_only, now);
-  }
-  if (!verdict.refused) Hold(charge);
+  const Verdict verdict = waiting_ > 0 && !charge.adds_watcher
+                              ? Verdict{.delay = Duration::zero()}
+                              : Decide(charge, /*may_delay=*/true, now);
+  if (verdict.delay) ++waiting_;
   return verdict;
+}
+
+Verdict CallerAccount::Retry(const Charge& charge, bool last, Time now) {
+  const MutexLock lock(&mutex_);
+  Verdict verdict = Decide(charge, /*may_delay=*/!last, now);
+  if (verdict.delay) return verdict;
+  --waiting_;
+  if (!verdict.exceeds.empty()) return verdict;
+  ++delayed_;
+  verdict.warn = now >= next_delay_warning_;
+  if (verdict.warn) next_delay_warning_ = now + std::chrono::minutes(1);
+  return verdict;
+}
+
+void CallerAccount::Withdraw() {
+  const MutexLock lock(&mutex_);
+  --waiting_;
+}
+
+void CallerAccount::AddRead(const Charge& charge, uint64_t bytes, Time now) {
+  if (charge.exempt || !limited_.load(kRelaxed)) return;
+  const MutexLock lock(&mutex_);
+  rates_.SpendResponse(charge.lane, bytes, now);
 }
 
 bool CallerAccount::IsTooHeavy(const Charge& charge) const {
@@ -51,28 +73,25 @@ bool CallerAccount::IsTooHeavy(const Charge& charge) const {
          received_bytes_.load() - before > charge.max_recent_bytes;
 }
 
-std::string_view CallerAccount::Spend(const Charge& charge, Time now) {
-  const auto requests = static_cast<double>(limits_.requests_per_second);
-  const auto bytes = static_cast<double>(limits_.written_bytes_per_second);
-  if (now > filled_at_) {  // another thread may have read the clock later
-    const double passed = InSeconds(now - std::exchange(filled_at_, now));
-    request_tokens_ = std::min(requests, request_tokens_ + passed * requests);
-    byte_tokens_ = std::min(bytes, byte_tokens_ + passed * bytes);
+Verdict CallerAccount::Decide(const Charge& charge, bool may_delay, Time now) {
+  std::string_view exceeds;
+  if (charge.adds_watcher) {
+    if (HasReached(watchers_, limits_.watchers)) exceeds = "watchers";
+  } else if (charge.grants_lease &&
+             HasReached(leases_ + grants_, limits_.leases)) {
+    exceeds = "leases";
+  } else if (!charge.exempt) {
+    const CallerRates::Shortfall shortfall =
+        rates_.Spend(charge.lane, charge.bytes, lists_, now);
+    exceeds = shortfall.rate;
+    if (!exceeds.empty() && may_delay && !limits_.report_only) {
+      return {.delay = shortfall.wait};
+    }
   }
-  if (charge.adds_watcher && HasReached(watchers_, limits_.watchers)) {
-    return "watchers";
-  }
-  if (charge.grants_lease && HasReached(leases_ + grants_, limits_.leases)) {
-    return "leases";
-  }
-  if (requests > 0 && request_tokens_ < 1) return "requests_per_second";
-  if (bytes > 0 && charge.writes) {
-    const auto size = static_cast<double>(charge.bytes);
-    if (byte_tokens_ < std::min(size, bytes)) return "written_bytes_per_second";
-    byte_tokens_ -= size;
-  }
-  if (requests > 0) request_tokens_ -= 1;
-  return {};
+  const Verdict verdict =
+      exceeds.empty() ? Verdict() : Exceed(exceeds, !limits_.report_only, now);
+  if (!verdict.refused) Hold(charge);
+  return verdict;
 }
 
 Verdict CallerAccount::Exceed(std::string_view what, bool refuse, Time now) {
@@ -94,13 +113,15 @@ Verdict CallerAccount::Exceed(std::string_view what, bool refuse, Time now) {
 }
 
 void CallerAccount::Hold(const Charge& charge) {
-  if (charge.writes) written_bytes_.fetch_add(charge.bytes, kRelaxed);
+  if (charge.lane == Lane::kWrite)
+    written_bytes_.fetch_add(charge.bytes, kRelaxed);
   if (charge.adds_watcher) AddWatchers(1);
   if (charge.weight == 0) return;
   weights_[static_cast<size_t>(charge.queue)].fetch_add(charge.weight,
                                                         kRelaxed);
   if (charge.vital) vital_calls_.fetch_add(1, kRelaxed);
   if (charge.grants_lease) grants_.fetch_add(1, kRelaxed);
+  if (charge.lane == Lane::kList) lists_.fetch_add(1, kRelaxed);
 }
 
 void CallerAccount::End(const Charge& charge, Duration took) {
@@ -110,6 +131,7 @@ void CallerAccount::End(const Charge& charge, Duration took) {
                                                         kRelaxed);
   if (charge.vital) vital_calls_.fetch_sub(1, kRelaxed);
   if (charge.grants_lease) grants_.fetch_sub(1, kRelaxed);
+  if (charge.lane == Lane::kList) lists_.fetch_sub(1, kRelaxed);
 }
 
 void CallerAccount::SetAddress(std::string_view host) {
@@ -117,19 +139,11 @@ void CallerAccount::SetAddress(std::string_view host) {
   address_ = host;
 }
 
-// A rate that has not changed keeps its bucket, so that a change of another
-// limit allows no burst.
 void CallerAccount::SetLimits(const CallerLimits& limits, Time now) {
   const MutexLock lock(&mutex_);
   if (limits == limits_) return;
-  if (limits.requests_per_second != limits_.requests_per_second) {
-    request_tokens_ = static_cast<double>(limits.requests_per_second);
-  }
-  if (limits.written_bytes_per_second != limits_.written_bytes_per_second) {
-    byte_tokens_ = static_cast<double>(limits.written_bytes_per_second);
-  }
-  if (!limited_) filled_at_ = now;
-  next_warning_ = Time::min();
+  rates_.SetLimits(limits, now);
+  next_warning_ = next_delay_warning_ = Time::min();
   limits_ = limits;
   limited_ = limits != CallerLimits();
 }
@@ -151,8 +165,7 @@ bool CallerAccount::Sample(Time now) {
   oldest_ = (oldest_ + 1) % kSamples;
   received_before_ = samples_[oldest_].received_bytes;
   // A caller that is forgotten would lose its debt.
-  const auto bytes = static_cast<double>(limits_.written_bytes_per_second);
-  return active || byte_tokens_ + InSeconds(now - filled_at_) * bytes < 0;
+  return active || rates_.HasDebt(now);
 }
 
 CallerUsage CallerAccount::Usage(Time now) const {
@@ -173,6 +186,7 @@ CallerUsage CallerAccount::Usage(Time now) const {
       .time = Duration(totals.nanoseconds),
       .refused = refused_,
       .over_limit = over_limit_,
+      .delayed = delayed_,
       .requests_per_second = rate(&Totals::requests),
       .written_bytes_per_second = rate(&Totals::written_bytes),
       .sent_bytes_per_second = rate(&Totals::sent_bytes),

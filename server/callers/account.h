@@ -5,12 +5,14 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/loop.h"
 #include "base/mutex.h"
 #include "server/callers/caller.h"
+#include "server/callers/rates.h"
 
 namespace strata::server {
 
@@ -20,8 +22,10 @@ enum class Queue { kReads, kWrites };
 // What one request asks of its caller's account.
 struct Charge {
   uint64_t bytes = 0;
-  bool writes = false;
+  Lane lane = Lane::kGet;
   bool grants_lease = false;
+  // No rate applies to it: a client resumes all its watches together, and takes
+  // a refusal as final.
   bool adds_watcher = false;
   bool exempt = false;  // from the caller's limits
   // It relieves the member, or keeps a lease alive. A caller may have a few in
@@ -41,6 +45,8 @@ struct Verdict {
   // What the request exceeds: "overload" or a field of CallerLimits. Static.
   std::string_view exceeds = {};
   bool refused = false;
+  // The request is undecided. Try it again after this long.
+  std::optional<Duration> delay = {};
   // A client that retries must not flood the logs. These say whether the excess
   // is due in the audit log, how many were left out of it before, and whether
   // it is due in the server's log.
@@ -64,10 +70,16 @@ class CallerAccount {
 
   const std::string& name() const { return name_; }
 
-  // Counts the request, and decides on it. Unless it is refused, End must
+  // Counts the request, and decides on it. Once it is admitted, End must
   // follow with the same charge; a watcher stays until AddWatchers removes it.
   Verdict Begin(const Charge& charge, Time now);
   void End(const Charge& charge, Duration took);
+  // A delayed request delays all later ones, until Retry has decided on it or
+  // Withdraw is called. The `last` try refuses instead of delaying.
+  Verdict Retry(const Charge& charge, bool last, Time now);
+  void Withdraw();
+  // Counts a response, or a part of one, toward the rate of bytes read.
+  void AddRead(const Charge& charge, uint64_t bytes, Time now);
   void AddReceived(uint64_t bytes) {
     received_bytes_.fetch_add(bytes, kRelaxed);
   }
@@ -97,9 +109,8 @@ class CallerAccount {
 
   Totals ReadTotals(Time now) const;
   bool IsTooHeavy(const Charge& charge) const;
-  // Returns the limit that the request exceeds. If there is none, the request
-  // is deducted from the rates.
-  std::string_view Spend(const Charge& charge, Time now) REQUIRES(mutex_);
+  Verdict Decide(const Charge& charge, bool may_delay, Time now)
+      REQUIRES(mutex_);
   Verdict Exceed(std::string_view what, bool refuse, Time now) REQUIRES(mutex_);
   void Hold(const Charge& charge);
 
@@ -115,19 +126,20 @@ class CallerAccount {
   std::atomic<int64_t> watchers_ = 0;
   std::atomic<int64_t> leases_ = 0;
   std::atomic<int64_t> grants_ = 0;  // of leases, in flight
+  std::atomic<uint64_t> lists_ = 0;  // in flight
   std::atomic<bool> limited_ = false;
   std::atomic<uint64_t> received_before_ = 0;  // at the oldest sample
 
   mutable Mutex mutex_;
   std::string address_ GUARDED_BY(mutex_);
   CallerLimits limits_ GUARDED_BY(mutex_);
-  // Two token buckets. A write that is larger than its bucket leaves a debt.
-  double request_tokens_ GUARDED_BY(mutex_) = 0;
-  double byte_tokens_ GUARDED_BY(mutex_) = 0;
-  Time filled_at_ GUARDED_BY(mutex_) = {};
+  CallerRates rates_ GUARDED_BY(mutex_);
+  uint64_t waiting_ GUARDED_BY(mutex_) = 0;  // delayed, and undecided
   uint64_t refused_ GUARDED_BY(mutex_) = 0;
   uint64_t over_limit_ GUARDED_BY(mutex_) = 0;
+  uint64_t delayed_ GUARDED_BY(mutex_) = 0;
   Time next_warning_ GUARDED_BY(mutex_) = Time::min();
+  Time next_delay_warning_ GUARDED_BY(mutex_) = Time::min();
   Time audited_until_ GUARDED_BY(mutex_) = Time::min();
   uint64_t audited_ GUARDED_BY(mutex_) = 0;  // in the second before that
   uint64_t suppressed_ GUARDED_BY(mutex_) = 0;

@@ -23,12 +23,13 @@ inline constexpr std::string_view kOtherCallers = "others";
 inline constexpr std::string_view kEveryCaller = "*";
 
 // What one member allows a caller; 0 is no limit. A rate allows a burst of one
-// second's worth.
+// second's worth, and delays further requests.
 struct CallerLimits {
   uint64_t requests_per_second = 0;
   uint64_t written_bytes_per_second = 0;
   uint64_t watchers = 0;
   uint64_t leases = 0;
+  uint64_t read_bytes_per_second = 0;  // of responses, without watch events
   // Requests over a limit are counted and logged, but served.
   bool report_only = false;
 
@@ -51,6 +52,7 @@ struct CallerUsage {
   Duration time = {};       // from request to response, of unary calls
   uint64_t refused = 0;     // for one of its limits, or under overload
   uint64_t over_limit = 0;  // served, because the limit only reports
+  uint64_t delayed = 0;     // served after waiting for a rate
 
   // Averages over about the last ten seconds.
   double requests_per_second = 0;

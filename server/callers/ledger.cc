@@ -36,6 +36,7 @@ void AddUsage(const CallerUsage& usage, CallerUsage* sum) {
   sum->time += usage.time;
   sum->refused += usage.refused;
   sum->over_limit += usage.over_limit;
+  sum->delayed += usage.delayed;
   sum->requests_per_second += usage.requests_per_second;
   sum->written_bytes_per_second += usage.written_bytes_per_second;
   sum->sent_bytes_per_second += usage.sent_bytes_per_second;
@@ -121,6 +122,14 @@ std::vector<CallerUsage> CallerLedger::Usage(size_t max_callers) const {
   }
   if (has_others) all.push_back(std::move(others));
   return all;
+}
+
+std::optional<CallerUsage> CallerLedger::UsageOf(
+    std::string_view caller) const {
+  const MutexLock lock(&mutex_);
+  const auto found = accounts_.find(caller);
+  if (found == accounts_.end()) return std::nullopt;
+  return found->second->Usage(clock_->Now());
 }
 
 void CallerLedger::LeaseGranted(LeaseId id,

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -40,6 +41,8 @@ class CallerLedger {
   // The `max_callers` busiest callers, the busiest first, then kOtherCallers if
   // there are or were more.
   std::vector<CallerUsage> Usage(size_t max_callers) const;
+  // Empty if that caller has no account.
+  std::optional<CallerUsage> UsageOf(std::string_view caller) const;
   // Call once a second: samples the rates, and makes space for new callers.
   void Tick();
 

@@ -25,6 +25,8 @@ struct StatusExtension {
   static constexpr uint32_t kDiskFullField = 1003;
   static constexpr uint32_t kWarningField = 1004;
   static constexpr uint32_t kStepField = 1005;
+  // Sent only if the request has a field with this number.
+  static constexpr uint32_t kVersionField = 9050;
 
   bool avoids_leadership = false;
   // It is listed as a voter, but gets its vote only when it has caught up.
@@ -33,6 +35,7 @@ struct StatusExtension {
   // Not among etcd's errors, as tools take those for bad health.
   std::vector<std::string> warnings = {};
   std::vector<std::string> steps = {};  // LongStep::Report::Text
+  std::string version = {};             // of Strata
 
   // `response` is an encoded StatusResponse.
   void AppendTo(std::string* response) const {
@@ -47,6 +50,7 @@ struct StatusExtension {
     for (const std::string& step : steps) {
       wire::AppendBytes(response, kStepField, step);
     }
+    wire::AppendNonEmpty(response, kVersionField, version);
   }
 
   static StatusExtension Of(std::string_view response) {
@@ -59,6 +63,7 @@ struct StatusExtension {
       if (field.number == kWarningField)
         found.warnings.emplace_back(field.bytes);
       if (field.number == kStepField) found.steps.emplace_back(field.bytes);
+      if (field.number == kVersionField) found.version = field.bytes;
     }
     return found;
   }

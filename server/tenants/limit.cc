@@ -14,7 +14,8 @@ namespace {
 constexpr std::array kPrefixNumbers = {&PrefixLimit::bytes, &PrefixLimit::keys};
 constexpr std::array kCallerNumbers = {
     &CallerLimits::requests_per_second, &CallerLimits::written_bytes_per_second,
-    &CallerLimits::watchers, &CallerLimits::leases};
+    &CallerLimits::watchers, &CallerLimits::leases,
+    &CallerLimits::read_bytes_per_second};
 constexpr uint32_t kFirstLimitNumber = 3;
 
 template <typename Map, typename Numbers>

@@ -17,7 +17,8 @@ constexpr std::array kCallerCounts = {
     &CallerUsage::requests,      &CallerUsage::received_bytes,
     &CallerUsage::written_bytes, &CallerUsage::sent_bytes,
     &CallerUsage::refused,       &CallerUsage::over_limit,
-    &CallerUsage::watchers,      &CallerUsage::leases};
+    &CallerUsage::watchers,      &CallerUsage::leases,
+    &CallerUsage::delayed};
 constexpr uint32_t kFirstRate = 20;
 constexpr std::array kCallerRates = {
     &CallerUsage::requests_per_second, &CallerUsage::written_bytes_per_second,

@@ -13,7 +13,7 @@
 
 namespace strata::server {
 
-// The gRPC methods, for root. Their messages are in proto/strata.proto.
+// The gRPC methods. Their messages are in proto/strata.proto.
 inline constexpr char kSetLimitsMethod[] = "/strata.Tenants/SetLimits";
 inline constexpr char kGetLimitsMethod[] = "/strata.Tenants/GetLimits";
 inline constexpr char kGetUsageMethod[] = "/strata.Tenants/GetUsage";

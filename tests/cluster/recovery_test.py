@@ -421,6 +421,30 @@ class RecoveryTest(unittest.TestCase):
         launch(members)
         self.check_one_cluster(members, "last")
 
+    def test_a_restore_waits_for_all_flags_and_a_member_that_missed_it_is_refused(self) -> None:
+        first, second, _ = members = self.started(3, REJOIN)
+        must(first, "snapshot", "save", f"{self.root}/backup")
+        second.stop()
+        shutil.move(second.data_dir, self.root / "old")
+        wipe(*members)
+        second.flags = [*second.flags, f"--restore-snapshot={self.root}/backup"]
+        launch(members)
+        logs(first, "while m1 may have a backup to restore")
+        logs(second, "m0 has yet to restore")
+        launch([first], second.flags[-1])
+        self.check_one_cluster(members, "first")
+
+        wipe(second)
+        shutil.move(self.root / "old", second.data_dir)
+        launch([second])
+        logs(second, "not restoring, because this member has data")
+        logs(second, "does not belong to the cluster")
+        done = ctl(second, "cluster", "recover", "--dry-run")
+        self.assertIn("it is refused by", done.stdout)
+        self.assertNotEqual(done.returncode, 0)
+        wipe(members[0], members[2])
+        self.assertIn("becomes a cluster of one", must(second, "cluster", "recover", "--dry-run"))
+
     def test_a_new_cluster_at_a_reused_address_is_not_absorbed(self) -> None:
         old = self.started(3, REJOIN)
         wipe(old[2])

@@ -2,12 +2,14 @@
 
 OLDER_STRATAD may name an earlier release, which then takes the place of etcd.
 """
+import concurrent.futures
 import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
+import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
@@ -107,14 +109,15 @@ class OneMember(Case):
         self.must(member, "del", "/a/2")
         self.must(member, "put", "/a/3", "x")
 
-    def test_only_root_sees_and_sets_limits(self):
+    def test_only_root_sets_limits(self):
         member = self.start()
         self.fill(member)
         member.put("/private/key", "x")
         for command in ("user add root:secret", "user grant-role root root", "user add ann:secret", "auth enable"):
             self.must(member, *command.split())
         for command in ("usage", "limit list", "limit set --prefix=/a/", "limit remove --prefix=/a/"):
-            self.fails(member, "permission denied", ANN, *command.split())
+            if "prefix" in command:
+                self.fails(member, "permission denied", ANN, *command.split())
             self.fails(member, "user name is empty", *command.split())
         self.fails(member, "permission denied", ANN, "put", "/a/3", "x")
         self.assertEqual(usage(member, "/a/", ROOT)["exceeded"], 0)
@@ -126,6 +129,84 @@ class OneMember(Case):
         member.stop()
         member.start()
         self.assertRegex(self.must(member, ROOT, "limit", "list"), r"\b1 lease\b")
+
+    def add_ann(self, member):
+        for command in ("user add root:secret", "user grant-role root root", "user add ann:secret", "role add a",
+                        "role grant-permission a readwrite --prefix /a/", "user grant-role ann a", "auth enable"):
+            self.must(member, *command.split())
+
+    def test_a_user_sees_only_its_own_usage_and_limits(self):
+        member = self.start("--bcrypt-cost=4")
+        self.fill(member)
+        for name in ("--prefix=/", "--prefix=/b/", "--caller=*", "--caller=user:bob"):
+            self.must(member, "limit", "set", name)
+        self.add_ann(member)
+        for caller in ("*", "user:ann"):
+            self.must(member, ROOT, "limit", "set", f"--caller={caller}", "--read-bytes-per-second=1MB")
+            self.assertEqual([line.split(None, 2) for line in self.must(member, ANN, "limit", "list").splitlines()[1:]],
+                             [["prefix", "/a/", "2 keys"], ["caller", caller, "1.0 MB/s read"]])
+        own = json.loads(self.must(member, ANN, "usage", "-w", "json"))
+        self.assertEqual([each["caller"] for each in own["callers"]], ["user:ann"])
+        self.assertEqual([(each["prefix"], each["keys"]) for each in own["prefixes"]], [("/a/", 2)])
+
+    def test_only_a_grant_of_the_compaction_key_lets_a_user_compact(self):
+        member = self.start("--bcrypt-cost=4")
+        self.fill(member)
+        self.add_ann(member)
+        for grant in ("read compact_rev_key", "readwrite --prefix c"):
+            self.must(member, ROOT, "role", "grant-permission", "a", *grant.split())
+            self.fails(member, "permission denied", ANN, "compaction", "3")
+        self.must(member, ROOT, "role", "revoke-permission", "a", "--prefix", "c")
+        self.must(member, ROOT, "role", "grant-permission", "a", "readwrite", "compact_rev_key")
+        self.must(member, ANN, "compaction", "3")
+
+    def test_a_name_that_matches_nobody_gets_a_warning(self):
+        member = self.start("--bcrypt-cost=4")
+
+        def warned(names, *flags):
+            return [name for name in names.split()
+                    if "Warning" in self.must(member, *flags, "limit", "set", f"--caller={name}", "--leases=9")]
+        wrong = "host:localhost host:127.0.0.0/8 host:127.0.0.1:80 host:::1 cert:a* user:ann"
+        self.assertEqual(warned(f"* host:127.0.0.1 host:[::1] host:@ cert:web {wrong}"), wrong.split())
+        self.add_ann(member)
+        wrong = "user:a* user:bob user:root host:127.0.0.1"
+        self.assertEqual(warned(f"* user:ann {wrong}", ROOT), wrong.split())
+
+    def test_every_kind_of_call_waits_for_a_rate(self):
+        member = self.start()
+        self.must(member, "limit", "set", "--caller=*", "--requests-per-second=8")
+
+        def call(path, body):
+            gateway = Gateway(member.client_port, 60)
+            self.addCleanup(gateway.connection.close)
+            return gateway.call("POST", path, body)[0]
+        began = time.monotonic()
+        with concurrent.futures.ThreadPoolExecutor(24) as pool:
+            calls = [pool.submit(call, path, {field: encoded(str(number))}) for number in range(8) for path, field in
+                     (("/v3/kv/put", "key"), ("/v3/lock/lock", "name"), ("/console/keys", "prefix"))]
+        self.assertEqual([each.result() for each in calls], [200] * 24)
+        self.assertGreaterEqual(time.monotonic() - began, 2)
+
+    def test_lists_and_an_undo_slow_down_and_finish(self):
+        member = self.start()
+        for number in range(8):
+            member.put(f"/a/{number}", "x" * 50_000)
+        before = member.revision()
+        self.must(member, "del", "--prefix", "/a/")
+        self.must(member, "limit", "set", "--caller=*", "--read-bytes-per-second=200kB",
+                  "--written-bytes-per-second=200kB")
+        began = time.monotonic()
+        self.must(member, "undo", "--prefix=/a/", f"--to-revision={before}", "--yes", "--max-request-bytes=120000",
+                  f"--plan={member.root}/plan")
+        for _ in range(2):
+            self.assertEqual(self.must(member, "get", "--prefix", "/a/").count("/a/"), 8)
+        self.assertGreaterEqual(time.monotonic() - began, 3)
+
+    def test_the_status_shows_the_version_of_strata_on_request(self):
+        member = self.start()
+        version = self.must(member, "version").split()[2]
+        self.assertIn(f", {version}, ", self.must(member, "endpoint", "status", "--strata-version"))
+        self.assertIn(", 3.5.", self.must(member, "endpoint", "status"))
 
     def test_mistakes_are_explained_and_names_stay_text(self):
         member = self.start()
@@ -201,6 +282,7 @@ class SeveralMembers(Case):
             members.check_equal()
             self.assertEqual(sizes(first, "/a/")[0], 3)
             self.fails(older, "has no limits or usage", "usage")
+            self.assertIn(", unknown, ", self.must(older, "endpoint", "status", "--strata-version"))
             self.fails(first, f"{older.endpoint}: the server has no limits", "limit", "list", "--cluster")
             older.become(STRATAD)
             self.fails(first, f"{older.endpoint}: has other limits", "limit", "list", "--cluster")

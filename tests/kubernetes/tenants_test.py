@@ -1,4 +1,4 @@
-"""Two real API servers share a store. One fills its limit, and the other does not notice.
+"""Real API servers under limits: one that is slowed down or full keeps working, and its neighbor does not notice.
 
 tenants_test.py STRATAD STRATACTL
 """
@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import sys
+import time
 import unittest
 
 HERE = pathlib.Path(os.path.abspath(__file__)).parent
@@ -21,6 +22,8 @@ STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 MAPS = f"{CORE}/configmaps"
 # Without the limit, the greedy one would exceed the quota.
 QUOTA, LIMIT, SIZE, WRITES = 12_000_000, 4_000_000, 400_000, 35
+# An API server gives up if a step of its start takes 30 s, however little a busy machine lets it ask for.
+LEAST_RATE = 30
 # For a quicker start.
 LEAN = ["--watch-cache=false", "--enable-priority-and-fairness=false", "--authorization-mode=AlwaysAllow"]
 
@@ -70,6 +73,53 @@ class Tenants(unittest.TestCase):
             self.assertEqual(greedy.request("DELETE", f"{MAPS}/{name}")[0], 200)
         self.ctl("compaction", self.store.revision())
         wait_until("it writes again", lambda: greedy.request("POST", MAPS, config_map("again", SIZE))[0] == 201)
+
+    def usage(self):
+        report = json.loads(self.ctl("usage", "-w", "json"))
+        return report["callers"][0], next(each for each in report["prefixes"] if each["prefix"] == "/registry/")
+
+    def test_a_full_tenant_starts_and_deletes_a_namespace_at_a_third_of_its_rate(self):
+        self.store = self.enterContext(server.Server(STRATAD, flags=["--unsafe-no-fsync"], level=None))
+        self.ctl("limit", "set", "--prefix=/registry/")
+        space = "/api/v1/namespaces/batch"
+
+        def start(name, *flags):
+            (SCRATCH / name).mkdir()
+            api = ControlPlane(SCRATCH / name, STRATAD, controllers="", endpoints=[f"http://{self.store.endpoint}"],
+                               server_flags=["--disable-admission-plugins=ServiceAccount", *flags])
+            self.addCleanup(api.close)
+            return api
+
+        def create(number):
+            return api.request("POST", f"{space}/pods", {
+                "metadata": {"name": f"job{number}", "annotations": {"input": "x" * 10_000}},
+                "spec": {"containers": [{"name": "job", "image": "job"}]}})
+
+        began = time.monotonic()
+        api = start("unlimited")
+        asked = self.usage()[0]["requests"] / (time.monotonic() - began)
+        api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "batch"}})
+        self.assertEqual({create(number)[0] for number in range(20)}, {201})
+        api.close()
+        self.ctl("compaction", self.store.revision())  # so that live data fills the limit
+        self.ctl("limit", "set", "--prefix=/registry/", f"--bytes={self.usage()[1]['used_bytes']}")
+        rate = max(LEAST_RATE, round(asked / 3))
+        print(f"it asks for {asked:.0f} requests a second, and gets {rate}")
+        self.ctl("limit", "set", "--caller=*", f"--requests-per-second={rate}")
+
+        api = start("limited", "--etcd-compaction-interval=3s")
+        self.assertEqual(len(api.get(f"{space}/pods")["items"]), 20)
+        self.assertIn(b"database space exceeded", create(20)[1])
+        self.assertEqual(api.request("DELETE", space)[0], 200)
+        api.start(conda.BIN / "kube-controller-manager", f"--kubeconfig={api.environment['KUBECONFIG']}",
+                  "--leader-elect=false", "--secure-port=0", "--controllers=namespace")
+        wait_until("the namespace is gone", lambda: api.get(space) is None)
+        wait_until("its compaction has made room",
+                   lambda: api.request("POST", MAPS, config_map("again", 100_000))[0] == 201)
+        api.wait_for("/livez")
+        caller = self.usage()[0]
+        self.assertGreater(caller["delayed"], 0)
+        self.assertEqual(caller["refused"], 0)
 
 
 if __name__ == "__main__":

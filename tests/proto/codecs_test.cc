@@ -128,6 +128,7 @@ TEST_F(ProtoCodecsTest, Limits) {
                     .written_bytes_per_second = 6,
                     .watchers = 7,
                     .leases = 8,
+                    .read_bytes_per_second = 9,
                     .report_only = true}}}};
   ExpectSame(server::LimitChange{.remove_all = true,
                                  .remove = {.prefixes = {{"q", {}}}},
@@ -136,7 +137,8 @@ TEST_F(ProtoCodecsTest, Limits) {
     caller: "*" prefix: "p" remove_all: true remove { prefixes { prefix: "q" } }
     set { prefixes { prefix: "p" report_only: true max_bytes: 3 max_keys: 4 }
           callers { caller: "*" report_only: true requests_per_second: 5
-                    written_bytes_per_second: 6 watchers: 7 leases: 8 } })");
+                    written_bytes_per_second: 6 watchers: 7 leases: 8
+                    read_bytes_per_second: 9 } })");
 }
 
 TEST_F(ProtoCodecsTest, Usage) {
@@ -151,6 +153,7 @@ TEST_F(ProtoCodecsTest, Usage) {
                                       .time = Duration(3),
                                       .refused = 8,
                                       .over_limit = 9,
+                                      .delayed = 12,
                                       .requests_per_second = 0.5,
                                       .written_bytes_per_second = 1.5,
                                       .sent_bytes_per_second = 2.5,
@@ -175,7 +178,7 @@ TEST_F(ProtoCodecsTest, Usage) {
               received_bytes: 5 written_bytes: 6 sent_bytes: 7 refused: 8
               over_limit: 9 watchers: 10 leases: 11 requests_per_second: 0.5
               written_bytes_per_second: 1.5 sent_bytes_per_second: 2.5
-              seconds_per_second: 3.5 }
+              seconds_per_second: 3.5 delayed: 12 }
     limited { prefix: "p" estimated: true keys: 4 rows: 5 live_bytes: 6
               history_bytes: 7 exceeded: 8 }
     largest { prefix: "q" })");

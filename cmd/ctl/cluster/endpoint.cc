@@ -28,14 +28,23 @@ line::Outcome Health(Context& context, bool cluster) {
 
 // Scripts that call this program as etcdctl get only etcd's errors.
 StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
-    Context& context, const std::string& endpoint,
+    Context& context, const std::string& endpoint, bool strata_version,
     std::set<std::string>* warnings, std::vector<std::string>* steps) {
   constexpr std::string_view kMethod = "/etcdserverpb.Maintenance/Status";
-  ASSIGN_OR_RETURN(
-      const std::string bytes,
-      context.CallBytes(kMethod, "", {.is_read = true, .endpoint = endpoint}));
+  std::string request;
+  if (strata_version) {
+    wire::AppendUint(&request, server::StatusExtension::kVersionField, 1);
+  }
+  ASSIGN_OR_RETURN(const std::string bytes,
+                   context.CallBytes(kMethod, request,
+                                     {.is_read = true, .endpoint = endpoint}));
   ASSIGN_OR_RETURN(auto status,
                    ParseResponse<etcdserverpb::StatusResponse>(kMethod, bytes));
+  const auto extension = server::StatusExtension::Of(bytes);
+  if (strata_version) {
+    status.set_version(
+        extension.version.empty() ? "unknown" : Printable(extension.version));
+  }
   if (context.program == "etcdctl") return status;
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) {
@@ -43,7 +52,6 @@ StatusOr<etcdserverpb::StatusResponse> ExtendedStatus(
       status.add_errors(std::string(field.bytes));
     }
   }
-  const auto extension = server::StatusExtension::Of(bytes);
   warnings->insert(extension.warnings.begin(), extension.warnings.end());
   for (const std::string& step : extension.steps) {
     steps->push_back(endpoint + " is " + Printable(step, step.size()));
@@ -65,7 +73,7 @@ void ExplainStatuses(Context& context,
   ReportLostQuorum(context, suspects);
 }
 
-line::Outcome Statuses(Context& context, bool cluster) {
+line::Outcome Statuses(Context& context, bool cluster, bool strata_version) {
   auto listed = Endpoints(context, cluster);
   if (!listed.ok()) ExplainStatuses(context, {}, /*needed_quorum=*/true);
   ASSIGN_OR_RETURN(const auto endpoints, std::move(listed));
@@ -73,7 +81,8 @@ line::Outcome Statuses(Context& context, bool cluster) {
   std::set<std::string> warnings;  // several members report the same
   std::vector<std::string> steps;
   for (const std::string& endpoint : endpoints) {
-    const auto answer = ExtendedStatus(context, endpoint, &warnings, &steps);
+    const auto answer =
+        ExtendedStatus(context, endpoint, strata_version, &warnings, &steps);
     if (answer.ok()) {
       statuses.push_back({endpoint, *answer});
     } else {
@@ -134,11 +143,15 @@ void AddEndpoint(Command* root) {
   };
   Command* const status = endpoint->Add(
       "status", "Shows each endpoint's version, database size and raft status");
+  const auto strata_version = std::make_shared<bool>(false);
+  status->flags.Add("strata-version", strata_version.get(),
+                    "Show Strata's version instead of etcd's; unknown for "
+                    "etcd, and for Strata up to 1.1.0");
   status->notes =
       "The errors include a standby's lag, and why archiving fails. Example\n"
       "  endpoint status --cluster -w table";
-  status->run = [cluster](Context& context) {
-    return Statuses(context, *cluster);
+  status->run = [cluster, strata_version](Context& context) {
+    return Statuses(context, *cluster, *strata_version);
   };
   Command* const hashkv = endpoint->Add(
       "hashkv", "Prints the hash of each endpoint's key-value history");

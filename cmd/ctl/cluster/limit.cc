@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cmd/ctl/cluster/endpoints.h"
+#include "cmd/ctl/cluster/limit_names.h"
 #include "cmd/ctl/cluster/tenant_output.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
@@ -46,8 +47,8 @@ StatusOr<server::Limits> NamedLimit(const Context& context, LimitFlags flags) {
   }
   if (flags.caller.empty() && flags.of_caller != server::CallerLimits()) {
     return InvalidArgumentError(
-        "--requests-per-second, --written-bytes-per-second, --watchers and "
-        "--leases limit a --caller");
+        "--requests-per-second, --written-bytes-per-second, "
+        "--read-bytes-per-second, --watchers and --leases limit a --caller");
   }
   flags.of_prefix.report_only = flags.of_caller.report_only = flags.report_only;
   server::Limits limits;
@@ -66,6 +67,13 @@ line::Outcome SetLimit(Context& context, const LimitFlags& flags) {
       "Limit of " + TenantName(flags.prefix + flags.caller) + ": " +
       (flags.caller.empty() ? LimitText(limit->prefixes.begin()->second)
                             : LimitText(limit->callers.begin()->second)));
+  const std::string doubt = flags.caller.empty()
+                                ? DoubtAboutPrefix(flags.prefix)
+                                : DoubtAboutCaller(context, flags.caller);
+  if (!doubt.empty()) {
+    context.out->flush();
+    *context.err << "Warning: " << doubt << "\n";
+  }
   return {};
 }
 
@@ -168,13 +176,19 @@ void AddLimitSet(Command* group) {
   flags.AddSize("written-bytes-per-second",
                 &values->of_caller.written_bytes_per_second,
                 "The caller's writes through each member");
+  flags.AddSize("read-bytes-per-second",
+                &values->of_caller.read_bytes_per_second,
+                "Each member's responses to the caller, without watch events");
   flags.Add("watchers", &values->of_caller.watchers,
             "The caller's watchers on each member");
-  flags.Add("leases", &values->of_caller.leases, "The caller's leases");
+  flags.Add(
+      "leases", &values->of_caller.leases,
+      "A user's leases in the cluster; another caller's from each member");
   flags.Add("report-only", &values->report_only,
             "Count and log requests over the limit, but serve them");
   set->notes =
-      "What is left out, or 0, is unlimited. Examples\n"
+      "What is left out, or 0, is unlimited. Requests over a rate wait.\n"
+      "Examples\n"
       "  limit set --prefix /team-a/ --bytes 500MB --keys 100000\n"
       "  limit set --caller user:alice --requests-per-second 200 --report-only";
   set->run = [values](Context& context) {
@@ -201,7 +215,8 @@ void AddLimit(Command* root) {
   };
 
   const auto all = std::make_shared<bool>(false);
-  Command* const list = group->Add("list", "Lists all limits");
+  Command* const list =
+      group->Add("list", "Lists the limits; only root sees those of others");
   list->flags.Add("cluster", all.get(),
                   "Also check that every member enforces these limits");
   list->notes = "Example\n  limit list --cluster";

@@ -88,6 +88,8 @@ std::string LimitText(const server::CallerLimits& limit) {
         CountText(limit.requests_per_second, "request") + "/s"},
        {limit.written_bytes_per_second,
         HumanBytes(limit.written_bytes_per_second) + "/s written"},
+       {limit.read_bytes_per_second,
+        HumanBytes(limit.read_bytes_per_second) + "/s read"},
        {limit.watchers, CountText(limit.watchers, "watcher")},
        {limit.leases, CountText(limit.leases, "lease")}},
       limit.report_only);
@@ -105,6 +107,7 @@ void AddLimitJson(const server::CallerLimits& limit, JsonWriter* json) {
   json->Begin('{');
   json->Name("requests_per_second").Add(limit.requests_per_second);
   json->Name("written_bytes_per_second").Add(limit.written_bytes_per_second);
+  json->Name("read_bytes_per_second").Add(limit.read_bytes_per_second);
   json->Name("watchers").Add(limit.watchers);
   json->Name("leases").Add(limit.leases);
   json->Name("report_only").Add(limit.report_only);

@@ -113,7 +113,7 @@ void PrintCallers(const Context& context, const UsageReport& report,
   };
   std::vector<Row> rows;
   for (const CallerUsage& usage : report.callers) {
-    const uint64_t over = usage.refused + usage.over_limit;
+    const uint64_t over = usage.refused + usage.over_limit + usage.delayed;
     if (rows.size() >= top && over == 0) continue;
     rows.push_back({TenantName(usage.caller), std::to_string(usage.requests),
                     std::to_string(std::llround(usage.requests_per_second)),
@@ -172,6 +172,7 @@ void AddCallerJson(const CallerUsage& usage, JsonWriter* json) {
   json->Name("leases").Add(usage.leases);
   json->Name("refused").Add(usage.refused);
   json->Name("over_limit").Add(usage.over_limit);
+  json->Name("delayed").Add(usage.delayed);
   json->End('}');
 }
 
@@ -233,7 +234,8 @@ void AddUsage(Command* root) {
       "last\n"
       "ten seconds. OVER counts the requests that exceeded a limit. USED is "
       "what\n"
-      "a limit of bytes counts, and ~ marks an estimate. Example\n"
+      "a limit of bytes counts, and ~ marks an estimate. A user other than\n"
+      "root sees itself, and the limited prefixes that it may read. Example\n"
       "  usage --cluster";
   usage->run = [flags](Context& context) {
     return SuggestUser(ShowUsage(context, *flags));

@@ -65,6 +65,7 @@ function callerLimitRows(limits) {
   return limits.slice(0, SHOWN_LIMITED).map((each) => [keyName(fromText(each.caller)), limitText([
     [each.requests_per_second, (max) => `${counted(max, 'request')}/s`],
     [each.written_bytes_per_second, (max) => `${size(max)}/s written`],
+    [each.read_bytes_per_second, (max) => `${size(max)}/s read`],
     [each.watchers, (max) => counted(max, 'watcher')],
     [each.leases, (max) => counted(max, 'lease')]], each.report_only)]);
 }
@@ -72,7 +73,7 @@ function callerLimitRows(limits) {
 // Adds up the members' tables. Each member counts all leases of a user.
 function callerRows(reports) {
   const summed = ['requests', 'requests_per_second', 'written_bytes_per_second', 'sent_bytes_per_second', 'seconds',
-                  'watchers', 'refused', 'over_limit'];
+                  'watchers', 'refused', 'over_limit', 'delayed'];
   const sums = new Map();
   for (const {member, callers} of reports) {
     for (const each of callers) {
@@ -93,7 +94,8 @@ function callerRows(reports) {
       .map((sum) => [
         others(sum) ? 'Others' : keyName(fromText(sum.caller)), sum.address === '@' ? 'Unix socket' : sum.address || '–',
         rate(sum.requests_per_second), size(sum.written_bytes_per_second), size(sum.sent_bytes_per_second),
-        took(sum.seconds), whole(sum.watchers), whole(sum.leases), whole(sum.refused + sum.over_limit),
+        took(sum.seconds), whole(sum.watchers), whole(sum.leases),
+        whole(sum.refused + sum.over_limit + (sum.delayed || 0)),
         sum.members.join(', ') || '–']);
 }
 

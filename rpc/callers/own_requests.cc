@@ -1,0 +1,25 @@
+#include "rpc/callers/own_requests.h"
+
+namespace strata::rpc {
+
+// tests/proto/audit_test.py fails for an argument that is missing here.
+std::span<const AuditedField> AuditedFields() {
+  using enum AuditedField::Type;
+  static constexpr AuditedField kFields[] = {
+      {"Archive.TakeBase", 1, "ticket", kNumber},
+      {"History.Changes", 1, "key", kText},
+      {"History.Changes", 2, "range_end", kText},
+      {"History.KeyHistory", 1, "key", kText},
+      {"KV.Diff", 1, "key", kText},
+      {"KV.Diff", 2, "range_end", kText},
+      {"KV.GetWithDeadline", 1, "key", kText},
+      {"KV.GetWithDeadline", 9021, "keys", kText, /*repeated=*/true},
+      {"Maintenance.Erase", 1, "member", kId},
+      {"Maintenance.Erase", 2, "ticket", kNumber},
+      {"Standby.Promote", 1, "force", kBool},
+      {"Standby.Promote", 2, "keep_revision", kBool},
+  };
+  return kFields;
+}
+
+}  // namespace strata::rpc
