@@ -139,8 +139,8 @@ struct DbOptions {
   bool local_reads = false;
   // How long a call waits for `replication`; from 1 ms to one hour.
   Duration replication_timeout = std::chrono::seconds(5);
-  // The leader stores a snapshot when the log has grown by this much, and by a
-  // quarter of the database. It then trims up to the snapshot before.
+  // The leader stores a snapshot when the log has grown by this much, and by
+  // half of the database. It then trims up to the snapshot before.
   uint64_t replication_snapshot_bytes = 64 << 20;
 
   // Continuous backup. Requires the btree backend, and cannot be combined with

@@ -418,3 +418,37 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: a}
             exp_annotations: {summary: The clock of a of strata is off by 2h 0m 0s.}
       - {eval_time: 25m, alertname: StrataClockSkew, exp_alerts: []}
+
+  - name: a tenant has a burst, and later stays over its limits, while the audit log's disk fills
+    interval: 1m
+    input_series:
+      - {series: 'strata_prefix_limit_used_ratio{job="strata", instance="a", prefix="/a/"}', values: '0.95x4 0.5x15 0.95x30'}
+      - {series: 'strata_caller_requests_total{job="strata", instance="a", caller="user:a"}', values: '0+100x51'}
+      - {series: 'strata_caller_delayed_total{job="strata", instance="a", caller="user:a"}', values: '0+100x4 400x15 400+90x30'}
+      - {series: 'strata_caller_refused_total{job="strata", instance="a", caller="user:a"}', values: '0x4 5x15 5+1x30'}
+      - {series: 'strata_audit_records_lost_total{job="strata", instance="a"}', values: '0x40 7x10'}
+    alert_rule_test:
+      - {eval_time: 18m, alertname: StrataPrefixNearlyFull, exp_alerts: []}
+      - eval_time: 45m
+        alertname: StrataPrefixNearlyFull
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, prefix: /a/}
+            exp_annotations: {summary: '/a/ in strata uses 95% of its limit.'}
+      - {eval_time: 18m, alertname: StrataCallerDelayed, exp_alerts: []}
+      - eval_time: 45m
+        alertname: StrataCallerDelayed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, caller: 'user:a'}
+            exp_annotations: {summary: 'Most requests of user:a to strata wait for its rate limit.'}
+      - {eval_time: 18m, alertname: StrataCallerRefused, exp_alerts: []}
+      - eval_time: 45m
+        alertname: StrataCallerRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, caller: 'user:a'}
+            exp_annotations: {summary: 'strata keeps refusing requests of user:a.'}
+      - {eval_time: 18m, alertname: StrataAuditRecordsLost, exp_alerts: []}
+      - eval_time: 45m
+        alertname: StrataAuditRecordsLost
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a}
+            exp_annotations: {summary: 'a of strata has lost records of its audit log.'}

@@ -15,8 +15,9 @@ import asked
 import cluster
 
 HANDLING = "grpc_server_handling_seconds_bucket"
-# Have a value only while an alarm is raised, or with TLS (see tests/tls).
-SOMETIMES = {"etcd_debugging_server_alarms", "strata_certificate_expiry_timestamp_seconds"}
+# Have a value only while an alarm is raised, with TLS (see tests/tls), or with a limit (tests/e2e).
+SOMETIMES = {"etcd_debugging_server_alarms", "strata_certificate_expiry_timestamp_seconds",
+             "strata_prefix_limit_used_ratio"}
 
 
 def listed(path: pathlib.Path) -> set[str]:

@@ -214,6 +214,35 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.instance }} of {{ $labels.job }} is off by {{ $value | humanizeDuration }}.'
 
+      - alert: StrataPrefixNearlyFull
+        expr: max by (job, prefix) (strata_prefix_limit_used_ratio) > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.prefix }} in {{ $labels.job }} uses {{ $value | humanizePercentage }} of its limit.'
+
+      - alert: StrataCallerDelayed
+        expr: |
+          sum by (job, caller) (rate(strata_caller_delayed_total[5m]))
+            / sum by (job, caller) (rate(strata_caller_requests_total[5m])) > 0.5
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Most requests of {{ $labels.caller }} to {{ $labels.job }} wait for its rate limit.'
+
+      - alert: StrataCallerRefused
+        expr: sum by (job, caller) (rate(strata_caller_refused_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} keeps refusing requests of {{ $labels.caller }}.'
+
+      - alert: StrataAuditRecordsLost
+        expr: increase(strata_audit_records_lost_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has lost records of its audit log.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8
