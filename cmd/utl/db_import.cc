@@ -212,7 +212,7 @@ Status ImportRecords(const Context& context,
                                 : ". The records up to there were written; the "
                                   "import can be repeated";
   if (!synced.ok()) message += ". The sync failed too: " + synced.message();
-  return Status(imported.code(), message);
+  return imported.WithMessage(message).WithHint("");
 }
 
 }  // namespace

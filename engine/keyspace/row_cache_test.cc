@@ -65,7 +65,10 @@ TEST_F(RowCacheTest, CachesShareABudgetAndReturnIt) {
     fill(&caches.back());
   }
   EXPECT_GT(caches.front().bytes(), kLimit / 2);
-  for (RowCache& cache : caches) fill(&cache);
+  // A cache returns memory only as it is used.
+  for (int round = 0; round < 3; ++round) {
+    for (RowCache& cache : caches) fill(&cache);
+  }
   for (const RowCache& cache : caches) {
     EXPECT_GT(cache.bytes(), kLimit / 8);
     EXPECT_TRUE(cache.Find(Id(999).tag()).known());
