@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <iterator>
+#include <new>
 #include <optional>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -136,13 +138,18 @@ bool ParseNamed(const std::string& bytes, InternalRaftRequest* request) {
   return readable && *readable != bytes && request->ParseFromString(*readable);
 }
 
-bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) {
+bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) try {
   if (!request->ParseFromString(bytes) && !ParseDeep(bytes, request) &&
       !ParseNamed(bytes, request)) {
     return false;
   }
   if (!HasOneKind(bytes)) KeepOneKind(request);
   return true;
+} catch (const std::bad_alloc&) {
+  // protobuf marks a oneof as set before it allocates the value, so an
+  // operation may have a wild pointer. The transaction has to be leaked.
+  std::ignore = request->release_txn();
+  throw;
 }
 
 bool IsKnown(const InternalRaftRequest& request) {

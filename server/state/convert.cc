@@ -92,19 +92,34 @@ void ToProto(const Compare& compare, etcdserverpb::Compare* message) {
 }
 
 // Stores each kind of operation in its field of a RequestOp.
+// Allocates each value itself: if the mutable_ accessor of a oneof runs out of
+// memory, it leaves a wild pointer.
 struct OpToProto {
   etcdserverpb::RequestOp* op;
 
   void operator()(const RangeRequest& request) const {
+    if (!op->has_request_range()) {
+      op->set_allocated_request_range(new etcdserverpb::RangeRequest);
+    }
     server::ToProto(request, op->mutable_request_range());
   }
   void operator()(const PutRequest& request) const {
+    if (!op->has_request_put()) {
+      op->set_allocated_request_put(new etcdserverpb::PutRequest);
+    }
     server::ToProto(request, op->mutable_request_put());
   }
   void operator()(const DeleteRangeRequest& request) const {
+    if (!op->has_request_delete_range()) {
+      op->set_allocated_request_delete_range(
+          new etcdserverpb::DeleteRangeRequest);
+    }
     server::ToProto(request, op->mutable_request_delete_range());
   }
   void operator()(const std::unique_ptr<TxnRequest>& request) const {
+    if (!op->has_request_txn()) {
+      op->set_allocated_request_txn(new etcdserverpb::TxnRequest);
+    }
     server::ToProto(*request, op->mutable_request_txn());
   }
 };
