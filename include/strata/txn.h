@@ -162,7 +162,7 @@ struct TxnAnswer {
 };
 
 // An atomic transaction; its changes share one revision. Without an If, Then is
-// applied. A store accepts 128 operations by default, and each key may be
+// applied. A server accepts 128 operations by default, and each key may be
 // written only once.
 class Txn {
  public:
