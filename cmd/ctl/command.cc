@@ -9,6 +9,7 @@
 #include <iostream>
 
 #include "base/bytes.h"
+#include "base/strings.h"
 #include "cmd/text/encoding.h"
 #include "strata/client.h"
 
@@ -100,6 +101,19 @@ std::string ShellWord(std::string_view word) {
   for (const char c : printable)
     quoted += c == '\'' ? "\\'" : std::string(1, c);
   return quoted + "'";
+}
+
+line::Outcome Confirm(const World& world, std::string_view question) {
+  *world.err << question << " [y/N] " << std::flush;
+  std::string answer;
+  std::string refusal = "not confirmed";
+  if (!std::getline(*world.in, answer)) {
+    *world.err << "\n";
+    refusal += "; pass --yes to apply without a prompt";
+  }
+  answer = Lower(Trimmed(answer));
+  if (answer == "y" || answer == "yes") return {};
+  return {Status(Code::kCanceled, refusal), line::Exit::kInterrupted};
 }
 
 line::Outcome SuggestUser(line::Outcome outcome) {

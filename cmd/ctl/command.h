@@ -107,6 +107,9 @@ Status AsEtcdctl(const Status& status);
 // `word` as one argument in a shell, with only printable characters.
 std::string ShellWord(std::string_view word);
 
+// Asks on standard error. Fails with Exit::kInterrupted unless the user agrees.
+line::Outcome Confirm(const World& world, std::string_view question);
+
 // Adds advice to the error of a call that had no user.
 line::Outcome SuggestUser(line::Outcome outcome);
 

@@ -27,7 +27,8 @@ void AddElect(Command* root);
 void AddAlarm(Command* root);
 void AddCluster(Command* root);
 void AddDefrag(Command* root);
-void AddErase(Command* root);
+void AddErase(Command* root);  // and purge
+void AddKeep(Command* root);
 void AddDowngrade(Command* root);
 void AddEndpoint(Command* root);
 void AddMember(Command* root);

@@ -41,6 +41,7 @@ void AddCommands(Command* root) {
   AddAlarm(root);
   AddUsage(root);
   AddLimit(root);
+  AddKeep(root);
   AddDefrag(root);
   AddErase(root);
   AddDowngrade(root);

@@ -1,12 +1,11 @@
 #include "cmd/history/log.h"
 
 #include <algorithm>
-#include <deque>
+#include <map>
 #include <utility>
 #include <vector>
 
-#include "db/key_bounds.h"
-#include "db/reads.h"
+#include "cmd/history/coverage.h"
 
 // A store reads its changes only forwards. So the walk steps back in windows of
 // revisions, and reverses each. A window grows while its changes fit the
@@ -16,14 +15,20 @@ namespace {
 
 constexpr int64_t kFirstWindowRevisions = 16;
 
+// Keys whose changes can be read after `floor`, as far as the walk knows.
+struct LogPart {
+  api::KeyBounds keys = {};
+  Revision floor{};
+};
+
 struct RevisionChanges {
-  Revision revision{};
   std::vector<WatchedChange> changes = {};
   size_t bytes = 0;
 };
 
 struct Window {
-  std::deque<RevisionChanges> revisions = {};
+  std::map<Revision, RevisionChanges> revisions = {};
+  size_t bytes = 0;
   Revision after{};  // it has every change after this revision
 };
 
@@ -42,61 +47,97 @@ WatchedChange Detached(WatchedChange change, bool with_value) {
   return change;
 }
 
-StatusOr<Window> ReadWindow(Db* db, const ChangesOptions& options,
-                            size_t buffer_bytes) {
-  Window window = {.after = options.after};
-  auto& revisions = window.revisions;
-  size_t bytes = 0;
-  ChangeIterator changes = db->Changes(options);
+Status AddToWindow(ChangeIterator changes, const LogRequest& request,
+                   Window* window) {
+  auto& revisions = window->revisions;
   for (const WatchedChange& change : changes) {
-    if (revisions.empty() ||
-        revisions.back().revision != change.kv->mod_revision) {
-      revisions.push_back({.revision = change.kv->mod_revision});
-    }
-    RevisionChanges& newest = revisions.back();
-    newest.changes.push_back(Detached(change, options.prev_kv));
-    const size_t added = BytesOf(newest.changes.back());
-    newest.bytes += added;
-    for (bytes += added; bytes > buffer_bytes && revisions.size() > 1;) {
-      bytes -= revisions.front().bytes;
-      window.after = revisions.front().revision;
-      revisions.pop_front();
+    if (change.kv->mod_revision <= window->after) continue;
+    RevisionChanges& own = revisions[change.kv->mod_revision];
+    own.changes.push_back(Detached(change, request.changes.prev_kv));
+    const size_t added = BytesOf(own.changes.back());
+    own.bytes += added;
+    window->bytes += added;
+    while (window->bytes > request.buffer_bytes && revisions.size() > 1) {
+      window->bytes -= revisions.begin()->second.bytes;
+      window->after = revisions.begin()->first;
+      revisions.erase(revisions.begin());
     }
   }
-  RETURN_IF_ERROR(changes.status());
+  return changes.status();
+}
+
+StatusOr<Window> ReadWindow(Db* db, const LogRequest& request,
+                            const std::vector<LogPart>& parts, Revision after,
+                            Revision until) {
+  Window window = {.after = after};
+  for (const LogPart& part : parts) {
+    if (part.floor >= until) continue;
+    const ChangesOptions options = {.begin = part.keys.begin,
+                                    .end = part.keys.end,
+                                    .after = std::max(window.after, part.floor),
+                                    .until = until,
+                                    .prev_kv = request.changes.prev_kv};
+    RETURN_IF_ERROR(AddToWindow(db->Changes(options), request, &window));
+  }
   return window;
+}
+
+// Splits the parts at their gaps, and returns whether there was one. Changes
+// skips the past of a purged key by itself.
+StatusOr<bool> RaiseFloors(const Db& db, std::vector<LogPart>* parts) {
+  std::vector<LogPart> split;
+  bool raised = false;
+  const auto add = [&](const api::KeyBounds& keys, Revision floor) {
+    if (split.empty() || split.back().floor != floor)
+      split.push_back({keys, floor});
+    split.back().keys.end = keys.end;
+    return Status::Ok();
+  };
+  for (const LogPart& part : *parts) {
+    const auto add_known = [&](const api::KeyBounds& keys) {
+      return add(keys, part.floor);
+    };
+    const auto add_gap = [&](const HistoryGap& gap) {
+      if (gap.cause == HistoryGap::Cause::kPurged)
+        return add_known({gap.begin, gap.end});
+      raised = raised || gap.oldest_revision > part.floor;
+      return add({gap.begin, gap.end}, gap.oldest_revision);
+    };
+    RETURN_IF_ERROR(
+        ForEachPart(GapsAt(db, part.floor), part.keys, add_known, add_gap));
+  }
+  *parts = std::move(split);
+  return raised;
 }
 
 }  // namespace
 
-StatusOr<Revision> VisitNewestFirst(
+Status VisitNewestFirst(
     Db* db, const LogRequest& request,
     const std::function<bool(const WatchedChange&)>& visit) {
-  ChangesOptions next = request.changes;
-  Revision floor = std::max(next.after, Revision(1));
-  Revision compacted;
+  Revision floor = std::max(request.changes.after, Revision(1));
+  std::vector<LogPart> parts = {{api::KeyBounds::Of(request.changes), floor}};
   int64_t size = kFirstWindowRevisions;
-  while (next.until > floor) {
-    next.after = std::max(floor, next.until - size);
-    const StatusOr<Window> window = ReadWindow(db, next, request.buffer_bytes);
+  for (Revision until = request.changes.until; until > floor;) {
+    const Revision after = std::max(floor, until - size);
+    const StatusOr<Window> window =
+        ReadWindow(db, request, parts, after, until);
     if (window.status().reason() == Reason::kCompacted) {
-      ASSIGN_OR_RETURN(compacted,
-                       api::FindOldestRevision(
-                           *db, api::KeyBounds::Of(next).begin, next.until));
-      if (compacted <= next.after) return window.status();
-      floor = compacted;
+      ASSIGN_OR_RETURN(const bool raised, RaiseFloors(*db, &parts));
+      if (!raised) return window.status();
+      floor = std::ranges::min_element(parts, {}, &LogPart::floor)->floor;
       continue;
     }
     RETURN_IF_ERROR(window.status());
     for (auto one = window->revisions.rbegin(); one != window->revisions.rend();
          ++one) {
-      if (!std::ranges::all_of(one->changes, visit)) return Revision();
+      if (!std::ranges::all_of(one->second.changes, visit)) return Status::Ok();
     }
-    const int64_t covered = next.until.value() - window->after.value();
-    size = window->after == next.after ? 4 * covered : covered;
-    next.until = window->after;
+    const int64_t covered = until - window->after;
+    size = window->after == after ? 4 * covered : covered;
+    until = window->after;
   }
-  return compacted;
+  return Status::Ok();
 }
 
 }  // namespace strata::history

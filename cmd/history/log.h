@@ -17,11 +17,10 @@ struct LogRequest {
 };
 
 // Visits changes, the newest revision first, until `visit` returns false. The
-// changes of one revision keep their order. If the walk ends early at compacted
-// history, returns the compacted revision; else 0.
-StatusOr<Revision> VisitNewestFirst(
-    Db* db, const LogRequest& request,
-    const std::function<bool(const WatchedChange&)>& visit);
+// changes of one revision keep their order, unless their keys' histories begin
+// at different revisions. The walk leaves out what Db::Gaps lists.
+Status VisitNewestFirst(Db* db, const LogRequest& request,
+                        const std::function<bool(const WatchedChange&)>& visit);
 
 }  // namespace strata::history
 

@@ -37,7 +37,7 @@ class LogTest : public testing::Test {
     return entries;
   }
 
-  StatusOr<Revision> Walk(
+  Status Walk(
       size_t buffer_bytes, const std::function<void()>& on_change = [] {}) {
     seen_.clear();
     return VisitNewestFirst(
@@ -55,15 +55,28 @@ class LogTest : public testing::Test {
 
 TEST_F(LogTest, AnyBufferGivesEachChangeOnce) {
   for (const size_t bytes : {1, 5000, 1 << 20}) {
-    EXPECT_EQ(Walk(bytes).value(), Revision());
+    EXPECT_EQ(Walk(bytes), Status::Ok());
     EXPECT_EQ(seen_, Expected(0)) << bytes;
   }
 }
 
 TEST_F(LogTest, EndsAtACompactionThatOvertakesIt) {
   const auto compact = [this] { db_->Compact(Revision(700)).IgnoreError(); };
-  EXPECT_EQ(Walk(1 << 20, compact).value(), Revision(700));
+  EXPECT_EQ(Walk(1 << 20, compact), Status::Ok());
   EXPECT_EQ(seen_, Expected(700));
+}
+
+TEST_F(LogTest, FollowsEachKeyAsFarAsItsRule) {
+  ASSERT_EQ(db_->Keep({.prefix = "a/2", .age = Duration::max()}), Status::Ok());
+  ASSERT_EQ(db_->Compact(Revision(700)), Status::Ok());
+  Entries expected = Expected(0);
+  std::erase_if(expected, [](const auto& entry) {
+    return entry.first <= 700 && entry.second == "a/1";
+  });
+  for (const size_t bytes : {1, 5000, 1 << 20}) {
+    EXPECT_EQ(Walk(bytes), Status::Ok());
+    EXPECT_EQ(seen_, expected) << bytes;
+  }
 }
 
 }  // namespace

@@ -1,11 +1,14 @@
 #include "cmd/history/point.h"
 
+#include <algorithm>
 #include <chrono>
+#include <vector>
 
 #include "base/numbers.h"
+#include "cmd/history/coverage.h"
 #include "cmd/text/point_in_time.h"
-#include "db/reads.h"
 #include "db/timed_view.h"
+#include "engine/errors.h"
 
 namespace strata::history {
 namespace {
@@ -16,22 +19,49 @@ StatusOr<Revision> NewestRevision(const Db& db, std::string_view key) {
   return now.revision;
 }
 
+// Names the keys whose history reaches furthest. REQUIRES: there is a gap
+std::string WhereHistoryBegins(const std::vector<HistoryGap>& gaps) {
+  const HistoryGap& gap =
+      *std::ranges::min_element(gaps, {}, &HistoryGap::oldest_revision);
+  if (!IsPlainCompaction(gap)) return gap.ToString();
+  return "the history begins at revision " +
+         std::to_string(gap.oldest_revision.value()) +
+         (gap.oldest_time ? " (" + text::LocalTimeText(*gap.oldest_time) + ")"
+                          : "");
+}
+
+Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
+                     Revision revision) {
+  ASSIGN_OR_RETURN(const auto gaps, GapsAt(db, revision)(keys));
+  if (gaps.empty() || gaps.back().end != keys.end) return Status::Ok();
+  std::string_view next = keys.begin;
+  for (const HistoryGap& gap : gaps) {
+    if (gap.begin != next) return Status::Ok();
+    next = gap.end;
+  }
+  // A single key may still have versions from before a loss.
+  if (keys.end == api::KeyAfter(keys.begin) &&
+      gaps[0].cause == HistoryGap::Cause::kLost) {
+    ASSIGN_OR_RETURN(const ReadView view, db.NewView(revision));
+    return view.Get(keys.begin).status();
+  }
+  return errors::Compacted();
+}
+
 Status ExplainPoint(const Status& error, const Db& db, const Point& point,
-                    std::string_view key) {
+                    const api::KeyBounds& keys) {
   const std::string subject =
       point.time ? "the state at " + text::LocalTimeText(*point.time)
                  : "revision " + std::to_string(point.revision.value());
   switch (error.reason()) {
     case Reason::kCompacted: {
-      ASSIGN_OR_RETURN(const Revision newest, NewestRevision(db, key));
-      ASSIGN_OR_RETURN(const Revision oldest,
-                       api::FindOldestRevision(db, key, newest));
-      return error.WithMessage(
-          subject + " has been compacted: the history begins at revision " +
-          std::to_string(oldest.value()));
+      ASSIGN_OR_RETURN(const auto gaps, GapsAt(db, Revision(1))(keys));
+      if (gaps.empty()) return error;
+      return errors::Compacted().WithMessage(
+          subject + " has been compacted: " + WhereHistoryBegins(gaps));
     }
     case Reason::kFutureRevision: {
-      ASSIGN_OR_RETURN(const Revision newest, NewestRevision(db, key));
+      ASSIGN_OR_RETURN(const Revision newest, NewestRevision(db, keys.begin));
       return error.WithMessage(subject +
                                " is in the future: the store is at revision " +
                                std::to_string(newest.value()));
@@ -88,19 +118,21 @@ line::Flag* AddPointFlag(const std::string& name, Point* point,
 }
 
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
-                                std::string_view key) {
-  if (!point.given()) return NewestRevision(db, key);
+                                const api::KeyBounds& keys) {
+  if (!point.given()) return NewestRevision(db, keys.begin);
   StatusOr<Revision> revision =
       point.time ? db.RevisionAt(*point.time) : point.revision;
-  const Status status = revision.ok() ? api::CheckReadable(db, key, *revision)
-                                      : revision.status();
+  const Status status =
+      revision.ok() ? CheckAnyKnown(db, keys, *revision) : revision.status();
   if (status.ok()) return revision;
-  return ExplainPoint(status, db, point, key);
+  return ExplainPoint(status, db, point, keys);
 }
 
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
                           std::string_view key) {
-  ASSIGN_OR_RETURN(const Revision revision, ResolvePoint(db, point, key));
+  ASSIGN_OR_RETURN(
+      const Revision revision,
+      ResolvePoint(db, point, {std::string(key), api::KeyAfter(key)}));
   ASSIGN_OR_RETURN(ReadView view, db.NewView(revision));
   return point.time ? api::WithoutExpiredKeys(view, *point.time) : view;
 }

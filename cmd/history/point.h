@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "base/time_text.h"
 #include "cmd/line/flags.h"
+#include "db/key_bounds.h"
 #include "strata/db.h"
 
 namespace strata::history {
@@ -31,10 +32,10 @@ line::Flag* AddPointFlag(const std::string& name, Point* point,
 // that whole day. If both are times of day, `end` is the first after `begin`.
 Point EndOfSpan(const Point& begin, Point end);
 
-// The revision at `point`, which is readable now. The user must be allowed to
-// read `key`. An error keeps its reason, and says what to pass instead.
+// The revision at `point`, at which some of `keys` can be read now. An error
+// keeps its reason, and says what to pass instead.
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
-                                std::string_view key);
+                                const api::KeyBounds& keys);
 // The state at `point`: at a time, without the keys that had expired by then.
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
                           std::string_view key);

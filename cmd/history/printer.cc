@@ -24,12 +24,13 @@ constexpr size_t kMaxUserColumns = 24;
 struct Verb {
   const char* word = "";
   Color color = Color::kBold;
+  bool existed = true;
 };
 
 Verb VerbOf(bool existed, bool exists) {
   if (!exists) return {"deleted", Color::kRed};
   return existed ? Verb{"changed", Color::kYellow}
-                 : Verb{"added", Color::kGreen};
+                 : Verb{"added", Color::kGreen, /*existed=*/false};
 }
 Verb VerbOf(const WatchedChange& change) {
   return VerbOf(change.kv->version != 1, !change.is_delete);
@@ -149,6 +150,8 @@ class TextPrinter : public Printer {
          << palette_.Paint(Color::kBold, verb.word + (" " + NameText(key)))
          << "\n";
     const auto& [before, after] = records;
+    if (!before && verb.existed) out_ << "The previous value is unknown\n";
+    if (!before && !after) return;
     const LeaseId old_lease = before ? (*before)->lease : LeaseId();
     if (after && (*after)->lease != old_lease) {
       out_ << "Lease: " << (before ? LeaseName(old_lease) + " -> " : "")

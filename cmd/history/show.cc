@@ -1,12 +1,13 @@
 #include "cmd/history/show.h"
 
+#include <algorithm>
 #include <chrono>
 #include <memory>
 
+#include "cmd/history/coverage.h"
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
 #include "db/key_bounds.h"
-#include "db/reads.h"
 
 namespace strata::history {
 namespace {
@@ -61,16 +62,14 @@ Status CheckRecordsUsers(const Db& db) {
 
 // Whether each selected change that is not compacted has a time after `time`.
 StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
-  ASSIGN_OR_RETURN(selected.after, api::FindOldestRevision(*db, selected.begin,
-                                                           selected.until));
-  if (selected.after >= selected.until) return true;
   selected.prev_kv = false;
-  ChangeIterator changes = db->Changes(selected);
-  for (const WatchedChange& change : changes) {
-    if (!change.time || *change.time <= time) return false;
-  }
-  RETURN_IF_ERROR(changes.status());
-  return true;
+  bool all = true;
+  RETURN_IF_ERROR(
+      VisitNewestFirst(db, {selected}, [&](const WatchedChange& change) {
+        all = change.time && *change.time > time;
+        return all;
+      }));
+  return all;
 }
 
 // The revision after which the log begins. What is left of a compacted history
@@ -78,7 +77,8 @@ StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
 StatusOr<Revision> ResolveSince(Db* db, const Point& since,
                                 const ChangesOptions& selected) {
   if (!since.given()) return Revision();
-  StatusOr<Revision> after = ResolvePoint(*db, since, selected.begin);
+  StatusOr<Revision> after =
+      ResolvePoint(*db, since, api::KeyBounds::Of(selected));
   const Reason reason = after.status().reason();
   if (reason == Reason::kCompacted) return Revision();
   // The revision that a restore skips to has no time, so an earlier time has no
@@ -88,6 +88,52 @@ StatusOr<Revision> ResolveSince(Db* db, const Point& since,
     if (all) return Revision();
   }
   return after;
+}
+
+// Visits the changes of a key up to `at` that only History has: the value with
+// which its history begins, and the versions from before a loss.
+Status VisitOldestChanges(
+    Db* db, std::string_view key, Revision at, const Point& since,
+    const std::function<bool(const WatchedChange&)>& visit) {
+  for (bool more = true; more;) {
+    auto read = db->History(key, {.limit = 2, .revision = at});
+    if (read.status().reason() == Reason::kCompacted) break;
+    ASSIGN_OR_RETURN(auto pair, std::move(read));
+    if (pair.empty()) break;
+    WatchedChange& change = pair[0];
+    if (change.kv->mod_revision <= since.revision ||
+        (since.time && change.time <= since.time))
+      break;
+    more = pair.size() == 2;
+    if (more && !pair[1].is_delete &&
+        (change.is_delete ||
+         (pair[1].kv->create_revision == change.kv->create_revision &&
+          pair[1].kv->version + 1 == change.kv->version))) {
+      change.prev = pair[1].kv;
+    }
+    at = change.kv->mod_revision - 1;
+    if (!visit(change)) break;
+  }
+  return Status::Ok();
+}
+
+// Lists the keys that the output has left out, because they are unknown at
+// `revision`.
+Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
+                const Screen& screen) {
+  screen.out->flush();
+  return ForEachPart(GapsAt(db, revision), keys, nullptr,
+                     [&](const HistoryGap& gap) {
+                       if (IsPlainCompaction(gap) && gap.begin == keys.begin &&
+                           gap.end == keys.end) {
+                         *screen.err << "Note: the changes up to revision "
+                                     << gap.oldest_revision.value()
+                                     << " have been compacted\n";
+                       } else {
+                         *screen.err << "Note: " << gap.ToString() << "\n";
+                       }
+                       return Status::Ok();
+                     });
 }
 
 // Deadlines are read for a batch of keys at a time.
@@ -120,6 +166,28 @@ Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
     printer->AddDiff(batch[i], deadlines, from.revision(), to.revision());
   }
   return Status::Ok();
+}
+
+Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
+                      const ReadView& from, const ReadView& to,
+                      Printer* printer) {
+  DiffIterator diff = db.Diff({.begin = keys.begin,
+                               .end = keys.end,
+                               .from = from.revision(),
+                               .to = to.revision(),
+                               .rewritten = true});
+  while (diff.Valid()) {
+    std::vector<KeyDiff> batch;
+    for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
+                           bytes < kDeadlineBatchBytes;
+         diff.Next()) {
+      const auto& [before, after] = batch.emplace_back(*diff);
+      bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
+               (after ? (*after)->value.size() : 0);
+    }
+    RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer));
+  }
+  return diff.status();
 }
 
 Status ListDeadlines(Db* db, const api::KeyBounds& bounds, Printer* printer) {
@@ -189,8 +257,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
                                     .prev_kv = arguments.patch}};
   ASSIGN_OR_RETURN(
       request.changes.until,
-      ResolvePoint(*db, EndOfSpan(arguments.since, arguments.until),
-                   keys.begin));
+      ResolvePoint(*db, EndOfSpan(arguments.since, arguments.until), keys));
   ASSIGN_OR_RETURN(request.changes.after,
                    ResolveSince(db, arguments.since, request.changes));
   if (request.changes.after > request.changes.until) {
@@ -200,54 +267,51 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   const auto printer = NewPrinter(screen, arguments.color, arguments.patch);
   uint64_t shown = 0;
   bool lacks_time = false;
+  bool wants_more = true;
+  Revision rest = request.changes.until;  // later changes have been visited
   const auto show = [&](const WatchedChange& change) {
+    rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
     if (arguments.user && change.user != *arguments.user) return true;
     printer->AddChange(change);
-    return ++shown != arguments.limit;
+    wants_more = ++shown != arguments.limit;
+    return wants_more;
   };
-  ASSIGN_OR_RETURN(const Revision compacted,
-                   VisitNewestFirst(db, request, show));
+  RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, request, show)));
+  if (wants_more && arguments.key && !arguments.prefix) {
+    ASSIGN_OR_RETURN(const auto gaps, GapsAt(*db, request.changes.after)(keys));
+    if (!gaps.empty())
+      RETURN_IF_ERROR(
+          VisitOldestChanges(db, keys.begin, rest, arguments.since, show));
+  }
   screen.out->flush();
   if (lacks_time) {
     *screen.err << "Note: some changes have no time or user, because etcd or "
                    "Strata 1.0 wrote or served them\n";
   }
-  if (compacted > Revision()) {
-    *screen.err << "Note: the changes up to revision " << compacted.value()
-                << " have been compacted\n";
-  }
-  return Status::Ok();
+  return NoteGaps(*db, keys, wants_more ? request.changes.after : rest, screen);
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
   const Point end = EndOfSpan(arguments.from, arguments.to);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {
-    ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys.begin));
+    ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys));
     return db->NewView(at);
   };
   ASSIGN_OR_RETURN(const ReadView from, side(arguments.from));
   ASSIGN_OR_RETURN(const ReadView to, side(end));
   const auto printer =
       NewPrinter(screen, arguments.color, !arguments.keys_only);
-  DiffIterator diff = db->Diff({.begin = keys.begin,
-                                .end = keys.end,
-                                .from = from.revision(),
-                                .to = to.revision(),
-                                .rewritten = true});
-  while (diff.Valid()) {
-    std::vector<KeyDiff> batch;
-    for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
-                           bytes < kDeadlineBatchBytes;
-         diff.Next()) {
-      const auto& [before, after] = batch.emplace_back(*diff);
-      bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
-               (after ? (*after)->value.size() : 0);
-    }
-    RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer.get()));
-  }
-  return diff.status();
+  const Revision older = std::min(from.revision(), to.revision());
+  bool any_known = false;
+  const auto print = [&](const api::KeyBounds& part) {
+    any_known = true;
+    return ShowingHint(PrintRangeDiff(*db, part, from, to, printer.get()));
+  };
+  RETURN_IF_ERROR(ForEachPart(GapsAt(*db, older), keys, print, nullptr));
+  // An empty diff would say that nothing has changed, so return Diff's error.
+  return any_known ? NoteGaps(*db, keys, older, screen) : print(keys);
 }
 
 void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {

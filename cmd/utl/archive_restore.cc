@@ -14,6 +14,7 @@
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/archive_session.h"
 #include "cmd/utl/commands.h"
+#include "cmd/utl/dropped_history.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/snapshot_restore.h"
 #include "server/directory/identity.h"
@@ -327,6 +328,8 @@ class ArchiveRestore {
       const int64_t millis = (session_.WallNow() - began_) / 1'000'000;
       fields["seconds"] = static_cast<double>(millis) / 1000;
     }
+    if (origin_.new_revision > end.revision)
+      *context_.err << DroppedHistoryNote(origin_.new_revision);
     PrintFields(context_, fields);
   }
 
@@ -344,7 +347,7 @@ class ArchiveRestore {
 };
 
 constexpr char kArchiveRestoreNotes[] =
-    "Restores keys, history, leases and users; by default the latest state.\n"
+    "Restores keys, kept history, leases and users; by default the latest.\n"
     "The revision moves a billion beyond any in the archive, and earlier ones\n"
     "are marked compacted, so that watchers and caches resynchronize. The\n"
     "result appears whole or not at all. Example:\n\n"

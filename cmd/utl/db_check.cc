@@ -4,6 +4,7 @@
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/keep/check.h"
 #include "engine/meta.h"
 
 namespace strata::utl {
@@ -32,6 +33,7 @@ class Check {
 
   const std::string path_;
   std::optional<engine::btree::RowDecoder> decoder_;  // used during Run()
+  engine::keep::TableChecker kept_;
   std::vector<std::string> faults_;
   uint64_t fault_count_ = 0;
   uint64_t transaction_ = 0;
@@ -54,11 +56,15 @@ void Check::LookAt(const engine::btree::PageSource& source,
   const bool changes =
       visit.bucket.size() == 1 &&
       visit.bucket[0] == engine::TableName(engine::Table::kKey);
+  const bool kept = visit.bucket.size() == 1 &&
+                    visit.bucket[0] == engine::TableName(engine::Table::kKept);
   engine::btree::Item item;
   for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
     if (item.flags != 0) continue;
     if (!changes) {
       ++records_;
+      const Status row = kept ? kept_.Add(item.key, item.value) : Status::Ok();
+      if (!row.ok()) Add(source.Damaged(visit.id, row.message()));
       continue;
     }
     const Status read =
@@ -116,6 +122,9 @@ Status Check::Run(const Context& context) {
         progress.Add(1);
         LookAt(tree.source, visit);
       });
+  // After another fault, rows are bound to be missing.
+  if (const Status sizes = kept_.Finish(); whole() && !sizes.ok())
+    Add(sizes.WithContext(path_));
   pages_ = map.pages.size();
   buckets_ = map.buckets.size() - 1;
   return Status::Ok();
@@ -159,8 +168,7 @@ void AddDbCheck(Command* db) {
   AddTarget(command, target.get(), "FILE");
   command->notes =
       "Checks both meta pages, every page and element of the newest state,\n"
-      "key order and bounds, the free pages, and each record of the key "
-      "table.\n"
+      "key order and bounds, the free pages, the key table, and kept history.\n"
       "Exits with 0 if the file is intact, and with 1 if it is damaged, in\n"
       "use, missing or unreadable. Each fault is reported with its file and\n"
       "offset. Example:\n\n"

@@ -12,6 +12,7 @@
 #include "cmd/utl/db_history.h"
 #include "cmd/utl/db_reader.h"
 #include "cmd/utl/describe.h"
+#include "cmd/utl/kept_rows.h"
 #include "cmd/utl/live_store.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
@@ -245,9 +246,10 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
                       {"lease", 5},
                       {"value_bytes", 11},
                       {"value", 0}});
+  engine::ChangeId last_kept;
   const auto add = [&](const ChangeRecord& change) {
     const KeyValue& kv = change.kv;
-    if (kv.key != options.key) return true;
+    if (kv.key != options.key || change.id <= last_kept) return true;
     const std::string revision = RevisionText(change.id, /*tombstone=*/false);
     if (change.tombstone) {
       rows.Add(
@@ -260,8 +262,11 @@ Status ShowHistory(const Context& context, const KeysArguments& options) {
     return true;
   };
   if (source.file) {
+    last_kept = ForEachKeptChange(source.file.get(), options.key, add);
     source.file->ForEachChange(add);
   } else {
+    ASSIGN_OR_RETURN(last_kept,
+                     ForEachKeptChange(source.live->store(), options.key, add));
     RETURN_IF_ERROR(ForEachLiveChange(source.live->store(), options.key, add));
   }
   rows.Finish();
@@ -305,8 +310,7 @@ void AddGet(Command* db) {
 
 void AddHistory(Command* db) {
   auto options = std::make_shared<KeysArguments>();
-  Command* command =
-      db->Add("history", "List a key's changes since the last compaction");
+  Command* command = db->Add("history", "List a key's recent and kept changes");
   command->positionals.Add("KEY", &options->key, "The key; without it, all");
   AddLiveTarget(command, &options->target);
   line::Flags* const flags = &command->flags;

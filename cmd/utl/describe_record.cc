@@ -2,6 +2,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "cmd/utl/describe.h"
+#include "cmd/utl/kept_rows.h"
 #include "engine/backend.h"
 #include "engine/btree/zstd/group.h"
 #include "engine/index/time_block.h"
@@ -93,6 +94,7 @@ std::string DescribeMetaValue(std::string_view key, std::string_view value) {
 
 // engine/index/format.md has the rows.
 std::string DescribeTimesKey(std::string_view key) {
+  if (key == "d") return "next to thin";
   if (key.size() != 1 + sizeof(uint64_t)) return "seal";
   return (key[0] == 'a' ? "summary " : "block ") +
          std::to_string(LoadBig64(key.data() + 1));
@@ -130,6 +132,8 @@ std::string DescribeKey(std::string_view bucket, std::string_view key) {
   if (bucket == engine::TableName(engine::Table::kTimes)) {
     return DescribeTimesKey(key);
   }
+  if (bucket == engine::TableName(engine::Table::kKept))
+    return DescribeKeptKey(key);
   return QuotedField(key);
 }
 
@@ -145,6 +149,8 @@ std::string DescribeValue(std::string_view bucket, std::string_view key,
     return DescribeMetaValue(key, value);
   if (bucket == engine::TableName(engine::Table::kTimes))
     return DescribeTimes(key, value);
+  if (bucket == engine::TableName(engine::Table::kKept))
+    return DescribeKeptValue(key, value);
   return Printable(value, 4 * kFieldBytesShown);
 }
 

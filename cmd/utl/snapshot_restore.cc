@@ -6,6 +6,7 @@
 #include "base/long_step.h"
 #include "base/posix/owner.h"
 #include "cmd/utl/commands.h"
+#include "cmd/utl/dropped_history.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/progress.h"
 
@@ -57,6 +58,8 @@ line::Outcome Restore(const Context& context, RestoreArguments options) {
   *context.err << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir,
                                 options.restore.wal_dir);
+  if (options.restore.mark_compacted)
+    *context.err << DroppedHistoryNote(made.revision);
   PrintFields(context, {{"data_dir", made.data_dir},
                         {"name", options.restore.name},
                         {"member_id", HexId(made.member.value())},

@@ -48,6 +48,7 @@ std::vector<RouteCase> RouteCases() {
           {"/search", prefix, "/v3/kv/range", range},
           {"/search", none, "/v3/kv/range", all},
           {"/history", key, "/v3/kv/range", key},
+          {"/value", key, "/v3/kv/range", key},
           {"/members", nullptr, "/v3/cluster/member/list", none},
           {"/members", nullptr, "/v3/maintenance/status", none},
           {"/members", nullptr, "/v3/maintenance/alarm", none},

@@ -15,7 +15,8 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "base/strings.h"
-#include "engine/keyspace/stamps.h"
+#include "engine/errors.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
 #include "member/console/key_level.h"
@@ -138,54 +139,67 @@ int64_t UnixMillis(Timestamp time) {
 }
 
 // The time, the user and the deadline are left out where there is none.
-StatusOr<Json> DescribeChange(const engine::Store& store, std::string_view key,
-                              const engine::KeyChange& change,
-                              engine::StampReader* stamps) {
-  Json json = {{"revision", Text(change.revision)},
-               {"created", Text(change.create_revision)},
-               {"version", change.version}};
-  ASSIGN_OR_RETURN(const engine::Stamp stamp, stamps->At(change.revision));
-  if (const auto time = stamp.time()) json["time"] = UnixMillis(*time);
-  if (!stamp.user.empty()) json["user"] = std::string(stamp.user);
-  const bool is_delete = change.version == 0;
-  ASSIGN_OR_RETURN(
-      const auto deadline,
-      store.ReadDeadline(key, std::max(change.revision - (is_delete ? 1 : 0),
-                                       store.compact_revision())));
-  const WatchedChange timed = {.is_delete = is_delete,
+Json DescribeChange(const engine::PastChange& change) {
+  Json json = {{"revision", Text(change.kv.mod_revision)},
+               {"created", Text(change.kv.create_revision)},
+               {"version", change.kv.version}};
+  const WatchedChange timed = {.is_delete = change.is_delete,
                                .kv = Record({}, nullptr),
                                .prev = {},
-                               .time = stamp.time(),
-                               .user = std::string(stamp.user),
-                               .deadline = deadline};
+                               .time = change.stamp.time(),
+                               .user = std::string(change.stamp.user),
+                               .deadline = change.deadline};
+  if (timed.time) json["time"] = UnixMillis(*timed.time);
+  if (!timed.user.empty()) json["user"] = timed.user;
   if (timed.expired()) json["expired"] = true;
-  if (deadline && !is_delete) json["deadline"] = UnixMillis(*deadline);
+  if (timed.deadline && !timed.is_delete)
+    json["deadline"] = UnixMillis(*timed.deadline);
   return json;
 }
 
-StatusOr<Reading> ForHistory(const Question& question,
-                             const engine::Store* store) {
+StatusOr<Json> ReadHistory(const engine::Store& store, const std::string& key,
+                           Revision at) {
+  Json list = Json::array();
+  const StatusOr<Revision> rest = engine::ReadKeyHistory(
+      store, key, std::min(at, store.revision()), kHistoryChanges,
+      [&list](const engine::PastChange& change) {
+        list.push_back(DescribeChange(change));
+        return true;
+      });
+  // A compaction may have taken the next page.
+  if (rest.status().reason() != Reason::kCompacted)
+    RETURN_IF_ERROR(rest.status());
+  Json json = {{"compacted", Text(store.compact_revision())},
+               {"changes", std::move(list)},
+               {"more", rest.ok() && *rest > Revision()}};
+  ASSIGN_OR_RETURN(const auto gaps, engine::PastReader(*store.Pin())
+                                        .Gaps(engine::keep::KeySpan::OfKey(key),
+                                              Revision(1), 1));
+  if (!gaps.empty()) json["gap"] = gaps.front().ToString();
+  return json;
+}
+
+// A key's oldest value may have been put before its history begins.
+StatusOr<Json> ReadValue(const engine::Store& store, const std::string& key,
+                         Revision at) {
+  const auto pinned = store.Pin();
+  engine::PastReader past(*pinned);
+  if (at <= Revision()) at = past.kept().revision();
+  const Revision floor =
+      past.kept().policy().FloorOf(key, past.kept().compacted());
+  ASSIGN_OR_RETURN(const auto found, past.Find(key, std::max(at, floor)));
+  if (found && found->kv.mod_revision <= at)
+    return Json{{"value", EncodeBase64(found->kv.value)}};
+  if (at < floor) return errors::Compacted();
+  return Json::object();
+}
+
+template <auto kRead>
+StatusOr<Reading> ForKey(const Question& question, const engine::Store* store) {
   ASSIGN_OR_RETURN(const std::string key, question.Bytes("key"));
-  ASSIGN_OR_RETURN(Revision at, question.AtRevision());
+  ASSIGN_OR_RETURN(const Revision at, question.AtRevision());
   if (key.empty()) return InvalidArgumentError("key is not provided");
-  return Reading{
-      key, "", [store, key, at]() -> StatusOr<Json> {
-        const Revision newest = store->revision();
-        const std::vector<engine::KeyChange> changes = store->KeyChanges(
-            key, at > Revision(0) ? at : newest, kHistoryChanges + 1);
-        const size_t shown = std::min(changes.size(), kHistoryChanges);
-        Json list = Json::array();
-        const auto pinned = store->Pin();
-        engine::StampReader stamps(*pinned->keyspace());
-        for (size_t i = 0; i < shown; ++i) {
-          ASSIGN_OR_RETURN(Json change,
-                           DescribeChange(*store, key, changes[i], &stamps));
-          list.push_back(std::move(change));
-        }
-        return Json{{"compacted", Text(store->compact_revision())},
-                    {"changes", std::move(list)},
-                    {"more", changes.size() > shown}};
-      }};
+  return Reading{key, "", [store, key, at] { return kRead(*store, key, at); }};
 }
 
 // Reads as the API's Range does (rpc/api/kv_service.cc).
@@ -281,7 +295,8 @@ std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker) {
       std::make_shared<server::ReadPool>(std::vector<Loop*>{worker});
   return {Route("/console/keys", ForLevel, node, pool),
           Route("/console/search", ForSearch, node, pool),
-          Route("/console/history", ForHistory, node, pool)};
+          Route("/console/history", ForKey<ReadHistory>, node, pool),
+          Route("/console/value", ForKey<ReadValue>, node, pool)};
 }
 
 }  // namespace strata::console

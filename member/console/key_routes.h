@@ -21,6 +21,7 @@ namespace strata::console {
 //   /console/search   a step of a search (key_search.h)
 //       {"prefix":"","text":"MQ==","from":"","revision":"0"}
 //    -> {"revision":"7","next":"","looked_at":4,"keys":["L2EvMQ=="]}
+//   /console/value    a key's value at a recent or kept revision
 //   /console/history  the last changes of a key up to a revision, the newest
 //                     first; version 0: deleted
 //       {"key":"L2EvMQ==","revision":"0"}

@@ -69,8 +69,8 @@ FOLDERS = {
     "cmd": ["cmd/text",
             "cmd/line", "cmd/history", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
             "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
-            "cmd/ctl/concurrency", "cmd/ctl/cluster", "cmd/ctl/access",
-            "cmd/ctl/tools", "cmd/ctl/undo", "cmd"],
+            "cmd/ctl/concurrency", "cmd/ctl/undo", "cmd/ctl/cluster", "cmd/ctl/access",
+            "cmd/ctl/tools", "cmd"],
 }
 # Headers that moved, under the names by which embedding programs may include
 # them. Nothing here does.

@@ -104,7 +104,7 @@ class OnStrata(Case):
         self.assertEqual(len(self.log()), 5)
         self.ctl("compaction", 4)
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "/a/text", "--since", "1h")
-        self.assertRegex(done.stdout, f"^6  {TIME}  -         deleted  /a/text\n$")
+        self.assertRegex(done.stdout, f"^6  {TIME}  -         deleted  /a/text\n3  {TIME}  - +changed  /a/text\n$")
         self.assertEqual(done.stderr, "Note: the changes up to revision 4 have been compacted\n")
         for arguments, status, error in [
                 (("diff", "--from", "1h"), 1, "has been compacted: the history begins at revision 4"),
@@ -128,10 +128,10 @@ class OnStrata(Case):
         self.check(run(STRATAUTL, "snapshot", "restore", root / "s.db", "--data-dir", root / "restored",
                        "--bump-revision", 1000, "--mark-compacted"), 0)
         self.serve(data_dir=root / "restored")
-        self.assertEqual(self.log("k", "--since", "1h"), [])
+        self.assertEqual(self.log("k", "--since", "1h"), [(2, "added", "k")])
         self.ctl("put", "k", "new")
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "k", "--since", "1h")
-        self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n$")
+        self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n2 +{TIME}  - +added    k\n$")
         self.assertEqual(done.stderr, "Note: the changes up to revision 1002 have been compacted\n")
         for command in ("get k --at 1h", "diff --from 1h", "history --until 1h", "undo --all --to-time 1h"):
             with self.subTest(command):

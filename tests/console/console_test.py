@@ -234,6 +234,21 @@ class Reading(Console):
         self.assertIn('-   "name": "a",', lines)
         self.assertIn('    "size": 12345678901234567890,', lines)
 
+    def test_history_after_a_compaction(self) -> None:
+        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "keep", "set", "kept", "--age=1d"], check=True)
+        for value in ("one", "two", "three"):
+            self.member.put("unkept", value)
+            self.member.put("kept", value)
+        self.member.ask("kv/compaction", {"revision": self.member.revision(), "physical": True})
+        self.at("#keys/kept")
+        self.page.wait_text(".diff", "- two")
+        self.page.click(".changes button", "version 2")
+        self.page.wait_text(".diff", "- one")
+        self.at("#keys/unkept")
+        self.page.wait_text(".detail", "no rule keeps more")
+        self.page.wait_text(".diff", "+ three")
+        self.page.wait_text(".detail", "Changed on")
+
     def test_values_in_their_forms(self) -> None:
         self.member.put("form/pod", pod("coredns-1", "dns:1.11"))
         self.member.put("form/bytes", bytes(range(40)) + b"\xff")
@@ -459,7 +474,7 @@ class Secured(Console):
         self.page.wait("document.querySelector('.login') !== null")
         for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes"):
             self.assertIn(self.page.run(f"fetch('/console/{path}').then((a) => a.status)"), (400, 401))
-        for path in ("keys", "search", "history", "v3/kv/range"):
+        for path in ("keys", "search", "history", "value", "v3/kv/range"):
             status, text = self.page.run(f"""fetch('/console/{path}', {{method: 'POST',
                 body: JSON.stringify({{key: btoa('secret')}})}}).then(async (a) => [a.status, await a.text()])""")
             self.assertGreaterEqual(status, 400)

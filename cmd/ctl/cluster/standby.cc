@@ -9,6 +9,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/live/patience.h"
+#include "cmd/utl/dropped_history.h"
 
 namespace strata::ctl {
 namespace {
@@ -75,6 +76,8 @@ line::Outcome PromoteStandby(Context& context,
                << ", and continued at revision " << response->first_revision
                << ".\n";
   context.out->flush();
+  if (response->first_revision > response->last_revision)
+    *context.err << utl::DroppedHistoryNote(Revision(response->first_revision));
   // A restart of the member loses them.
   *context.err << (response->remarks.empty() ? first_remarks
                                              : response->remarks);
@@ -101,8 +104,9 @@ void AddStandby(Command* root) {
   promote->notes =
       "Stop the primary first. The standby applies the rest of the archive,\n"
       "moves its revision beyond any that the primary gave out, and restarts\n"
-      "as a cluster of one member. Repeating the command is safe. Ctrl-C\n"
-      "cancels a promotion that has not begun yet. Example\n"
+      "as a cluster of one member. That drops the history that no rule of\n"
+      "`keep` covers. Repeating the command is safe. Ctrl-C cancels a\n"
+      "promotion that has not begun yet. Example\n"
       "  standby promote --endpoints standby:2379";
   promote->run = [options](Context& context) {
     return SuggestUser(PromoteStandby(context, *options));

@@ -4,6 +4,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/requests.h"
+#include "cmd/history/coverage.h"
 #include "cmd/history/point.h"
 #include "server/state/convert.h"
 #include "strata/sources.h"
@@ -35,20 +36,6 @@ StatusOr<RangeResponse> GetStream(Context& context,
   return whole;
 }
 
-// Sets the request's revision. Returns the view to read instead, if that
-// revision may have keys that had expired at the given time.
-StatusOr<std::optional<ReadView>> SeekPoint(Context& context,
-                                            const history::Point& at,
-                                            RangeRequest* request) {
-  ASSIGN_OR_RETURN(const Db* const db, context.db());
-  const std::string_view key = request->key();
-  ASSIGN_OR_RETURN(ReadView view, history::ViewAt(*db, at, key));
-  request->set_revision(view.revision().value());
-  if (!at.time) return std::optional<ReadView>();
-  ASSIGN_OR_RETURN(const auto any, view.source()->ReadDeadlines({&key, 1}));
-  return any.empty() ? std::nullopt : std::optional(std::move(view));
-}
-
 StatusOr<RangeResponse> GetWhole(Context& context,
                                  const RangeRequest& request) {
   return Call<RangeResponse>(context, "/etcdserverpb.KV/Range", request,
@@ -58,7 +45,7 @@ StatusOr<RangeResponse> GetWhole(Context& context,
 StatusOr<RangeResponse> GetFromView(Context& context, const ReadView& view,
                                     const RangeRequest& request) {
   const StatusOr<RangeResult> result = view.Range(server::FromProto(request));
-  RETURN_IF_ERROR(AsEtcdctl(result.status()));
+  RETURN_IF_ERROR(AsEtcdctl(history::ShowingHint(result.status())));
   RangeRequest for_header;
   for_header.set_key(request.key());
   for_header.set_count_only(true);
@@ -95,6 +82,31 @@ StatusOr<RangeResponse> GetLiveStream(Context& context,
   return response;
 }
 
+// etcd's calls neither leave out the keys that had expired at a time, nor read
+// kept history. A view does both.
+StatusOr<RangeResponse> GetAt(Context& context, const history::Point& at,
+                              bool stream, RangeRequest request) {
+  ASSIGN_OR_RETURN(const Db* const db, context.db());
+  const std::string_view key = request.key();
+  const StatusOr<ReadView> view = history::ViewAt(*db, at, key);
+  RETURN_IF_ERROR(AsEtcdctl(view.status()));
+  request.set_revision(view->revision().value());
+  bool may_expire = false;
+  if (at.time) {
+    const auto any = view->source()->ReadDeadlines({&key, 1});
+    RETURN_IF_ERROR(AsEtcdctl(any.status()));
+    may_expire = !any->empty();
+  }
+  if (!may_expire ||
+      (stream && request.limit() == 0 && !request.count_only())) {
+    auto recent = may_expire ? GetLiveStream(context, request, *at.time)
+                  : stream   ? GetStream(context, request)
+                             : GetWhole(context, request);
+    if (recent.status().reason() != Reason::kCompacted) return recent;
+  }
+  return GetFromView(context, *view, request);
+}
+
 line::Outcome Get(Context& context, const GetOptions& options,
                   const history::Point& at) {
   RangeRequest request;
@@ -112,20 +124,10 @@ line::Outcome Get(Context& context, const GetOptions& options,
     }
     context.output->PrintValuesOnly();
   }
-  std::optional<ReadView> view;
-  if (at.given()) {
-    if (options.revision != 0) {
-      return line::Outcome::BadArguments("pass either --at or --rev");
-    }
-    auto sought = SeekPoint(context, at, &request);
-    RETURN_IF_ERROR(AsEtcdctl(sought.status()));
-    view = *std::move(sought);
+  if (at.given() && options.revision != 0) {
+    return line::Outcome::BadArguments("pass either --at or --rev");
   }
-  const bool streams_all =
-      options.stream && request.limit() == 0 && !request.count_only();
-  const auto answer = view && streams_all
-                          ? GetLiveStream(context, request, *at.time)
-                      : view           ? GetFromView(context, *view, request)
+  const auto answer = at.given() ? GetAt(context, at, options.stream, request)
                       : options.stream ? GetStream(context, request)
                                        : GetWhole(context, request);
   if (!answer.ok()) return answer.status();

@@ -8,6 +8,7 @@
 #include "base/logger.h"
 #include "base/posix/owner.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/utl/dropped_history.h"
 #include "cmd/utl/snapshot_restore.h"
 #include "cmd/utl/utl.h"
 
@@ -58,6 +59,8 @@ line::Outcome Restore(Context& context, server::RestoreOptions* options) {
                << made.revision.value() << "\n"
                << server::ClearedAlarmsNote(made.cleared_alarms)
                << RootOwnerNote(context.env, made.data_dir, options->wal_dir);
+  if (options->mark_compacted)
+    *context.err << utl::DroppedHistoryNote(made.revision);
   return {};
 }
 

@@ -14,6 +14,9 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "engine/changes.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/store/past_range.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/store.h"
 
 namespace strata::ctl::undo {
@@ -21,8 +24,6 @@ namespace {
 
 constexpr uint64_t kArchivePageBytes = 4 << 20;
 constexpr int64_t kHistorySampleKeys = 256;
-// A namespace changes a few times in its life.
-constexpr size_t kMaxKeyChanges = 1 << 16;
 constexpr char kForeignAdvice[] =
     "; check --archive and --timeline, or pass --allow-foreign-archive to use "
     "it anyway";
@@ -46,16 +47,23 @@ class ReplayedArchive : public ArchiveSource {
   }
 
   StatusOr<int64_t> SeekTime(std::optional<int64_t> time) override {
-    RETURN_IF_ERROR(Replay({.time = time}));
-    return store().revision().value();
+    RETURN_IF_ERROR(Seek({.time = time}));
+    if (!time || !reads_kept_) return store().revision().value();
+    const auto found = engine::RevisionAt(
+        *store().Pin()->keyspace(), Timestamp(Duration(*time)), std::nullopt);
+    if (found.ok()) return found->value();
+    return OutOfRangeError(
+        "that time is before the archive's first base, and not in its kept "
+        "history: " +
+        found.status().message());
   }
 
   Status SeekRevision(int64_t revision) override {
     const auto has_it = [&] {
       return scratch_ != nullptr && revision <= store().revision().value() &&
-             revision >= store().compact_revision().value();
+             (reads_kept_ || revision >= store().compact_revision().value());
     };
-    if (!has_it()) RETURN_IF_ERROR(Replay({.revision = Revision(revision)}));
+    if (!has_it()) RETURN_IF_ERROR(Seek({.revision = Revision(revision)}));
     if (has_it()) return Status::Ok();
     return OutOfRangeError("the archive does not have revision " +
                            std::to_string(revision) + "; the nearest is " +
@@ -67,12 +75,13 @@ class ReplayedArchive : public ArchiveSource {
     RETURN_IF_ERROR(SeekRevision(request.revision()));
     ASSIGN_OR_RETURN(
         const RangeResult result,
-        store().Range({.range = {request.key(), request.range_end()},
-                       .limit = request.limit(),
-                       .revision = Revision(request.revision()),
-                       .keys_only = request.keys_only(),
-                       .uncounted = true,
-                       .max_bytes = kArchivePageBytes}));
+        engine::ReadPastRange(*store().Pin(),
+                              {.range = {request.key(), request.range_end()},
+                               .limit = request.limit(),
+                               .revision = Revision(request.revision()),
+                               .keys_only = request.keys_only(),
+                               .uncounted = true,
+                               .max_bytes = kArchivePageBytes}));
     etcdserverpb::RangeResponse response;
     response.set_more(result.more);
     for (const std::string_view bytes : result.kvs) {
@@ -90,8 +99,9 @@ class ReplayedArchive : public ArchiveSource {
     RETURN_IF_ERROR(SeekRevision(revision));
     Deadlines deadlines;
     for (const std::string& key : keys) {
-      ASSIGN_OR_RETURN(const std::optional<Timestamp> deadline,
-                       store().ReadDeadline(key, Revision(revision)));
+      ASSIGN_OR_RETURN(
+          const std::optional<Timestamp> deadline,
+          engine::ReadPastDeadline(*store().Pin(), key, Revision(revision)));
       if (deadline) {
         deadlines[key] = Duration(deadline->time_since_epoch()).count();
       }
@@ -99,15 +109,28 @@ class ReplayedArchive : public ArchiveSource {
     return deadlines;
   }
 
+  StatusOr<std::vector<HistoryGap>> Gaps(const Interval& keys,
+                                         int64_t revision) override {
+    RETURN_IF_ERROR(SeekRevision(revision));
+    return engine::PastReader(*store().Pin())
+        .Gaps({keys.begin, keys.end}, Revision(revision), kGapsMax);
+  }
+
   // Each base begins a stretch of history; they are searched newest first.
   StatusOr<int64_t> LastDeletion(const std::string& key,
                                  int64_t until) override {
     RETURN_IF_ERROR(SeekRevision(until));
     while (true) {
-      for (const engine::KeyChange& change :
-           store().KeyChanges(key, Revision(until), kMaxKeyChanges)) {
-        if (change.version == 0) return change.revision.value();
-      }
+      int64_t deleted = 0;
+      const auto find = [&](const engine::PastChange& change) {
+        if (change.is_delete) deleted = change.kv.mod_revision.value();
+        return deleted == 0;
+      };
+      const Status read =
+          engine::ReadKeyHistory(store(), key, Revision(until), SIZE_MAX, find)
+              .status();
+      if (read.reason() != Reason::kCompacted) RETURN_IF_ERROR(read);
+      if (deleted != 0) return deleted;
       // A compaction drops a deletion at its own revision too.
       const int64_t oldest = store().compact_revision().value();
       until = std::min(oldest, until - 1);
@@ -173,6 +196,30 @@ class ReplayedArchive : public ArchiveSource {
         "; wait until that is archived, or choose a point with --to-revision");
   }
 
+  std::optional<archive::Position> FirstBase() const {
+    for (const archive::TimelineInfo& timeline : catalog_.timelines) {
+      if (!timeline.bases.empty() &&
+          archive::TimelineText(timeline.id()).starts_with(options_.timeline) &&
+          (options_.cluster_id == 0 || LeadsToCluster(timeline.id()))) {
+        return timeline.bases.front().position;
+      }
+    }
+    return std::nullopt;
+  }
+
+  Status Seek(const archive::Target& target) {
+    Status replayed = Replay(target);
+    const std::optional<archive::Position> first = FirstBase();
+    if (replayed.code() != Code::kOutOfRange || !first ||
+        (target.revision.value_or(first->revision) >= first->revision &&
+         target.time.value_or(first->time) >= first->time)) {
+      return replayed;
+    }
+    RETURN_IF_ERROR(Replay({.revision = first->revision}));
+    reads_kept_ = engine::KeptState(*store().Pin()->keyspace()).used();
+    return reads_kept_ ? Status::Ok() : replayed;
+  }
+
   Status Replay(archive::Target target) {
     target.timeline = options_.timeline;
     ASSIGN_OR_RETURN(const archive::RestorePlan plan,
@@ -186,6 +233,7 @@ class ReplayedArchive : public ArchiveSource {
     }
     RETURN_IF_ERROR(CheckReachesTime(plan));
     scratch_.reset();
+    reads_kept_ = false;
     timeline_ = plan.timeline;
     warnings_ = plan.warnings;
     const archive::ReplayOptions replay = {
@@ -212,6 +260,7 @@ class ReplayedArchive : public ArchiveSource {
   std::optional<archive::OpenedArchive> opened_;
   archive::Catalog catalog_;
   std::unique_ptr<archive::ScratchStore> scratch_;
+  bool reads_kept_ = false;  // scratch_ is the first base, and has kept history
   archive::TimelineId timeline_;
   std::vector<std::string> warnings_;
 };
@@ -245,8 +294,9 @@ Status CheckSampleOfHistory(State archived, State live) {
     if (kv.status().code() == Code::kPermissionDenied) break;
     RETURN_IF_ERROR(kv.status());
     if (*kv == nullptr) break;
-    ASSIGN_OR_RETURN(const auto past,
-                     archived.source->Get((*kv)->key(), archived.revision));
+    const auto read = archived.source->Get((*kv)->key(), archived.revision);
+    if (read.status().reason() == Reason::kCompacted) continue;
+    ASSIGN_OR_RETURN(const auto past, read);
     RETURN_IF_ERROR(
         CheckSameHistory(past ? &*past : nullptr, *kv, archived.revision));
   }

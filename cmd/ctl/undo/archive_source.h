@@ -31,7 +31,8 @@ struct ArchiveSourceOptions {
 };
 
 // An archive, read through a scratch store. Reading a revision that the scratch
-// store lacks replays the archive again.
+// store lacks replays the archive again. Before its first base, an archive has
+// the kept history of that base.
 class ArchiveSource : public KeySource {
  public:
   static StatusOr<std::unique_ptr<ArchiveSource>> Open(

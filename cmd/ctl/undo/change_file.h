@@ -24,8 +24,10 @@ enum class Action : uint8_t {
   kKeep = 3,       // created since, and --keep-new was passed
   kLeaseGone = 4,  // left out
   kExpired = 5,    // left out: its deadline has passed
+  // Left out: a gap in the history begins at the key. The value describes it.
+  kUnknown = 6,
 };
-inline constexpr size_t kActions = 6;
+inline constexpr size_t kActions = 7;
 
 inline bool IsWrite(Action action) { return action <= Action::kDelete; }
 

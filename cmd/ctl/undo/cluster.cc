@@ -9,6 +9,7 @@
 #include "client/refusals.h"
 #include "client/store/deadlines.h"
 #include "client/store/diff.h"
+#include "client/store/keep.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
@@ -31,13 +32,22 @@ enum FingerprintField : uint32_t {
   kFirstKeysField = 2,  // a RangeResponse
 };
 
-StatusOr<etcdserverpb::RangeResponse> FirstKeys(State state,
+// Not CallBytes: --max-request-bytes is for writes, and may be very small.
+client::ReadCall ReadsOn(client::Channel* channel) {
+  return [channel](std::string_view method, std::string request) {
+    return channel->CallAndWait(method, std::move(request), {.is_read = true});
+  };
+}
+
+// A purge changes kept history, which would then seem to be another cluster's.
+StatusOr<etcdserverpb::RangeResponse> FirstKeys(Cluster* cluster,
+                                                int64_t revision,
                                                 const std::string& prefix) {
   etcdserverpb::RangeRequest request =
-      Interval::OfPrefix(prefix).Request(state.revision);
+      Interval::OfPrefix(prefix).Request(revision);
   request.set_keys_only(true);
   request.set_limit(kFingerprintKeys);
-  return state.source->Range(request);
+  return cluster->RecentRange(request);
 }
 
 // The user may not read the keys, or they are too long for one response.
@@ -81,10 +91,38 @@ Cluster::Cluster(Context* context) : context_(*context) {
       std::max(kMaxResponseBytes, 2 * context_.max_request_bytes);
 }
 
-StatusOr<etcdserverpb::RangeResponse> Cluster::Range(
+StatusOr<etcdserverpb::RangeResponse> Cluster::RecentRange(
     const etcdserverpb::RangeRequest& request) {
   return Call<etcdserverpb::RangeResponse>(context_, "/etcdserverpb.KV/Range",
                                            request, {.is_read = true});
+}
+
+StatusOr<etcdserverpb::RangeResponse> Cluster::Range(
+    const etcdserverpb::RangeRequest& request) {
+  auto recent = RecentRange(request);
+  if (recent.status().reason() != Reason::kCompacted) return recent;
+  std::string bytes = request.SerializeAsString();
+  wire::AppendUint(&bytes, rpc::kUncountedField, 1);
+  const auto kept = context_.CallBytes(rpc::kKeptRangeMethod, std::move(bytes),
+                                       {.is_read = true});
+  if (kept.status().code() == Code::kUnimplemented) return recent;
+  RETURN_IF_ERROR(kept.status());
+  return ParseResponse<etcdserverpb::RangeResponse>(rpc::kKeptRangeMethod,
+                                                    *kept);
+}
+
+StatusOr<std::vector<HistoryGap>> Cluster::Gaps(const Interval& keys,
+                                                int64_t revision) {
+  ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
+  const etcdserverpb::RangeRequest range = keys.Request(revision);
+  auto list =
+      client::ListGaps(ReadsOn(channel), {range.key(), range.range_end()},
+                       Revision(revision), /*limit=*/0, /*serializable=*/false);
+  if (list.status().code() != Code::kUnimplemented)
+    RETURN_IF_ERROR(AsEtcdctl(list.status()));
+  if (!list.ok() || list->oldest == Revision())
+    return std::vector<HistoryGap>();
+  return std::move(list->gaps);
 }
 
 StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
@@ -103,14 +141,11 @@ StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
 StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
                                            int64_t revision) {
   Deadlines deadlines;
-  // Not CallBytes: --max-request-bytes is for writes, and may be very small.
   ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
-  const auto call = [channel](std::string_view method, std::string request) {
-    return channel->CallAndWait(method, std::move(request), {.is_read = true});
-  };
   const std::vector<std::string_view> names(keys.begin(), keys.end());
-  const auto found = client::ReadDeadlines(call, names, Revision(revision),
-                                           /*serializable=*/false);
+  const auto found =
+      client::ReadDeadlines(ReadsOn(channel), names, Revision(revision),
+                            /*serializable=*/false);
   RETURN_IF_ERROR(AsEtcdctl(found.status()));
   for (size_t i = 0; i < found->size(); ++i) {
     if (const std::optional<Timestamp>& deadline = (*found)[i]) {
@@ -199,6 +234,21 @@ StatusOr<int64_t> Cluster::VisitEvents(
   return int64_t{0};
 }
 
+// The change before a key's creation is its deletion, so this skips the rest.
+StatusOr<int64_t> Cluster::LastKeptDeletion(const std::string& key,
+                                            int64_t until) {
+  ASSIGN_OR_RETURN(Db* const db, context_.db());
+  for (Revision at(until); at > Revision(1);) {
+    const auto last = db->History(key, {.limit = 1, .revision = at});
+    if (last.status().reason() == Reason::kCompacted) break;
+    RETURN_IF_ERROR(AsEtcdctl(last.status()));
+    if (last->empty()) break;
+    if (last->front().is_delete) return last->front().kv->mod_revision.value();
+    at = last->front().kv->create_revision - 1;
+  }
+  return int64_t{0};
+}
+
 StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
   int64_t last = 0;
   const auto visit = [&](const mvccpb::Event& event) {
@@ -214,6 +264,13 @@ StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
     if (oldest <= from) break;
     from = oldest;
   }
+  if (last == 0 && from > 1) {
+    ASSIGN_OR_RETURN(last, LastKeptDeletion(key, until));
+    ASSIGN_OR_RETURN(const Db* const db, context_.db());
+    const auto gaps = db->Gaps({.begin = key, .end = key + '\0'});
+    if (gaps.ok())
+      from = gaps->empty() ? 1 : gaps->front().oldest_revision.value();
+  }
   if (last != 0) return last;
   return NotFoundError(
       from == 1
@@ -223,10 +280,12 @@ StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
                 "search the archive");
 }
 
-StatusOr<std::string> TakeFingerprint(State state, const std::string& any_key) {
+StatusOr<std::string> TakeFingerprint(Cluster* cluster, int64_t revision,
+                                      const std::string& any_key) {
   std::string bytes;
   for (const std::string& prefix : {std::string(), any_key}) {
-    StatusOr<etcdserverpb::RangeResponse> keys = FirstKeys(state, prefix);
+    StatusOr<etcdserverpb::RangeResponse> keys =
+        FirstKeys(cluster, revision, prefix);
     if (IsUnreadable(keys.status())) continue;
     RETURN_IF_ERROR(keys.status());
     keys->clear_header();
@@ -237,7 +296,8 @@ StatusOr<std::string> TakeFingerprint(State state, const std::string& any_key) {
   return bytes;
 }
 
-StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state) {
+StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
+                                Cluster* cluster, int64_t revision) {
   if (fingerprint.empty()) return false;
   std::string prefix;
   etcdserverpb::RangeResponse saved;
@@ -249,15 +309,15 @@ StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state) {
       return false;
     }
   }
-  StatusOr<etcdserverpb::RangeResponse> live = FirstKeys(state, prefix);
+  StatusOr<etcdserverpb::RangeResponse> live =
+      FirstKeys(cluster, revision, prefix);
   const bool compacted = live.status().reason() == Reason::kCompacted;
-  if (compacted) live = FirstKeys({state.source, /*revision=*/0}, prefix);
+  if (compacted) live = FirstKeys(cluster, /*revision=*/0, prefix);
   if (IsUnreadable(live.status())) return false;
   RETURN_IF_ERROR(live.status());
-  ASSIGN_OR_RETURN(const bool matched,
-                   MatchOldKeys(saved, *live, state.revision));
+  ASSIGN_OR_RETURN(const bool matched, MatchOldKeys(saved, *live, revision));
   if (compacted) return matched;
-  RETURN_IF_ERROR(MatchOldKeys(*live, saved, state.revision).status());
+  RETURN_IF_ERROR(MatchOldKeys(*live, saved, revision).status());
   return true;
 }
 

@@ -25,6 +25,11 @@ class Cluster : public KeySource {
 
   StatusOr<etcdserverpb::RangeResponse> Range(
       const etcdserverpb::RangeRequest& request) override;
+  // Without kept history.
+  StatusOr<etcdserverpb::RangeResponse> RecentRange(
+      const etcdserverpb::RangeRequest& request);
+  StatusOr<std::vector<HistoryGap>> Gaps(const Interval& keys,
+                                         int64_t revision) override;
   StatusOr<int64_t> LastDeletion(const std::string& key,
                                  int64_t until) override;
   // None on etcd.
@@ -56,6 +61,9 @@ class Cluster : public KeySource {
   Duration call_timeout() const { return context_.client.call_timeout; }
 
  private:
+  // 0 if there is none.
+  StatusOr<int64_t> LastKeptDeletion(const std::string& key, int64_t until);
+
   Context& context_;
   std::unordered_map<int64_t, bool> leases_;
 };
@@ -64,12 +72,14 @@ class Cluster : public KeySource {
 // fingerprints differ: the first few keys and their revisions, without values.
 // It covers only the prefix `any_key` if the user may not read all keys, and is
 // empty if the user may not read that either.
-StatusOr<std::string> TakeFingerprint(State state, const std::string& any_key);
+StatusOr<std::string> TakeFingerprint(Cluster* cluster, int64_t revision,
+                                      const std::string& any_key);
 
-// Compares `fingerprint` with `state`, which has the revision that it was taken
+// Compares `fingerprint` with the cluster at the revision that it was taken
 // at. If that is compacted, compares the keys that still exist. Returns
 // FailedPrecondition if the histories differ, and false if it cannot tell.
-StatusOr<bool> MatchFingerprint(const std::string& fingerprint, State state);
+StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
+                                Cluster* cluster, int64_t revision);
 
 }  // namespace strata::ctl::undo
 

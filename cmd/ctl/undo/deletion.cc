@@ -88,7 +88,10 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
   std::vector<std::string> warnings;
   const std::string subject = "namespace " + selection.space;
   const std::string then = " at revision " + std::to_string(past.revision);
-  ASSIGN_OR_RETURN(const auto before, ReadNamespace(selection, past));
+  StatusOr<ObjectVersion> read = ReadNamespace(selection, past);
+  if (read.status().reason() == Reason::kCompacted)
+    read = ObjectVersion{.phase = Phase::kUnreadable};
+  ASSIGN_OR_RETURN(const auto before, read);
   if (before.phase == Phase::kTerminating) {
     warnings.push_back(
         subject + " was already terminating" + then +

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/history_gap.h"
+
 namespace strata::ctl::undo {
 namespace {
 
@@ -51,6 +53,12 @@ class KeyComparer {
                    .lease = past->lease(),
                    .guard = now == nullptr ? 0 : now->mod_revision()},
                   same});
+  }
+
+  Status AddGap(const HistoryGap& gap) {
+    return Queue({{.action = Action::kUnknown,
+                   .key = gap.begin,
+                   .value = gap.ToString()}});
   }
 
   Status Flush() {
@@ -175,14 +183,26 @@ Status FindDifference(const Selection& selection,
   ASSIGN_OR_RETURN(const std::vector<Interval> intervals,
                    selection.Intervals(options.past, options.now));
   KeyComparer comparer(selection, options, add);
-  for (const Interval& interval : intervals) {
-    std::optional<Interval> rest = interval;
+  bool any_kept = false;
+  Status first_gap;
+  const auto compare = [&](const api::KeyBounds& keys) -> Status {
+    any_kept = true;
+    std::optional<Interval> rest = Interval{keys.begin, keys.end};
     if (options.server_diff != nullptr) {
-      ASSIGN_OR_RETURN(rest, CompareOnServer(interval, options, &comparer));
+      ASSIGN_OR_RETURN(rest, CompareOnServer(*rest, options, &comparer));
     }
-    if (rest) RETURN_IF_ERROR(CompareAllKeys(*rest, options, &comparer));
+    return rest ? CompareAllKeys(*rest, options, &comparer) : Status::Ok();
+  };
+  const auto skip = [&](const HistoryGap& gap) {
+    any_kept = any_kept || gap.cause == HistoryGap::Cause::kPurged;
+    if (first_gap.ok()) first_gap = errors::NotKept(gap);
+    return comparer.AddGap(gap);
+  };
+  for (const Interval& keys : intervals) {
+    RETURN_IF_ERROR(history::ForEachPart(
+        GapsOf(options.past), {keys.begin, keys.end}, compare, skip));
   }
-  return comparer.Flush();
+  return any_kept ? comparer.Flush() : first_gap;
 }
 
 }  // namespace strata::ctl::undo

@@ -29,7 +29,8 @@ struct DifferenceOptions {
 };
 
 // Calls `add`, in key order, with the changes that take the selected keys from
-// their present state back to the past one.
+// their present state back to the past one. Each gap in the history is one
+// Action::kUnknown. Reason::kCompacted if no selected key was kept.
 Status FindDifference(const Selection& selection,
                       const DifferenceOptions& options,
                       const std::function<Status(Change)>& add);

@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "proto/rpc.pb.h"
+#include "strata/keep.h"
 
 namespace strata::ctl::undo {
 
@@ -43,6 +44,12 @@ class KeySource {
   virtual StatusOr<Deadlines> ReadDeadlines(
       const std::vector<std::string>& /*keys*/, int64_t /*revision*/) {
     return Deadlines();
+  }
+  // As Db::Gaps. Empty if the source has never kept history: Range then fails
+  // for all keys or for none.
+  virtual StatusOr<std::vector<HistoryGap>> Gaps(const Interval& /*keys*/,
+                                                 int64_t /*revision*/) {
+    return std::vector<HistoryGap>();
   }
 
   // Revision 0 is the current one.

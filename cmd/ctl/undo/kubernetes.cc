@@ -78,6 +78,12 @@ std::optional<ObjectMeta> MetaFromJson(std::string_view text) {
 
 }  // namespace
 
+std::string RootOf(std::string etcd_prefix) {
+  if (!etcd_prefix.starts_with('/')) etcd_prefix.insert(0, 1, '/');
+  if (!etcd_prefix.ends_with('/')) etcd_prefix += '/';
+  return etcd_prefix;
+}
+
 std::optional<ObjectKey> ParseObjectKey(std::string_view root,
                                         std::string_view key) {
   constexpr size_t kNone = std::string_view::npos;

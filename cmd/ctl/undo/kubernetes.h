@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_CTL_UNDO_KUBERNETES_H_
 #define STRATA_CMD_CTL_UNDO_KUBERNETES_H_
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,6 +9,13 @@
 
 // How the Kubernetes API server names and encodes its objects.
 namespace strata::ctl::undo {
+
+// Where API servers announce themselves. These keys have no namespace.
+inline constexpr std::array kServerLeaseKinds = {"masterleases/",
+                                                 "peerserverleases/"};
+
+// The prefix of all keys of an API server with this --etcd-prefix.
+std::string RootOf(std::string etcd_prefix);
 
 // The parts of ROOT[group/]resource/[namespace/]name. They point into the key.
 struct ObjectKey {

@@ -130,8 +130,9 @@ class Planner {
 
   Status Compare(WriteOrder* order) {
     RETURN_IF_ERROR(CheckTarget());
-    ASSIGN_OR_RETURN(header_.fingerprint,
-                     TakeFingerprint(now(), header_.any_key));
+    ASSIGN_OR_RETURN(
+        header_.fingerprint,
+        TakeFingerprint(&cluster_, header_.revision, header_.any_key));
     uint64_t compared = 0;
     DeletionWarnings deletions(request_.selection);
     const auto inspect = [&](const KeyValue* before, const KeyValue* after) {
@@ -157,10 +158,13 @@ class Planner {
         return cluster_.Diff(keys, header_.target, header_.revision);
       };
     }
-    RETURN_IF_ERROR(FindDifference(
-        request_.selection, options,
-        [order](Change change) { return order->Add(std::move(change)); }));
-    if (compared == 0) RETURN_IF_ERROR(WarnUnlessKeysExist());
+    bool has_gap = false;
+    const auto add = [&](Change change) {
+      has_gap = has_gap || change.action == Action::kUnknown;
+      return order->Add(std::move(change));
+    };
+    RETURN_IF_ERROR(FindDifference(request_.selection, options, add));
+    if (compared == 0 && !has_gap) RETURN_IF_ERROR(WarnUnlessKeysExist());
     ASSIGN_OR_RETURN(auto warnings, deletions.List(past(), now()));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
@@ -185,28 +189,37 @@ class Planner {
     return Status::Ok();
   }
 
+  std::string WhereWatchesBegin() {
+    const StatusOr<int64_t> oldest =
+        cluster_.VisitEvents({header_.any_key}, header_.target,
+                             header_.revision, [](const mvccpb::Event&) {});
+    if (!oldest.ok() || *oldest == 0) return "";
+    return ": the cluster's history begins at " + std::to_string(*oldest);
+  }
+
   // Says what to do about a compacted revision.
   Status Explained(const Status& status) {
     if (status.reason() != Reason::kCompacted) {
       return status;
     }
     if (archive_ != nullptr) {
+      if (!status.hint().empty())
+        return OutOfRangeError("in the archive, " + status.hint());
       return OutOfRangeError(
           "revision " + std::to_string(header_.revision) +
           " was compacted while it was being compared; run the command again");
     }
     if (header_.target == 0) {
-      return OutOfRangeError(status.message() +
-                             "; pass --archive URL to search the archive");
+      const std::string& key = header_.any_key;
+      const auto gaps = cluster_.Gaps({key, key + '\0'}, /*revision=*/1);
+      return OutOfRangeError(
+          status.message() +
+          (gaps.ok() && !gaps->empty() ? ": " + gaps->front().ToString() : "") +
+          "; pass --archive URL to search the archive");
     }
-    const StatusOr<int64_t> oldest =
-        cluster_.VisitEvents({header_.any_key}, header_.target,
-                             header_.revision, [](const mvccpb::Event&) {});
     return OutOfRangeError(
         "revision " + std::to_string(header_.target) + " has been compacted" +
-        (oldest.ok() && *oldest != 0
-             ? ": the cluster's history begins at " + std::to_string(*oldest)
-             : "") +
+        (status.hint().empty() ? WhereWatchesBegin() : ": " + status.hint()) +
         "; pass --archive URL to read it from the archive that stratad "
         "--archive-url writes");
   }

@@ -28,6 +28,7 @@ constexpr std::array<ActionWords, kActions> kActionWords = {{
     {"keep", "keep  ", "new and kept"},
     {"lease_gone", "skip  ", "skipped because the lease is gone"},
     {"expired", "skip  ", "skipped because the deadline has passed"},
+    {"unknown", "skip  ", "skipped because the past is unknown"},
 }};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
@@ -131,6 +132,8 @@ class TextPrinter : public Printer {
         out_ << " (lease " << LeaseText(change.lease) << " is gone)";
       }
       if (change.action == Action::kExpired) out_ << " (it has expired)";
+      if (change.action == Action::kUnknown)
+        out_ << " (" << change.value << ")";
       if (IsLeftDifferent(change)) out_ << "; the current value stays";
       out_ << "\n";
     }
@@ -163,8 +166,8 @@ class JsonPrinter : public Printer {
     json.End(']');
     json.Name("counts").Begin('{');
     for (size_t i = 0; i < kActions; ++i) {
-      // Scripts that use no TTLs get the counts that they always got.
-      if (i == IndexOf(Action::kExpired) && counts.by_action[i] == 0) continue;
+      // Scripts that use no TTLs or rules get the counts that they always got.
+      if (i >= IndexOf(Action::kExpired) && counts.by_action[i] == 0) continue;
       json.Name(kActionWords[i].json).Add(counts.by_action[i]);
     }
     json.End('}');
@@ -202,6 +205,7 @@ class JsonPrinter : public Printer {
     json.Name(name).Add(word);
     json.Name("key").Add(EncodeBase64(change.key));
     json.Name("text").Add(KeyText(change));
+    if (change.action == Action::kUnknown) json.Name("gap").Add(change.value);
     json.End('}');
     out_ << (std::exchange(first_, false) ? "" : ",") << json.Take();
   }

@@ -18,10 +18,9 @@ namespace {
 // Small kinds share a request. Of a large one, the other keys are skipped.
 constexpr int64_t kKindSearchKeys = 256;
 
-Status AddKindPrefixes(State state, const std::string& root,
+Status AddKindPrefixes(State state, const std::string& root, Interval rest,
                        std::set<std::string>* kinds) {
-  Interval rest = Interval::OfPrefix(root);
-  while (true) {
+  while (rest.begin < rest.end) {
     etcdserverpb::RangeRequest request = rest.Request(state.revision);
     request.set_keys_only(true);
     request.set_limit(kKindSearchKeys);
@@ -31,8 +30,36 @@ Status AddKindPrefixes(State state, const std::string& root,
       if (key.has_value()) kinds->emplace(key->kind_prefix);
       rest.begin = key ? PrefixEnd(key->kind_prefix) : kv.key() + '\0';
     }
-    if (!page.more() || page.kvs().empty()) return Status::Ok();
+    if (!page.more() || page.kvs().empty()) break;
   }
+  return Status::Ok();
+}
+
+// Adds the intervals that may have objects of a namespace in either state.
+Status AddNamespace(const std::string& root, const std::string& space,
+                    State past, State now, std::vector<Interval>* intervals) {
+  const Interval all = Interval::OfPrefix(root);
+  std::set<std::string> kinds;
+  const auto add_known = [&](const api::KeyBounds& keys) {
+    return AddKindPrefixes(past, root, {keys.begin, keys.end}, &kinds);
+  };
+  const auto add_gap = [&](const HistoryGap& gap) {
+    const std::optional<ObjectKey> key = ParseObjectKey(root, gap.begin);
+    if (key && gap.end <= PrefixEnd(key->kind_prefix)) {
+      kinds.emplace(key->kind_prefix);
+    } else if (gap.cause != HistoryGap::Cause::kPurged) {
+      intervals->push_back({gap.begin, gap.end});
+    }
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(history::ForEachPart(GapsOf(past), {all.begin, all.end},
+                                       add_known, add_gap));
+  RETURN_IF_ERROR(AddKindPrefixes(now, root, all, &kinds));
+  for (const char* const kind : kServerLeaseKinds) kinds.erase(root + kind);
+  for (const std::string& kind : kinds) {
+    intervals->push_back(Interval::OfPrefix(kind + space + "/"));
+  }
+  return Status::Ok();
 }
 
 std::vector<Interval> Merged(std::vector<Interval> intervals) {
@@ -50,6 +77,12 @@ std::vector<Interval> Merged(std::vector<Interval> intervals) {
 }
 
 }  // namespace
+
+history::GapSource GapsOf(State state) {
+  return [state](const api::KeyBounds& keys) {
+    return state.source->Gaps({keys.begin, keys.end}, state.revision);
+  };
+}
 
 std::string Selection::AnyKey() const {
   if (!space.empty()) return NamespaceKey();
@@ -79,12 +112,7 @@ StatusOr<std::vector<Interval>> Selection::Intervals(State past,
     intervals.push_back(Interval::OfPrefix(prefix));
   }
   if (!space.empty()) {
-    std::set<std::string> kinds;
-    RETURN_IF_ERROR(AddKindPrefixes(past, root, &kinds));
-    RETURN_IF_ERROR(AddKindPrefixes(now, root, &kinds));
-    for (const std::string& kind : kinds) {
-      intervals.push_back(Interval::OfPrefix(kind + space + "/"));
-    }
+    RETURN_IF_ERROR(AddNamespace(root, space, past, now, &intervals));
     intervals.push_back(
         {.begin = NamespaceKey(), .end = NamespaceKey() + '\0'});
   }

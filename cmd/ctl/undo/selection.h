@@ -7,8 +7,11 @@
 
 #include "base/status.h"
 #include "cmd/ctl/undo/key_source.h"
+#include "cmd/history/coverage.h"
 
 namespace strata::ctl::undo {
+
+history::GapSource GapsOf(State state);
 
 // The keys that an undo covers: the named ones, those with one of the prefixes,
 // and those of the Kubernetes namespace.
@@ -28,7 +31,7 @@ struct Selection {
 
   // Sorted, disjoint intervals that hold every selected key of either state.
   // Finds the kinds of Kubernetes objects by reading a few keys of each, and no
-  // values.
+  // values. A gap that may hide several kinds is included whole.
   StatusOr<std::vector<Interval>> Intervals(State past, State now) const;
   // Whether a key from those intervals is selected.
   bool Contains(const KeyValue& kv) const;

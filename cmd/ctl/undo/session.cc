@@ -8,7 +8,6 @@
 #include <string>
 
 #include "base/bytes.h"
-#include "base/strings.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/undo/apply.h"
 #include "cmd/ctl/undo/printer.h"
@@ -16,10 +15,6 @@
 
 namespace strata::ctl::undo {
 namespace {
-
-line::Outcome Stopped(const std::string& why) {
-  return {Status(Code::kCanceled, why), line::Exit::kInterrupted};
-}
 
 class Session {
  public:
@@ -117,7 +112,7 @@ class Session {
   Status CheckFingerprint() {
     const PlanHeader& header = plan_->header();
     const StatusOr<bool> same =
-        MatchFingerprint(header.fingerprint, {&cluster_, header.revision});
+        MatchFingerprint(header.fingerprint, &cluster_, header.revision);
     if (same.status().code() == Code::kFailedPrecondition) {
       return FailedPreconditionError(
           path_ + " is a plan for another cluster with the same ID: " +
@@ -138,21 +133,22 @@ class Session {
     for (const std::string& warning : plan_->header().warnings) {
       *context_.err << "Warning: " << warning << "\n";
     }
-    if (options_.dry_run ||
-        (counts.writes + counts.left_different == 0 && !plan_->started())) {
-      return {};
+    if (options_.dry_run) return {};
+    line::Outcome outcome;
+    if (!options_.yes && counts.writes > 0)
+      outcome = Confirm(context_, "Apply these changes?");
+    if (outcome.exit_code() == 0 &&
+        (counts.writes + counts.left_different > 0 || plan_->started())) {
+      outcome = Apply(counts.writes);
     }
-    if (!options_.yes && counts.writes > 0) {
-      *context_.err << "Apply these changes? [y/N] " << std::flush;
-      std::string answer;
-      if (!std::getline(*context_.in, answer)) {
-        *context_.err << "\n";
-        return Stopped("not confirmed; pass --yes to apply without a prompt");
-      }
-      answer = Lower(Trimmed(answer));
-      if (answer != "y" && answer != "yes") return Stopped("not confirmed");
+    if (outcome.exit_code() != 0 ||
+        counts.by_action[static_cast<size_t>(Action::kUnknown)] == 0) {
+      return outcome;
     }
-    return Apply(counts.writes);
+    return {Status(Code::kAborted,
+                   "the keys whose past is unknown were left as they are; all "
+                   "others are restored"),
+            kExitNotWritten};
   }
 
   line::Outcome Apply(uint64_t writes) {

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/ctl/undo/kubernetes.h"
 #include "cmd/ctl/undo/session.h"
 #include "cmd/line/archive_flags.h"
 #include "cmd/text/point_in_time.h"
@@ -60,14 +61,7 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
       line::Kind::kText);
   flags->AddCustom(
       "etcd-prefix", "/registry", "The Kubernetes API server's --etcd-prefix",
-      [selection](std::string root) {
-        // As the API server does.
-        if (!root.starts_with('/')) root.insert(0, 1, '/');
-        if (!root.ends_with('/')) root += '/';
-        selection->root = std::move(root);
-        return Status::Ok();
-      },
-      line::Kind::kText);
+      line::Store(&selection->root, undo::RootOf), line::Kind::kText);
   flags->Add("all", &undo->all, "All keys of the cluster");
   flags->Add("keep-new", &undo->session.request.keep_new,
              "Keep keys that were created since, instead of deleting them");
@@ -224,7 +218,8 @@ void AddUndo(Command* root) {
       "Shows the difference and asks before it writes. A key that changes in "
       "the\n"
       "meantime is never overwritten. Exits with 5 if it was declined or\n"
-      "interrupted, and with 7 if some keys are not as they were. Examples\n"
+      "interrupted, and with 7 if some keys are not as they were, or their\n"
+      "past is unknown. Examples\n"
       "  undo --exact /app/config --to-revision 1200\n"
       "  undo --prefix /app/ --to-time 10m\n"
       "  undo --namespace shop --before-deletion\n"

@@ -58,7 +58,7 @@ export class Edit extends Change {
 export class DeleteKey extends Change {
   constructor(kv, done) {
     super('Delete key', () => change(kv.key, kv.mod_revision, {request_delete_range: {key: kv.key}}),
-          done, h('p', {}, 'Delete this key? Its history is kept until it is compacted.'));
+          done, h('p', {}, 'Delete this key? Its history is kept until it is compacted, or as a rule says.'));
   }
 }
 

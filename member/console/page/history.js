@@ -19,8 +19,9 @@ export class History {
     this.key = key;
     this.list = h('ul', {class: 'changes', 'aria-label': 'Changes, newest first'});
     this.shown = h('div', {'aria-live': 'polite'});
+    this.gap = h('small', {class: 'hint'});
     this.element = h('section', {'aria-label': 'History'}, h('h2', {}, 'History'),
-                     h('div', {class: 'history'}, this.list, this.shown));
+                     h('div', {class: 'history'}, this.list, this.shown), this.gap);
     this.changes = [];
     this.earlier = null;  // loads the next page, if there is one
     this.loaded = this.load('0');
@@ -29,7 +30,7 @@ export class History {
   async load(revision) {
     try {
       const page = await api.post('history', {key: toBase64(this.key), revision});
-      this.compacted = BigInt(page.compacted);
+      this.gap.textContent = page.gap ? `Note: ${page.gap}.` : '';
       this.add(page.changes);
       this.earlier = page.more ? this.addMore(page.changes.at(-1).revision) : null;
     } catch (error) {
@@ -70,21 +71,20 @@ export class History {
     return load;
   }
 
-  // The value after a change. What a compaction has left is read at its
-  // revision, as there is none before it.
+  // The value after a change.
   async valueOf(change) {
     if (!change || change.version === 0) return '';
-    const own = BigInt(change.revision);
-    const revision = String(own < this.compacted ? this.compacted : own);
-    const answer = await api.post('v3/kv/range', {key: toBase64(this.key), revision, serializable: true});
-    return fromBase64(answer.kvs?.[0]?.value);
+    return fromBase64((await api.post('value', {key: toBase64(this.key), revision: change.revision})).value);
   }
 
   async show(at) {
     const change = this.changes[at];
     this.wanted = change;
     if (at + 1 === this.changes.length) await this.earlier?.();
-    const earlier = this.changes[at + 1];
+    const next = this.changes[at + 1];
+    // The versions between two changes may have been lost.
+    const follows = change.version <= 1 || (next?.created === change.created && next.version + 1 === change.version);
+    const earlier = follows ? next : undefined;
     try {
       const [before, after] = await Promise.all([this.valueOf(earlier), this.valueOf(change)]);
       if (this.wanted === change) this.compare(change, earlier, before, after);
