@@ -405,6 +405,30 @@ tests:
           - exp_labels: {severity: critical, job: strata, instance: b, file: ca.crt, subject: CN=ca}
             exp_annotations: {summary: CN=ca in ca.crt on b has expired.}
 
+  - name: a member has discarded kept history before its age
+    interval: 1m
+    input_series:
+      - {series: 'strata_kept_rules_cut_short{job="strata", instance="a"}', values: '0x5 1x5'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: StrataKeptHistoryCutShort, exp_alerts: []}
+      - eval_time: 8m
+        alertname: StrataKeptHistoryCutShort
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a}
+            exp_annotations: {summary: a of strata has discarded kept history before its age.}
+
+  - name: a member has a gap in its kept history
+    interval: 1m
+    input_series:
+      - {series: 'strata_kept_rules_with_gap{job="strata", instance="a"}', values: '0x5 1x5'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: StrataKeptHistoryHasGap, exp_alerts: []}
+      - eval_time: 8m
+        alertname: StrataKeptHistoryHasGap
+        exp_alerts:
+          - exp_labels: {severity: warning, job: strata, instance: a}
+            exp_annotations: {summary: a of strata has a gap in its kept history.}
+
   - name: one clock is two hours behind until it is corrected, and another is a little ahead
     interval: 1m
     input_series:

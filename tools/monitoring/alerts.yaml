@@ -214,6 +214,18 @@ groups:
         annotations:
           summary: 'The clock of {{ $labels.instance }} of {{ $labels.job }} is off by {{ $value | humanizeDuration }}.'
 
+      - alert: StrataKeptHistoryCutShort
+        expr: strata_kept_rules_cut_short > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has discarded kept history before its age.'
+
+      - alert: StrataKeptHistoryHasGap
+        expr: strata_kept_rules_with_gap > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} of {{ $labels.job }} has a gap in its kept history.'
+
       - alert: StrataFilesNearlyOut
         expr: |
           os_fd_used{job=~".*(strata|etcd).*"} / os_fd_limit{job=~".*(strata|etcd).*"} > 0.8
