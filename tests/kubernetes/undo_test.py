@@ -1,4 +1,4 @@
-"""`stratactl undo` brings a deleted namespace back, under a real API server and real controllers.
+"""`stratactl undo` brings a deleted namespace back and reverts an edit, under a real API server and real controllers.
 
 undo_test.py STRATAD STRATACTL
 """
@@ -136,6 +136,32 @@ class Undo(unittest.TestCase):
         harness.wait_archived(MEMBER, revision)
         self.undo(command + " --archive s3://backups/prod")
         self.check_restored(objects, elsewhere)
+
+
+@conda.needed
+class KeptHistory(unittest.TestCase):
+    def test_an_edit_is_undone_after_three_compactions(self) -> None:
+        (SCRATCH / "kept").mkdir()
+        api = ControlPlane(SCRATCH / "kept", STRATAD, controllers="", server_flags=["--etcd-compaction-interval=1s"])
+        self.addCleanup(api.close)
+        api.run(STRATACTL, "keep", "set", "--kubernetes", "--age=30d")
+        api.call("POST", "/api/v1/namespaces", {"metadata": {"name": "shop"}})
+        api.run("kubectl", "-n", "shop", "create", "deployment", "web", "--image=web:good")
+        api.run("kubectl", "-n", "shop", "set", "image", "deployment/web", "web=web:bad")
+
+        def compacted() -> float:
+            return harness.metrics(MEMBER).get("etcd_debugging_mvcc_compact_revision", 0)
+
+        last = float(api.get(f"{APPS}/deployments/web")["metadata"]["resourceVersion"])
+        for _ in range(3):
+            wait_until("the API server compacts", lambda: compacted() > last)
+            last = compacted()
+        key = "/registry/deployments/shop/web"
+        edit, creation = map(json.loads, api.run(STRATACTL, "history", key, "-n2", "-w", "json").splitlines())
+        self.assertEqual((edit["change"], creation["change"]), ("changed", "added"))
+        api.run(STRATACTL, "undo", "--exact", key, "--to-time", creation["time"], "--yes", f"--temp-dir={SCRATCH}")
+        pod = api.get(f"{APPS}/deployments/web")["spec"]["template"]["spec"]
+        self.assertEqual(pod["containers"][0]["image"], "web:good")
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@
 #include "rpc/api/diff_call.h"
 #include "rpc/api/erase_call.h"
 #include "rpc/api/history_call.h"
+#include "rpc/api/keep_call.h"
 #include "server/tenants/usage.h"
 
 namespace strata {
@@ -118,6 +119,50 @@ TEST_F(ProtoCodecsTest, Diff) {
              "DiffPage",
              R"(to_revision: 9 rows { before { version: 2 } }
                 rows { after { version: 2 } } resume: "k")");
+}
+
+TEST_F(ProtoCodecsTest, KeptHistory) {
+  const KeepRule rule = {.prefix = "p", .age = Duration(2), .max_bytes = 3};
+  const std::string fields = R"(prefix: "p" age_nanos: 2 max_bytes: 3)";
+  EXPECT_EQ(rpc::EncodeKeepRule(rule), Bytes("KeepRule", fields));
+  EXPECT_EQ(rpc::DecodeKeepRule(Bytes("KeepRule", fields)).value(), rule);
+
+  const Timestamp time(Duration(5000));
+  const std::string list = Bytes(
+      "KeptPrefixes", "prefixes { rule {" + fields + R"(} oldest_revision: 4
+      oldest_time_nanos: 5000 bytes: 6 versions: 7 cut_short: true }
+      prefixes { rule { prefix: "q" } lost: true })");
+  const std::string ours =
+      rpc::EncodeKeptPrefixes({{.rule = rule,
+                                .oldest_revision = Revision(4),
+                                .oldest_time = time,
+                                .bytes = 6,
+                                .versions = 7,
+                                .cut_short = true},
+                               {.rule = {.prefix = "q"}, .lost = true}});
+  EXPECT_EQ(Text("KeptPrefixes", ours), Text("KeptPrefixes", list));
+  EXPECT_EQ(rpc::EncodeKeptPrefixes(rpc::DecodeKeptPrefixes(list).value()),
+            ours);
+
+  const std::string purge = Bytes("PurgeRequest", R"(key: "k" prefix: true)");
+  EXPECT_EQ(rpc::EncodePurgeRequest({.key = "k", .prefix = true}), purge);
+  EXPECT_EQ(rpc::EncodePurgeRequest(rpc::DecodePurgeRequest(purge).value()),
+            purge);
+
+  using enum HistoryGap::Cause;
+  ExpectSame(rpc::GapList{.gaps = {{.begin = "a",
+                                    .end = "b",
+                                    .cause = kTooOld,
+                                    .prefix = "p",
+                                    .oldest_revision = Revision(4),
+                                    .oldest_time = time},
+                                   {.cause = kPurged},
+                                   {.cause = kLost}},
+                          .oldest = Revision(2)},
+             "GapList", R"(
+      gaps { begin: "a" end: "b" cause: TOO_OLD prefix: "p" oldest_revision: 4
+             oldest_time_nanos: 5000 }
+      gaps { cause: PURGED } gaps { cause: LOST } oldest: 2)");
 }
 
 TEST_F(ProtoCodecsTest, Limits) {
@@ -224,10 +269,12 @@ TEST_F(ProtoCodecsTest, ArchiveAndStandby) {
       R"(promoted: true last_revision: 2 first_revision: 3 remarks: "r")");
 }
 
+// Also without the fields that only History.Range takes.
 std::string DefinitionWithoutPackages(const protobuf::Descriptor* type) {
-  return std::regex_replace(type->DebugString(),
-                            std::regex(R"(( )\.\w+\.| \[json_name = \S+\])"),
-                            "$1");
+  const std::regex own_field(R"(.* strata_(uncounted|max_bytes) = .*\n)");
+  return std::regex_replace(
+      std::regex_replace(type->DebugString(), own_field, ""),
+      std::regex(R"(( )\.\w+\.| \[json_name = \S+\])"), "$1");
 }
 
 TEST_F(ProtoCodecsTest, TheCopiesOfEtcdsMessagesAreExact) {

@@ -72,6 +72,29 @@ class GeneratedClientTest(unittest.TestCase):
         (row,) = self.call("KV", "Diff", key=b"a", range_end=b"z", from_revision=2, to_revision=3).rows
         self.assertEqual((b"blue", b"red"), (row.before.value, row.after.value))
 
+    def test_kept_history(self):
+        rule = {"prefix": b"a/", "age_nanos": HOUR_NANOS, "max_bytes": 10**6}
+        self.call("Keep", "SetRule", **rule)
+        for key in (b"a/1", b"a/2", b"b", b"b"):
+            self.call("KV", "Put", key=key)
+        self.call("Keep", "Purge", key=b"b")
+        (kept,) = self.call("Keep", "ListRules").prefixes
+        self.assertEqual((pb.KeepRule(**rule), 1), (kept.rule, kept.oldest_revision))
+        page = self.call("History", "Range", key=b"a", range_end=b"b", revision=3, strata_max_bytes=1,
+                         strata_uncounted=True)
+        self.assertEqual(([b"a/1"], True), ([kv.key for kv in page.kvs], page.more))
+        (gap,) = self.call("History", "Gaps", key=b"a", range_end=b"z", after=3).gaps
+        self.assertEqual((b"b", gap.PURGED, 5), (gap.begin, gap.cause, gap.oldest_revision))
+        self.call("Keep", "RemoveRule", prefix=b"a/")
+        self.assertEqual([], list(self.call("Keep", "ListRules").prefixes))
+
+        self.member.must("--user=root:secret", "user", "add", "ann:secret")
+        self.token = self.member.ask("auth/authenticate", {"name": "ann", "password": "secret"})["token"]
+        for service, method, fields in (("Keep", "SetRule", rule), ("Keep", "RemoveRule", rule),
+                                        ("Keep", "Purge", {"key": b"b"}), ("History", "Gaps", {"key": b"b"}),
+                                        ("History", "Range", {"key": b"a/1", "revision": 3})):
+            self.assertRaisesRegex(grpc.RpcError, "permission denied", self.call, service, method, **fields)
+
     def test_deadlines(self):
         began = time.time_ns()
         self.call("KV", "Put", key=b"token", value=b"ann", strata_ttl=HOUR_NANOS)

@@ -1,0 +1,355 @@
+"""`stratactl keep` and `purge`, and the commands that read kept history."""
+import base64
+import json
+import os
+import pathlib
+import random
+import shlex
+import subprocess
+import sys
+import time
+import unittest
+from typing import Any
+
+HERE = pathlib.Path(os.path.abspath(__file__)).parent
+sys.path[:0] = [str(HERE), str(HERE.parent / "archive"), str(HERE.parent / "postgres")]
+
+from programs import STRATACTL, STRATAD, STRATAUTL, run, server
+from undo_support import NAMESPACE, Store, delete_namespace, listed, protobuf_object
+
+import cluster
+import harness
+import instance
+import postgres
+
+SECRET = "Secret-7f3a9c1e5b8d2046"
+STORY = [(6, "deleted", "conf/b"), (5, "changed", "conf/a"), (3, "added", "conf/b"), (2, "added", "conf/a")]
+DROPPED = "drops all earlier history, except what the rules"
+
+
+def has_secret(member: server.Server) -> bool:
+    """In any file of a stopped member. A short block is stored as it is."""
+    return any(path.is_file() and SECRET.encode() in path.read_bytes() for path in member.data_dir.rglob("*"))
+
+
+class Case(unittest.TestCase):
+    maxDiff = None
+    member: server.Server  # the one that commands go to
+
+    def serve(self, *flags: str, data_dir: pathlib.Path | None = None, binary: str = STRATAD) -> server.Server:
+        self.member = self.enterContext(server.Server(binary, data_dir, flags, level="3.5"))
+        return self.member
+
+    def ctl(self, line: str, status: int = 0, answer: str = "") -> str:
+        """Standard output, and then standard error."""
+        done = subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s",
+                               *shlex.split(line)], input=answer, capture_output=True, text=True, timeout=180,
+                              env=server.clean_environment(), check=False)
+        self.assertEqual(done.returncode, status, f"{line}: {done.stdout}{done.stderr}\n{self.member.log_tail()}")
+        return done.stdout + done.stderr
+
+    def utl(self, line: str, status: int = 0) -> str:
+        done = run(STRATAUTL, *shlex.split(line))
+        self.assertEqual(done.returncode, status, f"{line}: {done.stdout}{done.stderr}")
+        return done.stdout + done.stderr
+
+    def objects(self, line: str, status: int = 0) -> list[Any]:
+        return [json.loads(each) for each in self.ctl(line + " -w plain", status).splitlines() if each[0] in "[{"]
+
+    def log(self, arguments: str) -> list[tuple[int, str, str]]:
+        return [(each["revision"], each["change"], each["key"]) for each in self.objects("history " + arguments)]
+
+    def rules(self) -> dict[str, Any]:
+        return {rule["text"]: rule for rule in self.objects("keep list")[0]}
+
+    def compact(self) -> None:
+        self.ctl(f"compaction --physical {self.member.revision()}")
+
+    def write_story(self, compact: bool = True) -> None:
+        """Revisions 2 to 7. `then` is the time of revision 4."""
+        self.ctl("keep set conf/ --age 1y")
+        for key, value in (("conf/a", "old"), ("conf/b", "gone"), ("count", "1")):
+            self.member.put(key, value)
+        self.then = f"@{time.time():.6f}"
+        self.member.put("conf/a", "new")
+        self.ctl("del conf/b")
+        self.member.put("count", "2")
+        if compact:
+            self.compact()
+
+    def check_story(self) -> None:
+        self.assertEqual(self.log("conf/ --prefix --until 7"), STORY)
+        self.assertEqual(self.ctl(f"get conf/ --prefix --at {self.then}"), "conf/a\nold\nconf/b\ngone\n")
+
+    def leak(self) -> None:
+        self.member.put("conf/token", SECRET)
+        self.member.put("conf/token", "rotated")
+
+    def check_purged(self) -> None:
+        self.assertEqual([each["after"]["value"] for each in self.objects("history conf/token -p")], ["rotated"])
+        self.assertEqual(self.log("conf/ --prefix --until 7"), STORY)
+
+
+class Rules(Case):
+    def test_set_list_and_remove(self) -> None:
+        self.serve()
+        self.assertEqual(self.rules(), {})
+        self.write_story()
+        self.assertRegex(self.ctl("keep list"), r"\nconf/ +365d +\d+ B +1.1 GB +2 +20.* \(revision 1\) +ok\n$")
+        before = self.rules()
+        for line, loss in (("set conf/ --age 1d", "replaced or deleted more than 1d ago"),
+                           ("set conf/ --age 2y --max-bytes 1MB", "the oldest versions beyond 1.0 MB"),
+                           ("set conf/a --age 0", '"conf/a", this discards all kept versions'),
+                           ("remove conf/", "now has 2 versions")):
+            self.assertIn(loss, self.ctl("keep " + line, status=5, answer="n\n"))
+        self.assertIn("pass --yes", self.ctl("keep remove conf/", status=5))
+        self.assertEqual(self.rules(), before)
+        self.ctl("keep set conf/ --age forever")
+        self.assertIsNone(self.rules()["conf/"]["age_seconds"])
+        self.check_story()
+        self.ctl("keep set conf/a --age 0", answer="y\n")
+        self.assertEqual(self.log("conf/ --prefix"), [STORY[0], STORY[2]])
+        self.assertIn('will follow the rule for "conf/"', self.ctl("keep remove conf/a --yes"))
+        self.ctl("keep remove conf/ --yes")
+        self.assertEqual((self.rules(), self.log("conf/ --prefix")), ({}, []))
+
+    def test_bad_arguments(self) -> None:
+        self.serve()
+        for line, status, error in (("keep set a", 1, '"age" not set'), ("keep set a --age 6M", 1, "ambiguous"),
+                                    ("keep set a --age 30", 1, "expected an age"),
+                                    ("keep set '' --age 1d", 128, "--all selects"),
+                                    ("keep set a --kubernetes --age 1d", 128, "name one prefix"),
+                                    ("keep set a --etcd-prefix /k --age 1d", 128, "needs --kubernetes"),
+                                    ("keep remove a", 1, "there is no rule"),
+                                    ("purge '' --prefix --yes", 128, "not empty"), ("purge a b", 128, "one key")):
+            self.assertIn(error, self.ctl(line, status))
+
+    def test_the_preset_takes_another_prefix(self) -> None:
+        self.serve()
+        self.assertRegex(self.ctl("keep set --kubernetes --etcd-prefix k --age 1d"), '"/k/": keep 1d, .*\n$')
+        self.assertEqual({prefix: rule["age_seconds"] for prefix, rule in self.rules().items()},
+                         {"/k/": 86400, "/k/events/": 0, "/k/leases/": 0, "/k/masterleases/": 0,
+                          "/k/peerserverleases/": 0, "/k/secrets/": 0})
+        self.ctl("keep remove --kubernetes --etcd-prefix /k/ --yes")
+        self.assertEqual(self.rules(), {})
+
+    def test_a_budget_cuts_a_rule_short(self) -> None:
+        self.serve()
+        self.ctl("keep set --all --age 1y --max-bytes 100KB")
+        for seed in range(20):
+            self.member.put("large", random.Random(seed).randbytes(20_000))
+        self.compact()
+        cluster.wait("the trim", lambda: self.rules()[""]["bytes"] <= 100_000)
+        self.assertIn("cut short", self.ctl("keep list"))
+        self.assertEqual(harness.metrics(self.member)["strata_kept_rules_cut_short"], 1)
+        self.assertRegex(self.ctl("get large --at 2", 1), r"begins at revision \d+ \(20.*reaches no further")
+
+    def test_permissions(self) -> None:
+        self.serve()
+        self.write_story()
+        for line in ("user add root:pw", "user grant-role root root", "user add ann:pw", "role add a",
+                     "role grant-permission a readwrite conf/a", "user grant-role ann a", "auth enable"):
+            self.ctl(line)
+        for line in ("keep list", "keep set conf/a --age 2y", "keep remove conf/ -y", "purge conf/a -y",
+                     "get conf/b --at 4", "get conf/a conf/c --at 4", "history conf/b", "diff conf/b --from 4"):
+            self.assertIn("permission denied", self.ctl("--user ann:pw " + line, 1))
+        self.assertIn("pass --user", self.ctl("keep list", 1))
+        self.assertEqual(self.ctl("--user ann:pw get conf/a --at 4"), "conf/a\nold\n")
+        self.assertIn("Restored 1 key", self.ctl("--user ann:pw undo --exact conf/a --to-revision 4 -y"))
+        for line in ("put count 3", "put other 1", "compaction --physical 10", "purge conf/b -y"):
+            self.ctl("--user root:pw " + line)
+        self.assertRegex(self.ctl("--user ann:pw history conf/a"), "^8  20.* ann +changed  conf/a\n5 ")
+        self.assertRegex(self.ctl("--user root:pw history count"), "^9  20.* root +changed  count\nNote: ")
+
+
+class Reads(Case):
+    def test_a_partly_covered_range(self) -> None:
+        self.serve()
+        self.write_story()
+        self.check_story()
+        self.assertEqual(self.log(""), STORY)
+        self.assertEqual(self.log(f"--since {self.then}"), STORY[:2])
+        self.assertIn("-old\n+new\n", self.ctl("history conf/a -p"))
+        self.assertIn("The previous value is unknown", self.ctl("history count -p"))
+        self.assertEqual(self.ctl("get conf/a --at 4 --stream"), "conf/a\nold\n")
+        rest = 'the history of the keys from "conf0" begins at revision 7'
+        self.assertIn(rest, self.ctl("history"))
+        self.assertRegex(self.ctl("diff --from 4 --keys-only"), f"^changed  conf/a\ndeleted  conf/b\n.*\nNote: {rest}")
+        self.assertIn(rest, self.ctl("get conf/ --from-key --at 4", 1))
+        for line in ("get count --at 4", "get conf/a --rev 4", "diff count --from 4",
+                     "undo --exact count --to-revision 4 -y"):
+            self.assertIn("has been compacted", self.ctl(line, 1))
+
+        self.ctl("undo --exact conf/b --before-deletion -y")
+        (report,) = self.objects(f"undo --all --to-time {self.then} -y", 7)
+        self.assertEqual(listed(report), [("change", "conf/a"), ("unknown", r"\x00"), ("unknown", "conf0")])
+        self.assertEqual(Store(self.member).values(), {"conf/a": "old", "conf/b": "gone", "count": "2"})
+
+    def test_a_namespace_comes_back_without_its_secrets(self) -> None:
+        store = Store(self.serve())
+        self.ctl("keep set --kubernetes --age 30d")
+        pod, secret = "/registry/pods/shop/web", "/registry/secrets/shop/key"
+        store.put_all({NAMESPACE: protobuf_object("ns", ""), pod: protobuf_object("p"), secret: protobuf_object("s")})
+        delete_namespace(store, pod, secret)
+        store.put("later", "1")
+        self.compact()
+        (report,) = self.objects("undo --namespace shop --before-deletion -y", 7)
+        self.assertEqual(listed(report), [("create", NAMESPACE), ("create", pod)] + [
+            ("unknown", f"/registry/{kind}/shop/") for kind in ("events", "leases", "secrets")])
+
+    def test_an_archive_has_the_kept_history_of_its_first_base(self) -> None:
+        first = self.serve()
+        self.write_story()
+        first.stop()
+        archive = self.enterContext(harness.Destination())
+        harness.wait_archived(self.serve(*archive.flags(), data_dir=first.data_dir))
+        self.ctl("keep remove conf/ -y")
+        undo = f"undo --archive {archive.url} --dry-run "
+        for point in ("--to-revision 4", f"--to-time {self.then}"):
+            (report,) = self.objects(f"{undo} --prefix conf/ --exact count {point}")
+            self.assertEqual(listed(report), [("change", "conf/a"), ("create", "conf/b"), ("unknown", "count")])
+        self.assertIn("create  conf/b", self.ctl(undo + "--exact conf/b --before-deletion"))
+        self.assertIn("in the archive, the history of", self.ctl(undo + "--exact count --to-revision 4", 1))
+
+    def test_a_directory(self) -> None:
+        directory = self.serve().data_dir
+        self.write_story()
+        where = f" --data-dir {directory}"
+        stored = self.utl("db history conf/b" + where)
+        self.assertRegex(stored, r"\n3.0 +put .* gone\n6.0 +delete")
+        self.member.stop()
+        self.assertEqual(self.utl("db history conf/b" + where), stored)
+        self.assertRegex(self.utl("db history conf/a" + where), r"value\n2.0 .* old\n5.0 .* new\n$")
+        self.assertEqual(self.utl(f"db get conf/a --at {self.then}" + where), "conf/a\nold\n")
+        self.assertIn("-old\n+new\n", self.utl("db history -p" + where))
+        self.assertIn("-gone\n", self.utl("db diff --from 4" + where))
+        self.utl("db check" + where)
+        rows = [json.loads(line) for line in self.utl("db dump --bucket strataKept -w json" + where).splitlines()]
+        self.assertIn('"conf/" for 8760h', rows[0]["meaning"])
+        self.assertRegex(rows[-1]["meaning"], r'versions up to "conf/b": \d from revision')
+
+        # A page that etcd has written has no checksum, so only that of the row shows the damage.
+        self.assertEqual(run(server.ETCDUTL_3_5, "defrag", "--data-dir", directory).returncode, 0)
+        self.utl("db check" + where)
+        file, block = directory / "member/snap/db", base64.b64decode(rows[-1]["value"])
+        file.write_bytes(file.read_bytes().replace(block, block[:-1] + bytes([block[-1] ^ 1])))
+        for command in ("db check", "db history conf/b"):
+            self.assertIn("kept history has an invalid row", self.utl(command + where, 1))
+
+
+class Purge(Case):
+    def test_one_key_is_forgotten_and_an_undo_leaves_it(self) -> None:
+        self.serve()
+        self.write_story()
+        self.leak()
+        self.compact()
+        self.assertRegex(self.ctl("erase", 1), "Not reached: kept history .*purge")
+        self.ctl("purge conf/token", 5)
+        self.assertIn(SECRET, self.ctl("get conf/token --at 8"))
+        self.assertRegex(self.ctl("purge conf/token", answer="y\n"), "(?s)from all members.*replacing the log")
+        self.check_purged()
+        self.assertIn("its past was purged", self.ctl("get conf/token --at 8", 1))
+        self.assertRegex(self.ctl("diff conf/ --prefix --from 4 --keys-only"), "conf/b\nNote: .*conf/token.*purged\n$")
+        for keys in ("--prefix conf/", "--exact conf/token"):
+            self.assertRegex(self.ctl(f"undo {keys} --to-revision 4 -y", 7), "skip +conf/token .*purged")
+        self.assertEqual(self.ctl("get conf/ --prefix --print-value-only"), "old\ngone\nrotated\n")
+        self.member.stop()
+        self.assertFalse(has_secret(self.member))
+
+    def test_other_keys_keep_their_history_without_a_rule(self) -> None:
+        self.serve()
+        for line in ("put a 1", f"put user/{SECRET} v", "put a 2", "del user/ --prefix", "purge user/ --prefix -y"):
+            self.ctl(line)
+        self.assertEqual(self.log("--until 5"), [(4, "changed", "a"), (2, "added", "a")])
+        self.ctl("undo --all --to-revision 3 -y")
+        self.assertEqual(Store(self.member).values(), {"a": "1"})
+        self.member.stop()
+        self.assertFalse(has_secret(self.member))
+
+
+class Copies(Case):
+    def test_a_member_that_was_down_and_one_that_joins(self) -> None:
+        members = self.enterContext(cluster.Cluster([STRATAD] * 3, [cluster.STEADY], level="3.5"))
+        self.member, down = members.leader(), members.follower()
+        self.write_story()
+        self.leak()
+        self.compact()
+        members.check_equal()
+        down.stop()
+        self.assertIn(f"Not reached: {down.name}", self.ctl("purge conf/token -y --command-timeout=10s", 1))
+        self.assertTrue(has_secret(down))
+        down.start()
+        members.promote(members.add(STRATAD))  # by a snapshot, because the purge has dropped the log
+        members.check_equal()
+        for self.member in members.members:
+            self.check_purged()
+        self.ctl("purge conf/token -y")
+        for member in members.members:
+            member.kill()
+            self.assertFalse(has_secret(member), member.name)
+
+    def test_postgresql(self) -> None:
+        url = instance.url_of(self.enterContext(postgres.Postgres()))
+        first, second = (self.enterContext(instance.Instance(STRATAD, url, "kept", name)) for name in "ab")
+        self.member = first
+        self.write_story()
+        self.member = second
+        self.check_story()
+        self.leak()
+        self.assertIn("Not reached: ", self.ctl("purge conf/token -y", 1))
+        for self.member in (first, second, self.enterContext(instance.Instance(STRATAD, url, "kept", "c"))):
+            self.check_purged()
+
+    def test_restores_and_a_promotion(self) -> None:
+        archive = self.enterContext(harness.Destination())
+        primary = self.serve(*archive.flags())
+        harness.wait_archived(primary)
+        self.write_story(compact=False)
+        self.ctl("compaction --physical 5")  # the jump compacts the rest
+        self.ctl(f"snapshot save {primary.root}/s.db")
+        harness.wait_archived(primary)
+        primary.stop()
+        for number, (line, drops) in enumerate((
+                (f"snapshot restore {primary.root}/s.db", False),
+                (f"snapshot restore {primary.root}/s.db --bump-revision 1000 --mark-compacted", True),
+                (f"archive restore {archive.url}", True))):
+            with self.subTest(line):
+                self.assertEqual(DROPPED in self.utl(f"{line} --data-dir {primary.root}/{number}"), drops)
+                self.serve(data_dir=primary.root / str(number))
+                self.check_story()
+                self.assertEqual(self.log("conf/ --prefix --since 1h"), STORY)
+                self.ctl("get count --at 6", int(drops))
+        self.serve(f"--standby-of={archive.url}")
+        self.assertIn(DROPPED, self.ctl("standby promote"))
+        self.check_story()
+        self.assertIn("Restored 2 keys", self.ctl(f"undo --prefix conf/ --to-time {self.then} -y"))
+
+
+class WithEtcd(Case):
+    def test_refused_while_etcd_is_a_member(self) -> None:
+        ours, etcd = self.enterContext(cluster.Cluster([STRATAD, server.ETCD_3_5], level="3.5")).members
+        for self.member, error in ((etcd, "it is etcd"), (ours, "ignores rules and purges")):
+            for line in ("keep set conf/ --age 1y", "purge a -y"):
+                self.assertIn(error, self.ctl(line, 1))
+        self.assertEqual(self.rules(), {})
+
+    def test_a_compaction_by_etcd_is_a_gap(self) -> None:
+        directory = self.serve().data_dir
+        self.write_story()
+        self.member.stop()
+        self.serve(data_dir=directory, binary=server.ETCD_3_5)
+        for value in ("lost", "last"):
+            self.member.put("conf/a", value)
+        self.compact()
+        self.member.stop()
+        self.serve(data_dir=directory)
+        self.assertRegex(self.ctl("keep list"), r"revision 9\)? +gap\n")
+        self.assertEqual(harness.metrics(self.member)["strata_kept_rules_with_gap"], 1)
+        self.assertEqual(self.ctl("get conf/a --at 4"), "conf/a\nold\n")
+        self.assertEqual(self.log("conf/a"), [(9, "changed", "conf/a"), (2, "added", "conf/a")])
+        for line in ("get conf/a --at 8", "diff conf/a --from 4", "undo --prefix conf/ --to-revision 4 -y"):
+            self.assertIn("lost to a compaction by etcd", self.ctl(line, 1))
+
+
+if __name__ == "__main__":
+    unittest.main()
