@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/wire.h"
 #include "proto/rpc.pb.h"
+#include "rpc/api/keep_call.h"
 #include "server/tenants/limit.h"
 
 namespace strata::rpc {
@@ -178,6 +179,16 @@ void AuditRecord::DescribeHandCoded(std::string_view request) {
     if (change->remove_all) AddRaw("remove_all", "true");
     AddLimits("remove", change->remove);
     AddLimits("set", change->set);
+    return;
+  }
+  // A purge is not described, or the log would keep the name that it removes.
+  if (kind_->name == "Keep.SetRule" || kind_->name == "Keep.RemoveRule") {
+    const StatusOr<KeepRule> rule = DecodeKeepRule(request);
+    if (!rule.ok()) return;
+    AddRequestField("prefix", rule->prefix);
+    if (kind_->name == "Keep.RemoveRule") return;
+    AddRaw("age_nanos", std::to_string(rule->age.count()));
+    AddRaw("max_bytes", std::to_string(rule->max_bytes));
     return;
   }
   // A read has its range where a RangeRequest does.

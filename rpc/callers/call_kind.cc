@@ -22,8 +22,9 @@ bool HasOneOf(std::string_view text, Words words) {
 }
 
 bool NamesRead(std::string_view method) {
-  return IsOneOf(method, {"Range", "RangeStream", "Watch", "Check", "Leader",
-                          "Observe", "LeaseLeases", "LeaseKeepAlive"}) ||
+  return IsOneOf(method,
+                 {"Range", "RangeStream", "Watch", "Check", "Leader", "Observe",
+                  "LeaseLeases", "LeaseKeepAlive", "Gaps"}) ||
          (!method.starts_with("Set") &&
           HasOneOf(method,
                    {"Get", "List", "Status", "Usage", "Hash", "Diff",

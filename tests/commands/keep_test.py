@@ -7,6 +7,7 @@ import random
 import shlex
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from typing import Any
@@ -143,6 +144,15 @@ class Rules(Case):
         self.assertIn("cut short", self.ctl("keep list"))
         self.assertEqual(harness.metrics(self.member)["strata_kept_rules_cut_short"], 1)
         self.assertRegex(self.ctl("get large --at 2", 1), r"begins at revision \d+ \(20.*reaches no further")
+
+    def test_the_audit_log_has_rules_and_purges_but_no_reads(self) -> None:
+        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "audit.log"
+        self.serve(f"--audit-log={path}")
+        for line in ("keep set conf/ --age 1s", f"put {SECRET} v", f"history {SECRET}", f"purge {SECRET} -y"):
+            self.ctl(line)
+        self.member.stop()
+        self.assertRegex(path.read_text(), 'SetRule.*"prefix":"conf/","age_nanos":1000000000.*\n.*Keep.Purge')
+        self.assertNotIn(SECRET, path.read_text())
 
     def test_permissions(self) -> None:
         self.serve()
