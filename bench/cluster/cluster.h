@@ -30,6 +30,8 @@ struct ClusterSpec {
   uint32_t connections = 0;  // in all; 0: one per request in flight, at most 8
   std::string prefix = "/stratabench/";
   bool keep = false;  // Close leaves the keys
+  // If not 0, the workload kubernetes sets rules that keep history so long.
+  Duration history_age = {};
 };
 
 // One round's use of a cluster. It owns a new, random prefix below the spec's,
@@ -46,6 +48,7 @@ class Cluster {
   // REQUIRES: no write is in flight
   Status Close();
 
+  const ClusterSpec& spec() const { return spec_; }  // with the endpoints
   const std::string& prefix() const { return prefix_; }
   Monitor* monitor() const { return monitor_; }
   LocalServers* servers() const { return servers_.get(); }  // may be null

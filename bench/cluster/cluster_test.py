@@ -156,6 +156,11 @@ class Case(unittest.TestCase):
 
 
 class Measuring(Case):
+    def test_kubernetes_with_kept_history(self) -> None:
+        report = self.measure(*KUBERNETES, "--keep-history=30d", "--dir=data", f"--server=strata={STRATAD}")
+        self.assertEqual({one["target"]: "kept" in self.metrics(one) for one in report["measurements"]},
+                         {"strata": False, "strata-keep": True})
+
     def test_kubernetes_on_local_clusters(self):
         for client, members in (("strata", 3), ("grpc", 1)):
             report = self.measure(*KUBERNETES, "--relist", f"--members={members}", f"--client={client}", "--dir=data",

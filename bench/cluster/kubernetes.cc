@@ -7,6 +7,7 @@
 
 #include "bench/cluster/kubernetes_traffic.h"
 #include "bench/measure/format.h"
+#include "strata/client.h"
 
 namespace strata::bench {
 namespace {
@@ -70,6 +71,28 @@ void CheckLatencies(PaceResult* result) {
                                 .observed = FormatLatency(Seconds(lag) * 1e9),
                                 .passed = lag < kLagLimit,
                                 .badness = Seconds(lag)});
+}
+
+// As `stratactl keep set --kubernetes`; the run's prefix stands for /registry/.
+Status SetKeepRules(const Cluster& cluster) {
+  ASSIGN_OR_RETURN(const auto db,
+                   Client::Connect(cluster.spec().caller.cluster));
+  for (const char* const kind :
+       {"leases/", "masterleases/", "events/", "secrets/"}) {
+    RETURN_IF_ERROR(db->Keep({.prefix = cluster.prefix() + kind}));
+  }
+  return db->Keep(
+      {.prefix = cluster.prefix(), .age = cluster.spec().history_age});
+}
+
+Status AddKeptBytes(const Cluster& cluster, Measurement* measurement) {
+  ASSIGN_OR_RETURN(const auto db,
+                   Client::Connect(cluster.spec().caller.cluster));
+  ASSIGN_OR_RETURN(const auto rules, db->ListKeepRules());
+  uint64_t bytes = 0;
+  for (const KeptPrefix& rule : rules) bytes += rule.bytes;
+  measurement->metrics.push_back({"kept", "MiB", bytes / kMebibyte});
+  return Status::Ok();
 }
 
 // Creates the nodes and pods, and their history if that is wanted.
@@ -139,6 +162,8 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
           static_cast<uint64_t>(traffic.bytes_per_second() * Seconds(history))),
       traffic.initial_keys(), traffic.key_bytes()));
 
+  const bool keeps = cluster->spec().history_age != Duration::zero();
+  if (keeps) RETURN_IF_ERROR(SetKeepRules(*cluster));
   ASSIGN_OR_RETURN(const auto caller, cluster->NewCaller(kRequestsInFlight));
   RETURN_IF_ERROR(Populate(cluster, caller.get(), options, &traffic));
   traffic.StartLoad();
@@ -160,7 +185,9 @@ StatusOr<KubernetesResult> RunKubernetes(Cluster* cluster,
   PaceResult& paced = result.paced;
   ASSIGN_OR_RETURN(paced, Pacer::Run(cluster, caller.get(), &traffic, pace));
   CheckLatencies(&paced);
-  if (JudgesGrowth(options, drive) && paced.overload.ok() &&
+  if (keeps && paced.overload.ok())
+    RETURN_IF_ERROR(AddKeptBytes(*cluster, &paced.measurement));
+  if (!keeps && JudgesGrowth(options, drive) && paced.overload.ok() &&
       !paced.sizes.empty()) {
     CheckGrowth(traffic.bytes_per_second(), GrowthLimit(options, drive),
                 &paced);

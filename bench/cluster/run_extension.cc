@@ -94,6 +94,9 @@ class ClusterRun {
                "so that the run begins with a compaction of full size");
     flags->Add("relist", &kubernetes_.relist,
                "List all objects at half time, as a restarted API server does");
+    flags->Add("keep-history", &history_age_,
+               "Also run each --server with the rules of 'stratactl keep set "
+               "--kubernetes' and this age");
     flags->Add("find-max", &find_max_,
                "Search for the most nodes that pass, starting at --nodes");
     flags->Add("max-steps", &max_steps_, "The most runs of one --find-max");
@@ -133,8 +136,9 @@ class ClusterRun {
   }
 
   line::Outcome Kubernetes(const Context& context, RunOptions options) {
-    ASSIGN_OR_RETURN(const auto specs, Prepare(context, &options));
-    context.flags->Use({"nodes", "api-servers", "pods-per-node",
+    ASSIGN_OR_RETURN(auto specs, Prepare(context, &options));
+    RETURN_IF_ERROR(AddSpecsWithRules(&specs));
+    context.flags->Use({"keep-history", "nodes", "api-servers", "pods-per-node",
                         "compact-every", "relist", "find-max", "duration",
                         "warm-up", "concurrency", "seed", "preload-history"});
     if (kubernetes_.preload_history &&
@@ -268,6 +272,21 @@ class ClusterRun {
       spec.servers->cgroup = options.cgroup;
     }
     return specs;
+  }
+
+  Status AddSpecsWithRules(std::vector<ClusterSpec>* specs) const {
+    if (history_age_ == Duration::zero()) return Status::Ok();
+    for (ClusterSpec& spec : std::vector(*specs)) {
+      if (!spec.servers) {
+        return InvalidArgumentError(
+            "--keep-history changes a cluster's rules, so it needs --server, "
+            "and no --endpoints");
+      }
+      spec.name += "-keep";
+      spec.history_age = history_age_;
+      specs->push_back(std::move(spec));
+    }
+    return Status::Ok();
   }
 
   StatusOr<LargeStoreOptions> LargeOptions(const Context& context,
@@ -438,6 +457,7 @@ class ClusterRun {
   line::Flags* flags_ = nullptr;
   ClusterFlags clusters_;
   KubernetesOptions kubernetes_;
+  Duration history_age_ = {};
   bool find_max_ = false;
   uint32_t max_steps_ = 8;
   uint64_t large_bytes_ = 1'000'000'000;

@@ -82,6 +82,17 @@ class ProgramTest(unittest.TestCase):
             expected = {name for name in listed if re.search("strata|history", engine) or "history" not in name}
             self.assertEqual(set(metrics) - {f"{name}-cpu" for name in expected} | optional, expected, engine)
 
+    def test_kept_history_has_the_rows_of_the_manual(self) -> None:
+        table = MANUAL[MANUAL.index("| Row of `keep-*` |"):].split("\n\n")[0]
+        listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
+        found = set()
+        for workload in "keep-reads", "keep-pods", "keep-year":
+            rows = self.summary(f"run {workload} --keys 3 --operations 100 --rounds 1")
+            self.assertGreater(rows[workload, "rule"]["kept"], 0, workload)
+            self.assertEqual(rows[workload, "no-rule"]["kept"], 0, workload)
+            found |= rows[workload, "rule"].keys() & rows[workload, "no-rule"].keys()
+        self.assertEqual(found, listed)
+
     def test_every_engine_runs_on_a_users_records(self) -> None:
         (self.folder / "rows.jsonl").write_text("".join(
             json.dumps({"name": "x" * number, "id": number}) + "\n" for number in range(300)))

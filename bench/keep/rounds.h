@@ -1,0 +1,29 @@
+#ifndef STRATA_BENCH_KEEP_ROUNDS_H_
+#define STRATA_BENCH_KEEP_ROUNDS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "bench/measure/monitor.h"
+#include "bench/measure/result.h"
+
+namespace strata::bench {
+
+struct KeepRound {
+  std::string directory = {};  // of a new store
+  bool has_rule = false;
+  uint64_t keys = 1;
+  uint64_t writes = 1;
+  Monitor* monitor = nullptr;
+};
+
+// docs/stratabench.md defines the loads and rows. A wrong result is DataLoss.
+StatusOr<std::vector<Metric>> RunKeptReads(const KeepRound& round);
+StatusOr<std::vector<Metric>> RunKeptPods(const KeepRound& round);
+StatusOr<std::vector<Metric>> RunKeptYear(const KeepRound& round);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_KEEP_ROUNDS_H_
