@@ -1,8 +1,10 @@
-// The exported function for Db::EraseCompacted.
+// The exported functions for Db::EraseCompacted and Db::Purge.
 #include <array>
 #include <memory>
+#include <utility>
 #include <vector>
 
+#include "bindings/c/requests.h"
 #include "bindings/c/store.h"
 
 namespace strata::c {
@@ -10,8 +12,8 @@ namespace {
 
 // In the order of EraseStep and of Remnant::Kind.
 constexpr std::array kEraseSteps = {"compaction", "index", "database", "log"};
-constexpr std::array kRemnantKinds = {"member", "reader",  "files",
-                                      "log",    "archive", "replication"};
+constexpr std::array kRemnantKinds = {"member",  "reader",      "files", "log",
+                                      "archive", "replication", "kept"};
 
 struct EraseReport : Object {
   EraseResult erased;
@@ -19,10 +21,22 @@ struct EraseReport : Object {
   strata_erase_result result = {};
 };
 
-StatusOr<const strata_erase_result*> EraseAndReport(Db* db,
-                                                    const EraseWatch& watch) {
+EraseWatch ToEraseWatch(strata_erase_watch watch, void* context) {
+  return [watch, context](const EraseProgress& now) {
+    const strata_erase_progress progress = {
+        .member = now.member.c_str(),
+        .step = kEraseSteps.at(static_cast<size_t>(now.step)),
+        .written_bytes = now.written_bytes,
+        .blocked = now.blocked ? 1 : 0};
+    return watch == nullptr || watch(context, &progress) != 0;
+  };
+}
+
+using EraseResultOr = StatusOr<const strata_erase_result*>;
+
+EraseResultOr ReportErasure(StatusOr<EraseResult> erased) {
   const auto report = std::make_shared<EraseReport>();
-  ASSIGN_OR_RETURN(report->erased, db->EraseCompacted(watch));
+  ASSIGN_OR_RETURN(report->erased, std::move(erased));
   for (const Remnant& remnant : report->erased.remnants) {
     report->remnants.push_back(
         {.kind = kRemnantKinds.at(static_cast<size_t>(remnant.kind)),
@@ -44,14 +58,20 @@ extern "C" const strata_error* strata_erase_compacted(
     strata_db* db, strata_erase_watch watch, void* context,
     const strata_erase_result** result) {
   return With<Store>(db, result, [&](const StorePtr& store) {
-    return EraseAndReport(store->db(), [&](const EraseProgress& now) {
-      const strata_erase_progress progress = {
-          .member = now.member.c_str(),
-          .step = kEraseSteps.at(static_cast<size_t>(now.step)),
-          .written_bytes = now.written_bytes,
-          .blocked = now.blocked ? 1 : 0};
-      return watch == nullptr || watch(context, &progress) != 0;
-    });
+    return ReportErasure(
+        store->db()->EraseCompacted(ToEraseWatch(watch, context)));
+  });
+}
+
+extern "C" const strata_error* strata_purge(
+    strata_db* db, strata_bytes key, unsigned flags, strata_erase_watch watch,
+    void* context, const strata_erase_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) -> EraseResultOr {
+    RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX));
+    PurgeRequest request = {.prefix = flags == STRATA_PREFIX};
+    ASSIGN_OR_RETURN(request.key, ToView(key, "key"));
+    return ReportErasure(
+        store->db()->Purge(request, ToEraseWatch(watch, context)));
   });
 }
 

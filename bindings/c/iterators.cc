@@ -75,21 +75,6 @@ using KeyCursorPtr = std::shared_ptr<KeyCursor>;
 using ChangeCursorPtr = std::shared_ptr<ChangeCursor>;
 using DiffCursorPtr = std::shared_ptr<DiffCursor>;
 
-// `flag` is the only one that the caller accepts.
-StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
-                                            unsigned flag) {
-  IteratorOptions options;
-  if (scan == nullptr) return options;
-  RETURN_IF_ERROR(CheckReserved(scan->reserved));
-  RETURN_IF_ERROR(CheckFlags(scan->flags, flag));
-  ASSIGN_OR_RETURN(options.prefix, ToView(scan->prefix, "prefix"));
-  ASSIGN_OR_RETURN(options.begin, ToView(scan->begin, "begin"));
-  ASSIGN_OR_RETURN(options.end, ToView(scan->end, "end"));
-  options.revision = Revision(scan->revision);
-  options.keys_only = (scan->flags & STRATA_KEYS_ONLY) != 0;
-  return options;
-}
-
 // `source` is a Db or a ReadView.
 template <typename Source>
 StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,

@@ -90,6 +90,20 @@ Status CheckReserved(std::span<const int64_t> reserved) {
       "a reserved field is not 0; zero-initialize the struct");
 }
 
+StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
+                                            unsigned flag) {
+  IteratorOptions options;
+  if (scan == nullptr) return options;
+  RETURN_IF_ERROR(CheckReserved(scan->reserved));
+  RETURN_IF_ERROR(CheckFlags(scan->flags, flag));
+  ASSIGN_OR_RETURN(options.prefix, ToView(scan->prefix, "prefix"));
+  ASSIGN_OR_RETURN(options.begin, ToView(scan->begin, "begin"));
+  ASSIGN_OR_RETURN(options.end, ToView(scan->end, "end"));
+  options.revision = Revision(scan->revision);
+  options.keys_only = (scan->flags & STRATA_KEYS_ONLY) != 0;
+  return options;
+}
+
 StatusOr<KeyRange> RequestBuilder::ToKeys(strata_bytes key, strata_bytes end,
                                           unsigned flags) {
   KeyRange range;

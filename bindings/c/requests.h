@@ -11,6 +11,7 @@
 
 #include "base/status.h"
 #include "strata/c.h"
+#include "strata/iterator.h"
 #include "strata/requests.h"
 
 // Validates the arguments of C calls and converts them to C++ requests.
@@ -22,6 +23,9 @@ StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name);
 Duration ToTimeout(int64_t milliseconds);
 Status CheckFlags(unsigned flags, unsigned allowed);
 Status CheckReserved(std::span<const int64_t> reserved);
+// `flag` is the only one that the caller accepts.
+StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
+                                            unsigned flag);
 
 // The requests borrow from the arguments and from this object. Use one for each
 // call.

@@ -1,6 +1,7 @@
-// Times, diffs and TTLs.
+// Times, diffs, TTLs and kept history.
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "tests/bindings/c_check.h"
 
@@ -117,6 +118,40 @@ static void ttls(strata_db* db) {
   INVALID(strata_put_ttl(db, B("a"), B("1"), INT64_MAX));
 }
 
+static void kept_history(strata_db* db) {
+  const strata_result* result;
+  const strata_keep_rule_list* rules;
+  const strata_gap_list* gaps;
+  const strata_erase_result* erased;
+  const strata_scan scan = {.begin = B("a"), .revision = 2};
+  INVALID(strata_keep(db, B("a"), INT64_MIN, 0));
+  OK(strata_keep(db, B("a"), INT64_MAX, 1 << 20));
+  OK(strata_put(db, B("ab"), B("1")));
+  OK(strata_put(db, B("ab"), B("2")));
+  OK(strata_compact(db, 3));
+  OK(strata_get(db, B("ab"), 2, &result));
+  RECORDS("ab=1 ", result);
+  FAILS(STRATA_COMPACTED, strata_get(db, B("b"), 2, &result));
+
+  INVALID(strata_purge(db, B("a"), STRATA_SYNC, NULL, NULL, &erased));
+  OK(strata_purge(db, B("a"), STRATA_PREFIX, NULL, NULL, &erased));
+  EXPECT(erased->count == 0);
+  strata_free(erased);
+  OK(strata_gaps(db, &scan, &gaps));
+  OK(strata_keep_rules(db, &rules));
+  OK(strata_remove_keep_rule(db, B("a")));
+  FAILS(STRATA_NOT_FOUND, strata_remove_keep_rule(db, B("a")));
+  OK(strata_close(db));
+  EXPECT(gaps->count == 2 && !gaps->more && gaps->gaps[1].end.size == 0);
+  EXPECT(strcmp(gaps->gaps[0].cause, "purged") == 0);
+  EXPECT(strstr(gaps->gaps[0].description, "the key \"ab\"") != NULL);
+  EXPECT(rules->count == 1 && rules->rules[0].prefix.data[0] == 'a');
+  EXPECT(rules->rules[0].age_ms == INT64_MAX);
+  EXPECT(rules->rules[0].max_bytes == 1 << 20);
+  strata_free(gaps);
+  strata_free(rules);
+}
+
 // Programs that were compiled for release 1.0 pass and index these.
 static void layouts(strata_db* db) {
   (void)db;
@@ -129,5 +164,6 @@ void run_history_tests(void) {
   RUN(read_by_time);
   RUN(diffs);
   RUN(ttls);
+  RUN(kept_history);
   RUN(layouts);
 }

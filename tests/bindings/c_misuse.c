@@ -87,6 +87,11 @@ static void store_calls_fail(int code, strata_db* db) {
   FAILS(code, strata_shrink(db));
   const strata_erase_result* erased = NULL;
   FAILS(code, strata_erase_compacted(db, NULL, NULL, &erased));
+  FAILS(code, strata_purge(db, B("k"), 0, NULL, NULL, &erased));
+  FAILS(code, strata_keep(db, B("k"), 1, 0));
+  FAILS(code, strata_remove_keep_rule(db, B("k")));
+  FAILS(code, strata_keep_rules(db, NULL));
+  FAILS(code, strata_gaps(db, NULL, NULL));
   FAILS(code, strata_refresh(db));
 }
 

@@ -14,6 +14,7 @@ from ._batch import Batch
 from ._db import Db
 from ._erase import EraseProgress, EraseResult, Remnant
 from ._iterators import Changes, Diff, Iterator, Watch
+from ._keep import HistoryGap, KeepRule
 from ._lease import Lease
 from ._lock import Election, Leader, Lock
 from ._mapping import Codec, FrozenMapping, Mapping
@@ -35,7 +36,7 @@ __commit__: str = _native.ffi.string(_native.lib.strata_source_commit()).decode(
 __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
-    "Diff", "KeyDiff", "RecordWithDeadline",
+    "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap",
     "Transaction", "Mapping", "FrozenMapping", "Codec", "Lock", "Election", "Leader",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",

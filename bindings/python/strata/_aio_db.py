@@ -233,6 +233,11 @@ class Db(_Reader):
     snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
     erase_compacted = _coroutine(_db.Db.erase_compacted, _MAINTAIN)
+    keep = _coroutine(_db.Db.keep, _WRITE)
+    remove_keep_rule = _coroutine(_db.Db.remove_keep_rule, _WRITE)
+    keep_rules = _coroutine(_db.Db.keep_rules, _READ)
+    gaps = _coroutine(_db.Db.gaps, _READ)
+    purge = _coroutine(_db.Db.purge, _MAINTAIN)
 
     def view(self, revision: int | Moment = 0, *, at: Moment | None = None) -> Opening[View]:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""

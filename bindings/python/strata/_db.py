@@ -14,6 +14,7 @@ from ._batch import Batch
 from ._blocking import Runner, T, interruptibly
 from ._erase import EraseProgress, EraseResult, erase
 from ._iterators import Changes, Diff, Watch
+from ._keep import HistoryGap, KeepRule, list_gaps, list_rules, rule_limits
 from ._keys import Scan, select
 from ._lease import Lease
 from ._mapping import Codec, Mapping
@@ -79,6 +80,13 @@ class Db(_core.Db, Reader):
     def _get_at(self, key: bytes, revision: int | Moment, at: Moment | None = None) -> Record | None:
         with self.view(revision, at=at) as view:
             return view.get(key)
+
+    def _read_range(self, operation: Operation, revision: int) -> Response:
+        # etcd's Range takes one request, but only a view reads kept history.
+        with contextlib.suppress(errors.CompactedError):
+            return self._execute(operation)
+        with self.view(revision) as view:
+            return view._execute(operation)
 
     def get_with_deadline(self, key: Bytes, *, revision: int = 0) -> RecordWithDeadline | None:
         """Like get(), and also returns when the record expires."""
@@ -294,6 +302,47 @@ class Db(_core.Db, Reader):
         found = self._run(lambda: owned("strata_lease_list", lib.strata_leases, self._handle))
         return [self.get_lease(found.ids[i]) for i in range(found.count)]
 
+    # Kept history
+
+    def keep(self, prefix: Bytes, *, age: Duration, max_bytes: Size = 0) -> None:
+        """Keeps each version of a prefix's keys for `age` after it was replaced or deleted, despite compactions.
+
+        The rule is stored with the data, and the longest prefix wins. An age of 0 keeps nothing, and timedelta.max has
+        no limit. Beyond `max_bytes` (0: 1 GiB) the oldest versions go. Shortening a rule discards immediately.
+        """
+        arguments = c_bytes(prefix, "prefix"), *rule_limits(age, max_bytes)
+        self._run(lambda: check(lib.strata_keep(self._handle, *arguments)))
+
+    def remove_keep_rule(self, prefix: Bytes) -> None:
+        """Discards what only this rule has kept. Raises NotFoundError if the prefix has no rule."""
+        name = c_bytes(prefix, "prefix")
+        self._run(lambda: check(lib.strata_remove_keep_rule(self._handle, name)))
+
+    def keep_rules(self) -> list[KeepRule]:
+        """Returns the rules, in the order of their prefixes."""
+        return self._run(lambda: list_rules(self._handle))
+
+    def gaps(self, revision: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
+             end: Bytes | None = None) -> list[HistoryGap]:
+        """Returns the parts of a range that cannot be read at a revision or time; by default, at the first revision."""
+        try:
+            at = self._to_revision(revision, "revision")
+        except errors.CompactedError:  # the time is before all history
+            at = 0
+        return self._run(lambda: list_gaps(self._handle, at, prefix, begin, end))
+
+    def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None,
+              progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:
+        """Forgets the past versions of a key or a prefix, and then works like erase_compacted().
+
+        Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
+        """
+        if key is not None and prefix is None:
+            return erase(progress, lib.strata_purge, self._handle, c_bytes(key, "key"), 0)
+        if prefix is not None and key is None:
+            return erase(progress, lib.strata_purge, self._handle, c_bytes(prefix, "prefix"), lib.STRATA_PREFIX)
+        raise TypeError("pass either a key or prefix=; prefix=b'' selects all keys")
+
     # Maintenance
 
     def revision(self) -> int:
@@ -305,7 +354,7 @@ class Db(_core.Db, Reader):
         return Stats(*(getattr(found, field.name) for field in dataclasses.fields(Stats)))
 
     def compact(self, revision: int | Moment) -> None:
-        """Discards the history before a revision, or before a time that is not in the future."""
+        """Discards the history before a revision, or before a time that is not in the future, unless it is kept."""
         try:
             at = self._to_revision(revision, "revision")
             self._run(lambda: check(lib.strata_compact(self._handle, at)))
@@ -341,7 +390,7 @@ class Db(_core.Db, Reader):
 
         `progress` is called often, perhaps on another thread. If it raises an exception, so does this call.
         """
-        return erase(self._handle, progress)
+        return erase(progress, lib.strata_erase_compacted, self._handle)
 
     def refresh(self) -> None:
         """Moves a store that was opened with read_only=True to the writer's latest revision."""

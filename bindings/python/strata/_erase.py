@@ -1,11 +1,11 @@
-"""Db.erase_compacted: its progress and its result."""
+"""Db.erase_compacted and Db.purge: their progress and their result."""
 import dataclasses
 import datetime
 from collections.abc import Callable
 from typing import Any
 
 from ._blocking import interruptibly
-from ._native import ffi, lib, owned
+from ._native import ffi, owned
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -20,7 +20,7 @@ class EraseProgress:
 class Remnant:
     """A place that may still hold compacted keys or values."""
 
-    kind: str  # "member", "reader", "files", "log", "archive" or "replication"
+    kind: str  # "member", "reader", "files", "log", "archive", "replication" or "kept"
     member: str  # the name of the member, if it concerns one
     description: str  # where the data is, and what removes it
     until: datetime.datetime | None  # about when the data expires; None: not by itself
@@ -43,7 +43,8 @@ def _remnant(c: Any) -> Remnant:
     return Remnant(_text(c.kind), _text(c.member), _text(c.description), until)
 
 
-def erase(handle: Any, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
+def erase(progress: Callable[[EraseProgress], object] | None, function: Any, *arguments: Any) -> EraseResult:
+    """Calls a C function that takes a strata_erase_watch after `arguments`."""
     # Once it has an exception, of `progress` or of a signal handler, the call is canceled.
     raised: list[BaseException] = []
 
@@ -57,7 +58,7 @@ def erase(handle: Any, progress: Callable[[EraseProgress], object] | None) -> Er
 
     callback = ffi.callback("strata_erase_watch", watch)
     try:
-        c = interruptibly(lambda: owned("strata_erase_result", lib.strata_erase_compacted, handle, callback, ffi.NULL))
+        c = interruptibly(lambda: owned("strata_erase_result", function, *arguments, callback, ffi.NULL))
     except BaseException as error:
         raised.append(error)
     if raised:

@@ -38,9 +38,12 @@ class Reader(Resource, abc.ABC):
               revision: int = 0, limit: int = 0, reverse: bool = False, sort_by: SortField = "key",
               keys_only: bool = False, count_only: bool = False) -> RangeResult:
         """Reads a range into memory. For a large range, use iterator()."""
-        return cast(RangeResult, self._execute(Range(
+        return cast(RangeResult, self._read_range(Range(
             prefix=prefix, begin=begin, end=end, revision=revision, limit=limit, reverse=reverse, sort_by=sort_by,
-            keys_only=keys_only, count_only=count_only)))
+            keys_only=keys_only, count_only=count_only), revision))
+
+    def _read_range(self, operation: Operation, revision: int) -> Response:
+        return self._execute(operation)
 
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)

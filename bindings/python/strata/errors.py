@@ -120,7 +120,7 @@ class ForkedError(Error):
 
 
 class CompactedError(OutOfRangeError):
-    """The revision has been compacted."""
+    """The revision has been compacted, and no rule keeps it for these keys. See Db.keep and Db.gaps."""
 
     code = 102
 

@@ -1,0 +1,231 @@
+"""Kept history and purges in Python and asyncio, on each kind of store."""
+import asyncio
+import datetime
+import math
+import subprocess
+import sys
+from collections.abc import Callable
+
+import stores  # sets sys.path
+
+import server
+import strata
+from strata import aio
+
+YEAR = datetime.timedelta(days=365)
+SECRET = b"Zq8vXk2LwPn5RtYb"
+
+
+def now() -> datetime.datetime:
+    return datetime.datetime.now(datetime.timezone.utc)
+
+
+def past_reads(db: strata.Db, prefix: bytes, revision: int,
+               moment: datetime.datetime) -> dict[str, Callable[[], bool]]:
+    """Each checks that the prefix then had only the key "a", with the value 1 and a deadline."""
+    key, mapping = prefix + b"a", db.mapping(prefix.decode())
+    return {
+        "get": lambda: db.get(key, revision=revision).value == b"1",
+        "get by time": lambda: db.get(key, at=moment).value == b"1",
+        "get of a later key": lambda: db.get(prefix + b"b", revision=revision) is None,
+        "deadline": lambda: db.get_with_deadline(key, revision=revision).deadline > now(),
+        "range": lambda: [each.value for each in db.range(prefix=prefix, revision=revision, sort_by="value")] == [b"1"],
+        "count": lambda: db.range(prefix=prefix, revision=revision, count_only=True).count == 1,
+        "iterator": lambda: [each.value for each in db.iterator(prefix=prefix, revision=revision)] == [b"1"],
+        "reverse": lambda: [each.key for each in db.iterator(prefix=prefix, revision=revision, reverse=True)] == [key],
+        "view": lambda: db.view(revision).get(key).value == b"1",
+        "view by time": lambda: key in db.view(at=moment),
+        "items": lambda: list(mapping.view(at=moment).items()) == [("a", 1)],
+        "len": lambda: len(mapping.view(at=moment)) == 1 and bool(mapping.view(revision)),
+        "prefixed": lambda: [each.key for each in db.prefixed(prefix).range(revision=revision)] == [b"a"],
+        "history": lambda: [each.value for each in db.history(key, revision=moment)] == [b"1"],
+        "changes": lambda: next(db.changes(prefix=prefix, after=moment, previous=True)).previous.value == b"1",
+        "diff": lambda: [old and old.value for _, old, _ in db.diff(moment, prefix=prefix)] == [b"1", None],
+    }
+
+
+class KeepTests:
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.db = self.enterContext(self.new_db())
+
+    def reader(self) -> strata.Db:
+        return self.db
+
+    def write_past(self) -> tuple[int, datetime.datetime]:
+        self.db.keep(b"conf/", age=YEAR)
+        self.db.put(b"tmp/a", b"1", ttl="1h")
+        past = self.db.put(b"conf/a", b"1", ttl="1h").revision, now()
+        for key in b"conf/a", b"conf/b", b"tmp/a", b"tmp/b":
+            self.db.put(key, b"2")
+        self.db.compact(self.db.revision())
+        return past
+
+    def test_every_read_reaches_kept_history_or_says_why_not(self) -> None:
+        past = self.write_past()
+        for erased in False, True:
+            if erased:
+                self.assertIn("kept", [remnant.kind for remnant in self.db.erase_compacted().remnants])
+            with self.reader().prefixed(b"") as db:
+                for name, read in past_reads(db, b"conf/", *past).items():
+                    with self.subTest(name, erased=erased):
+                        self.assertTrue(read())
+                for name, read in past_reads(db, b"tmp/", *past).items():
+                    with self.subTest(name, erased=erased):
+                        self.assertRaisesRegex(strata.CompactedError, r"tmp/.* begins at revision 7 \(.*no rule", read)
+                self.assertRaises(strata.CompactedError, db.execute, strata.Range(b"conf/a", revision=past[0]))
+        rule, = self.reader().keep_rules()
+        self.assertTrue(rule.bytes > 0 and rule.versions > 0 and rule.oldest_time <= past[1], rule)
+
+    def test_gaps(self) -> None:
+        revision, moment = self.write_past()
+        db = self.reader()
+        for point in 0, revision, moment, 2 * YEAR:
+            gap, = db.gaps(point, prefix=b"tmp/")
+            self.assertEqual((b"tmp/", b"tmp0", "no_rule", 7), (gap.begin, gap.end, gap.cause, gap.oldest_revision))
+            self.assertTrue(moment < gap.oldest_time < now())
+            self.assertIn('the prefix "tmp/"', gap.description)
+        self.assertEqual([b"conf/", None], [gap.end for gap in db.gaps(revision)])
+        self.assertEqual([], db.gaps(moment, prefix=b"conf/") + db.gaps(7) + db.gaps(end=b""))
+
+    def test_rules(self) -> None:
+        revision, _ = self.write_past()
+        self.db.keep(b"\xff", age="36h", max_bytes="5GiB")
+        self.db.keep(b"conf/b", age=0)
+        self.assertEqual([(b"conf/", YEAR, 0), (b"conf/b", datetime.timedelta(), 0),
+                          (b"\xff", datetime.timedelta(hours=36), 5 << 30)],
+                         [(rule.prefix, rule.age, rule.max_bytes) for rule in self.reader().keep_rules()])
+        self.assertEqual([b"conf/b"], [gap.begin for gap in self.reader().gaps(revision, prefix=b"conf/")])
+        self.db.remove_keep_rule(b"conf/")
+        self.assertRaises(strata.CompactedError, self.reader().get, b"conf/a", revision=revision)
+        self.assertRaises(strata.NotFoundError, self.db.remove_keep_rule, b"conf/")
+        for forever in math.inf, datetime.timedelta.max:
+            self.db.keep(b"", age=forever)
+            self.assertEqual(datetime.timedelta.max, self.reader().keep_rules()[0].age)
+
+    def test_purge(self) -> None:
+        keys = b"key", b"key2", b"users/1"
+        old = self.db.load({key: b"old" for key in keys})
+        self.db.load({key: b"new" for key in keys})
+        self.db.delete(b"users/1")
+        steps = []
+        self.assertEqual([], self.db.purge(b"key", progress=steps.append).remnants)
+        self.assertIsInstance(steps[0], strata.EraseProgress)
+        self.db.purge(prefix=b"users/")
+        db = self.reader()
+        self.assertEqual([[b"new"], [b"new", b"old"], []], [[each.value for each in db.history(key)] for key in keys])
+        self.assertRaisesRegex(strata.CompactedError, "purged", db.get, b"key", revision=old)
+        self.assertEqual([(b"key", "purged")], [(gap.begin, gap.cause) for gap in db.gaps(old)])
+
+
+class EmbeddedTest(KeepTests, stores.Case):
+
+    def new_db(self) -> strata.Db:
+        return strata.open(self.folder / "db")
+
+    def test_wrong_arguments_change_nothing(self) -> None:
+        for arguments in {"age": -1e-12}, {"age": math.nan}, {"age": "soon"}, {"age": 1, "max_bytes": -1}:
+            self.assertRaises(strata.InvalidArgumentError, self.db.keep, b"k", **arguments)
+        self.assertRaises(TypeError, self.db.keep, b"k", age=None)
+        self.assertRaises(TypeError, self.db.purge)
+        self.assertRaises(TypeError, self.db.purge, b"k", prefix=b"")
+        self.assertRaises(strata.InvalidArgumentError, self.db.purge, b"")
+        self.assertEqual([], self.db.keep_rules())
+
+    def test_an_interrupted_purge_can_be_repeated(self) -> None:
+        def is_stored() -> bool:
+            return any(SECRET in path.read_bytes() for path in self.folder.rglob("*") if path.is_file())
+
+        self.db.put(SECRET, SECRET)
+        self.db.delete(SECRET)
+        self.assertTrue(is_stored())
+        self.assertRaises(ZeroDivisionError, self.db.purge, SECRET, progress=lambda _: 1 / 0)
+        self.db.purge(SECRET)
+        self.db.close()
+        self.assertFalse(is_stored())
+
+    def test_more_gaps_than_one_call_returns(self) -> None:
+        pairs = {b"%04d" % number: b"" for number in range(4100)}
+        old = self.db.load(pairs)
+        self.db.load(pairs)
+        self.db.purge(prefix=b"")
+        self.assertEqual(list(pairs), [gap.begin for gap in self.db.gaps(old)])
+
+    def test_asyncio(self) -> None:
+        async def run() -> None:
+            async with aio.open(self.folder / "aio") as db:
+                await db.keep(b"k", age=YEAR)
+                old = (await db.put(b"k", b"1")).revision
+                await db.compact((await db.put(b"k", b"2")).revision)
+                self.assertEqual([b"1"], [each.value for each in await db.range(prefix=b"k", revision=old)])
+                self.assertEqual([b"1"], [each.value async for each in db.iterator(prefix=b"k", revision=old)])
+                self.assertEqual([], (await db.purge(b"k")).remnants)
+                self.assertEqual(["purged"], [gap.cause for gap in await db.gaps(old, prefix=b"k")])
+                await db.remove_keep_rule(b"k")
+                self.assertEqual([], await db.keep_rules())
+
+        asyncio.run(run())
+
+
+class SharedTest(KeepTests, stores.Case):
+
+    def new_db(self) -> strata.Db:
+        program = "import strata, sys\nwith strata.open(sys.argv[1], shared=True): print(flush=True); sys.stdin.read()"
+        writer = self.enterContext(subprocess.Popen([sys.executable, "-Bc", program, self.folder / "db"],
+                                                    cwd=stores.PACKAGE_PATH, stdin=subprocess.PIPE,
+                                                    stdout=subprocess.PIPE))
+        self.assertEqual(b"\n", writer.stdout.readline())
+        return strata.open(self.folder / "db", shared=True, shared_timeout=stores.PATIENCE)
+
+
+class ReadOnlyTest(KeepTests, stores.Case):
+
+    def new_db(self) -> strata.Db:
+        return strata.open(self.folder / "db")
+
+    def reader(self) -> strata.Db:
+        return strata.open(self.folder / "db", read_only=True)
+
+    def test_it_changes_nothing(self) -> None:
+        with self.reader() as db:
+            self.assertRaises(strata.FailedPreconditionError, db.keep, b"k", age=YEAR)
+            self.assertRaises(strata.FailedPreconditionError, db.remove_keep_rule, b"k")
+            self.assertRaises(strata.FailedPreconditionError, db.purge, b"k")
+
+
+class PrefixedTest(KeepTests, stores.Case):
+
+    def new_db(self) -> strata.Db:
+        self.whole = self.enterContext(strata.open(self.folder / "db"))
+        self.whole.keep(b"other/", age=YEAR)
+        return self.whole.prefixed(b"app/")
+
+    def test_it_is_confined(self) -> None:
+        for value in b"1", b"2":
+            self.whole.load({b"app/k": value, b"k": value})
+        self.db.keep(b"", age=YEAR)
+        self.db.purge(prefix=b"")
+        self.assertEqual([b"app/", b"other/"], [rule.prefix for rule in self.whole.keep_rules()])
+        self.assertEqual([1, 2], [len(self.whole.history(key)) for key in (b"app/k", b"k")])
+
+
+class ClientTest(KeepTests, stores.Case):
+
+    def new_db(self, program: str = stores.STRATAD) -> strata.Db:
+        endpoint = self.enterContext(server.Server(program, level="3.5")).endpoint
+        return strata.connect(endpoint, call_timeout=stores.PATIENCE)
+
+    def test_etcd_keeps_nothing(self) -> None:
+        db = self.enterContext(self.new_db(server.ETCD_3_5))
+        for call in lambda: db.keep(b"k", age=YEAR), lambda: db.purge(b"k"), db.keep_rules:
+            with self.assertRaises(strata.Error) as raised:
+                call()
+            self.assertEqual("keep_unsupported", raised.exception.reason)
+        db.compact(db.put(b"k", b"").revision)
+        self.assertRaises(strata.CompactedError, db.range, revision=1)
+        self.assertEqual([("no_rule", 2)], [(gap.cause, gap.oldest_revision) for gap in db.gaps()])
+
+
+if __name__ == "__main__":
+    stores.main()
