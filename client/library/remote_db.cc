@@ -248,11 +248,12 @@ class RemoteDb : public Base {
   StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
       std::string_view key, Revision revision) override {
     const RangeRequest request = {.range = {.key = key}, .revision = revision};
-    ASSIGN_OR_RETURN(std::string answer,
-                     Wait(rpc::kGetWithDeadlineMethod,
-                          client::Encode(request, options_.serializable),
-                          /*is_read=*/true));
-    return client::DecodeWithDeadline(std::move(answer));
+    StatusOr<std::string> answer =
+        Wait(rpc::kGetWithDeadlineMethod,
+             client::Encode(request, options_.serializable), /*is_read=*/true);
+    if (answer.ok()) return client::DecodeWithDeadline(*std::move(answer));
+    return client::WithGapHint(answer.status(), Reads(), request.range,
+                               revision, options_.serializable);
   }
   using Base::DeleteRange;
   StatusOr<DeleteRangeResult> DeleteRange(
