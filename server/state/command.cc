@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <iterator>
-#include <new>
+#include <memory>
 #include <optional>
 #include <string_view>
 #include <tuple>
@@ -138,18 +138,17 @@ bool ParseNamed(const std::string& bytes, InternalRaftRequest* request) {
   return readable && *readable != bytes && request->ParseFromString(*readable);
 }
 
-bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) try {
-  if (!request->ParseFromString(bytes) && !ParseDeep(bytes, request) &&
-      !ParseNamed(bytes, request)) {
-    return false;
-  }
+bool ParseRequest(const std::string& bytes, InternalRaftRequest* request) {
+  // protobuf marks a oneof as set before it allocates the value. If that
+  // throws, an operation has a wild pointer, so the transaction is leaked.
+  const auto leak = [](auto* broken) { std::ignore = broken->release_txn(); };
+  std::unique_ptr<InternalRaftRequest, decltype(leak)> parsing(request, leak);
+  const bool parsed = request->ParseFromString(bytes) ||
+                      ParseDeep(bytes, request) || ParseNamed(bytes, request);
+  std::ignore = parsing.release();
+  if (!parsed) return false;
   if (!HasOneKind(bytes)) KeepOneKind(request);
   return true;
-} catch (const std::bad_alloc&) {
-  // protobuf marks a oneof as set before it allocates the value, so an
-  // operation may have a wild pointer. The transaction has to be leaked.
-  std::ignore = request->release_txn();
-  throw;
 }
 
 bool IsKnown(const InternalRaftRequest& request) {
