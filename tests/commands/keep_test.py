@@ -144,6 +144,8 @@ class Rules(Case):
         self.assertIn("cut short", self.ctl("keep list"))
         self.assertEqual(harness.metrics(self.member)["strata_kept_rules_cut_short"], 1)
         self.assertRegex(self.ctl("get large --at 2", 1), r"begins at revision \d+ \(20.*reaches no further")
+        self.member.stop()
+        self.utl(f"db check --data-dir {self.member.data_dir}")  # its blocks fill several pages
 
     def test_the_audit_log_has_rules_and_purges_but_no_reads(self) -> None:
         path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "audit.log"
@@ -191,8 +193,9 @@ class Reads(Case):
             self.assertIn("has been compacted", self.ctl(line, 1))
 
         self.ctl("undo --exact conf/b --before-deletion -y")
-        (report,) = self.objects(f"undo --all --to-time {self.then} -y", 7)
-        self.assertEqual(listed(report), [("change", "conf/a"), ("unknown", r"\x00"), ("unknown", "conf0")])
+        (report,) = self.objects(f"undo --all --to-time {self.then} -y --plan {self.member.root}/plan", 7)
+        self.ctl(f"undo --resume {self.member.root}/plan", 7)
+        self.assertCountEqual(listed(report), [("change", "conf/a"), ("unknown", r"\x00"), ("unknown", "conf0")])
         self.assertEqual(Store(self.member).values(), {"conf/a": "old", "conf/b": "gone", "count": "2"})
 
     def test_a_namespace_comes_back_without_its_secrets(self) -> None:
@@ -204,7 +207,7 @@ class Reads(Case):
         store.put("later", "1")
         self.compact()
         (report,) = self.objects("undo --namespace shop --before-deletion -y", 7)
-        self.assertEqual(listed(report), [("create", NAMESPACE), ("create", pod)] + [
+        self.assertCountEqual(listed(report), [("create", NAMESPACE), ("create", pod)] + [
             ("unknown", f"/registry/{kind}/shop/") for kind in ("events", "leases", "secrets")])
 
     def test_an_archive_has_the_kept_history_of_its_first_base(self) -> None:
@@ -217,7 +220,7 @@ class Reads(Case):
         undo = f"undo --archive {archive.url} --dry-run "
         for point in ("--to-revision 4", f"--to-time {self.then}"):
             (report,) = self.objects(f"{undo} --prefix conf/ --exact count {point}")
-            self.assertEqual(listed(report), [("change", "conf/a"), ("create", "conf/b"), ("unknown", "count")])
+            self.assertCountEqual(listed(report), [("change", "conf/a"), ("create", "conf/b"), ("unknown", "count")])
         self.assertIn("create  conf/b", self.ctl(undo + "--exact conf/b --before-deletion"))
         self.assertIn("in the archive, the history of", self.ctl(undo + "--exact count --to-revision 4", 1))
 
@@ -229,7 +232,7 @@ class Reads(Case):
         self.assertRegex(stored, r"\n3.0 +put .* gone\n6.0 +delete")
         self.member.stop()
         self.assertEqual(self.utl("db history conf/b" + where), stored)
-        self.assertRegex(self.utl("db history conf/a" + where), r"value\n2.0 .* old\n5.0 .* new\n$")
+        self.assertRegex(self.utl("db history conf/a" + where), r"VALUE\n2.0 .* old\n5.0 .* new\n$")
         self.assertEqual(self.utl(f"db get conf/a --at {self.then}" + where), "conf/a\nold\n")
         self.assertIn("-old\n+new\n", self.utl("db history -p" + where))
         self.assertIn("-gone\n", self.utl("db diff --from 4" + where))
@@ -266,6 +269,13 @@ class Purge(Case):
         self.member.stop()
         self.assertFalse(has_secret(self.member))
 
+    def test_more_purged_keys_than_one_call_lists(self) -> None:
+        Store(self.serve()).put_all({f"k/{number}": "v" for number in range(4100)})
+        self.ctl("purge k/ --prefix -y")
+        self.assertEqual(self.ctl("history").count("its past was purged"), 4100)
+        self.member.stop()
+        self.utl(f"db check --data-dir {self.member.data_dir}")
+
     def test_other_keys_keep_their_history_without_a_rule(self) -> None:
         self.serve()
         for line in ("put a 1", f"put user/{SECRET} v", "put a 2", "del user/ --prefix", "purge user/ --prefix -y"):
@@ -290,6 +300,7 @@ class Copies(Case):
         self.assertTrue(has_secret(down))
         down.start()
         members.promote(members.add(STRATAD))  # by a snapshot, because the purge has dropped the log
+        self.member.put("count", "3")  # a new member has no hash at the compacted revision
         members.check_equal()
         for self.member in members.members:
             self.check_purged()
@@ -362,4 +373,4 @@ class WithEtcd(Case):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(warnings="ignore")

@@ -131,11 +131,13 @@ class ReplayedArchive : public ArchiveSource {
               .status();
       if (read.reason() != Reason::kCompacted) RETURN_IF_ERROR(read);
       if (deleted != 0) return deleted;
+      if (reads_kept_)
+        return NotFoundError("the archive has no deletion of it");
       // A compaction drops a deletion at its own revision too.
       const int64_t oldest = store().compact_revision().value();
       until = std::min(oldest, until - 1);
       if (until <= 1) return NotFoundError("the archive has no deletion of it");
-      const Status earlier = Replay({.revision = Revision(until)});
+      const Status earlier = Seek({.revision = Revision(until)});
       if (earlier.code() == Code::kOutOfRange) {
         return NotFoundError(
             "the archive has no deletion of it after revision " +
@@ -196,32 +198,37 @@ class ReplayedArchive : public ArchiveSource {
         "; wait until that is archived, or choose a point with --to-revision");
   }
 
-  std::optional<archive::Position> FirstBase() const {
+  const archive::TimelineInfo* FirstTimeline() const {
     for (const archive::TimelineInfo& timeline : catalog_.timelines) {
       if (!timeline.bases.empty() &&
           archive::TimelineText(timeline.id()).starts_with(options_.timeline) &&
           (options_.cluster_id == 0 || LeadsToCluster(timeline.id()))) {
-        return timeline.bases.front().position;
+        return &timeline;
       }
     }
-    return std::nullopt;
+    return nullptr;
   }
 
   Status Seek(const archive::Target& target) {
     Status replayed = Replay(target);
-    const std::optional<archive::Position> first = FirstBase();
-    if (replayed.code() != Code::kOutOfRange || !first ||
-        (target.revision.value_or(first->revision) >= first->revision &&
-         target.time.value_or(first->time) >= first->time)) {
+    const archive::TimelineInfo* const timeline = FirstTimeline();
+    if (replayed.code() != Code::kOutOfRange || timeline == nullptr)
+      return replayed;
+    const archive::Position& first = timeline->bases.front().position;
+    if (target.revision.value_or(first.revision) >= first.revision &&
+        target.time.value_or(first.time) >= first.time) {
       return replayed;
     }
-    RETURN_IF_ERROR(Replay({.revision = first->revision}));
+    // Not by revision: a later entry of that revision may remove a rule.
+    RETURN_IF_ERROR(
+        Replay({.index = first.index,
+                .timeline = archive::TimelineText(timeline->id())}));
     reads_kept_ = engine::KeptState(*store().Pin()->keyspace()).used();
     return reads_kept_ ? Status::Ok() : replayed;
   }
 
   Status Replay(archive::Target target) {
-    target.timeline = options_.timeline;
+    if (target.timeline.empty()) target.timeline = options_.timeline;
     ASSIGN_OR_RETURN(const archive::RestorePlan plan,
                      archive::PlanRestore(opened().archive, catalog_, target));
     if (options_.cluster_id != 0 && !LeadsToCluster(plan.timeline)) {

@@ -23,6 +23,7 @@ enum HeaderField : uint32_t {
   kTemporaryField = 7,
   kWarningField = 8,
   kFingerprintField = 9,
+  kHasGapField = 10,
 };
 
 std::string EncodeHeader(const PlanHeader& header) {
@@ -38,6 +39,7 @@ std::string EncodeHeader(const PlanHeader& header) {
     wire::AppendBytes(&bytes, kWarningField, warning);
   }
   wire::AppendBytes(&bytes, kFingerprintField, header.fingerprint);
+  if (header.has_gap) wire::AppendUint(&bytes, kHasGapField, 1);
   return bytes;
 }
 
@@ -54,6 +56,7 @@ PlanHeader DecodeHeader(std::string_view bytes) {
     if (field.number == kAnyKeyField) header.any_key = field.bytes;
     if (field.number == kTemporaryField) header.temporary = number != 0;
     if (field.number == kFingerprintField) header.fingerprint = field.bytes;
+    if (field.number == kHasGapField) header.has_gap = number != 0;
     if (field.number == kWarningField)
       header.warnings.emplace_back(field.bytes);
   }

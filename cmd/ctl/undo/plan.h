@@ -24,6 +24,7 @@ struct PlanHeader {
   bool temporary = false;      // the file is removed when the plan is finished
   std::vector<std::string> warnings = {};
   std::string fingerprint = {};  // of the cluster at `revision`
+  bool has_gap = false;          // the past of some selected keys is unknown
   std::string time = {};         // --to-time, as it was understood; not stored
 };
 

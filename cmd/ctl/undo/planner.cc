@@ -158,13 +158,13 @@ class Planner {
         return cluster_.Diff(keys, header_.target, header_.revision);
       };
     }
-    bool has_gap = false;
     const auto add = [&](Change change) {
-      has_gap = has_gap || change.action == Action::kUnknown;
+      if (change.action == Action::kUnknown) header_.has_gap = true;
       return order->Add(std::move(change));
     };
     RETURN_IF_ERROR(FindDifference(request_.selection, options, add));
-    if (compared == 0 && !has_gap) RETURN_IF_ERROR(WarnUnlessKeysExist());
+    if (compared == 0 && !header_.has_gap)
+      RETURN_IF_ERROR(WarnUnlessKeysExist());
     ASSIGN_OR_RETURN(auto warnings, deletions.List(past(), now()));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));

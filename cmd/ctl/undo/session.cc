@@ -141,8 +141,7 @@ class Session {
         (counts.writes + counts.left_different > 0 || plan_->started())) {
       outcome = Apply(counts.writes);
     }
-    if (outcome.exit_code() != 0 ||
-        counts.by_action[static_cast<size_t>(Action::kUnknown)] == 0) {
+    if (outcome.exit_code() != 0 || !plan_->header().has_gap) {
       return outcome;
     }
     return {Status(Code::kAborted,
