@@ -44,6 +44,8 @@ constexpr ReasonRow kReasons[] = {
     {Reason::kTimeNotRecorded, "time_not_recorded"},
     {Reason::kTimesUnsupported, "times_unsupported"},
     {Reason::kDeadlinesUnsupported, "deadlines_unsupported"},
+    {Reason::kOwnWrite, "own_write"},
+    {Reason::kLockNameInUse, "lock_name_in_use"},
     {Reason::kRequirementFailed, "requirement_failed"},
     {Reason::kCompacted, "compacted", Code::kOutOfRange,
      "etcdserver: mvcc: required revision has been compacted"},

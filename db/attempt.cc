@@ -5,20 +5,16 @@
 #include <utility>
 
 #include "db/reads.h"
+#include "db/session_lease.h"
 
 namespace strata::api {
 namespace {
 
+constexpr int64_t kAttemptPageKeys = 1024;
+
 Status MissingKey() {
   return InvalidArgumentError("a key must not be empty")
       .WithReason(Reason::kEmptyKey);
-}
-
-// REQUIRES: the key is not empty.
-KeyBounds IntervalOf(const KeyRange& range) {
-  if (range.single()) return {std::string(range.key), KeyAfter(range.key)};
-  return {std::string(range.key),
-          range.open_ended() ? std::string() : std::string(range.end)};
 }
 
 KeyBounds IntervalUnder(const std::string& prefix, const KeyBounds& keys) {
@@ -34,6 +30,32 @@ auto EntriesIn(Map& map, const KeyBounds& bounds) {
   return std::pair(
       map.lower_bound(bounds.begin),
       bounds.end.empty() ? map.end() : map.lower_bound(bounds.end));
+}
+
+// The part of `bounds` that a read in that direction covers up to and including
+// `key`, and the part that follows.
+KeyBounds Through(const KeyBounds& bounds, std::string_view key, bool reverse) {
+  if (reverse) return {std::string(key), bounds.end};
+  return {bounds.begin, KeyAfter(key)};
+}
+KeyBounds Beyond(const KeyBounds& bounds, std::string_view key, bool reverse) {
+  if (reverse) return {bounds.begin, std::string(key)};
+  return {KeyAfter(key), bounds.end};
+}
+
+// Fails if a span has gained a key of another kind since `read`.
+Compare KeepsItsKind(const LockSpans::Span& span, Revision read) {
+  if (span.kind == LockSpans::Kind::kLeasedData) {
+    return {.range = span.keys.range(),
+            .result = CompareResult::kLess,
+            .target = CompareTarget::kCreate,
+            .number = read.value() + 1};
+  }
+  return {.range = span.keys.range(),
+          .result = span.kind == LockSpans::Kind::kPlainData
+                        ? CompareResult::kEqual
+                        : CompareResult::kNotEqual,
+          .target = CompareTarget::kLease};
 }
 
 }  // namespace
@@ -52,15 +74,13 @@ StatusOr<RangeResult> Attempt::Read(RangeRequest request) {
 }
 
 bool Attempt::Overwritten(std::string_view key) const {
-  return writes_.contains(key) ||
-         std::ranges::any_of(deleted_, [key](const KeyBounds& range) {
-           return range.Contains(key);
-         });
+  return puts_.contains(key) || deleted_keys_.contains(key) ||
+         deleted_ranges_.Contains(key);
 }
 
 StatusOr<std::optional<Record>> Attempt::Get(std::string_view key) {
-  if (const auto own = writes_.find(key); own != writes_.end()) {
-    return own->second.record;
+  if (const auto own = puts_.find(key); own != puts_.end()) {
+    return std::optional(own->second.record);
   }
   if (Overwritten(key)) return std::optional<Record>();
   ASSIGN_OR_RETURN(RangeResult result, Read({.range = {.key = key}}));
@@ -70,28 +90,41 @@ StatusOr<std::optional<Record>> Attempt::Get(std::string_view key) {
   return record;
 }
 
-StatusOr<Attempt::Records> Attempt::ReadStored(KeyBounds bounds, int64_t limit,
-                                               bool reverse) {
-  Records found;
-  do {
+StatusOr<std::vector<Record>> Attempt::ReadStored(KeyBounds bounds,
+                                                  int64_t limit, bool reverse) {
+  std::vector<Record> found;
+  for (int64_t page_keys = limit; limit == 0 || std::ssize(found) < limit;) {
+    bounds = hidden_.Trim(std::move(bounds));
+    if (bounds.empty()) break;
     ASSIGN_OR_RETURN(
         const RangeResult page,
         Read({.range = bounds.range(),
-              .limit = limit,
+              .limit = page_keys,
               .sort_order = reverse ? SortOrder::kDescend : SortOrder::kNone,
               .uncounted = true}));
     ASSIGN_OR_RETURN(const std::vector<Record> records, Decode(page));
     for (const Record& record : records) {
-      if (!Overwritten(record->key)) found.emplace(record->key, record);
+      if (Overwritten(record->key)) {
+        hidden_.Add(Through(bounds, record->key, reverse));
+      } else {
+        found.push_back(record);
+      }
+      bounds = Beyond(bounds, record->key, reverse);
     }
     if (!page.more || records.empty()) break;
-    if (reverse) {
-      bounds.end = records.back()->key;
-    } else {
-      bounds.begin = KeyAfter(records.back()->key);
-    }
-  } while (!bounds.empty() && (limit == 0 || std::ssize(found) < limit));
+    if (page_keys < kAttemptPageKeys) page_keys *= 2;
+  }
   return found;
+}
+
+std::vector<Record> Attempt::OwnPuts(const KeyBounds& bounds, int64_t limit,
+                                     bool reverse) const {
+  std::vector<Record> records;
+  auto [first, last] = EntriesIn(puts_, bounds);
+  while (first != last && (limit == 0 || std::ssize(records) < limit)) {
+    records.push_back((reverse ? --last : first++)->second.record);
+  }
+  return records;
 }
 
 StatusOr<std::vector<Record>> Attempt::Range(const TransactionRange& request) {
@@ -102,26 +135,27 @@ StatusOr<std::vector<Record>> Attempt::Range(const TransactionRange& request) {
   KeyBounds bounds = IntervalOf(request.range);
   std::vector<Record> records;
   if (bounds.empty()) return records;
-  ASSIGN_OR_RETURN(Records found,
+  const auto apply_limit = [&](std::vector<Record>* found) {
+    if (request.limit == 0 || std::ssize(*found) < request.limit) return;
+    found->erase(found->begin() + request.limit, found->end());
+    bounds = Through(bounds, found->back()->key, request.reverse);
+  };
+  std::vector<Record> own = OwnPuts(bounds, request.limit, request.reverse);
+  apply_limit(&own);
+  ASSIGN_OR_RETURN(const std::vector<Record> stored,
                    ReadStored(bounds, request.limit, request.reverse));
-  for (auto [own, end] = EntriesIn(writes_, bounds); own != end; ++own) {
-    if (own->second.record) found.emplace(own->first, *own->second.record);
-  }
-  for (const auto& entry : found) records.push_back(entry.second);
-  if (request.reverse) std::ranges::reverse(records);
-  if (request.limit > 0 && std::ssize(records) >= request.limit) {
-    records.erase(records.begin() + request.limit, records.end());
-    if (request.reverse) {
-      bounds.begin = records.back()->key;
-    } else {
-      bounds.end = KeyAfter(records.back()->key);
-    }
-  }
+  std::merge(own.begin(), own.end(), stored.begin(), stored.end(),
+             std::back_inserter(records),
+             [&](const Record& a, const Record& b) {
+               return request.reverse ? a->key > b->key : a->key < b->key;
+             });
+  apply_limit(&records);
   for (const Record& record : records) {
-    if (writes_.contains(record->key)) continue;
+    if (puts_.contains(record->key)) continue;
     read_keys_.emplace(record->key, record->mod_revision);
   }
-  read_ranges_.push_back(std::move(bounds));
+  // What it had deleted does not depend on the store, and was not read there.
+  read_ranges_.Add(deleted_ranges_.Trim(std::move(bounds)));
   return records;
 }
 
@@ -136,30 +170,85 @@ Status Attempt::Put(const PutRequest& request) {
   }
   KeyValue kv{
       .key = request.key, .value = request.value, .lease = request.lease};
-  Write write{.ttl = request.ttl, .ignore_lease = request.ignore_lease};
-  if (request.ignore_lease && Overwritten(request.key)) {
+  std::optional<Duration> ttl = request.ttl;
+  bool ignore_lease = request.ignore_lease && !Overwritten(request.key);
+  std::string key(request.key);
+  if (const auto earlier = puts_.find(key);
+      request.ignore_lease && earlier != puts_.end()) {
     // It keeps what this attempt has given the key, not what the store has.
-    const Write& earlier = writes_[std::string(request.key)];
-    if (earlier.record) kv.lease = (*earlier.record)->lease;
-    if (!write.ttl) write.ttl = earlier.ttl;
-    write.ignore_lease = earlier.ignore_lease;
+    kv.lease = earlier->second.record->lease;
+    if (!ttl) ttl = earlier->second.ttl;
+    ignore_lease = earlier->second.ignore_lease;
   }
-  write.record = Record::Copy(kv);
-  writes_.insert_or_assign(std::string(request.key), std::move(write));
+  deleted_keys_.erase(key);
+  puts_.insert_or_assign(std::move(key),
+                         Write{Record::Copy(kv), ttl, ignore_lease});
   return Status::Ok();
 }
 
 Status Attempt::Delete(const KeyRange& range) {
   if (range.key.empty()) return MissingKey();
-  if (range.single()) {
-    writes_.insert_or_assign(std::string(range.key), Write());
-    return Status::Ok();
-  }
-  KeyBounds bounds = IntervalOf(range);
+  const KeyBounds bounds = IntervalOf(range);
   if (bounds.empty()) return Status::Ok();
-  const auto [first, last] = EntriesIn(writes_, bounds);
-  writes_.erase(first, last);
-  deleted_.push_back(std::move(bounds));
+  const auto erase_from = [&](auto* writes) {
+    const auto [first, last] = EntriesIn(*writes, bounds);
+    writes->erase(first, last);
+  };
+  if (!range.single()) {
+    erase_from(&deleted_keys_);
+    deleted_ranges_.Add(bounds);
+    hidden_.Add(bounds);
+  } else if (!deleted_ranges_.Contains(bounds.begin)) {
+    deleted_keys_.insert(bounds.begin);
+  }
+  erase_from(&puts_);
+  return Status::Ok();
+}
+
+StatusOr<std::vector<LockSpans::Span>> Attempt::FindLocks(
+    const KeyBounds& bounds) {
+  LockSpans spans(bounds);
+  for (KeyBounds rest = bounds; !rest.empty();) {
+    ASSIGN_OR_RETURN(const RangeResult page, Read({.range = rest.range(),
+                                                   .limit = kAttemptPageKeys,
+                                                   .keys_only = true,
+                                                   .uncounted = true}));
+    for (const KeyValue& kv : page) {
+      RangeResult whole;
+      if (IsLock(kv) && !IsSessionLease(kv.lease)) {  // its value decides
+        ASSIGN_OR_RETURN(whole, Read({.range = {.key = kv.key}}));
+      }
+      spans.Add(whole.empty() ? kv : whole[0]);
+    }
+    if (!page.more || page.empty()) break;
+    if (rest.begin == bounds.begin) {
+      // The store can tell faster that a large range has no lease at all.
+      const LockSpans::Span all{bounds};
+      TxnRequest probe;
+      probe.compare.push_back(KeepsItsKind(all, revision_));
+      ASSIGN_OR_RETURN(const TxnResult plain, db_->Txn(probe));
+      if (plain.succeeded) return std::vector{all};
+    }
+    rest.begin = KeyAfter(page[page.size() - 1].key);
+  }
+  return std::move(spans).Finish();
+}
+
+Status Attempt::DeleteExceptLocks(const KeyRange& range) {
+  using Kind = LockSpans::Kind;
+  if (range.key.empty()) return MissingKey();
+  ASSIGN_OR_RETURN(const std::vector<LockSpans::Span> spans,
+                   FindLocks(IntervalOf(range)));
+  for (const LockSpans::Span& span : spans) {
+    // No data belongs under a lock's name.
+    if (span.kind != Kind::kOneLock) cleared_.push_back(span);
+    if (span.kind == Kind::kPlainData || span.kind == Kind::kLeasedData) {
+      RETURN_IF_ERROR(Delete(span.keys.range()));
+    }
+    for (const Record& own : OwnPuts(span.keys, 0, /*reverse=*/false)) {
+      RETURN_IF_ERROR(Delete({.key = own->key}));
+    }
+  }
   return Status::Ok();
 }
 
@@ -182,14 +271,14 @@ std::vector<Compare> Attempt::Requirements() const {
 // A Txn may not put a key that it also deletes.
 void Attempt::SplitDeletedRanges() {
   std::vector<KeyBounds> pieces;
-  for (KeyBounds rest : deleted_) {
-    for (auto [own, end] = EntriesIn(writes_, rest); own != end; ++own) {
+  for (KeyBounds rest : deleted_ranges_.List()) {
+    for (auto [own, end] = EntriesIn(puts_, rest); own != end; ++own) {
       if (rest.begin < own->first) pieces.push_back({rest.begin, own->first});
       rest.begin = KeyAfter(own->first);
     }
     if (!rest.empty()) pieces.push_back(std::move(rest));
   }
-  deleted_ = std::move(pieces);
+  deleted_pieces_ = std::move(pieces);
 }
 
 TxnRequest Attempt::Request() {
@@ -200,24 +289,27 @@ TxnRequest Attempt::Request() {
                            .target = CompareTarget::kMod,
                            .number = seen.value()});
   }
-  for (const KeyBounds& range : read_ranges_) {
+  for (const LockSpans::Span& span : cleared_) {
+    txn.compare.push_back(KeepsItsKind(span, revision_));
+  }
+  compared_ranges_ = read_ranges_.List();
+  for (const KeyBounds& range : compared_ranges_) {
     txn.compare.push_back({.range = range.range(),
                            .result = CompareResult::kLess,
                            .target = CompareTarget::kMod,
                            .number = revision_.value() + 1});
   }
   SplitDeletedRanges();
-  for (const KeyBounds& range : deleted_) {
+  for (const KeyBounds& range : deleted_pieces_) {
     txn.success.emplace_back(DeleteRangeRequest{.range = range.range()});
   }
-  for (const auto& [key, write] : writes_) {
-    if (!write.record) {
-      txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
-      continue;
-    }
+  for (const std::string& key : deleted_keys_) {
+    txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
+  }
+  for (const auto& [key, write] : puts_) {
     txn.success.emplace_back(PutRequest{.key = key,
-                                        .value = (*write.record)->value,
-                                        .lease = (*write.record)->lease,
+                                        .value = write.record->value,
+                                        .lease = write.record->lease,
                                         .ignore_lease = write.ignore_lease,
                                         .ttl = write.ttl});
   }
@@ -225,23 +317,41 @@ TxnRequest Attempt::Request() {
 }
 
 Footprint Attempt::FootprintUnder(const std::string& prefix) const {
-  const auto sorted = [&](const auto& keys,
-                          const std::vector<KeyBounds>& ranges) {
-    std::vector<KeyBounds> all;
-    all.reserve(keys.size() + ranges.size());
-    for (const auto& entry : keys) {
-      const std::string key = prefix + entry.first;
-      all.push_back({key, KeyAfter(key)});
-    }
-    for (const KeyBounds& range : ranges) {
-      all.push_back(IntervalUnder(prefix, range));
-    }
-    std::ranges::sort(all, {}, &KeyBounds::begin);
-    return all;
+  Footprint keys{.revision = revision_};
+  const auto one = [&](const std::string& key) {
+    return KeyBounds{prefix + key, KeyAfter(prefix + key)};
   };
-  return {.reads = sorted(read_keys_, read_ranges_),
-          .writes = sorted(writes_, deleted_),
-          .revision = revision_};
+  for (const auto& [key, seen] : read_keys_) {
+    if (!read_ranges_.Contains(key)) keys.reads.push_back(one(key));
+  }
+  for (const KeyBounds& range : read_ranges_.List()) {
+    keys.reads.push_back(IntervalUnder(prefix, range));
+  }
+  for (const auto& [key, write] : puts_) keys.writes.push_back(one(key));
+  for (const std::string& key : deleted_keys_) keys.writes.push_back(one(key));
+  for (const KeyBounds& range : deleted_ranges_.List()) {
+    keys.writes.push_back(IntervalUnder(prefix, range));
+  }
+  return keys;
+}
+
+std::optional<std::string> Attempt::ChangedBy(
+    const std::vector<OutsideWrite>& writes, const std::string& prefix) const {
+  for (const OutsideWrite& write : writes) {
+    const std::string& first = std::max(write.keys.begin, prefix);
+    if (write.revision <= revision_ || !first.starts_with(prefix) ||
+        !write.keys.Contains(first)) {
+      continue;
+    }
+    std::string key = first.substr(prefix.size());
+    if (!write.is_delete && read_ranges_.Contains(key)) return key;
+    for (auto read = read_keys_.lower_bound(key);
+         read != read_keys_.end() && write.keys.Contains(prefix + read->first);
+         ++read) {
+      if (!write.is_delete || read->second != Revision()) return read->first;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace strata::api

@@ -4,13 +4,16 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
-#include "db/turn_queue.h"
+#include "db/footprint.h"
+#include "db/key_intervals.h"
+#include "db/lock_spans.h"
+#include "db/outside_writes.h"
 #include "strata/transaction.h"
 
 namespace strata::api {
@@ -33,12 +36,15 @@ class Attempt {
   StatusOr<std::vector<Record>> Range(const TransactionRange& request);
   Status Put(const PutRequest& request);
   Status Delete(const KeyRange& range);
+  Status DeleteExceptLocks(const KeyRange& range);
   void Require(const Compare& condition);
 
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }
-  bool needs_commit() const {
-    return !writes_.empty() || !deleted_.empty() || !required_.empty();
+  bool needs_commit() const { return write_count() > 0 || !required_.empty(); }
+  // Request() has more operations if a deleted range contains a put.
+  size_t write_count() const {
+    return puts_.size() + deleted_keys_.size() + deleted_ranges_.size();
   }
 
   // These borrow from this object.
@@ -46,23 +52,29 @@ class Attempt {
   std::vector<Compare> Requirements() const;
   // In the keys of the store in which this one's have `prefix`.
   Footprint FootprintUnder(const std::string& prefix) const;
+  // A key that was read, and that one of `writes` to that store has changed.
+  std::optional<std::string> ChangedBy(const std::vector<OutsideWrite>& writes,
+                                       const std::string& prefix) const;
 
  private:
   struct Write {
-    std::optional<Record> record = std::nullopt;  // unset: a delete
-    std::optional<Duration> ttl = std::nullopt;
-    bool ignore_lease = false;
+    Record record;
+    std::optional<Duration> ttl;
+    bool ignore_lease;
   };
   struct Requirement {
     Compare compare;  // its strings are not to be used
     std::string key, end, value;
   };
-  using Records = std::map<std::string_view, Record>;
 
   StatusOr<RangeResult> Read(RangeRequest request);
   // The first `limit` stored keys or more, without those that were overwritten.
-  StatusOr<Records> ReadStored(KeyBounds bounds, int64_t limit, bool reverse);
+  StatusOr<std::vector<Record>> ReadStored(KeyBounds bounds, int64_t limit,
+                                           bool reverse);
+  std::vector<Record> OwnPuts(const KeyBounds& bounds, int64_t limit,
+                              bool reverse) const;
   bool Overwritten(std::string_view key) const;
+  StatusOr<std::vector<LockSpans::Span>> FindLocks(const KeyBounds& bounds);
   void SplitDeletedRanges();
 
   Db* const db_;
@@ -73,11 +85,21 @@ class Attempt {
 
   // The mod_revision of each key that was read; 0 if it did not exist.
   std::map<std::string, Revision, std::less<>> read_keys_;
-  std::vector<KeyBounds> read_ranges_;
+  KeyIntervals read_ranges_;
+  std::vector<LockSpans::Span> cleared_;  // each must keep its kind
   std::vector<Requirement> required_;
-  // A key's entry is newer than any deleted range that contains the key.
-  std::map<std::string, Write, std::less<>> writes_;
-  std::vector<KeyBounds> deleted_;
+
+  // A put is newer than any deleted range that contains its key. A deleted key
+  // is in neither.
+  std::map<std::string, Write, std::less<>> puts_;
+  std::set<std::string, std::less<>> deleted_keys_;
+  KeyIntervals deleted_ranges_;
+  // Where every stored key is known to be overwritten, so reads skip it.
+  KeyIntervals hidden_;
+
+  // The last Request borrows these.
+  std::vector<KeyBounds> compared_ranges_;
+  std::vector<KeyBounds> deleted_pieces_;
 };
 
 inline Status TooManyConflicts(int attempts) {

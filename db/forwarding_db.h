@@ -173,18 +173,20 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
   }
 
   StatusOr<PutResult> Put(const PutRequest& request) override {
-    return this->ForwardWrite([&](Db& db) { return db.Put(request); });
+    return ForwardChange(request, [&](Db& db) { return db.Put(request); });
   }
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override {
-    return this->ForwardWrite([&](Db& db) { return db.DeleteRange(request); });
+    return ForwardChange(request,
+                         [&](Db& db) { return db.DeleteRange(request); });
   }
   StatusOr<WriteResult> Write(const WriteBatch& batch,
                               const WriteOptions& options) override {
-    return this->ForwardWrite([&](Db& db) { return db.Write(batch, options); });
+    return ForwardChange(batch,
+                         [&](Db& db) { return db.Write(batch, options); });
   }
   StatusOr<TxnResult> Txn(const TxnRequest& request) override {
-    return this->ForwardWrite([&](Db& db) { return db.Txn(request); });
+    return ForwardChange(request, [&](Db& db) { return db.Txn(request); });
   }
 
   // Gets each result that reads from the store after its call has returned.
@@ -192,6 +194,17 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
   template <typename Reader>
   static Reader WrapReader(Reader reader) {
     return reader;
+  }
+  // Likewise, gets each write of keys that has succeeded.
+  template <typename Request, typename Result>
+  void OnWritten(const Request& /*request*/, const Result& /*result*/) {}
+
+ private:
+  template <typename Request, typename Body>
+  auto ForwardChange(const Request& request, const Body& body) {
+    auto result = this->ForwardWrite(body);
+    if (result.ok()) static_cast<Wrapper*>(this)->OnWritten(request, *result);
+    return result;
   }
 };
 

@@ -5,149 +5,236 @@
 #include <new>
 #include <utility>
 
+#include "db/claims.h"
+
 namespace strata::api {
 namespace {
 
-// A process looks for the priority lease at most this often.
-constexpr Duration kPriorityCheckInterval = std::chrono::milliseconds(5);
-// A lease with a longer TTL is not a transaction's.
-constexpr std::chrono::seconds kYieldMax(60);
-constexpr int64_t kTicketSeconds = 3;
-constexpr Duration kTicketRenewal = std::chrono::seconds(1);
-constexpr int kTicketRacesMax = 256;
-
-bool IsOfTransaction(const StatusOr<LeaseStatus>& lease) {
-  return lease.ok() && lease->ttl_seconds <= kYieldMax.count();
-}
+// A process that has found no claim does not look again for this long.
+constexpr Duration kClaimCheckInterval = std::chrono::milliseconds(5);
+// For more claims than this, it lists the leases.
+constexpr size_t kClaimLookupsMax = 64;
 
 Duration PollPauseAfter(Duration waited) {
   return std::clamp<Duration>(waited / 8, std::chrono::milliseconds(1),
                               std::chrono::milliseconds(20));
 }
 
+int64_t TtlFor(Duration patience) {
+  return std::chrono::ceil<std::chrono::seconds>(patience).count();
+}
+
+// A claim on something that it also writes, so that all transactions in one
+// queue conflict. Others need no order among themselves.
+std::optional<LeaseId> ClaimToQueueFor(const Footprint& keys) {
+  const auto written = ClaimsAgainst(keys.writes, /*with_prefixes=*/true);
+  for (const LeaseId claim : ClaimsFor(keys.reads)) {
+    if (std::ranges::binary_search(written, claim)) return claim;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-Duration Priority::Yield() {
-  const Time now = queue_->Now();
-  if (now >= queue_->unopposed_until().load()) {
-    const StatusOr<LeaseStatus> lease = db_->GetLease(kPriorityLease);
-    if (!IsOfTransaction(lease)) {
-      queue_->unopposed_until() = now + kPriorityCheckInterval;
-    } else {
-      if (!yielding_since_.has_value()) {
-        yielding_since_ = now;
-        // etcd rounds the time down to whole seconds.
-        yielding_until_ = now + lease->left + std::chrono::seconds(1);
-      }
-      if (now < yielding_until_) return PollPauseAfter(now - *yielding_since_);
+bool Priority::IsWaived() const {
+  return queue_->claims().keys_are_exact &&
+         FindTurnLease(db_, kGlobalClaimWaiver).has_value();
+}
+
+std::optional<LeaseStatus> Priority::FindClaim(LeaseId id) const {
+  std::optional<LeaseStatus> claim = FindTurnLease(db_, id);
+  if (claim && id == kGlobalClaim && IsWaived()) return std::nullopt;
+  return claim;
+}
+
+std::vector<LeaseId> Priority::PossibleClaims(const Footprint& keys, Time now) {
+  KnownClaims& known = queue_->claims();
+  if (now < known.none_until.load()) return {};
+  if (!FindTurnLease(db_, kClaimsFlag)) {
+    if (FindClaim(kGlobalClaim)) return {kGlobalClaim};
+    known.none_until = now + kClaimCheckInterval;
+    return {};
+  }
+  std::vector<LeaseId> claims = ClaimsAgainst(
+      keys.writes, FindTurnLease(db_, kPrefixClaimsFlag).has_value());
+  if (claims.size() > kClaimLookupsMax) {
+    if (StatusOr<std::vector<LeaseId>> all = db_->ListLeases(); all.ok()) {
+      std::erase_if(*all, [&](LeaseId id) {
+        return !std::ranges::binary_search(claims, id);
+      });
+      claims = *std::move(all);
     }
   }
-  yielding_since_.reset();
+  claims.push_back(kGlobalClaim);
+  std::erase_if(claims, [&known](LeaseId id) {
+    const MutexLock lock(&known.mutex);
+    return known.own.contains(id);
+  });
+  return claims;
+}
+
+Duration Priority::Yield(const Footprint& keys) {
+  const Time now = queue_->Now();
+  if (unchecked_.empty()) {
+    unchecked_ = PossibleClaims(keys, now);
+    yielding_since_ = now;
+    yielding_until_.reset();
+  }
+  for (; !unchecked_.empty(); unchecked_.pop_back()) {
+    if (const std::optional<LeaseStatus> claim = FindClaim(unchecked_.back())) {
+      // etcd rounds the time down to whole seconds.
+      yielding_until_ =
+          yielding_until_.value_or(now + claim->left + std::chrono::seconds(1));
+      if (now < *yielding_until_) return PollPauseAfter(now - yielding_since_);
+    } else {
+      yielding_until_.reset();
+    }
+  }
   return {};
 }
 
-bool Priority::TakeTicket() {
-  StatusOr<std::vector<LeaseId>> leases = db_->ListLeases();
-  // A caller that may not list the leases takes the first free ticket.
-  earlier_ = leases.ok() ? *std::move(leases) : std::vector<LeaseId>();
-  std::erase_if(earlier_, [](LeaseId id) {
-    return id <= kPriorityLease || id >= kPriorityLease + kTicketsMax;
-  });
-  std::ranges::sort(earlier_);
-  LeaseId next = (earlier_.empty() ? kPriorityLease : earlier_.back()) + 1;
-  for (int race = 0; race < kTicketRacesMax; ++race, ++next) {
-    ticket_renewed_ = queue_->Now();
-    const Status granted = db_->GrantLease(kTicketSeconds, next).status();
-    if (granted.ok()) ticket_ = next;
-    if (granted.reason() != Reason::kLeaseExists) return granted.ok();
-    earlier_.push_back(next);
-  }
-  return false;
-}
-
-bool Priority::IsFirst(Time now) {
-  if (ticket_ != LeaseId() && now - ticket_renewed_ >= kTicketRenewal) {
-    ticket_renewed_ = now;
-    if (!db_->KeepLeaseAlive(ticket_).ok()) ticket_ = LeaseId();
-  }
-  // Without its ticket, a later transaction may have taken a lower one, so it
-  // can no longer tell who is ahead.
-  if (ticket_ == LeaseId()) earlier_.clear();
-  const auto exists = [this](LeaseId id) {
-    return IsOfTransaction(db_->GetLease(id));
+// All holders share the flags, so none may shorten them.
+void Priority::RaiseFlags(int64_t ttl_seconds) {
+  const auto raise = [&](LeaseId id) {
+    if (const std::optional<LeaseStatus> flag = FindTurnLease(db_, id)) {
+      if (flag->ttl_seconds >= ttl_seconds && db_->KeepLeaseAlive(id).ok()) {
+        return;
+      }
+      RevokeTurnLease(db_, id);
+    }
+    db_->GrantLease(ttl_seconds, id).status().IgnoreError();
   };
-  while (!earlier_.empty() && !exists(earlier_.back())) earlier_.pop_back();
-  return earlier_.empty() && !exists(kPriorityLease);
+  if (std::ranges::any_of(claims_, IsPrefixClaim)) raise(kPrefixClaimsFlag);
+  raise(kClaimsFlag);
 }
 
-// Inside this process the TurnQueue protects the holder, and knows its keys.
-void Priority::HoldUntil(Time end) {
-  expires_ = end;
-  queue_->unopposed_until() = end;
+// A flag that stays costs the commits a few reads, until it expires.
+void Priority::LowerFlags() try {
+  const std::vector<LeaseId> all = db_->Leases();
+  if (std::ranges::any_of(all, IsClaimOrTicket)) return;
+  for (const LeaseId id : all) {
+    if (id == kClaimsFlag || id == kPrefixClaimsFlag) RevokeTurnLease(db_, id);
+  }
+} catch (const std::bad_alloc&) {
+  return;
 }
 
-Duration Priority::Grant(Duration patience) {
-  const auto ttl = std::chrono::ceil<std::chrono::seconds>(patience);
-  const Time sent = queue_->Now();
-  const Status granted = db_->GrantLease(ttl.count(), kPriorityLease).status();
-  const Time now = queue_->Now();
-  if (granted.reason() == Reason::kLeaseExists && now - since_ < kYieldMax) {
-    return PollPauseAfter(now - since_);
+void Priority::Unclaim(LeaseId id, Time now) {
+  leases_.Release(id, now);
+  KnownClaims& known = queue_->claims();
+  const MutexLock lock(&known.mutex);
+  known.own.erase(known.own.find(id));
+}
+
+Duration Priority::Claim(const Footprint& keys, Duration patience) {
+  const std::vector<LeaseId> wanted = ClaimsFor(keys.reads);
+  std::erase_if(claims_, [&](LeaseId id) {
+    if (std::ranges::binary_search(wanted, id)) return false;
+    Unclaim(id, queue_->Now());
+    return true;
+  });
+  claims_.reserve(wanted.size());
+  Duration write_time{};
+  for (const LeaseId id : wanted) {
+    if (std::ranges::find(claims_, id) == claims_.end()) {
+      KnownClaims& known = queue_->claims();
+      const MutexLock lock(&known.mutex);
+      known.own.insert(id);
+      claims_.push_back(id);
+    }
+    // Another reader's claim protects this one too, while it lasts.
+    const Time sent = queue_->Now();
+    if (leases_.Hold(id, TtlFor(patience), sent) ==
+        HeldLeases::Result::kFailed) {
+      Release();
+      return {};
+    }
+    write_time = std::max(write_time, queue_->Now() - sent);
   }
-  if (!granted.ok()) {
-    Release();
-    return {};
-  }
-  state_ = State::kSettling;
-  HoldUntil(sent + ttl);
-  // A commit takes about as long as the grant did.
+  RaiseFlags(TtlFor(patience));
+  // A commit takes about as long as a grant.
   const Duration settle =
-      kPriorityCheckInterval + std::min<Duration>(now - sent, patience / 4);
-  since_ = now + settle;
+      kClaimCheckInterval + std::min(write_time, patience / 4);
+  state_ = State::kSettling;
+  since_ = queue_->Now() + settle;
   return settle;
 }
 
-Duration Priority::Acquire(Duration patience) {
+bool Priority::Widen(int64_t ttl_seconds, Time now) {
+  if (!leases_.Has(kGlobalClaim)) {
+    // 1.1.0 already waits for another transaction, which this one must not.
+    if (IsWaived() || now - since_ >= kTurnMax) {
+      global_ticket_.Release(now);
+      return true;
+    }
+    if (!global_ticket_.IsFirst(now) || FindTurnLease(db_, kGlobalClaim)) {
+      return false;
+    }
+  }
+  // The waiver begins first and ends last, so that it covers the claim.
+  if (queue_->claims().keys_are_exact) {
+    leases_.Hold(kGlobalClaimWaiver, ttl_seconds, now);
+  }
+  const auto result = leases_.Hold(kGlobalClaim, ttl_seconds, now);
+  if (!leases_.Has(kGlobalClaim)) {
+    leases_.Release(kGlobalClaimWaiver, now);
+  } else if (!queue_->claims().keys_are_exact) {
+    // Inside this process, the TurnQueue protects the holder.
+    queue_->claims().none_until = now + std::chrono::seconds(ttl_seconds);
+  }
+  return result != HeldLeases::Result::kHeldByOther;
+}
+
+Duration Priority::Acquire(const Footprint& keys, Duration patience) {
   const Time now = queue_->Now();
   switch (state_) {
     case State::kIdle:
-      if (!TakeTicket()) return {};
+      if (const std::optional<LeaseId> claim = ClaimToQueueFor(keys);
+          claim && !ticket_.Take(*claim, kClaimTickets, now)) {
+        return {};
+      }
       state_ = State::kQueued;
       since_ = now;
       [[fallthrough]];
-    case State::kQueued:
-      return IsFirst(now) ? Grant(patience) : PollPauseAfter(now - since_);
+    case State::kQueued: {
+      if (!ticket_.IsFirst(now)) return PollPauseAfter(now - since_);
+      // A holder does not yield, since two would wait for each other.
+      const Duration pause = Yield(keys);
+      return pause > Duration() ? pause : Claim(keys, patience);
+    }
     case State::kSettling:
       if (now < since_) return since_ - now;
+      // A transaction that had not seen the claims may have lowered them.
+      if (!FindTurnLease(db_, kClaimsFlag)) RaiseFlags(TtlFor(patience));
       state_ = State::kHeld;
-      break;
+      return {};
     case State::kHeld:
-      // Once it has expired, the lease may be another transaction's.
-      if (now < expires_) {
-        const StatusOr<int64_t> ttl = db_->KeepLeaseAlive(kPriorityLease);
-        if (ttl.ok()) HoldUntil(now + std::chrono::seconds(*ttl));
-      } else {
-        Release();
+      if (!leases_.Has(kGlobalClaim)) {
+        global_ticket_.Release(now);
+        global_ticket_.Take(kGlobalClaim, kGlobalTickets, now);
       }
+      state_ = State::kWidening;
+      since_ = now;
+      [[fallthrough]];
+    case State::kWidening:
+      return Widen(TtlFor(patience), now) ? Claim(keys, patience)
+                                          : PollPauseAfter(now - since_);
   }
   return {};
 }
 
-void Priority::Revoke(LeaseId lease) try {
-  db_->RevokeLease(lease).IgnoreError();
-} catch (const std::bad_alloc&) {
-  return;  // the lease expires
-}
-
 void Priority::Release() {
-  const State state = std::exchange(state_, State::kIdle);
-  if (state == State::kIdle) return;
-  if (state != State::kQueued) {
-    queue_->unopposed_until() = Time();
-    if (queue_->Now() < expires_) Revoke(kPriorityLease);
-  }
-  // The ticket goes last, which lets the commits that have yielded pass first.
-  if (ticket_ != LeaseId()) Revoke(std::exchange(ticket_, LeaseId()));
+  if (std::exchange(state_, State::kIdle) == State::kIdle) return;
+  const Time now = queue_->Now();
+  if (leases_.Has(kGlobalClaim)) queue_->claims().none_until = Time();
+  leases_.Release(kGlobalClaim, now);
+  leases_.Release(kGlobalClaimWaiver, now);
+  for (const LeaseId id : claims_) Unclaim(id, now);
+  claims_.clear();
+  // The tickets go last, which lets the commits that have yielded pass first.
+  global_ticket_.Release(now);
+  ticket_.Release(now);
+  LowerFlags();
 }
 
 }  // namespace strata::api

@@ -5,25 +5,24 @@
 #include <optional>
 #include <vector>
 
+#include "db/footprint.h"
+#include "db/turn_leases.h"
 #include "db/turn_queue.h"
 #include "strata/db.h"
 
 namespace strata::api {
 
-// The lease of the transaction that has priority. Tickets have the IDs that
-// follow it. All releases must agree on these; see db/README.md.
-inline constexpr LeaseId kPriorityLease(0x7374'7261'0000'0000);
-inline constexpr int64_t kTicketsMax = int64_t{1} << 32;
-
-// Keeps other processes from starving a transaction. While the priority lease
-// exists, the transactions of other processes delay their commits. It uses
-// leases, not keys, so that it needs no permission, and no range, watch or
-// revision shows it. Like the TurnQueue it is only about fairness, so after any
-// error the transaction simply continues without it.
+// Keeps other processes from starving a transaction. It claims what it reads
+// (db/claims.h), and their transactions delay the commits that would change
+// that. Like the TurnQueue it is only about fairness, so after any error the
+// transaction simply continues without it.
 //
-//   idle      -> queued    takes the ticket after the highest that exists
-//   queued    -> settling  all lower tickets are gone, and it grants the lease
-//   settling  -> held      commits that missed the lease have had time to end
+//   idle      -> queued    takes a ticket, behind those with the same claim
+//   queued    -> settling  it is first, has yielded, and grants its claims
+//   settling  -> held      commits that missed the claims have had time to end
+//   held      -> widening  it lost anyway, perhaps to 1.1.0, and queues for
+//                          the global claim
+//   widening  -> settling  it or another transaction of this release has that
 //   any state -> idle      Release, or an error
 //
 // Each wait is bounded: a lease is renewed only by a caller that makes
@@ -31,37 +30,46 @@ inline constexpr int64_t kTicketsMax = int64_t{1} << 32;
 // 0 if the caller may continue, and otherwise when to call again.
 class Priority {
  public:
-  Priority(Db* db, TurnQueue* queue) : db_(db), queue_(queue) {}
+  Priority(Db* db, TurnQueue* queue)
+      : db_(db), queue_(queue), ticket_(db), global_ticket_(db), leases_(db) {}
   ~Priority() { Release(); }
   Priority(const Priority&) = delete;
   Priority& operator=(const Priority&) = delete;
 
-  // Call before a commit. Waits for the transaction that has priority.
-  Duration Yield();
-  // Waits for priority, which then lasts for `patience`. The holder renews it.
-  Duration Acquire(Duration patience);
+  // Call before a commit. Waits for the claims on what it writes.
+  Duration Yield(const Footprint& keys);
+  // Waits for priority, which then lasts for `patience`. The holder calls it
+  // again after each conflict.
+  Duration Acquire(const Footprint& keys, Duration patience);
   void Release();
   bool held() const { return state_ == State::kHeld; }
+  bool idle() const { return state_ == State::kIdle; }
 
  private:
-  enum class State { kIdle, kQueued, kSettling, kHeld };
+  enum class State { kIdle, kQueued, kSettling, kHeld, kWidening };
 
-  bool TakeTicket();
-  bool IsFirst(Time now);
-  Duration Grant(Duration patience);
-  void HoldUntil(Time end);
-  void Revoke(LeaseId lease);
+  std::vector<LeaseId> PossibleClaims(const Footprint& keys, Time now);
+  bool IsWaived() const;
+  std::optional<LeaseStatus> FindClaim(LeaseId id) const;
+  // Returns false while it has to wait.
+  bool Widen(int64_t ttl_seconds, Time now);
+  Duration Claim(const Footprint& keys, Duration patience);
+  void Unclaim(LeaseId id, Time now);
+  void RaiseFlags(int64_t ttl_seconds);
+  void LowerFlags();
 
   Db* const db_;
   TurnQueue* const queue_;
   State state_ = State::kIdle;
-  Time since_{};    // kQueued: since when. kSettling: until when.
-  Time expires_{};  // of the priority lease, at the earliest
-  LeaseId ticket_;
-  Time ticket_renewed_{};
-  std::vector<LeaseId> earlier_;  // tickets, in ascending order
-  std::optional<Time> yielding_since_;
-  Time yielding_until_{};
+  Time since_{};  // of a wait. kSettling: until when.
+  Ticket ticket_;
+  Ticket global_ticket_;
+  HeldLeases leases_;
+  std::vector<LeaseId> claims_;  // each is also in KnownClaims::own
+
+  std::vector<LeaseId> unchecked_;  // claims; it yields to the last one
+  Time yielding_since_{};
+  std::optional<Time> yielding_until_;
 };
 
 }  // namespace strata::api

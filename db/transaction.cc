@@ -11,6 +11,8 @@
 #include "base/status.h"
 #include "base/text.h"
 #include "db/attempt.h"
+#include "db/commit.h"
+#include "db/outside_writes.h"
 #include "db/priority.h"
 #include "db/turn_queue.h"
 
@@ -19,10 +21,9 @@ namespace api {
 namespace {
 
 constexpr Duration kPatienceMin = std::chrono::seconds(2);
-constexpr Duration kPatienceMax = std::chrono::seconds(60);
 
 // Decides when a transaction has lost often enough to take priority, which
-// costs four writes and delays other processes.
+// costs several writes and delays other processes.
 class Losses {
  public:
   void Add(Time attempt_began) {
@@ -33,11 +34,11 @@ class Losses {
            (count_ >= tolerated_ &&
             now - since_ >= std::chrono::milliseconds(100));
   }
-  void GotPriority() { count_ = 0; }
+  void TookPriority() { count_ = 0; }
   // Plain writes ignore the priority. If they are the cause, it is taken ever
   // more rarely.
   bool PriorityIsUseless() {
-    if (count_ < 3) return false;
+    if (count_ < 4) return false;
     count_ = 0;
     tolerated_ *= 2;
     return true;
@@ -80,6 +81,9 @@ class RetryingTransaction : public Transaction {
   void DeleteRange(const KeyRange& range) override {
     Buffer([&] { return attempt_->Delete(range); });
   }
+  Status DeleteExceptLocks(const KeyRange& range) override {
+    return WhileOpen([&] { return attempt_->DeleteExceptLocks(range); });
+  }
   void Require(const Compare& condition) override {
     Buffer([&] {
       attempt_->Require(condition);
@@ -92,6 +96,7 @@ class RetryingTransaction : public Transaction {
     if (on_ready) queue_->NotifyWhenReady(&place_, std::move(on_ready));
   }
   bool outdated() const override { return attempt_->outdated(); }
+  uint64_t attempt() const override { return attempt_id_; }
 
  private:
   enum class Phase { kOpen, kCommitting, kRetrying, kEnded };
@@ -111,11 +116,13 @@ class RetryingTransaction : public Transaction {
 
   void Open() {
     attempt_.emplace(db_, hold_);
+    attempt_id_ = queue_->attempts().Open(/*has_turn=*/attempts_ > 0);
     began_ = queue_->Now();
     phase_ = Phase::kOpen;
   }
   void End(Revision committed) {
     phase_ = Phase::kEnded;
+    queue_->attempts().Close(attempt_id_);
     queue_->Leave(&place_, committed);
     priority_.Release();
   }
@@ -125,7 +132,7 @@ class RetryingTransaction : public Transaction {
 
   StatusOr<Outcome> Step();
   StatusOr<Outcome> TryCommit();
-  Status CheckRequirements();
+  StatusOr<Outcome> OnConflict();
   StatusOr<Outcome> Retry();
 
   Db* const db_;
@@ -139,8 +146,13 @@ class RetryingTransaction : public Transaction {
   Phase phase_ = Phase::kOpen;
   Status error_;  // of a buffered call
   std::optional<Attempt> attempt_;
-  int attempts_ = 0;  // that have ended
-  Time began_{};      // the attempt
+  uint64_t attempt_id_ = 0;
+  Footprint keys_;
+  // A key that the attempt has read, and its function has changed outside it.
+  std::optional<std::string> own_write_;
+  int own_conflicts_ = 0;  // in a row
+  int attempts_ = 0;       // that have ended
+  Time began_{};           // the attempt
   Duration patience_ = kPatienceMin;
   bool hold_ = false;  // a compaction has overtaken an attempt
 };
@@ -175,9 +187,12 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
     End(Revision());
     return Outcome{.revision = attempt_->revision()};
   }
-  patience_ =
-      std::clamp(2 * (queue_->Now() - began_), kPatienceMin, kPatienceMax);
-  queue_->Enter(&place_, attempt_->FootprintUnder(prefix_), patience_);
+  patience_ = std::clamp(2 * (queue_->Now() - began_), kPatienceMin,
+                         Duration(kTurnMax));
+  own_write_ =
+      attempt_->ChangedBy(queue_->attempts().Close(attempt_id_), prefix_);
+  keys_ = attempt_->FootprintUnder(prefix_);
+  queue_->Enter(&place_, keys_, patience_);
   phase_ = Phase::kCommitting;
   if (!attempt_->outdated()) return TryCommit();
   hold_ = true;
@@ -186,53 +201,51 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
 
 StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
   const TurnQueue::Turn turn = queue_->Poll(&place_);
-  // The holder cannot wait: an earlier transaction may be waiting for it.
-  if (!priority_.held() && turn.pause > Duration()) return Waiting(turn.pause);
-  if (turn.stale) return Retry();
-  if (!priority_.held()) {
-    const Duration pause = priority_.Yield();
+  // An earlier transaction may be waiting for this one: because this one has
+  // priority, or because it runs inside that one's function.
+  const bool may_wait =
+      !priority_.held() &&
+      (current_attempt == 0 || !queue_->attempts().HasTurn(current_attempt));
+  if (may_wait && turn.pause > Duration()) return Waiting(turn.pause);
+  if (turn.stale) return OnConflict();
+  if (may_wait) {
+    const Duration pause = priority_.Yield(keys_);
     if (pause > Duration()) return Waiting(pause);
   }
-  const StatusOr<TxnResult> result = db_->Txn(attempt_->Request());
-  if (result.status().reason() == Reason::kTooManyOps) {
-    return result.status().WithHint(
-        "a transaction that writes may read at most max_txn_ops keys (128 by "
-        "default), including those in its ranges, and write as many; use "
-        "smaller transactions, or raise that limit");
+  ASSIGN_OR_RETURN(const std::optional<Revision> committed,
+                   CommitAttempt(db_, &*attempt_));
+  if (committed.has_value()) {
+    End(*committed);
+    return Outcome{.revision = *committed};
   }
-  RETURN_IF_ERROR(result.status());
-  if (result->succeeded) {
-    End(result->revision);
-    return Outcome{.revision = result->revision};
-  }
-  RETURN_IF_ERROR(CheckRequirements());
   losses_.Add(began_);
   if (priority_.held() && losses_.PriorityIsUseless()) priority_.Release();
-  return Retry();
+  return OnConflict();
 }
 
-// A Txn of its own: a nested one would count toward the limit on operations.
-Status RetryingTransaction::CheckRequirements() {
-  TxnRequest check;
-  check.compare = attempt_->Requirements();
-  if (check.compare.empty()) return Status::Ok();
-  ASSIGN_OR_RETURN(const TxnResult result, db_->Txn(check));
-  if (result.succeeded) return Status::Ok();
-  return FailedPreconditionError(
-             "a lock or a condition that the transaction requires does not "
-             "hold; nothing was written")
-      .WithReason(Reason::kRequirementFailed);
+// Once may be intended, as when the function creates something that is missing.
+StatusOr<Transaction::Outcome> RetryingTransaction::OnConflict() {
+  own_conflicts_ = own_write_.has_value() ? own_conflicts_ + 1 : 0;
+  if (own_conflicts_ < 2) return Retry();
+  return Status(Code::kAborted,
+                "the transaction's own function changed " +
+                    QuotedShort(*own_write_) +
+                    " outside the transaction, which had read it, in two "
+                    "attempts in a row; those writes were applied, and the "
+                    "transaction's were not. Write through the transaction; "
+                    "for a mapping, use within(txn)")
+      .WithReason(Reason::kOwnWrite);
 }
 
 StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
   phase_ = Phase::kRetrying;
   if (attempts_ >= attempts_max_) return TooManyConflicts(attempts_max_);
   queue_->Poll(&place_);  // keeps the place from expiring
-  const bool held = priority_.held();
-  if (held || losses_.Starving(queue_->Now())) {
-    const Duration pause = priority_.Acquire(patience_);
+  const bool starving = priority_.idle() && losses_.Starving(queue_->Now());
+  if (starving) losses_.TookPriority();
+  if (starving || !priority_.idle()) {
+    const Duration pause = priority_.Acquire(keys_, patience_);
     if (pause > Duration()) return Waiting(pause);
-    if (!held) losses_.GotPriority();
   }
   Open();
   return Outcome{.kind = Outcome::Kind::kRetry};
@@ -250,6 +263,14 @@ StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
   return std::make_unique<api::RetryingTransaction>(db, options.attempts_max);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
+}
+
+Status Transaction::DeleteExceptLocks(const KeyRange& /*range*/) {
+  return UnimplementedError("this Transaction lacks DeleteExceptLocks");
+}
+
+uint64_t Transaction::SetCurrentAttempt(uint64_t attempt) {
+  return std::exchange(api::current_attempt, attempt);
 }
 
 StatusOr<int64_t> Transaction::Increment(std::string_view key, int64_t delta,
@@ -287,8 +308,11 @@ StatusOr<Revision> Transact(Db* db,
   if (body == nullptr) return InvalidArgumentError("Transact needs a function");
   ASSIGN_OR_RETURN(const auto txn, Transaction::Begin(db, options));
   while (true) {
-    Status done = body(*txn);
-    if (!done.ok() && !txn->outdated()) return done;
+    {
+      const api::AttemptScope scope(txn->attempt());
+      Status done = body(*txn);
+      if (!done.ok() && !txn->outdated()) return done;
+    }
     ASSIGN_OR_RETURN(const auto outcome, txn->Commit(Duration::max()));
     if (outcome.kind == Transaction::Outcome::Kind::kCommitted) {
       return outcome.revision;

@@ -1,6 +1,9 @@
 #include "db/turn_queue.h"
 
 #include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <iterator>
 #include <utility>
 
 #include "base/host/descriptors.h"
@@ -10,22 +13,14 @@ namespace strata {
 namespace api {
 namespace {
 
-bool EndsBefore(const KeyBounds& a, const KeyBounds& b) {
-  return !a.end.empty() && a.end <= b.begin;
-}
+constexpr Duration kBlockedPauseMax = std::chrono::seconds(60);
 
-bool Intersect(const std::vector<KeyBounds>& a,
-               const std::vector<KeyBounds>& b) {
-  for (size_t i = 0, j = 0; i < a.size() && j < b.size();) {
-    if (EndsBefore(a[i], b[j])) {
-      ++i;
-    } else if (EndsBefore(b[j], a[i])) {
-      ++j;
-    } else {
-      return true;
-    }
-  }
-  return false;
+template <typename Map>
+void Rekey(Map* map, typename Map::iterator* at, typename Map::key_type key) {
+  if ((*at)->first == key) return;
+  auto node = map->extract(*at);
+  node.key() = key;
+  *at = map->insert(std::move(node));
 }
 
 }  // namespace
@@ -34,12 +29,16 @@ TurnQueue::TurnQueue(std::unique_ptr<Loop> clock)
     : clock_(std::move(clock)), forks_(ForkCount()) {}
 
 TurnQueue* TurnQueue::Of(Db* db, std::string* prefix) {
-  while (Db* const inner = db->ForwardsTo(prefix)) db = inner;
+  Db* inner = db->ForwardsTo(prefix);
+  for (; inner != nullptr && inner != db; inner = db->ForwardsTo(prefix)) {
+    db = inner;
+  }
   std::atomic<TurnQueue*>& slot = db->turns_.queue;
   TurnQueue* queue = slot.load();
   if (queue != nullptr && queue->forks_ == ForkCount()) return queue;
   // A parent's queue is leaked: one of its threads may have held the mutex.
   auto created = std::make_unique<TurnQueue>(NewLazyLoop("strata-clock"));
+  created->claims_.keys_are_exact = inner != nullptr;
   if (!slot.compare_exchange_strong(queue, created.get())) return queue;
   return created.release();
 }
@@ -48,55 +47,131 @@ void TurnQueue::Destroy(TurnQueue* queue) {
   if (queue != nullptr && queue->forks_ == ForkCount()) delete queue;
 }
 
-const TurnQueue::Place* TurnQueue::BlockerOf(const Place* place,
-                                             Time now) const {
-  for (const Place* earlier : places_) {
-    if (earlier == place) break;
-    if (!earlier->blocked_ && earlier->expires_ <= now) continue;
-    if (Intersect(earlier->keys_.reads, place->keys_.writes) ||
-        Intersect(earlier->keys_.writes, place->keys_.reads)) {
-      return earlier;
+void TurnQueue::Unindex(Place* place) {
+  const auto remove = [place](std::vector<Lines::Entry>* own, Lines* lines) {
+    for (const Lines::Entry& entry : *own) {
+      entry->second.places.erase(place->number_);
+      if (entry->second.places.empty()) lines->Erase(entry);
     }
-  }
-  return nullptr;
+    own->clear();
+  };
+  remove(&place->reads_, &readers_);
+  remove(&place->writes_, &writers_);
 }
 
-void TurnQueue::Unblock(Time now) {
-  for (Place* place : places_) {
-    if (!place->blocked_ || BlockerOf(place, now) != nullptr) continue;
-    place->blocked_ = false;
-    place->expires_ = now + place->patience_;
-    place->woken_ = true;
-    place->wake_.Notify();
-    if (place->on_ready_ != nullptr) std::exchange(place->on_ready_, {})();
+const TurnQueue::Place* TurnQueue::BlockerOf(const Place* place) {
+  if (expiries_.size() == 1) return nullptr;  // it is the only place
+  const Place* last = nullptr;
+  const auto consider = [&](const Line& line) {
+    const auto earlier = std::find_if(
+        std::make_reverse_iterator(line.places.lower_bound(place->number_)),
+        line.places.rend(),
+        [](const auto& each) { return !each.second->expired_; });
+    if (earlier == line.places.rend()) return;
+    if (last == nullptr || earlier->first > last->number_) {
+      last = earlier->second;
+    }
+  };
+  for (const Lines::Entry& read : place->reads_) {
+    writers_.ForEachOverlap(read->first.keys, consider);
+  }
+  for (const Lines::Entry& write : place->writes_) {
+    readers_.ForEachOverlap(write->first.keys, consider);
+  }
+  return last;
+}
+
+void TurnQueue::Wake(Place* place) {
+  place->woken_ = true;
+  place->wake_.Notify();
+  if (place->on_ready_ != nullptr) std::exchange(place->on_ready_, {})();
+}
+
+void TurnQueue::WakeIfLate(Place* place) {
+  if (place->blocker_->expiry_->first < place->next_poll_) Wake(place);
+}
+
+void TurnQueue::Update(Place* place, Time now) {
+  const Place* const blocker = BlockerOf(place);
+  const bool was_blocked = std::exchange(place->blocker_, blocker) != nullptr;
+  place->expired_ = false;
+  Rekey(&followers_, &place->following_, blocker ? blocker->number_ : 0);
+  Rekey(&expiries_, &place->expiry_,
+        blocker ? Time::max() : now + place->patience_);
+  if (!was_blocked) return;
+  if (blocker != nullptr) return WakeIfLate(place);
+  Wake(place);
+  for (auto [at, end] = followers_.equal_range(place->number_); at != end;
+       ++at) {
+    WakeIfLate(at->second);
   }
 }
 
-void TurnQueue::Enter(Place* place, Footprint keys, Duration patience) {
-  const Time now = Now();
+void TurnQueue::UpdateFollowers(const Place* place, Time now) {
+  for (auto at = followers_.lower_bound(place->number_);
+       at != followers_.end() && at->first == place->number_;) {
+    Update((at++)->second, now);
+  }
+}
+
+void TurnQueue::Expire(Time now) {
+  while (expiries_.begin()->first <= now) {
+    Place* const place = expiries_.begin()->second;
+    place->expired_ = true;
+    Rekey(&expiries_, &place->expiry_, Time::max());
+    UpdateFollowers(place, now);
+  }
+}
+
+// After a failed allocation, Leave removes whatever has been added.
+void TurnQueue::Enter(Place* place, const Footprint& keys, Duration patience) {
   const MutexLock lock(&mutex_);
-  if (std::ranges::find(places_, place) == places_.end()) {
-    places_.push_back(place);
+  if (place->number_ == 0) {
+    Followers follower = {{0, place}};
+    place->expiry_ = expiries_.emplace(Time::max(), place);
+    place->following_ = followers_.insert(follower.extract(follower.begin()));
+    place->number_ = ++last_number_;
   }
-  place->keys_ = std::move(keys);
+  Unindex(place);
+  const auto add = [place](const std::vector<KeyBounds>& intervals,
+                           std::vector<Lines::Entry>* own, Lines* lines) {
+    own->reserve(intervals.size());
+    for (const KeyBounds& interval : intervals) {
+      Line& line = own->emplace_back(lines->FindOrAdd(interval))->second;
+      if (!line.places.emplace(place->number_, place).second) own->pop_back();
+    }
+  };
+  add(keys.reads, &place->reads_, &readers_);
+  add(keys.writes, &place->writes_, &writers_);
+  place->revision_ = keys.revision;
   place->patience_ = patience;
-  place->expires_ = now + patience;
-  place->stale_ = false;
+  place->entered_ = Now();
+  Update(place, place->entered_);
+  UpdateFollowers(place, place->entered_);
 }
 
 TurnQueue::Turn TurnQueue::Poll(Place* place) {
-  const Time now = Now();
   const MutexLock lock(&mutex_);
+  const Time now = Now();
   place->on_ready_ = nullptr;
-  Unblock(now);  // those behind a place that has expired
-  const Place* const blocker = BlockerOf(place, now);
-  place->blocked_ = blocker != nullptr;
+  if (place->blocker_ == nullptr) Update(place, now);
+  Expire(now);
   place->woken_ = false;
-  place->expires_ = now + place->patience_;
-  if (blocker == nullptr) return {.stale = place->stale_};
-  return {
-      .pause = blocker->blocked_ ? blocker->patience_ : blocker->expires_ - now,
-      .stale = place->stale_};
+  Turn turn;
+  turn.stale = std::ranges::any_of(place->reads_, [place](const auto& read) {
+    return read->second.written > place->revision_;
+  });
+  if (const Place* const blocker = place->blocker_) {
+    // Deep in a queue it polls ever more rarely, or polls would be all the
+    // work.
+    turn.pause =
+        blocker->blocker_ == nullptr
+            ? blocker->expiry_->first - now
+            : std::max(blocker->patience_,
+                       std::min(now - place->entered_, kBlockedPauseMax));
+    place->next_poll_ = now + turn.pause;
+  }
+  return turn;
 }
 
 void TurnQueue::Wait(Place* place, Duration timeout) {
@@ -111,16 +186,21 @@ void TurnQueue::NotifyWhenReady(Place* place, std::function<void()> on_ready) {
 }
 
 void TurnQueue::Leave(Place* place, Revision committed) {
-  const Time now = Now();
   const MutexLock lock(&mutex_);
-  if (std::erase(places_, place) == 0) return;
-  for (Place* other : places_) {
-    // This saves the other a commit that would fail.
-    other->stale_ =
-        other->stale_ || (other->keys_.revision < committed &&
-                          Intersect(place->keys_.writes, other->keys_.reads));
+  if (place->number_ == 0) return;
+  followers_.erase(place->following_);
+  expiries_.erase(place->expiry_);
+  if (!expiries_.empty()) {
+    // This saves the others a commit that would fail.
+    for (const Lines::Entry& write : place->writes_) {
+      readers_.ForEachOverlap(write->first.keys, [committed](Line& line) {
+        line.written = std::max(line.written, committed);
+      });
+    }
   }
-  Unblock(now);
+  Unindex(place);
+  UpdateFollowers(place, Now());
+  place->number_ = 0;
 }
 
 }  // namespace api

@@ -1,27 +1,22 @@
 #ifndef STRATA_DB_TURN_QUEUE_H_
 #define STRATA_DB_TURN_QUEUE_H_
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/loop.h"
 #include "base/mutex.h"
-#include "db/key_bounds.h"
+#include "db/claims.h"
+#include "db/footprint.h"
+#include "db/interval_map.h"
+#include "db/outside_writes.h"
 #include "strata/db.h"
 
 namespace strata::api {
-
-// The keys of one attempt of a transaction.
-struct Footprint {
-  // Each is sorted by `begin`.
-  std::vector<KeyBounds> reads = {};
-  std::vector<KeyBounds> writes = {};
-  Revision revision{};  // of the reads
-};
 
 // Lets the transactions of one Db that conflict commit in order of arrival. It
 // is only about fairness: the compares of each commit keep the data right.
@@ -33,19 +28,42 @@ struct Footprint {
 // and a caller that hangs, or that waits for a later transaction, delays the
 // others only once.
 //
+// Places are indexed by their keys, and a blocked one follows only the last
+// that blocks it. So a call costs the same however many others wait.
+//
 // Thread-safe.
 class TurnQueue {
+ public:
+  class Place;
+
+ private:
+  // The places that read, or that write, one interval.
+  struct Line {
+    std::map<uint64_t, Place*> places;  // by number
+    Revision written{};                 // the last commit that changed it
+  };
+  using Lines = IntervalMap<Line>;
+  // Each place has one node in both, so that a move allocates nothing.
+  using Followers = std::multimap<uint64_t, Place*>;  // by the blocker, or 0
+  using Expiries = std::multimap<Time, Place*>;
+
  public:
   // A transaction's place. The queue's mutex guards all fields.
   class Place {
     friend class TurnQueue;
 
-    Footprint keys_;
+    uint64_t number_ = 0;  // in order of arrival; 0: not in the queue
+    std::vector<Lines::Entry> reads_;
+    std::vector<Lines::Entry> writes_;
+    Revision revision_;
+    Followers::iterator following_;
+    Expiries::iterator expiry_;  // Time::max() while blocked or expired
     Duration patience_{};
-    Time expires_{};
-    bool blocked_ = false;
-    bool woken_ = false;  // unblocked since its last Poll
-    bool stale_ = false;
+    Time entered_{};
+    Time next_poll_{};  // while it is blocked
+    const Place* blocker_ = nullptr;
+    bool expired_ = false;
+    bool woken_ = false;  // since its last Poll
     CondVar wake_;
     std::function<void()> on_ready_;
   };
@@ -65,28 +83,41 @@ class TurnQueue {
   Time Now() const { return clock_->Now(); }
 
   // Adds `place` at the end, or updates it where it is.
-  void Enter(Place* place, Footprint keys, Duration patience);
+  void Enter(Place* place, const Footprint& keys, Duration patience);
   Turn Poll(Place* place);
-  // Sleeps until `place` is unblocked after its last Poll, or for `timeout`.
+  // Sleeps until `place` should poll again, or for `timeout`.
   void Wait(Place* place, Duration timeout);
   // `on_ready` is called with the mutex held.
   void NotifyWhenReady(Place* place, std::function<void()> on_ready);
   // `committed` is the revision of its writes, or 0. Does nothing for a place
-  // that is not in the queue.
+  // that is not in the queue. Allocates nothing.
   void Leave(Place* place, Revision committed);
 
-  // Until this time, commits need not look for another process's Priority.
-  std::atomic<Time>& unopposed_until() { return unopposed_until_; }
+  // The other things that a Db's transactions share.
+  KnownClaims& claims() { return claims_; }
+  OpenAttempts& attempts() { return attempts_; }
 
  private:
-  const Place* BlockerOf(const Place* place, Time now) const REQUIRES(mutex_);
-  void Unblock(Time now) REQUIRES(mutex_);
+  void Unindex(Place* place) REQUIRES(mutex_);
+  const Place* BlockerOf(const Place* place) REQUIRES(mutex_);
+  // Finds its blocker again. Without one, its patience restarts.
+  void Update(Place* place, Time now) REQUIRES(mutex_);
+  void UpdateFollowers(const Place* place, Time now) REQUIRES(mutex_);
+  void Expire(Time now) REQUIRES(mutex_);
+  void Wake(Place* place) REQUIRES(mutex_);
+  // Unless it will poll in time to notice that its blocker has expired.
+  void WakeIfLate(Place* place) REQUIRES(mutex_);
 
   const std::unique_ptr<Loop> clock_;
   const uint64_t forks_;
-  std::atomic<Time> unopposed_until_ = Time();
+  KnownClaims claims_;
+  OpenAttempts attempts_;
   Mutex mutex_;
-  std::vector<Place*> places_ GUARDED_BY(mutex_);  // oldest first
+  uint64_t last_number_ GUARDED_BY(mutex_) = 0;
+  Lines readers_ GUARDED_BY(mutex_);
+  Lines writers_ GUARDED_BY(mutex_);
+  Followers followers_ GUARDED_BY(mutex_);
+  Expiries expiries_ GUARDED_BY(mutex_);
 };
 
 }  // namespace strata::api

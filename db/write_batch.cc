@@ -2,8 +2,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
-#include <map>
 #include <string>
 #include <string_view>
 #include <unordered_set>
@@ -12,7 +10,7 @@
 
 #include "base/strings.h"
 #include "base/wire.h"
-#include "db/key_bounds.h"
+#include "db/key_intervals.h"
 
 // The buffer is a sequence of protobuf fields. An operation is its lease, TTL,
 // and value or range end, if it has them, and then its key, in a field whose
@@ -25,43 +23,8 @@ constexpr uint32_t kBatchEndField = 5;
 constexpr uint32_t kBatchLeaseField = 6;
 constexpr uint32_t kBatchTtlField = 7;
 
-// A set of keys, as disjoint intervals.
-class KeyIntervals {
- public:
-  // Adds `keys`, and returns the parts that were new, in ascending order.
-  std::vector<api::KeyBounds> Add(api::KeyBounds keys) {
-    std::vector<api::KeyBounds> added;
-    if (keys.empty()) return added;
-    auto it = ends_.upper_bound(keys.begin);
-    if (it != ends_.begin() && Before(keys.begin, std::prev(it)->second)) --it;
-    std::string from = keys.begin;  // empty once an interval has no end
-    for (; it != ends_.end() && Before(it->first, keys.end);
-         it = ends_.erase(it)) {
-      if (from < it->first) added.push_back({from, it->first});
-      keys.begin = std::min(keys.begin, it->first);
-      from = it->second;
-    }
-    if (!from.empty() && Before(from, keys.end)) {
-      added.push_back({from, keys.end});
-    } else {
-      keys.end = from;
-    }
-    ends_.emplace(std::move(keys.begin), std::move(keys.end));
-    return added;
-  }
-
- private:
-  static bool Before(std::string_view key, std::string_view end) {
-    return end.empty() || key < end;
-  }
-
-  std::map<std::string, std::string> ends_;  // by begin; empty: no bound
-};
-
 api::KeyBounds KeysOf(const WriteBatch::Operation& op) {
-  if (op.end.empty()) return {std::string(op.key), api::KeyAfter(op.key)};
-  return {std::string(op.key),
-          std::string(op.end == api::kZeroKey ? "" : op.end)};
+  return api::IntervalOf({op.key, op.end});
 }
 
 }  // namespace
@@ -153,7 +116,7 @@ WriteBatch WriteBatch::WithoutOverlaps() const {
 
   WriteBatch reversed;
   std::unordered_set<std::string_view> keys;  // faster than intervals
-  KeyIntervals intervals;
+  api::KeyIntervals intervals;
   for (auto op = all.rbegin(); op != all.rend(); ++op) {
     if (op->key.empty()) {
       reversed.Add(*op);  // for the store to refuse

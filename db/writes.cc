@@ -6,6 +6,7 @@
 #include "base/status.h"
 #include "db/attempt.h"
 #include "db/batch_txn.h"
+#include "db/outside_writes.h"
 #include "strata/db.h"
 #include "strata/transaction.h"
 
@@ -43,6 +44,9 @@ StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,
   if (attempts_max < 1) return api::TooManyConflicts(attempts_max);
   std::optional<Revision> unchanged;
   const auto body = [&](Transaction& txn) -> Status {
+    // A caller that sets the attempts gets them all, whoever causes conflicts.
+    const api::AttemptScope scope(
+        attempts_max == kUpdateAttemptsMax ? txn.attempt() : 0);
     ASSIGN_OR_RETURN(const std::optional<Record> now, txn.Get(key));
     const std::optional<std::string> value =
         now ? edit((*now)->value) : edit(std::nullopt);

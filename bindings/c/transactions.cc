@@ -12,6 +12,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
+#include "strata/keys.h"
 #include "strata/transaction.h"
 
 namespace strata::c {
@@ -124,6 +125,28 @@ const strata_error* strata_transaction_execute(strata_transaction* txn,
     if (op == nullptr) return NullError("op");
     return ExecuteInTransaction(found, *op, result);
   });
+}
+
+const strata_error* strata_transaction_clear(strata_transaction* txn,
+                                             strata_bytes prefix) {
+  return WithTransaction(txn, [&](Transaction* found) -> Status {
+    ASSIGN_OR_RETURN(const std::string_view keys, ToView(prefix, "prefix"));
+    return found->DeleteExceptLocks(KeysWithPrefix(keys).range());
+  });
+}
+
+const strata_error* strata_transaction_attempt(strata_transaction* txn,
+                                               uint64_t* attempt) {
+  if (attempt != nullptr) *attempt = 0;
+  return WithTransaction(txn, [&](Transaction* found) {
+    if (attempt == nullptr) return NullError("the output argument");
+    *attempt = found->attempt();
+    return Status::Ok();
+  });
+}
+
+uint64_t strata_set_attempt(uint64_t attempt) {
+  return Transaction::SetCurrentAttempt(attempt);
 }
 
 const strata_error* strata_transaction_require(strata_transaction* txn,

@@ -2,12 +2,14 @@
 #define STRATA_DB_GUARD_GUARDED_DB_H_
 
 #include <functional>
+#include <string>
 #include <type_traits>
 #include <utility>
 
 #include "db/forwarding_db.h"
 #include "db/guard/guard.h"
 #include "db/guard/readers.h"
+#include "db/outside_writes.h"
 #include "strata/db.h"
 
 namespace strata::api {
@@ -31,6 +33,12 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
   bool closed() const override { return guard_.closed(); }
 
   // For ForwardingDb.
+  template <typename Request, typename Result>
+  void OnWritten(const Request& request, const Result& result) {
+    if (current_attempt != 0) [[unlikely]] {
+      NoteOutsideWrite(this, request, result);
+    }
+  }
   template <typename Body>
   std::invoke_result_t<Body, Base&> Forward(CallKind kind,
                                             const Body& body) const {
@@ -43,6 +51,8 @@ class GuardedDb : public ForwardingDb<GuardedDb<Base, Runner>, Base> {
   }
 
  private:
+  Db* ForwardsTo(std::string* /*prefix*/) override { return this; }
+
   mutable Runner guard_;
 };
 

@@ -367,6 +367,17 @@ const strata_error* strata_transaction_increment(strata_transaction* txn,
                                                  strata_bytes key,
                                                  int64_t delta, int64_t ttl_ms,
                                                  int64_t* sum);
+// Deletes the keys with `prefix`, except those of locks and elections. It may
+// return STRATA_COMPACTED, as a read does.
+const strata_error* strata_transaction_clear(strata_transaction* txn,
+                                             strata_bytes prefix);
+// Optional: pass the open attempt to strata_set_attempt on each thread that
+// works for it, and afterwards the previous one, which that returns. If such a
+// thread's write outside the transaction causes a second conflict in a row, the
+// commit returns STRATA_ABORTED with the reason "own_write".
+const strata_error* strata_transaction_attempt(strata_transaction* txn,
+                                               uint64_t* attempt);
+uint64_t strata_set_attempt(uint64_t attempt);
 // Unless `compare` holds at the commit, that fails with the reason
 // "requirement_failed", and nothing is written.
 const strata_error* strata_transaction_require(strata_transaction* txn,
@@ -382,9 +393,9 @@ const strata_error* strata_poller_arm_transaction(strata_poller* poller,
                                                   uint64_t tag);
 
 // --- Locks and elections, as in <strata/lock.h> and <strata/election.h>. A
-// strata_lock is one request for a lock, or one candidacy. A thread renews its
-// lease; if the process dies, others wait for `ttl_seconds`. Freeing it
-// releases it. ---
+// strata_lock is one request for a lock, or one candidacy. Up to 8 threads
+// serve all locks of a store. If the process dies, others wait for
+// `ttl_seconds`. Freeing it releases it. ---
 
 // These join the queue of `name`, and do not wait for their turn.
 const strata_error* strata_lock_new(strata_db* db, strata_bytes name,
@@ -400,7 +411,8 @@ const strata_error* strata_lock_wait(strata_lock* lock, int64_t timeout_ms,
 // Reports `tag` once strata_lock_wait has a token or an error.
 const strata_error* strata_poller_arm_lock(strata_poller* poller,
                                            strata_lock* lock, uint64_t tag);
-// Whether it was granted and its lease cannot have expired. Does not block.
+// Whether it was granted, its lease cannot have expired, and no deletion of its
+// key has been seen. Does not block.
 const strata_error* strata_lock_held(strata_lock* lock, int* held);
 // Returns a compare that holds only while `lock` does. It borrows from `lock`.
 const strata_error* strata_lock_fence(strata_lock* lock,

@@ -352,7 +352,8 @@ class Db {
   };
   Turns turns_;
   // A Db that only adds a prefix to the keys of another one prepends it to
-  // `*prefix` and returns that Db, so that the two share one queue.
+  // `*prefix` and returns that Db, so that the two share one queue. One that
+  // stores its keys as they are given returns itself.
   virtual Db* ForwardsTo(std::string* /*prefix*/) { return nullptr; }
 };
 

@@ -71,6 +71,10 @@ enum class Reason {
   kTimesUnsupported = 26,
   // A server or a member of its cluster does not support keys with a TTL.
   kDeadlinesUnsupported = 27,
+  // A transaction's function wrote outside it, and so conflicts with itself.
+  kOwnWrite = 65,
+  // There is data under the name of a lock or an election.
+  kLockNameInUse = 66,
   // A condition of Transaction::Require, such as a lock, does not hold.
   kRequirementFailed = 70,
 

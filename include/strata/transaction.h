@@ -25,14 +25,14 @@
 // function is called again, so it should have no side effects.
 //
 // Transactions that conflict take turns. Those of one Db do so in order of
-// arrival. One that keeps losing to other processes takes a lease, and their
-// transactions then wait for it. A turn lasts at most twice as long as the
-// previous attempt took, but 2 to 60 seconds, so a stopped caller blocks no
-// other for longer. Put, Write and Txn never wait for a turn.
+// arrival. One that keeps losing to other processes claims what it reads, and
+// their transactions then wait before they change that. A turn lasts at most
+// twice as long as the previous attempt took, but 2 to 60 seconds, so a stopped
+// caller blocks no other for longer. Put, Write and Txn never wait for a turn.
 //
-// The writes are one Txn, so its limits apply: by default 128 writes, and 128
-// reads. A range counts as one read, plus one for each key that it returned. A
-// transaction that only reads has no limit, and never conflicts.
+// The commit is one Txn, so its limits apply: on a server by default 128
+// writes, and 128 reads. A range counts as one read, plus one for each key that
+// it returned. A transaction that only reads has no limit, and never conflicts.
 namespace strata {
 
 struct TransactionOptions {
@@ -71,6 +71,10 @@ class Transaction {
   // counts as a read. For fencing: txn.Require(lock.StillHeld()).
   virtual void Require(const Compare& condition) = 0;
 
+  // Like DeleteRange, but keeps the keys of locks and of a Session's elections.
+  // It reads the range to find them. Only a key with a lease is a conflict.
+  virtual Status DeleteExceptLocks(const KeyRange& range);
+
   // Like Db::Increment.
   StatusOr<int64_t> Increment(std::string_view key, int64_t delta,
                               std::optional<Duration> ttl = std::nullopt);
@@ -101,12 +105,21 @@ class Transaction {
   // Whether a read has failed because the attempt's revision was compacted.
   // Commit then returns kRetry.
   virtual bool outdated() const = 0;
+
+  // Identifies the open attempt within the process.
+  virtual uint64_t attempt() const { return 0; }
+  // Declares that this thread now runs the function of `attempt` (0: of none),
+  // which enables Reason::kOwnWrite. Returns the previous one.
+  static uint64_t SetCurrentAttempt(uint64_t attempt);
 };
 
 // Calls `body` until its writes are committed, and returns Outcome::revision.
 // If `body` returns an error or throws, nothing is written. Returns Aborted
 // after `attempts_max` conflicts. After Unavailable or DeadlineExceeded the
 // writes may have been applied, once, as for any write.
+//
+// A write of `body` through `db` is not part of the transaction. If that causes
+// a second conflict in a row, the error is Aborted with Reason::kOwnWrite.
 StatusOr<Revision> Transact(Db* db,
                             const std::function<Status(Transaction&)>& body,
                             const TransactionOptions& options = {});

@@ -187,6 +187,74 @@ TEST_P(TransactionTest, AFormerHolderOfALockCannotWrite) {
   EXPECT_EQ(Stored(), "n=1 ");
 }
 
+TEST_P(TransactionTest, NamesTheLockOfAnotherStore) {
+  DbOptions options;
+  options.in_memory = true;
+  const auto other = Db::Open("", options).value();
+  SessionKeeper keeper;
+  const auto session = Session::Open(other.get(), &keeper).value();
+  NamedLock lock(*session, "LOCK");
+  ASSERT_EQ(lock.Lock(), Status::Ok());
+  const Status error = Transact(db_, [&](Transaction& txn) {
+                         txn.Require(lock.StillHeld());
+                         return Status::Ok();
+                       }).status();
+  EXPECT_EQ(error.reason(), Reason::kRequirementFailed);
+  EXPECT_NE(error.message().find("another store"), std::string::npos) << error;
+}
+
+TEST_P(TransactionTest, StopsAFunctionThatConflictsWithItself) {
+  // The store cannot tell that a program's own subclass wraps it.
+  if (GetParam() == Access::kWrapped) return;
+  const auto run = [&](const std::function<void(int)>& outside) {
+    for (const char* key : {"b", "c1", "c2"}) Put(key, "0");
+    int attempts = 0;
+    const auto body = [&](Transaction& txn) {
+      Put("b", "0");  // before the first read, so it causes no conflict
+      RETURN_IF_ERROR(txn.Increment("b", 1).status());
+      RETURN_IF_ERROR(txn.Range({.range = {"c", "d"}}).status());
+      if (++attempts < 5) outside(attempts);
+      return Status::Ok();
+    };
+    const Reason reason = Transact(db_, body).status().reason();
+    return std::pair(reason, attempts);
+  };
+  const std::pair stopped(Reason::kOwnWrite, 2), passed(Reason::kNone, 5);
+  EXPECT_EQ(run([&](int) { Put("b", "1"); }), stopped);
+  EXPECT_EQ(run([&](int) { EXPECT_TRUE(db_->Increment("b").ok()); }), stopped);
+  EXPECT_EQ(run([&](int i) { Delete("c" + std::to_string(i)); }), stopped);
+  const auto batch = [&](int i) {
+    EXPECT_TRUE(db_->Write(WriteBatch().Put("c" + Key(i), "")).ok());
+  };
+  EXPECT_EQ(run(batch), stopped);
+  const auto rival = [&](int) {
+    EXPECT_TRUE(db_->Write(WriteBatch().Put("log", "").Delete("cx")).ok());
+    std::thread([&] { Put("b", "1"); }).join();
+  };
+  EXPECT_EQ(run(rival), passed);
+  EXPECT_EQ(run([&](int i) { i % 2 == 0 ? rival(i) : batch(i); }), passed);
+}
+
+TEST(TransactionLimitTest, ADeletedRangeCountsAsOneWrite) {
+  DbOptions options;
+  options.max_txn_ops = 128;
+  TestStore store(Access::kPrefixed, options);
+  const auto replace = [&](int first, int puts) {
+    return Transact(store.db(), [&](Transaction& txn) {
+      txn.DeleteRange({"k", "l"});
+      for (int i = 0; i < puts; ++i) {
+        txn.Put("k" + std::to_string(first + 2 * i), "");
+      }
+      return txn.Get("other").status();
+    });
+  };
+  const Revision first = replace(1000, 127).value();
+  EXPECT_EQ(replace(1001, 127).value(), first + 1);
+  EXPECT_EQ(store.db()->Range({.range = {"k", "l"}}).value().count, 127);
+  if (TestedKind() == DbKind::kShared) return;  // it has its own options
+  EXPECT_EQ(replace(1000, 128).status().reason(), Reason::kTooManyOps);
+}
+
 TEST_P(TransactionTest, IncrementChecksTheNumber) {
   EXPECT_EQ(db_->Increment("n").value(), 1);
   EXPECT_EQ(db_->Increment("n", -3).value(), -2);

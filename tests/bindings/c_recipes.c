@@ -41,6 +41,25 @@ static void retries(strata_db* db) {
   strata_free(txn);
 }
 
+static void own_writes(strata_db* db) {
+  strata_transaction* txn;
+  strata_commit commit;
+  uint64_t attempt;
+  OK(strata_transaction_new(db, 0, &txn));
+  INVALID(strata_transaction_attempt(txn, NULL));
+  for (int i = 0; i < 2; ++i) {
+    OK(strata_transaction_attempt(txn, &attempt));
+    EXPECT(strata_set_attempt(attempt) == 0);
+    OK(strata_transaction_clear(txn, B("old/")));
+    OK(strata_transaction_increment(txn, B("a"), 1, 0, NULL));
+    OK(strata_put(db, B("a"), B("1")));
+    EXPECT(strata_set_attempt(0) == attempt);
+    if (i == 0) OK(strata_transaction_commit(txn, -1, &commit));
+  }
+  FAILS(STRATA_ABORTED, strata_transaction_commit(txn, -1, &commit));
+  strata_free(txn);
+}
+
 static void prefixes(strata_db* db) {
   strata_db *outer, *inner;
   const strata_result* r;
@@ -120,6 +139,7 @@ static void units(strata_db* db) {
 
 void run_recipe_tests(void) {
   RUN(retries);
+  RUN(own_writes);
   RUN(prefixes);
   RUN(elections);
   RUN(units);

@@ -1,0 +1,15 @@
+#ifndef STRATA_DB_COMMIT_H_
+#define STRATA_DB_COMMIT_H_
+
+#include <optional>
+
+#include "db/attempt.h"
+
+namespace strata::api {
+
+// Sends the attempt's Txn. Returns its revision, or nullopt after a conflict.
+StatusOr<std::optional<Revision>> CommitAttempt(Db* db, Attempt* attempt);
+
+}  // namespace strata::api
+
+#endif  // STRATA_DB_COMMIT_H_

@@ -1,0 +1,20 @@
+#ifndef STRATA_DB_FOOTPRINT_H_
+#define STRATA_DB_FOOTPRINT_H_
+
+#include <vector>
+
+#include "db/key_bounds.h"
+#include "strata/types.h"
+
+namespace strata::api {
+
+// The keys of one attempt of a transaction. No interval is empty.
+struct Footprint {
+  std::vector<KeyBounds> reads = {};
+  std::vector<KeyBounds> writes = {};
+  Revision revision{};  // of the reads
+};
+
+}  // namespace strata::api
+
+#endif  // STRATA_DB_FOOTPRINT_H_
