@@ -55,6 +55,11 @@ Status Election::Resign(Duration timeout) {
   return place_->Leave(timeout).WithContext(name_);
 }
 
+Status Election::BeginCampaign(std::string_view value,
+                               std::function<void(const Status&)> done) {
+  return place_->BeginTake(value, std::move(done)).WithContext(name_);
+}
+
 void Election::Stop() { place_->Stop(); }
 bool Election::leads() const { return place_->held(); }
 Compare Election::StillLeads() const { return place_->Owned(); }

@@ -1,5 +1,7 @@
 #include "strata/lock.h"
 
+#include <utility>
+
 #include "recipes/queue_place.h"
 
 namespace strata {
@@ -22,6 +24,10 @@ StatusOr<bool> NamedLock::TryLock(Duration timeout) {
 
 Status NamedLock::Unlock(Duration timeout) {
   return place_->Leave(timeout).WithContext(name_);
+}
+
+Status NamedLock::BeginLock(std::function<void(const Status&)> done) {
+  return place_->BeginTake("", std::move(done)).WithContext(name_);
 }
 
 void NamedLock::Stop() { place_->Stop(); }

@@ -3,20 +3,9 @@
 #include <functional>
 #include <utility>
 
+#include "recipes/place_monitor.h"
+
 namespace strata {
-namespace {
-
-// Whether the store was unreachable, so that a retry may succeed.
-bool IsOutage(const Status& status) {
-  return status.code() == Code::kUnavailable ||
-         status.code() == Code::kDeadlineExceeded;
-}
-
-Status KeyIsGone() {
-  return FailedPreconditionError("its key has been deleted");
-}
-
-}  // namespace
 
 // A call whose response may arrive after its caller stopped waiting. Until
 // then, it is accessed only inside the core's Update and Await.
@@ -87,7 +76,7 @@ QueuePlace::QueuePlace(const Session& session, std::string_view name)
       key_(queue_.KeyOf(session.lease())) {}
 
 QueuePlace::~QueuePlace() {
-  if (held_) TakeBack();
+  if (entered_) TakeBack();
 }
 
 StatusOr<TxnAnswer> QueuePlace::CommitOnce(const Txn& txn) {
@@ -120,8 +109,25 @@ StatusOr<TxnAnswer> QueuePlace::Commit(const Txn& txn) {
   return answer;
 }
 
-StatusOr<bool> QueuePlace::Enter(std::string_view value) {
-  const Action first = Get(KeysOnly(queue_.Oldest()));
+bool QueuePlace::held() const {
+  return monitor_ != nullptr && monitor_->holds() && !core_->lost();
+}
+
+bool QueuePlace::granted() const { return entered_ && monitor_->was_first(); }
+
+Status QueuePlace::CheckNotEntered() {
+  if (entered_ && monitor_->ended()) TakeBack();
+  return entered_ ? FailedPreconditionError("already held") : Status::Ok();
+}
+
+PlaceMonitor* QueuePlace::Entered() {
+  monitor_ = std::make_shared<PlaceMonitor>(core_, queue_, created_);
+  entered_ = true;
+  return monitor_.get();
+}
+
+StatusOr<std::optional<Record>> QueuePlace::Enter(std::string_view value) {
+  const Action first = Get(queue_.Oldest());
   ASSIGN_OR_RETURN(const TxnAnswer answer,
                    Commit(Txn()
                               .If(CreateRevision(key_) == Revision())
@@ -135,8 +141,10 @@ StatusOr<bool> QueuePlace::Enter(std::string_view value) {
     created_ = (*own)->create_revision;
     if ((*own)->value != value) RETURN_IF_ERROR(Rewrite(value));
   }
-  const std::optional<Record> before = answer.record(1);
-  return before.has_value() && (*before)->create_revision == created_;
+  std::optional<Record> oldest = answer.record(1);
+  if (!oldest.has_value()) return KeyIsGone();
+  if ((*oldest)->create_revision == created_) oldest.reset();
+  return oldest;
 }
 
 Status QueuePlace::AwaitTurn() {
@@ -158,20 +166,41 @@ Status QueuePlace::AwaitTurn() {
 }
 
 Status QueuePlace::Take(std::string_view value, Duration timeout) {
-  if (held_) return FailedPreconditionError("already held");
+  RETURN_IF_ERROR(CheckNotEntered());
   waiter_.deadline = core_->Deadline(timeout);
   RETURN_IF_ERROR(core_->Reserve(waiter_, queue_.prefix()));
-  const StatusOr<bool> first = Enter(value);
-  Status taken = first.status();
-  if (first.ok() && !*first) taken = AwaitTurn();
+  const StatusOr<std::optional<Record>> holder = Enter(value);
+  Status taken = holder.status();
+  if (holder.ok() && holder->has_value()) taken = AwaitTurn();
   if (taken.ok() && core_->lost()) taken = SessionCore::Lost();
-  held_ = taken.ok();
-  if (!held_) TakeBack();
+  taken.ok() ? Entered()->StartAsHolder() : TakeBack();
   return taken;
 }
 
-StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
-  if (held_) return FailedPreconditionError("already held");
+Status QueuePlace::BeginTake(std::string_view value,
+                             std::function<void(const Status&)> done) {
+  if (done == nullptr) return InvalidArgumentError("it needs a function");
+  RETURN_IF_ERROR(CheckNotEntered());
+  ASSIGN_OR_RETURN(const bool reserved, TryReserve(kForever));
+  if (!reserved) {
+    return FailedPreconditionError(
+        "its session already has a lock with this name; use another session");
+  }
+  const StatusOr<std::optional<Record>> holder = Enter(value);
+  Status joined = holder.status();
+  if (holder.ok() && holder->has_value()) joined = CheckIsContender(***holder);
+  if (!joined.ok()) {
+    TakeBack();
+  } else if (holder->has_value()) {
+    Entered()->StartAsWaiter(std::move(done));
+  } else {
+    Entered()->StartAsHolder();
+    done(Status::Ok());
+  }
+  return joined;
+}
+
+StatusOr<bool> QueuePlace::TryReserve(Duration timeout) {
   waiter_.deadline = core_->Deadline(timeout);
   // Wait for a pending removal, so that our own key does not count as a holder.
   if (removal_ != nullptr) RETURN_IF_ERROR(removal_->Await(waiter_));
@@ -180,6 +209,13 @@ StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
   if (reserved.code() == Code::kDeadlineExceeded) return false;
   RETURN_IF_ERROR(reserved);
   waiter_.deadline = core_->Deadline(timeout);
+  return true;
+}
+
+StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
+  RETURN_IF_ERROR(CheckNotEntered());
+  ASSIGN_OR_RETURN(const bool reserved, TryReserve(timeout));
+  if (!reserved) return false;
   // Put the key only if the queue is empty: a transient key would disturb
   // waiters.
   const auto answer = Commit(
@@ -190,10 +226,12 @@ StatusOr<bool> QueuePlace::TryTake(std::string_view value, Duration timeout) {
   if (answer.ok()) {
     const std::optional<Record> first = answer->record(0);
     const std::optional<Record> own = answer->record(1);
-    held_ = answer->succeeded || (first && (*first)->key == key_);
     if (answer->succeeded) created_ = answer->revision;
     if (own) created_ = (*own)->create_revision;
-    if (held_) return true;
+    if (answer->succeeded || (first && (*first)->key == key_)) {
+      Entered()->StartAsHolder();
+      return true;
+    }
     if (!own) {
       core_->Free(queue_.prefix());
       return false;
@@ -213,7 +251,7 @@ Status QueuePlace::Rewrite(std::string_view value) {
 }
 
 Status QueuePlace::Write(std::string_view value, Duration timeout) {
-  if (!held_) return FailedPreconditionError("not held");
+  if (!granted()) return FailedPreconditionError("not held");
   waiter_.deadline = core_->Deadline(timeout);
   Status written = Rewrite(value);
   if (written == KeyIsGone()) TakeBack();  // also releases the name
@@ -221,7 +259,7 @@ Status QueuePlace::Write(std::string_view value, Duration timeout) {
 }
 
 Status QueuePlace::Leave(Duration timeout) {
-  if (held_) TakeBack();
+  if (entered_) TakeBack();
   if (removal_ == nullptr) return Status::Ok();
   // Stop cancels only waits for other holders, not this one.
   return removal_->Await({.deadline = core_->Deadline(timeout)});
@@ -230,7 +268,7 @@ Status QueuePlace::Leave(Duration timeout) {
 void QueuePlace::TakeBack() {
   removal_ = std::make_shared<Removal>(*this);
   created_ = Revision();
-  held_ = false;
+  if (std::exchange(entered_, false)) monitor_->Stop();
   bool now = true;
   core_->Update([&] {
     if (call_ == nullptr || call_->result.has_value()) return;
@@ -249,7 +287,7 @@ Compare QueuePlace::Owned() const {
           .target = CompareTarget::kCreate,
           // No key has revision -1, so the compare fails if the key is not
           // held.
-          .number = held_ ? created_.value() : -1};
+          .number = granted() ? created_.value() : -1};
 }
 
 }  // namespace strata

@@ -1,6 +1,7 @@
 #ifndef STRATA_RECIPES_QUEUE_PLACE_H_
 #define STRATA_RECIPES_QUEUE_PLACE_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -13,10 +14,12 @@
 
 namespace strata {
 
+class PlaceMonitor;
+
 // A session's position in the LockQueue for a name.
 //
-// Used by one thread, except for Stop. All requests are idempotent, and are
-// retried while the store is unavailable.
+// Used by one thread, except for Stop, and for `held` during a Write. All
+// requests are idempotent, and are retried while the store is unavailable.
 class QueuePlace {
  public:
   QueuePlace(const Session& session, std::string_view name);
@@ -30,6 +33,9 @@ class QueuePlace {
   Status Take(std::string_view value, Duration timeout);
   // Like Take, but returns false if there is another contender.
   StatusOr<bool> TryTake(std::string_view value, Duration timeout);
+  // See NamedLock::BeginLock.
+  Status BeginTake(std::string_view value,
+                   std::function<void(const Status&)> done);
   // Changes the value of the key that is held.
   Status Write(std::string_view value, Duration timeout);
   // Deletes the key. After DeadlineExceeded, that continues in the background.
@@ -37,7 +43,7 @@ class QueuePlace {
   // Cancels a waiting Take, and all later ones. Any thread.
   void Stop() { core_->Stop(&waiter_); }
 
-  bool held() const { return held_ && !core_->lost(); }
+  bool held() const;
   const std::string& key() const { return key_; }
   Revision created() const { return created_; }
   // Holds while the key is the one that was put. Borrows from this object.
@@ -50,8 +56,15 @@ class QueuePlace {
   // Waits for the response, and retries while the store is unavailable.
   StatusOr<TxnAnswer> Commit(const Txn& txn);
   StatusOr<TxnAnswer> CommitOnce(const Txn& txn);
-  // Puts the key. Returns true if it is the oldest.
-  StatusOr<bool> Enter(std::string_view value);
+  // Whether it got the lock and has not released it. It may have lost it.
+  bool granted() const;
+  Status CheckNotEntered();
+  // Reserves the name within the session, without waiting for another holder.
+  StatusOr<bool> TryReserve(Duration timeout);
+  // Puts the key. Returns the oldest one, if that is another.
+  StatusOr<std::optional<Record>> Enter(std::string_view value);
+  // Records that the key is in the queue, and returns its new monitor.
+  PlaceMonitor* Entered();
   Status AwaitTurn();
   Status Rewrite(std::string_view value);
   void TakeBack();
@@ -63,7 +76,9 @@ class QueuePlace {
   std::shared_ptr<Call> call_;        // in flight, or null
   std::shared_ptr<Removal> removal_;  // the last one
   Revision created_{};                // of the key; 0: unknown or no key
-  bool held_ = false;
+  bool entered_ = false;              // it holds, or waits after BeginTake
+  // Of the last key. Shared with its steps on the loop.
+  std::shared_ptr<PlaceMonitor> monitor_;
 };
 
 }  // namespace strata

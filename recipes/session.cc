@@ -3,10 +3,26 @@
 #include <utility>
 
 #include "base/loop.h"
+#include "base/random.h"
 #include "base/status.h"
+#include "db/session_lease.h"
 #include "recipes/session_core.h"
 
 namespace strata {
+namespace {
+
+// The IDs must differ between processes, so they cannot come from a seed.
+StatusOr<LeaseId> GrantSessionLease(Db* db, int64_t ttl_seconds) {
+  constexpr int kAttempts = 4;
+  for (int attempt = 1;; ++attempt) {
+    StatusOr<LeaseId> lease = db->GrantLease(
+        ttl_seconds, api::SessionLease(Random::SeedFromSystem()));
+    const bool taken = lease.status().reason() == Reason::kLeaseExists;
+    if (!taken || attempt == kAttempts) return lease;
+  }
+}
+
+}  // namespace
 
 SessionKeeper::SessionKeeper() : owned_(NewThreadedLoop("strata-sessions")) {}
 SessionKeeper::SessionKeeper(Loop* loop) : loop_(loop) {}
@@ -25,7 +41,7 @@ StatusOr<std::unique_ptr<Session>> Session::Open(Db* db, SessionKeeper* keeper,
   const Time sent = keeper->loop()->Now();
   LeaseId lease = options.lease;
   if (lease == LeaseId()) {
-    ASSIGN_OR_RETURN(lease, db->GrantLease(ttl_seconds));
+    ASSIGN_OR_RETURN(lease, GrantSessionLease(db, ttl_seconds));
   } else {
     ASSIGN_OR_RETURN(ttl_seconds, db->KeepLeaseAlive(lease));
   }

@@ -104,8 +104,7 @@ void SessionCore::Txn(const TxnRequest& request, Duration timeout,
 Status SessionCore::AwaitChange(Waiter* waiter, std::string_view key,
                                 Revision revision) {
   if (!Enter()) return Lost();
-  auto watch =
-      WatchAtOnce(db_, {.range = {key, {}}, .start = revision, .no_put = true});
+  auto watch = WatchDeletes(key, revision);
   Status ended = watch.status();
   if (watch.ok()) ended = AwaitNext(waiter, watch->get());
   if (watch.ok()) watch->reset();  // before the store may be closed
@@ -150,6 +149,23 @@ void SessionCore::Free(const std::string& name) {
 void SessionCore::TryLater(std::function<void()> function) {
   MutexLock lock(&mutex_);
   if (!closed_) loop_->After(kLaterPause, std::move(function));
+}
+
+void SessionCore::RunAfter(Duration delay, std::function<void()> function) {
+  Loop::Function run = [weak = weak_from_this(),
+                        function = std::move(function)] {
+    const std::shared_ptr<SessionCore> self = weak.lock();
+    if (self == nullptr || !self->Enter()) return;
+    function();
+    self->Leave();
+  };
+  MutexLock lock(&mutex_);
+  if (!closed_) loop_->After(delay, std::move(run));
+}
+
+StatusOr<std::unique_ptr<WatchReader>> SessionCore::WatchDeletes(
+    std::string_view key, Revision from) {
+  return WatchAtOnce(db_, {.range = {key, {}}, .start = from, .no_put = true});
 }
 
 void SessionCore::Begin(Time sent, int64_t ttl_seconds) {

@@ -77,6 +77,11 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
 
   // Runs `function` on the loop after a moment, unless the session is closed.
   void TryLater(std::function<void()> function);
+  // The same after `delay`. Close waits for it, so it may call WatchDeletes and
+  // read such watches.
+  void RunAfter(Duration delay, std::function<void()> function);
+  StatusOr<std::unique_ptr<WatchReader>> WatchDeletes(std::string_view key,
+                                                      Revision from);
 
  private:
   // Returns false if the session is closed. Otherwise the caller may use the

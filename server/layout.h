@@ -26,6 +26,7 @@ inline constexpr char kSharedLog[] = "shared-log";
 inline constexpr char kQuorum[] = "quorum";  // server/members/quorum_witness.h
 inline constexpr char kReserve[] = "reserve";      // server/space/
 inline constexpr char kRetention[] = "retention";  // db/embed/auto_compaction.h
+inline constexpr char kSessions[] = "sessions";    // db/embed/session_times.h
 inline constexpr char kProcesses[] = "processes";  // db/embed/shared/
 inline constexpr char kRejoin[] = "rejoin";        // server/rejoin/record.h
 inline constexpr char kRejoinLock[] = "rejoin.lock";

@@ -4,15 +4,13 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
-#include "base/loop/lazy_loop.h"
+#include "base/loop.h"
 #include "base/mutex.h"
-#include "base/shortage.h"
 #include "bindings/c/poller.h"
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
@@ -23,9 +21,8 @@
 namespace strata::c {
 namespace {
 
-// One request for a lock, or one candidacy, with a session of its own. If it
-// has to wait, a thread does that, so that the caller can stop waiting and
-// resume without losing its place. Thread-safe.
+// One request for a lock, or one candidacy, with a session of its own. The
+// caller can stop waiting and resume without losing its place. Thread-safe.
 class Contender : public StoreUser {
  public:
   using Handle = strata_lock;
@@ -44,7 +41,7 @@ class Contender : public StoreUser {
   StatusOr<int64_t> Wait(Duration timeout);
   void NotifyWhenReady(std::function<void()> on_ready) {
     const MutexLock lock(&mutex_);
-    if (token_.has_value()) return on_ready();
+    if (token_.has_value() || released_) return on_ready();
     on_ready_ = std::move(on_ready);
   }
 
@@ -53,7 +50,10 @@ class Contender : public StoreUser {
     const MutexLock lock(&mutex_);
     return token_.has_value() && token_->ok() ? **token_ : 0;
   }
-  bool held() { return token() != 0 && !session_->lost(); }
+  bool held() {
+    return token() != 0 &&
+           (lock_ != nullptr ? lock_->held() : election_->leads());
+  }
   const std::string& key() const {
     return lock_ != nullptr ? lock_->key() : election_->key();
   }
@@ -65,14 +65,19 @@ class Contender : public StoreUser {
     const MutexLock lock(&proclaiming_);
     return election_->Proclaim(value);
   }
-  // Revoking the lease deletes the key, and ends the thread's wait.
+  // Revoking the lease deletes the key.
   Status Release() {
-    return released_.exchange(true) ? Status::Ok() : session_->Close();
+    if (released_.exchange(true)) return Status::Ok();
+    {
+      const MutexLock lock(&mutex_);
+      EndWaits();
+    }
+    return session_->Close();
   }
   void OnFree() override { Release().IgnoreError(); }
 
  private:
-  void AwaitTurn(const std::string& value);
+  void EndWaits() REQUIRES(mutex_);
   void Finish(const Status& status);
 
   std::atomic<bool> released_ = false;
@@ -83,11 +88,11 @@ class Contender : public StoreUser {
   std::function<void()> on_ready_ GUARDED_BY(mutex_);
 
   // Constant after Enter. Each is destroyed before those that it uses.
-  SessionKeeper keeper_;
+  std::string name_;
+  std::shared_ptr<SessionKeeper> keeper_;  // shared with other locks
   std::unique_ptr<Session> session_;
   std::unique_ptr<NamedLock> lock_;  // one of these two
   std::unique_ptr<Election> election_;
-  const std::unique_ptr<Loop> waiter_ = NewLazyLoop("strata-lock");
 };
 
 using ContenderPtr = std::shared_ptr<Contender>;
@@ -95,28 +100,18 @@ using ContenderPtr = std::shared_ptr<Contender>;
 Status Contender::Enter(std::string_view name,
                         std::optional<std::string_view> value,
                         int64_t ttl_seconds) {
-  ASSIGN_OR_RETURN(session_, Session::Open(store()->db(), &keeper_,
+  name_ = name;
+  keeper_ = store()->Keeper();
+  ASSIGN_OR_RETURN(session_, Session::Open(store()->db(), keeper_.get(),
                                            {.ttl_seconds = ttl_seconds}));
+  // The destructor closes the session, which waits for this.
+  const auto finish = [this](const Status& status) { Finish(status); };
   if (value.has_value()) {
     election_ = std::make_unique<Election>(*session_, name);
-  } else {
-    lock_ = std::make_unique<NamedLock>(*session_, name);
+    return election_->BeginCampaign(*value, finish);
   }
-  ASSIGN_OR_RETURN(const bool free,
-                   value ? election_->TryCampaign(*value) : lock_->TryLock());
-  if (free) {
-    Finish(Status::Ok());
-  } else {
-    waiter_->Post(
-        [this, text = std::string(value.value_or(""))] { AwaitTurn(text); });
-  }
-  return Status::Ok();
-}
-
-void Contender::AwaitTurn(const std::string& value) try {
-  Finish(lock_ != nullptr ? lock_->Lock() : election_->Campaign(value));
-} catch (const std::bad_alloc&) {
-  Finish(OutOfMemoryError(Code{STRATA_NO_MEMORY}));
+  lock_ = std::make_unique<NamedLock>(*session_, name);
+  return lock_->BeginLock(finish);
 }
 
 void Contender::Finish(const Status& status) {
@@ -127,20 +122,26 @@ void Contender::Finish(const Status& status) {
   } else {
     token_.emplace(status);
   }
+  EndWaits();
+}
+
+void Contender::EndWaits() {
   finished_.NotifyAll();
   if (on_ready_ != nullptr) std::exchange(on_ready_, {})();
 }
 
 StatusOr<int64_t> Contender::Wait(Duration timeout) {
-  const Time called = waiter_->Now();
+  const Time called = keeper_->loop()->Now();
   const MutexLock lock(&mutex_);
-  while (!token_.has_value()) {
-    const Duration left = timeout - (waiter_->Now() - called);
+  while (!token_.has_value() && !released_) {
+    const Duration left = timeout - (keeper_->loop()->Now() - called);
     if (left <= Duration()) return 0;
     finished_.WaitFor(&mutex_, std::min<Duration>(left, std::chrono::hours(1)));
   }
   if (released_) return Status(Code::kCanceled, "the lock has been released");
-  return *token_;
+  if (token_->ok()) return *token_;
+  return token_->status().WithContext(
+      (lock_ != nullptr ? "lock " : "election ") + name_);
 }
 
 StatusOr<std::string_view> ToLockName(strata_bytes name) {

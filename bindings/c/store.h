@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "bindings/c/handles.h"
+#include "bindings/c/keepers.h"
 #include "bindings/c/log.h"
 #include "strata/c.h"
 #include "strata/db.h"
@@ -29,6 +30,9 @@ class Store : public Object {
         shared_(parent_->shared_) {}
 
   Db* db() const { return db_.get(); }
+  std::shared_ptr<SessionKeeper> Keeper() {
+    return parent_ != nullptr ? parent_->Keeper() : keepers_.Get();
+  }
   Status Close() {
     closed_ = true;
     Status status = db_->Close();
@@ -58,6 +62,7 @@ class Store : public Object {
   const std::unique_ptr<Db> db_;
   const bool shared_;
   std::atomic<bool> closed_ = false;
+  Keepers keepers_;
 };
 
 // An object that belongs to a store, and fails once that is closed.

@@ -7,6 +7,7 @@
 #include "base/random.h"
 #include "db/embed/db_options.h"
 #include "server/directory/data_dir.h"
+#include "server/layout.h"
 #include "server/replication/lost_log.h"
 
 namespace strata::embed {
@@ -56,7 +57,33 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
           .member_dir = server::DataPaths(node).member,
           .replicated = options().replication != nullptr,
           .archive = own_archive_.get()});
+  if (options().in_memory || options().replication) return Status::Ok();
+  sessions_.emplace(
+      env, server::layout::InMember(directory, server::layout::kSessions),
+      own_node_.get(), &node_loop_);
+  if (hook == nullptr) AgeLocks();
   return Status::Ok();
+}
+
+StatusOr<LeaseId> LocalDb::GrantLease(int64_t ttl_seconds, LeaseId id) {
+  StatusOr<LeaseId> granted = NodeDb::GrantLease(ttl_seconds, id);
+  if (granted.ok()) NoteRenewal(id);
+  return granted;
+}
+
+StatusOr<int64_t> LocalDb::KeepLeaseAlive(LeaseId id) {
+  StatusOr<int64_t> ttl = NodeDb::KeepLeaseAlive(id);
+  if (ttl.ok()) NoteRenewal(id);
+  return ttl;
+}
+
+void LocalDb::NoteRenewal(LeaseId id) {
+  const Call call(calls());
+  if (!call.refused() && sessions_) sessions_->NoteRenewal(id);
+}
+
+void LocalDb::AgeLocks() {
+  if (sessions_) sessions_->AgeLocks(this);
 }
 
 Status LocalDb::CheckLocalCopy() const {
@@ -91,6 +118,7 @@ Status LocalDb::Stop(Closing closing) {
   close_status_ = own_node_->Stop();
   if (own_archive_ != nullptr) own_archive_->Stop();
   Release();
+  sessions_.reset();
   own_node_.reset();
   memory_env_.reset();
   return close_status_;

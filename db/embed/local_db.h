@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "base/loop/lazy_loop.h"
 #include "base/mutex.h"
 #include "db/embed/node_db.h"
+#include "db/embed/session_times.h"
 #include "server/node/node.h"
 #include "strata/db.h"
 
@@ -27,6 +29,12 @@ class LocalDb final : public NodeDb {
   Status Close() override;
   // Close, for a caller that is not a callback.
   Status Stop(Closing closing = Closing::kThoroughly);
+
+  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override;
+  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override;
+  // See SessionTimes. Without a hook, this class calls both.
+  void NoteRenewal(LeaseId id);
+  void AgeLocks();
 
   using NodeDb::node;
 
@@ -48,6 +56,7 @@ class LocalDb final : public NodeDb {
                                                  : nullptr;
   std::unique_ptr<Loop> watch_loop_ = NewLazyLoop("strata-watch");
   std::unique_ptr<archive::Service> own_archive_;  // null: none
+  std::optional<SessionTimes> sessions_;  // unset: in memory, or replicated
   // Destroyed first, because it runs on the loops.
   std::unique_ptr<server::Node> own_node_;
 };

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_ELECTION_H_
 #define STRATA_INCLUDE_STRATA_ELECTION_H_
 
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -39,6 +40,9 @@ class Election {
   // Returns false, without waiting, if there is a leader or another candidate.
   StatusOr<bool> TryCampaign(std::string_view value,
                              Duration timeout = kForever);
+  // Like NamedLock::BeginLock; Resign leaves the queue.
+  Status BeginCampaign(std::string_view value,
+                       std::function<void(const Status&)> done);
   // Publishes a new value. FailedPrecondition if this is not the leader.
   Status Proclaim(std::string_view value, Duration timeout = kForever);
   // Gives up leadership; does nothing if this is not the leader. After
@@ -47,7 +51,7 @@ class Election {
   // Cancels a waiting Campaign and all later ones. Thread-safe.
   void Stop();
 
-  // Whether this candidate has won and its session is not lost.
+  // Whether this candidate has won, and still has its key and its session.
   bool leads() const;
   // A condition that is true while it leads. Borrows from this object.
   Compare StillLeads() const;

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_LOCK_H_
 #define STRATA_INCLUDE_STRATA_LOCK_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -42,13 +43,21 @@ class NamedLock {
   Status Lock(Duration timeout = kForever);
   // Returns false, without waiting, if the lock is held.
   StatusOr<bool> TryLock(Duration timeout = kForever);
+  // Joins the queue, and needs no thread to wait. Unless this fails, `done` is
+  // called once: with OK when the lock is held, or with the error that ends the
+  // wait, such as Reason::kLockNameInUse. That happens before this returns, or
+  // on the keeper's thread, and not after the session is closed. It must not
+  // block, throw or call the library. In any state, Unlock leaves the queue,
+  // and drops a `done` that has not begun.
+  Status BeginLock(std::function<void(const Status&)> done);
   // Releases the lock; does nothing if it is not held. After DeadlineExceeded
   // the release continues in the background.
   Status Unlock(Duration timeout = kForever);
   // Cancels a waiting Lock and all later ones. Thread-safe.
   void Stop();
 
-  // Whether the lock is held and the session is not lost.
+  // Whether the lock is held and the session is not lost. If another caller
+  // deletes its key, a watch reports that shortly afterwards.
   bool held() const;
   // A condition that is true while this lock is held. Borrows from the lock.
   Compare StillHeld() const;

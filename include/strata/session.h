@@ -38,7 +38,8 @@ class SessionKeeper {
 
 struct SessionOptions {
   // The lease's TTL. If a program exits without Close, others wait this long
-  // for its locks.
+  // for its locks. For those, the time counts also while a store of Db::Open
+  // that is not replicated is closed.
   int64_t ttl_seconds = 60;
   // Resumes an earlier session, with its locks and keys. 0 grants a new lease.
   LeaseId lease{};

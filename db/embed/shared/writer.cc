@@ -9,6 +9,7 @@
 #include "base/host/threads.h"
 #include "base/limits.h"
 #include "base/posix/namespaces.h"
+#include "db/session_lease.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
 #include "server/node/expirer.h"
@@ -49,8 +50,11 @@ Writer::Writer(const std::string& directory, const DbOptions& options,
       db_(options) {}
 
 Status Writer::Start() {
-  RETURN_IF_ERROR(lease_times_.Open(env_, SharedPaths(directory_).leases));
+  const std::string times = SharedPaths(directory_).leases;
+  const bool is_first = !env_->Exists(times);  // the first process removes it
+  RETURN_IF_ERROR(lease_times_.Open(env_, times));
   RETURN_IF_ERROR(db_.Start(directory_, this));
+  if (is_first) AgeLocks();
   const FaultDomain::Effect effect;
   if (effect.refused()) return AbandonedError();
   // The replay has replied to the calls that are in the log.
@@ -60,6 +64,19 @@ Status Writer::Start() {
 }
 
 Time Writer::MachineNow() const { return MonotonicNow() - clock_offset_; }
+
+// Later writers continue from the times that are left.
+void Writer::AgeLocks() {
+  db_.AgeLocks();
+  for (const engine::LeaseRecord& lease :
+       db_.node()->store()->leases().List()) {
+    if (!api::IsSessionLease(lease.id)) continue;
+    const StatusOr<Duration> left = db_.node()->LeaseTimeLeft(lease.id);
+    if (!left.ok()) continue;
+    const Duration age = std::chrono::seconds(lease.ttl_seconds) - *left;
+    lease_times_.Set(lease.id, MachineNow() - age).IgnoreError();
+  }
+}
 
 // A renewal that has waited for the takeover is in time.
 void Writer::RestoreLeases() {
@@ -206,6 +223,9 @@ Status Writer::AddWrite(CallId call, const Request& request,
   if (write->has_lease_grant() && write->lease_grant().id() == 0) {
     // The node's IDs come from the clock, so they may repeat after a takeover.
     write->mutable_lease_grant()->set_id(static_cast<int64_t>(call >> 1));
+  }
+  if (write->has_lease_grant()) {
+    db_.NoteRenewal(LeaseId(write->lease_grant().id()));
   }
   writes->push_back({call, request.argument != 0, std::move(*write)});
   return Status::Ok();

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/loop/lazy_loop.h"
+#include "db/embed/lease_times.h"
 #include "db/embed/local_db.h"
-#include "db/embed/shared/lease_times.h"
 #include "db/embed/shared/messages.h"
 #include "db/embed/shared/state.h"
 #include "server/state/apply_hook.h"
@@ -56,6 +56,7 @@ class Writer final : private server::ApplyHook {
   void Park(const IsGone& is_gone);
   // The machine's monotonic clock, which all time namespaces agree on.
   Time MachineNow() const;
+  void AgeLocks();
   void RestoreLeases();
   void ExtendWaitingLeases(Loop* loop);
   // Serves the call, or adds it to `writes`.

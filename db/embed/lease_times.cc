@@ -1,8 +1,8 @@
-#include "db/embed/shared/lease_times.h"
+#include "db/embed/lease_times.h"
 
 #include "base/bytes.h"
 
-namespace strata::embed::shared {
+namespace strata::embed {
 namespace {
 
 // The lease, or 0 in a free record, and the time. No record crosses a page, so
@@ -63,6 +63,14 @@ Time LeaseTimes::GetOrSet(LeaseId id, Time now) {
   return now;
 }
 
+std::vector<LeaseId> LeaseTimes::List() {
+  const MutexLock lock(&mutex_);
+  std::vector<LeaseId> ids;
+  ids.reserve(leases_.size());
+  for (const auto& [id, place] : leases_) ids.push_back(id);
+  return ids;
+}
+
 Status LeaseTimes::Write(LeaseId id, const Place& place) {
   char record[kLeaseTimeBytes];
   StoreLittle64(record, id.value());
@@ -70,4 +78,4 @@ Status LeaseTimes::Write(LeaseId id, const Place& place) {
   return file_->WriteAt(place.offset, {record, sizeof record});
 }
 
-}  // namespace strata::embed::shared
+}  // namespace strata::embed

@@ -1,5 +1,5 @@
-#ifndef STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_
-#define STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_
+#ifndef STRATA_DB_EMBED_LEASE_TIMES_H_
+#define STRATA_DB_EMBED_LEASE_TIMES_H_
 
 #include <cstdint>
 #include <memory>
@@ -14,11 +14,11 @@
 #include "base/status.h"
 #include "base/types.h"
 
-namespace strata::embed::shared {
+namespace strata::embed {
 
-// When each lease was last granted or renewed, by the machine's monotonic
-// clock, in a file that the next writer reads. The file is never synced,
-// because it matters only while a process has the store open. Thread-safe.
+// When each lease was last granted or renewed, by the caller's clock, in a file
+// that the next writer reads. The file is never synced: what loses its content
+// also ends the leases' holders. Thread-safe.
 class LeaseTimes {
  public:
   // Call once, before the other methods. Creates the file if it is missing.
@@ -30,6 +30,7 @@ class LeaseTimes {
   void Erase(LeaseId id);
   // The lease's time, which is set to `now` if it has none.
   Time GetOrSet(LeaseId id, Time now);
+  std::vector<LeaseId> List();
 
  private:
   struct Place {
@@ -46,6 +47,6 @@ class LeaseTimes {
   uint64_t end_ GUARDED_BY(mutex_) = 0;
 };
 
-}  // namespace strata::embed::shared
+}  // namespace strata::embed
 
-#endif  // STRATA_DB_EMBED_SHARED_LEASE_TIMES_H_
+#endif  // STRATA_DB_EMBED_LEASE_TIMES_H_
