@@ -4,12 +4,15 @@ import concurrent.futures
 import contextlib
 import datetime
 import multiprocessing
+import os
 import pickle
 import subprocess
 import sys
 import threading
 import time
+import unittest.mock
 import uuid
+import warnings
 from test import mapping_tests
 
 import stores  # sets sys.path
@@ -91,6 +94,7 @@ class AnyStore:
         db = self.open()
         with db.lock("l", **LONG) as first:
             self.assertRaises(TimeoutError, db.lock, "l", timeout=0, **LONG)
+            self.assertEqual([], list(db.changes(after=first.token)))  # a try does not queue
             self.assertRaises(strata.DeadlineExceededError, db.lock, b"l", timeout=0.05, **LONG)
             self.assertEqual([first.key], [record.key for record in db.iterator()])
             self.root.transact(lambda txn: (txn.require(first), txn.put(self.prefix + b"k", b"first")))
@@ -187,8 +191,120 @@ class AnyStore:
 
         self.run_async(test)
 
+    def test_gathered_calls_are_atomic_within_a_transaction(self):
+        def slowly(number):
+            time.sleep(0.002)
+            return number + 1
 
-class EmbeddedTest(AnyStore, stores.Case):
+        async def test(db):
+            items = db.mapping()
+            await items.update(a=1, b=2, c=3)
+
+            async def book(txn):
+                own = items.within(txn)
+                taken = await asyncio.gather(*(own.popitem() for _ in range(3)))
+                await asyncio.gather(*(call for _ in range(5) for call in (
+                    own.modify("n", slowly, 0), txn.increment(b"n"), own.increment("n"))))
+                return dict(taken)
+
+            self.assertEqual(({"a": 1, "b": 2, "c": 3}, 15), (await db.transact(book), await items.get("n")))
+
+        self.run_async(test)
+
+    def test_a_forgotten_within_is_named(self):
+        db = self.open()
+        money = db.mapping("money/")
+        for forgetful in [lambda: money.set("ann", money["ann"] - 1), lambda: money.increment("ann", -1)]:
+            money["ann"] = 100
+            with self.assertRaisesRegex(strata.AbortedError, "money/ann.*within") as caught:
+                db.transact(lambda txn: (money.within(txn).set("bob", money.within(txn)["ann"]), forgetful()))
+            self.assertEqual(("own_write", {"ann": 98}), (caught.exception.reason, dict(money)))
+
+    def test_only_a_task_of_the_function_counts_as_its_own(self):
+        async def test(db):
+            wanted = asyncio.Queue()
+
+            async def rival():
+                for _ in range(3):
+                    await db.put(await wanted.get(), b"0")
+                    wanted.task_done()
+
+            async def unlucky(txn):
+                await txn.increment(b"n")
+                if not task.done():
+                    wanted.put_nowait(b"n")
+                    await wanted.join()
+
+            async def forgetful(_):
+                await asyncio.gather(db.update(b"n", lambda old: old + b"0"))
+                return b"lost"
+
+            task = asyncio.create_task(rival())
+            await db.transact(unlucky)
+            with self.assertRaisesRegex(strata.AbortedError, "own function"):
+                await db.update(b"n", forgetful)
+            self.assertEqual(b"100", (await db.get(b"n")).value)
+
+        self.run_async(test)
+
+    def test_another_stores_mapping_or_lock_is_refused(self):
+        db = self.open()
+        with strata.open(in_memory=True) as other, db.lock("l", **LONG) as lock:
+            for function in [db.mapping().within, lambda txn: txn.require(lock)]:
+                self.assertRaisesRegex(strata.InvalidArgumentError, "another store", other.transact, function)
+
+    def test_a_mapping_neither_shows_nor_clears_locks(self):
+        db = self.open()
+        items, lease = db.mapping(), db.lease(HOUR)
+        db.put(foreign := b"m/%x" % lease.id, b"", lease=lease)  # as etcd's clients lock
+        with db.lock("a", **LONG) as lock, db.campaign("b", b"text", **LONG) as election:
+            for size, clear in [(3, items.clear), (150, lambda: db.transact(lambda txn: items.within(txn).clear()))]:
+                expected = {f"k{i:03}": i for i in range(size)}
+                db.load((key.encode(), b"%d" % value) for key, value in expected.items())
+                db.put(b"workers/%x" % lease.id, b"1", lease=lease)
+                expected[f"workers/{lease.id:x}"] = 1
+                with items.view() as view:
+                    for each in (items, view):
+                        self.assertEqual((expected, list(expected), size + 1),
+                                         (dict(each.items()), list(each), len(each)))
+                self.assertEqual(size + 1, db.transact(lambda txn: len(items.within(txn))))
+                self.assertEqual((("k000", 0), False), (items.popitem(), lock.key.decode() in items))
+                clear()
+                self.assertFalse(items)
+                self.assertEqual([lock.key, election.key, foreign], [record.key for record in db.iterator()])
+            db.delete(lock.key)
+            self.wait_until(lambda: lock.lost)
+            self.assertFalse(election.lost)
+
+    def test_a_lock_does_not_wait_for_data(self):
+        db = self.open()
+        db.put(b"users/ann", b"")
+        with self.assertRaisesRegex(strata.FailedPreconditionError, "users/ann") as caught:
+            db.lock("users", **LONG)
+        self.assertEqual(("lock_name_in_use", 1), (caught.exception.reason, db.range().count))
+
+
+class OwnDirectory(AnyStore):
+
+    def test_a_dead_holders_lock_ends_among_brief_programs(self):
+        def die():
+            db = self.connect(strata)
+            with db.lock("long", **LONG), db.lock("job", ttl=3):
+                os._exit(0)
+
+        def is_free(name):
+            time.sleep(0.3)
+            with self.connect(strata) as db, contextlib.suppress(TimeoutError), db.lock(name, timeout=0, **LONG):
+                return True
+
+        holder = multiprocessing.get_context("fork").Process(target=die)
+        holder.start()
+        holder.join()
+        self.wait_until(lambda: is_free("job"))
+        self.assertFalse(is_free("long"))
+
+
+class EmbeddedTest(OwnDirectory, stores.Case):
 
     def connect(self, module):
         return module.open(self.folder, durability="none")
@@ -200,7 +316,7 @@ def _count_until(db, stop):
         time.sleep(0.005)
 
 
-class SharedTest(AnyStore, stores.Case):
+class SharedTest(OwnDirectory, stores.Case):
 
     def connect(self, module):
         return module.open(self.folder, shared=True, shared_timeout=stores.PATIENCE, durability="none")
@@ -242,6 +358,13 @@ class RemoteTest(AnyStore, stores.Case):
 
     def connect(self, module):
         return module.connect(self.server.endpoint, call_timeout=stores.PATIENCE)
+
+    def test_two_connections_are_one_store_only_with_one_server(self):
+        items = self.open().mapping()
+        with self.connect(strata) as same, strata.member(self.folder) as other:
+            same.transact(lambda txn: items.within(txn).set("k", 1))
+            self.assertRaisesRegex(ValueError, "another store", other.transact, items.within)
+        self.assertEqual({"k": 1}, dict(items))
 
 
 class PostgresTest(AnyStore, stores.Case):
@@ -295,6 +418,71 @@ class OneStoreTest(stores.Case):
         self.assertEqual({1, 2}, self.db.mapping(codec=pickle)["k"])
         self.assertRaises(ValueError, self.db.mapping().pop, "k")
         self.assertEqual((["k"], False), (list(self.db.mapping()), "" in self.db.mapping()))
+
+    def test_json_does_not_convert_keys_silently(self):
+        counts = self.db.mapping()
+        with self.assertWarnsRegex(RuntimeWarning, "keys as text") as caught:
+            counts["k"] = [{7: 1}]
+        self.assertEqual(__file__, caught.filename)
+        self.assertRaisesRegex(TypeError, "7 and '7'", counts.modify, "k", lambda old: [old[0] | {7: 1}])
+        with warnings.catch_warnings(action="error"):
+            self.assertEqual([{"7": 1}], counts.modify("k", lambda old: old))
+
+    def test_another_greenlets_write_is_not_the_functions(self):
+        program = """if True:
+            import gevent, gevent.queue, strata
+            db, wanted, calls = strata.open(in_memory=True), gevent.queue.Channel(), []
+            gevent.spawn(lambda: [db.put(key, b"0") for key in wanted])
+            def unlucky(txn):
+                calls.append(txn.increment(b"n"))
+                wanted.put(b"n" if len(calls) < 4 else b"other")
+                wanted.put(b"other")
+                if len(calls) >= 4:
+                    db.put(b"n", b"0")
+            try:
+                db.transact(unlucky)
+            except strata.AbortedError as error:
+                print(error.reason, len(calls))
+            """
+        self.assertEqual("own_write 5\n", subprocess.check_output(
+            [sys.executable, "-B", "-c", program], env={"PYTHONPATH": stores.PACKAGE_PATH}, text=True))
+
+    def test_a_canceled_popitem_puts_its_item_back(self):
+        async def main():
+            def commit_and_cancel(txn, commit=strata.Transaction._commit):
+                outcome = commit(txn)
+                loop.call_soon_threadsafe(task.cancel)
+                return outcome
+
+            async with strata.aio.open(in_memory=True) as db:
+                jobs, loop = db.mapping(), asyncio.get_running_loop()
+                await jobs.set("job", 1, ttl=HOUR)
+                with unittest.mock.patch.object(strata.Transaction, "_commit", commit_and_cancel):
+                    await asyncio.wait([task := asyncio.create_task(jobs.popitem())])
+                await jobs.set("later", 2)
+                self.assertEqual((True, 3), (task.cancelled(), len(await db.history(b"job"))))
+                self.assertIsNotNone((await db.get_with_deadline(b"job")).deadline)
+
+        asyncio.run(main())
+
+    def test_a_thousand_waiters_take_few_threads(self):
+        async def main():
+            async def hold():
+                async with db.lock("l", **LONG) as lock:
+                    tokens.append(lock.token)
+
+            tokens, before = [], len(os.listdir("/proc/self/task"))
+            async with strata.aio.open(in_memory=True) as db:
+                async with db.lock("l", **LONG):
+                    waiters = asyncio.gather(*(hold() for _ in range(1000)))
+                    while (await db.range(count_only=True)).count <= 1000 and not waiters.done():
+                        await asyncio.sleep(0.05)
+                    self.assertLess(len(os.listdir("/proc/self/task")) - before, 70)
+                    self.assertEqual(([], []), (tokens, [key async for key in db.mapping()]))
+                await waiters
+            self.assertEqual(sorted(tokens), tokens)
+
+        asyncio.run(main())
 
     def test_a_compaction_does_not_fail_a_transaction(self):
         def read(txn):

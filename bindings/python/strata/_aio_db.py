@@ -13,7 +13,7 @@ from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Await
 from types import TracebackType
 from typing import Any, Concatenate, ParamSpec, TypeVar, cast
 
-from . import _db, _lease, _lock, _member, _view, errors
+from . import _attempts, _db, _lease, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
 from ._aio_recipes import Election, Lock, Transaction, acquire, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
@@ -200,7 +200,7 @@ class Db(_Reader):
         super().__init__(blocking, threads)
         self._poller: Poller | None = None
         # By event loop and key, as a lock works in only one loop.
-        self._updating: weakref.WeakValueDictionary[tuple[object, bytes], asyncio.Lock] = weakref.WeakValueDictionary()
+        self._updating: weakref.WeakValueDictionary[object, asyncio.Lock] = weakref.WeakValueDictionary()
 
     def _close(self) -> None:
         try:
@@ -306,8 +306,10 @@ class Db(_Reader):
             return put_edited(txn._blocking, name, current, cast(Bytes | None, value))
 
         # Tasks take turns before they read, so that none of them calls `edit` in vain.
-        async with self._updating.setdefault((asyncio.get_running_loop(), name), asyncio.Lock()):
-            unchanged, written = await transact(self, replace, update_attempts(attempts))
+        # An update inside `edit` has another attempt, and so does not wait for its caller.
+        turns = asyncio.get_running_loop(), name, _attempts.current.get()
+        async with self._updating.setdefault(turns, asyncio.Lock()):
+            unchanged, written = await transact(self, replace, update_attempts(attempts), attempts == ATTEMPTS)
         return written if unchanged is None else unchanged
 
     async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:

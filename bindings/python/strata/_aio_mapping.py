@@ -1,8 +1,9 @@
 """The mapping of strata.aio."""
+import functools
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any
 
-from . import _mapping, _transaction
+from . import _lock_keys, _mapping, _transaction
 from ._aio_recipes import Transaction, transact_on_worker
 from ._aio_streams import Iterator
 from ._blocking import T
@@ -62,6 +63,9 @@ class FrozenMapping:
         async with Iterator(threads, threads.reads,
                             lambda: reader.iterator(prefix=prefix, keys_only=keys_only)) as records:
             async for record in records:
+                if _lock_keys.is_lock(record) and await self._read(
+                        functools.partial(_lock_keys.is_lock_in, reader, record.key, record.lease)):
+                    continue
                 yield convert(record)
 
 
@@ -82,7 +86,16 @@ class Mapping(FrozenMapping):
         return await self._atomically(lambda own: own.pop(key, default))
 
     async def popitem(self) -> tuple[str, Any]:
-        return await self._atomically(_mapping.Mapping.popitem)
+        """If the task is canceled, an item that it has removed is put back."""
+        own = self._blocking
+        if isinstance(own._source, _transaction.Transaction):
+            return await self._read(own.popitem)
+
+        def put_back(taken: tuple[Record, tuple[str, Any]], revision: int) -> None:
+            own._put_back(taken[0], revision)
+
+        _, item = await transact_on_worker(self._db, lambda txn: own.within(txn)._take_first(txn), put_back)
+        return item
 
     async def setdefault(self, key: str, default: Any = None) -> Any:
         return await self._atomically(lambda own: own.setdefault(key, default))
@@ -92,7 +105,7 @@ class Mapping(FrozenMapping):
             await self.set(key, value)
 
     async def clear(self) -> None:
-        await self._db._threads.write(self._blocking.clear)
+        await self._atomically(_mapping.Mapping.clear)
 
     async def modify(self, key: str, function: Callable[[Any], Any], default: Any = None) -> Any:
         """`function` is not a coroutine function, and runs on a worker."""

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, SupportsIndex, TypeVar, cast
 
-from . import _lock, _transaction, errors
+from . import _attempts, _lock, _transaction, errors
 from ._blocking import T
 from ._native import Bytes, Self, check, lib, to_bytes
 from ._operations import Compare
@@ -19,21 +19,34 @@ if TYPE_CHECKING:
 
 Held = TypeVar("Held", bound="Lock")
 
+_CLOSE_CHECK_SECONDS = 2
+
 
 class _Turn:
     """Waits until the store's poller reports a transaction or a lock."""
 
     def __init__(self, db: "Db", arm: Any, source: _transaction.Transaction | _lock.Lock) -> None:
         self._ready = asyncio.Event()
+        self._store = db._blocking
         self._poller = db._get_poller()
         self._arm = functools.partial(arm, self._poller.handle, source._handle,
                                       self._poller.register(self, self._ready))
 
     async def wait(self, seconds: float) -> None:
+        loop = asyncio.get_running_loop()
+        deadline = loop.time() + seconds
         self._ready.clear()
         check(self._arm())
-        # The limit also ends a wait whose poller has been closed.
-        timer = asyncio.get_running_loop().call_later(min(seconds, 2), self._ready.set)
+        timer: asyncio.TimerHandle
+
+        def tick() -> None:
+            nonlocal timer
+            if loop.time() >= deadline or self._store._closed or not self._poller.close.alive:
+                self._ready.set()
+            else:
+                timer = loop.call_later(min(deadline - loop.time(), _CLOSE_CHECK_SECONDS), tick)
+
+        timer = loop.call_later(min(seconds, _CLOSE_CHECK_SECONDS), tick)
         try:
             await self._ready.wait()
         finally:
@@ -79,19 +92,37 @@ class Transaction:
         self._blocking.require(condition)
 
 
-async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int) -> tuple[T, int]:
-    """Like _transaction.transact."""
+async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], attempts: int,
+                   stop_at_own_writes: bool = True, undo: Callable[[T, int], object] | None = None) -> tuple[T, int]:
+    """Like _transaction.transact. `undo` gets both results if the task is canceled, but the commit succeeds."""
     txn, turn = _transaction.Transaction(db._blocking, attempts), None
+    result: T
+
+    def try_commit() -> Any:
+        txn._end_attempt()
+        return txn._commit()
+
+    def undo_commit(done: Any) -> None:
+        if undo is not None and done.state == lib.STRATA_COMMITTED:
+            undo(result, done.revision)
+
+    def send() -> Awaitable[Any]:
+        return db._threads.write(try_commit) if undo is None else db._threads.write_or_undo(try_commit, undo_commit)
+
     try:
         while True:
+            attempt, outer = txn._begin_attempt(), _attempts.current.get()
+            _attempts.current.set(attempt if stop_at_own_writes else 0)
             try:
                 called = function(Transaction(txn, db))
                 # A function that only writes has nothing to await.
-                result: T = await called if inspect.isawaitable(called) else cast(T, called)
+                result = await called if inspect.isawaitable(called) else cast(T, called)
             except Exception:
                 if not txn._outdated:
                     raise
-            while (commit := await db._threads.write(txn._commit)).state == lib.STRATA_WAITING:
+            finally:
+                _attempts.current.set(outer)  # reset() would raise if the collector closes the coroutine
+            while (commit := await send()).state == lib.STRATA_WAITING:
                 turn = turn or _Turn(db, lib.strata_poller_arm_transaction, txn)
                 await turn.wait(commit.pause_ms / 1000)
             if commit.state == lib.STRATA_COMMITTED:
@@ -103,11 +134,12 @@ async def transact(db: "Db", function: Callable[[Transaction], Awaitable[T]], at
             _in_background(db, txn.close)
 
 
-async def transact_on_worker(db: "Db", function: Callable[[_transaction.Transaction], T]) -> T:
+async def transact_on_worker(db: "Db", function: Callable[[_transaction.Transaction], T],
+                             undo: Callable[[T, int], object] | None = None) -> T:
     def attempt(txn: Transaction) -> Awaitable[T]:
         return db._threads.reads.run(lambda: function(txn._blocking))
 
-    return (await transact(db, attempt, _transaction.ATTEMPTS))[0]
+    return (await transact(db, attempt, _transaction.ATTEMPTS, undo=undo))[0]
 
 
 class Lock:
@@ -117,13 +149,14 @@ class Lock:
         self._blocking = blocking
         self._threads = db._threads
         self.key, self.token, self._stored_key = blocking.key, blocking.token, blocking._stored_key
+        self._store = blocking._store
 
     def __repr__(self) -> str:
         return f"<strata.aio.{type(self).__name__} {self._blocking._name!r}>"
 
     @property
     def lost(self) -> bool:
-        """Whether it has been released, or its lease may have expired. Never blocks."""
+        """Whether it has been released, its key was seen deleted, or its lease may have expired. Never blocks."""
         return self._blocking.lost
 
     def still_held(self) -> Compare:
@@ -158,9 +191,9 @@ class Election(Lock):
     resign = Lock.release
 
 
-async def acquire(db: "Db", kind: type[Held], request: Callable[[], _lock.Lock], timeout: Duration | None) -> Held:
+async def acquire(db: "Db", kind: type[Held], request: Callable[..., _lock.Lock], timeout: Duration | None) -> Held:
     limit, loop, turn = _lock.to_limit(timeout), asyncio.get_running_loop(), None
-    lock = await db._threads.writes.create(request, _lock.Lock.close)
+    lock = await db._threads.writes.create(functools.partial(request, limit), _lock.Lock.close)
     deadline = loop.time() + limit
     try:
         while not lock._poll():

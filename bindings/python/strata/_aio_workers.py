@@ -11,15 +11,17 @@ import threading
 from collections.abc import Callable
 from typing import Any, Generic
 
-from . import errors
+from . import _attempts, errors
 from ._blocking import T, start_thread
+
+_UNDO_WAIT_SECONDS = 1
 
 
 class Job(Generic[T]):
     """One call. A worker runs and finishes it, and any number of tasks may wait for it."""
 
     def __init__(self, call: Callable[[], T]) -> None:
-        self._call = call
+        self._call = _attempts.carried(call)
         self._results: list[T] = []
         self._error: BaseException | None = None
         self._waiters: set[asyncio.Future[None]] = set()
@@ -200,6 +202,26 @@ class Threads:
     async def write(self, call: Callable[[], T]) -> T:
         await self.await_turn()
         return await self.writes.run(call, self.order_before_writes)
+
+    async def write_or_undo(self, call: Callable[[], T], undo: Callable[[T], object]) -> T:
+        """If the task is canceled too late, passes the result to `undo`, before any later write."""
+        undoing: list[Job[None]] = []
+
+        def abandon(job: Job[T]) -> None:
+            def clean_up() -> None:
+                job.join()
+                undo(job.result())
+
+            undoing.append(self.writes.submit(clean_up))
+            self.order_before_writes(undoing[0])
+
+        await self.await_turn()
+        try:
+            return await self.writes.run(call, abandon)
+        finally:
+            if undoing:  # the task's next read, or a close, should not overtake it either
+                with contextlib.suppress(asyncio.TimeoutError):
+                    await asyncio.wait_for(undoing[0].wait(), _UNDO_WAIT_SECONDS)
 
     def retire(self) -> None:
         for workers in vars(self).values():

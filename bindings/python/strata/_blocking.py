@@ -18,7 +18,7 @@ import types
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
-from . import _core, errors
+from . import _attempts, _core, errors
 
 if TYPE_CHECKING:
     from queue import Empty, SimpleQueue
@@ -83,7 +83,7 @@ class Runner(Protocol):
 
 class _Job:
     def __init__(self, call: Callable[[], Any], on_done: Callable[[], object]) -> None:
-        self._call = call
+        self._call = _attempts.carried(call)
         self._results: list[Any] = []
         self._errors: list[BaseException] = []
         self.on_done = on_done

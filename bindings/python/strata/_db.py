@@ -13,6 +13,7 @@ from . import _core, _lock, errors
 from ._batch import Batch
 from ._blocking import Runner, T, interruptibly
 from ._erase import EraseProgress, EraseResult, erase
+from ._identity import Identity
 from ._iterators import Changes, Diff, Watch
 from ._keys import Scan, select
 from ._lease import Lease
@@ -58,6 +59,7 @@ class Db(_core.Db, Reader):
 
     def __init__(self, handle: Any, run: Runner) -> None:
         super().__init__(handle, run, lib.strata_execute)
+        self._identity = Identity()
 
     def close(self) -> None:
         """Flushes and closes the store. Waiting calls and watches raise ClosedError. May be called again."""
@@ -218,7 +220,8 @@ class Db(_core.Db, Reader):
         """Runs function(txn) as one serializable transaction, and returns its result.
 
         If another writer changes what it has read, it is called again, so it should have no side effects. If it raises
-        an exception, nothing is written. Raises AbortedError after `attempts` conflicts.
+        an exception, nothing is written. Raises AbortedError after `attempts` conflicts, or after two in a row that
+        the function has caused by writing outside `txn`.
         """
         return transact(self, function, attempts)[0]
 
@@ -232,7 +235,7 @@ class Db(_core.Db, Reader):
             current = txn.get(key)
             return put_edited(txn, key, current, edit(current.value if current else None))
 
-        unchanged, written = transact(self, replace, update_attempts(attempts))
+        unchanged, written = transact(self, replace, update_attempts(attempts), attempts == ATTEMPTS)
         return written if unchanged is None else unchanged
 
     def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
@@ -245,7 +248,7 @@ class Db(_core.Db, Reader):
         """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""
         text = to_bytes(prefix, "prefix")
         part = Db(owned("strata_db", lib.strata_prefixed, self._handle, c_bytes(text, "prefix")), self._run)
-        part._parent, part._prefix = self, self._prefix + text
+        part._parent, part._prefix, part._identity = self, self._prefix + text, self._identity
         return part
 
     def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:
@@ -261,13 +264,13 @@ class Db(_core.Db, Reader):
         If this process dies, others wait for `ttl`. The lock is not reentrant. Its keys start with `name` and "/".
         """
         limit = _lock.to_limit(timeout)
-        return _lock.request(self, name, ttl)._acquire(limit)
+        return _lock.request(self, name, ttl, limit)._acquire(limit)
 
     def campaign(self, name: _lock.Name, value: Bytes, *, ttl: Duration = _lock.TTL,
                  timeout: Duration | None = None) -> _lock.Election:
         """Like lock(), but others can read the leader's `value`."""
         limit = _lock.to_limit(timeout)
-        return _lock.nominate(self, name, value, ttl)._acquire(limit)
+        return _lock.nominate(self, name, value, ttl, limit)._acquire(limit)
 
     def leader(self, name: _lock.Name) -> _lock.Leader | None:
         """Returns the leader of an election, or None."""

@@ -48,18 +48,21 @@ class Lock(Resource):
     key: bytes
     token: int  # for fencing: greater than that of any earlier holder
 
-    def __init__(self, store: "Db", name: Name, ttl: Duration, function: Any, *value: Any) -> None:
+    def __init__(self, store: "Db", name: Name, ttl: Duration, limit: float, function: Any, *value: Any) -> None:
         arguments = c_bytes(to_name(name), "name"), *value, math.ceil(ttl_seconds(ttl))
+        self._name = name
+        # Callers that only try must not keep the queue occupied among themselves.
+        if limit == 0 and name and any(each.lease for each in store.range(prefix=to_name(name) + b"/", limit=1)):
+            raise self._timed_out(limit)
         super().__init__(store._run(lambda: owned("strata_lock", function, store._handle, *arguments)), store._run)
         self._store = store  # the collector would close it
-        self._name = name
 
     def __repr__(self) -> str:
         return f"<strata.{type(self).__name__} {self._name!r}>"
 
     @property
     def lost(self) -> bool:
-        """Whether it has been released, or its lease may have expired. Never blocks."""
+        """Whether it has been released, its key was seen deleted, or its lease may have expired. Never blocks."""
         with contextlib.suppress(errors.Error):
             return not output("int", lib.strata_lock_held, self._handle)
         return True
@@ -131,12 +134,12 @@ class Election(Lock):
     resign = Lock.close
 
 
-def request(store: "Db", name: Name, ttl: Duration) -> Lock:
-    return Lock(store, name, ttl, lib.strata_lock_new)
+def request(store: "Db", name: Name, ttl: Duration, limit: float) -> Lock:
+    return Lock(store, name, ttl, limit, lib.strata_lock_new)
 
 
-def nominate(store: "Db", name: Name, value: Bytes, ttl: Duration) -> Election:
-    return Election(store, name, ttl, lib.strata_campaign, c_bytes(value, "value"))
+def nominate(store: "Db", name: Name, value: Bytes, ttl: Duration, limit: float) -> Election:
+    return Election(store, name, ttl, limit, lib.strata_campaign, c_bytes(value, "value"))
 
 
 def leader(store: "Db", name: Name) -> Leader | None:

@@ -1,12 +1,16 @@
 """The keys under a prefix as a mapping, with str keys and encoded values."""
 import collections.abc as abc
+import contextlib
 import copy
-import json
+import functools
+import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Protocol, cast
 
+from . import _json, _lock_keys, errors
 from ._blocking import T
 from ._native import Self
+from ._operations import Compare, Put
 from ._results import Record
 from ._times import Moment
 from ._transaction import Transaction
@@ -25,13 +29,6 @@ class Codec(Protocol):
     def dumps(self, value: Any, /) -> bytes | str: ...
 
     def loads(self, data: bytes, /) -> Any: ...
-
-
-class _Json:
-    """Strict and compact, so that any language can read it."""
-
-    dumps = staticmethod(json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode)
-    loads = staticmethod(json.loads)
 
 
 class _Items(abc.ItemsView[str, Any]):
@@ -80,11 +77,11 @@ class FrozenMapping(abc.Mapping[str, Any]):
 
     def __len__(self) -> int:
         if isinstance(self._source, Transaction):
-            return len(self._source.range(prefix=self._prefix))
-        return self._source.range(prefix=self._prefix, count_only=True).count
+            return sum(1 for _ in self._scan())
+        return _lock_keys.count_items(self._source, self._prefix)
 
     def __bool__(self) -> bool:
-        return bool(self._source.range(prefix=self._prefix, limit=1))
+        return _lock_keys.first_item(self._source, self._prefix) is not None
 
     def items(self) -> abc.ItemsView[str, Any]:
         return _Items(self)
@@ -116,12 +113,13 @@ class FrozenMapping(abc.Mapping[str, Any]):
 
     def _record(self, key: str) -> Record | None:
         stored = self._stored(key)
-        return self._source.get(stored) if stored else None  # the store has no empty key
+        record = self._source.get(stored) if stored else None  # the store has no empty key
+        return None if record is None or _lock_keys.is_lock(record) else record
 
     def _scan(self, keys_only: bool = False) -> Iterable[Record]:
         if isinstance(self._source, Transaction):
-            return self._source.range(prefix=self._prefix)
-        return self._source.iterator(prefix=self._prefix, keys_only=keys_only)
+            return [record for record in self._source.range(prefix=self._prefix) if not _lock_keys.is_lock(record)]
+        return _lock_keys.without_locks(self._source, self._source.iterator(prefix=self._prefix, keys_only=keys_only))
 
 
 class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
@@ -137,7 +135,7 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
             raise TypeError(f"prefix must be a str, not {type(prefix).__name__}")
         if codec is not None and not (hasattr(codec, "dumps") and hasattr(codec, "loads")):
             raise TypeError(f"codec must have dumps() and loads(), as the module json has, not {codec!r}")
-        super().__init__(db, prefix.encode(), cast(Codec, _Json) if codec is None else codec)
+        super().__init__(db, prefix.encode(), cast(Codec, _json) if codec is None else codec)
         self._ttl = None if ttl is None else ttl_seconds(ttl)
 
     def __setitem__(self, key: str, value: Any) -> None:
@@ -160,12 +158,7 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
 
     def popitem(self) -> tuple[str, Any]:
         """Removes and returns the first item in key order."""
-        def take(own: Mapping, txn: Transaction) -> tuple[str, Any]:
-            for record in txn.range(prefix=own._prefix, limit=1):
-                return own._take(txn, record)
-            raise KeyError("popitem(): the mapping is empty")
-
-        return self._atomically(take)
+        return self._atomically(lambda own, txn: own._take_first(txn))[1]
 
     def setdefault(self, key: str, default: Any = None) -> Any:
         def ensure(own: Mapping, _: Transaction) -> Any:
@@ -177,7 +170,8 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         return self._atomically(ensure)
 
     def clear(self) -> None:
-        self._source.delete(prefix=self._prefix)
+        """Deletes all items. Locks under the prefix are not items, and stay."""
+        self._atomically(lambda own, txn: txn._clear(own._prefix))
 
     def modify(self, key: str, function: Callable[[Any], Any], default: Any = None) -> Any:
         """Stores and returns function(value), or function(default) for a missing key. The key keeps its deadline.
@@ -207,7 +201,8 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         if not isinstance(txn, Transaction):
             raise TypeError(f"txn must be a strata.Transaction, not {type(txn).__name__}")
         own = copy.copy(self)
-        own._source, own._prefix = txn, txn._local(self._source._prefix + self._prefix)
+        store = self._source._store if isinstance(self._source, Transaction) else self._source
+        own._source, own._prefix = txn, txn._local(self, store, store._prefix + self._prefix)
         return own
 
     def _encode(self, value: Any) -> bytes:
@@ -222,12 +217,27 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
             raise KeyError(key)
         return record
 
+    def _take_first(self, txn: Transaction) -> tuple[Record, tuple[str, Any]]:
+        if (record := _lock_keys.first_item(txn, self._prefix)) is None:
+            raise KeyError("popitem(): the mapping is empty")
+        return record, self._take(txn, record)
+
+    def _put_back(self, record: Record, deleted: int) -> None:
+        """Restores the record that the revision `deleted` has removed, unless the key exists again or has expired."""
+        db, ttl = cast("Db", self._source), self._ttl
+        with contextlib.suppress(errors.Error):  # it has been compacted, or the server has no deadlines
+            past = db.get_with_deadline(record.key, revision=deleted - 1)
+            ttl = past.deadline.timestamp() - time.time() if past and past.deadline else None
+        if ttl is None or ttl > 0:
+            db.txn([Compare(record.key, "version", "==", 0)],
+                   [Put(record.key, record.value, lease=record.lease, ttl=ttl)])
+
     def _take(self, txn: Transaction, record: Record) -> tuple[str, Any]:
         item = self._item(record)  # first: a value that cannot be decoded stays
         txn.delete(record.key)
         return item
 
     def _atomically(self, function: Callable[["Mapping", Transaction], T]) -> T:
-        if isinstance(self._source, Transaction):
-            return function(self, self._source)
-        return self._source.transact(lambda txn: function(self.within(txn), txn))
+        if isinstance(source := self._source, Transaction):
+            return source._atomically(functools.partial(function, self, source))
+        return source.transact(lambda txn: function(self.within(txn), txn))

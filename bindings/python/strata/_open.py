@@ -94,7 +94,10 @@ def open(path: Path = "", *,
         # The store opens files later too, perhaps after the program has changed its working directory.
         directory = os.path.join(os.getcwdb(), directory)
     run = interruptibly if replication is not None else across_processes if shared else directly
-    return Db(_new_handle(lib.strata_open, directory, options), run)
+    db = Db(_new_handle(lib.strata_open, directory, options), run)
+    if replication is None:
+        db._identity.place = object() if in_memory else os.path.realpath(directory)
+    return db
 
 
 def member(path: Path, *,

@@ -1,12 +1,14 @@
 """Transactions that read, decide and write. The library validates them, and decides whose turn it is."""
 import functools
 import inspect
+import threading
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, Protocol, SupportsIndex
 
-from . import errors
+from . import _attempts, errors
 from ._blocking import T, in_slices
-from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned, to_int
+from ._identity import same_store
+from ._native import Bytes, c_bytes, check, ffi, integer, lib, output, owned, to_int
 from ._operations import Compare, Delete, Operation, Put, Range
 from ._resource import Resource
 from ._responses import _records
@@ -28,6 +30,9 @@ class Fence(Protocol):
     @property
     def _stored_key(self) -> bytes: ...
 
+    @property
+    def _store(self) -> "Db": ...
+
 
 class Transaction(Resource):
     """What the function of Db.transact gets. It reads one revision and its own writes, which are buffered."""
@@ -40,6 +45,9 @@ class Transaction(Resource):
         self._store = store
         self._prefix = store._prefix
         self._outdated = False  # a compaction has overtaken this attempt
+        self._mutex = threading.RLock()  # held for a whole call, such as a mapping's read and write
+        self._attempt = 0
+        self._past_attempts: set[int] = set()
 
     def get(self, key: Bytes) -> Record | None:
         """Returns the key's record, or None. A record that this transaction has put has no revisions yet."""
@@ -79,10 +87,33 @@ class Transaction(Resource):
         if not isinstance(condition, Compare):
             if not hasattr(condition, "_stored_key"):
                 raise TypeError(f"condition must be a Compare, Lock or Election, not {type(condition).__name__}")
-            condition = Compare(self._local(condition._stored_key), "create_revision", "==", condition.token)
+            key = self._local(condition, condition._store, condition._stored_key)
+            condition = Compare(key, "create_revision", "==", condition.token)
         check(lib.strata_transaction_require(self._handle, ffi.new("strata_compare*", condition._fields)))
 
-    def _local(self, stored_key: bytes) -> bytes:
+    def _clear(self, prefix: bytes) -> None:
+        keys = c_bytes(prefix, "prefix")
+        self._read(lambda: check(lib.strata_transaction_clear(self._handle, keys)))
+
+    def _atomically(self, call: Callable[[], T]) -> T:
+        with self._mutex:
+            if _attempts.current.get() in self._past_attempts:
+                raise errors.ClosedError("the transaction's function has returned; await its tasks before that")
+            return call()
+
+    def _begin_attempt(self) -> int:
+        self._attempt = output("uint64_t", lib.strata_transaction_attempt, self._handle)
+        return self._attempt
+
+    def _end_attempt(self) -> None:
+        """A task that the function has left behind must not write half of a call, or into the next attempt."""
+        with self._mutex:
+            self._past_attempts.add(self._attempt)
+
+    def _local(self, user: object, store: "Db", stored_key: bytes) -> bytes:
+        if not same_store(self._store, store):
+            raise errors.InvalidArgumentError(
+                f"{user!r} belongs to another store than the transaction; a transaction cannot span two stores")
         if not stored_key.startswith(self._prefix):
             raise errors.InvalidArgumentError(
                 f"{stored_key!r} is outside the transaction's prefix {self._prefix!r}; "
@@ -91,7 +122,7 @@ class Transaction(Resource):
 
     def _read(self, call: Callable[[], T]) -> T:
         try:
-            return self._run(call)
+            return self._atomically(lambda: self._run(call))
         except errors.CompactedError:
             self._outdated = True
             raise
@@ -101,7 +132,7 @@ class Transaction(Resource):
             lambda: owned("strata_result", lib.strata_transaction_execute, self._handle, read._to_c())))
 
     def _buffer(self, write: Operation) -> None:
-        check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL))
+        self._atomically(lambda: check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL)))
 
     def _commit(self, milliseconds: int = 0) -> Any:
         self._outdated = False
@@ -114,13 +145,15 @@ class Transaction(Resource):
         return None if commit.state == lib.STRATA_WAITING else commit
 
 
-def transact(store: "Db", function: Callable[[Transaction], T], attempts: int) -> tuple[T, int]:
+def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
+             stop_at_own_writes: bool = True) -> tuple[T, int]:
     """Returns the function's last result, and the revision of the commit."""
     txn = Transaction(store, attempts)
     try:
         while True:
+            attempt = txn._begin_attempt()
             try:
-                result = function(txn)
+                result = _attempts.run_as(attempt if stop_at_own_writes else 0, lambda: function(txn))
             except Exception:
                 if not txn._outdated:
                     raise
