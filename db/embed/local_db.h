@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -12,6 +13,7 @@
 #include "base/mutex.h"
 #include "db/embed/db_options.h"
 #include "db/embed/node_db.h"
+#include "db/embed/session_times.h"
 #include "server/node/node.h"
 #include "strata/db.h"
 
@@ -29,6 +31,12 @@ class LocalDb final : public NodeDb {
   Status Close() override;
   // Close, for a caller that is not a callback.
   Status Stop(Closing closing = Closing::kThoroughly);
+
+  StatusOr<LeaseId> GrantLease(int64_t ttl_seconds, LeaseId id) override;
+  StatusOr<int64_t> KeepLeaseAlive(LeaseId id) override;
+  // See SessionTimes. Without a hook, this class calls both.
+  void NoteRenewal(LeaseId id);
+  void AgeLocks();
 
   using NodeDb::node;
 
@@ -57,6 +65,7 @@ class LocalDb final : public NodeDb {
   // gone: a program may keep a closed Db for long.
   Mutex threads_mutex_;
   std::unique_ptr<Threads> threads_ = std::make_unique<Threads>();
+  std::optional<SessionTimes> sessions_;  // unset: in memory, or replicated
   // Destroyed first, because it runs on the loops.
   std::unique_ptr<server::Node> own_node_;
 };

@@ -73,6 +73,10 @@ enum class Reason {
   kDeadlinesUnsupported = 27,
   // The same for rules that keep history, and for purges.
   kKeepUnsupported = 28,
+  // A transaction's function wrote outside it, and so conflicts with itself.
+  kOwnWrite = 65,
+  // There is data under the name of a lock or an election.
+  kLockNameInUse = 66,
   // A condition of Transaction::Require, such as a lock, does not hold.
   kRequirementFailed = 70,
 
