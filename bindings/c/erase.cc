@@ -6,6 +6,7 @@
 
 #include "bindings/c/requests.h"
 #include "bindings/c/store.h"
+#include "strata/c_keep.h"
 
 namespace strata::c {
 namespace {

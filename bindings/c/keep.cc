@@ -8,6 +8,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/store.h"
 #include "bindings/c/times.h"
+#include "strata/c_keep.h"
 
 namespace strata::c {
 namespace {

@@ -8,6 +8,7 @@
 
 #include "bindings/c/handles.h"
 #include "bindings/c/options.h"
+#include "strata/c_repair.h"
 
 namespace strata::c {
 namespace {

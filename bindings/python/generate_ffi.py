@@ -1,4 +1,4 @@
-"""Generates cffi's declarations from the C header: generate_ffi.py c.h _ffi.py
+"""Generates cffi's declarations from the C headers: generate_ffi.py HEADER... _ffi.py
 
 The result needs neither a compiler nor cffi's parser when it is imported.
 """
@@ -9,8 +9,8 @@ import sys
 import cffi  # type: ignore
 
 
-def main(header: pathlib.Path, output: str) -> None:
-    text = header.read_text(encoding="utf-8")
+def main(headers: list[str], output: str) -> None:
+    text = "".join(pathlib.Path(header).read_text(encoding="utf-8") for header in headers)
     text = re.sub(r"^#ifdef __cplusplus$.*?^#endif$", "", text, flags=re.MULTILINE | re.DOTALL)
     ffi = cffi.FFI()
     ffi.cdef(re.sub(r"^#.*$", "", text, flags=re.MULTILINE))
@@ -19,4 +19,4 @@ def main(header: pathlib.Path, output: str) -> None:
 
 
 if __name__ == "__main__":
-    main(pathlib.Path(sys.argv[1]), sys.argv[2])
+    main(sys.argv[1:-1], sys.argv[-1])

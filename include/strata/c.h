@@ -6,7 +6,8 @@
 
 // The C API (C99), for the embedded store, a cluster member inside the program,
 // and the cluster client. docs/c.md is the manual. Each call has the semantics
-// of its counterpart in <strata/db.h> or <strata/member.h>.
+// of its counterpart in <strata/db.h> or <strata/member.h>. Kept history is in
+// <strata/c_keep.h>, and repair in <strata/c_repair.h>.
 //
 // Errors. A function returns NULL on success and an error otherwise. After an
 // error its outputs are NULL or 0. A NULL, freed or mistyped handle is
@@ -733,63 +734,6 @@ const strata_error* strata_erase_compacted(strata_db* db,
                                            void* context,
                                            const strata_erase_result** result);
 
-// --- Kept history, as in <strata/keep.h>. Gets, views, iterators, histories,
-// changes and diffs read it; strata_execute and watches do not. While a member
-// is etcd or a Strata before 1.2, changes of rules and purges fail with the
-// reason "keep_unsupported". ---
-
-// The fields of strata::KeptPrefix.
-typedef struct strata_keep_rule {
-  strata_bytes prefix;
-  int64_t age_ms;
-  uint64_t max_bytes;
-  int64_t oldest_revision;
-  int64_t oldest_time_us;  // 0: unknown
-  uint64_t bytes;
-  uint64_t versions;
-  int cut_short;
-  int lost;
-} strata_keep_rule;
-
-typedef struct strata_keep_rule_list {
-  const strata_keep_rule* rules;
-  size_t count;
-} strata_keep_rule_list;
-
-// The fields of strata::HistoryGap.
-typedef struct strata_gap {
-  strata_bytes begin;
-  strata_bytes end;   // empty: no bound
-  const char* cause;  // "no_rule", "too_old", "purged" or "lost"
-  strata_bytes prefix;
-  int64_t oldest_revision;
-  int64_t oldest_time_us;  // 0: unknown
-  const char* description;
-} strata_gap;
-
-typedef struct strata_gap_list {
-  const strata_gap* gaps;
-  size_t count;
-  int more;  // there may be others, from the last one's `end` on
-} strata_gap_list;
-
-// Adds or replaces the rule of a prefix. An `age_ms` of 0 keeps nothing, and
-// INT64_MAX has no limit. A `max_bytes` of 0 is 1 GiB.
-const strata_error* strata_keep(strata_db* db, strata_bytes prefix,
-                                int64_t age_ms, uint64_t max_bytes);
-const strata_error* strata_remove_keep_rule(strata_db* db, strata_bytes prefix);
-const strata_error* strata_keep_rules(strata_db* db,
-                                      const strata_keep_rule_list** list);
-// Lists the keys that cannot be read at the scan's revision (0: the first).
-const strata_error* strata_gaps(strata_db* db, const strata_scan* scan,
-                                const strata_gap_list** list);
-// Forgets the past versions of a key, and then works like
-// strata_erase_compacted. `flags`: STRATA_PREFIX.
-const strata_error* strata_purge(strata_db* db, strata_bytes key,
-                                 unsigned flags, strata_erase_watch watch,
-                                 void* context,
-                                 const strata_erase_result** result);
-
 // --- Backups ---
 
 // The fields of strata::ArchiveStatus.
@@ -814,48 +758,6 @@ const strata_error* strata_wait_archived(strata_db* db, int64_t revision,
 const strata_error* strata_restore(const char* source, const char* directory,
                                    const char* const* options,
                                    int64_t* revision);
-
-// --- Repair. The structs have the fields of those in <strata/repair.h>. ---
-
-typedef struct strata_repair_key {
-  strata_bytes key;
-  int64_t revision;
-} strata_repair_key;
-
-typedef struct strata_repair_revisions {
-  int64_t first;
-  int64_t last;
-} strata_repair_revisions;
-
-typedef struct strata_repair_report {
-  int complete;
-  int64_t revision;
-  uint64_t keys;
-  uint64_t lost_key_count;
-  const strata_repair_key* lost_keys;
-  size_t lost_keys_size;
-  uint64_t uncertain_key_count;
-  const strata_repair_key* uncertain_keys;
-  size_t uncertain_keys_size;
-  const strata_repair_revisions* lost_revisions;
-  size_t lost_revisions_size;
-  const strata_repair_revisions* uncertain_revisions;
-  size_t uncertain_revisions_size;
-  // Each of these ends with NULL.
-  const char* const* incomplete_tables;
-  const char* const* warnings;
-  const char* const* faults;
-} strata_repair_report;
-
-// Returns 0 to cancel the call. It runs on another thread.
-typedef int (*strata_repair_watch)(void* context, const char* step,
-                                   uint64_t done, uint64_t total);
-// Creates a store in `directory` from all that is intact in the closed store
-// `damaged`, which is only read. `watch` may be NULL.
-const strata_error* strata_repair(const char* damaged, const char* directory,
-                                  const char* const* options,
-                                  strata_repair_watch watch, void* context,
-                                  const strata_repair_report** report);
 
 #ifdef __cplusplus
 }  // extern "C"

@@ -2,6 +2,8 @@
 #define STRATA_TESTS_BINDINGS_C_CHECK_H_
 
 #include "strata/c.h"
+#include "strata/c_keep.h"
+#include "strata/c_repair.h"
 
 // Helpers for the tests of the C API. A failed expectation ends the program.
 

@@ -1,0 +1,71 @@
+#ifndef STRATA_INCLUDE_STRATA_C_KEEP_H_
+#define STRATA_INCLUDE_STRATA_C_KEEP_H_
+
+#include "strata/c.h"
+
+// Kept history in the C API, as in <strata/keep.h>. Gets, views, iterators,
+// histories, changes and diffs read it; strata_execute and watches do not.
+// While a member is etcd or a Strata before 1.2, changes of rules and purges
+// fail with the reason "keep_unsupported".
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// The fields of strata::KeptPrefix.
+typedef struct strata_keep_rule {
+  strata_bytes prefix;
+  int64_t age_ms;
+  uint64_t max_bytes;
+  int64_t oldest_revision;
+  int64_t oldest_time_us;  // 0: unknown
+  uint64_t bytes;
+  uint64_t versions;
+  int cut_short;
+  int lost;
+} strata_keep_rule;
+
+typedef struct strata_keep_rule_list {
+  const strata_keep_rule* rules;
+  size_t count;
+} strata_keep_rule_list;
+
+// The fields of strata::HistoryGap.
+typedef struct strata_gap {
+  strata_bytes begin;
+  strata_bytes end;   // empty: no bound
+  const char* cause;  // "no_rule", "too_old", "purged" or "lost"
+  strata_bytes prefix;
+  int64_t oldest_revision;
+  int64_t oldest_time_us;  // 0: unknown
+  const char* description;
+} strata_gap;
+
+typedef struct strata_gap_list {
+  const strata_gap* gaps;
+  size_t count;
+  int more;  // there may be others, from the last one's `end` on
+} strata_gap_list;
+
+// Adds or replaces the rule of a prefix. An `age_ms` of 0 keeps nothing, and
+// INT64_MAX has no limit. A `max_bytes` of 0 is 1 GiB.
+const strata_error* strata_keep(strata_db* db, strata_bytes prefix,
+                                int64_t age_ms, uint64_t max_bytes);
+const strata_error* strata_remove_keep_rule(strata_db* db, strata_bytes prefix);
+const strata_error* strata_keep_rules(strata_db* db,
+                                      const strata_keep_rule_list** list);
+// Lists the keys that cannot be read at the scan's revision (0: the first).
+const strata_error* strata_gaps(strata_db* db, const strata_scan* scan,
+                                const strata_gap_list** list);
+// Forgets the past versions of a key, and then works like
+// strata_erase_compacted. `flags`: STRATA_PREFIX.
+const strata_error* strata_purge(strata_db* db, strata_bytes key,
+                                 unsigned flags, strata_erase_watch watch,
+                                 void* context,
+                                 const strata_erase_result** result);
+
+#ifdef __cplusplus
+}  // extern "C"
+#endif
+
+#endif  // STRATA_INCLUDE_STRATA_C_KEEP_H_
