@@ -232,6 +232,8 @@ struct NodeDeps {
   // Mixed into the random seeds of raft and of the history.
   uint64_t random_seed = 0;
   Logger* logger = nullptr;
+  // For warnings that kept history is discarded early. Null: `logger`.
+  Logger* discard_logger = nullptr;
   // Passed on to StoreOptions, for code that blocks callers while the memtable
   // is full.
   std::function<void(const Status&)> after_flush = nullptr;

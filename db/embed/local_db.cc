@@ -37,6 +37,7 @@ Status LocalDb::Start(const std::string& directory, server::ApplyHook* hook) {
       .random_seed =
           threads_->archive == nullptr ? 0 : Random::SeedFromSystem(),
       .logger = options().logger,
+      .discard_logger = OrStderr(options().logger),
       .after_flush = [this](const Status& status) { OnFlush(status); },
       .on_fatal = [this](const Status& status) { OnFatal(status); },
       .replication = options().replication.get(),

@@ -315,7 +315,7 @@ class Db {
   // Removes the keys and values that were compacted before this call from every
   // file of the data directory, while other calls continue. A Member erases its
   // own directory, and a Client those of all members, one at a time. The result
-  // lists what was out of reach; see docs/security.md. A reader of old data is
+  // lists what was out of reach; see docs/keep.md. A reader of old data is
   // listed after 30 s. `progress` is called on the calling thread. Returns
   // Unimplemented for etcd. After an error, or to reach more, call it again.
   virtual StatusOr<EraseResult> EraseCompacted(

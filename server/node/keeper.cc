@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/text.h"
 #include "engine/keyspace/kept_trims.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
@@ -12,6 +13,7 @@
 #include "server/node/clock_poller.h"
 #include "server/node/proposals.h"
 #include "server/space/disk_space.h"
+#include "server/state/history_age.h"
 
 namespace strata::server {
 namespace {
@@ -43,10 +45,16 @@ Keeper::Keeper(MemberContext* member, engine::Store* store,
       proposals_(proposals),
       auth_(auth),
       clocks_(clocks),
+      logger_(member->world.discard_logger != nullptr
+                  ? member->world.discard_logger
+                  : member->world.logger),
+      jumps_(std::make_unique<ClockJumpWatch>()),
       support_(member, Feature::kKeptHistory) {
   const MutexLock lock(&anchor_->mutex);
   anchor_->keeper = this;
 }
+
+Keeper::~Keeper() { StopLooking(); }
 
 void Keeper::Start() {
   running_ = member_->world.source == nullptr;  // a standby decides nothing
@@ -257,11 +265,24 @@ bool Keeper::NeedsDiskSpace() {
   return false;
 }
 
+void Keeper::WarnOfClockJump(const engine::keep::Trim& trim) {
+  const std::optional<Duration> gap =
+      jumps_->GapAfter(*store_, trim.floor.revision, trim.rule.age);
+  if (!gap) return;
+  logger_->Warn(
+      "the clock has jumped ahead, or the store was unused, for longer than a "
+      "rule's age, so its history is about to be discarded",
+      {{"prefix", Printable(trim.rule.prefix, 256)},
+       {"gap", DurationText(*gap)},
+       {"advice", "if the clock is wrong, correct it and restore a backup"}});
+}
+
 StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(
     const engine::PinnedReader& reader, const engine::KeptState& kept) {
   const std::optional<int64_t> now = clocks_->CheckedWallNow();
   const bool ages = now && (*now >= next_aging_ ||
                             *now < next_aging_ - kAgingPeriodMax.count());
+  if (ages) jumps_->Observe(*now, *member_->world.background);
   const bool disk_full = NeedsDiskSpace();
   const uint64_t total = kept.progress().Total().bytes;
   Duration period = kAgingPeriodMax;
@@ -282,17 +303,21 @@ StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(
     const uint64_t bytes = kept.progress().UsageOf(region.owner).bytes;
     if (disk_full && 2 * bytes * kept.progress().usage.size() >= total)
       budget = std::min(budget, bytes - 1);
+    if (trim && bytes > 0) WarnOfClockJump(*trim);
     if (!trim) {
       ASSIGN_OR_RETURN(trim, engine::TrimBySize(kept, region, budget));
     }
     if (!trim) continue;
     if (trim->cut_short && (!region.cut_short || disk_full)) {
-      member_->world.logger->Warn(
+      logger_->Warn(
           disk_full ? "discarding the oldest kept history, because the disk is "
                       "nearly full"
                     : "discarding kept history before its age, because its "
-                      "rule is over budget; raise the rule's max-bytes",
-          {{"prefix", Printable(region.rule.prefix, 256)}, {"bytes", bytes}});
+                      "rule is over budget",
+          {{"prefix", Printable(region.rule.prefix, 256)},
+           {"bytes", bytes},
+           {"advice",
+            disk_full ? "free some space" : "raise the rule's max-bytes"}});
     }
     trims.push_back(*std::move(trim));
   }

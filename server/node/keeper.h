@@ -19,9 +19,10 @@ class Store;         // engine/store/store.h
 
 namespace strata::server {
 
-class Auth;         // server/auth/auth.h
-class ClockPoller;  // server/node/clock_poller.h
-class Proposals;    // server/node/proposals.h
+class Auth;            // server/auth/auth.h
+class ClockJumpWatch;  // server/state/history_age.h
+class ClockPoller;     // server/node/clock_poller.h
+class Proposals;       // server/node/proposals.h
 
 // Proposes a member's changes of kept history: users' rules and purges and,
 // while it leads, the floors that ages, budgets and a full disk call for.
@@ -33,7 +34,7 @@ class Keeper {
   // All outlive this object.
   Keeper(MemberContext* member, engine::Store* store, Proposals* proposals,
          const Auth* auth, const ClockPoller* clocks);
-  ~Keeper() { StopLooking(); }
+  ~Keeper();
 
   // Call once the replicator has started, and before it stops.
   void Start();
@@ -67,6 +68,7 @@ class Keeper {
   // Returns whether to look again.
   bool Look();
   bool NeedsDiskSpace();
+  void WarnOfClockJump(const engine::keep::Trim& trim);
   StatusOr<std::vector<engine::keep::Trim>> DueTrims(
       const engine::PinnedReader& reader, const engine::KeptState& kept);
 
@@ -75,6 +77,8 @@ class Keeper {
   Proposals* const proposals_;
   const Auth* const auth_;
   const ClockPoller* const clocks_;
+  Logger* const logger_;
+  const std::unique_ptr<ClockJumpWatch> jumps_;  // only Look uses it
   FeatureSupport support_;
   const std::shared_ptr<Anchor> anchor_ = std::make_shared<Anchor>();
   std::atomic<bool> running_ = false;

@@ -171,7 +171,8 @@ class LogReplay {
           "writes after revision " +
           std::to_string(first_loss_.value_or(store_->revision()).value()) +
           " may be lost, and their revisions are used again; restart the "
-          "programs that watch or cache");
+          "programs that watch or cache, and repeat any purge or change of a "
+          "rule since then");
       if (!first_loss_) first_loss_ = store_->revision();
     }
     if (last <= attempt_->state.applied) return;

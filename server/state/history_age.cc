@@ -24,6 +24,24 @@ std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
   return stamp.ok() ? stamp->time() : std::nullopt;
 }
 
+void ClockJumpWatch::Observe(int64_t wall_now, const Loop& loop) {
+  now_ = Timestamp(Duration(std::max<int64_t>(wall_now, 0)));
+  const Duration offset = now_.time_since_epoch() - loop.Now();
+  if (const auto before = std::exchange(offset_, offset))
+    step_ = offset - *before;
+}
+
+std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
+                                                 Revision oldest_kept,
+                                                 Duration age) const {
+  const Duration jump = std::max(age, kShortestClockJump);
+  if (step_ <= jump) return std::nullopt;
+  const Duration gap = TimeOfRevision(store, oldest_kept + 1).value_or(now_) -
+                       TimeOfRevision(store, oldest_kept).value_or(now_);
+  if (gap <= jump) return std::nullopt;
+  return std::chrono::floor<std::chrono::seconds>(gap);
+}
+
 Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   const Timestamp now(Duration(std::max<int64_t>(wall_now, 0)));
   const StatusOr<engine::TimeBounds> bounds =
@@ -31,24 +49,14 @@ Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   if (!bounds.ok()) return {};  // the store has reported the damage
   const Revision keep = bounds->earliest;
 
-  // Time that has passed between two calls is no jump. Before the first call, a
-  // jump cannot be told from a store that was closed.
-  const Duration jump = std::max(age_, kShortestClockJump);
-  const auto before =
-      std::exchange(offset_, now.time_since_epoch() - loop_->Now());
-  if (keep <= std::max(store_->retained_revision(), Revision(1)) ||
-      (before && *offset_ - *before <= jump)) {
-    return keep;
-  }
-  const Duration gap = TimeOfRevision(*store_, keep + 1).value_or(now) -
-                       TimeOfRevision(*store_, keep).value_or(now);
-  if (gap > jump) {
+  jumps_.Observe(wall_now, *loop_);
+  if (keep <= std::max(store_->retained_revision(), Revision(1))) return keep;
+  if (const auto gap = jumps_.GapAfter(*store_, keep, age_)) {
     logger_->Warn(
         "the clock has jumped ahead, or the store was unused, for longer than "
         "the retention, so all earlier history is about to be compacted; if "
         "the clock is wrong, correct it and restore a backup",
-        {{"gap", DurationText(std::chrono::floor<std::chrono::seconds>(gap))},
-         {"revision", keep.value()}});
+        {{"gap", DurationText(*gap)}, {"revision", keep.value()}});
   }
   return keep;
 }

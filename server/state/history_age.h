@@ -15,6 +15,23 @@ namespace strata::server {
 std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
                                         Revision revision);
 
+// Notices that a jump of the wall clock has made history too old.
+class ClockJumpWatch {
+ public:
+  // Call before each decision. Time that passes between two calls is no jump.
+  // Before the first, a jump cannot be told from a store that was closed.
+  void Observe(int64_t wall_now, const Loop& loop);
+  // The gap in the times after `oldest_kept`, if it exceeds `age`, and may be a
+  // jump.
+  std::optional<Duration> GapAfter(const engine::Store& store,
+                                   Revision oldest_kept, Duration age) const;
+
+ private:
+  Timestamp now_;
+  std::optional<Duration> offset_;   // the wall clock minus the monotonic one
+  Duration step_ = Duration::max();  // its last change
+};
+
 // Applies a retention by age to the stored times of the revisions, for the
 // server and the library. Used by one thread at a time.
 class HistoryAge {
@@ -34,8 +51,7 @@ class HistoryAge {
   const Duration age_;
   const Loop* const loop_;
   Logger* const logger_;
-  // The wall clock minus the monotonic one, at the last call.
-  std::optional<Duration> offset_;
+  ClockJumpWatch jumps_;
 };
 
 }  // namespace strata::server

@@ -32,6 +32,7 @@ class YearTest(stores.Case):
 
     def test_versions_go_at_their_age_and_no_sooner(self) -> None:
         clock = ctypes.c_long.in_dll(ctypes.CDLL(None), "simulated_days")
+        clock.value = 0
         with self.open() as db:
             db.keep(b"conf/", age=365 * DAY)
             db.put(b"conf/stable", b"never edited")
@@ -49,6 +50,17 @@ class YearTest(stores.Case):
             self.expect_history(db, revisions, today=700, oldest=330)
             self.assertRaises(strata.CompactedError, db.get, b"counter", revision=revisions[480])
             self.assertLess(db.stats().live_bytes, 400_000)  # of 2 MB written
+
+    def test_a_jump_past_the_age_is_reported(self) -> None:
+        clock = ctypes.c_long.in_dll(ctypes.CDLL(None), "simulated_days")
+        with strata.open(self.folder / "db") as db:
+            db.keep(b"conf/", age=365 * DAY)
+            db.put(b"conf/a", b"1")
+            db.compact(db.put(b"conf/a", b"2").revision)
+            self.wait_until(lambda: db.keep_rules()[0].versions == 1)
+            with self.assertLogs("strata", "WARNING") as logs:
+                clock.value += 400
+                self.wait_until(lambda: any("longer than a rule's age" in line for line in logs.output))
 
     def expect_history(self, db: strata.Db, revisions: dict[int, int], today: int, oldest: int) -> None:
         kept = [day for day in reversed(DAYS) if day >= oldest]
