@@ -287,6 +287,8 @@ bool IsTimeBlockKey(std::string_view key) {
 }
 
 Status ResealTimes(const View& view, Revision last, Batch* batch) {
+  ASSIGN_OR_RETURN(const Revision compacted,
+                   CompactionIn(view, meta::kFinishedCompact));
   const auto row = view.NewIterator(Table::kTimes);
   TimeBlock block;
   for (row->SeekToFirst(); row->Valid(); row->Next()) {
@@ -301,11 +303,10 @@ Status ResealTimes(const View& view, Revision last, Batch* batch) {
         block[at] = {};
       }
       batch->Erase(Table::kTimes, row->key());
-      WriteTimeBlock(block, batch);
-    } else if (const std::optional<TimeSpan> summary = block.Summary()) {
-      batch->Put(Table::kTimes, TimeRowKey(kSummaryRow, base),
-                 summary->Encode());
+      if (block.Summary())
+        batch->Put(Table::kTimes, row->key(), block.Encode());
     }
+    WriteSummary(compacted, &block, batch);
   }
   if (block.base() >= Revision()) {
     batch->Put(
