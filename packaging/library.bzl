@@ -25,6 +25,7 @@ def _installed_library_impl(ctx):
         header
         for dep in ctx.attr.deps
         for header in dep[CcInfo].compilation_context.direct_public_headers
+        if header.is_source
     ]
     headers = [file for file in info.compilation_context.headers.to_list() if file.is_source]
     roots += [file for file in headers if file.path.startswith("include/strata/")]
