@@ -28,6 +28,12 @@ Status NodeDb::RemoveKeepRule(std::string_view prefix) {
 }
 
 Status NodeDb::Forget(const PurgeRequest& request) {
+  // keep_bytes cannot measure history after the purge has compacted it.
+  if (const Call call(calls_.get()); !call.refused() && !InCallback() &&
+                                     !loop_->InLoop() &&
+                                     options_.auto_compaction.keep_bytes > 0) {
+    auto_compaction_->CheckGrowth(/*waits=*/true);
+  }
   return AskKeeper("Purge", [&](const auto& reply) {
     node_->keeper()->Purge(request, reply);
   });

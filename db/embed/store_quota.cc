@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/posix/stderr_logger.h"
+#include "engine/keyspace/kept_state.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/store/pinned_reader.h"
 #include "server/node/quota_room.h"
@@ -47,7 +48,9 @@ uint64_t SampleHistoryBytes(const engine::Store& store) {
   server::HistorySample sample(&store, kHistorySpans);
   for (StatusOr<bool> done = false; done.ok() && !*done;) done = sample.Step();
   const server::HistorySample::Size size = sample.SizeOf("");
-  return static_cast<uint64_t>(size.bytes +
+  const int64_t saved_by_purges =
+      engine::KeptState(*store.Pin()->keyspace()).progress().UsageOf(0).bytes;
+  return static_cast<uint64_t>(saved_by_purges + size.bytes +
                                size.rows * server::kRowOverheadBytes);
 }
 

@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "base/bytes.h"
+#include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "base/testing/recording_logger.h"
 #include "db/embed/local_db.h"
@@ -162,6 +164,25 @@ TEST_F(StoreQuotaTest, KeepBytesYieldsToTheQuota) {
               HasSubstr("this write alone"));
   EXPECT_EQ(KeptRevisions(), kept);
   EXPECT_THAT(Put(100, 100).hint(), HasSubstr("Delete keys"));
+}
+
+TEST_F(StoreQuotaTest, KeepBytesCoversWhatPurgesSave) {
+  Random random(1);
+  for (const int64_t keep_bytes : {1'000'000, 1 << 30}) {
+    options_.auto_compaction.keep_bytes = keep_bytes;
+    Reopen();
+    for (int i = 1; i <= 80; ++i) {
+      std::string value;
+      while (std::ssize(value) < kValueBytes)
+        AppendBig64(&value, random.Next());
+      ASSERT_EQ(db_->Put("k", value).status(), Status::Ok()) << i;
+      if (i % 5 != 0) continue;
+      ASSERT_EQ(db_->Purge({"other"}).status(), Status::Ok());
+    }
+    const int64_t versions = std::ssize(db_->History("k").value());
+    EXPECT_GT(versions, 5);
+    EXPECT_LT(versions, 2 * keep_bytes / kValueBytes);
+  }
 }
 
 // A reserve for writes of 64 MiB would leave a quarter of the disk.

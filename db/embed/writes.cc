@@ -11,6 +11,8 @@
 #include "db/embed/write_limits.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
+#include "engine/keyspace/kept_state.h"
+#include "engine/store/pinned_reader.h"
 #include "server/node/quota_room.h"
 #include "server/state/convert.h"
 #include "server/state/quota.h"
@@ -26,6 +28,15 @@ namespace {
 constexpr Duration kCompactionWait = std::chrono::seconds(5);
 constexpr Duration kCompactionPoll = std::chrono::milliseconds(10);
 constexpr int kCompactionRounds = 8;
+
+// Also waits for the compactions.
+std::shared_ptr<Reply<bool>> WhenSwept(engine::Store* store) {
+  auto done = std::make_shared<Reply<bool>>();
+  FaultDomain::Critical([&] {
+    store->AfterCompactions([done](const Status&) { done->Set(true); });
+  });
+  return done;
+}
 
 // The log, the memtable and the flush each copy a request.
 constexpr uint64_t kCopiesOfRequest = 4;
@@ -174,13 +185,18 @@ Status NodeDb::MakeRoom(const std::function<uint64_t()>& missing) {
   // Other writers may take the space that a compaction has freed.
   for (int round = 0; round < kCompactionRounds && missing() > 0; ++round) {
     const Revision freed_to(freed_compaction_);
+    const Revision retained = store.retained_revision();
     if (auto_compaction_ != nullptr) {
       auto_compaction_->CompactNow(missing(), freed_to);
     }
     const Revision at = store.compact_revision();
-    if (at <= freed_to) break;
+    // What a purge has saved goes in a sweep, without a new compaction.
+    const bool sweeps =
+        !engine::KeptState(*store.Pin()->keyspace()).sweeps().empty();
+    if (at <= freed_to && !sweeps && retained == store.retained_revision())
+      break;
     if (at.value() <= awaited_compaction_ && IsCompactionHeld(store)) break;
-    const auto done = WhenCompacted(at);
+    const auto done = sweeps ? WhenSwept(node_->store()) : WhenCompacted(at);
     bool freed = false;
     for (auto polls = kCompactionWait / kCompactionPoll; !freed && polls > 0;
          --polls) {
