@@ -92,6 +92,8 @@ void Check::LookAtChange(const engine::btree::PageSource& source,
     return;
   }
   revision_ = std::max(revision_, id.main.value());
+  // A restore that skips revisions writes an empty change, as etcdutl does.
+  if (item.value.empty() && !tombstone && id.sub == 0) return;
   const StatusOr<KeyValue> kv = engine::DecodeKeyValue(item.value);
   if (!kv.ok()) {
     fault("the value is not a valid KeyValue");

@@ -336,6 +336,7 @@ class Copies(Case):
                 (f"archive restore {archive.url}", True))):
             with self.subTest(line):
                 self.assertEqual(DROPPED in self.utl(f"{line} --data-dir {primary.root}/{number}"), drops)
+                self.utl(f"db check --data-dir {primary.root}/{number}")
                 self.serve(data_dir=primary.root / str(number))
                 self.check_story()
                 self.assertEqual(self.log("conf/ --prefix --since 1h"), STORY)
