@@ -9,8 +9,10 @@
 #include <variant>
 
 #include "archive/format/base.h"
+#include "base/host/reply.h"
 #include "base/memory.h"
 #include "engine/backends/btree_backend.h"
+#include "engine/keep/table.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/stored_cluster.h"
@@ -136,6 +138,10 @@ Status Replayer::OpenStore(const std::string& directory) {
     ASSIGN_OR_RETURN(const auto view, backend->NewView());
     ASSIGN_OR_RETURN(membership, server::StoredMembership(*view));
     ASSIGN_OR_RETURN(conf_state, server::StoredConfState(*view, membership));
+    ASSIGN_OR_RETURN(const auto plan, engine::keep::ReadPlan(*view));
+    has_purged_ = plan && std::ranges::count(plan->sweeps,
+                                             engine::keep::Sweep::Kind::kPurge,
+                                             &engine::keep::Sweep::kind) > 0;
   }
   ASSIGN_OR_RETURN(level_,
                    LevelOf(manifest_.settings, membership.cluster_version));
@@ -221,6 +227,7 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
     RETURN_IF_ERROR(machine_->applier.damage());
     if (request->has_compaction() && result.ok()) {
       compactions_.emplace_back(request->compaction().revision());
+      has_purged_ |= server::ChangesKept(*request);
     }
   }
   const Revision revision = store_->revision();
@@ -314,7 +321,30 @@ Status Replayer::Compact(Revision revision) {
   return status;
 }
 
+// A shrink also clears the free pages and the dictionaries.
+Status Replayer::ErasePurged() {
+  const auto await = [this](const auto& start) -> Status {
+    const auto reply = std::make_shared<Reply<Status>>();
+    start([reply](const Status& status) { reply->Set(status); });
+    while (!reply->WaitFor(std::chrono::milliseconds(10))) {
+      RETURN_IF_ERROR(WaitForFlusher(SIZE_MAX));  // which reports a failure
+      RETURN_IF_ERROR(options_.Report({}));
+    }
+    return reply->Take();
+  };
+  using Done = std::function<void(Status)>;
+  RETURN_IF_ERROR(await([this](const Done& done) { store_->Flush(done); }));
+  RETURN_IF_ERROR(
+      await([this](const Done& done) { store_->AfterCompactions(done); }));
+  return await([this](const Done& done) {
+    store_->Shrink(
+        [](const ShrinkProgress&) { return true; },
+        [done](const StatusOr<ShrinkProgress>& end) { done(end.status()); });
+  });
+}
+
 Status Replayer::Close() {
+  if (has_purged_) RETURN_IF_ERROR(ErasePurged());
   Status closed = store_->Close();
   machine_.reset();
   store_.reset();

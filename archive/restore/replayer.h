@@ -47,7 +47,7 @@ class Replayer {
   StatusOr<bool> CheckHash(const HashCheckpoint& recorded);
   // Compacts without an entry, as `stratautl db compact` does.
   Status Compact(Revision revision);
-  // Writes all changes to the db file, and closes it.
+  // Writes all changes to the db file, erases what was purged, and closes it.
   Status Close();
 
   const engine::Store& store() const { return *store_; }
@@ -70,6 +70,7 @@ class Replayer {
   void Note(const Status& status);
   void Compacted(Revision revision);
   Status WaitForFlusher(size_t max_compactions);
+  Status ErasePurged();
   Status Explain(LogIndex index, const Status& status) const;
 
   const std::string timeline_url_;
@@ -79,8 +80,9 @@ class Replayer {
   Level level_ = Level::V3_5();
   Position position_;
   Term term_;
-  Revision deferred_compaction_;           // by ReplayOptions::keep_history
-  std::deque<Revision> compactions_;       // that may not have finished
+  bool has_purged_ = false;           // so the file may have what was purged
+  Revision deferred_compaction_;      // by ReplayOptions::keep_history
+  std::deque<Revision> compactions_;  // that may not have finished
   std::vector<server::Command> commands_;  // reused for each group
 
   Mutex mutex_;

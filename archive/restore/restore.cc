@@ -64,7 +64,10 @@ StatusOr<Database> MakeDatabase(const Archive& archive, const RestorePlan& plan,
                      server::ClearAlarms(*view, &batch));
   }
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
-  if (new_revision != Revision()) server::BumpRevision(new_revision, &batch);
+  if (new_revision != Revision()) {
+    RETURN_IF_ERROR(
+        server::BumpRevision(database.backend.get(), new_revision, &batch));
+  }
   RETURN_IF_ERROR(database.backend->Write(batch));
   return database;
 }

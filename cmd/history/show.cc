@@ -287,7 +287,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   screen.out->flush();
   if (lacks_time) {
     *screen.err << "Note: some changes have no time or user, because etcd or "
-                   "Strata 1.0 wrote or served them\n";
+                   "an older Strata wrote or served them\n";
   }
   return NoteGaps(*db, keys, wants_more ? request.changes.after : rest, screen);
 }

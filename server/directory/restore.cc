@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/zstd/image_writer.h"
+#include "engine/keep/table.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 #include "engine/store/shared_task.h"
@@ -210,7 +211,7 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
   if (options.bump_revision > 0) {
     newest =
         Revision(newest.value() + static_cast<int64_t>(options.bump_revision));
-    BumpRevision(newest, &batch);
+    RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
   }
   if (options.new_revision != Revision()) {
     if (options.new_revision <= newest) {
@@ -218,7 +219,7 @@ StatusOr<Revision> Rewrite(Env* env, const RestoreOptions& options,
                                   std::to_string(newest.value()));
     }
     newest = options.new_revision;
-    BumpRevision(newest, &batch);
+    RETURN_IF_ERROR(BumpRevision(backend.get(), newest, &batch));
   }
   for (const snapshot::MemberRecord& member : made.members) {
     batch.Put(engine::Table::kMembers, HexId(member.id.value()),
@@ -329,10 +330,23 @@ std::string ClearedAlarmsNote(const std::vector<std::string>& alarms) {
 
 // Like etcdutl, writes a change without a key at the bumped revision. That sets
 // the store's revision, and all earlier revisions are compacted.
-void BumpRevision(Revision revision, engine::Batch* batch) {
+Status BumpRevision(engine::Backend* database, Revision revision,
+                    engine::Batch* batch) {
   const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
   batch->Put(engine::Table::kKey, key.view(), "");
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
+  // Like any compaction, it ends the history that a purge has saved.
+  namespace keep = engine::keep;
+  ASSIGN_OR_RETURN(const auto view, database->NewView());
+  ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
+  if (!plan || !plan->policy.holds()) return Status::Ok();
+  for (const keep::Sweep& sweep : plan->policy.Release({revision}, revision)) {
+    batch->Put(engine::Table::kKept, keep::SweepRowKey(sweep.id),
+               keep::EncodeRow(sweep));
+  }
+  batch->Put(engine::Table::kKept, {&keep::kPolicyRow, 1},
+             keep::EncodeRow(plan->policy));
+  return Status::Ok();
 }
 
 // The log does not lead to the new revision, so a raft snapshot must keep it
@@ -348,7 +362,7 @@ Status SkipRevisions(const NodeOptions& options, const NodeDeps& world,
       SnapshotAtApplied(world.env, DataPaths(options), membership, &dir));
   engine::Batch batch;
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
-  BumpRevision(revision, &batch);
+  RETURN_IF_ERROR(BumpRevision(dir.backend.get(), revision, &batch));
   RETURN_IF_ERROR(dir.backend->Write(batch));
   return dir.backend->Sync();
 }

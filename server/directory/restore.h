@@ -106,7 +106,8 @@ std::string ClearedAlarmsNote(const std::vector<std::string>& alarms);
 
 // Adds the changes that move a database to `revision`, which must be above its
 // own, and mark all earlier revisions compacted.
-void BumpRevision(Revision revision, engine::Batch* batch);
+Status BumpRevision(engine::Backend* database, Revision revision,
+                    engine::Batch* batch);
 
 // Does that to the directory of a cluster of one, which keeps its identity.
 // `membership` is that of its node, which must have stopped cleanly. After a

@@ -100,7 +100,7 @@ class KeepTests:
         self.db.remove_keep_rule(b"conf/")
         self.assertRaises(strata.CompactedError, self.reader().get, b"conf/a", revision=revision)
         self.assertRaises(strata.NotFoundError, self.db.remove_keep_rule, b"conf/")
-        for forever in math.inf, datetime.timedelta.max:
+        for forever in "forever", math.inf, datetime.timedelta.max:
             self.db.keep(b"", age=forever)
             self.assertEqual(datetime.timedelta.max, self.reader().keep_rules()[0].age)
 
@@ -144,6 +144,21 @@ class EmbeddedTest(KeepTests, stores.Case):
         self.db.purge(SECRET)
         self.db.close()
         self.assertFalse(is_stored())
+
+    def test_a_restore_erases_what_was_purged_and_ends_what_that_saved(self) -> None:
+        for compression in "none", "zstd":
+            (folder := self.folder / compression / "archive").mkdir(parents=True)
+            with strata.open(folder.parent / "old", archive_url=folder.as_uri(), compression=compression) as db:
+                db.load({b"secret": b"hunter2", b"other": b"1"})
+                db.wait_archived(timeout=60)
+                db.load({b"secret": b"rotated", b"other": b"2"})
+                db.purge(b"secret")
+                db.put(b"last", b"")
+                db.wait_archived(timeout=60)
+            strata.restore(folder.as_uri(), new := folder.parent / "new")
+            self.assertFalse([path for path in new.rglob("*") if path.is_file() and b"hunter2" in path.read_bytes()])
+            with strata.open(new) as db:
+                self.assertEqual([b"2"], [change.value for change in db.history(b"other")])
 
     def test_more_gaps_than_one_call_returns(self) -> None:
         pairs = {b"%04d" % number: b"" for number in range(4100)}

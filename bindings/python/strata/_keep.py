@@ -44,7 +44,8 @@ class HistoryGap:
 
 def rule_limits(age: Duration, max_bytes: Size) -> tuple[int, int]:
     """The last two arguments of strata_keep."""
-    span, size = seconds(age, "age"), to_size(max_bytes, "max_bytes")
+    span = math.inf if age == "forever" else seconds(age, "age")
+    size = to_size(max_bytes, "max_bytes")
     if span < 0 or size < 0:
         raise errors.InvalidArgumentError(f"{'age' if span < 0 else 'max_bytes'} must not be negative")
     return math.ceil(min(round(1000 * span, 6), _UNLIMITED)), size
