@@ -96,6 +96,15 @@ void PastRange::SortAndCut(bool is_final) {
                              *DecodeKeyValue(descends ? a : b));
         });
   }
+  // Values that were only needed for the order do not count for the limit.
+  if (is_final && request_.keys_only) {
+    for (std::string& row : rows_) {
+      if (std::string_view before, after; SplitAtValue(row, &before, &after)) {
+        bytes_ -= row.size() - before.size() - after.size();
+        row = std::string(before).append(after);
+      }
+    }
+  }
   while (std::ssize(rows_) > request_.limit ||
          (is_final && bytes_ > request_.max_bytes && rows_.size() > 1)) {
     bytes_ -= rows_.back().size();
@@ -108,13 +117,7 @@ RangeResult PastRange::Take() {
   SortAndCut(/*is_final=*/true);
   const auto rows =
       std::make_shared<std::vector<std::string>>(std::move(rows_));
-  for (std::string& row : *rows) {
-    if (std::string_view before, after;
-        request_.keys_only && SplitAtValue(row, &before, &after)) {
-      row = std::string(before).append(after);
-    }
-    result_.kvs.push_back(row);
-  }
+  for (const std::string& row : *rows) result_.kvs.push_back(row);
   result_.pin = rows;
   return std::move(result_);
 }
