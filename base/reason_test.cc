@@ -31,7 +31,7 @@ TEST(Reason, NumbersAndNamesArePermanent) {
             "no_member_available tls_mismatch shared_log_lost damaged "
             "access_denied cold_object later_commits archive_key_missing "
             "ambiguous_time time_not_recorded times_unsupported "
-            "deadlines_unsupported ");
+            "deadlines_unsupported keep_unsupported ");
   EXPECT_EQ(NamesFrom(65), "own_write lock_name_in_use ");
   EXPECT_EQ(NamesFrom(70), "requirement_failed ");
   EXPECT_EQ(

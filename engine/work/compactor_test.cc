@@ -27,13 +27,13 @@ class CompactorTest : public ::testing::Test {
     bed_.backend.largest = 0;
   }
 
+  Revision SetCompacted(int64_t at) {
+    const WriterLock lock(&bed_.keyspace.lock);
+    return std::exchange(bed_.keyspace.compacted, Revision(at));
+  }
   // As the apply thread does, but for the watermark's record.
   void Compact(int64_t at) {
-    Revision previous;
-    {
-      const WriterLock lock(&bed_.keyspace.lock);
-      previous = std::exchange(bed_.keyspace.compacted, Revision(at));
-    }
+    const Revision previous = SetCompacted(at);
     compactor_.Start(
         Revision(at), /*sequence=*/0, [this, at] { done_.push_back(at); },
         CompactionHash(previous, Revision(at)));
@@ -96,6 +96,7 @@ class SparseCompactionTest : public CompactorTest {
     bed_.backend.sizes.file_bytes = 100 << 20;
   }
   void Request(int64_t at) {
+    SetCompacted(at);
     compactor_.Start(
         Revision(at), /*sequence=*/1, [this, at] { done_.push_back(at); },
         std::nullopt);
@@ -249,6 +250,7 @@ TEST_F(CompactorTest, AFullDiskIsTriedAgain) {
 
 TEST_F(CompactorTest, WaitsUntilTheWatermarkIsInTheBackend) {
   bed_.Put("more", "");
+  SetCompacted(50);
   compactor_.Start(Revision(50), /*sequence=*/2, nullptr, std::nullopt);
   bed_.backend.refusal = ResourceExhaustedError("full");
   bed_.world.RunFor(seconds(10));

@@ -64,7 +64,9 @@ TEST_P(TxnTest, AnInvalidTransactionChangesNothing) {
   };
   EXPECT_EQ(code(strata::Put("a", "3")), Code::kInvalidArgument);
   EXPECT_EQ(code(strata::Put("b", "1", LeaseId(404))), Code::kNotFound);
-  EXPECT_EQ(code(strata::Put("b", std::string(1600 << 10, 'v'))),
+  const size_t too_large =
+      IsLocal() || TestedKind() == DbKind::kShared ? 64 << 20 : 1600 << 10;
+  EXPECT_EQ(code(strata::Put("b", std::string(too_large, 'v'))),
             Code::kInvalidArgument);
   EXPECT_EQ(code(Get({.range = {"b"}, .revision = before + 1000})),
             Code::kOutOfRange);
