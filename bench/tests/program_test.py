@@ -87,7 +87,7 @@ class ProgramTest(unittest.TestCase):
         listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
         found = set()
         for workload in "keep-reads", "keep-pods", "keep-year":
-            rows = self.summary(f"run {workload} --keys 3 --operations 100 --rounds 1")
+            rows = self.summary(f"run {workload} --keys 3 --operations 300 --rounds 1")
             self.assertGreater(rows[workload, "rule"]["kept"], 0, workload)
             self.assertEqual(rows[workload, "no-rule"]["kept"], 0, workload)
             found |= rows[workload, "rule"].keys() & rows[workload, "no-rule"].keys()
