@@ -487,11 +487,11 @@ class RemoteDb : public Base {
     if (answer.ok()) return answer;
     return ExplainError(method, answer.status());
   }
-  Status ChangeKept(std::string_view method, std::string request) {
+  Status ChangeKept(std::string_view method, const std::string& request) {
     const auto write = [this](std::string_view path, std::string bytes) {
       return Wait(path, std::move(bytes), /*is_read=*/false);
     };
-    return client::CallKeep(write, method, std::move(request)).status();
+    return client::CallKeep(write, method, request).status();
   }
   // May outlive this object.
   client::ReadCall Reads() const {

@@ -206,7 +206,7 @@ class Program {
   // A command that would stop halfway always does. A probe or a measurement
   // never does, and a script that has set a timeout relies on it.
   bool WaitsOutRates(const Command& command) const {
-    const std::string name = command.name();
+    const std::string& name = command.name();
     if (name == "undo" || name == "make-mirror") return true;
     return name != "health" && name != "perf" && world_.program != "etcdctl" &&
            !root_.flags.Given("command-timeout");
