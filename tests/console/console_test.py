@@ -235,12 +235,12 @@ class Reading(Console):
         self.assertIn('    "size": 12345678901234567890,', lines)
 
     def test_history_after_a_compaction(self) -> None:
-        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "keep", "set", "kept", "--age=1d"], check=True)
+        subprocess.run([STRATACTL, "--endpoints", self.member.endpoint, "keep", "set", "ruled", "--age=1d"], check=True)
         for value in ("one", "two", "three"):
             self.member.put("unkept", value)
-            self.member.put("kept", value)
+            self.member.put("ruled", value)
         self.member.ask("kv/compaction", {"revision": self.member.revision(), "physical": True})
-        self.at("#keys/kept")
+        self.at("#keys/ruled")
         self.page.wait_text(".diff", "- two")
         self.page.click(".changes button", "version 2")
         self.page.wait_text(".diff", "- one")
