@@ -57,6 +57,8 @@ class Format5Test(unittest.TestCase):
         with tarfile.open(TARBALL) as packed:
             packed.extractall(self.root)
         self.expected = json.loads((self.root / "answers.json").read_text())
+        for store in self.expected.values():  # a limit that 1.1.0 lacked must be off
+            store["limits"]["callers"]["user:ann"]["read_bytes_per_second"] = 0
         self.tool = harness.Tool(STRATAUTL, self.archive)
 
     def serve(self, name, *flags):
