@@ -309,9 +309,9 @@ Status ResealTimes(const View& view, Revision last, Batch* batch) {
     WriteSummary(compacted, &block, batch);
   }
   if (block.base() >= Revision()) {
-    batch->Put(
-        Table::kTimes, kSealRow,
-        '\0' + std::string(RevisionKey({last, 0}, /*tombstone=*/false).view()));
+    std::string seal(1, '\0');  // no checksum
+    seal += RevisionKey({last, 0}, /*tombstone=*/false).view();
+    batch->Put(Table::kTimes, kSealRow, seal);
   }
   return row->status();
 }
