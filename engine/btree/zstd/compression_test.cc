@@ -381,7 +381,7 @@ TEST_F(CompressionTest, APurgeWaitsForAViewOfARowErasedFromAGroup) {
 TEST_F(CompressionTest, AConversionResumesAndReusesThePagesThatItFrees) {
   backend_.reset();
   CHECK_OK(
-      Open(&env_, Compression::kNone).value()->Write(Append(1, 3000, &rows_)));
+      Open(&env_, Compression::kNone).value()->Write(Append(1, 4500, &rows_)));
   backend_ = Open(&env_).value();
   const uint64_t plain = backend_->Sizes().file_bytes;
   for (uint64_t left = UINT64_MAX; left > 0;) {
@@ -394,7 +394,7 @@ TEST_F(CompressionTest, AConversionResumesAndReusesThePagesThatItFrees) {
   }
   EXPECT_EQ(Holds(backend_.get(), rows_), Status::Ok());
   EXPECT_LT(backend_->Sizes().in_use_bytes, plain / 4);
-  EXPECT_LT(backend_->Sizes().file_bytes, plain + plain / 6);
+  EXPECT_LT(backend_->Sizes().file_bytes, plain + plain / 8);
 }
 
 TEST_F(CompressionTest, APurgeConvertsWhatWasWrittenWhileCompressionWasOff) {
