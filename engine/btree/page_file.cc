@@ -6,6 +6,7 @@
 
 #include "base/host/memory_reserve.h"
 #include "base/memory.h"
+#include "base/posix/disk_reads.h"
 #include "base/shortage.h"
 #include "engine/btree/image.h"
 
@@ -222,13 +223,21 @@ Status PageFile::WriteRuns(const std::vector<DirtyRun>& dirty,
   return WritePages(offset, waiting);
 }
 
+// A long write is cut at aligned offsets, which splits no huge page.
 Status PageFile::WritePages(uint64_t offset, std::string_view pages) {
-  if (cached_bytes_ >= kWritebackBytes) {
-    file_->StartWriteback();
-    cached_bytes_ = 0;
-  }
-  cached_bytes_ += pages.size();
-  return file_->WriteAt(offset, pages);
+  do {
+    if (cached_bytes_ >= kWritebackBytes) {
+      file_->StartWriteback();
+      cached_bytes_ = 0;
+    }
+    const auto piece =
+        pages.substr(0, kHugeReadBytes - offset % kHugeReadBytes);
+    cached_bytes_ += piece.size();
+    RETURN_IF_ERROR(file_->WriteAt(offset, piece));
+    offset += piece.size();
+    pages.remove_prefix(piece.size());
+  } while (!pages.empty());
+  return Status::Ok();
 }
 
 // Overwrites the older of the two metas.

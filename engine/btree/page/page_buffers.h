@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -45,10 +46,11 @@ class PageBuffers {
   // Call when the pages from Take() are no longer in use. Large commits come in
   // series, so their memory is kept until a smaller one.
   void Reset() {
-    std::erase_if(blocks_,
-                  [](const Block& b) { return b.bytes > kBlockBytes; });
-    const size_t kept = std::clamp(at_ + 1, kLeastKeptBlocks, kMostKeptBlocks);
-    if (blocks_.size() > kept) blocks_.resize(kept);
+    const size_t most = std::min({std::max(at_ + 1, kLeastKeptBlocks),
+                                  kBlockBytes.size(), blocks_.size()});
+    size_t kept = 0;
+    while (kept < most && blocks_[kept].bytes == kBlockBytes[kept]) ++kept;
+    blocks_.resize(kept);
     at_ = 0;
     used_ = 0;
   }
@@ -58,9 +60,12 @@ class PageBuffers {
     std::unique_ptr<char[]> data;
     size_t bytes;
   };
-  static constexpr size_t kBlockBytes = 1 << 20;
-  static constexpr size_t kLeastKeptBlocks = 4;
-  static constexpr size_t kMostKeptBlocks = 32;
+  // The first block is for small commits. The later ones allow large writes,
+  // which the kernel caches in huge pages: those save a reader of the mapped
+  // file most of its page faults.
+  static constexpr std::array<size_t, 4> kBlockBytes = {1 << 20, 4 << 20,
+                                                        12 << 20, 16 << 20};
+  static constexpr size_t kLeastKeptBlocks = 2;
   static constexpr size_t kKeptItems = 16 << 10;
   static constexpr size_t kKeptLists = 8;
 
@@ -68,7 +73,8 @@ class PageBuffers {
     if (at_ < blocks_.size()) ++at_;
     used_ = 0;
     if (at_ < blocks_.size() && blocks_[at_].bytes >= bytes) return;
-    const size_t size = std::max(bytes, kBlockBytes);
+    const size_t size =
+        std::max(bytes, kBlockBytes[std::min(at_, kBlockBytes.size() - 1)]);
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(at_),
                    {std::make_unique_for_overwrite<char[]>(size), size});
   }
