@@ -82,7 +82,7 @@ class Batch {
 // InvalidArgument if a key or value is outside the limits above.
 Status CheckBatch(const Batch& batch);
 
-class MappedView;
+class MappedView;  // engine/mapped_view.h
 
 // One immutable state of the backend: that after some Write(). It costs no
 // copy, but the space it refers to is not reused while it lives, so release it
@@ -144,20 +144,6 @@ class View {
   virtual const MappedView* mapped() const { return nullptr; }
   // Whether a Get() of the key table may decompress its row.
   virtual bool decompresses() const { return false; }
-};
-
-// A view whose values are parts of bytes(). Another process may change them
-// (View::mapped), so the caller copies a value before it verifies it.
-class MappedView : public View {
- public:
-  virtual std::string_view bytes() const = 0;
-  // Visits the other rows on the page of `value`, unverified, or none.
-  // REQUIRES: `value` is a result of this view
-  using VisitRow =
-      std::function<void(std::string_view key, std::string_view value)>;
-  virtual void VisitNeighbors(std::string_view value,
-                              const VisitRow& visit) const = 0;
-  const MappedView* mapped() const final { return this; }
 };
 
 struct BackendSizes {

@@ -94,7 +94,7 @@ struct StoreOptions {
   // loads and records no leases, and takes each one to exist. A revocation
   // deletes the keys that this holds at that time. Must outlive the Store.
   const std::vector<std::string>* revoked_keys = nullptr;
-  // The limit of the RowCache, which CopyKey and a RangeCursor fill.
+  // The limit of the RowCache or PlaceList, which the library's reads fill.
   uint64_t cache_bytes = 0;
   // If set, the cache shares this with others instead. Must outlive the Store.
   CacheBudget* cache_budget = nullptr;

@@ -11,9 +11,8 @@ namespace {
 // The item on a leaf, if it has the key.
 StatusOr<std::optional<Item>> FindOnLeaf(const PageSource& source, PageId id,
                                          const Page& leaf,
-                                         const Descent& descent) {
-  const std::string_view key = descent.key();
-  const int at = descent.LowerBound(leaf);
+                                         std::string_view key) {
+  const int at = leaf.LowerBound(key);
   Item item;
   if (at < 0 || (at < leaf.count() && !GetLinked(leaf, at, &item))) {
     return source.Damaged(id, kOutside);
@@ -60,7 +59,7 @@ StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
 }
 
 StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
-                        Descent* descent, PageId* id) {
+                        std::string_view key, PageId* id) {
   // Otherwise the caller has a checksum of the value, and the links would only
   // add cache misses.
   const bool follows = source.checks_each_use();
@@ -71,16 +70,13 @@ StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
                      follows ? Follow(source, ref) : source.Read(*id));
     if (bucket.root == 0) return bucket.leaf;
     if (page.is_leaf()) return page;
-    const int at = descent->Enter(page);
+    const int at = page.ChildFor(key);
     Item item;
-    if (at < 0 || !page.Get(at, &item) ||
+    if (at < 0 || at >= page.count() || !page.Get(at, &item) ||
         (follows && !RefToChild(page, at, &ref))) {
       return source.Damaged(*id, kOutside);
     }
     ref.id = item.child;
-    if (ref.id < source.high_water()) {
-      descent->Prefetch({source.at(ref.id), source.page_size()});
-    }
   }
   return TooDeep(source, ref.id);
 }
@@ -88,19 +84,17 @@ StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
 StatusOr<std::optional<Item>> Find(const PageSource& source,
                                    const Bucket& bucket, std::string_view key) {
   if (!bucket.exists) return std::optional<Item>();
-  Descent descent(key);
   PageId id;
-  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, &descent, &id));
-  return FindOnLeaf(source, id, leaf, descent);
+  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, key, &id));
+  return FindOnLeaf(source, id, leaf, key);
 }
 
 StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
                             std::string_view name) {
-  Descent descent(name);
   PageId id;
   ASSIGN_OR_RETURN(const Page leaf,
-                   FindLeaf(source, Bucket::AtRoot(root), &descent, &id));
-  ASSIGN_OR_RETURN(const auto item, FindOnLeaf(source, id, leaf, descent));
+                   FindLeaf(source, Bucket::AtRoot(root), name, &id));
+  ASSIGN_OR_RETURN(const auto item, FindOnLeaf(source, id, leaf, name));
   if (!item) return Bucket();
   if (item->flags != kBucketFlag) {
     return source.Damaged(root, "'" + std::string(name) + "' is not a bucket");

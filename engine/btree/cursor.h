@@ -6,7 +6,6 @@
 #include <vector>
 
 #include "engine/backend.h"
-#include "engine/btree/page/descent.h"
 #include "engine/btree/page/link.h"
 #include "engine/btree/page/page.h"
 
@@ -38,10 +37,10 @@ struct Bucket {
 StatusOr<Bucket> ParseBucket(const PageSource& source, PageId where,
                              const Item& item);
 
-// The leaf that the search reaches, and its number. A source that verifies
+// The leaf where `key` belongs, and its number. A source that verifies
 // each use also compares each page with its parent. REQUIRES: bucket.exists
 StatusOr<Page> FindLeaf(const PageSource& source, const Bucket& bucket,
-                        Descent* descent, PageId* id);
+                        std::string_view key, PageId* id);
 
 // The element of exactly this key, with whichever flags.
 StatusOr<std::optional<Item>> Find(const PageSource& source,

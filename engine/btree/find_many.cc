@@ -1,198 +1,366 @@
-// The searches descend one level at a time. On a page, a search reads the
-// header, an element and that element's bytes, and each gives the address of
-// the next. So each of the three is one pass over all searches, which
-// prefetches what the next pass reads.
+// Revisions are spread evenly, so the keys by which a branch bounds a child
+// tell roughly where in that child a change is:
+//
+//   branch   ... 4000  5000 ...      revision 4250: a quarter into the child
+//
+// A search begins at that guess, and takes growing steps from there. On a page
+// it reads the header, an element and that element's key, and each gives the
+// address of the next. So the searches descend together, in passes that each
+// prefetch what the next one reads.
+//
+// Every offset is bounded before it is used, so that no content of the file can
+// lead outside it.
 
 #include "engine/btree/find_many.h"
 
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <utility>
-#include <vector>
 
 #include "base/memory.h"
-#include "base/posix/disk_reads.h"
-#include "engine/btree/page/descent.h"
 
 namespace strata::engine::btree {
 namespace {
 
-// The CPU prefetches the rest of a longer row by itself.
-constexpr size_t kRowPrefetchBytes = 512;
+// In memory, more searches at once evict each other's cache lines.
+constexpr size_t kSearchesInMemory = 32;
+constexpr uint64_t kMaxGuessedPages = 16;
 constexpr size_t kLineBytes = 64;
 
+// The numbers of a RevisionKey.
+struct Point {
+  static Point At(const char* key) {
+    return {LoadBig64(key), LoadBig64(key + sizeof(main) + 1)};
+  }
+  __uint128_t order() const { return __uint128_t{main} << 64 | sub; }
+
+  uint64_t main;
+  uint64_t sub;
+};
+constexpr Point kNoBound = {UINT64_MAX, 0};
+
+// On its page, the search has narrowed the result to the elements from `low` up
+// to `high`. `first` is the key of `low`, and `end` that of `high`.
 struct Search {
-  Descent descent;
-  PageId id;
-  Page page = {};  // without elements once the search has ended
-  int guess = 0;
+  bool found() const { return low + 1 >= high || first.order() == key.order(); }
+  const char* element(int i) const {
+    return page + kHeaderBytes + static_cast<size_t>(i) * kElementBytes;
+  }
+  const char* KeyOf(int i, bool leaf) const {
+    const uint64_t position =
+        LoadLittle32(element(i) + (leaf ? offsetof(LeafElement, position) : 0));
+    return page + std::min<uint64_t>(element(i) - page + position,
+                                     bytes - RevisionKey::kBytes);
+  }
+  // The rows from `first` to `to`, if every revision is as large as the largest
+  // that the search has seen.
+  float RowsUpTo(Point to) const {
+    return static_cast<float>(static_cast<int64_t>(
+        (to.main - first.main) * (max_sub + 1) + to.sub - first.sub));
+  }
+  // The fraction of the remaining elements that is before the key.
+  float Share() {
+    max_sub = std::max({max_sub, first.sub, end.sub});
+    const float share = (RowsUpTo(key) + 0.5F) / std::max(RowsUpTo(end), 1.0F);
+    return std::clamp(share, 0.0F, 0.9999F);
+  }
 
-  bool ended() const { return page.count() == 0; }
+  // Compares the key with the element `next`, and chooses another.
+  // REQUIRES: low < next < high
+  [[gnu::always_inline]] void Step(bool leaf) {
+    const Point there = Point::At(KeyOf(next, leaf));
+    const int distance = 1 << (steps++ / 3);
+    if (there.order() <= key.order()) {
+      first = there;
+      low = std::exchange(next, next + distance);
+      if (next >= high) next = (low + high) / 2;
+    } else {
+      end = there;
+      high = std::exchange(next, next - distance);
+      if (next <= low) next = (low + high) / 2;
+    }
+  }
+
+  [[gnu::always_inline]] void Guess(bool leaf) {
+    if (end.main == kNoBound.main && high > 1) {  // the tree's right edge
+      first = Point::At(KeyOf(0, leaf));
+      next = high - 1;
+      Step(leaf);
+    }
+    next = low + static_cast<int>(Share() * static_cast<float>(high - low));
+    if (leaf && first.main != end.main) {
+      // In a leaf's first and last revision, the rows can be counted.
+      const uint64_t counted = key.main == first.main ? key.sub - first.sub
+                               : key.main == end.main
+                                   ? high - (end.sub - key.sub)
+                                   : UINT64_MAX;
+      if (counted < static_cast<uint64_t>(high))
+        next = static_cast<int>(counted);
+    }
+    // If no row seems to be missing between a leaf's bounds, the caller's
+    // checksum is check enough.
+    if (leaf && (first.main == end.main || max_sub == 0) &&
+        RowsUpTo(end) == static_cast<float>(high - low)) {
+      low = next;
+      high = next + 1;
+    }
+    next = found() ? low : std::max(next, low + 1);
+  }
+
+  Point key;
+  Point first;
+  Point end;
+  uint64_t max_sub;
+  const char* page;
+  uint64_t bytes;  // of the page with its overflow; a guess until it is opened
+  std::string_view* value;
+  int low;
+  int high;
+  int next;
+  int steps;
 };
 
-// A search of a branch also reads the neighbours of its guess.
-void PrefetchInBranch(const char* address) {
-  PrefetchLines(address - kLineBytes + kElementBytes, 3 * kLineBytes);
-}
+// Has no destructor to run, so a fault may end it anywhere (TryAccess).
+class Descent {
+ public:
+  Descent(const PageSource& source, const Mapping& mapping, ReadAhead ahead)
+      : file_(source.at(PageId(0))),
+        pages_(source.high_water().value()),
+        page_size_(source.page_size()),
+        mapping_(mapping),
+        ahead_(ahead) {}
 
-// In a loop of its own: a prefetch that misses the TLB stalls the CPU, and only
-// the instructions shortly after it run meanwhile.
-void PrefetchHeaders(const PageSource& source,
-                     std::span<const Search> searches) {
-  for (const Search& search : searches) PrefetchLines(source.at(search.id), 1);
-}
+  // Damage ends all the searches: the caller reports it, which is rare.
+  void Run(std::span<Search> searches, const LeafTable* leaves) {
+    if (leaves != nullptr) {
+      for (Search& search : searches) EnterLeaf(*leaves, &search);
+      Fetch(searches, /*leaves=*/true);
+      return SearchLeaves(searches);
+    }
+    for (int depth = 0; depth <= kMaxDepth; ++depth) {
+      if (Load<PageHeader>(searches.front().page).flags == kLeafPage) {
+        return SearchLeaves(searches);
+      }
+      if (!SearchBranches(searches)) return;
+      Fetch(searches, /*leaves=*/false);
+    }
+  }
+  bool met_overflow() const { return met_overflow_; }
 
-struct PageExtent {
-  uint64_t first;
-  uint64_t end;
+ private:
+  struct Extent {
+    uint64_t begin;
+    uint64_t end;
+  };
+
+  uint64_t BytesOf(const char* page, const PageHeader& header) const {
+    return std::min<uint64_t>((uint64_t{header.overflow} + 1) * page_size_,
+                              file_ + pages_ * page_size_ - page);
+  }
+
+  [[gnu::always_inline]] bool Open(Search* search, bool leaf) const {
+    const auto header = Load<PageHeader>(search->page);
+    search->bytes = BytesOf(search->page, header);
+    search->low = search->steps = 0;
+    search->high = header.count;
+    const size_t keys = kHeaderBytes + header.count * kElementBytes;
+    if (header.count == 0 || keys > search->bytes) return false;
+    search->Guess(leaf);
+    PrefetchLines(search->element(search->next), 1);
+    if (!leaf) {
+      const char* const key =
+          search->page + keys + search->next * RevisionKey::kBytes;
+      PrefetchLines(search->element(search->next + 1), 1);
+      PrefetchLines(key - RevisionKey::kBytes, 2 * kLineBytes);
+    }
+    return true;
+  }
+
+  // `next` is the following page of the same level, or 0.
+  void Enter(uint64_t page, uint64_t next, Search* search) const {
+    search->page = file_ + page * page_size_;
+    search->bytes = page_size_;
+    if (ahead_ != ReadAhead::kExtents) return;
+    // Leaves that were written together are adjacent.
+    const uint64_t gap = std::min(next, pages_) - page;
+    if (gap > 0 && gap <= kMaxGuessedPages) search->bytes *= gap;
+  }
+
+  void EnterLeaf(const LeafTable& table, Search* search) const {
+    const auto point_of = [&table](const LeafTable::Leaf& leaf) {
+      return Point{
+          static_cast<uint64_t>(table.first_revision().value()) + leaf.main,
+          leaf.sub};
+    };
+    const LeafTable::Leaf* const leaf =
+        table.Find({Revision(static_cast<int64_t>(search->key.main)),
+                    static_cast<uint32_t>(search->key.sub)});
+    const bool has_next = leaf + 1 != table.end();
+    search->first = point_of(*leaf);
+    if (has_next) search->end = point_of(leaf[1]);
+    Enter(leaf->page, has_next ? leaf[1].page : 0, search);
+  }
+
+  // Begins to read the pages that were entered, which may be known as `leaves`.
+  void Fetch(std::span<Search> searches, bool leaves) {
+    if (ahead_ != ReadAhead::kNone) RequestFromDisk(searches);
+    if (searches.size() == 1) PrefetchGuesses(&searches.front(), leaves);
+    // In a loop of its own: a prefetch that misses the TLB stalls the CPU, and
+    // only the instructions shortly after it run meanwhile.
+    for (const Search& search : searches) PrefetchLines(search.page, 1);
+  }
+
+  bool SearchBranches(std::span<Search> searches) const {
+    for (Search& search : searches) {
+      if (!Open(&search, /*leaf=*/false)) return false;
+    }
+    for (Search& search : searches) {
+      while (!search.found()) search.Step(/*leaf=*/false);
+      const auto child_at = [&search](int i) {
+        return Load<BranchElement>(search.element(i)).child;
+      };
+      const uint64_t child = child_at(search.low);
+      if (child == 0 || child >= pages_) return false;
+      const bool has_next =
+          search.element(search.low + 2) <= search.page + search.bytes;
+      Enter(child, has_next ? child_at(search.low + 1) : 0, &search);
+    }
+    return true;
+  }
+
+  // A leaf's keys are between its values, so each step waits for memory.
+  void SearchLeaves(std::span<Search> searches) const {
+    for (Search& search : searches) {
+      if (!Open(&search, /*leaf=*/true)) return;
+    }
+    for (bool more = true; std::exchange(more, false);) {
+      for (const Search& search : searches) {
+        if (search.found()) continue;
+        const char* const key = search.KeyOf(search.next, /*leaf=*/true);
+        PrefetchLines(key, 2 * kLineBytes);
+      }
+      for (Search& search : searches) {
+        if (!search.found()) search.Step(/*leaf=*/true);
+        more |= !search.found();
+      }
+    }
+    for (const Search& search : searches) {
+      const char* const at = search.element(search.low);
+      const auto element = Load<LeafElement>(at);
+      const uint64_t begin =
+          uint64_t{element.position} + element.key_bytes + (at - search.page);
+      if (begin + element.value_bytes > search.bytes) continue;
+      *search.value = {search.page + begin, element.value_bytes};
+    }
+  }
+
+  // A single search has no others to overlap with. So it fetches at once what
+  // it will need if the page is a full branch, or a leaf with equal rows.
+  void PrefetchGuesses(Search* search, bool leaf) const {
+    const float share = search->Share();
+    const auto around = [&](size_t begin, size_t bytes, size_t lines) {
+      const auto part = static_cast<size_t>(share * static_cast<float>(bytes));
+      PrefetchLines(search->page + begin + part - (lines - 1) * kLineBytes / 2,
+                    lines * kLineBytes);
+    };
+    const size_t children =
+        page_size_ / (kElementBytes + RevisionKey::kBytes + kLinkBytes);
+    if (!leaf && search->RowsUpTo(search->end) > static_cast<float>(children)) {
+      const size_t keys = kHeaderBytes + children * kElementBytes;
+      around(0, keys, 3);
+      around(keys, children * RevisionKey::kBytes, 3);
+    } else {
+      const size_t elements = page_size_ / 16;
+      PrefetchLines(search->page, elements);
+      // One row, of at most a quarter page, and a margin.
+      const float rows = std::max(search->RowsUpTo(search->end), 4.0F);
+      around(elements, page_size_ - elements,
+             6 + static_cast<size_t>(72 / rows));
+    }
+  }
+
+  // Extents that touch become one request.
+  void Request(std::span<Extent> extents) const {
+    std::ranges::sort(extents, {}, &Extent::begin);
+    for (auto at = extents.begin(); at != extents.end();) {
+      const uint64_t begin = at->begin;
+      uint64_t end = begin;
+      for (; at != extents.end() && at->begin <= end; ++at) {
+        end = std::max(end, at->end);
+      }
+      mapping_.Prefetch(begin, end - begin);
+    }
+  }
+
+  // In two rounds, because only a page's header has the length of its overflow.
+  [[gnu::noinline]] void RequestFromDisk(std::span<const Search> searches) {
+    std::array<Extent, MappedView::kLocateRows> extents;
+    size_t count = 0;
+    for (const Search& search : searches) {
+      const uint64_t begin = search.page - file_;
+      extents[count++] = {begin, begin + search.bytes};
+    }
+    Request(std::span(extents).first(std::exchange(count, 0)));
+    uint64_t budget = kMaxOverflowAheadBytes;
+    const char* previous = nullptr;
+    for (const Search& search : searches) {
+      if (std::exchange(previous, search.page) == search.page) continue;
+      const uint64_t bytes =
+          BytesOf(search.page, Load<PageHeader>(search.page));
+      met_overflow_ = met_overflow_ || bytes > page_size_;
+      const uint64_t rest =
+          std::min(bytes - std::min(bytes, search.bytes), budget);
+      const uint64_t begin = search.page - file_ + search.bytes;
+      if (rest > 0) extents[count++] = {begin, begin + rest};
+      budget -= rest;
+    }
+    const auto overflows = std::span(extents).first(count);
+    Request(overflows);
+  }
+
+  const char* const file_;
+  const uint64_t pages_;
+  const uint64_t page_size_;
+  const Mapping& mapping_;
+  const ReadAhead ahead_;
+  bool met_overflow_ = false;
 };
-
-// Extents that touch become one request.
-void RequestExtents(const PageSource& source, const Mapping& mapping,
-                    std::vector<PageExtent> extents) {
-  std::ranges::sort(extents, {}, &PageExtent::first);
-  for (auto at = extents.begin(); at != extents.end();) {
-    const uint64_t first = at->first;
-    uint64_t end = first;
-    for (; at != extents.end() && at->first <= end; ++at) {
-      end = std::max(end, at->end);
-    }
-    mapping.Prefetch(first * source.page_size(),
-                     (end - first) * source.page_size());
-  }
-}
-
-// In two rounds, because only a page's header has the length of its overflow.
-void RequestFromDisk(const PageSource& source, const Mapping& mapping,
-                     std::span<const Search> searches) {
-  std::vector<PageExtent> pages;
-  for (const Search& search : searches) {
-    const uint64_t id = search.id.value();
-    if (search.ended() || (!pages.empty() && pages.back().first == id))
-      continue;
-    pages.push_back({id, id + 1});
-  }
-  RequestExtents(source, mapping, pages);
-
-  std::vector<PageExtent> overflows;
-  uint64_t budget = kMaxOverflowAheadBytes / source.page_size();
-  for (const PageExtent& page : pages) {
-    const PageId id(page.first);
-    if (source.CheckExtent(id) != nullptr) continue;
-    const uint64_t count =
-        std::min<uint64_t>(source.header(id).overflow, budget);
-    if (count > 0) overflows.push_back({page.end, page.end + count});
-    budget -= count;
-  }
-  RequestExtents(source, mapping, std::move(overflows));
-}
-
-// No elements if the page is damaged or has overflow. Its first read verifies
-// all of a large value, which the caller may not get to use.
-Page ReadSinglePage(const PageSource& source, PageId id) {
-  if (source.CheckExtent(id) != nullptr || source.header(id).overflow > 0) {
-    return Page();
-  }
-  const StatusOr<Page> page = source.Read(id);
-  return page.ok() ? *page : Page();
-}
-
-void ReadPages(const PageSource& source, std::span<Search> searches) {
-  const Search* before = nullptr;
-  for (Search& search : searches) {
-    if (search.ended()) continue;
-    const bool same = before != nullptr && before->id == search.id;
-    search.page = same ? before->page : ReadSinglePage(source, search.id);
-    before = &search;
-    if (search.ended()) continue;
-    search.guess = search.descent.Guess(search.page);
-    const char* const element = search.page.ElementAddress(search.guess);
-    search.page.is_leaf() ? PrefetchLines(element, 1)
-                          : PrefetchInBranch(element);
-  }
-}
-
-void PrefetchGuesses(std::span<const Search> searches) {
-  for (const Search& search : searches) {
-    Item item;
-    if (search.ended() || !search.page.Get(search.guess, &item)) continue;
-    if (!search.page.is_leaf()) {
-      PrefetchInBranch(item.key.data());
-      continue;
-    }
-    const size_t bytes =
-        std::min(item.key.size() + item.value.size(), kRowPrefetchBytes);
-    PrefetchLines(item.key.data(), bytes);
-    PrefetchLines(item.key.data() + bytes, 1);
-  }
-}
-
-// False if the branch is damaged.
-bool EnterChild(const PageSource& source, Search* search) {
-  const int at = search->descent.Enter(search->page);
-  Item item;
-  if (at < 0 || !search->page.Get(at, &item) ||
-      item.child >= source.high_water()) {
-    return false;
-  }
-  search->id = item.child;
-  return true;
-}
-
-void TakeValue(const Search& search, std::string_view* value) {
-  const int at = search.descent.LowerBound(search.page);
-  Item item;
-  if (at >= 0 && at < search.page.count() && search.page.Get(at, &item) &&
-      item.flags == 0 && item.key == search.descent.key()) {
-    *value = item.value;
-  }
-}
 
 }  // namespace
 
-ReadAhead ChooseReadAhead(const PageSource& source, size_t keys) {
-  // For each thread, as the kernel's count is. It affects no result.
-  thread_local ReadAheadPolicy policy;
-  const auto memory_bytes = [] {
-    static const uint64_t bytes = AvailableMemoryBytes();
-    return bytes;
-  };
-  return policy.Next(keys, source.high_water().value() * source.page_size(),
-                     ThreadDiskReadBytes, memory_bytes);
-}
-
-void FindMany(const PageSource& source, const Bucket& bucket,
-              std::span<const std::string_view> keys,
-              std::span<std::string_view> values, const Mapping& mapping,
-              ReadAhead read_ahead) {
-  if (bucket.root == 0 || keys.empty()) return;
-  const PageId root(bucket.root);
-  const Page root_page = ReadSinglePage(source, root);
-  std::vector<Search> searches;
-  searches.reserve(keys.size());
-  for (const std::string_view key : keys) {
-    searches.push_back({Descent(key), root, root_page});
-  }
-  for (int depth = 0; depth <= kMaxDepth; ++depth) {
-    bool descended = false;
-    for (size_t i = 0; i < searches.size(); ++i) {
-      Search& search = searches[i];
-      if (search.ended()) continue;
-      if (search.page.is_leaf()) {
-        TakeValue(search, &values[i]);
-      } else if (EnterChild(source, &search)) {
-        descended = true;
-        continue;
-      }
-      search.page = Page();
+bool FindMany(const PageSource& source, const Bucket& bucket,
+              std::span<const ChangeId> ids, std::span<std::string_view> values,
+              const Mapping& mapping, ReadAhead read_ahead,
+              const LeafTable* leaves) {
+  if (!bucket.exists || PageId(bucket.root) >= source.high_water())
+    return false;
+  const char* const root = bucket.root == 0 ? bucket.leaf.run().data()
+                                            : source.at(PageId(bucket.root));
+  const bool in_memory = read_ahead == ReadAhead::kNone;
+  Descent descent(source, mapping, read_ahead);
+  std::array<Search, MappedView::kLocateRows> searches;
+  const size_t together = in_memory ? kSearchesInMemory : searches.size();
+  for (size_t i = 0; i < ids.size();) {
+    size_t count = 0;
+    for (; i < ids.size() && count < together; ++i) {
+      if (in_memory && !values[i].empty()) continue;
+      Search& search = searches[count++];
+      search.key = {static_cast<uint64_t>(ids[i].main.value()), ids[i].sub};
+      search.first = {};
+      search.end = kNoBound;
+      search.max_sub = ids[i].sub;
+      search.page = root;
+      search.value = &values[i];
+      if (leaves != nullptr)
+        PrefetchLines(leaves->Near(ids[i]), 2 * kLineBytes);
     }
-    if (!descended) return;
-    if (read_ahead != ReadAhead::kNone) {
-      RequestFromDisk(source, mapping, searches);
-    }
-    PrefetchHeaders(source, searches);
-    ReadPages(source, searches);
-    PrefetchGuesses(searches);
+    const auto run = [&] {
+      descent.Run(std::span(searches).first(count), leaves);
+    };
+    if (count > 0) TryAccess(std::cref(run));
   }
+  return descent.met_overflow();
 }
 
 }  // namespace strata::engine::btree

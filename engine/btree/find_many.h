@@ -6,28 +6,30 @@
 
 #include "base/env.h"
 #include "engine/btree/cursor.h"
+#include "engine/btree/leaf_table.h"
 #include "engine/btree/page/read_ahead.h"
+#include "engine/mapped_view.h"
 
 namespace strata::engine::btree {
 
 // The caller of FindMany may stop before it has used all large values.
 inline constexpr uint64_t kMaxOverflowAheadBytes = 8 << 20;
 
-// Applies the calling thread's ReadAheadPolicy to `keys` searches in `source`.
-ReadAhead ChooseReadAhead(const PageSource& source, size_t keys);
-
-// Searches for several keys together, so that their cache misses overlap, and
-// sets `values[i]` to the value of `keys[i]`. It leaves a value unchanged if
-// the key is missing, the bucket is inline, or the search meets damage or a
-// page with overflow; Find then has the result.
+// Searches the key table for several changes together, so that their cache
+// misses overlap. Sets each empty entry of `values` to the value of the last
+// element up to that change. It verifies nothing: after damage a value stays
+// empty, or is some other part of the file. Rarely, it is a neighbor's.
 //
-// With `read_ahead` their disk reads overlap too: it requests all pages of a
-// level before it reads one, and then their overflow pages.
-// REQUIRES: values.size() == keys.size(); `source` starts at mapping.data()
-void FindMany(const PageSource& source, const Bucket& bucket,
-              std::span<const std::string_view> keys,
-              std::span<std::string_view> values, const Mapping& mapping,
-              ReadAhead read_ahead);
+// With `read_ahead` the disk reads overlap too: it searches for all changes,
+// and requests all pages of a level before it reads one. It then returns
+// whether it met overflow pages. `leaves` saves it the branches.
+//
+// REQUIRES: values.size() == ids.size() <= MappedView::kLocateRows; `source`
+// starts at mapping.data()
+bool FindMany(const PageSource& source, const Bucket& bucket,
+              std::span<const ChangeId> ids, std::span<std::string_view> values,
+              const Mapping& mapping, ReadAhead read_ahead,
+              const LeafTable* leaves = nullptr);
 
 }  // namespace strata::engine::btree
 

@@ -6,13 +6,15 @@
 #include <memory>
 
 #include "base/env.h"
-#include "engine/backend.h"
 #include "engine/btree/cursor.h"
+#include "engine/btree/leaf_table.h"
 #include "engine/btree/page/meta.h"
+#include "engine/mapped_view.h"
 
 namespace strata::engine::btree {
 
-// The file after one commit: immutable but for the count of views that pin it.
+// The file after one commit: immutable but for the count of views that pin it,
+// and its LeafTable.
 // While it is pinned its pages are not written again. Thread-safe.
 class State {
  public:
@@ -34,6 +36,7 @@ class State {
   const Bucket& table(Table table) const {
     return tables_[static_cast<int>(table)];
   }
+  LazyLeafTable* leaves() { return &leaves_; }
 
   // DataLoss unless the file has this state's version of the root page.
   Status CheckRoot() const {
@@ -66,6 +69,7 @@ class State {
   const std::shared_ptr<const PageNotes> notes_;
   std::array<Bucket, kTableCount> tables_;
   std::atomic<int64_t> pins_ = 0;
+  LazyLeafTable leaves_;
 };
 
 // Pins a state. See View.
@@ -84,12 +88,17 @@ class StateView : public MappedView {
   void Warm(Table table, std::span<const std::string_view> keys) const override;
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
   std::string_view bytes() const override;
-  void VisitNeighbors(std::string_view value,
-                      const VisitRow& visit) const override;
+  void Locate(std::span<const ChangeId> puts,
+              std::span<std::string_view> stored) const override;
 
   const State& state() const { return *state_; }
 
  private:
+  // Locate, which builds the LeafTable only if `may_build`: on a server, the
+  // delay would hit other clients too.
+  void Search(std::span<const ChangeId> puts,
+              std::span<std::string_view> stored, bool may_build) const;
+
   State* const state_;
 };
 

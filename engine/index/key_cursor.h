@@ -12,6 +12,13 @@ namespace strata::engine {
 // head of a queue, costs a few searches, and a few more for each key in it that
 // was created or deleted after `at`.
 //
+// The layers hold every change of a key; this cursor shows one. While it is
+// valid, merged_ has all records of the current key, and record_ is
+//
+//   - the newest of them, if that is a put up to `at`, as it mostly is;
+//   - rewound_, an older change, if the record continues after `at`; or
+//   - null, if the last change up to `at` is a delete, or there is none.
+//
 // The index's lock must be held while the cursor is used. After a change of the
 // index it needs a Seek, and after one of KeyIndex::generation() it may only be
 // destroyed. An error leaves it unusable.

@@ -155,13 +155,32 @@ LayerSpan KeyIndex::LayersBetween(Revision from, Revision at) const {
 }
 
 StatusOr<bool> KeyIndex::Find(std::string_view key, ChangeId at,
-                              RecordBuffer* buffer, KeyRecord* record,
-                              Revision since) const {
-  const LayerSpan layers = LayersBetween(since, at.main);
-  if (layers.empty() || since > at.main) return false;
+                              RecordBuffer* buffer, KeyRecord* record) const {
+  const LayerSpan layers = LayersUpTo(at.main);
   const HashedKey hashed(key);
   WarmFilters(layers, hashed);
   return FindIn(layers, hashed, at, buffer, record);
+}
+
+StatusOr<KeyIndex::Found> KeyIndex::FindOrGuess(std::string_view key,
+                                                Revision at,
+                                                RecordBuffer* buffer,
+                                                KeyRecord* record) const {
+  const LayerSpan layers = LayersUpTo(at);
+  const HashedKey hashed(key);
+  for (const auto& layer : layers) {
+    layer->WarmFilter(hashed);
+    layer->WarmGuess(hashed);
+  }
+  for (size_t i = layers.size(); i-- > 0;) {
+    ASSIGN_OR_RETURN(const bool guessed,
+                     layers[i]->Guess(hashed, &record->newest));
+    if (guessed && record->newest.id.main <= at) return Found::kGuess;
+    ASSIGN_OR_RETURN(const bool found, FindIn(layers.subspan(i, 1), hashed,
+                                              EndOf(at), buffer, record));
+    if (found) return Found::kRecord;
+  }
+  return Found::kNothing;
 }
 
 StatusOr<std::optional<KeyState>> KeyIndex::Get(std::string_view key,

@@ -74,9 +74,14 @@ class KeyIndex {
   // --- reads; see also KeyCursor ---
 
   // Sets `record` to the key's last change up to `at`, which may be a
-  // tombstone. False if there is none, and possibly if it is before `since`.
+  // tombstone. False if there is none.
   StatusOr<bool> Find(std::string_view key, ChangeId at, RecordBuffer* buffer,
-                      KeyRecord* record, Revision since = {}) const;
+                      KeyRecord* record) const;
+  // Like Find, but may stop at a layer's guess (Layer::Guess), which is then in
+  // `record->newest`. If that row has the key, it is the key's last up to `at`.
+  enum class Found { kNothing, kRecord, kGuess };
+  StatusOr<Found> FindOrGuess(std::string_view key, Revision at,
+                              RecordBuffer* buffer, KeyRecord* record) const;
   // Nothing if the key does not exist at `at`.
   StatusOr<std::optional<KeyState>> Get(std::string_view key,
                                         Revision at) const;

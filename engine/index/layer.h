@@ -123,6 +123,15 @@ class Layer {
   // to the front, and returns their number.
   virtual size_t Warm(std::span<HashedKey> keys, bool from_disk) const = 0;
 
+  // Sets the id and the checksum of a put that is the layer's last change of
+  // some key, most likely this one. False says nothing. See shortcuts.h.
+  virtual StatusOr<bool> Guess(const HashedKey& /*key*/,
+                               KeyState* /*put*/) const {
+    return false;
+  }
+  // Prefetches what Guess reads.
+  virtual void WarmGuess(const HashedKey& /*key*/) const {}
+
  protected:
   LayerSummary summary_;
 };

@@ -174,8 +174,7 @@ uint64_t ReadState::memtable_bytes() const {
   return bytes;
 }
 
-ReadState::Located ReadState::Locate(std::span<const KeyState> keys,
-                                     const MappedView* mapped) const {
+ReadState::Located ReadState::Locate(std::span<const KeyState> keys) const {
   CHECK_LE(keys.size(), kLocateKeys);
   Located located = {};
   const Revision end = first_in_memtables();
@@ -188,9 +187,8 @@ ReadState::Located ReadState::Locate(std::span<const KeyState> keys,
     names[stored.size() - 1] = stored.back().view();
   }
   size_t count = stored.size();
-  const View& source = mapped != nullptr ? *mapped : *view;
-  source.GetManyUnverified(Table::kKey, std::span(names).first(count),
-                           std::span(located).first(count));
+  view->GetManyUnverified(Table::kKey, std::span(names).first(count),
+                          std::span(located).first(count));
   // Moves each result to the place of its key.
   for (size_t i = keys.size(); i > count; --i) {
     located[i - 1] = keys[i - 1].id.main < end ? located[--count] : "";

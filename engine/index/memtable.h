@@ -213,13 +213,11 @@ struct ReadState {
   StatusOr<std::string_view> Value(const KeyState& key,
                                    std::string_view located = {}) const;
   // Searches the backend for several changes side by side. The results are not
-  // verified, and may be empty: pass each to Value(). With `mapped`, which is
-  // view->mapped(), they are parts of its file.
+  // verified, and may be empty: pass each to Value().
   // REQUIRES: at most kLocateKeys keys
   static constexpr size_t kLocateKeys = 64;
   using Located = std::array<std::string_view, kLocateKeys>;
-  Located Locate(std::span<const KeyState> keys,
-                 const MappedView* mapped = nullptr) const;
+  Located Locate(std::span<const KeyState> keys) const;
   StatusOr<std::optional<std::string>> Record(Table table,
                                               std::string_view key) const;
   StatusOr<std::vector<std::pair<std::string, std::string>>> Records(

@@ -10,6 +10,10 @@ namespace strata::engine {
 
 // Walks the keys of several layers in one direction, each key once. The layers
 // must exist while it is used, and a change of one invalidates its position.
+//
+// It keeps one cursor for each layer, sorted by their keys and, for equal keys,
+// newest layer first. The first matches_ are at the current key, and all others
+// are past it. Next moves only those, and sorts each back in.
 class MergeCursor {
  public:
   // `since`: see LayerCursor::SkipBefore. A key may then lack some of its

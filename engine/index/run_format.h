@@ -90,6 +90,11 @@ struct Node {
 };
 static_assert(sizeof(Node) == 128);
 
+// Where the section after one that ends at `offset` begins.
+inline uint64_t Padded(uint64_t offset) {
+  return offset + -offset % sizeof(Node);
+}
+
 // The Recency of the children of the directory's node with the same number.
 struct RecencyNode {
   uint32_t checksum = 0;

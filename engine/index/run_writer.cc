@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "base/wire.h"
+#include "engine/index/shortcuts.h"
 
 namespace strata::engine {
 namespace {
@@ -115,6 +116,12 @@ Status RunWriter::Add(const KeyRecord& record) {
   hashes_[slot] = HashedKey(record.key).hash;
   PrefetchLines(&filter_[FilterLine::NumberOf(hashes_[slot], filter_.size())],
                 1);
+  if (output_.shortcuts && record.live() &&
+      !record.Serves(/*keys_only=*/false)) {
+    shortcuts_.push_back({record.newest.id.main, record.newest.id.sub,
+                          static_cast<uint32_t>(hashes_[slot] >> 32),
+                          record.newest.checksum});
+  }
 
   LayerSummary& summary = footer_.summary;
   summary.AddKey(record.live(), record.live_before);
@@ -259,13 +266,35 @@ Status RunWriter::AppendRecency() {
   return Status::Ok();
 }
 
+void RunWriter::Pad() {
+  const size_t padding = run_format::Padded(bytes()) - bytes();
+  std::fill_n(Extend(padding), padding, '\0');
+}
+
+// Gets of the other keys read the table in vain, so a few keys get none.
+Status RunWriter::AppendShortcuts() {
+  constexpr size_t kAhead = 16;
+  if (shortcuts_.size() <= footer_.summary.keys / 8) return Status::Ok();
+  // An even number of lines needs no padding.
+  std::vector<ShortcutLine> lines(
+      shortcuts_.size() / ShortcutLine::kKeys / 2 * 2 + 2);
+  const auto line_of = [&lines](const Shortcut& shortcut) {
+    return &lines[ShortcutLine::NumberOf(shortcut.hash, lines.size())];
+  };
+  for (; !shortcuts_.empty(); shortcuts_.pop_front()) {
+    if (shortcuts_.size() > kAhead)
+      PrefetchLines(line_of(shortcuts_[kAhead]), 1);
+    const Shortcut& next = shortcuts_.front();
+    const auto packed =
+        ShortcutLine::Pack({next.main, next.sub}, footer_.summary.first);
+    if (packed) line_of(next)->Add(next.hash, *packed, next.row_checksum);
+  }
+  for (const ShortcutLine& line : lines) RETURN_IF_ERROR(Append(line));
+  return Status::Ok();
+}
+
 Status RunWriter::AppendDirectory(std::string_view last_key) {
   using run_format::Node;
-  const auto pad = [this] {
-    const size_t padding = -bytes() % sizeof(Node);
-    std::fill_n(Extend(padding), padding, '\0');
-  };
-  pad();
   footer_.directory_at = bytes();
   uint64_t separators_at = bytes();
   size_t levels = 0;
@@ -289,11 +318,13 @@ Status RunWriter::AppendDirectory(std::string_view last_key) {
     separators_.copy(Extend(size), size, offset);
     RETURN_IF_ERROR(Seal(size));
   }
-  pad();
+  Pad();
   return Status::Ok();
 }
 
 Status RunWriter::AppendSections(std::string_view last_key) {
+  Pad();
+  RETURN_IF_ERROR(AppendShortcuts());
   RETURN_IF_ERROR(AppendDirectory(last_key));
   ShrinkFilter();
   footer_.filter_at = bytes();

@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_INDEX_RUN_WRITER_H_
 
 #include <array>
+#include <deque>
 #include <memory>
 #include <string>
 #include <vector>
@@ -20,6 +21,10 @@ struct RunOutput {
   size_t piece_bytes = 512 << 10;  // of one step; a write has a few
   // Syncs before each write, so that a sync of the log waits for at most one.
   bool paced = false;
+  // Whether the run gets shortcuts.h's table, which takes the writer
+  // kShortcutBytes of memory for each key.
+  bool shortcuts = false;
+  static constexpr uint64_t kShortcutBytes = 40;
 };
 
 // Writes a SortedRun from front to back. Needs three to five bytes of memory
@@ -44,6 +49,13 @@ class RunWriter {
     std::vector<std::string> first_keys;  // of the next node's children
   };
 
+  struct Shortcut {
+    Revision main;
+    uint32_t sub;
+    uint32_t hash;
+    uint32_t row_checksum;
+  };
+
   char* Extend(size_t bytes);
   // Sets the checksum of the last `bytes`, and writes any complete pieces.
   Status Seal(size_t bytes);
@@ -60,6 +72,8 @@ class RunWriter {
   void ShrinkFilter();
   // Call for each change of a key, oldest first.
   void NoteChange(const KeyState& change);
+  void Pad();
+  Status AppendShortcuts();
   Status AppendDirectory(std::string_view last_key);
   Status AppendRecency();
   Status AppendSections(std::string_view last_key);
@@ -88,6 +102,7 @@ class RunWriter {
 
   std::vector<DirectoryLevel> directory_;
   std::string separators_;  // of all nodes, which have offsets into this
+  std::deque<Shortcut> shortcuts_;
   std::vector<FilterLine> filter_;
   std::vector<uint64_t> table_;
   std::vector<Recency> recency_;  // of each leaf

@@ -9,6 +9,7 @@
 #include "base/posix/disk_reads.h"
 #include "engine/index/read_probe.h"
 #include "engine/index/run_block.h"
+#include "engine/index/shortcuts.h"
 
 namespace strata::engine {
 namespace {
@@ -294,6 +295,10 @@ Status SortedRun::ReadFooter() {
     offset += nodes * sizeof(Node);
   }
   if (footer_.leaves == 0) return Status::Ok();
+  Leaf last;
+  if (!ReadLeaf(footer_.leaves - 1, &last)) return damage();
+  const uint64_t end = run_format::Padded(last.end + sizeof(run_format::Leaf));
+  shortcut_lines_ = (footer_.directory_at - end) / sizeof(ShortcutLine);
   RETURN_IF_ERROR(KeyAt(0, &smallest_));
   return KeyAt(positions() - 1, &largest_);
 }
@@ -363,6 +368,13 @@ uint64_t SortedRun::FilterOffset(uint64_t hash) const {
   return Load(footer_.filter_at +
               FilterLine::NumberOf(hash, footer_.filter_lines) *
                   sizeof(FilterLine));
+}
+
+uint64_t SortedRun::ShortcutOffset(const HashedKey& key) const {
+  const uint64_t number =
+      ShortcutLine::NumberOf(key.hash >> 32, shortcut_lines_);
+  return footer_.directory_at -
+         (shortcut_lines_ - number) * sizeof(ShortcutLine);
 }
 
 uint64_t SortedRun::TableOffset(uint64_t leaf) const {
@@ -605,6 +617,17 @@ StatusOr<bool> SortedRun::Find(const HashedKey& key, RecordBuffer* buffer,
   return false;
 }
 
+StatusOr<bool> SortedRun::Guess(const HashedKey& key, KeyState* put) const {
+  if (shortcut_lines_ == 0) return false;
+  // The filter spares a missing key the table, which may be on the disk.
+  FilterLine filter;
+  if (!Copy(FilterOffset(key.hash), sizeof(filter), &filter)) return damage();
+  if (!filter.MayHave(key.hash)) return false;
+  ShortcutLine line;
+  if (!Copy(ShortcutOffset(key), sizeof(line), &line)) return damage();
+  return line.Find(key.hash >> 32, summary_.first, put);
+}
+
 std::unique_ptr<LayerCursor> SortedRun::NewCursor(bool reverse) const {
   return std::make_unique<Cursor>(this, reverse);
 }
@@ -668,6 +691,10 @@ void SortedRun::WarmLeaf(uint64_t number, size_t record_bytes) const {
 
 void SortedRun::WarmFilter(const HashedKey& key) const {
   PrefetchLines(&bytes_[FilterOffset(key.hash)], 1);
+}
+
+void SortedRun::WarmGuess(const HashedKey& key) const {
+  PrefetchLines(&bytes_[ShortcutOffset(key)], 1);
 }
 
 size_t SortedRun::Warm(std::span<HashedKey> keys, bool from_disk) const {

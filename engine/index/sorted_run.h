@@ -44,6 +44,8 @@ class SortedRun final : public Layer {
   Status KeyAt(uint64_t position, std::string* key) const override;
   void WarmFilter(const HashedKey& key) const override;
   size_t Warm(std::span<HashedKey> keys, bool from_disk) const override;
+  StatusOr<bool> Guess(const HashedKey& key, KeyState* put) const override;
+  void WarmGuess(const HashedKey& key) const override;
 
  private:
   class Cursor;
@@ -66,6 +68,7 @@ class SortedRun final : public Layer {
   // hundredth of the file. So they are read in large parts. Returns `offset`.
   uint64_t Load(uint64_t offset) const;
   uint64_t FilterOffset(uint64_t hash) const;
+  uint64_t ShortcutOffset(const HashedKey& key) const;
   uint64_t TableOffset(uint64_t leaf) const;
   uint64_t LeafOffset(uint64_t leaf) const;  // within the file, but unverified
 
@@ -105,6 +108,7 @@ class SortedRun final : public Layer {
   std::vector<DirectoryLevel> levels_;  // the lowest first
   std::string smallest_;
   std::string largest_;
+  uint64_t shortcut_lines_ = 0;
 
   mutable std::vector<std::atomic<bool>> loaded_;  // the parts of Load
   mutable std::atomic<uint64_t> damaged_at_ = kUndamaged;

@@ -5,6 +5,7 @@
 
 #include "base/crc32c_copy.h"
 #include "engine/index/read_probe.h"
+#include "engine/index/shortcuts.h"
 #include "engine/testing/index_model.h"
 #include "tests/plants/planted.h"
 
@@ -100,6 +101,27 @@ TEST(SortedRunTest, NoFlippedBitChangesAResult) {
   EXPECT_EQ(WrongResultsAfterFlips(PathKey), 0);
   const planted::Scope bug("runs/trust_filter");
   EXPECT_GT(WrongResultsAfterFlips(), 0);
+}
+
+TEST(ShortcutLineTest, PacksAChangeExactlyOrNotAtAll) {
+  const Revision first(int64_t{1} << 50);
+  for (int sub_bits = 0; sub_bits <= 32; ++sub_bits) {
+    for (int bits = 0; bits <= 40; ++bits) {
+      const ChangeId id = {
+          first + ((int64_t{1} << bits) - 1),
+          static_cast<uint32_t>((uint64_t{1} << sub_bits) - 1)};
+      const auto packed = ShortcutLine::Pack(id, first);
+      ASSERT_EQ(packed.has_value(),
+                sub_bits <= 24 && bits + (sub_bits + 7) / 8 * 8 <= 38);
+      if (!packed) continue;
+      ShortcutLine line = {};
+      line.Add(/*hash=*/5, *packed, /*row_checksum=*/7);
+      KeyState put;
+      EXPECT_FALSE(line.Find(6, first, &put));
+      ASSERT_TRUE(line.Find(5, first, &put) && put.id == id &&
+                  put.checksum == 7);
+    }
+  }
 }
 
 TEST(SortedRunTest, ATruncatedOrForeignFileDoesNotOpen) {

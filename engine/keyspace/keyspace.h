@@ -17,6 +17,7 @@
 #include "engine/keyspace/compaction_hash.h"
 #include "engine/keyspace/damage_recovery.h"
 #include "engine/keyspace/history_pins.h"
+#include "engine/keyspace/place_list.h"
 #include "engine/keyspace/row_cache.h"
 #include "engine/keyspace/rw_lock.h"
 #include "engine/keyspace/spare_cursors.h"
@@ -88,6 +89,8 @@ struct Keyspace {
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
   mutable HistoryPins pins;
+  // A store uses one of these two, depending on whether it is compressed.
+  mutable PlaceList places;
   mutable RowCache cache{[this] {
     const ReaderLock shared(&lock);
     return Total(index.frozen()).changes + index.delta().summary().changes;

@@ -19,7 +19,7 @@ constexpr size_t kExpectedRowBytes = 12 << 10;
 
 }  // namespace
 
-char* RangeCursor::RowMemory::Allocate(size_t size) {
+char* RangeCursor::PageMemory::Allocate(size_t size) {
   if (size > capacity_ - used_) {
     if (used_ > 0 || size > 2 * kPageBytes) return others_.Allocate(size);
     const size_t capacity = std::max(size, 2 * capacity_);
@@ -48,9 +48,7 @@ StatusOr<bool> RangeCursor::Read(const KeyRange& range, bool reverse,
     }
     more_ = *more;
     selected_.clear();
-    next_ = next_unread_ = located_ = 0;
-    places_.resize(unread_.size());
-    keyspace_->cache.Find(unread_, places_);
+    next_ = next_unread_ = 0;
   }
   if (const Status status = ReadRows(page); !status.ok()) {
     Restart();
@@ -141,7 +139,7 @@ StatusOr<RangeCursor::Stop> RangeCursor::Walk(const KeyRange& range,
         kv.value = kv.value.empty() ? "" : Keep(kv.value);
       } else if (!expects_ || !unread_.empty() || !KeepRecent(*record, &kv)) {
         if (unread_.empty()) unread_.reserve(page->capacity());
-        unread_.emplace_back(Keep(record->key), *record, revision_);
+        unread_.emplace_back(Keep(record->key), *record);
       }
     }
     if (page->size() == limit_ || bytes_ >= kPageBytes) return Stop::kFull;
@@ -159,11 +157,11 @@ Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
           : std::clamp<uint64_t>(row_bytes_ / 4, kLaterRowBytes, kPageBytes);
   rows_.Clear();
   RowReader reader(*keyspace_, keyspace_->CurrentState(),
-                   std::span(unread_).subspan(next_unread_),
-                   std::span(places_).subspan(next_unread_), &rows_, max_bytes);
+                   std::span(unread_).subspan(next_unread_), &rows_);
+  if (!page->empty()) reader.Locate();
   const std::span<KeyValue> entries =
       page->empty() ? std::span(selected_).subspan(next_) : *page;
-  ASSIGN_OR_RETURN(const size_t keys, reader.Read(entries, &located_));
+  ASSIGN_OR_RETURN(const size_t keys, reader.Read(entries, max_bytes));
   const auto end = entries.first(keys).end();
   if (page->empty()) {
     page->assign(entries.begin(), end);
@@ -176,7 +174,6 @@ Status RangeCursor::ReadRows(std::vector<KeyValue>* page) {
     for (KeyValue& kv : *page) kv.value = {};
   }
   next_unread_ += reader.rows();
-  located_ -= std::min(located_, reader.rows());
   row_bytes_ += reader.bytes();
   copied_bytes_ += reader.bytes();
   return Status::Ok();

@@ -23,7 +23,17 @@ namespace strata::engine {
 //
 // It selects a number of keys in the index, with the values that are there. If
 // there are others, it hands the selection out in shorter pages, so that it
-// copies few rows that the caller will not read.
+// copies few rows that the caller will not read. So between two Reads it is in
+// one of three states:
+//
+//   1. No position (!positioned_), as after Restart or an error. The next Read
+//      seeks the start of its range.
+//   2. After a selection. keys_ is at its last key, and the next Read steps on
+//      from there. If the index has changed, keys_ may point into freed layers,
+//      and the Read seeks as in 1. The revision is fixed, so both give the
+//      same.
+//   3. Within a selection (next_ < selected_.size()). The next Read copies more
+//      of its rows, from the store's state at that time, and uses no index.
 //
 // Used by one thread at a time.
 class RangeCursor {
@@ -31,7 +41,7 @@ class RangeCursor {
   // A page has at most this many keys. Its bytes from the index, and those from
   // the key table, each end with the key that passes this many. It stays in the
   // CPU cache until the caller has read it.
-  static constexpr size_t kPageKeys = RowCache::kFindRows;
+  static constexpr size_t kPageKeys = MappedView::kLocateRows;
   static constexpr size_t kPageBytes = 64 << 10;
 
   // The caller holds `revision` against compaction (PinnedReader).
@@ -76,7 +86,7 @@ class RangeCursor {
   static constexpr size_t kReusableBytes = 32 << 10;
   enum class Stop { kEnd, kFull, kPause };
   // Most pages need one allocation, whose memory the next page uses again.
-  class RowMemory final : public RowReader::Memory {
+  class PageMemory final : public RowMemory {
    public:
     char* Allocate(size_t size) override;
     void Clear() {
@@ -135,10 +145,8 @@ class RangeCursor {
   size_t next_ = 0;
   bool more_ = false;  // after the selection
   std::vector<WantedRow> unread_;
-  std::vector<RowPlace> places_;  // of those
   size_t next_unread_ = 0;
-  size_t located_ = 0;  // see RowReader::Read; counts from next_unread_
-  RowMemory rows_;
+  PageMemory rows_;
   uint64_t row_bytes_ = 0;  // since Restart
 };
 

@@ -7,36 +7,40 @@
 #include <thread>
 #include <vector>
 
+#include "base/crc32c.h"
+#include "engine/keyspace/place_list.h"
+
 namespace strata::engine {
 namespace {
 
+WantedRow NumberedRow(uint32_t number) {
+  return {"key",
+          {.newest = {.checksum = crc32c::Value(std::to_string(number))},
+           .position = number}};
+}
+
 class RowCacheTest : public ::testing::Test {
  protected:
-  // The rows have one key, so their checksums tell their tags apart.
-  static WantedRow Id(int row) {
-    const KeyState state = {.id = {Revision(2 + row), 0},
-                            .checksum = WantedRow::TagOf(std::to_string(row))};
-    return {"key", {.newest = state}, Revision()};
-  }
   static std::string Row(int row) {
     return std::to_string(row) + std::string(1000, static_cast<char>(row));
   }
-  RowPlace Find(int row) const { return cache_.Find(Id(row).tag()); }
-  bool HasCopy(int row) const {
-    const RowPlace place = Find(row);
+  static void Add(RowCache* cache, int row,
+                  RowCache::Admit admit = RowCache::Admit::kAtOnce) {
+    cache->Add(NumberedRow(row).checksum, Row(row), admit);
+  }
+  static WantedRow Find(const RowCache& cache, int number) {
+    WantedRow row = NumberedRow(number);
+    cache.Find({&row, 1});
+    return row;
+  }
+  bool HasCopy(int number) const {
+    const WantedRow row = Find(cache_, number);
     bool right = false;
-    if (place.copy == nullptr) return false;
-    cache_.ReadCopies({&place, 1}, [&] {
-      right = std::string_view(place.copy, place.size) == Row(row);
+    if (!row.place.known()) return false;
+    cache_.Read({&row, 1}, [&] {
+      right = std::string_view(row.place.copy, row.place.size) == Row(number);
     });
     return right;
-  }
-  void AddPlaces(int rows) {
-    for (int row = 0; row < rows; ++row) {
-      const RowCache::Entry entry = {Id(row).tag(),
-                                     {.offset = 7ULL * row, .size = 7}};
-      cache_.AddPlaces({&entry, 1});
-    }
   }
 
   uint64_t rows_ = 100'000;
@@ -44,9 +48,8 @@ class RowCacheTest : public ::testing::Test {
 };
 
 TEST_F(RowCacheTest, WithoutALimitNothingIsKept) {
-  AddPlaces(10);
-  cache_.AddCopy(Id(10), Row(10));
-  EXPECT_FALSE(Find(0).known() || Find(10).known());
+  Add(&cache_, 10);
+  EXPECT_FALSE(HasCopy(10));
   EXPECT_EQ(cache_.bytes(), 0u);
 }
 
@@ -55,7 +58,7 @@ TEST_F(RowCacheTest, CachesShareABudgetAndReturnIt) {
   CacheBudget budget(kLimit);
   std::deque<RowCache> caches;
   const auto fill = [&](RowCache* cache) {
-    for (int row = 0; row < 1000; ++row) cache->AddCopy(Id(row), Row(row));
+    for (int row = 0; row < 1000; ++row) Add(cache, row);
     uint64_t total = 0;
     for (const RowCache& each : caches) total += each.bytes();
     EXPECT_LE(total, kLimit);
@@ -71,79 +74,37 @@ TEST_F(RowCacheTest, CachesShareABudgetAndReturnIt) {
   }
   for (const RowCache& cache : caches) {
     EXPECT_GT(cache.bytes(), kLimit / 8);
-    EXPECT_TRUE(cache.Find(Id(999).tag()).known());
+    EXPECT_TRUE(Find(cache, 999).place.known());
   }
   while (caches.size() > 1) caches.pop_front();
   fill(&caches.back());
   EXPECT_GT(caches.back().bytes(), kLimit / 2);
 }
 
-TEST_F(RowCacheTest, PlacesSurviveTheGrowthOfTheTable) {
+TEST_F(RowCacheTest, ARowThatWasSeenIsKeptTheNextTimeThoughTheTableGrew) {
+  rows_ = 20'000;
   cache_.set_limit(1 << 30);
-  AddPlaces(100'000);
+  for (int row = 0; row < 20'000; ++row)
+    Add(&cache_, row, RowCache::Admit::kSecondTime);
+  EXPECT_FALSE(HasCopy(0));
+  EXPECT_LE(cache_.bytes(), 32 * rows_);
   int found = 0;
-  for (int row = 0; row < 100'000; ++row) {
-    found += Find(row).known() && Find(row).offset == 7ULL * row ? 1 : 0;
+  for (int row = 0; row < 20'000; ++row) {
+    Add(&cache_, row, RowCache::Admit::kSecondTime);
+    found += HasCopy(row) ? 1 : 0;
   }
-  EXPECT_GT(found, 99'000);
-  EXPECT_LE(cache_.bytes(), 64 * rows_);
-}
-
-TEST_F(RowCacheTest, AnotherChangeOfTheKeyRarelyGetsItsPlace) {
-  cache_.set_limit(1 << 20);
-  WantedRow row = Id(0);
-  cache_.AddCopy(row, Row(0));
-  int found = 0;
-  for (int change = 0; change < 1000; ++change, ++row.modified) {
-    RowPlace place;
-    cache_.Find({&row, 1}, {&place, 1});
-    found += place.known() ? 1 : 0;
-    EXPECT_TRUE(change > 0 || place.known());
-  }
-  EXPECT_LT(found, 40);
-}
-
-TEST_F(RowCacheTest, AWalkFindsARowByItsPositionTheNextTime) {
-  cache_.set_limit(1 << 30);
-  const auto find = [this](WantedRow row, uint32_t position) {
-    row.position = position;
-    RowPlace place;
-    cache_.Find({&row, 1}, {&place, 1});
-    return std::string(place.known() ? place.copy : "", place.size);
-  };
-  cache_.AddCopy(Id(0), Row(0));
-  WantedRow untagged = Id(0);
-  untagged.key = "another key";
-  EXPECT_EQ(find(untagged, 5), "");
-  EXPECT_EQ(find(Id(0), 5), Row(0));
-  for (int row = 1; row < 1000; ++row) cache_.AddCopy(Id(row), Row(row));
-  EXPECT_EQ(find(untagged, 5), Row(0));
-  // A merge gives the position to another row.
-  EXPECT_EQ(find(Id(1), 5), Row(1));
-  EXPECT_EQ(find(untagged, 5), "");
-  EXPECT_EQ(find(Id(0), 1 << 30), Row(0));
-}
-
-TEST(RowStampTest, AWrongGuessOfItsRevisionIsNoticed) {
-  constexpr int64_t kWrap = int64_t{1} << 32;
-  const Revision at(3 * kWrap - 5);
-  const RowStamp stamp = RowStamp::Of("k", 7, Revision(2), at);
-  EXPECT_EQ(stamp.revision(at), at);
-  EXPECT_EQ(stamp.revision(at + (kWrap - 1)), at);
-  EXPECT_NE(RowStamp::Of("k", 7, Revision(2), stamp.revision(at + kWrap)),
-            stamp);
-  EXPECT_NE(RowStamp::Of("k", 7, Revision(3), at), stamp);
+  EXPECT_GT(found, 19'800);
 }
 
 TEST_F(RowCacheTest, TheOldestCopiesMakeRoomWithinTheLimit) {
   cache_.set_limit(1 << 20);
-  cache_.AddCopy(Id(0), Row(0));
-  const RowPlace first = Find(0);
+  Add(&cache_, 0);
+  const WantedRow first = Find(cache_, 0);
   ASSERT_TRUE(HasCopy(0));
-  for (int row = 1; row < 20'000; ++row) cache_.AddCopy(Id(row), Row(row));
+  for (int row = 1; row < 20'000; ++row) Add(&cache_, row);
   EXPECT_LE(cache_.bytes(), 1u << 20);
-  cache_.ReadCopies({&first, 1}, [] { ADD_FAILURE() << "it was evicted"; });
-  EXPECT_FALSE(Find(0).known());
+  cache_.Read({&first, 1}, [] { ADD_FAILURE() << "it was evicted"; });
+  EXPECT_FALSE(Find(cache_, 0).place.known());
   int kept = 0;
   for (int row = 19'600; row < 20'000; ++row) kept += HasCopy(row) ? 1 : 0;
   EXPECT_GT(kept, 350);
@@ -152,10 +113,9 @@ TEST_F(RowCacheTest, TheOldestCopiesMakeRoomWithinTheLimit) {
 TEST_F(RowCacheTest, ASmallStoreThatIsOverwrittenKeepsASmallCache) {
   rows_ = 100;
   cache_.set_limit(1 << 30);
-  for (int row = 0; row < 20'000; ++row) cache_.AddCopy(Id(row), Row(row));
+  for (int row = 0; row < 20'000; ++row) Add(&cache_, row);
   EXPECT_LT(cache_.bytes(), 5u << 20);
   EXPECT_TRUE(HasCopy(19'999));
-  EXPECT_FALSE(cache_.has_room());
 }
 
 // For the thread sanitizer above all: tables and segments are replaced.
@@ -168,7 +128,7 @@ TEST_F(RowCacheTest, ThreadsReadWhileOthersAdd) {
     for (int thread = 0; thread < 3; ++thread) {
       threads.emplace_back([&] {
         for (int row = 0; row < 5000; ++row) {
-          if (!HasCopy(row)) cache_.AddCopy(Id(row), Row(row));
+          if (!HasCopy(row)) Add(&cache_, row);
           hits += HasCopy(row) ? 1 : 0;
         }
       });
@@ -176,6 +136,51 @@ TEST_F(RowCacheTest, ThreadsReadWhileOthersAdd) {
   }
   EXPECT_GT(hits, 0);
   EXPECT_LE(cache_.bytes(), 1u << 20);
+}
+
+// Lists the rows from `first` to `end`, and returns how many it finds then.
+int ListAndFind(PlaceList* list, uint32_t first, uint32_t end) {
+  int found = 0;
+  for (uint32_t number = first; number < end; ++number) {
+    WantedRow row = NumberedRow(number);
+    row.place = {.offset = 7ULL * number, .size = 7};
+    list->Add({&row, 1});
+    row.place = {};
+    found += list->Find({&row, 1}) && row.place.offset == 7ULL * number ? 1 : 0;
+  }
+  return found;
+}
+
+TEST(PlaceListTest, StaysWithinItsLimit) {
+  PlaceList list;
+  EXPECT_EQ(ListAndFind(&list, 0, 10), 0);
+  CacheBudget budget(100'000);
+  list.ShareBudget(&budget);
+  EXPECT_EQ(ListAndFind(&list, 0, 10'000), 10'000);
+  EXPECT_EQ(ListAndFind(&list, 1 << 30, (1 << 30) + 1), 0);
+  EXPECT_LT(ListAndFind(&list, 10'000, 20'000), 2500);
+  EXPECT_LE(list.bytes(), budget.limit());
+}
+
+TEST(PlaceListTest, AnotherRowAtThePositionRarelyGetsItsPlace) {
+  PlaceList list;
+  list.set_limit(1 << 20);
+  ASSERT_EQ(ListAndFind(&list, 0, 1), 1);
+  int found = 0;
+  for (uint32_t other = 1; other < 1000; ++other) {
+    WantedRow row = NumberedRow(other);
+    row.position = 0;
+    found += list.Find({&row, 1}) ? 1 : 0;
+  }
+  EXPECT_LT(found, 20);
+}
+
+TEST(PlaceListTest, ThreadsFindWhileOthersAdd) {
+  PlaceList list;
+  list.set_limit(1 << 20);
+  const auto walk = [&list] { EXPECT_EQ(ListAndFind(&list, 0, 5000), 5000); };
+  const std::jthread other(walk);
+  walk();
 }
 
 }  // namespace

@@ -20,10 +20,12 @@ constexpr ptrdiff_t kRowsAheadBytes = 2048;
 constexpr size_t kMaxBatchRows = 64;
 constexpr size_t kMemoryPageBytes = 4096;
 
-std::string_view FileOf(const ReadState& state) {
-  const MappedView* const mapped = state.view->mapped();
-  return mapped != nullptr ? mapped->bytes() : std::string_view();
-}
+// Initializing all entries would cost a get more than its search.
+template <typename T>
+union LocateBuffer {
+  LocateBuffer() {}  // NOLINT(modernize-use-equals-default)
+  std::array<T, MappedView::kLocateRows> entries;
+};
 
 // Null if the place is unknown, or beyond the end of the file.
 inline const char* AddressOf(std::string_view file, const RowPlace& place) {
@@ -62,129 +64,77 @@ inline void PrefetchPages(const char* address, const RowPlace& place) {
 
 RowReader::RowReader(const Keyspace& keyspace,
                      std::shared_ptr<const ReadState> state,
-                     std::span<const WantedRow> rows,
-                     std::span<RowPlace> places, Memory* memory,
-                     size_t max_bytes)
+                     std::span<WantedRow> rows, RowMemory* memory)
     : keyspace_(keyspace),
       state_(std::move(state)),
       mapped_(state_->view->mapped()),
-      file_(FileOf(*state_)),
+      file_(mapped_ != nullptr ? mapped_->bytes() : std::string_view()),
+      compressed_(state_->view->decompresses()),
       rows_(rows),
-      places_(places),
-      memory_(memory),
-      max_bytes_(max_bytes) {}
+      memory_(memory) {}
 
-void RowReader::Prefetch(const ReadState& state, const RowPlace& place) {
-  const std::string_view file = FileOf(state);
-  const char* const address = AddressOf(file, place);
-  if (address == nullptr) return;
-  PrefetchPages(address, place);
-  PrefetchHead(file, place);
-}
-
-std::optional<uint32_t> RowReader::Copy(const RowCache& cache,
-                                        const ReadState& state,
-                                        const RowPlace& place, char* to) {
-  const char* const from = AddressOf(FileOf(state), place);
-  std::optional<uint32_t> checksum;
-  const auto copy = [&] {
-    ProbeRead();
-    checksum = crc32c::CopyLongAndExtend(0, from, place.size, to);
-  };
-  if (place.copy != nullptr) {
-    cache.ReadCopies({&place, 1}, std::cref(copy));
-  } else if (from != nullptr) {
-    TryAccess(std::cref(copy));
-  }
-  return checksum;
-}
-
-RowPlace RowReader::PlaceOf(ChangeId id, std::string_view row) const {
-  const uint64_t offset = reinterpret_cast<uintptr_t>(row.data()) -
+inline RowPlace RowReader::PlaceOf(std::string_view stored) const {
+  const uint64_t offset = reinterpret_cast<uintptr_t>(stored.data()) -
                           reinterpret_cast<uintptr_t>(file_.data());
-  if (offset >= std::min<uint64_t>(file_.size(), RowPlace::kOffsetEnd) ||
-      row.size() >= RowPlace::kSizeEnd) {
-    return {};
-  }
-  return {.offset = offset,
-          .size = static_cast<uint32_t>(row.size()),
-          .mark = RowPlace::MarkOf(id)};
+  if (offset >= file_.size()) return {};
+  return {.offset = offset, .size = static_cast<uint32_t>(stored.size())};
 }
 
-void RowReader::Locate(size_t end) {
+// Listed places go to the view too, because their pages may be on the disk.
+void RowReader::Locate() {
+  if (mapped_ == nullptr) return;
+  if (compressed_ && keyspace_.cache.Find(rows_)) return;
+  const bool lists = !compressed_ && !keyspace_.places.Find(rows_);
   const Revision flushed_end = state_->first_in_memtables();
-  const auto wanted = [&](size_t i) {
-    return !places_[i].known() && rows_[i].modified < flushed_end;
+  const auto is_in_file = [flushed_end](const WantedRow& row) {
+    return row.place.copy == nullptr && row.id.main < flushed_end;
   };
-  size_t first = next_;
-  while (first < end && !wanted(first)) ++first;
-  if (first == end) return;
-
-  std::array<KeyState, ReadState::kLocateKeys> unknown;
-  size_t size = 0;
-  for (size_t i = first; i < end; ++i) {
-    if (wanted(i)) unknown[size++] = rows_[i].state();
+  LocateBuffer<ChangeId> ids;
+  LocateBuffer<std::string_view> stored;
+  size_t count = 0;
+  for (const WantedRow& row : rows_) {
+    if (!is_in_file(row)) continue;
+    const char* const address = AddressOf(file_, row.place);
+    ids.entries[count] = row.id;
+    stored.entries[count++] = {address,
+                               address != nullptr ? row.place.size : 0};
   }
-  // Any other view only warms its pages.
-  const ReadState::Located located =
-      state_->Locate(std::span(unknown).first(size), mapped_);
-  for (size_t i = first, found = 0; i < end; ++i) {
-    if (!wanted(i)) continue;
-    const std::string_view row = located[found++];
-    places_[i] = PlaceOf(rows_[i].id(), row);
-    if (places_[i].known()) Remember(rows_[i], row);
+  if (count == 0) return;
+  mapped_->Locate(std::span(ids.entries).first(count),
+                  std::span(stored.entries).first(count));
+  count = 0;
+  for (WantedRow& row : rows_) {
+    if (is_in_file(row)) row.place = PlaceOf(stored.entries[count++]);
   }
+  if (lists) keyspace_.places.Add(rows_);
 }
 
-// The rows of a leaf are noted together, so that one search serves them all.
-// The others may be older changes of their keys, so they replace no entry.
-void RowReader::Remember(const WantedRow& wanted, std::string_view row) const {
-  RowCache& cache = keyspace_.cache;
-  const RowCache::Entry own = {wanted.tag(), PlaceOf(wanted.id(), row),
-                               /*replaces=*/true, wanted.stamp(),
-                               wanted.position};
-  if (!own.place.known()) {
-    if (state_->view->decompresses()) cache.AddCopy(wanted, row);
-    return;
+[[gnu::always_inline]] inline bool RowReader::Accept(std::string_view copy,
+                                                     uint32_t checksum) {
+  const WantedRow& row = rows_[next_];
+  const bool right = checksum == row.checksum;
+  KeyValue* const kv = NextEntry();
+  if (!right || !DecodeUsualKeyValue(copy, kv) ||
+      kv->mod_revision != row.id.main || kv->key != row.key) [[unlikely]] {
+    *kv = {};
+    return false;
   }
-  struct {
-    std::array<RowCache::Entry, 32> entries;
-    size_t size = 0;
-  } found;
-  const auto add = [this, &found](std::string_view name,
-                                  std::string_view near) {
-    ChangeId id;
-    bool tombstone = false;
-    std::string_view key;
-    if (!ParseRevisionKey(name, &id, &tombstone) || tombstone ||
-        !DecodeKey(near, &key))
-      return;
-    found.entries[found.size] = {WantedRow::TagOf(key), PlaceOf(id, near),
-                                 /*replaces=*/false};
-    if (!found.entries[found.size].place.known() ||
-        ++found.size < found.entries.size())
-      return;
-    keyspace_.cache.AddPlaces(found.entries);
-    found.size = 0;
-  };
-  if (cache.has_room()) mapped_->VisitNeighbors(row, add);
-  found.entries[found.size++] = own;
-  cache.AddPlaces(std::span(found.entries).first(found.size));
+  ++entry_;
+  ++next_;
+  return true;
 }
 
-void RowReader::BeginBatch() {
+void RowReader::BeginBatch(size_t room) {
   const std::string_view file = file_;
-  const bool copies = places_[next_].copy != nullptr;
-  const size_t room = max_bytes_ - bytes_;
   size_t rows = 0;
   size_t bytes = 0;
-  for (const RowPlace& place : places_.subspan(
-           next_, std::min(places_.size() - next_, kMaxBatchRows))) {
-    const char* const address = AddressOf(file, place);
-    if (address == nullptr || (place.copy != nullptr) != copies) break;
-    PrefetchPages(address, place);
+  for (const WantedRow& row :
+       rows_.subspan(next_, std::min(rows_.size() - next_, kMaxBatchRows))) {
+    const char* const address = AddressOf(file, row.place);
+    if (address == nullptr || (row.place.copy != nullptr) != compressed_) break;
+    PrefetchPages(address, row.place);
     ++rows;
-    bytes += CopyBytes(place);
+    bytes += CopyBytes(row.place);
     if (bytes >= room) break;
   }
   batch_end_ = next_ + rows;
@@ -194,9 +144,8 @@ void RowReader::BeginBatch() {
 
 void RowReader::CopyBatch() {
   const auto copy = [this] { CopyAndVerify(); };
-  if (places_[next_].copy != nullptr) {
-    keyspace_.cache.ReadCopies(places_.subspan(next_, batch_end_ - next_),
-                               copy);
+  if (compressed_) {
+    keyspace_.cache.Read(rows_.subspan(next_, batch_end_ - next_), copy);
   } else {
     TryAccess(copy);
   }
@@ -207,67 +156,93 @@ void RowReader::CopyBatch() {
 // consistent.
 void RowReader::CopyAndVerify() {
   const std::string_view file = file_;
-  const RowPlace* const places_end = places_.data() + places_.size();
-  const RowPlace* place = &places_[next_];
-  const RowPlace* ahead = place;
+  const WantedRow* const end = rows_.data() + rows_.size();
+  const WantedRow* ahead = &rows_[next_];
   ptrdiff_t due = kRowsAheadBytes;
   for (const WantedRow& row : rows_.subspan(next_, batch_end_ - next_)) {
-    for (due += HeadBytes(*place); due > 0 && ahead != places_end; ++ahead) {
-      PrefetchHead(file, *ahead);
-      due -= HeadBytes(*ahead);
+    const RowPlace& place = row.place;
+    for (due += HeadBytes(place); due > 0 && ahead != end; ++ahead) {
+      PrefetchHead(file, ahead->place);
+      due -= HeadBytes(ahead->place);
     }
     ProbeRead();
     std::atomic_signal_fence(std::memory_order_seq_cst);
-    const uint32_t crc = crc32c::CopyLongAndExtend(
-        0, place->copy != nullptr ? place->copy : &file[place->offset],
-        place->size, batch_);
-    const bool right = crc == row.checksum;
-    KeyValue* const kv = NextEntry();
-    // The key and the revision rule out another row with the same checksum.
-    if (!right || !DecodeUsualKeyValue({batch_, place->size}, kv) ||
-        kv->mod_revision != row.modified || kv->key != row.key) [[unlikely]] {
-      *kv = {};
-      return;
-    }
-    batch_ += CopyBytes(*place++);
-    ++entry_;
-    ++next_;
+    const uint32_t checksum = crc32c::CopyLongAndExtend(
+        0, place.copy != nullptr ? place.copy : &file[place.offset], place.size,
+        batch_);
+    if (!Accept({batch_, place.size}, checksum)) return;
+    batch_ += CopyBytes(place);
   }
 }
 
-Status RowReader::SearchAndCopy(const WantedRow& wanted, KeyValue* kv) {
-  const KeyState key = wanted.state();
+bool RowReader::DecompressNext(RowCache::Admit admit) {
+  const WantedRow& row = rows_[next_];
+  const char* const group = AddressOf(file_, row.place);
+  if (group == nullptr || row.place.copy != nullptr) return false;
+  ProbeRead();
+  const std::string_view plain =
+      mapped_->Decompress(row.id, {group, row.place.size}, memory_);
+  bytes_ += plain.size();
+  if (!Accept(plain, crc32c::Value(plain))) return false;
+  keyspace_.cache.Add(row.checksum, plain, admit);
+  return true;
+}
+
+Status RowReader::SearchForNext() {
+  WantedRow& wanted = rows_[next_];
   const std::shared_ptr<const ReadState> state = ForOneRange(state_);
-  const StatusOr<std::string_view> found = keyspace_.Value(*state, key);
+  const StatusOr<std::string_view> found =
+      keyspace_.Value(*state, {.id = wanted.id, .checksum = wanted.checksum});
   if (IsDamage(found.status())) {
     return found.status().WithContext("key " + Printable(wanted.key));
   }
   ASSIGN_OR_RETURN(const std::string_view row, found);
-  if (key.id.main < state->first_in_memtables()) Remember(wanted, row);
+  if (wanted.place.known() && !compressed_) {  // the row has moved
+    wanted.place = PlaceOf(row);
+    keyspace_.places.Add({&wanted, 1});
+  }
   char* const to = memory_->Allocate(row.size());
   bytes_ += row.size();
-  ASSIGN_OR_RETURN(*kv, DecodeKeyValue({to, row.copy(to, row.size())}));
+  ASSIGN_OR_RETURN(*NextEntry(),
+                   DecodeKeyValue({to, row.copy(to, row.size())}));
+  ++entry_;
+  ++next_;
   return Status::Ok();
 }
 
-StatusOr<size_t> RowReader::Read(std::span<KeyValue> page, size_t* located) {
+bool RowReader::ReadOneFromItsPlace(KeyValue* kv) {
+  WantedRow& row = rows_.front();
+  if (mapped_ == nullptr || row.id.main >= state_->first_in_memtables())
+    return false;
+  entry_ = kv;
+  if (!compressed_ || !keyspace_.cache.Find(rows_)) {
+    std::string_view stored;
+    mapped_->Locate({&row.id, 1}, {&stored, 1});
+    row.place = PlaceOf(stored);
+  }
+  if (compressed_ && DecompressNext(RowCache::Admit::kSecondTime)) return true;
+  PrefetchHead(file_, row.place);
+  BeginBatch(/*room=*/0);
+  if (batch_end_ > 0) CopyBatch();
+  row.place = {};
+  batch_end_ = 0;
+  return next_ > 0;
+}
+
+StatusOr<size_t> RowReader::Read(std::span<KeyValue> page, size_t max_bytes) {
   entry_ = page.data();
   while (next_ < rows_.size()) {
     if (next_ >= batch_end_) {
-      if (bytes_ >= max_bytes_) return entry_ - page.data();
-      if (!places_[next_].known() && next_ >= *located) {
-        *located = std::min(next_ + ReadState::kLocateKeys, rows_.size());
-        Locate(*located);
-      }
-      BeginBatch();
+      if (bytes_ >= max_bytes) return entry_ - page.data();
+      if (compressed_ && DecompressNext(RowCache::Admit::kAtOnce)) continue;
+      BeginBatch(max_bytes - std::min(max_bytes, bytes_));
     }
     if (next_ < batch_end_) {
       CopyBatch();
       if (next_ == batch_end_) continue;
-      batch_ += CopyBytes(places_[next_]);
+      batch_ += CopyBytes(rows_[next_].place);
     }
-    RETURN_IF_ERROR(SearchAndCopy(rows_[next_++], NextEntry()));
-    ++entry_;
+    RETURN_IF_ERROR(SearchForNext());
   }
   return page.size();
 }

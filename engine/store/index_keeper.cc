@@ -365,6 +365,14 @@ Status IndexKeeper::AddJob(LayerSpan inputs, const SweepState& swept,
   ASSIGN_OR_RETURN(RunOutput output,
                    directory_.NewOutput(to_file, keyspace_->revision()));
   output.paced = paced && yields_;
+  // Only the library's gets use shortcuts. Files that will soon be merged again
+  // would not repay them.
+  const bool lasts = !paced || Now() - seen_at_ >= options_.pause ||
+                     inputs.front() == Look().frozen.front();
+  output.shortcuts =
+      options_.write_on_close && to_file && lasts &&
+      Total(inputs).keys * RunOutput::kShortcutBytes <=
+          std::min(options_.resident_bytes, kMaxMergedInMemoryBytes);
   jobs_.push_back(
       {std::make_unique<LayerMerge>(inputs, swept.revision,
                                     UsesFiles() ? options_.value_bytes : 0,

@@ -35,6 +35,7 @@ StoreOptions WithCache(Env* env) {
   StoreOptions options =
       testing::index_bed::MakeOptions(env, /*index_files=*/true);
   options.cache_bytes = 1 << 20;
+  options.index_file.write_on_close = true;  // for the shortcuts
   return options;
 }
 
@@ -162,7 +163,7 @@ TEST_F(RangeCursorTest, MatchesAModelWhileTheStoreChanges) {
 }
 
 // Values of one size, so that a stale place often holds another whole row.
-TEST_F(RangeCursorTest, GetsMatchAModelWhateverWasStamped) {
+TEST_F(RangeCursorTest, GetsMatchAModelWhateverWasGuessed) {
   const auto key = [this] { return "k" + std::to_string(random_.Below(30)); };
   for (int round = 0; round < 1500; ++round) {
     const std::string value =
@@ -189,23 +190,50 @@ TEST_F(RangeCursorTest, GetsMatchAModelWhateverWasStamped) {
   }
 }
 
-TEST_F(RangeCursorTest, AGetOfAStampedRowReadsNoIndexFile) {
+TEST_F(RangeCursorTest, AFirstGetReadsTwoLinesOfTheIndexAndItsRow) {
   const std::string value(200, 'v');
   Model keys;
-  for (int i = 0; i < 100; ++i) keys["k" + std::to_string(i)] = value;
+  for (int i = 0; i < 500; ++i) keys["k" + std::to_string(i)] = value;
   Write(keys);
   bed_.Work(seconds(1));
-  ASSERT_TRUE(WalkAll(/*reverse=*/false, [](const auto&) {}).ok());
-  Write({{"other", value}});
   static size_t reads;
-  reads = 0;
   read_probe = [] { ++reads; };
-  for (const auto& [key, expected] : keys) EXPECT_EQ(Get(key), expected);
+  size_t short_gets = 0;
+  for (const auto& [key, expected] : keys) {
+    reads = 0;
+    EXPECT_EQ(Get(key), expected);
+    short_gets += reads == 3 ? 1 : 0;
+  }
   read_probe = nullptr;
-  EXPECT_EQ(reads, keys.size());
+  EXPECT_GT(short_gets, keys.size() * 85 / 100);
 }
 
-TEST_F(RangeCursorTest, AStampDoesNotReviveAKeyWhoseDeleteIsCompacted) {
+// Some of these keys share a line and a tag, and the other key's row is erased.
+TEST_F(RangeCursorTest, AWrongGuessIsNeitherAResultNorDamage) {
+  Model keys;
+  Model deletes;
+  for (int i = 0; i < 3000; ++i) {
+    const std::string key = "k" + std::to_string(i);
+    keys[key] = key + std::string(200, 'v');
+    if (i % 10 == 0) deletes[key] = "";
+  }
+  Write(keys);
+  bed_.Work(seconds(5));
+  Write(deletes);
+  bed_.Compact(0);
+  bed_.Work(seconds(5));
+  const auto count_wrong = [&] {
+    return std::ranges::count_if(keys, [&](const auto& pair) {
+      return Get(pair.first) !=
+             (deletes.contains(pair.first) ? "" : pair.second);
+    });
+  };
+  EXPECT_EQ(count_wrong(), 0);
+  const planted::Scope bug("rows/trust_guess");
+  EXPECT_GT(count_wrong(), 0);
+}
+
+TEST_F(RangeCursorTest, AShortcutDoesNotReviveAKeyWhoseDeleteIsCompacted) {
   const std::string value(200, 'v');
   Model keys;
   for (int i = 0; i < 100; ++i) keys["k" + std::to_string(i)] = value;
@@ -221,8 +249,6 @@ TEST_F(RangeCursorTest, AStampDoesNotReviveAKeyWhoseDeleteIsCompacted) {
   store()->PurgeIndex([](const Status& status) { CHECK_OK(status); });
   bed_.Work(seconds(5));
   EXPECT_EQ(Get("k5"), "");
-  const planted::Scope bug("rows/stamp_outlives_compaction");
-  EXPECT_EQ(Get("k5"), value);
 }
 
 // Their rows have the same checksum and revision too.
@@ -381,20 +407,17 @@ TEST_F(RangeCursorTest, ARowThatIsDamagedAfterItsFirstUseIsAnError) {
   EXPECT_TRUE(store()->CopyKey("k170", Revision()).ok());
 }
 
-TEST_F(RangeCursorTest, OneSearchPlacesTheRowsOfItsLeaf) {
-  const std::string value(200, 'v');
-  Write({{"k1", value}, {"k2", value}, {"k3", value}});
+TEST_F(RangeCursorTest, WalksListTheirPlacesAndGetsDoNot) {
+  Model keys;
+  for (int i = 0; i < 100; ++i)
+    keys["k" + std::to_string(i)] = std::string(200, 'v');
+  Write(keys);
   bed_.Work(seconds(1));
-  const auto placed = [&] {
-    return store()
-        ->Pin()
-        ->keyspace()
-        ->cache.Find(WantedRow::TagOf("k3"))
-        .known();
-  };
-  EXPECT_FALSE(placed());
-  ASSERT_TRUE(store()->CopyKey("k1", Revision()).ok());
-  EXPECT_TRUE(placed());
+  const PlaceList& places = store()->Pin()->keyspace()->places;
+  ASSERT_EQ(Get("k1"), keys["k1"]);
+  EXPECT_EQ(places.bytes(), 0u);
+  ASSERT_TRUE(WalkAll(/*reverse=*/false, [](const auto&) {}).ok());
+  EXPECT_GT(places.bytes(), 0u);
 }
 
 // Each compaction moves the rows that stay, and later ones reuse their pages.

@@ -112,8 +112,10 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
   CHECK(options.flusher != nullptr);
+  keyspace().places.set_limit(options.cache_bytes);
   keyspace().cache.set_limit(options.cache_bytes);
   if (options.cache_budget != nullptr) {
+    keyspace().places.ShareBudget(options.cache_budget);
     keyspace().cache.ShareBudget(options.cache_budget);
   }
   if (work.yields_disk) return;

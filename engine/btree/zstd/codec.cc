@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cmath>
 #include <cstring>
+#include <span>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -85,12 +86,12 @@ std::string_view CutRevisions(std::string_view key, std::string_view plain,
 }
 
 // `row` begins with space for the revisions. False if no key follows that.
-bool PasteRevisions(const RowRevisions& revisions, std::string* row) {
+bool PasteRevisions(const RowRevisions& revisions, std::span<char> row) {
   const size_t gap = revisions.encoded_bytes();
   if (gap == 0) return true;
-  const size_t head = KeyFieldBytes(std::string_view(*row).substr(gap));
-  std::memmove(row->data(), row->data() + gap, head);
-  char* out = row->data() + head;
+  const size_t head = KeyFieldBytes({row.data() + gap, row.size() - gap});
+  std::memmove(row.data(), row.data() + gap, head);
+  char* out = row.data() + head;
   for (auto [tag, number] : {std::pair(kCreateTag, revisions.create),
                              std::pair(kModTag, revisions.mod),
                              std::pair(kVersionTag, revisions.version)}) {
@@ -235,6 +236,17 @@ StatusOr<std::shared_ptr<ZSTD_DDict>> RowDecompressor::LoadDictionary(
 StatusOr<std::string_view> RowDecompressor::Decompress(
     const StoredRow& row, std::string* buffer) const {
   if (row.codec == RowCodec::kNone) return row.bytes;
+  buffer->resize(row.plain_bytes());
+  RETURN_IF_ERROR(DecompressTo(row, buffer->data()));
+  return std::string_view(*buffer);
+}
+
+Status RowDecompressor::DecompressTo(const StoredRow& row, char* plain) const {
+  const size_t size = row.plain_bytes();
+  if (row.codec == RowCodec::kNone) {
+    row.bytes.copy(plain, size);
+    return Status::Ok();
+  }
   const ZSTD_DDict* dictionary = nullptr;
   if (row.dictionary != DictionaryId::kNone) {
     const auto found = dictionaries_.find(row.dictionary);
@@ -248,16 +260,15 @@ StatusOr<std::string_view> RowDecompressor::Decompress(
   const std::string_view frame = row.codec == RowCodec::kBlock
                                      ? FrameOfBlock(row.bytes, &context->frame)
                                      : row.bytes;
-  buffer->resize(row.plain_bytes());
   const size_t bytes = ZSTD_decompress_usingDDict(
-      context->zstd.get(), buffer->data() + (buffer->size() - row.size),
-      row.size, frame.data(), frame.size(), dictionary);
+      context->zstd.get(), plain + (size - row.size), row.size, frame.data(),
+      frame.size(), dictionary);
   ReturnContext(std::move(context));
-  if (bytes == row.size && PasteRevisions(row.revisions, buffer)) {
-    return std::string_view(*buffer);
+  if (bytes == row.size && PasteRevisions(row.revisions, {plain, size})) {
+    return Status::Ok();
   }
   return DataLossError("a row does not decompress to its recorded size of " +
-                       std::to_string(row.plain_bytes()) + " bytes");
+                       std::to_string(size) + " bytes");
 }
 
 std::unique_ptr<RowDecompressor::Context> RowDecompressor::TakeContext() const {

@@ -112,6 +112,9 @@ class RowDecompressor {
   // DataLoss, to which the caller adds the file and the offset.
   StatusOr<std::string_view> Decompress(const StoredRow& row,
                                         std::string* buffer) const;
+  // The same, but always writes row.plain_bytes() to `plain`. A row of one
+  // block is copied first, so its bytes may change meanwhile.
+  Status DecompressTo(const StoredRow& row, char* plain) const;
 
  private:
   struct Context {

@@ -2,9 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 
 #include "base/random.h"
+#include "engine/btree/zstd/group.h"
+#include "engine/key_value.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -40,6 +43,59 @@ int AttemptsToTrainOnLaterRows(size_t later_bytes) {
 TEST(DictionaryTrainerTest, LearnsNewRowsThatHappenToHaveTheSameRatio) {
   EXPECT_EQ(AttemptsToTrainOnLaterRows(10'000), 1);
   EXPECT_EQ(AttemptsToTrainOnLaterRows(1000), 8);
+}
+
+// Entries of all forms. Their contents are not really compressed.
+std::string MixedGroup(Random* random, std::map<ChangeId, std::string>* puts) {
+  GroupBuilder group;
+  ChangeId id = {Revision(1'000'000), 0};
+  for (int i = 0; i < 60; ++i) {
+    const auto step =
+        static_cast<int64_t>(random->Below(random->OneIn(9) ? 40'000 : 3));
+    id = {id.main + step, step == 0 || random->OneIn(5) ? id.sub + 1 : 0};
+    const std::string bytes =
+        Incompressible(i, 1 + random->Below(random->OneIn(40) ? 30'000 : 200));
+    StoredRow row = StoredRow::Plain(bytes);
+    if (!random->OneIn(5)) {
+      const auto main = static_cast<uint64_t>(id.main.value());
+      row.codec = RowCodec::kBlock;
+      row.dictionary = DictionaryId{random->OneIn(20) ? 2U : 1U};
+      if (random->OneIn(3)) row.plain_crc = 7;
+      if (!random->OneIn(5))
+        row.revisions = {main - random->Below(2) * 99'999, main, 1};
+    }
+    const bool tombstone = random->OneIn(8);
+    group.Add(RevisionKey(id, tombstone).view(), row);
+    if (!tombstone) (*puts)[id] = bytes;
+  }
+  return std::string(group.Finish());
+}
+
+TEST(ElementRowsTest, ASearchSkipsEveryFormOfEntryAndStaysInADamagedGroup) {
+  Random random(1);
+  for (int round = 0; round < 100; ++round) {
+    std::map<ChangeId, std::string> puts;
+    const std::string group = MixedGroup(&random, &puts);
+    for (const auto& [id, bytes] : puts) {
+      const RevisionKey key(id, /*tombstone=*/false);
+      const KeyParts parts = KeyParts::Of(key.view()).value_or(KeyParts());
+      ElementRows rows = ElementRows::OfGroup(group);
+      rows.Seek(key.view());
+      ASSERT_TRUE(rows.Valid() && rows.key() == key.view() &&
+                  rows.row().bytes == bytes);
+      const auto row = ElementRows::FindUnverified(group, parts);
+      ASSERT_TRUE(row && row->bytes == bytes &&
+                  row->dictionary == rows.row().dictionary);
+
+      std::string damaged = group.substr(0, 1 + random.Below(group.size()));
+      for (int i = 0; i < 9; ++i)
+        damaged[random.Below(damaged.size())] =
+            static_cast<char>(random.Next());
+      const auto any = ElementRows::FindUnverified(damaged, parts);
+      ASSERT_TRUE(!any ||
+                  any->bytes.data() + any->bytes.size() <= &damaged.back() + 1);
+    }
+  }
 }
 
 }  // namespace

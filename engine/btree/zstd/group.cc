@@ -4,6 +4,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/memory.h"
 #include "engine/backend.h"
 #include "engine/btree/page/checksum.h"
 #include "engine/btree/page/page.h"
@@ -56,6 +57,22 @@ bool ConsumeSum(std::string_view* in, StoredRow* row) {
   return row->codec != RowCodec::kNone;
 }
 
+// Reads a varint of one or two bytes. Sets the highest bit of
+// `*longer` if it has more.
+inline uint32_t TakeShortVarint(const uint8_t** at, uint8_t* longer) {
+  const uint32_t low = (*at)[0];
+  ++*at;
+  if (low < 0x80) return low;
+  const uint32_t high = *(*at)++;
+  *longer |= high;
+  return (low & 0x7f) | high << 7;
+}
+
+// Reads ten bytes at most.
+inline void SkipVarint(const uint8_t** at) {
+  for (int left = 9; *(*at)++ >= 0x80 && left > 0;) --left;
+}
+
 // Keeps a wrong size from causing a large allocation.
 bool HasPossibleSize(const StoredRow& row) {
   // A block of a frame takes at least four bytes.
@@ -96,6 +113,66 @@ void ElementRows::Next() {
   const bool more = !rest_.empty();
   valid_ = more && ReadEntry();
   damaged_ = more && !valid_;
+}
+
+void ElementRows::SkipTowards(KeyParts key) {
+  // More than the loop reads of one entry.
+  constexpr ptrdiff_t kEntryHeaderBytes = 48;
+  const auto* entry = reinterpret_cast<const uint8_t*>(rest_.data());
+  const uint8_t* const end = entry + rest_.size();
+  KeyParts parts = parts_;
+  while (end - entry >= kEntryHeaderBytes) {
+    const uint8_t* at = entry;
+    const uint8_t form = *at++;
+    uint8_t longer = 0;
+    KeyParts next = {parts.main, parts.sub + 1};
+    if ((form & kKeyBits) == kNextMain) next = {parts.main + 1, 0};
+    if ((form & (kLaterKey | kOtherDictionary)) != 0) {
+      if ((form & (kKeyBits | kOtherDictionary)) != kLaterKey) break;
+      next.main += TakeShortVarint(&at, &longer);
+      next.sub = TakeShortVarint(&at, &longer);
+    }
+    if (next.main > key.main || (next.main == key.main && next.sub >= key.sub))
+      break;
+    if ((form & kCodecBits) != 0) {
+      if ((form & kCodecBits) == kSummed) at += kSumBytes;
+      if ((form & kLaterVersion) != 0) {
+        SkipVarint(&at);
+        SkipVarint(&at);
+      }
+      SkipVarint(&at);
+    }
+    const uint32_t bytes = TakeShortVarint(&at, &longer);
+    if (longer >= 0x80 || bytes > end - at) break;
+    entry = at + bytes;
+    parts = next;
+  }
+  parts_ = parts;
+  rest_.remove_prefix(rest_.size() - (end - entry));
+}
+
+void ElementRows::Seek(std::string_view key) {
+  const std::optional<KeyParts> parts = KeyParts::Of(key);
+  while (Valid() && KeyLess(this->key(), key)) {
+    if (parts) SkipTowards(*parts);
+    Next();
+  }
+}
+
+std::optional<StoredRow> ElementRows::FindUnverified(std::string_view value,
+                                                     KeyParts key) {
+  if (!IsCompressedElement(value)) return StoredRow::Plain(value);
+  if (!IsGroup(value)) return std::nullopt;
+  PrefetchLines(value.data(),
+                std::min<size_t>(value.size(), kMaxGroupPageBytes));
+  ElementRows rows;
+  rows.rest_ = value.substr(kElementPrefixBytes + kGroupMark.size());
+  for (; rows.ReadEntry(); rows.SkipTowards(key)) {
+    if (rows.parts_.main != key.main || rows.parts_.sub != key.sub) continue;
+    if (rows.row_.codec == RowCodec::kFrame) break;
+    return rows.row_;
+  }
+  return std::nullopt;
 }
 
 bool ElementRows::ReadSingleRow() {

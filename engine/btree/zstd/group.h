@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +35,13 @@ class ElementRows {
   // For a group that is not in a file, and so has no key to agree with.
   static ElementRows OfGroup(std::string_view group) { return {{}, group}; }
 
+  // The put `key` in any bytes, without a look at the checksum. Nothing for a
+  // row of more than one block, whose size is too large to take on trust.
+  static std::optional<StoredRow> FindUnverified(std::string_view value,
+                                                 KeyParts key);
+
+  // Advances to the first row from `key` on.
+  void Seek(std::string_view key);
   bool Valid() const { return valid_; }
   // DataLoss if the walk ended at damage. The caller adds file and offset.
   Status status() const;
@@ -48,6 +56,8 @@ class ElementRows {
   const StoredRow& row() const { return row_; }
 
  private:
+  // Passes most of the entries before `key`, and decodes little of them.
+  void SkipTowards(KeyParts key);
   bool ReadSingleRow();
   bool ReadEntry();
   bool ReadKey(uint8_t form);

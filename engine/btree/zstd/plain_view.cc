@@ -1,6 +1,9 @@
 #include "engine/btree/zstd/plain_view.h"
 
+#include <functional>
+
 #include "base/crc32c.h"
+#include "base/posix/mapping_faults.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/btree/zstd/walk.h"
 
@@ -51,6 +54,7 @@ StatusOr<std::optional<std::string_view>> PlainView::Get(
 StatusOr<std::optional<std::string_view>> PlainView::GetUnverified(
     Table table, std::string_view key) const {
   if (!IsCompressed(table)) return stored_->GetUnverified(table, key);
+  Warm(table, {&key, 1});  // for its read-ahead
   return GetRow(state_->source(), key);
 }
 
@@ -76,6 +80,30 @@ std::shared_ptr<const View> PlainView::Fork() const {
   if (fork == nullptr) fork = stored_;
   return std::make_shared<const PlainView>(std::move(fork), state_,
                                            decompressor_);
+}
+
+std::string_view PlainView::bytes() const { return stored_->mapped()->bytes(); }
+
+void PlainView::Locate(std::span<const ChangeId> puts,
+                       std::span<std::string_view> stored) const {
+  stored_->mapped()->Locate(puts, stored);
+}
+
+std::string_view PlainView::Decompress(ChangeId put, std::string_view stored,
+                                       RowMemory* memory) const {
+  std::optional<StoredRow> row;
+  const auto find = [&] {
+    row = ElementRows::FindUnverified(
+        stored, {static_cast<uint64_t>(put.main.value()), put.sub});
+  };
+  if (!TryAccess(std::cref(find)) || !row || row->bytes.empty() ||
+      !IsReadable(&row->bytes.back())) {
+    return {};
+  }
+  const size_t size = row->plain_bytes();
+  char* const plain = memory->Allocate(size);
+  if (!decompressor_->DecompressTo(*row, plain).ok()) return {};
+  return {plain, size};
 }
 
 Status PlainView::VisitSums(std::string_view from, const Visit& visit) const {
@@ -122,7 +150,7 @@ StatusOr<std::optional<std::string_view>> PlainView::GetRow(
                    FindFloor(source, state_->table(Table::kKey), key));
   if (!item) return kMissing;
   ElementRows rows(item->key, item->value);
-  while (rows.Valid() && KeyLess(rows.key(), key)) rows.Next();
+  rows.Seek(key);
   if (!rows.Valid() || rows.key() != key) {
     if (!rows.status().ok()) return ErrorOfRow(key, rows.status());
     return kMissing;

@@ -10,17 +10,17 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "engine/backend.h"
 #include "engine/btree/state.h"
 #include "engine/btree/zstd/codec.h"
 #include "engine/btree/zstd/group.h"
 #include "engine/convertible.h"
+#include "engine/mapped_view.h"
 
 namespace strata::engine::btree {
 
 // Shows the plain rows of a compressed state. It keeps each row that Get()
 // decompresses, so readers use a Fork(). Thread-safe.
-class PlainView final : public View, public SummedView {
+class PlainView final : public MappedView, public SummedView {
  public:
   // `stored` shows the rows of `state` as they are in the file, and pins it.
   PlainView(std::shared_ptr<const View> stored, const State* state,
@@ -39,6 +39,11 @@ class PlainView final : public View, public SummedView {
   std::unique_ptr<Iterator> NewIterator(Table table) const override;
   std::shared_ptr<const View> Fork() const override;
   bool decompresses() const override { return true; }
+  std::string_view bytes() const override;
+  void Locate(std::span<const ChangeId> puts,
+              std::span<std::string_view> stored) const override;
+  std::string_view Decompress(ChangeId put, std::string_view stored,
+                              RowMemory* memory) const override;
   Status VisitSums(std::string_view from, const Visit& visit) const override;
 
   const State& state() const { return *state_; }

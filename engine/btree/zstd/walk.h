@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "engine/btree/cursor.h"
-#include "engine/btree/page/descent.h"
 
 namespace strata::engine::btree {
 
@@ -40,9 +39,8 @@ inline StatusOr<std::optional<Item>> FindFloor(const PageSource& source,
                                                const Bucket& bucket,
                                                std::string_view key) {
   if (!bucket.exists) return std::optional<Item>();
-  Descent descent(key);
   PageId id;
-  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, &descent, &id));
+  ASSIGN_OR_RETURN(const Page leaf, FindLeaf(source, bucket, key, &id));
   if (leaf.count() == 0) return std::optional<Item>();
   const int at = leaf.ChildFor(key);
   Item item;
