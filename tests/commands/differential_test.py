@@ -1,7 +1,7 @@
 """Generated command lines get the same verdict from etcdctl and etcdutl 3.5 as from our programs.
 
 A verdict is the exit status with the output, or with the first line of the error. The lines that differ on
-purpose are listed here and in docs/differences.md.
+purpose are listed here and in docs/stratactl.md.
 """
 import re
 import shlex

@@ -23,12 +23,11 @@ import server
 CONFIGURATION = """\
 `stratad` takes etcd's flags, environment variables and configuration file.
 
-- A flag overrides its environment variable. An empty variable is ignored.
-- With `--config-file`, all other flags and variables are ignored.
-- `stratad --check-config`, added to any command line, validates it without starting.
+- Each flag has a variable: `ETCD_DATA_DIR` for `--data-dir`. The flag overrides it, and an empty one is ignored.
 - A size may have a unit: `8GB` and `512M` are powers of 1000, `8GiB` and `512Mi` powers of 1024.
 - A duration has a unit, as in `100ms`, `5s`, `1h30m`, `7d` or `2w`, unless the flag's description names one.
 - etcd does not accept the flags marked "Strata only".
+- `stratad --help` also lists older names that begin with `--experimental-`.
 
 For the proxies' flags, run `stratad gateway start --help` or `stratad grpc-proxy start --help`.
 """
@@ -94,8 +93,7 @@ def table(title: str, heads: list[str], rows: list[list[str]]) -> str:
 
 def flag_row(name: str, default: str, meaning: str) -> list[str]:
     shown = COMPUTED_DEFAULTS.get(name) or (default if re.match(r"\w+ \w+ ", default) else code(default))
-    variable = "" if name == "check-config" else "ETCD_" + name.upper().replace("-", "_")
-    return [code("--" + name), code(variable), shown,
+    return [code("--" + name), shown,
             prose(meaning[0].upper() + meaning[1:] if re.match(r"(?!etcd|name)[a-z]+ ", meaning) else meaning)]
 
 
@@ -104,9 +102,15 @@ def configuration(stratad: str) -> str:
                           env=server.clean_environment()).stdout
     page, count = CONFIGURATION, 0
     for title, body in re.findall(r"^(\S.*):\n((?:  --.*\n    .*\n)+)", text, re.MULTILINE):
-        rows = [flag_row(*flag) for flag in re.findall(r"  --(\S+) '(.*)'\n    (.*)\n", body)]
-        page += table(title, ["Flag", "Variable", "Default", "Description"], rows)
-        count += len(rows)
+        flags = re.findall(r"  --(\S+) '(.*)'\n    (.*)\n", body)
+        count += len(flags)
+        older_names = {"experimental-" + name for name, _, _ in flags}
+        rows = [flag_row(*flag) for flag in flags if flag[0] not in older_names]
+        if title.startswith("Ignored"):
+            names = ",\n".join(row[0] for row in rows)
+            page += f"\n## {title}\n\n{names}\n\n`stratad --help` gives the reason for each.\n"
+        else:
+            page += table(title, ["Flag", "Default", "Description"], rows)
     assert count == text.count("\n  --") > 0, "cannot parse every flag of stratad --help"
     return page
 

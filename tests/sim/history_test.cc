@@ -15,7 +15,7 @@
 #include "tests/plants/planted.h"
 #include "tests/sim/cluster.h"
 
-// Regression scenarios for past etcd bugs (tests/sim/README.md lists them).
+// Regression scenarios for past etcd bugs.
 // The numbers are those of etcd's issues.
 namespace strata::sim {
 namespace {
