@@ -25,12 +25,20 @@ import pods_table
 import postgres_compare
 import postgres_kubernetes
 import records_table
-import server_process
 from server_tables import ServerTables, kubernetes_headline, stratabench
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 PAGE = TOP / "docs/benchmarks.md"
 README = TOP / "README.md"
+sys.path.insert(0, str(TOP / "tests/harness"))
+
+from server import ETCD_3_5  # type: ignore[attr-defined]  # noqa: E402
+
+
+def describe_machine() -> str:
+    with open("/proc/cpuinfo", encoding="utf-8") as lines:
+        model = next((line.split(":", 1)[1].strip() for line in lines if line.startswith("model name")), "unknown CPU")
+    return f"{os.cpu_count()} cores, {model}; load average at the start: {os.getloadavg()[0]:.1f}"
 
 
 def etcd_version(args: argparse.Namespace) -> str:
@@ -41,7 +49,7 @@ def etcd_version(args: argparse.Namespace) -> str:
 
 
 def setup(args: argparse.Namespace) -> str:
-    machine = server_process.machine()
+    machine = describe_machine()
     disk, = stratabench(args, "disk", "--rounds=1", f"--duration={3 * args.seconds}s").values()
     rows = [("Date", f"{datetime.datetime.now(datetime.timezone.utc):%Y-%m-%d}"), ("Machine", machine),
             ("Disk", f"2,300-byte overwrite and fdatasync: {disk['log sync p50']:,.0f} µs"),
@@ -94,7 +102,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--keys", type=int, default=100_000)
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--echo", default=str(TOP / "bazel-bin/bench/echo_server"))
-    parser.add_argument("--etcd", default=server_process.ETCD, help="'' to leave it out")
+    parser.add_argument("--etcd", default=ETCD_3_5, help="'' to leave it out")
     parser.add_argument("--scratch", help="a directory on the disk to be measured; default: TMPDIR")
     parser.add_argument("--note", default="", help="what a reader of the results should know")
     parser.add_argument("--out", type=pathlib.Path, default=TOP / ".cache/bench")
