@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/strings.h"
@@ -10,6 +11,7 @@
 #include "bench/commands/workload_flags.h"
 #include "bench/engines/embedded_suite.h"
 #include "bench/engines/engines.h"
+#include "bench/engines/low_memory_suite.h"
 #include "bench/engines/records_suite.h"
 #include "bench/engines/suite_rows.h"
 #include "bench/report/verdicts.h"
@@ -35,6 +37,7 @@ Examples:
     stratabench run fillrandom readrandom --engine all --keys 1M
     stratabench run embedded --engine strata,lmdb --rows get,seek,steady
     stratabench run embedded --engine all --data orders.jsonl
+    stratabench run embedded --data a.csv --rows low-memory --cgroup DIRECTORY
     stratabench run ycsb-c --engine rocksdb --set rocksdb.compression=zstd
     stratabench run ycsb-c --keys 10M --reuse --cold-cache
     stratabench run my-workload.yaml)";
@@ -146,6 +149,15 @@ class RunCommand {
     return trial;
   }
 
+  // Nullopt unless --rows selects it.
+  std::optional<LowMemorySuite> LowMemory() const {
+    if (suite_.rows.front() != LowMemorySuite::kRows) return std::nullopt;
+    LowMemorySuite low{.cgroup = suite_.cgroup};
+    const uint64_t given = flags_.options.memory_limit_bytes;
+    if (given != 0) low.limit_bytes = given;
+    return low;
+  }
+
   StatusOr<Report> MeasureData(const Context& context) const {
     const std::string name = EmbeddedSuiteSpec().name;
     if (context.arguments != std::vector{name}) {
@@ -153,14 +165,20 @@ class RunCommand {
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(/*other_targets=*/false));
     RETURN_IF_ERROR(flags_.UseTuning(engines, context.flags));
-    context.flags->Use(
-        {"engine", "data", "data-key", "data-value", "rows", "seed"});
+    context.flags->Use({"engine", "data", "data-key", "data-value", "rows",
+                        "seed", "duration"});
+    const std::optional<LowMemorySuite> low = LowMemory();
+    if (low) context.flags->Use({"cgroup", "memory-limit"});
     context.monitor->Show("reading --data");
     ASSIGN_OR_RETURN(const Records records, ReadRecords(data_, data_fields_));
-    ASSIGN_OR_RETURN(const auto scratch,
-                     ScratchDirectory::Create(flags_.options.directory,
-                                              RecordsSpaceNeeded(records)));
-    const StoreOptions store = flags_.StoreOptionsIn(scratch->path());
+    ASSIGN_OR_RETURN(
+        const auto scratch,
+        ScratchDirectory::Create(flags_.options.directory,
+                                 low ? low->SpaceNeeded(records, engines.size())
+                                     : RecordsSpaceNeeded(records)));
+    StoreOptions store = flags_.StoreOptionsIn(scratch->path());
+    store.row_bytes = records.bytes() / records.all.size();
+    if (low) low->Tune(&store);
     Report report{.title = "stratabench: " + name,
                   .settings = flags_.DescribeStorage()};
     report.settings.push_back(flags_.DescribeRounds());
@@ -170,14 +188,20 @@ class RunCommand {
       trials.push_back(flags_.MakeEngineTrial(
           engine, engine, store, EmbeddedSuiteSpec(), context.monitor));
       trials.back().run = [&](int round) -> StatusOr<std::vector<Measurement>> {
+        const RecordsRound one{.engine = engine,
+                               .options = store,
+                               .records = &records,
+                               .rows = suite_.rows,
+                               .row_limit = flags_.options.drive.duration,
+                               .seed = flags_.options.drive.seed + round - 1,
+                               .monitor = context.monitor};
         ASSIGN_OR_RETURN(Measurement measurement,
-                         RunRecordsSuite(engine, store, records, suite_.rows,
-                                         flags_.options.drive.seed + round - 1,
-                                         context.monitor));
+                         low ? low->Run(one) : RunRecordsSuite(one));
         return std::vector{std::move(measurement)};
       };
     }
-    report.settings.push_back({name, DescribeRecordsSuite(records)});
+    report.settings.push_back(
+        {name, low ? low->Describe(records) : DescribeRecordsSuite(records)});
     RETURN_IF_ERROR(
         RunExperiment(context, trials, flags_.options.rounds, &report));
     return report;

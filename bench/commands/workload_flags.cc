@@ -116,7 +116,9 @@ void WorkloadFlags::AddTo(line::Flags* flags) {
   AddLargeDataGroup(flags);
   DriveOptions& drive = options.drive;
   flags->Group("Method");
-  flags->Add("duration", &drive.duration, "The measured time of a round");
+  flags->Add("duration", &drive.duration,
+             "The measured time of a round; with --data, the limit for a row "
+             "of repeated reads or synced puts");
   flags->Add("warm-up", &drive.warm_up, "The unmeasured time before it");
   flags->Add("rounds", &options.rounds,
              "Rounds of each workload on each target");
@@ -150,7 +152,7 @@ void WorkloadFlags::AddLargeDataGroup(line::Flags* flags) {
       PositiveNumber(&options.memory_limit_bytes, ParseByteSize),
       line::Kind::kSize);
   flags->Add("cgroup", &options.cgroup,
-             "For --memory-limit and the row scan-low-memory: the directory of "
+             "For --memory-limit and --rows low-memory: the directory of "
              "a cgroup, in which the run creates one with a memory limit");
 }
 

@@ -16,14 +16,15 @@ namespace {
 
 // Each engine's documentation advises these.
 PeerOptions TunedPeer(const std::string& engine, uint64_t cache_bytes,
-                      bool sync) {
+                      const StoreOptions& options) {
   return {.tuned = true,
           .cache_bytes = cache_bytes,
           .compression = engine == "rocksdb" ? "lz4" : "snappy",
           .bloom_bits = 10,
           .write_buffer_bytes = 64 << 20,
-          .write_map = !sync,
-          .mmap_bytes = cache_bytes,
+          .write_map = !options.sync,
+          .read_ahead = !options.exceeds_memory,
+          .mmap_bytes = options.exceeds_memory ? 0 : cache_bytes,
           .checkpoint_bytes = 64 << 20,
           .without_rowid = "small"};
 }
@@ -129,7 +130,7 @@ PeerOptions PeerOptionsOf(const std::string& engine,
     peer = TunedPeer(
         engine,
         base.cache_bytes != 0 ? base.cache_bytes : *options.tuned_cache_bytes,
-        options.sync);
+        options);
   }
   CHECK(SetPeerOptions(engine, options.tuning, &base, &peer).ok());
   return peer;

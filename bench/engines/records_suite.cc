@@ -1,12 +1,12 @@
 #include "bench/engines/records_suite.h"
 
 #include <algorithm>
-#include <array>
+#include <atomic>
 #include <functional>
-#include <map>
 #include <memory>
 #include <numeric>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -14,6 +14,10 @@
 #include "base/random.h"
 #include "base/text.h"
 #include "bench/engines/engines.h"
+#include "bench/engines/low_memory_suite.h"
+#include "bench/engines/records_access.h"
+#include "bench/engines/records_floors.h"
+#include "bench/engines/records_reads.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/process_stat.h"
 #include "cmd/text/strings.h"
@@ -22,122 +26,119 @@ namespace strata::bench {
 namespace {
 
 // In the order of the report, which ranks the engines by the first.
-constexpr std::array kRecordsRows = {"get",  "seek",       "scan",    "load",
-                                     "edit", "queue",      "get-old", "written",
-                                     "disk", "disk-edited"};
-// A pass of reads may take only milliseconds, which one stall would spoil.
-constexpr size_t kReadPasses = 3;
+constexpr RecordsRow kRecordsRows[] = {
+    {"get"},
+    {"seek"},
+    {"scan"},
+    {"load"},
+    {"edit"},
+    {"queue"},
+    {"get-old"},
+    {"written", "bytes/byte"},
+    {"disk", "bytes/byte"},
+    {"disk-edited", "bytes/byte"},
+    {"get-first"},
+    {"seek-first"},
+    {"scan-first"},
+    {"get-read-only"},
+    {"seek-read-only"},
+    {"scan-read-only"},
+    {"get-shared"},
+    {"seek-shared"},
+    {"scan-shared"},
+    {"get-disk"},
+    {"seek-disk"},
+    {"scan-disk"},
+    {"get-disk-bytes", "KiB"},
+    {"seek-disk-bytes", "KiB"},
+    {"scan-disk-bytes", "KiB"},
+    {"reopen", "ms"},
+    {"memory", "MiB"},
+    {"put-sync"},
+    {"put-sync-8"},
+    {"read-floor", "µs", Better::kNeither},
+    {"zstd-floor", "µs", Better::kNeither},
+};
 // With less, an engine's fixed costs outweigh those of the records.
 constexpr uint64_t kFewRecordsBytes = 8 << 20;
-constexpr size_t kLoadBatch = 50;
-// Leaves room for the keys and a request's own bytes in Strata's limit.
-constexpr uint64_t kLoadBatchBytes = 256 << 10;
-constexpr uint64_t kMaxSeeks = 20'000, kSeekRows = 10;
 constexpr uint64_t kEditPasses = 3, kCompactionsPerPass = 4;
 constexpr uint64_t kMaxJobs = 50'000, kWaitingJobs = 1000;
-
-// Copies each value once, as its user would: otherwise a store that returns
-// pointers into a mapped file is not charged for reading it.
-class ValueSink {
- public:
-  void Add(std::string_view value) {
-    digest_.Add({buffer_.data(), value.copy(buffer_.data(), buffer_.size())});
-  }
-  void AddCopy(std::string_view copy) { digest_.Add(copy); }
-  // Compares with the values added since the last call.
-  Status Expect(const ValueDigest& written) {
-    const ValueDigest read = std::exchange(digest_, {});
-    return read.bytes == written.bytes && read.last_bytes == written.last_bytes
-               ? Status::Ok()
-               : WrongReadError();
-  }
-
- private:
-  std::string buffer_ = std::string(kMaxRecordValueBytes, '\0');
-  ValueDigest digest_;
-};
+constexpr uint64_t kMaxSyncedPutsPerWriter = 1000;
 
 class RecordsSuite {
  public:
-  RecordsSuite(std::string engine, StoreOptions options, const Records& records,
-               std::vector<std::string> rows, uint64_t seed, Monitor* monitor)
-      : engine_(std::move(engine)),
-        rows_(std::move(rows)),
-        raw_bytes_(records.bytes()),
-        monitor_(monitor),
-        options_(std::move(options)),
-        records_(records.all),
-        order_(records_.size()),
-        random_(seed) {
-    options_.sync = false;
-    options_.row_bytes = records.bytes() / records_.size();
+  explicit RecordsSuite(const RecordsRound& round)
+      : round_(round),
+        monitor_(round.monitor),
+        options_(round.options),
+        order_(round.records->all.size()),
+        random_(round.seed) {
     std::iota(order_.begin(), order_.end(), 0);
   }
 
   StatusOr<Measurement> Run() {
-    RETURN_IF_ERROR(MeasureLoad());
-    RETURN_IF_ERROR(WithStore([this] { return MeasureReads(); }));
-    if (Wants("edit") || Wants("written") || Wants("disk-edited")) {
-      RETURN_IF_ERROR(MeasureEdits());
-      RETURN_IF_ERROR(WithStore([this] { return VerifyStore(); }));
-    }
-    if (Wants("get-old")) {
-      RETURN_IF_ERROR(WithStore([this] { return MeasureOldReads(); }));
-    }
+    Shuffle();
+    // An engine's threads can outlive its store, so this process opens none
+    // until its last fork.
+    RETURN_IF_ERROR(
+        values_.SetInChild([this] { return MeasureLoad(); }, *monitor_));
+    RETURN_IF_ERROR(MeasureRecordsReads(round_, &values_));
+    RETURN_IF_ERROR(MeasureVersions());
     if (Wants("queue")) {
-      RETURN_IF_ERROR(Env::Posix()->RemoveAll(options_.directory));
-      RETURN_IF_ERROR(WithStore([this] { return MeasureQueue(); }));
+      RETURN_IF_ERROR(WithEmptyStore([this] { return MeasureQueue(); }));
     }
-    if (raw_bytes_ < kFewRecordsBytes) {
+    options_.sync = true;
+    RETURN_IF_ERROR(MeasureSyncedPuts("put-sync", 1));
+    RETURN_IF_ERROR(MeasureSyncedPuts("put-sync-8", 8));
+    RETURN_IF_ERROR(MeasureFloors());
+    if (round_.records->bytes() < kFewRecordsBytes) {
       notes_.emplace_back(
           "With so little data, load, edit and the rows of bytes mostly show "
           "what it costs to open a store.");
     }
-    Measurement result{
-        .target = engine_, .workload = "embedded", .notes = notes_};
-    for (const char* const row : kRecordsRows) {
-      if (Wants(row) && metrics_.contains(row)) {
-        result.metrics.push_back(metrics_[row]);
-      }
+    Measurement result{.target = round_.engine,
+                       .workload = "embedded",
+                       .metrics = values_.Metrics(kRecordsRows),
+                       .notes = notes_};
+    const auto read_nothing = [](const Metric& row) {
+      return row.name.ends_with("-disk-bytes") && row.value == 0;
+    };
+    if (std::ranges::any_of(result.metrics, read_nothing)) {
+      result.notes.emplace_back(
+          "Linux counted no reads from a disk; --dir may be in memory.");
     }
+    std::erase_if(result.metrics,
+                  [this](const Metric& row) { return !Wants(row.name); });
     return result;
   }
 
  private:
   using Work = std::function<Status()>;
 
-  bool Wants(const std::string& row) const {
-    return std::ranges::count(rows_, row) > 0 ||
-           std::ranges::count(rows_, "all") > 0;
+  bool Wants(const std::string& row) const { return round_.Wants(row); }
+  const DataRecord& RecordAt(uint64_t position) const {
+    return round_.records->all[order_[position % order_.size()]];
   }
 
   Status WithStore(const Work& work) {
     RETURN_IF_ERROR(monitor_->CheckInterrupt());
-    ASSIGN_OR_RETURN(store_, OpenStore(engine_, options_));
+    ASSIGN_OR_RETURN(store_, OpenStore(round_.engine, options_));
     Status status = work();
     store_.reset();
     return status;
+  }
+
+  Status WithEmptyStore(const Work& work) {
+    RETURN_IF_ERROR(Env::Posix()->RemoveAll(options_.directory));
+    return WithStore(work);
   }
 
   Status Time(const std::string& row, uint64_t operations, const Work& work) {
     monitor_->Show(row);
     const CostMeter meter;
     RETURN_IF_ERROR(work());
-    metrics_[row] = {row, "µs", meter.Per(operations).seconds * 1e6};
+    values_.Set(row, meter.Per(operations).seconds);
     return monitor_->CheckInterrupt();
-  }
-
-  // Each call of `pass` times `row`. Keeps the median.
-  Status Repeat(const std::string& row, const Work& pass) {
-    if (!Wants(row)) return Status::Ok();
-    std::array<double, kReadPasses> times = {};
-    for (double& time : times) {
-      RETURN_IF_ERROR(pass());
-      time = metrics_[row].value;
-    }
-    std::ranges::sort(times);
-    metrics_[row].value = times[kReadPasses / 2];
-    return Status::Ok();
   }
 
   void Shuffle() {
@@ -146,48 +147,23 @@ class RecordsSuite {
     }
   }
 
-  ValueDigest DigestOf(size_t first, size_t count) const {
-    ValueDigest digest;
-    for (size_t i = first; i < std::min(first + count, records_.size()); ++i) {
-      digest.Add(records_[i].value);
-    }
-    return digest;
-  }
-
-  // An LSM tree finishes its compactions, and all data reaches the device.
-  Status Settle() {
-    RETURN_IF_ERROR(WithStore(
-        [this] { return AwaitQuiet(options_.directory, *monitor_).status(); }));
-    return SyncFiles(options_.directory, /*evict=*/false);
-  }
+  Status Settle() { return SettleStore(round_.engine, options_, *monitor_); }
 
   void AddPerByte(const std::string& row, double bytes) {
-    metrics_[row] = {row, "bytes/byte",
-                     bytes / static_cast<double>(raw_bytes_)};
+    values_.Set(row, bytes / static_cast<double>(round_.records->bytes()));
   }
 
   Status Load() {
-    std::vector<Change> batch;
-    uint64_t bytes = 0;
+    BatchLoader loader(store_.get(), monitor_);
     for (const size_t number : order_) {
-      const DataRecord& record = records_[number];
-      batch.push_back({.key = record.key, .value = record.value});
-      bytes += record.value.size();
-      if (batch.size() < kLoadBatch && bytes < kLoadBatchBytes &&
-          number != order_.back()) {
-        continue;
-      }
-      RETURN_IF_ERROR(monitor_->CheckInterrupt());
-      RETURN_IF_ERROR(store_->Write(batch));
-      batch.clear();
-      bytes = 0;
+      const auto& [key, value] = round_.records->all[number];
+      RETURN_IF_ERROR(loader.Put(key, value, number == order_.back()));
     }
     return Status::Ok();
   }
 
   Status MeasureLoad() {
-    Shuffle();
-    RETURN_IF_ERROR(Time("load", records_.size(), [this] {
+    RETURN_IF_ERROR(Time("load", order_.size(), [this] {
       return WithStore([this] { return Load(); });
     }));
     RETURN_IF_ERROR(Settle());
@@ -195,87 +171,27 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  // Compares every byte, which also fills the caches.
-  Status Verify(StoreReader* reader) {
-    monitor_->Show("verifying");
-    size_t next = 0;
-    bool right = true;
-    RETURN_IF_ERROR(reader->Scan(
-        "", /*reverse=*/false, UINT64_MAX,
-        [&](std::string_view key, std::string_view value) {
-          right = right && next < records_.size() &&
-                  key == records_[next].key && value == records_[next].value;
-          ++next;
-        }));
-    return right && next == records_.size() ? Status::Ok() : WrongReadError();
-  }
-
   Status VerifyStore() {
-    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
-    return Verify(reader.get());
+    monitor_->Show("verifying");
+    return WithStore([this] {
+      ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
+      return VerifyRecords(edited_, reader.get());
+    });
   }
 
-  Status TimeGets(const std::string& row, StoreReader* reader) {
-    Shuffle();
-    // Contiguous, so that the clock does not count cache misses on the keys.
-    std::string keys;
-    std::vector<uint16_t> sizes;
-    for (const size_t number : order_) {
-      keys += records_[number].key;
-      sizes.push_back(records_[number].key.size());
+  // The rows that write new versions of the loaded records.
+  Status MeasureVersions() {
+    const bool edits =
+        Wants("edit") || Wants("written") || Wants("disk-edited");
+    if (!edits && !Wants("get-old")) return Status::Ok();
+    edited_ = *round_.records;
+    RETURN_IF_ERROR(VerifyStore());  // refills the page cache
+    if (edits) {
+      RETURN_IF_ERROR(MeasureEdits());
+      RETURN_IF_ERROR(VerifyStore());
     }
-    const bool copied = reader->GetCopies();
-    RETURN_IF_ERROR(Time(row, sizes.size(), [&] {
-      const char* at = keys.data();
-      for (const uint16_t size : sizes) {
-        ASSIGN_OR_RETURN(const auto value, reader->Get({at, size}));
-        const std::string_view bytes = value.value_or("");
-        copied ? sink_.AddCopy(bytes) : sink_.Add(bytes);
-        at += size;
-      }
-      return Status::Ok();
-    }));
-    return sink_.Expect(DigestOf(0, records_.size()));
-  }
-
-  Status Scan(StoreReader* reader, std::string_view from, uint64_t rows) {
-    return reader->Scan(
-        from, /*reverse=*/false, rows,
-        [this](std::string_view, std::string_view value) { sink_.Add(value); });
-  }
-
-  Status TimeSeeks(StoreReader* reader) {
-    std::vector<std::string> starts;
-    ValueDigest sought;
-    while (starts.size() < std::min<uint64_t>(kMaxSeeks, records_.size())) {
-      const size_t first = random_.Below(records_.size());
-      starts.push_back(records_[first].key);
-      const ValueDigest rows = DigestOf(first, kSeekRows);
-      sought.bytes += rows.bytes;
-      sought.last_bytes += rows.last_bytes;
-    }
-    RETURN_IF_ERROR(Time("seek", starts.size(), [&] {
-      for (const std::string& from : starts) {
-        RETURN_IF_ERROR(Scan(reader, from, kSeekRows));
-      }
-      return Status::Ok();
-    }));
-    return sink_.Expect(sought);
-  }
-
-  Status TimeScan(StoreReader* reader) {
-    RETURN_IF_ERROR(Time("scan", records_.size(),
-                         [&] { return Scan(reader, "", UINT64_MAX); }));
-    return sink_.Expect(DigestOf(0, records_.size()));
-  }
-
-  Status MeasureReads() {
-    ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
-    RETURN_IF_ERROR(Verify(reader.get()));
-    RETURN_IF_ERROR(
-        Repeat("get", [&] { return TimeGets("get", reader.get()); }));
-    RETURN_IF_ERROR(Repeat("seek", [&] { return TimeSeeks(reader.get()); }));
-    return Repeat("scan", [&] { return TimeScan(reader.get()); });
+    if (!Wants("get-old")) return Status::Ok();
+    return WithStore([this] { return MeasureOldReads(); });
   }
 
   // Adds `step` to one byte of each record, and writes it.
@@ -283,7 +199,7 @@ class RecordsSuite {
     const size_t period = order_.size() / kCompactionsPerPass + 1;
     size_t done = 0;
     for (const size_t number : order_) {
-      auto& [key, value] = records_[number];
+      auto& [key, value] = edited_.all[number];
       char& edited = value[value.size() / 2];
       edited = static_cast<char>(edited + step);
       const Change change{.key = key, .value = value};
@@ -298,7 +214,7 @@ class RecordsSuite {
   Status MeasureEdits() {
     const auto device_before = DeviceWrittenBytes(options_.directory);
     const uint64_t process_before = ReadProcessStat().written_bytes;
-    RETURN_IF_ERROR(Time("edit", kEditPasses * records_.size(), [this] {
+    RETURN_IF_ERROR(Time("edit", kEditPasses * order_.size(), [this] {
       return WithStore([this] {
         for (uint64_t pass = 0; pass < kEditPasses; ++pass) {
           Shuffle();
@@ -324,72 +240,134 @@ class RecordsSuite {
     return Status::Ok();
   }
 
-  // Leaves the store one edit ahead of records_.
+  // Leaves the store one edit ahead of edited_.
   Status MeasureOldReads() {
     const std::unique_ptr<StoreReader> old = store_->NewHistoryReader();
     if (old == nullptr) return Status::Ok();
+    monitor_->Show("get-old");
     RETURN_IF_ERROR(EditAll(1, /*compacts=*/false));
-    for (auto& [key, value] : records_) --value[value.size() / 2];
+    for (auto& [key, value] : edited_.all) --value[value.size() / 2];
     RETURN_IF_ERROR(AwaitQuiet(options_.directory, *monitor_).status());
-    RETURN_IF_ERROR(Verify(old.get()));
-    return Repeat("get-old", [&] { return TimeGets("get-old", old.get()); });
+    RETURN_IF_ERROR(VerifyRecords(edited_, old.get()));
+    RecordsRound of_edited = round_;
+    of_edited.records = &edited_;
+    ASSIGN_OR_RETURN(const double seconds,
+                     TimeRepeatedGets(of_edited, old.get()));
+    values_.Set("get-old", seconds);
+    return Status::Ok();
   }
 
   Status MeasureQueue() {
     ASSIGN_OR_RETURN(const auto reader, store_->NewReader());
-    const uint64_t jobs = std::min<uint64_t>(kMaxJobs, records_.size());
+    const uint64_t jobs = std::min<uint64_t>(kMaxJobs, order_.size());
     const uint64_t waiting = std::min(kWaitingJobs, jobs);
     const auto write = [this](uint64_t job, bool erase) {
       const std::string key = JobKey(job);
       const Change change{
           .erase = erase,
           .key = key,
-          .value = erase ? std::string_view()
-                         : records_[order_[job % order_.size()]].value};
+          .value = erase ? std::string_view() : RecordAt(job).value};
       return store_->Write({&change, 1});
     };
     for (uint64_t job = 0; job < waiting; ++job) {
       RETURN_IF_ERROR(write(job, /*erase=*/false));
     }
+    ValueSink sink;
     RETURN_IF_ERROR(Time("queue", jobs, [&] {
       for (uint64_t job = 0; job < jobs; ++job) {
         RETURN_IF_ERROR(write(job + waiting, /*erase=*/false));
-        RETURN_IF_ERROR(Scan(reader.get(), JobKey(job), 1));
+        RETURN_IF_ERROR(sink.AddRange(reader.get(), JobKey(job), 1));
         RETURN_IF_ERROR(write(job, /*erase=*/true));
       }
       return Status::Ok();
     }));
     ValueDigest taken;
     for (uint64_t job = 0; job < jobs; ++job) {
-      taken.Add(records_[order_[job]].value);
+      taken.Add(RecordAt(job).value);
     }
-    return sink_.Expect(taken);
+    return sink.Expect(taken);
   }
 
   static std::string JobKey(uint64_t job) {
     return "/jobs/" + std::to_string(1'000'000'000 + job);
   }
 
-  const std::string engine_;
-  const std::vector<std::string> rows_;
-  const uint64_t raw_bytes_;
+  // Puts the records at the positions that it takes from `next`, at least one.
+  Status PutUntil(Clock::time_point deadline, uint64_t end,
+                  std::atomic<uint64_t>* next) {
+    do {
+      const DataRecord& record = RecordAt(next->fetch_add(1));
+      const Change change{.key = record.key, .value = record.value};
+      RETURN_IF_ERROR(store_->Write({&change, 1}));
+      RETURN_IF_ERROR(monitor_->CheckInterrupt());
+    } while (*next < end && Clock::now() < deadline);
+    return Status::Ok();
+  }
+
+  Status MeasureSyncedPuts(const std::string& row, uint64_t writers) {
+    if (!Wants(row)) return Status::Ok();
+    monitor_->Show(row);
+    const auto end =
+        std::min<uint64_t>(writers * kMaxSyncedPutsPerWriter, order_.size());
+    return WithEmptyStore([&] {
+      std::atomic<uint64_t> next = 0;
+      // Not timed: this sync also waits for the removal of the last store.
+      RETURN_IF_ERROR(PutUntil(Clock::now(), 1, &next));
+      std::vector<Status> results(writers);
+      std::vector<std::jthread> threads(writers);
+      const Clock::time_point deadline = Clock::now() + round_.row_limit;
+      const CostMeter meter;
+      for (uint64_t i = 0; i < writers; ++i) {
+        threads[i] = std::jthread(
+            [&, i] { results[i] = PutUntil(deadline, end, &next); });
+      }
+      threads.clear();
+      values_.Set(row, meter.Per(next - 1).seconds);
+      for (const Status& result : results) RETURN_IF_ERROR(result);
+      return Status::Ok();
+    });
+  }
+
+  // Each is in the column of the engine that it limits.
+  Status MeasureFloors() {
+    const StoredRecords records(round_.records);
+    if (round_.engine == "strata" && Wants("read-floor")) {
+      const std::string path = JoinPath(options_.directory, "floor");
+      RETURN_IF_ERROR(WriteBareRecords(records, path));
+      ASSIGN_OR_RETURN(const double seconds,
+                       FirstReadFloor(records, path, round_.seed));
+      values_.Set("read-floor", seconds);
+    }
+    if (round_.engine == "strata-zstd" && Wants("zstd-floor")) {
+      ASSIGN_OR_RETURN(const double seconds,
+                       DecompressionFloor(records, round_.seed));
+      values_.Set("zstd-floor", seconds);
+    }
+    return Status::Ok();
+  }
+
+  const RecordsRound& round_;
   Monitor* const monitor_;
   StoreOptions options_;
-  std::vector<DataRecord> records_;  // in key order, with their edits
-  std::vector<size_t> order_;        // a permutation of them
+  Records edited_;             // a copy, for the rows that change the records
+  std::vector<size_t> order_;  // a permutation of the records
   Random random_;
   std::unique_ptr<Store> store_;
-  ValueSink sink_;
-  std::map<std::string, Metric> metrics_;  // by name
+  RowValues values_;
   std::vector<std::string> notes_;
 };
 
 }  // namespace
 
 Status ValidateRecordsRows(const std::vector<std::string>& rows) {
-  std::vector<std::string> known(kRecordsRows.begin(), kRecordsRows.end());
-  known.emplace_back("all");
+  std::vector<std::string> known;
+  for (const RecordsRow& row : kRecordsRows) known.emplace_back(row.name);
+  known.insert(known.end(), {"all", LowMemorySuite::kRows});
   if (rows.empty()) return InvalidArgumentError("name a row");
+  if (rows.size() > 1 && std::ranges::count(rows, known.back()) > 0) {
+    return InvalidArgumentError(
+        "low-memory tunes the engines differently; run it without other rows");
+  }
   for (const std::string& row : rows) {
     if (std::ranges::count(known, row) > 0) continue;
     return InvalidArgumentError("--data has no row " + Quoted(row) +
@@ -400,8 +378,9 @@ Status ValidateRecordsRows(const std::vector<std::string>& rows) {
 
 std::string DescribeRecordsSuite(const Records& records) {
   return DescribeRecords(records) +
-         "; means for each record or seek; each read copies its value once; no "
-         "write is synced; load and edit include Open and Close";
+         "; means for each record or seek; each read copies its value once; "
+         "only put-sync and put-sync-8 sync; load and edit include Open and "
+         "Close";
 }
 
 uint64_t RecordsSpaceNeeded(const Records& records) {
@@ -411,14 +390,9 @@ uint64_t RecordsSpaceNeeded(const Records& records) {
          2 * kReservedBytes;
 }
 
-StatusOr<Measurement> RunRecordsSuite(const std::string& engine,
-                                      const StoreOptions& options,
-                                      const Records& records,
-                                      const std::vector<std::string>& rows,
-                                      uint64_t seed, Monitor* monitor) {
-  StatusOr<Measurement> measurement =
-      RecordsSuite(engine, options, records, rows, seed, monitor).Run();
-  RETURN_IF_ERROR(Env::Posix()->RemoveAll(options.directory));
+StatusOr<Measurement> RunRecordsSuite(const RecordsRound& round) {
+  StatusOr<Measurement> measurement = RecordsSuite(round).Run();
+  RETURN_IF_ERROR(Env::Posix()->RemoveAll(round.options.directory));
   return measurement;
 }
 

@@ -34,6 +34,10 @@ struct StoreOptions {
   bool zstd = false;
   // Strata lets other processes open the store too, as SQLite and LMDB do.
   bool shared = false;
+  // Strata opens an existing store only for reading.
+  bool read_only = false;
+  // Tuned peers avoid read-ahead.
+  bool exceeds_memory = false;
   // For a target: the directory has a data set, and Close leaves it.
   bool loaded = false;
   bool keep = false;

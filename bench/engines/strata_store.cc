@@ -145,6 +145,7 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
       options.sync ? DurabilityMode::kEachWrite : DurabilityMode::kNone;
   if (options.zstd) db_options.compression = Compression::kZstd;
   db_options.shared = options.shared;
+  db_options.read_only = options.read_only;
   db_options.quota_bytes = -1;
   db_options.max_request_bytes = 512 << 20;
   db_options.max_txn_ops = 1'000'000;

@@ -72,13 +72,14 @@ constexpr SuiteRow kSuiteRows[] = {
     {"low-memory", "memory-limit", "MiB"},
 };
 
+}  // namespace
+
 double InUnit(double value, std::string_view unit) {
   if (unit == "µs") return value * 1e6;
   if (unit == "ms") return value * 1e3;
+  if (unit == "KiB") return value / 1024;
   return unit == "MiB" ? value / kMebibyte : value;
 }
-
-}  // namespace
 
 std::vector<std::string> SuiteRows::Groups() {
   std::vector<std::string> groups = {"all"};

@@ -5,12 +5,16 @@
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "bench/measure/result.h"
 
 namespace strata::bench {
+
+// Converts seconds or bytes to a row's unit.
+double InUnit(double value, std::string_view unit);
 
 // The table of the workload "embedded": which rows are selected, and their
 // results. Used by one thread.

@@ -251,20 +251,14 @@ std::string SeriesCharts(const WorkloadSummary& workload) {
   return html;
 }
 
-// Whether every round of `metric` beats every round of the other targets.
-bool IsClearlyBest(const WorkloadSummary& workload,
-                   const MetricSummary& metric) {
-  if (workload.targets.size() < 2 || metric.better == Better::kNeither) {
-    return false;
-  }
-  return std::ranges::all_of(
-      workload.targets, [&](const TargetSummary& target) {
-        const MetricSummary* const other = target.Find(metric.name);
-        return other != nullptr &&
-               (other == &metric || (metric.better == Better::kHigher
-                                         ? metric.min() > other->max()
-                                         : metric.max() < other->min()));
-      });
+std::string HtmlCell(const WorkloadSummary& workload,
+                     const MetricSummary* cell) {
+  if (cell == nullptr) return Element("td", "", "-" + TextElement("small", ""));
+  const Standing standing = workload.StandingOf(*cell);
+  std::string text = standing == Standing::kTied ? "tie: " : "";
+  text += FormatNumber(cell->median()) + TextElement("small", cell->Spread());
+  return Element("td", standing == Standing::kNone ? "" : ClassOf("best"),
+                 text);
 }
 
 std::string HtmlTable(const WorkloadSummary& workload) {
@@ -277,22 +271,16 @@ std::string HtmlTable(const WorkloadSummary& workload) {
   for (const MetricSummary* metric : workload.Metrics()) {
     std::string row = TextElement("th", metric->Title());
     for (const TargetSummary& target : workload.targets) {
-      const MetricSummary* const cell = target.Find(metric->name);
-      row +=
-          cell == nullptr
-              ? Element("td", "", "-" + TextElement("small", ""))
-              : Element("td",
-                        IsClearlyBest(workload, *cell) ? ClassOf("best") : "",
-                        FormatNumber(cell->median()) +
-                            TextElement("small", cell->Spread()));
+      row += HtmlCell(workload, target.Find(metric->name));
     }
     rows += Element("tr", "", row) + "\n";
   }
   std::string html =
       Element("div", ClassOf("scroll"), Element("table", "", rows));
   if (rows.find(ClassOf("best")) != std::string::npos) {
-    html +=
-        TextElement("small", "Bold: better than the others in every round.");
+    html += TextElement("small",
+                        "Bold: better than the others in every round, or tied "
+                        "within the spread of the rounds.");
   }
   return html;
 }

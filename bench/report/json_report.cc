@@ -87,6 +87,10 @@ ReportJson SummaryToJson(const Report& report) {
                                 {"median", metric.median()},
                                 {"min", metric.min()},
                                 {"max", metric.max()}};
+        const Standing standing = workload.StandingOf(metric);
+        if (standing == Standing::kNone) continue;
+        metrics[metric.name]["standing"] =
+            standing == Standing::kBest ? "best" : "tie";
       }
       array.push_back({{"workload", workload.name},
                        {"target", target.name},

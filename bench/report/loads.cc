@@ -62,6 +62,9 @@ Clauses LoadOf(const Report& report, const std::string& workload) {
   // A sweep's workloads are named "ycsb-a by page-size".
   if (load.empty())
     load = ClausesOf(report, workload.substr(0, workload.rfind(" by ")));
+  // Older reports of --data lack these two rows; the others are the same.
+  std::ranges::replace(load, std::string("no write is synced"),
+                       std::string("only put-sync and put-sync-8 sync"));
   const bool timed =
       std::ranges::any_of(report.measurements,
                           [&](const Measurement& one) {

@@ -87,6 +87,29 @@ std::vector<const MetricSummary*> WorkloadSummary::Metrics() const {
   return all;
 }
 
+Standing WorkloadSummary::StandingOf(const MetricSummary& metric) const {
+  std::vector<const MetricSummary*> row;
+  for (const TargetSummary& target : targets) {
+    const MetricSummary* const cell = target.Find(metric.name);
+    if (cell == nullptr) continue;
+    if (cell->values.size() < 2) return Standing::kNone;
+    row.push_back(cell);
+  }
+  if (row.size() < 2 || metric.better == Better::kNeither) {
+    return Standing::kNone;
+  }
+  const MetricSummary* const best =
+      metric.better == Better::kHigher
+          ? std::ranges::max(row, {}, &MetricSummary::median)
+          : std::ranges::min(row, {}, &MetricSummary::median);
+  const auto overlaps = [best](const MetricSummary* cell) {
+    return cell->min() <= best->max() && best->min() <= cell->max();
+  };
+  if (!overlaps(&metric)) return Standing::kNone;
+  return std::ranges::count_if(row, overlaps) > 1 ? Standing::kTied
+                                                  : Standing::kBest;
+}
+
 std::vector<WorkloadSummary> Summarize(const Report& report) {
   const bool several =
       std::ranges::any_of(report.measurements,

@@ -36,12 +36,20 @@ struct TargetSummary {
   const MetricSummary* Find(std::string_view metric) const;
 };
 
+enum class Standing {
+  kNone,  // behind, or not ranked
+  kBest,  // each of its rounds beats every round of the other targets
+  kTied,  // one of several whose rounds overlap with those of the best median
+};
+
 struct WorkloadSummary {
   std::string name = {};
   std::vector<TargetSummary> targets = {};
 
   // One for each name that any target has.
   std::vector<const MetricSummary*> Metrics() const;
+  // Of one target's `metric`. A single round has no spread, and is not ranked.
+  Standing StandingOf(const MetricSummary& metric) const;
 };
 
 // Groups the measurements, in the order of their first appearance. The result

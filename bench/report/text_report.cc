@@ -74,6 +74,7 @@ std::string TextSettings(std::vector<Setting> settings) {
 }
 
 std::string TextTable(const WorkloadSummary& workload) {
+  constexpr const char* kMarks[] = {"", " *", " ="};  // by Standing
   std::vector<TextRow> rows = {{workload.name}};
   std::string alignment = "l";
   for (const TargetSummary& target : workload.targets) {
@@ -85,7 +86,11 @@ std::string TextTable(const WorkloadSummary& workload) {
     for (const TargetSummary& target : workload.targets) {
       const MetricSummary* const cell = target.Find(metric->name);
       row.push_back(cell == nullptr ? "-" : FormatNumber(cell->median()));
-      row.push_back(cell == nullptr ? "" : cell->Spread());
+      row.push_back(
+          cell == nullptr
+              ? ""
+              : cell->Spread() +
+                    kMarks[static_cast<int>(workload.StandingOf(*cell))]);
     }
   }
   return Aligned(rows, alignment);
@@ -184,13 +189,17 @@ std::string TextReport(const Report& report) {
   std::vector<Setting> settings = report.settings;
   settings.insert(settings.begin(), {"machine", report.machine});
   std::string text = TextSettings(settings);
-  bool has_spread = false;
+  bool has_spread = false, compares = false;
   for (const WorkloadSummary& workload : Summarize(report)) {
     text += "\n" + TextTable(workload) + TextTimelines(workload) +
             TextChecks(workload);
     has_spread = has_spread || workload.targets[0].rounds.size() > 1;
+    compares = compares || workload.targets.size() > 1;
   }
   if (has_spread) text += "\nMedians of the rounds, ± half their range.\n";
+  if (has_spread && compares) {
+    text += "* is the best in every round; = is a tie within that range.\n";
+  }
   if (!report.conclusions.empty()) text += "\n";
   for (const std::string& conclusion : report.conclusions) {
     text += Paragraph("", conclusion);

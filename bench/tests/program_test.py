@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pty
+import random
 import re
 import resource
 import shlex
@@ -98,18 +99,59 @@ class ProgramTest(unittest.TestCase):
             json.dumps({"name": "x" * number, "id": number}) + "\n" for number in range(300)))
         table = MANUAL[MANUAL.index("| Row of `--data` |"):].split("\n\n")[0]
         listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
-        for (_, engine), metrics in self.summary("run embedded --engine all --data rows.jsonl --rounds 1").items():
+        line = "run embedded --engine all --data rows.jsonl --rounds 1 --duration 20ms"
+        for (_, engine), metrics in self.summary(line).items():
             without = set() if re.search("strata|history", engine) else {"get-old"}
+            without |= {row for row, of in (("read-floor", "strata"), ("zstd-floor", "strata-zstd")) if of != engine}
+            if engine not in ("strata", "strata-zstd"):
+                without |= {name for name in listed if name.endswith(("-read-only", "-shared"))}
             self.assertEqual(set(metrics) | {"written"}, listed - without, engine)
         self.assertIn("300 records, keys of 2 B", self.settings()["embedded"])
 
     def test_rows_of_a_users_records_can_be_selected(self) -> None:
         (self.folder / "rows.csv").write_text("id\n1\n2\n")
         line = "run embedded --data rows.csv --rounds 1 --rows"
-        for rows in ("get,scan", "get-old", "queue", "disk-edited"):
+        for rows in ("get,scan", "get-old", "queue", "disk-edited", "seek-shared,scan-disk-bytes,memory,put-sync-8"):
             chosen, = self.summary(f"{line} {rows}").values()
             self.assertEqual(list(chosen), rows.split(","))
         self.assertIn('no row "put"; choose from get,', self.bench(f"{line} put", (1,)))
+
+    def write_large_records(self) -> None:
+        """100 records of 64 KiB."""
+        (self.folder / "large").mkdir()
+        for number in range(100):
+            (self.folder / f"large/{number}").write_bytes(random.Random(number).randbytes(65_536))
+
+    def test_memory_and_bytes_read_are_those_of_the_engine(self) -> None:
+        self.write_large_records()
+        lmdb, rocksdb = self.summary("run embedded --data large --engine lmdb,rocksdb --rounds 1 "
+                                     "--rows memory,scan-disk-bytes").values()
+        self.assertLess(lmdb["memory"], 1)
+        self.assertGreater(rocksdb["memory"], 6)  # its block cache has every record
+        if "may be in memory" not in (self.folder / "out.json").read_text():
+            self.assertGreaterEqual(min(lmdb["scan-disk-bytes"], rocksdb["scan-disk-bytes"]), 64)
+
+    def test_records_are_copied_to_four_times_the_memory(self) -> None:
+        self.write_large_records()
+        line = "run embedded --data large --engine lmdb --rounds 1 --duration 1ms --rows low-memory"
+        self.assertIn("skipped: a memory limit needs --cgroup", self.bench(line))
+        self.assertIn("skipped: cannot create a cgroup", self.bench(f"{line} --cgroup missing"))
+        self.assertIn("without other rows", self.bench(f"{line},get", (1,)))
+        (self.folder / "v2").mkdir()  # stands in for a cgroup
+        (self.folder / "v2/cgroup.subtree_control").write_text("memory\n")
+        rows, = self.summary(f"{line} --cgroup v2 --memory-limit 16MiB").values()
+        self.assertEqual([int(path.read_text()) for path in self.folder.glob("v2/*/memory.max")], [2**24])
+        self.assertEqual(list(rows), ["get-uniform", "get-uniform-bytes", "get-skewed", "get-skewed-bytes", "range",
+                                      "range-bytes", "range-floor", "files"])
+        self.assertTrue(64 <= rows["files"] < 80, rows)
+        self.assertIn("MDB_NORDAHEAD", self.settings()["lmdb"])
+
+    def test_records_can_be_compared_with_a_report_without_synced_rows(self) -> None:
+        (self.folder / "rows.csv").write_text("id\n1\n")
+        self.summary("run embedded --data rows.csv --engine lmdb --rounds 2 --rows disk")
+        head, tail = (self.folder / "out.json").read_text().split("only put-sync and put-sync-8 sync")
+        (self.folder / "old.json").write_text(head + "no write is synced" + tail)
+        self.assertIn("within noise", self.bench("compare old.json out.json"))
 
     def test_records_come_as_people_have_them(self) -> None:
         def described(name: str, content: bytes, flags: str = "") -> str:

@@ -65,6 +65,30 @@ TEST(Reports, ShowAStall) {
   EXPECT_THAT(HtmlReport(report), testing::HasSubstr("p99 over time"));
 }
 
+TEST(Reports, CallADifferenceWithinTheSpreadATie) {
+  using testing::HasSubstr;
+  Report report;
+  for (const double noise : {-10, 10}) {
+    EXPECT_THAT(JsonReport(report), testing::Not(HasSubstr("standing")));
+    for (const auto& [target, mean] :
+         {std::pair{"a", 200}, {"b", 215}, {"c", 500}}) {
+      report.measurements.push_back(
+          {.target = target,
+           .metrics = {{"time", "", mean + noise},
+                       {"rate", "", mean + noise, Better::kHigher},
+                       {"floor", "", mean + noise, Better::kNeither}}});
+    }
+  }
+  EXPECT_THAT(TextReport(report),
+              HasSubstr("  time   200 ±5% =  215 ±5% =  500 ±2%\n"
+                        "  rate   200 ±5%    215 ±5%    500 ±2% *\n"
+                        "  floor  200 ±5%    215 ±5%    500 ±2%\n"));
+  EXPECT_THAT(JsonReport(report), HasSubstr(R"(225.0,"standing":"tie")"));
+  EXPECT_THAT(JsonReport(report), HasSubstr(R"(510.0,"standing":"best")"));
+  EXPECT_THAT(HtmlReport(report), HasSubstr(R"("best">tie: 215<)"));
+  EXPECT_THAT(HtmlReport(report), HasSubstr(R"("best">500<)"));
+}
+
 TEST(Statistics, AgreesWithPublishedTables) {
   EXPECT_NEAR(StudentTail(12.706, 1), 0.05, 1e-4);
   EXPECT_NEAR(StudentTail(2.776, 4), 0.05, 1e-4);

@@ -1,10 +1,12 @@
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 
+#include "bench/engines/records_access.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
 
@@ -88,6 +90,27 @@ TEST_F(SuiteReadsTest, PodNamesSortAsTheirNumbers) {
     ASSERT_EQ(key.size(), 100u);
     ASSERT_LT(before, key);
   }
+}
+
+TEST(PreparedReads, VerifyCopiesOfRecordsAndStopInTime) {
+  const Records two{
+      .all = {{"a", "x"}, {"b", "y"}}, .key_bytes = 2, .value_bytes = 2};
+  const StoredRecords copies(&two, 202);
+  MapReader store;
+  for (uint64_t number = 0; number < copies.size(); ++number) {
+    store.rows[copies.Key(number)] = copies.Value(number);
+    ASSERT_EQ(store.rows.rbegin()->first, copies.Key(number));
+  }
+  ASSERT_EQ(store.rows.size(), 101U);
+  PreparedReads gets(&copies, 101, PreparedReads::kGet, std::identity());
+  PreparedReads ranges(&copies, 3, 100, std::identity());
+  EXPECT_EQ(gets.Run(&store).value().rows, 101U);
+  EXPECT_EQ(ranges.Run(&store).value().rows, 299U);
+  EXPECT_LT(gets.Run(&store, Duration(-1)).value().calls, 101U);
+  EXPECT_EQ(ranges.Run(&store, Duration(-1)).value().calls, 1U);
+  store.rows.at("50a")[0] ^= 1;
+  EXPECT_EQ(gets.Run(&store).status().code(), Code::kDataLoss);
+  EXPECT_EQ(ranges.Run(&store).status().code(), Code::kDataLoss);
 }
 
 }  // namespace

@@ -1,7 +1,7 @@
 #include "bench/workloads/records.h"
 
+#include <algorithm>
 #include <filesystem>
-#include <map>
 #include <sstream>
 #include <string_view>
 #include <system_error>
@@ -30,31 +30,37 @@ class RecordSet {
                                   FormatBytes(kMaxRecordsBytes) +
                                   " of records; use a part of them");
     }
-    if (!by_key_.insert_or_assign(std::move(key), value).second) {
-      ++records_.replaced;
-    }
+    records_.all.push_back({std::move(key), std::string(value)});
     return Status::Ok();
   }
   void Skip() { ++records_.skipped; }
   void SetKeyField(std::string name) { records_.key_field = std::move(name); }
 
   StatusOr<Records> Take() {
-    if (by_key_.empty()) {
+    std::vector<DataRecord>& all = records_.all;
+    if (all.empty()) {
       return InvalidArgumentError("there is no record with a key of 1 to " +
                                   std::to_string(kMaxRecordKeyBytes) +
                                   " bytes and a value of 1 byte to " +
                                   FormatBytes(kMaxRecordValueBytes));
     }
-    for (auto& [key, value] : by_key_) {
+    // A map would leave holes all over the heap. An engine in a forked process
+    // would fill them, and be charged for copying their pages.
+    std::ranges::reverse(all);  // the last record of a key stays
+    std::ranges::stable_sort(all, {}, &DataRecord::key);
+    const auto end = std::unique(
+        all.begin(), all.end(),
+        [](const auto& a, const auto& b) { return a.key == b.key; });
+    records_.replaced = all.end() - end;
+    all.erase(end, all.end());
+    for (const auto& [key, value] : all) {
       records_.key_bytes += key.size();
       records_.value_bytes += value.size();
-      records_.all.push_back({key, std::move(value)});
     }
     return std::move(records_);
   }
 
  private:
-  std::map<std::string, std::string> by_key_;
   uint64_t read_bytes_ = 0;
   Records records_;
 };

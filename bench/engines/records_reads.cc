@@ -1,0 +1,196 @@
+#include "bench/engines/records_reads.h"
+
+#include <malloc.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "bench/engines/engines.h"
+#include "bench/engines/records_access.h"
+#include "bench/measure/process_stat.h"
+#include "bench/measure/statistics.h"
+#include "bench/workloads/distributions.h"
+
+namespace strata::bench {
+namespace {
+
+// A pass of reads may take only milliseconds, which one stall would spoil.
+constexpr int kReadPasses = 3;
+constexpr uint64_t kSeekRows = 10;
+
+// A kind of read, and the size of one pass.
+struct ReadPass {
+  std::string kind = {};  // "get", "seek" or "scan"
+  uint64_t calls = 1;
+  uint64_t rows = PreparedReads::kGet;  // of each call
+  Duration limit = Duration::max();
+
+  // No two calls start at the same record.
+  PreparedReads Prepare(const StoredRecords* records, uint64_t seed) const {
+    const Permutation shuffled(records->size(), seed);
+    const bool scans = kind == "scan";
+    return {
+        records, std::clamp<uint64_t>(calls, 1, records->size()), rows,
+        [&](uint64_t call) { return scans ? call * rows : shuffled(call); }};
+  }
+  // Results are for one seek, or else for one record.
+  double Count(const ReadCost& cost) const {
+    return static_cast<double>(kind == "seek" ? cost.calls : cost.rows);
+  }
+};
+
+StatusOr<double> MedianOfPasses(const RecordsRound& round, const ReadPass& pass,
+                                StoreReader* reader) {
+  const StoredRecords records(round.records);
+  std::vector<double> times;
+  for (int i = 0; i < kReadPasses; ++i) {
+    ASSIGN_OR_RETURN(const ReadCost cost,
+                     pass.Prepare(&records, round.seed * kReadPasses + i)
+                         .Run(reader, round.row_limit / kReadPasses));
+    times.push_back(cost.seconds / pass.Count(cost));
+    RETURN_IF_ERROR(round.monitor->CheckInterrupt());
+  }
+  return Median(times);
+}
+
+double PrivateBytesInUse() {
+  malloc_trim(0);
+  return static_cast<double>(ReadProcessStat().rss_anon_bytes);
+}
+
+class RecordsReads {
+ public:
+  RecordsReads(const RecordsRound& round, RowValues* values)
+      : round_(round), records_(round.records), values_(values) {}
+
+  Status Run() {
+    // First, because its scan also brings the files into the page cache.
+    RETURN_IF_ERROR(InChild("repeated reads", [this] { return Repeated(); }));
+    if (round_.Wants("reopen")) {
+      RETURN_IF_ERROR(InChild("reopen", [this] { return Reopen(); }));
+    }
+    RETURN_IF_ERROR(First("-first", round_.options));
+    if (round_.engine == "strata" || round_.engine == "strata-zstd") {
+      StoreOptions read_only = round_.options, shared = round_.options;
+      read_only.read_only = true;
+      shared.shared = true;
+      RETURN_IF_ERROR(First("-read-only", read_only));
+      RETURN_IF_ERROR(First("-shared", shared));
+    }
+    return FromDisk();
+  }
+
+ private:
+  Status InChild(const std::string& state,
+                 const std::function<Status()>& work) {
+    round_.monitor->Show(state);
+    return values_->SetInChild(work, *round_.monitor).WithContext(state);
+  }
+
+  std::vector<ReadPass> PassesWithSeeks(uint64_t seeks) const {
+    return {{"get", records_.size()},
+            {"seek", seeks, kSeekRows},
+            {"scan", 1, records_.size()}};
+  }
+
+  Status Repeated() {
+    constexpr uint64_t kSeeks = 20'000;
+    const double before = PrivateBytesInUse();
+    ASSIGN_OR_RETURN(const auto store,
+                     OpenStore(round_.engine, round_.options));
+    ASSIGN_OR_RETURN(const auto reader, store->NewReader());
+    RETURN_IF_ERROR(VerifyRecords(*round_.records, reader.get()));
+    for (const ReadPass& pass : PassesWithSeeks(kSeeks)) {
+      if (!round_.Wants(pass.kind) && !round_.Wants("memory")) continue;
+      ASSIGN_OR_RETURN(const double seconds,
+                       MedianOfPasses(round_, pass, reader.get()));
+      values_->Set(pass.kind, seconds);
+    }
+    values_->Set("memory", std::max(PrivateBytesInUse() - before, 0.0));
+    // Reads make LevelDB compact, which must not be charged to the next row.
+    return AwaitQuiet(round_.options.directory, *round_.monitor).status();
+  }
+
+  StatusOr<ReadCost> OpenAndRead(const StoreOptions& options,
+                                 PreparedReads* reads, Duration limit) const {
+    ASSIGN_OR_RETURN(const auto store, OpenStore(round_.engine, options));
+    ASSIGN_OR_RETURN(const auto reader, store->NewReader());
+    return reads->Run(reader.get(), limit);
+  }
+
+  Status Reopen() {
+    constexpr size_t kOpens = 5;
+    const ReadPass pass{"get"};
+    std::vector<double> times;
+    while (times.size() < kOpens) {
+      PreparedReads get = pass.Prepare(&records_, round_.seed + times.size());
+      const Clock::time_point start = Clock::now();
+      RETURN_IF_ERROR(OpenAndRead(round_.options, &get, pass.limit).status());
+      times.push_back(Seconds(Clock::now() - start));
+    }
+    values_->Set("reopen", Median(times));
+    return Status::Ok();
+  }
+
+  // The bytes include those of Open, where an engine could read ahead.
+  Status AfterOpen(const std::string& row, const ReadPass& pass,
+                   const StoreOptions& options) {
+    return InChild(row, [&] {
+      PreparedReads reads = pass.Prepare(&records_, round_.seed);
+      const double before = BytesReadFromDisk();
+      ASSIGN_OR_RETURN(const ReadCost cost,
+                       OpenAndRead(options, &reads, pass.limit));
+      values_->Set(row, cost.seconds / pass.Count(cost));
+      values_->Set(row + "-bytes",
+                   (BytesReadFromDisk() - before) / pass.Count(cost));
+      return Status::Ok();
+    });
+  }
+
+  // These have no time limit: the earliest reads are the slowest, so it would
+  // count against a slow engine twice. The seeks read half of the records.
+  Status First(const std::string& suffix, const StoreOptions& options) {
+    for (const ReadPass& pass :
+         PassesWithSeeks(records_.size() / kSeekRows / 2)) {
+      if (!round_.Wants(pass.kind + suffix)) continue;
+      RETURN_IF_ERROR(AfterOpen(pass.kind + suffix, pass, options));
+    }
+    return Status::Ok();
+  }
+
+  // Few gets and seeks, because each fills the page cache for the next. The
+  // scan has parts, so that it can stop.
+  Status FromDisk() {
+    constexpr uint64_t kGets = 200, kSeeks = 50, kPartRows = 5000;
+    const uint64_t parts = (records_.size() + kPartRows - 1) / kPartRows;
+    const std::vector<ReadPass> passes = {
+        {"get", kGets},
+        {"seek", kSeeks, kSeekRows},
+        {"scan", parts, kPartRows, 4 * round_.row_limit}};
+    for (const ReadPass& pass : passes) {
+      const std::string row = pass.kind + "-disk";
+      if (!round_.Wants(row) && !round_.Wants(row + "-bytes")) continue;
+      RETURN_IF_ERROR(SyncFiles(round_.options.directory, /*evict=*/true));
+      RETURN_IF_ERROR(AfterOpen(row, pass, round_.options));
+    }
+    return Status::Ok();
+  }
+
+  const RecordsRound& round_;
+  const StoredRecords records_;
+  RowValues* const values_;
+};
+
+}  // namespace
+
+Status MeasureRecordsReads(const RecordsRound& round, RowValues* values) {
+  return RecordsReads(round, values).Run();
+}
+
+StatusOr<double> TimeRepeatedGets(const RecordsRound& round,
+                                  StoreReader* reader) {
+  return MedianOfPasses(round, {"get", round.records->all.size()}, reader);
+}
+
+}  // namespace strata::bench

@@ -1,0 +1,20 @@
+#ifndef STRATA_BENCH_ENGINES_RECORDS_READS_H_
+#define STRATA_BENCH_ENGINES_RECORDS_READS_H_
+
+#include "base/status.h"
+#include "bench/engines/records_round.h"
+
+namespace strata::bench {
+
+// Verifies the loaded store, and measures the selected rows of reads: repeated,
+// first, and from the disk. Only child processes open the store.
+// REQUIRES: this process has no other thread
+Status MeasureRecordsReads(const RecordsRound& round, RowValues* values);
+
+// Returns the seconds of a repeated get through `reader`.
+StatusOr<double> TimeRepeatedGets(const RecordsRound& round,
+                                  StoreReader* reader);
+
+}  // namespace strata::bench
+
+#endif  // STRATA_BENCH_ENGINES_RECORDS_READS_H_
