@@ -1,4 +1,4 @@
-"""The README's plot, drawn from the table "Cost per request" of docs/benchmarks.md."""
+"""The plot of the table "Cost per request" in docs/benchmarks.md."""
 import html
 import re
 

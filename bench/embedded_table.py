@@ -4,11 +4,14 @@ import collections
 import json
 import pathlib
 import statistics
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable
 from typing import Any
 
 from server_tables import number, stratabench_report
 from tables import table
+
+# One row: the result of each round, by store.
+Rounds = dict[str, list[float]]
 
 STORES = {"strata": "Strata", "strata-zstd": "Strata, zstd", "leveldb": "LevelDB", "rocksdb": "RocksDB",
           "rocksdb-history": "RocksDB with history", "lmdb": "LMDB", "sqlite": "SQLite"}
@@ -22,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--embedded-keys", type=int, action="append",
                         help="the size of an embedded table; may be repeated; by default --large-keys")
     parser.add_argument("--embedded-rows", default="all", help="stratabench's --rows")
-    parser.add_argument("--cgroup", default="", help="stratabench's --cgroup")
+    parser.add_argument("--cgroup", default="", help="stratabench's --cgroup; for low memory, by default one's own")
     parser.add_argument("--embedded-json", action="append", metavar="[LABEL=]FILE",
                         help="take the embedded tables from this report instead of measuring; may be repeated; "
                         "with a label, its stores get their own columns")
@@ -33,7 +36,7 @@ class Sheet:
 
     def __init__(self) -> None:
         self.columns: dict[str, None] = {}
-        self.rows: dict[tuple[str, str], dict[str, list[float]]] = {}
+        self.rows: dict[tuple[str, str], Rounds] = {}
 
     def add(self, column: str, metrics: list[dict[str, Any]]) -> None:
         self.columns[column] = None
@@ -42,19 +45,26 @@ class Sheet:
                 row = self.rows.setdefault((metric["name"], metric["unit"]), {})
                 row.setdefault(column, []).append(metric["value"])
 
-    def lines(self, label: Callable[[str, str], str]) -> list[list[str]]:
-        """`label` gets the name and the unit of a row."""
+    def text(self, title: str) -> str:
         lines = []
         for (name, unit), rounds in self.rows.items():
-            medians = {column: statistics.median(values) for column, values in rounds.items()}
-            best = min(medians.values()) if len(medians) > 1 and name != UNRANKED else None
-            cells = {column: f"**{cell(value)}**" if value == best else cell(value)
-                     for column, value in medians.items()}
-            lines.append([label(name, unit), *(cells.get(column, "-") for column in self.columns)])
-        return lines
+            cells = ranked_cells(rounds, ranked=name != UNRANKED)
+            lines.append([f"`{name}`, {unit}", *(cells.get(column, "-") for column in self.columns)])
+        return table(lines, [title, *self.columns])
 
-    def text(self, title: str) -> str:
-        return table(self.lines(lambda name, unit: f"`{name}`, {unit}"), [title, *self.columns])
+
+def overlap(ours: list[float], theirs: list[float]) -> bool:
+    """Whether their difference is within the spread of the rounds, which makes it a tie."""
+    return min(ours) <= max(theirs) and min(theirs) <= max(ours)
+
+
+def ranked_cells(rounds: Rounds, ranked: bool = True) -> dict[str, str]:
+    """The medians. The best is bold, and so are those that tie with it."""
+    cells = {store: cell(statistics.median(values)) for store, values in rounds.items()}
+    if not ranked or len(rounds) < 2:
+        return cells
+    best = min(rounds.values(), key=statistics.median)
+    return {store: f"**{text}**" if overlap(rounds[store], best) else text for store, text in cells.items()}
 
 
 def cell(value: float) -> str:

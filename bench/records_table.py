@@ -1,25 +1,36 @@
-"""Embedded stores on real records: the table and the plot of docs/benchmarks.md, and the table of the README."""
+"""Embedded stores on real records: the tables and plots of docs/benchmarks.md and of the README."""
 import argparse
 import collections
 import json
 import pathlib
 import re
+import statistics
 import tempfile
-import textwrap
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+import reads_plot
 import real_records
 import size_plot
-from embedded_table import STORES, Sheet, remarks, settings_of
+from embedded_table import STORES, Rounds, cell, overlap, ranked_cells, settings_of
 from server_tables import stratabench_report
 from tables import parse_table, table
 
-TIMES = {"get": "get, µs", "seek": "seek and ten rows, µs", "scan": "scan, µs", "load": "load, µs",
-         "edit": "edit, µs", "queue": "queue, µs"}
-ROWS = {**TIMES, "get-old": "get of an old version, µs", "written": "written by edits, per byte",
-        "disk": "disk after the load, per byte", "disk-edited": "disk after the edits, per byte"}
+READS = ["get", "seek", "scan"]
+CONDITIONS = {"-first": "first", "": "repeated", "-disk": "disk"}
+MODES = ["read-only", "shared"]
+# The label of each row of stratabench. Bytes read share the cell of their time.
+READ_ROWS = {**{read + suffix: f"{condition} {read}" for suffix, condition in CONDITIONS.items() for read in READS},
+             "reopen": "reopen, ms", "memory": "memory, MiB", "put-sync": "synced put",
+             "put-sync-8": "synced, 8 writers", "load": "load", "disk": "space"}
+EDIT_ROWS = {"edit": "edit", "queue": "queue", "get-old": "old get", "written": "written", "disk-edited": "space"}
+LOW_MEMORY_ROWS = {"get-uniform": "uniform get, µs", "get-skewed": "skewed get, µs", "range": "1,000 rows, ms",
+                   "files": "files, MiB"}
+FLOORS = {"read-floor": "a first verified read", "zstd-floor": "decompression alone"}
+READ_ENGINES = [engine for engine in STORES if engine != "rocksdb-history"]
+VERDICT = "Strata / best peer"
 
+READS_PLOT = "reads.svg"
 PLOT = "value-sizes.svg"
 PLOTTED_ROWS = {"get": "get, µs (lower is better)", "scan": "scan, µs per record"}
 PLOTTED_ENGINES = [engine for engine, name in STORES.items() if name in size_plot.COLORS]
@@ -28,13 +39,18 @@ VALUE_SIZES = [16, 32, 64, 127, 129, *(2 ** power for power in range(8, 17))]
 SWEEP_RECORDS, SWEEP_BYTES = 32_768, 32 << 20
 
 
+class Skipped(Exception):
+    """This machine cannot measure a section; the message says why."""
+
+
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--records", type=pathlib.Path,
                         help="where the real data sets are kept, and made if missing; by default records/ in --out")
     parser.add_argument("--records-limit", type=int, help="the most records of each data set and value size")
     parser.add_argument("--value-sizes", type=int, nargs="+", default=VALUE_SIZES, metavar="BYTES")
+    parser.add_argument("--records-memory", metavar="SIZE", help="for the section low memory; by default 128MiB")
     parser.add_argument("--reuse-reports", action="store_true",
-                        help="for records and value sizes, measure only what has no report in --out")
+                        help="in the sections on real records, measure only what has no report in --out")
 
 
 def data_set(args: argparse.Namespace, name: str) -> pathlib.Path:
@@ -42,13 +58,15 @@ def data_set(args: argparse.Namespace, name: str) -> pathlib.Path:
 
 
 def report_of(args: argparse.Namespace, name: str, make_data: Callable[[], pathlib.Path], engines: Iterable[str],
-              rows: Iterable[str]) -> Any:
+              rows: Iterable[str], *flags: str) -> Any:
     """Runs stratabench, and keeps its report in --out."""
     path = args.out / f"{name}.json"
     if not (args.reuse_reports and path.exists()):
         report = stratabench_report(args, "run", "embedded", f"--data={make_data()}", "--data-value=value",
                                     f"--engine={','.join(engines)}", f"--rows={','.join(rows)}",
-                                    f"--rounds={args.rounds}")
+                                    f"--rounds={args.rounds}", *flags)
+        if not any(one["metrics"] for one in report["measurements"]):
+            raise Skipped(" ".join(report["conclusions"]))
         path.write_text(json.dumps(report), encoding="utf-8")
     return json.loads(path.read_text(encoding="utf-8"))
 
@@ -64,44 +82,133 @@ def circumstances(report: Any) -> str:
             f"{report['machine']}.")
 
 
+def rounds_by_row(report: Any) -> dict[str, Rounds]:
+    rows: dict[str, Rounds] = collections.defaultdict(dict)
+    for one in report["measurements"]:
+        for metric in one["metrics"]:
+            rows[metric["name"]].setdefault(STORES[one["target"]], []).append(metric["value"])
+    return rows
+
+
+def verdict(rounds: Rounds) -> str:
+    """Strata with default options against the best peer, as in "0.75× LMDB" or "ties LMDB"."""
+    peers = {store: statistics.median(values) for store, values in rounds.items() if not store.startswith("Strata")}
+    if not peers or "Strata" not in rounds:
+        return "-"
+    best = min(peers, key=lambda store: peers[store])
+    ours = statistics.median(rounds["Strata"])
+    # A win must hold against every peer, and a loss only against the best.
+    for peer in sorted(peers, key=lambda store: peers[store]) if ours < peers[best] else [best]:
+        if overlap(rounds["Strata"], rounds[peer]):
+            return f"ties {peer}"
+    return f"{cell(ours / peers[best])}× {best}" if peers[best] else f"above {best}"
+
+
+def lines_of(report: Any, labels: dict[str, str], stores: list[str]) -> Iterator[list[str]]:
+    rows = rounds_by_row(report)
+    for row, label in labels.items():
+        cells = ranked_cells(rows[row])
+        for store, values in rows[f"{row}-bytes"].items():
+            cells[store] += f" ({cell(statistics.median(values))})"
+        yield [label, *(cells.get(store, "-") for store in stores), verdict(rows[row])]
+
+
+def table_of_sets(reports: dict[str, Any], labels: dict[str, str], engines: Iterable[str]) -> str:
+    """The rows of each data set below its name."""
+    stores = [STORES[engine] for engine in engines]
+    lines = [line for name, report in reports.items()
+             for line in ([f"**{name}**", *[""] * (len(stores) + 1)], *lines_of(report, labels, stores))]
+    return table(lines, ["Per record", *stores, VERDICT])
+
+
+def table_of_modes(reports: dict[str, Any]) -> str:
+    """The rows that only Strata has."""
+    sets = [rounds_by_row(report) for report in reports.values()]
+    lines = [[f"{store}, {mode}", *(" / ".join(cell(statistics.median(rows[f"{read}-{mode}"][store])) for read in READS)
+                                    for rows in sets)] for store in ("Strata", "Strata, zstd") for mode in MODES]
+    lines += [[f"Floor: {label}", *(cell(statistics.median(values)) for rows in sets for values in rows[row].values())]
+              for row, label in FLOORS.items()]
+    return table(lines, ["First get / seek / scan", *reports])
+
+
+def notes_of(reports: Iterable[Any]) -> list[str]:
+    return list(dict.fromkeys(note for report in reports for one in report["measurements"] for note in one["notes"]))
+
+
+def versions(report: Any) -> str:
+    settings = settings_of(report)
+    return ", ".join(dict.fromkeys(settings[engine].split(",")[0] + " (assertions on)" * (
+        "with assertions" in settings[engine]) for engine in STORES if engine in settings)) + "."
+
+
+def bullets(notes: Iterable[str]) -> str:
+    return "\n".join(f"- {note}" for note in notes)
+
+
 def measure(args: argparse.Namespace) -> str:
-    """One table with the rows of each data set below its name, and then the method."""
-    reports = {name: report_of(args, f"records-{name}", lambda: data_set(args, name), STORES, ROWS)
-               for name in real_records.MAKERS}
-    lines = []
-    for name, report in reports.items():
-        sheet = Sheet()
-        for one in report["measurements"]:
-            sheet.add(STORES[one["target"]], one["metrics"])
-        lines += [[f"**{name}**", *[""] * len(STORES)], *sheet.lines(lambda row, _: ROWS[row])]
+    """Reads, synced puts and the load."""
+    rows = [*READ_ROWS, *FLOORS, *(f"{read}-{suffix}" for read in READS for suffix in (*MODES, "disk-bytes"))]
+    reports = {name: report_of(args, f"reads-{name}", lambda: data_set(args, name), READ_ENGINES, rows,
+                               f"--duration={args.seconds / 2}s") for name in real_records.MAKERS}
     notes = [*(f"{name}: {records_in(report)}." for name, report in reports.items()),
-             circumstances(reports["packages"]), *remarks(reports.values())]
-    return table(lines, ["For each record", *STORES.values()]) + "\n\n" + "\n".join(f"- {note}" for note in notes)
+             circumstances(reports["packages"]), versions(reports["packages"]), *notes_of(reports.values())]
+    return "\n\n".join([table_of_sets(reports, READ_ROWS, READ_ENGINES), table_of_modes(reports), bullets(notes)])
 
 
-def standing(head: list[str], rows: list[list[str]]) -> str:
-    """Counts the rows of time in which Strata with default options is ahead of its peers, and behind each."""
-    times = [dict(zip(head[1:], (float(re.sub("[*,]", "", text)) for text in row[1:])))
-             for row in rows if row[0] in TIMES.values()]
-    peers = [name for name in head[1:] if not name.startswith("Strata")]
-    first = sum(all(row["Strata"] < row[peer] for peer in peers) for row in times)
-    ahead = collections.Counter(peer for row in times for peer in peers if row[peer] < row["Strata"])
-    text = (f"The three data sets have {len(times)} rows from get to queue. Strata with default options is ahead of "
-            f"all peers in {first}.")
-    if ahead:
-        (best, count), *others = ahead.most_common()
-        text += f" {best} is faster in {count}" + "".join(f", {peer} in {count}" for peer, count in others) + "."
-    return text
+def measure_edits(args: argparse.Namespace) -> str:
+    reports = {name: report_of(args, f"edits-{name}", lambda: data_set(args, name), STORES, EDIT_ROWS,
+                               f"--duration={args.seconds / 2}s") for name in real_records.MAKERS}
+    return (table_of_sets(reports, EDIT_ROWS, STORES) + "\n\n"
+            + bullets([circumstances(reports["packages"]), *notes_of(reports.values())]))
+
+
+def own_cgroup() -> str:
+    """The directory of this process's memory cgroup: that of v1 if there is one, or else of v2."""
+    groups = dict(re.findall(r"(?m)^\d+:(.*?):(.*)", pathlib.Path("/proc/self/cgroup").read_text(encoding="utf-8")))
+    return f"/sys/fs/cgroup/memory{groups['memory']}" if "memory" in groups else f"/sys/fs/cgroup{groups.get('', '')}"
+
+
+def measure_low_memory(args: argparse.Namespace) -> str:
+    limit = [f"--memory-limit={args.records_memory}"] if args.records_memory else []
+    report = report_of(args, "low-memory", lambda: data_set(args, "packages"), PLOTTED_ENGINES, ["low-memory"],
+                       f"--duration={args.seconds}s", f"--cgroup={args.cgroup or own_cgroup()}", *limit)
+    stores = [STORES[engine] for engine in PLOTTED_ENGINES]
+    floors = [value for values in rounds_by_row(report)["range-floor"].values() for value in values]
+    notes = [f"Floor: 1,000 random pages, requested together, take {cell(statistics.median(floors))} ms "
+             f"({cell(min(floors))} to {cell(max(floors))}).",
+             f"Copies of the packages: {records_in(report)}.", circumstances(report), *notes_of([report])]
+    return (table(lines_of(report, LOW_MEMORY_ROWS, stores), ["Time (KiB read)", *stores, VERDICT])
+            + "\n\n" + bullets(notes))
+
+
+def parse_sets(section: str) -> dict[str, dict[str, dict[str, str]]]:
+    """The cells in what `measure` returned, by data set, row and column."""
+    head, _, *lines = parse_table(section.split("\n\n")[0])
+    sets: dict[str, dict[str, dict[str, str]]] = {}
+    for label, *cells in lines:
+        if label.startswith("**"):
+            rows = sets.setdefault(label.strip("*"), {})
+        else:
+            rows[label] = dict(zip(head[1:], cells))
+    return sets
 
 
 def headline(section: str) -> str:
-    """All rows of the first data set in what `measure` returned, and a summary of all sets."""
-    grid, notes = section.split("\n\n")
-    head, _, *rows = parse_table(grid)
-    end = next(number for number, row in enumerate(rows) if number > 0 and row[0].startswith("**"))
-    records = notes.splitlines()[0].split(": ")[1]
-    return "\n\n".join([f"Debian's package descriptions: {records}",
-                        table(rows[1:end], head), textwrap.fill(standing(head, rows), 120)])
+    """The README's table."""
+    sets = parse_sets(section)
+    labels = [f"{condition} {read}" for condition in ("first", "repeated") for read in READS]
+    return table(([label, *(rows[label][VERDICT] for rows in sets.values())] for label in labels),
+                 ["Strata's time / the fastest peer's", *sets])
+
+
+def headline_plot(section: str) -> str:
+    def times(cells: dict[str, str]) -> dict[str, float]:
+        return {store: float(re.sub("[*,]", "", text)) for store, text in cells.items() if store != VERDICT}
+
+    return reads_plot.draw({title: {f"{read}, {name}": times(rows[f"{condition} {read}"])
+                                    for read in READS for name, rows in parse_sets(section).items()}
+                            for condition, title in (("first", "First reads, after an open"),
+                                                     ("repeated", "Repeated reads"))})
 
 
 def cut(text: str, size: int, count: int) -> Iterator[real_records.Record]:

@@ -70,6 +70,8 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "large store": ServerTables.large_store,
     "backup": lambda tables: backup_table.measure(tables.args),
     "records": lambda tables: records_table.measure(tables.args),
+    "low memory": lambda tables: records_table.measure_low_memory(tables.args),
+    "edits": lambda tables: records_table.measure_edits(tables.args),
     "value sizes": lambda tables: records_table.measure_sizes(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
@@ -144,7 +146,11 @@ def main() -> None:
     for name, measure in SECTIONS.items():
         if name in args.skip or name not in (args.only or SECTIONS):
             continue
-        text = measure(tables)
+        try:
+            text = measure(tables)
+        except records_table.Skipped as reason:
+            print(reason, file=sys.stderr)
+            continue
         section = f"## {name.capitalize()}\n\n{text}\n\n"
         print(section, end="", flush=True)
         report += section
@@ -154,6 +160,9 @@ def main() -> None:
             print(f"The section embedded is too long for the page; it is in {args.out}/benchmarks.md.", file=sys.stderr)
         elif args.write:
             write_section(args.page, name, text)
+            if name == "records":
+                plot = records_table.headline_plot(text)
+                args.page.with_name(records_table.READS_PLOT).write_text(plot, encoding="utf-8")
             if name == "value sizes":
                 args.page.with_name(records_table.PLOT).write_bytes((args.out / records_table.PLOT).read_bytes())
             if name == "cost" and args.etcd:

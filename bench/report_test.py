@@ -9,6 +9,8 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from collections.abc import Iterable
+from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "bench"))
@@ -46,7 +48,7 @@ class ReportTest(unittest.TestCase):
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
-        self.assertRegex(sections(readme.read_text())["kubernetes"], r"for 0\.2 s \| Strata \| etcd \| +Ratio \|\n")
+        self.assertRegex(sections(readme.read_text())["kubernetes"], r"and etcd \S+,\nin single runs of 0\.2 s\.\n")
 
     def test_the_readme_shows_the_tables_of_the_page(self) -> None:
         for name, headline in (("records", records_table.headline), ("kubernetes", server_tables.kubernetes_headline)):
@@ -54,14 +56,15 @@ class ReportTest(unittest.TestCase):
                             for path in ("docs/benchmarks.md", "README.md"))
             self.assertEqual(readme, headline(page))
 
-    def test_the_plot_shows_the_table_of_the_page(self) -> None:
-        table = (TOP / "docs/benchmarks.md").read_text().split("<!-- begin cost -->")[1].split("<!-- end")[0]
-        self.assertEqual((TOP / "docs/cost.svg").read_text(), cost_plot.draw(table))
+    def test_the_plots_show_the_tables_of_the_page(self) -> None:
+        for name, plot, draw in (("cost", "cost", cost_plot.draw), ("records", "reads", records_table.headline_plot)):
+            table = (TOP / "docs/benchmarks.md").read_text().split(f"<!-- begin {name} -->\n")[1].split("<!-- end")[0]
+            self.assertEqual((TOP / f"docs/{plot}.svg").read_text(), draw(table))
 
-    def test_a_peer_that_has_only_failed_gives_a_lower_bound(self) -> None:
+    def test_a_peer_that_has_only_failed_gives_no_ratio(self) -> None:
         ours = server_tables.Search(passed=2000)
         self.assertEqual(ours.ratio_to(server_tables.Search(passed=300, failed=400)), "6.7")
-        self.assertEqual(ours.ratio_to(server_tables.Search(failed=300)), "over 6.6")
+        self.assertEqual(ours.ratio_to(server_tables.Search(failed=300)), "-")
         self.assertEqual(ours.ratio_to(server_tables.Search()), "-")
 
     def test_a_step_that_was_left_out_has_no_figure(self) -> None:
@@ -118,28 +121,45 @@ class RecordsTest(unittest.TestCase):
             real_records.write(self.folder / f"records/{name}-20.jsonl", ((f"{i:03}", "é\n" + name) for i in range(20)))
         command = [sys.executable, str(TOP / "bench/report.py"), PROGRAMS[0], "--rounds=1", "--records-limit=20",
                    "--value-sizes", "16", "65536", "--write", f"--page={page}", f"--readme={readme}",
-                   f"--scratch={self.folder}", f"--out={self.folder}", "--only=records", "--only=value sizes"]
+                   f"--scratch={self.folder}", f"--out={self.folder}", "--only=records", "--only=value sizes",
+                   "--only=edits", "--only=low memory", f"--cgroup={self.folder}/missing"]
         printed = subprocess.check_output([*command, "--only=embedded", "--embedded-keys=10", "--embedded-rows=get"],
                                           text=True)
         self.assertIn("`get`, µs", printed)
+        self.assertNotIn("Low memory", printed)
         self.assertNotIn("`get`, µs", page.read_text())
         self.assertIn("- files: 20 records, keys of 3 B, values of 8 B.", page.read_text())
         self.assertIn("values of 64 KiB", (self.folder / "value-size-65536.json").read_text())
         self.assertEqual((self.folder / "value-sizes.svg").read_text().count("<circle"), 2 * 2 * 5)
 
-        # Strata takes 2 µs in every row and its peers 3, except that LMDB scans in 1.
-        for path in self.folder.glob("records-*.json"):
+        # In two rounds, Strata takes 1.9 and 2.1 µs for every row, and the others 2.9 and 3.1, except for LMDB.
+        means = {("lmdb", "scan-first"): 1, ("lmdb", "get"): 2.05}
+
+        def invent(report: Any, names: Iterable[str], path: pathlib.Path) -> None:
+            rounds = [{**one, "metrics": [
+                {"name": name, "value": noise + means.get((one["target"], name), 2 if one["target"] == "strata" else 3)}
+                for name in names or (metric["name"] for metric in one["metrics"])]}
+                for noise in (-0.1, 0.1) for one in report["measurements"]]
+            path.write_text(json.dumps({**report, "measurements": rounds}))
+
+        for path in self.folder.glob("reads-*.json"):
             report = json.loads(path.read_text())
-            for one in report["measurements"]:
-                for metric in one["metrics"]:
-                    wins = (one["target"], metric["name"]) == ("lmdb", "scan")
-                    metric["value"] = 1 if wins else 2 if one["target"] == "strata" else 3
-            path.write_text(json.dumps(report))
+            invent(report, [], path)
+        invent(report, ["range", "range-bytes", "range-floor"], self.folder / "low-memory.json")
         subprocess.run([*command, "--reuse-reports"], check=True, capture_output=True)
         in_page, in_readme = (" ".join(path.read_text().split()) for path in (page, readme))
-        scan = "| scan, µs | 2.00 |" + " 3.00 |" * 4 + " **1.00** | 3.00 |"
-        self.assertEqual((in_page.count(scan), in_readme.count(scan)), (3, 1))
-        self.assertIn("ahead of all peers in 15. LMDB is faster in 3. <!--", in_readme)
+        for label, ours, lmdb, verdict in (("first scan", "2.00", "**1.00**", "2.00× LMDB"),
+                                           ("repeated get", "**2.00**", "**2.05**", "ties LMDB"),
+                                           ("first get", "**2.00**", "3.00", "0.67× LevelDB")):
+            self.assertEqual(in_page.count(f"| {label} | {ours} |{' 3.00 |' * 3} {lmdb} | 3.00 | {verdict} |"), 3)
+            self.assertIn(f"| {label} |" + f" {verdict} |" * 3, in_readme)
+        self.assertIn("| 1,000 rows, ms | **2.00** (2.00) | 3.00 (3.00) |", in_page)
+        self.assertEqual((self.folder / "reads.svg").read_text().count("<title>LMDB: 1 µs"), 3)
+
+    def test_a_win_must_hold_against_every_peer(self) -> None:
+        peers = {"LMDB": [4.0, 4.0, 4.0], "SQLite": [1.0, 6.0, 9.0]}
+        self.assertEqual(records_table.verdict({"Strata": [2.0] * 3, **peers}), "ties SQLite")
+        self.assertEqual(records_table.verdict({"Strata": [8.0] * 3, **peers}), "2.00× LMDB")
 
     def test_the_plot_has_logarithmic_axes(self) -> None:
         plot = size_plot.draw({"get": {"Strata": {16: 1, 1024: 2, 65536: 4}}})

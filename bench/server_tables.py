@@ -4,6 +4,7 @@ import dataclasses
 import hashlib
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -105,10 +106,7 @@ class Search:
         return [passed, failed + ("*" if self.generator_was_limit else "")]
 
     def ratio_to(self, peer: "Search") -> str:
-        """A lower bound if the peer has only failed."""
-        if self.passed and peer.passed:
-            return f"{self.passed / peer.passed:.1f}"
-        return f"over {10 * self.passed // peer.failed / 10}" if self.passed and peer.failed else "-"
+        return f"{self.passed / peer.passed:.1f}" if self.passed and peer.passed else "-"
 
 
 def next_nodes(nodes: float) -> int:
@@ -116,12 +114,12 @@ def next_nodes(nodes: float) -> int:
 
 
 def kubernetes_headline(section: str) -> str:
-    """For the README: the table of ServerTables.kubernetes with its conditions, but without the failed runs."""
-    grid, conditions = section.split("\n\n")
-    head, _, *rows = parse_table(grid)
-    shown = [column for column, title in enumerate(head) if title != "Failed at"]
-    head, *rows = ([row[column] for column in shown] for row in (head, *rows))
-    return f"{table(rows, head)}\n\n{conditions}"
+    """For the README: the row of one member in what ServerTables.kubernetes returned."""
+    head, _, row, _ = parse_table(section.split("\n\n")[0])
+    cells = dict(zip(head, row))
+    flags = "".join(re.findall(r" (?:Both servers have|Strata has) `.*?`\.", section))
+    return (f"One member serves {cells['Strata']} [simulated Kubernetes nodes](docs/benchmarks.md#kubernetes) with a "
+            f"p99 under 50 ms, and etcd {cells['etcd']},\nin single runs of {head[0].split(' for ')[1]}.{flags}")
 
 
 class ServerTables:
