@@ -122,7 +122,9 @@ StatusOr<std::vector<WatchedChange>> ReplayHistory(
                         Record::Copy(*change.kv),
                         {},
                         change.time,
-                        change.user});
+                        change.user,
+                        change.deadline,
+                        change.by});
     if (options.limit > 0 && std::ssize(history) > options.limit) {
       history.pop_back();
     }

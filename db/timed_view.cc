@@ -9,6 +9,7 @@
 #include "base/loop/lazy_loop.h"
 #include "base/status.h"
 #include "db/key_bounds.h"
+#include "engine/stamp.h"
 #include "strata/sources.h"
 
 namespace strata::api {
@@ -152,7 +153,8 @@ StatusOr<RangeResult> TimedView::Range(const RangeRequest& request) const {
 }  // namespace
 
 ReadView WithoutExpiredKeys(const ReadView& view, Timestamp time) {
-  const Timestamp now(Duration(NewLazyLoop("strata-clock")->WallNow()));
+  const Timestamp now =
+      engine::TimestampOf(NewLazyLoop("strata-clock")->WallNow());
   return ReadView(
       std::make_shared<TimedView>(view.source(), std::min(time, now)));
 }

@@ -5,8 +5,11 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
+#include "strata/requests.h"
+#include "strata/status.h"
 #include "strata/types.h"
 
 namespace strata::engine {
@@ -14,7 +17,22 @@ namespace strata::engine {
 // The latest time that a Timestamp can hold, in microseconds since 1970.
 inline constexpr int64_t kMaxStampMicros = INT64_MAX / 1000;
 
-// When a revision was written, and by whom. Borrows the name.
+// For nanoseconds since 1970. With libc++ a Timestamp has only microseconds.
+inline Timestamp TimestampOf(int64_t nanos) {
+  return Timestamp(std::chrono::floor<Timestamp::duration>(Duration(nanos)));
+}
+
+// The field strata_by of etcd's requests that write keys.
+inline constexpr uint32_t kAuthorField = 9070;
+
+inline Status CheckAuthor(std::string_view by) {
+  if (by.size() <= kAuthorBytesMax) return Status::Ok();
+  return InvalidArgumentError(
+      std::string("an author's name may have at most ") +
+      std::to_string(kAuthorBytesMax) + " bytes");
+}
+
+// When a revision was written, and by whom. Borrows the names.
 struct Stamp {
   // The microseconds for a reading of Loop::WallNow. They are rounded up, so
   // that a write is later than any reading of the clock before it.
@@ -31,7 +49,8 @@ struct Stamp {
   }
 
   int64_t micros = 0;          // since 1970; 0: unknown
-  std::string_view user = {};  // empty: none was logged in, or it is unknown
+  std::string_view user = {};  // verified; empty: none, or it is unknown
+  std::string_view by = {};    // claimed by the writer
 };
 
 }  // namespace strata::engine

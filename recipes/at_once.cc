@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "db/author.h"
 #include "strata_client.h"
 
 namespace strata {
@@ -13,6 +14,9 @@ void KeepLeaseAliveAtOnce(Db* db, LeaseId id, Answered<int64_t> done) {
   if (auto* const client = dynamic_cast<Client*>(db)) {
     return client->KeepLeaseAlive(id, std::move(done));
   }
+  if (const auto* const by = dynamic_cast<api::Authorship*>(db)) {
+    return KeepLeaseAliveAtOnce(by->inner, id, std::move(done));
+  }
   done(db->KeepLeaseAlive(id));
 }
 
@@ -23,6 +27,14 @@ void TxnAtOnce(Db* db, const TxnRequest& request, Duration timeout,
   }
   if (auto* const client = dynamic_cast<Client*>(db)) {
     return client->Txn(request, std::move(done), {.timeout = timeout});
+  }
+  if (const auto* const by = dynamic_cast<api::Authorship*>(db)) {
+    const api::AuthorScope scope(&by->author);
+    return TxnAtOnce(by->inner, request, timeout,
+                     [done = std::move(done)](StatusOr<TxnResult> result) {
+                       const api::TakenAuthor hidden;
+                       done(std::move(result));
+                     });
   }
   StatusOr<TxnResult> result = db->Txn(request);
   // A closed store's error is Unavailable, which callers would retry.
@@ -39,6 +51,9 @@ StatusOr<std::unique_ptr<WatchReader>> WatchAtOnce(
   }
   if (auto* const client = dynamic_cast<Client*>(db)) {
     return client->Watch(request, /*on_ready=*/[] {});
+  }
+  if (const auto* const by = dynamic_cast<api::Authorship*>(db)) {
+    return WatchAtOnce(by->inner, request);
   }
   return db->Watch(request);
 }

@@ -178,7 +178,8 @@ StatusOr<Timestamp> ParseTimeText(std::string_view text, Tense tense) {
   ASSIGN_OR_RETURN(
       const PointInTime point,
       ParsePointInTime(text, NewLazyLoop("strata-clock")->WallNow(), tense));
-  return Timestamp(Duration(point.nanos));
+  return Timestamp(
+      std::chrono::floor<Timestamp::duration>(Duration(point.nanos)));
 }
 
 Status Parse(std::string_view text,

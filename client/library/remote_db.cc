@@ -17,12 +17,14 @@
 #include "client/store/watcher.h"
 #include "client/store/watches.h"
 #include "client/waiter.h"
+#include "db/author.h"
 #include "db/keep.h"
 #include "db/key_bounds.h"
 #include "db/reads.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/stamp.h"
 #include "engine/ttl.h"
 #include "engine/txn_writes.h"
 #include "rpc/api/deadline_call.h"
@@ -55,6 +57,13 @@ std::string_view MethodOf(const PutRequest& request) {
 }
 std::string_view MethodOf(const TxnRequest& request) {
   return engine::HasTtl(request) ? rpc::kTxnWithTtlMethod : kTxn;
+}
+
+// Adds the name of Db::By to an encoded request that writes keys.
+std::string WithAuthor(std::string request) {
+  wire::AppendNonEmpty(&request, engine::kAuthorField,
+                       api::TakenAuthor().name());
+  return request;
 }
 
 // The state that a client shares with its views. The channel lives until all of
@@ -225,7 +234,8 @@ class RemoteDb : public Base {
   StatusOr<PutResult> Put(const PutRequest& request) override {
     ASSIGN_OR_RETURN(
         std::string answer,
-        Wait(MethodOf(request), client::Encode(request), /*is_read=*/false));
+        Wait(MethodOf(request), WithAuthor(client::Encode(request)),
+             /*is_read=*/false));
     return client::DecodePut(std::move(answer));
   }
   using Base::Range;
@@ -258,9 +268,9 @@ class RemoteDb : public Base {
   using Base::DeleteRange;
   StatusOr<DeleteRangeResult> DeleteRange(
       const DeleteRangeRequest& request) override {
-    ASSIGN_OR_RETURN(
-        std::string answer,
-        Wait(kDeleteRange, client::Encode(request), /*is_read=*/false));
+    ASSIGN_OR_RETURN(std::string answer,
+                     Wait(kDeleteRange, WithAuthor(client::Encode(request)),
+                          /*is_read=*/false));
     return client::DecodeDeleteRange(std::move(answer));
   }
   using Base::Txn;
@@ -268,7 +278,8 @@ class RemoteDb : public Base {
     RETURN_IF_ERROR(CheckTxnShape(request));
     ASSIGN_OR_RETURN(
         std::string answer,
-        Wait(MethodOf(request), client::Encode(request, options_.serializable),
+        Wait(MethodOf(request),
+             WithAuthor(client::Encode(request, options_.serializable)),
              !engine::HasWrite(request)));
     return client::DecodeTxn(std::move(answer));
   }
@@ -297,7 +308,8 @@ class RemoteDb : public Base {
   Status RevokeLease(LeaseId id) override {
     std::string request;
     wire::AppendInt(&request, 1, id.value());
-    return Wait("/etcdserverpb.Lease/LeaseRevoke", std::move(request),
+    return Wait("/etcdserverpb.Lease/LeaseRevoke",
+                WithAuthor(std::move(request)),
                 /*is_read=*/false)
         .status();
   }
@@ -585,7 +597,8 @@ class ClientImpl : public RemoteDb<Client> {
       return core_->channel->loop()->Post(
           [shape, done = OrIgnore(std::move(done))] { done(shape); });
     }
-    Begin(MethodOf(request), client::Encode(request, options.serializable),
+    Begin(MethodOf(request),
+          WithAuthor(client::Encode(request, options.serializable)),
           core_->SettingsFor(options, !engine::HasWrite(request)),
           client::DecodeTxn, std::move(done));
   }

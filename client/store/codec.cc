@@ -6,6 +6,7 @@
 
 #include "base/wire.h"
 #include "engine/key_value.h"
+#include "engine/stamp.h"
 #include "engine/ttl.h"
 #include "rpc/api/deadline_call.h"
 
@@ -254,7 +255,8 @@ StatusOr<std::optional<RecordWithDeadline>> DecodeWithDeadline(
   if (range.kvs.empty()) return std::optional<RecordWithDeadline>();
   ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(range.kvs[0]));
   RecordWithDeadline found = {{kv, std::move(range.pin)}, std::nullopt};
-  if (deadline != Duration::zero()) found.deadline = Timestamp(deadline);
+  if (deadline != Duration::zero())
+    found.deadline = engine::TimestampOf(deadline.count());
   return std::optional(std::move(found));
 }
 

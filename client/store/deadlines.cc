@@ -6,6 +6,7 @@
 
 #include "base/wire.h"
 #include "client/store/codec.h"
+#include "engine/stamp.h"
 #include "rpc/api/deadline_call.h"
 
 namespace strata::client {
@@ -55,7 +56,9 @@ StatusOr<ViewSource::Deadlines> ReadDeadlines(
       }
       if (field.number != rpc::kDeadlineField) continue;
       deadlines.emplace_back();
-      if (field.varint != 0) deadlines.back().emplace(Duration(field.varint));
+      if (field.varint != 0)
+        deadlines.back() =
+            engine::TimestampOf(static_cast<int64_t>(field.varint));
     }
     if (!lists) deadlines.resize(expected);
     if (deadlines.size() != expected) {

@@ -147,8 +147,9 @@ WatchUpdate::Event WatchUpdate::Event::Decode(std::string_view bytes) {
       event.stamp.micros = static_cast<int64_t>(field.varint);
     }
     if (field.number == rpc::kEventUserField) event.stamp.user = field.bytes;
+    if (field.number == rpc::kEventByField) event.stamp.by = field.bytes;
     if (field.number == rpc::kEventDeadlineField) {
-      event.deadline.emplace(Duration(field.varint));
+      event.deadline = engine::TimestampOf(static_cast<int64_t>(field.varint));
     }
   }
   return event;
@@ -162,7 +163,8 @@ StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
                        .prev = {},
                        .time = stamp.time(),
                        .user = std::string(stamp.user),
-                       .deadline = deadline};
+                       .deadline = deadline,
+                       .by = std::string(stamp.by)};
   if (!prev.empty()) {
     ASSIGN_OR_RETURN(const KeyValue before, engine::DecodeKeyValue(prev));
     change.prev.emplace(before, owner);

@@ -2,6 +2,7 @@
 #include <chrono>
 #include <utility>
 
+#include "db/author.h"
 #include "db/embed/node_db.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
@@ -36,6 +37,8 @@ Status NodeDb::RevokeLease(LeaseId id) {
   if (call.refused()) return StoreClosedError();
   InternalRaftRequest proposal;
   proposal.mutable_lease_revoke()->set_id(id.value());
+  const api::TakenAuthor author;
+  author.SetIn(proposal.mutable_lease_revoke());
   return Write(&proposal).status();
 }
 

@@ -35,7 +35,8 @@ engine::TakeChange AppendTo(std::vector<WatchedChange>* changes) {
                                     : std::nullopt,
                         .time = past.stamp.time(),
                         .user = std::string(past.stamp.user),
-                        .deadline = past.deadline});
+                        .deadline = past.deadline,
+                        .by = std::string(past.stamp.by)});
     return true;
   };
 }

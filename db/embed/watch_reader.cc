@@ -77,7 +77,8 @@ StatusOr<WatchedChange> ToChange(
                        .kv = {kv, event},
                        .prev = {},
                        .time = event->stamp().time(),
-                       .user = std::string(event->stamp().user)};
+                       .user = std::string(event->stamp().user),
+                       .by = std::string(event->stamp().by)};
   if (prev_kv && !event->prev_kv().empty()) {
     ASSIGN_OR_RETURN(const KeyValue prev,
                      engine::DecodeKeyValue(event->prev_kv()));

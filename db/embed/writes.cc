@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "base/host/memory_reserve.h"
+#include "db/author.h"
 #include "db/batch_txn.h"
 #include "db/embed/node_db.h"
 #include "db/embed/write_limits.h"
@@ -284,12 +285,15 @@ StatusOr<Result> NodeDb::WriteFor(InternalRaftRequest* request) {
 StatusOr<PutResult> NodeDb::Put(const PutRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  if (const auto written = WriteNow(server::PlainWrite(request))) {
+  const api::TakenAuthor author;
+  if (const auto written =
+          WriteNow(server::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return PutResult{.revision = (*written)->revision, .prev = {}};
   }
   ReusedRequest proposal(&put_request_);
   server::ToProto(request, proposal->mutable_put());
+  author.SetIn(proposal->mutable_put());
   RETURN_IF_ERROR(server::CheckPut(proposal->put()));
   StatusOr<PutResult> result = WriteFor<PutResult>(proposal.get());
   if (result.ok()) proposal.Keep();
@@ -300,7 +304,9 @@ StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
     const DeleteRangeRequest& request) {
   const Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  if (const auto written = WriteNow(server::PlainWrite(request))) {
+  const api::TakenAuthor author;
+  if (const auto written =
+          WriteNow(server::PlainWrite(request, author.name()))) {
     if (!written->ok()) return written->status();
     return DeleteRangeResult{.revision = (*written)->revision,
                              .deleted = (*written)->deleted,
@@ -308,6 +314,7 @@ StatusOr<DeleteRangeResult> NodeDb::DeleteRange(
   }
   InternalRaftRequest proposal;
   server::ToProto(request, proposal.mutable_delete_range());
+  author.SetIn(proposal.mutable_delete_range());
   RETURN_IF_ERROR(server::CheckDeleteRange(proposal.delete_range()));
   return WriteFor<DeleteRangeResult>(&proposal);
 }
@@ -327,6 +334,8 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
     return NameLimit(valid, *proposal.get(), options_);
   }
+  const api::TakenAuthor author;
+  author.SetIn(proposal->mutable_txn());
   StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());
   if (result.ok()) proposal.Keep();
   return result;
@@ -340,9 +349,11 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
     RETURN_IF_ERROR(BeforeKeylessRead());
     return WriteResult{.revision = node_->store()->revision()};
   }
+  const api::TakenAuthor author;
   const TxnRequest txn = api::TxnOf(batch);
-  if (const auto written = WriteNow(
-          server::PlainWrite(txn, options_.max_txn_ops), options.sync)) {
+  if (const auto written =
+          WriteNow(server::PlainWrite(txn, options_.max_txn_ops, author.name()),
+                   options.sync)) {
     if (!written->ok()) return written->status();
     return WriteResult{.revision = (*written)->revision};
   }
@@ -359,6 +370,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
     }
     if (!valid.ok()) return NameLimit(valid, *proposal.get(), options_);
   }
+  author.SetIn(proposal->mutable_txn());
   const auto applied = Write(proposal.get(), options.sync);
   if (!applied.ok()) {
     return NameLimit(applied.status(), *proposal.get(), options_);

@@ -30,15 +30,23 @@ char* Memtable::Append(ChangeId id, size_t value_bytes, bool tombstone) {
 }
 
 void Memtable::AddStamp(Revision main, const Stamp& stamp) {
-  const std::string* user = nullptr;
-  if (!stamp.user.empty()) {
-    const auto known = users_.find(stamp.user);
-    user = known != users_.end() ? &*known : &*users_.emplace(stamp.user).first;
+  const Names* names = nullptr;
+  if (!stamp.user.empty() || !stamp.by.empty()) {
+    auto known = names_.find({stamp.user, stamp.by});
+    if (known == names_.end()) {
+      known =
+          names_.emplace(arena_.Copy(stamp.user), arena_.Copy(stamp.by)).first;
+      // Each write may have another author, so the names count for the flush.
+      bytes_.store(
+          bytes() + stamp.user.size() + stamp.by.size() + kChangeOverhead,
+          std::memory_order_relaxed);
+    }
+    names = &*known;
   }
   while (stamps_.size() < static_cast<size_t>(main - first_)) {
     stamps_.Append({0, nullptr});
   }
-  stamps_.Append({stamp.micros, user});
+  stamps_.Append({stamp.micros, names});
 }
 
 // Only one thread adds, so a separate load and store are enough.

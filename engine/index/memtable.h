@@ -83,8 +83,8 @@ class Memtable {
     const auto i = static_cast<size_t>(main - first_);
     if (i >= stamps_.size()) return {};
     const StoredStamp& stored = stamps_[i];
-    if (stored.user == nullptr) return {.micros = stored.micros};
-    return {stored.micros, *stored.user};
+    if (stored.names == nullptr) return {.micros = stored.micros};
+    return {stored.micros, stored.names->first, stored.names->second};
   }
 
   // --- the small tables; any thread reads, under records_mutex_ ---
@@ -130,9 +130,11 @@ class Memtable {
     uint32_t size;
     bool tombstone;
   };
+  // A user and an author, in arena_.
+  using Names = std::pair<std::string_view, std::string_view>;
   struct StoredStamp {
     int64_t micros;
-    const std::string* user;  // in users_; null: none
+    const Names* names;  // in names_; null: none
   };
 
   // Calls `visit` for the changes of this memtable's `i`th revision. `values`
@@ -151,7 +153,7 @@ class Memtable {
 
   // Used only by the adding thread.
   Arena arena_;
-  std::set<std::string, std::less<>> users_;
+  std::set<Names> names_;
   LogIndex index_;
   Term term_;
   uint64_t checksum_ = 0;

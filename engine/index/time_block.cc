@@ -20,8 +20,8 @@ int64_t FromZigZag(uint64_t n) {
   return n % 2 == 0 ? half : -half - 1;
 }
 
-// Returns the number of `name`, which is added if it is new. 0 is no user.
-uint64_t NumberOfUser(std::string_view name,
+// Returns the number of `name`, which is added if it is new. 0 is none.
+uint64_t NumberOfName(std::string_view name,
                       std::vector<std::string_view>* names) {
   if (name.empty()) return 0;
   const auto found = std::ranges::find(*names, name);
@@ -84,7 +84,7 @@ void TimeBlock::Load(Revision base, std::string_view encoded) {
 
 bool TimeBlock::Parse(std::string_view in) {
   uint64_t count = 0;
-  if (!ConsumeVarint64(&in, &count) || count > stamps_.size()) return false;
+  if (!ConsumeVarint64(&in, &count) || count > stamps_.size() + 1) return false;
   std::vector<std::string_view> names(count + 1);
   for (uint64_t i = 1, size = 0; i <= count; ++i) {
     if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
@@ -92,6 +92,7 @@ bool TimeBlock::Parse(std::string_view in) {
     in.remove_prefix(size);
   }
   Stamp stamp;
+  uint64_t users = 0;
   for (uint64_t at = 0, head = 0; !in.empty(); ++at) {
     if (!ConsumeVarint64(&in, &head)) return false;
     if (uint64_t skipped = 0, user = 0; head % 2 != 0) {
@@ -101,12 +102,43 @@ bool TimeBlock::Parse(std::string_view in) {
       }
       at += skipped;
       stamp.user = names[user];
+      users = std::max(users, user);
     }
     stamp.micros += FromZigZag(head / 2);
     if (at >= stamps_.size() || !stamp.known()) return false;
     stamps_[at] = stamp;
   }
+  return users == count || ParseAuthors(names.back());
+}
+
+bool TimeBlock::ParseAuthors(std::string_view in) {
+  std::vector<std::string_view> names(1);
+  for (Stamp& stamp : stamps_) {
+    if (!stamp.known()) continue;
+    uint64_t number = 0;
+    if (!ConsumeVarint64(&in, &number) || number > names.size()) return false;
+    if (uint64_t size = 0; number == names.size()) {
+      if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
+      names.push_back(in.substr(0, size));
+      in.remove_prefix(size);
+    }
+    stamp.by = names[number];
+  }
   return true;
+}
+
+std::string TimeBlock::EncodeAuthors() const {
+  std::string bytes;
+  std::vector<std::string_view> names;
+  for (const Stamp& stamp : stamps_) {
+    if (!stamp.known()) continue;
+    const size_t known = names.size();
+    AppendVarint64(&bytes, NumberOfName(stamp.by, &names));
+    if (names.size() == known) continue;
+    AppendVarint64(&bytes, stamp.by.size());
+    bytes += stamp.by;
+  }
+  return bytes;
 }
 
 std::string TimeBlock::Encode() const {
@@ -116,6 +148,7 @@ std::string TimeBlock::Encode() const {
   std::vector<std::string_view> names;
   Stamp previous;
   uint64_t skipped = 0;
+  bool has_authors = false;
   for (const Stamp& stamp : stamps_) {
     if (!stamp.known()) {
       ++skipped;
@@ -126,10 +159,15 @@ std::string TimeBlock::Encode() const {
         out, 2 * ZigZag(stamp.micros - previous.micros) + (has_more ? 1 : 0));
     if (has_more) {
       out = wire::StoreVarint(out, std::exchange(skipped, 0));
-      out = wire::StoreVarint(out, NumberOfUser(stamp.user, &names));
+      out = wire::StoreVarint(out, NumberOfName(stamp.user, &names));
     }
+    has_authors |= !stamp.by.empty();
     previous = stamp;
   }
+  // As a name that no stamp refers to, so that release 1.1.0 skips them, and
+  // drops them when it rewrites the block.
+  const std::string authors = has_authors ? EncodeAuthors() : std::string();
+  if (has_authors) names.push_back(authors);
   std::string bytes;
   AppendVarint64(&bytes, names.size());
   for (const std::string_view name : names) {

@@ -68,6 +68,8 @@ class TimeBlock {
 
  private:
   bool Parse(std::string_view in);
+  bool ParseAuthors(std::string_view in);
+  std::string EncodeAuthors() const;
 
   Revision base_ = Revision(-kRevisions);
   std::string encoded_;

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
@@ -27,7 +28,7 @@ constexpr size_t kMaxSealedRowBytes = 4 << 10;
 constexpr std::string_view kThinningRow = "d";
 constexpr int kMaxRetiredBlocks = 2048;
 // Once a block serves this many revisions, the rest of it stays, unless that
-// has another user's name. Each costs a search of the key table.
+// has another user or author. Each costs a search of the key table.
 constexpr size_t kDenseBlockRevisions = 16;
 
 std::string TimeRowKey(char kind, Revision revision) {
@@ -110,9 +111,11 @@ Status EraseTimeTable(const View& view, Batch* batch) {
 // whether there were any. Damage there is left to the rows' readers.
 bool ThinStamps(const View& view, Revision end, TimeBlock* block) {
   end = std::min(end, block->end());
-  std::set<std::string_view> unneeded_users;
+  std::set<std::pair<std::string_view, std::string_view>> unneeded_names;
   for (Revision at = block->base(); at < end; ++at) {
-    if (!(*block)[at].user.empty()) unneeded_users.insert((*block)[at].user);
+    const Stamp& stamp = (*block)[at];
+    if (!stamp.user.empty() || !stamp.by.empty())
+      unneeded_names.emplace(stamp.user, stamp.by);
   }
   const auto row = view.NewIterator(Table::kKey);
   bool changed = false;
@@ -133,8 +136,8 @@ bool ThinStamps(const View& view, Revision end, TimeBlock* block) {
       changed = true;
       continue;
     }
-    unneeded_users.erase(stamp.user);
-    if (++needed >= kDenseBlockRevisions && unneeded_users.empty()) break;
+    unneeded_names.erase({stamp.user, stamp.by});
+    if (++needed >= kDenseBlockRevisions && unneeded_names.empty()) break;
   }
   return changed;
 }

@@ -15,6 +15,11 @@ namespace {
 // The first level whose window spans a block of large values.
 constexpr int kBlockLevel = 3;
 
+// Which optional fields a version has.
+constexpr uint64_t kDeletedFlag = 1;
+constexpr uint64_t kAuthorFlag = 2;
+constexpr uint64_t kDeleteAuthorFlag = 4;
+
 // Stores a number as its difference from `base`, which the reader already has.
 void Relative(FieldWriter& write, int64_t& number, int64_t base) {
   const uint64_t step =
@@ -41,7 +46,13 @@ void ItemFields(auto& io, Version& m, const Version& previous) {
   Relative(io, m.stamp.micros, previous.stamp.micros);
   Relative(io, m.deadline_millis, previous.deadline_millis);
   Relative(io, m.kv.version, previous.kv.version);
-  io(m.deleted);
+  uint64_t flags = (m.deleted ? kDeletedFlag : 0) |
+                   (m.stamp.by.empty() ? 0 : kAuthorFlag) |
+                   (m.delete_stamp.by.empty() ? 0 : kDeleteAuthorFlag);
+  io(flags);
+  if ((flags & kAuthorFlag) != 0) io(m.stamp.by);
+  if ((flags & kDeleteAuthorFlag) != 0) io(m.delete_stamp.by);
+  m.deleted = (flags & kDeletedFlag) != 0;
   if (m.deleted) {
     Relative(io, m.delete_stamp.micros, m.stamp.micros);
     io(m.delete_stamp.user);

@@ -14,7 +14,8 @@ namespace {
 constexpr size_t kBlockWeight = 24 << 10;
 
 size_t WeightOf(const Version& version) {
-  const size_t bytes = version.kv.key.size() + version.kv.value.size();
+  const size_t bytes =
+      version.kv.key.size() + version.kv.value.size() + version.stamp.by.size();
   return bytes <= 8 << 10 ? std::clamp<size_t>(bytes, 96, 1024)
                           : std::max<size_t>(512, bytes / 85);
 }
@@ -83,7 +84,8 @@ Status Editor::AddVersion(Version version) {
   }
   for (std::string_view* bytes :
        {&version.kv.key, &version.kv.value, &version.stamp.user,
-        &version.delete_stamp.user}) {
+        &version.stamp.by, &version.delete_stamp.user,
+        &version.delete_stamp.by}) {
     *bytes = added_bytes_.Copy(*bytes);
     AddWork(bytes->size());
   }

@@ -6,6 +6,7 @@
 
 #include "engine/keep/blocks.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 
 namespace strata::engine {
 
@@ -26,7 +27,7 @@ StatusOr<std::optional<keep::Trim>> TrimByAge(const Keyspace& keyspace,
       floor.micros > (cutoff - TrimInterval(rule)).count() / kNanosPerMicro)
     return trim;
   ASSIGN_OR_RETURN(const TimeBounds bounds,
-                   BoundsAt(keyspace, Timestamp(cutoff), now));
+                   BoundsAt(keyspace, TimestampOf(cutoff.count()), now));
   if (bounds.earliest > floor.revision)
     trim = {.rule = rule,
             .floor = {bounds.earliest, cutoff.count() / kNanosPerMicro}};

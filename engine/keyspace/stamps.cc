@@ -17,7 +17,7 @@ namespace {
 // A ChangeList's pin, with the names that came from the time table.
 struct StampedChanges {
   std::shared_ptr<const void> changes;
-  std::set<std::string, std::less<>> users;
+  std::set<std::string, std::less<>> names;
 };
 
 // The revisions of a keyspace that may have a time: an empty store is at 1.
@@ -128,15 +128,15 @@ Status AddStamps(const ReadState& state, ChangeList* list) {
     if (change.id.main != revision) {
       revision = change.id.main;
       ASSIGN_OR_RETURN(stamp, reader.At(revision));
-      if (!stamp.user.empty() && revision < state.first_in_memtables()) {
+      for (std::string_view* name : {&stamp.user, &stamp.by}) {
+        if (name->empty() || revision >= state.first_in_memtables()) continue;
         if (pin == nullptr) {
           pin = std::make_shared<StampedChanges>();
           pin->changes = std::exchange(list->pin, pin);
         }
-        const auto known = pin->users.find(stamp.user);
-        stamp.user = known != pin->users.end()
-                         ? *known
-                         : *pin->users.emplace(stamp.user).first;
+        const auto known = pin->names.find(*name);
+        *name = known != pin->names.end() ? *known
+                                          : *pin->names.emplace(*name).first;
       }
     }
     change.stamp = stamp;

@@ -134,10 +134,11 @@ Status KeptStep::SaveVersion(std::string_view key, const KeyState& put,
                              const KeyState& next) {
   keep::Version version = {
       .begin = put.id, .end = next.id, .deleted = next.tombstone()};
-  std::string deleted_by;
+  std::string user, by;  // the next StampOf invalidates its names
   if (version.deleted) {
     ASSIGN_OR_RETURN(version.delete_stamp, rows_.StampOf(next.id.main));
-    version.delete_stamp.user = deleted_by.assign(version.delete_stamp.user);
+    version.delete_stamp.user = user.assign(version.delete_stamp.user);
+    version.delete_stamp.by = by.assign(version.delete_stamp.by);
   }
   ASSIGN_OR_RETURN(version.stamp, rows_.StampOf(put.id.main));
   ASSIGN_OR_RETURN(version.kv, rows_.Value(put));

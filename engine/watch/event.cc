@@ -35,11 +35,13 @@ WatchEvent::WatchEvent(const Change& change, bool live)
     wire::AppendUint(&encoded_, kType, kDelete);
   }
   encoded_.reserve(encoded_.size() + bytes.size() + 6 +
-                   change.stamp.user.size());
+                   change.stamp.user.size() + change.stamp.by.size());
   wire::AppendBytes(&encoded_, kKv, bytes);
   kv_at_ = static_cast<uint32_t>(encoded_.size() - bytes.size());
   user_at_ = static_cast<uint32_t>(encoded_.size());
   encoded_ += change.stamp.user;
+  by_at_ = static_cast<uint32_t>(encoded_.size());
+  encoded_ += change.stamp.by;
   // Strata and etcd both write the key as the first field.
   std::string_view key;
   CHECK(DecodeKey(this->kv(), &key)) << "a KeyValue without a key";

@@ -37,9 +37,11 @@ class WatchEvent {
   std::string_view key() const {
     return {encoded_.data() + key_at_, key_size_};
   }
-  // The time and the user of its revision.
+  // The time and the names of its revision.
   Stamp stamp() const {
-    return {micros_, std::string_view(encoded_).substr(user_at_)};
+    const std::string_view all = encoded_;
+    return {micros_, all.substr(user_at_, by_at_ - user_at_),
+            all.substr(by_at_)};
   }
 
   // Reads the previous value, unless that has been done. DataLoss if it is
@@ -61,7 +63,8 @@ class WatchEvent {
   const bool live_;
   uint32_t user_at_ = 0;
   const int64_t micros_;
-  std::string encoded_;  // followed by the user
+  std::string encoded_;  // followed by the user and the author
+  uint32_t by_at_ = 0;
   uint32_t kv_at_ = 0;
   uint32_t key_at_ = 0;
   uint32_t key_size_ = 0;

@@ -7,7 +7,8 @@
 // The C API (C99), for the embedded store, a cluster member inside the program,
 // and the cluster client. docs/c.md is the manual. Each call has the semantics
 // of its counterpart in <strata/db.h> or <strata/member.h>. Kept history is in
-// <strata/c_keep.h>, and repair in <strata/c_repair.h>.
+// <strata/c_keep.h>, undo in <strata/c_undo.h>, and repair in
+// <strata/c_repair.h>.
 //
 // Errors. A function returns NULL on success and an error otherwise. After an
 // error its outputs are NULL or 0. A NULL, freed or mistyped handle is
@@ -121,7 +122,7 @@ typedef struct strata_record {
 // When a change was made, and by whom.
 typedef struct strata_stamp {
   int64_t time_us;    // 0: unknown; see WatchedChange in <strata/record.h>
-  strata_bytes user;  // empty without a login
+  strata_bytes user;  // empty without a login or a client certificate
 } strata_stamp;
 
 // Types of operations.
@@ -153,6 +154,10 @@ typedef struct strata_expiry {
 // has a deadline. They are freed with the result.
 const strata_error* strata_result_expiries(const strata_result* result,
                                            const strata_expiry** expiries);
+// Likewise for the names of strata_by, and also for a watch. A change without
+// an author has an empty one.
+const strata_error* strata_result_authors(const strata_result* result,
+                                          const strata_bytes** authors);
 
 // Returns a static string such as "1.0.0".
 const char* strata_version(void);
@@ -217,6 +222,10 @@ const strata_error* strata_close(strata_db* db);
 // end calls that are waiting; closing `db` closes both.
 const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
                                     strata_db** prefixed);
+// Likewise returns a store whose writes have an author of up to 256 bytes, as
+// Db::By does.
+const strata_error* strata_by(strata_db* db, strata_bytes author,
+                              strata_db** authored);
 
 // These parse text as options do: "0.5", "90m" or "7 days"; "4096" or "4GiB".
 // An error calls it `name`.

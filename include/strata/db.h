@@ -22,6 +22,7 @@
 #include "strata/requests.h"
 #include "strata/status.h"
 #include "strata/types.h"
+#include "strata/undo.h"
 #include "strata/version.h"
 #include "strata/write_batch.h"
 
@@ -365,6 +366,28 @@ class Db {
   // call it again.
   virtual StatusOr<EraseResult> Purge(const PurgeRequest& request,
                                       const EraseWatch& progress = nullptr);
+
+  // --- Authors and undo ---
+
+  // Returns a Db whose writes, transactions and undos have `author` as their
+  // WatchedChange::by: db->By("ann")->Put("color", "red"). The name is a claim,
+  // and grants nothing. An empty one is none; with more than kAuthorBytesMax
+  // bytes, writes return InvalidArgument. etcd and Strata before 1.2 ignore it.
+  //
+  // The result borrows this Db, and its Close does nothing. The name passes
+  // through a subclass that forwards a write on the calling thread.
+  std::unique_ptr<Db> By(std::string_view author);
+
+  // Puts the selected keys back to their state at a revision or time, with
+  // their leases and deadlines, by writing new revisions. It leaves locks and
+  // elections alone, and any key that changes while it runs: check
+  // UndoResult::complete. Reason::kCompacted if no selected key's past is
+  // known.
+  //
+  // Up to 1 MiB is one transaction, if the store's limits allow that. After an
+  // error some keys may be restored; repeat the call with the same revision.
+  StatusOr<UndoResult> Undo(Revision to, const UndoOptions& options = {});
+  StatusOr<UndoResult> Undo(Timestamp to, const UndoOptions& options = {});
 
  private:
   // Expires with this object, which tells the default views that it is gone. A

@@ -52,15 +52,19 @@ struct WatchedChange {
   // member that received the request. Unset if etcd or Strata 1.0 wrote or sent
   // it, or if a release before 1.2 has compacted its revision.
   std::optional<Timestamp> time = std::nullopt;
-  // Who was logged in. Empty without a `time` or a login, and for an expiry.
+  // Who was logged in, or else the name in a verified client certificate. Empty
+  // without a `time`, and for an expiry.
   std::string user = {};
   // The deadline of a put, or of the record that a delete has removed. Set by
   // History and Changes, not by a watch or a server before Strata 1.2.
   std::optional<Timestamp> deadline = std::nullopt;
+  // The author that the writer has claimed with Db::By. Nothing verifies it.
+  std::string by = {};
 
   // Whether it is a delete of a key whose deadline had passed.
   bool expired() const {
-    return is_delete && user.empty() && deadline && time && *deadline <= *time;
+    return is_delete && user.empty() && by.empty() && deadline && time &&
+           *deadline <= *time;
   }
 };
 

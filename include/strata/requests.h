@@ -100,6 +100,8 @@ struct RangeResult {
 
 inline constexpr Duration kTtlMax = std::chrono::hours(100 * 365 * 24);
 
+inline constexpr size_t kAuthorBytesMax = 256;  // see Db::By
+
 struct PutRequest {
   std::string_view key{};
   std::string_view value{};

@@ -7,19 +7,24 @@ namespace {
 
 constexpr size_t kStampTagBytes = 3;
 
+size_t StampNameSize(std::string_view name) {
+  return name.empty() ? 0
+                      : kStampTagBytes + VarintSize(name.size()) + name.size();
+}
+
 }  // namespace
 
 void AppendEventStamp(const engine::Stamp& stamp, std::string* out) {
   if (!stamp.known()) return;
   wire::AppendInt(out, kEventTimeField, stamp.micros);
   wire::AppendNonEmpty(out, kEventUserField, stamp.user);
+  wire::AppendNonEmpty(out, kEventByField, stamp.by);
 }
 
 size_t EventStampSize(const engine::Stamp& stamp) {
   if (!stamp.known()) return 0;
-  const size_t user = stamp.user.size();
   return kStampTagBytes + VarintSize(static_cast<uint64_t>(stamp.micros)) +
-         (user == 0 ? 0 : kStampTagBytes + VarintSize(user) + user);
+         StampNameSize(stamp.user) + StampNameSize(stamp.by);
 }
 
 std::string HistoryCall::Encode() const {

@@ -23,9 +23,10 @@ inline constexpr char kChangesMethod[] = "/strata.History/Changes";
 inline constexpr uint32_t kWatchStampsField = 9010;
 inline constexpr uint32_t kEventTimeField = 9010;
 inline constexpr uint32_t kEventUserField = 9011;
+inline constexpr uint32_t kEventByField = 9012;
 inline constexpr uint32_t kEventDeadlineField = 9020;
 
-// Appends an Event's time and user, which take EventStampSize bytes.
+// Appends an Event's time and names, which take EventStampSize bytes.
 void AppendEventStamp(const engine::Stamp& stamp, std::string* out);
 size_t EventStampSize(const engine::Stamp& stamp);
 

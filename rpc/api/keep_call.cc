@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/wire.h"
+#include "engine/stamp.h"
 
 namespace strata::rpc {
 namespace {
@@ -13,7 +14,7 @@ int64_t NanosOrZero(const std::optional<Timestamp>& time) {
 }
 
 std::optional<Timestamp> TimeOrNone(int64_t nanos) {
-  return nanos != 0 ? std::optional(Timestamp(Duration(nanos))) : std::nullopt;
+  return nanos != 0 ? std::optional(engine::TimestampOf(nanos)) : std::nullopt;
 }
 
 // Calls take(&message, field, its number's value), which may return an error.

@@ -12,6 +12,7 @@
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/past_changes.h"
 #include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
@@ -67,7 +68,7 @@ class HistoryRead {
 
  private:
   Status ReadTime() {
-    const Timestamp time(Duration(call_.time_nanos));
+    const Timestamp time = engine::TimestampOf(call_.time_nanos);
     ASSIGN_OR_RETURN(const engine::TimeBounds bounds,
                      engine::BoundsAt(*store_->Pin()->keyspace(), time,
                                       node_->CheckedWallNow()));

@@ -122,9 +122,15 @@ Status Auth::CheckUnchanged(const Access& access) const {
 
 Status Auth::NameCaller(const Credentials& credentials,
                         etcdserverpb::InternalRaftRequest* request) const {
-  if (!store_.enabled()) return Status::Ok();
-  ASSIGN_OR_RETURN(const Caller caller, Identify(credentials));
-  if (caller.revision != 0) Name(caller, request);
+  if (store_.enabled()) {
+    ASSIGN_OR_RETURN(const Caller caller, Identify(credentials));
+    if (caller.revision != 0) Name(caller, request);
+  }
+  if (!credentials.peer_certificate.empty() &&
+      request->header().username().empty()) {
+    request->mutable_header()->set_certificate_name(
+        std::string(credentials.peer_certificate));
+  }
   return Status::Ok();
 }
 

@@ -24,7 +24,7 @@ struct Credentials {
   // How long the client waits for the response; max: it has not said.
   std::chrono::nanoseconds timeout = std::chrono::nanoseconds::max();
 
-  // These name the caller in usage and logs, and grant nothing.
+  // These name the caller in usage, logs and history, and grant nothing.
   std::string_view peer = {};  // "127.0.0.1:34567"
   // The name in the client's certificate, even if it identifies no user.
   std::string_view peer_certificate = {};
@@ -41,14 +41,18 @@ struct KeptCredentials {
   KeptCredentials() = default;
   explicit KeptCredentials(const Credentials& credentials)
       : token(credentials.token),
-        certificate_name(credentials.certificate_name) {}
+        certificate_name(credentials.certificate_name),
+        peer_certificate(credentials.peer_certificate) {}
 
   Credentials view() const {
-    return {.token = token, .certificate_name = certificate_name};
+    return {.token = token,
+            .certificate_name = certificate_name,
+            .peer_certificate = peer_certificate};
   }
 
   std::string token;
   std::string certificate_name;
+  std::string peer_certificate;
 };
 
 }  // namespace strata::server

@@ -3,6 +3,7 @@
 #include <memory>
 #include <new>
 
+#include "base/bytes.h"
 #include "base/limits.h"
 #include "server/errors.h"
 #include "server/space/disk_space.h"
@@ -46,7 +47,10 @@ void Proposals::Propose(Term required_term,
   } else {
     request->mutable_header()->set_id(id);
   }
-  // The time does not count toward the request's limit, which is etcd's.
+  // The time and the certificate's name do not count toward the request's
+  // limit, which is etcd's.
+  const uint64_t name = request->header().certificate_name().size();
+  const uint64_t name_bytes = name == 0 ? 0 : 3 + VarintSize(name) + name;
   const uint64_t time_bytes = NeedsTime(*request) ? kEntryTimeBytes : 0;
   if (time_bytes != 0) SetEntryTime(member_->wall.WallNow(), request);
   auto proposal = std::make_unique<Proposal>();
@@ -60,9 +64,12 @@ void Proposals::Propose(Term required_term,
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
-  if (proposal->bytes - time_bytes > max_request_bytes_ &&
+  if (proposal->bytes - time_bytes - name_bytes > max_request_bytes_ &&
       !IsExpiry(*request)) {
     proposal->reply(errors::RequestTooLarge());
+  } else if (Status author = engine::CheckAuthor(AuthorOf(*request));
+             !author.ok()) {
+    proposal->reply(std::move(author));
   } else if (Status alarm =
                  alarms_->RefusalBeforeProposing(*request, member_->cluster);
              !alarm.ok()) {

@@ -42,7 +42,7 @@ StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
 StatusOr<PlainWrite::Result> Applier::Apply(const PlainWrite& write,
                                             int64_t time_micros, LogIndex index,
                                             Term term) {
-  store_->SetStamp({.micros = time_micros});
+  store_->SetStamp({.micros = time_micros, .by = write.by()});
   StatusOr<PlainWrite::Result> result = WriteTo(store_, write);
   if (!result.ok() && IsDamage(result.status())) {
     damage_ = result.status();

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_STATE_ENTRY_STAMP_H_
 
 #include <cstdint>
+#include <string_view>
 
 #include "engine/stamp.h"
 #include "proto/raft_internal.pb.h"
@@ -26,12 +27,24 @@ inline void SetEntryTime(int64_t wall_nanos,
       engine::Stamp::MicrosOf(wall_nanos));
 }
 
+// The author is in the client's message, which a member of release 1.1.0 logs
+// without a check.
+inline std::string_view AuthorOf(
+    const etcdserverpb::InternalRaftRequest& request) {
+  if (request.has_put()) return request.put().strata_by();
+  if (request.has_txn()) return request.txn().strata_by();
+  if (request.has_delete_range()) return request.delete_range().strata_by();
+  return request.lease_revoke().strata_by();
+}
+
 // Borrows from `request`. Unknown if etcd or release 1.0 has proposed it.
 inline engine::Stamp StampOf(const etcdserverpb::InternalRaftRequest& request) {
   const etcdserverpb::RequestHeader& header = request.header();
   engine::Stamp stamp = {.micros = header.time_micros()};
   if (!stamp.known()) return {};
   if (!header.without_login()) stamp.user = header.username();
+  if (stamp.user.empty()) stamp.user = header.certificate_name();
+  stamp.by = AuthorOf(request).substr(0, kAuthorBytesMax);
   return stamp;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::server {
@@ -25,7 +26,7 @@ std::optional<Timestamp> TimeOfRevision(const engine::Store& store,
 }
 
 void ClockJumpWatch::Observe(int64_t wall_now, const Loop& loop) {
-  now_ = Timestamp(Duration(std::max<int64_t>(wall_now, 0)));
+  now_ = engine::TimestampOf(std::max<int64_t>(wall_now, 0));
   const Duration offset = now_.time_since_epoch() - loop.Now();
   if (const auto before = std::exchange(offset_, offset))
     step_ = offset - *before;
@@ -43,7 +44,7 @@ std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
 }
 
 Revision HistoryAge::OldestToKeep(int64_t wall_now) {
-  const Timestamp now(Duration(std::max<int64_t>(wall_now, 0)));
+  const Timestamp now = engine::TimestampOf(std::max<int64_t>(wall_now, 0));
   const StatusOr<engine::TimeBounds> bounds =
       engine::BoundsAt(*store_->Pin()->keyspace(), now - age_, wall_now);
   if (!bounds.ok()) return {};  // the store has reported the damage

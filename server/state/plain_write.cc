@@ -27,6 +27,13 @@ constexpr uint64_t kTimeTag =
 static_assert(engine::kTtlField == LoggedPut::kStrataTtlFieldNumber);
 constexpr uint64_t kTtlTagBytes = VarintSize(uint64_t{engine::kTtlField} << 3);
 
+static_assert(engine::kAuthorField == LoggedPut::kStrataByFieldNumber);
+uint64_t AuthorBytes(std::string_view by) {
+  if (by.empty()) return 0;
+  return VarintSize(uint64_t{engine::kAuthorField} << 3) +
+         VarintSize(by.size()) + by.size();
+}
+
 bool IsPlain(const PutRequest& put) {
   return !put.key.empty() && !put.prev_kv && !put.ignore_value &&
          !put.ignore_lease && (!put.ttl || engine::IsValidTtl(*put.ttl));
@@ -99,18 +106,23 @@ bool HaveDistinctHashes(std::span<const std::string_view> keys) {
 
 }  // namespace
 
-PlainWrite::PlainWrite(const PutRequest& put)
-    : put_(&put), is_plain_(IsPlain(put)), body_bytes_(BodyBytes(put)) {
+PlainWrite::PlainWrite(const PutRequest& put, std::string_view by)
+    : put_(&put),
+      by_(by),
+      is_plain_(IsPlain(put)),
+      body_bytes_(BodyBytes(put) + AuthorBytes(by)) {
   Count(put);
 }
 
-PlainWrite::PlainWrite(const DeleteRangeRequest& erase)
+PlainWrite::PlainWrite(const DeleteRangeRequest& erase, std::string_view by)
     : erase_(&erase),
+      by_(by),
       is_plain_(IsPlain(erase)),
-      body_bytes_(BodyBytes(erase)) {}
+      body_bytes_(BodyBytes(erase) + AuthorBytes(by)) {}
 
-PlainWrite::PlainWrite(const TxnRequest& batch, uint64_t max_ops)
-    : batch_(&batch) {
+PlainWrite::PlainWrite(const TxnRequest& batch, uint64_t max_ops,
+                       std::string_view by)
+    : batch_(&batch), by_(by), body_bytes_(AuthorBytes(by)) {
   if (!batch.compare.empty() || !batch.failure.empty() ||
       batch.success.size() > max_ops) {
     return;
@@ -162,6 +174,7 @@ void PlainWrite::Encode(uint64_t id, int64_t time_micros,
   } else {
     at = store(LoggedRequest::kTxnFieldNumber, *batch_);
   }
+  at = wire::StoreNonEmpty(at, engine::kAuthorField, by_);
   at = wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber,
                          wire::NonZeroSize(id) + kEntryTimeBytes);
   at = wire::StoreNonZero(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);

@@ -14,7 +14,7 @@ namespace strata::server {
 
 // A put, a delete, or a batch of them, that has no condition and returns no
 // key-value. It is logged and applied from the caller's bytes, without a
-// protobuf message. Borrows the request.
+// protobuf message. Borrows the request and its author, `by`.
 class PlainWrite {
  public:
   struct Result {
@@ -22,9 +22,11 @@ class PlainWrite {
     int64_t deleted = 0;  // by a delete that is not in a batch
   };
 
-  explicit PlainWrite(const PutRequest& put);
-  explicit PlainWrite(const DeleteRangeRequest& erase);
-  PlainWrite(const TxnRequest& batch, uint64_t max_ops);
+  explicit PlainWrite(const PutRequest& put, std::string_view by = {});
+  explicit PlainWrite(const DeleteRangeRequest& erase,
+                      std::string_view by = {});
+  PlainWrite(const TxnRequest& batch, uint64_t max_ops,
+             std::string_view by = {});
 
   // True only for a request that validate.h accepts. Otherwise the request must
   // be validated and proposed as a message, and no other method may be called.
@@ -36,6 +38,7 @@ class PlainWrite {
   const TxnRequest* batch() const { return batch_; }
 
   std::span<const std::string_view> batch_keys() const { return batch_keys_; }
+  std::string_view by() const { return by_; }
   int64_t puts() const { return puts_; }
   uint64_t quota_cost() const { return quota_cost_; }  // as QuotaCost
 
@@ -51,6 +54,7 @@ class PlainWrite {
   const PutRequest* put_ = nullptr;
   const DeleteRangeRequest* erase_ = nullptr;
   const TxnRequest* batch_ = nullptr;
+  std::string_view by_;
   bool is_plain_ = false;
   uint64_t body_bytes_ = 0;  // of the encoded put, delete or transaction
   int64_t puts_ = 0;
