@@ -28,6 +28,14 @@ strata_record ToRecord(const KeyValue& kv) {
           .previous = nullptr};
 }
 
+// Consecutive changes share one copy.
+strata_bytes KeepName(const std::string& name,
+                      std::forward_list<std::string>* names) {
+  if (name.empty()) return {"", 0};
+  if (names->empty() || names->front() != name) names->push_front(name);
+  return {names->front().data(), name.size()};
+}
+
 }  // namespace
 
 Status Result::Set(const RangeResult& range) {
@@ -96,14 +104,12 @@ void Result::Add(const WatchedChange& change) {
   Add(change.kv);
   records_.back().deleted = change.is_delete;
   SetPrevious(change.prev);
-  strata_bytes user = {"", 0};
-  if (!change.user.empty()) {
-    if (users_.empty() || users_.front() != change.user) {
-      users_.push_front(change.user);
-    }
-    user = {users_.front().data(), users_.front().size()};
+  stamps_.push_back(
+      {ToMicroseconds(change.time), KeepName(change.user, &users_)});
+  if (!change.by.empty() || !authors_.empty()) {
+    authors_.resize(stamps_.size(), {"", 0});
+    authors_.back() = KeepName(change.by, &author_names_);
   }
-  stamps_.push_back({ToMicroseconds(change.time), user});
   if (!change.deadline && expiries_.empty()) return;
   expiries_.resize(stamps_.size());
   expiries_.back() = {ToMicroseconds(change.deadline), change.expired()};
@@ -158,6 +164,15 @@ extern "C" const strata_error* strata_result_expiries(
     const auto found = std::dynamic_pointer_cast<Result>(Lookup(result));
     if (found == nullptr) return BadHandle(result, "strata_result");
     return found->expiries();
+  });
+}
+
+extern "C" const strata_error* strata_result_authors(
+    const strata_result* result, const strata_bytes** authors) {
+  return Create(authors, [&]() -> StatusOr<const strata_bytes*> {
+    const auto found = std::dynamic_pointer_cast<Result>(Lookup(result));
+    if (found == nullptr) return BadHandle(result, "strata_result");
+    return found->authors();
   });
 }
 

@@ -36,6 +36,10 @@ class Result : public Object {
     return expiries_.empty() ? nullptr : expiries_.data();
   }
 
+  const strata_bytes* authors() const {
+    return authors_.empty() ? nullptr : authors_.data();
+  }
+
   // Call last.
   const strata_result* Finish();
 
@@ -53,6 +57,8 @@ class Result : public Object {
   std::vector<strata_stamp> stamps_;
   std::vector<strata_expiry> expiries_;   // empty if no change has a deadline
   std::forward_list<std::string> users_;  // of stamps_, the last one first
+  std::vector<strata_bytes> authors_;     // empty if no change has one
+  std::forward_list<std::string> author_names_;
   std::vector<std::unique_ptr<Result>> nested_;
   std::vector<const strata_result*> responses_;
 };

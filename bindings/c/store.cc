@@ -62,6 +62,20 @@ const strata_error* strata_prefixed(strata_db* db, strata_bytes prefix,
       });
 }
 
+const strata_error* strata_by(strata_db* db, strata_bytes author,
+                              strata_db** authored) {
+  return With<Store>(
+      db, authored, [&](const StorePtr& store) -> StatusOr<strata_db*> {
+        ASSIGN_OR_RETURN(const std::string_view name, ToView(author, "author"));
+        if (name.size() > kAuthorBytesMax) {
+          return InvalidArgumentError(
+              std::string("an author's name may have at most ") +
+              std::to_string(kAuthorBytesMax) + " bytes");
+        }
+        return NewHandle<Store>(store->db()->By(name), store);
+      });
+}
+
 const strata_error* strata_close(strata_db* db) {
   return Guard([&]() -> Status {
     ASSIGN_OR_RETURN(const StorePtr store, Find<Store>(db));

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "db/gaps.h"
 #include "db/key_bounds.h"
 #include "strata/keep.h"
 
@@ -15,17 +16,9 @@ class Db;
 // Rules and purges give the keys of one range histories of different lengths.
 namespace strata::history {
 
-// Db::Gaps at one revision.
-using GapSource =
-    std::function<StatusOr<std::vector<HistoryGap>>(const api::KeyBounds&)>;
-// `db` outlives the result.
-GapSource GapsAt(const Db& db, Revision revision);
-
-// Splits `keys` into the parts that can be read and the gaps, and visits them
-// in key order. Either visitor may be null.
-Status ForEachPart(const GapSource& source, api::KeyBounds keys,
-                   const std::function<Status(const api::KeyBounds&)>& known,
-                   const std::function<Status(const HistoryGap&)>& unknown);
+using api::ForEachPart;
+using api::GapsAt;
+using api::GapSource;
 
 // Whether only a compaction has caused the gap, as in a store without rules.
 inline bool IsPlainCompaction(const HistoryGap& gap) {

@@ -45,8 +45,9 @@ std::optional<Duration> ClockJumpWatch::GapAfter(const engine::Store& store,
 
 Revision HistoryAge::OldestToKeep(int64_t wall_now) {
   const Timestamp now = engine::TimestampOf(std::max<int64_t>(wall_now, 0));
-  const StatusOr<engine::TimeBounds> bounds =
-      engine::BoundsAt(*store_->Pin()->keyspace(), now - age_, wall_now);
+  const StatusOr<engine::TimeBounds> bounds = engine::BoundsAt(
+      *store_->Pin()->keyspace(),
+      std::chrono::floor<Timestamp::duration>(now - age_), wall_now);
   if (!bounds.ok()) return {};  // the store has reported the damage
   const Revision keep = bounds->earliest;
 

@@ -45,7 +45,7 @@ FOLDERS = {
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
-    "db": ["db", "db/guard"],
+    "db": ["db", "db/guard", "db/undo"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/callers", "server/load",
                "server/tenants", "server/history", "server/state", "server/space",

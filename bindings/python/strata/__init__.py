@@ -25,6 +25,7 @@ from ._repair import RepairProgress, RepairReport, repair
 from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
                        RecordWithDeadline, Response, Stats, TxnResult)
 from ._transaction import Transaction
+from ._undo import UndoChange, UndoResult
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -37,7 +38,7 @@ __commit__: str = _native.ffi.string(_native.lib.strata_source_commit()).decode(
 __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
-    "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap",
+    "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap", "UndoChange", "UndoResult",
     "Transaction", "Mapping", "FrozenMapping", "Codec", "Lock", "Election", "Leader",
     "repair", "RepairProgress", "RepairReport",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",

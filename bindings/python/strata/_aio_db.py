@@ -8,13 +8,13 @@ import operator
 import os
 import time
 import weakref
-from collections.abc import (AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Generator,
-                             Iterable)
+from collections.abc import AsyncGenerator, AsyncIterable, AsyncIterator, Awaitable, Callable, Coroutine, Iterable
 from types import TracebackType
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, ParamSpec, cast
 
 from . import _attempts, _db, _lease, _load, _lock, _member, _view, errors
 from ._aio_mapping import Mapping
+from ._aio_opening import Opening
 from ._aio_recipes import Election, Lock, Transaction, acquire, transact
 from ._aio_streams import Changes, Diff, Iterator, Poller, Watch
 from ._aio_workers import Threads
@@ -30,38 +30,10 @@ from ._transaction import ATTEMPTS, put_edited, update_attempts
 from ._units import Duration, Size
 
 P = ParamSpec("P")
-Opened = TypeVar("Opened", bound=contextlib.AbstractAsyncContextManager[Any])
 Pairs = _load.Pairs | AsyncIterable[_load.Pair]
 
 # A long wait returns its thread after this time, so that it can be canceled, and others get a turn.
 _SLICE_SECONDS = 0.5
-
-
-class Opening(Coroutine[Any, Any, Opened]):
-    """A coroutine that also works in `async with`, which then closes its result."""
-
-    def __init__(self, coroutine: Coroutine[Any, Any, Opened]) -> None:
-        self._coroutine = coroutine
-
-    def __await__(self) -> Generator[Any, None, Opened]:
-        return self._coroutine.__await__()
-
-    def send(self, value: Any) -> Any:
-        return self._coroutine.send(value)
-
-    def throw(self, *exception: Any, **keywords: Any) -> Any:
-        return self._coroutine.throw(*exception, **keywords)
-
-    def close(self) -> None:
-        self._coroutine.close()
-
-    async def __aenter__(self) -> Opened:
-        self._opened = await self._coroutine
-        await self._opened.__aenter__()
-        return self._opened
-
-    async def __aexit__(self, *exception: Any) -> None:
-        await self._opened.__aexit__(*exception)
 
 
 def _frozen(value: object) -> object:
@@ -229,6 +201,7 @@ class Db(_Reader):
     put = _coroutine(_db.Db.put, _WRITE)
     delete = _coroutine(_db.Db.delete, _WRITE)
     write = _coroutine(_db.Db.write, _WRITE)
+    undo = _coroutine(_db.Db.undo, _WRITE)
     compact = _coroutine(_db.Db.compact, _WRITE)
     snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
@@ -322,6 +295,12 @@ class Db(_Reader):
         """Like strata.Db.increment."""
         name = to_bytes(key, "key")
         return await self.transact(lambda txn: txn.increment(name, by, ttl=ttl))
+
+    def by(self, author: str) -> "Db":
+        """Like strata.Db.by."""
+        authored = _Prefixed(self._blocking.by(author), self)
+        authored._updating = self._updating
+        return authored
 
     def prefixed(self, prefix: Bytes) -> "Db":
         """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""

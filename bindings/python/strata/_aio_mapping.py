@@ -4,16 +4,18 @@ from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any
 
 from . import _lock_keys, _mapping, _transaction
+from ._aio_opening import Opening
 from ._aio_recipes import Transaction, transact_on_worker
 from ._aio_streams import Iterator
 from ._blocking import T
 from ._native import Self
 from ._results import Record
 from ._times import Moment
+from ._undo import UndoResult
 from ._units import Duration
 
 if TYPE_CHECKING:
-    from ._aio_db import Db, Opening
+    from ._aio_db import Db
 
 
 class FrozenMapping:
@@ -114,10 +116,17 @@ class Mapping(FrozenMapping):
     async def increment(self, key: str, by: float = 1) -> Any:
         return await self._atomically(lambda own: own.increment(key, by))
 
-    def view(self, revision: int = 0, *, at: Moment | None = None) -> "Opening[FrozenMapping]":
-        from ._aio_db import Opening  # which imports this module
+    def view(self, revision: int = 0, *, at: Moment | None = None) -> Opening[FrozenMapping]:
         return Opening(self._db._threads.reads.create(
             lambda: FrozenMapping(self._blocking.view(revision, at=at), self._db), lambda past: past._blocking.close()))
+
+    def by(self, author: str) -> "Mapping":
+        return Mapping(self._blocking.by(author), self._db.by(author))
+
+    async def undo(self, to: int | Moment, *, key: str | None = None, dry_run: bool = False,
+                   keep_new: bool = False) -> UndoResult:
+        return await self._db._threads.write(
+            lambda: self._blocking.undo(to, key=key, dry_run=dry_run, keep_new=keep_new))
 
     def within(self, txn: Transaction) -> "Mapping":
         if not isinstance(txn, Transaction):

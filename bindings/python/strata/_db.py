@@ -26,6 +26,7 @@ from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
+from ._undo import UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
 
@@ -33,7 +34,7 @@ from ._view import Reader, View
 class Db(_core.Db, Reader):
     """An embedded store (strata.open), a cluster member (strata.member) or a client (strata.connect). Thread-safe."""
 
-    # Of prefixed(): the Db that the collector would close, and the prefix in the whole store.
+    # Of prefixed() and by(): the Db that the collector would close, and the prefix in the whole store.
     _parent: "Db | None" = None
     _prefix = b""
 
@@ -230,13 +231,41 @@ class Db(_core.Db, Reader):
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
         return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))
 
+    def undo(self, to: int | Moment, *, key: Bytes | None = None, prefix: Bytes = b"", begin: Bytes | None = None,
+             end: Bytes | None = None, dry_run: bool = False, keep_new: bool = False,
+             max_bytes: Size = 0) -> UndoResult:
+        """Puts a key or a range, by default all keys, back to the state at a revision or time.
+
+        `dry_run` only lists the changes, and `keep_new` spares the keys that were created since. Locks stay, and so
+        does a key that changes during the undo: check `complete`. The plan may take `max_bytes` (0: 1 GiB) of memory.
+        """
+        keys = to_bytes(prefix, "prefix"), begin, end
+        if key is not None:
+            if keys != (b"", None, None):
+                raise TypeError("pass either key=, or a range as prefix=, begin= and end=")
+            keys = b"", key, to_bytes(key, "key") + b"\0"
+        flags = to_flags(dry_run=dry_run, keep_new=keep_new)
+        return self._run(lambda: undo(self._handle, to, keys, flags, max_bytes))
+
+    def by(self, author: str) -> "Db":
+        """Returns a Db whose writes have `author` as Change.by. Closing it does not close this one.
+
+        The name is a claim of up to 256 bytes, and grants nothing.
+        """
+        if not isinstance(author, str):
+            raise TypeError(f"author must be a str, not {type(author).__name__}")
+        return self._derived(owned("strata_db", lib.strata_by, self._handle, c_bytes(author.encode(), "author")), b"")
+
     # Prefixes, mappings, locks and elections
 
     def prefixed(self, prefix: Bytes) -> "Db":
         """Returns a Db of the keys that start with `prefix`, without it. Closing it does not close this one."""
         text = to_bytes(prefix, "prefix")
-        part = Db(owned("strata_db", lib.strata_prefixed, self._handle, c_bytes(text, "prefix")), self._run)
-        part._parent, part._prefix, part._identity = self, self._prefix + text, self._identity
+        return self._derived(owned("strata_db", lib.strata_prefixed, self._handle, c_bytes(text, "prefix")), text)
+
+    def _derived(self, handle: Any, prefix: bytes) -> "Db":
+        part = Db(handle, self._run)
+        part._parent, part._prefix, part._identity = self, self._prefix + prefix, self._identity
         return part
 
     def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:

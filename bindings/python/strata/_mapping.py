@@ -16,6 +16,7 @@ from ._operations import Compare, Put
 from ._results import Record
 from ._times import Moment
 from ._transaction import Transaction
+from ._undo import UndoResult
 from ._units import Duration, ttl_seconds
 from ._view import View
 
@@ -217,6 +218,23 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         if isinstance(self._source, Transaction):
             raise TypeError("a mapping within a transaction has no views")
         return FrozenMapping(self._source.view(revision, at=at), self._prefix, self._codec)
+
+    def by(self, author: str) -> Self:
+        """Returns the same mapping with an author for its writes, as in Db.by. A transaction has its Db's author."""
+        if isinstance(self._source, Transaction):
+            raise TypeError("a transaction has one author; name it with db.by(author).transact()")
+        own = copy.copy(self)
+        own._source = self._source.by(author)
+        return own
+
+    def undo(self, to: int | Moment, *, key: str | None = None, dry_run: bool = False,
+             keep_new: bool = False) -> UndoResult:
+        """Like Db.undo, for one item or all. The result has the stored keys and values."""
+        if isinstance(self._source, Transaction):
+            raise TypeError("a mapping within a transaction has no undo")
+        if key is None:
+            return self._source.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new)
+        return self._source.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new)
 
     def within(self, txn: Transaction) -> Self:
         """Returns the same mapping as part of a transaction of its store."""

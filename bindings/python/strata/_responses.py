@@ -20,18 +20,23 @@ def _previous(c: Any) -> Record | None:
     return _core.records(address(c.previous), 1)[0] if c.previous else None
 
 
+def _name(c: Any) -> str | None:
+    return from_c_bytes(c).decode(errors="backslashreplace") if c.size else None
+
+
 def to_changes(result: Any) -> list[Change]:
     changes = []
-    records, stamps, revision, time, user = result.records, result.stamps, 0, None, None
+    records, stamps, revision, time, user, by = result.records, result.stamps, 0, None, None, None
+    authors = output("strata_bytes*", lib.strata_result_authors, result)
     expiries = output("strata_expiry*", lib.strata_result_expiries, result)
     for i, record in enumerate(_records(result)):
         if record.mod_revision != revision:  # the changes of a revision share their stamp
             revision, stamp = record.mod_revision, stamps[i]
             time = from_microseconds(stamp.time_us)
-            user = from_c_bytes(stamp.user).decode(errors="backslashreplace") if stamp.user.size else None
+            user, by = _name(stamp.user), _name(authors[i]) if authors else None
         c = records[i]
         expiry = (from_microseconds(expiries[i].time_us), bool(expiries[i].expired)) if expiries else (None, False)
-        changes.append(Change(record, bool(c.deleted), _previous(c), time, user, *expiry))
+        changes.append(Change(record, bool(c.deleted), _previous(c), time, user, *expiry, by))
     return changes
 
 

@@ -32,10 +32,11 @@ class Change:
     previous: Record | None  # only with previous=True
     # In UTC. None if etcd or Strata 1.0 wrote or sent the change, or its revision has been compacted.
     time: datetime.datetime | None = dataclasses.field(default=None, compare=False)
-    user: str | None = dataclasses.field(default=None, compare=False)  # None without a login
+    user: str | None = dataclasses.field(default=None, compare=False)  # None without a login or a certificate
     # That of a put, or of the record that a delete has removed. A watch sets neither of these two.
     deadline: datetime.datetime | None = dataclasses.field(default=None, compare=False)
     expired: bool = dataclasses.field(default=False, compare=False)  # it is a delete after the deadline
+    by: str | None = dataclasses.field(default=None, compare=False)  # what the writer has claimed with Db.by
 
     @property
     def key(self) -> bytes:

@@ -12,8 +12,9 @@ from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 from . import _db, _open, _repair
-from ._aio_db import Db, Lease, Member, Opening, P, View
+from ._aio_db import Db, Lease, Member, P, View
 from ._aio_mapping import FrozenMapping, Mapping
+from ._aio_opening import Opening
 from ._aio_recipes import Election, Lock, Transaction
 from ._aio_streams import Changes, Diff, Iterator, Watch
 from ._aio_workers import Threads, Workers

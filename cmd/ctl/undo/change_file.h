@@ -7,50 +7,20 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/env.h"
 #include "base/status.h"
+#include "db/undo/change.h"
 
-// The changes of an undo, and the files that keep them out of memory.
+// The files that keep the changes of an undo out of memory.
 // README.md describes the format.
 namespace strata::ctl::undo {
 
-// The numbers are stored.
-enum class Action : uint8_t {
-  kCreate = 0,
-  kChange = 1,
-  kDelete = 2,
-  kKeep = 3,       // created since, and --keep-new was passed
-  kLeaseGone = 4,  // left out
-  kExpired = 5,    // left out: its deadline has passed
-  // Left out: a gap in the history begins at the key. The value describes it.
-  kUnknown = 6,
-};
-inline constexpr size_t kActions = 7;
-
-inline bool IsWrite(Action action) { return action <= Action::kDelete; }
-
-struct Change {
-  Action action = Action::kCreate;
-  std::string key = {};
-  std::string value = {};
-  int64_t lease = 0;
-  int64_t deadline = 0;  // nanoseconds since 1970; 0: none
-  // The key's mod_revision in the state that was shown; 0: it was absent.
-  int64_t guard = 0;
-  // It is written a moment after the preceding changes; see WriteOrder.
-  bool pause = false;
-  // For WriteOrder: hashes that identify the object and its owners.
-  uint64_t identity = 0;
-  std::vector<uint64_t> owners = {};
-};
-
-// Whether the past version cannot be restored, and the key has another value,
-// or no longer expires. Other skipped keys have no guard.
-inline bool IsLeftDifferent(const Change& change) {
-  return change.action >= Action::kLeaseGone && change.guard != 0;
-}
+using strata::undo::Action;
+using strata::undo::Change;
+using strata::undo::Checkpoint;
+using strata::undo::IsWrite;
+using strata::undo::kActions;
 
 // Appends checksummed records to a file, through a buffer.
 class ChangeWriter {

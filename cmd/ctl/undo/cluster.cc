@@ -4,9 +4,11 @@
 #include <chrono>
 #include <optional>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/refusals.h"
+#include "client/store/codec.h"
 #include "client/store/deadlines.h"
 #include "client/store/diff.h"
 #include "client/store/keep.h"
@@ -19,7 +21,6 @@ namespace strata::ctl::undo {
 namespace {
 
 constexpr uint64_t kMaxResponseBytes = 32 << 20;
-constexpr size_t kMaxCachedLeases = 65536;
 constexpr size_t kMaxQueuedResponses = 16;
 constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
 // Older releases of etcd report progress while a watch is still behind. They
@@ -133,9 +134,14 @@ StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
   return response.header();
 }
 
-StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
-    const etcdserverpb::TxnRequest& request) {
-  return CallTxn(context_, request);
+StatusOr<TxnResult> Cluster::Txn(const TxnRequest& request) {
+  etcdserverpb::TxnRequest message;
+  CHECK(
+      message.ParseFromString(client::Encode(request, /*serializable=*/false)));
+  ASSIGN_OR_RETURN(const auto response, CallTxn(context_, message));
+  return TxnResult{.revision = Revision(response.header().revision()),
+                   .succeeded = response.succeeded(),
+                   .responses = {}};
 }
 
 StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
@@ -177,17 +183,13 @@ StatusOr<int64_t> Cluster::RevisionAt(int64_t time) {
 }
 
 StatusOr<bool> Cluster::HasLease(int64_t id) {
-  if (const auto found = leases_.find(id); found != leases_.end()) {
-    return found->second;
-  }
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(id);
   ASSIGN_OR_RETURN(const auto response,
                    Call<etcdserverpb::LeaseTimeToLiveResponse>(
                        context_, "/etcdserverpb.Lease/LeaseTimeToLive", request,
                        {.is_read = true}));
-  if (leases_.size() == kMaxCachedLeases) leases_.clear();
-  return leases_[id] = response.ttl() >= 0;
+  return response.ttl() >= 0;
 }
 
 StatusOr<int64_t> Cluster::VisitEvents(

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "base/loop.h"
@@ -44,12 +43,10 @@ class Cluster : public KeySource {
   // The cluster's ID and revision. The user must be allowed to read `key`.
   StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
   // Sent at most once; after an outage it may or may not have been applied.
-  StatusOr<etcdserverpb::TxnResponse> Txn(
-      const etcdserverpb::TxnRequest& request);
+  // The result has no responses.
+  StatusOr<TxnResult> Txn(const TxnRequest& request);
 
-  // The result is cached until ForgetLeases.
   StatusOr<bool> HasLease(int64_t id);
-  void ForgetLeases() { leases_.clear(); }
 
   // Visits the events of `keys` from revision `from` on, at least up to
   // `until`. Returns 0, or the oldest available revision if `from` has been
@@ -65,7 +62,6 @@ class Cluster : public KeySource {
   StatusOr<int64_t> LastKeptDeletion(const std::string& key, int64_t until);
 
   Context& context_;
-  std::unordered_map<int64_t, bool> leases_;
 };
 
 // Clusters that were created with the same flags have the same ID. Their

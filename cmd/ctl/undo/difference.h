@@ -28,9 +28,7 @@ struct DifferenceOptions {
   std::function<StatusOr<bool>(int64_t lease)> has_lease = nullptr;
 };
 
-// Calls `add`, in key order, with the changes that take the selected keys from
-// their present state back to the past one. Each gap in the history is one
-// Action::kUnknown. Reason::kCompacted if no selected key was kept.
+// Runs PlanChanges (db/undo/planner.h) on the selected keys.
 Status FindDifference(const Selection& selection,
                       const DifferenceOptions& options,
                       const std::function<Status(Change)>& add);

@@ -12,12 +12,23 @@
 #include "base/status.h"
 #include "proto/rpc.pb.h"
 #include "strata/keep.h"
+#include "strata/requests.h"
 
 namespace strata::ctl::undo {
 
 using KeyValue = mvccpb::KeyValue;
 // By key, in nanoseconds since 1970. A key without a deadline is missing.
 using Deadlines = std::map<std::string, int64_t>;
+
+// Borrows from `kv`.
+inline strata::KeyValue ViewOf(const KeyValue& kv) {
+  return {kv.key(),
+          Revision(kv.create_revision()),
+          Revision(kv.mod_revision()),
+          kv.version(),
+          kv.value(),
+          LeaseId(kv.lease())};
+}
 
 // The keys from `begin` up to, but not including, `end`.
 struct Interval {

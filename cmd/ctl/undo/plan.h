@@ -28,21 +28,6 @@ struct PlanHeader {
   std::string time = {};         // --to-time, as it was understood; not stored
 };
 
-// How far a plan has been applied.
-struct Checkpoint {
-  uint64_t next = 0;  // the offset of the first change that may be unwritten
-  // The cluster's revision before the first write; 0: writing has not begun.
-  int64_t undo_revision = 0;
-  // The changes from `next` on were not written up to this revision.
-  int64_t known_revision = 0;
-  uint64_t written = 0;
-  uint64_t conflicts = 0;
-  uint64_t too_large = 0;
-  // Keys that keep another version, because the past one's lease or deadline
-  // has ended.
-  uint64_t expired = 0;
-};
-
 // A file with the changes of one undo, in the order of writing. It is locked
 // while it is open. Used by one thread.
 class Plan {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/status.h"
-#include "cmd/ctl/undo/apply.h"
 #include "cmd/ctl/undo/change_file.h"
+#include "cmd/ctl/undo/cluster_job.h"
 #include "cmd/ctl/undo/plan.h"
 
 namespace strata::ctl::undo {

@@ -9,7 +9,7 @@
 
 #include "base/bytes.h"
 #include "cmd/ctl/live/interrupts.h"
-#include "cmd/ctl/undo/apply.h"
+#include "cmd/ctl/undo/cluster_job.h"
 #include "cmd/ctl/undo/printer.h"
 #include "cmd/utl/progress.h"
 

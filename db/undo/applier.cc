@@ -1,35 +1,29 @@
-#include "cmd/ctl/undo/apply.h"
+#include "db/undo/applier.h"
 
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
+#include "base/host/threads.h"
 #include "base/limits.h"
-#include "client/refusals.h"
-#include "cmd/ctl/live/patience.h"
 
-namespace strata::ctl::undo {
+namespace strata::undo {
 namespace {
 
-// A third of the default limit on requests, so that other clients' writes do
-// not queue behind large entries.
-constexpr size_t kTxnBytes = limits::kMaxRequestBytes / 3;
 constexpr Duration kOwnerPause = std::chrono::milliseconds(500);
-// An outage is given up after this many times --command-timeout.
-constexpr int kOutageTimeouts = 4;
 // Each failure of a transaction normally settles one of its keys.
 constexpr size_t kMaxFailures = 2 * limits::kMaxTxnOps;
 
 struct Write {
   Change change = {};
-  uint64_t end = 0;  // of its record in the plan
+  uint64_t end = 0;  // Job::position after it
   Fate fate = Fate::kPending;
 
   bool pending() const { return fate == Fate::kPending; }
@@ -42,76 +36,58 @@ struct Write {
 using Batch = std::span<Write>;
 
 // Settles the writes whose deadlines have passed since the plan was made.
-etcdserverpb::TxnRequest GuardedTxn(Batch batch) {
-  const Duration now = std::chrono::system_clock::now().time_since_epoch();
-  etcdserverpb::TxnRequest request;
+TxnRequest GuardedTxn(Batch batch, int64_t now) {
+  TxnRequest request;
   for (Write& write : batch) {
     if (!write.pending()) continue;
     const Change& change = write.change;
-    const int64_t ttl =
-        change.deadline == 0 ? 0 : change.deadline - now.count();
-    if (change.deadline != 0 && ttl <= 0) {
+    if (change.deadline != 0 && change.deadline <= now) {
       write.fate = Fate::kExpired;
       continue;
     }
-    etcdserverpb::Compare* const compare = request.add_compare();
-    compare->set_target(etcdserverpb::Compare::MOD);
-    compare->set_key(change.key);
-    compare->set_mod_revision(change.guard);
-    etcdserverpb::RequestOp* const op = request.add_success();
+    request.compare.push_back({.range = {.key = change.key},
+                               .target = CompareTarget::kMod,
+                               .number = change.guard});
     if (change.action == Action::kDelete) {
-      op->mutable_request_delete_range()->set_key(change.key);
-    } else {
-      op->mutable_request_put()->set_key(change.key);
-      op->mutable_request_put()->set_value(change.value);
-      op->mutable_request_put()->set_lease(change.lease);
-      op->mutable_request_put()->set_strata_ttl(ttl);
+      request.success.emplace_back(
+          DeleteRangeRequest{.range = {.key = change.key}});
+      continue;
     }
+    PutRequest put = {.key = change.key,
+                      .value = change.value,
+                      .lease = LeaseId(change.lease)};
+    if (change.deadline != 0) put.ttl = Duration(change.deadline - now);
+    request.success.emplace_back(put);
   }
   return request;
 }
 
-Fate FateGiven(const Change& change, const std::optional<KeyValue>& now) {
-  if ((now ? now->mod_revision() : 0) == change.guard) return Fate::kPending;
-  const bool as_planned =
-      change.action == Action::kDelete
-          ? !now.has_value()
-          : now && now->value() == change.value && now->lease() == change.lease;
+Fate FateGiven(const Change& change, const std::optional<Record>& now) {
+  if ((now ? (*now)->mod_revision.value() : 0) == change.guard)
+    return Fate::kPending;
+  const bool as_planned = change.action == Action::kDelete
+                              ? !now.has_value()
+                              : now && (*now)->value == change.value &&
+                                    (*now)->lease.value() == change.lease;
   return as_planned ? Fate::kWritten : Fate::kConflict;
 }
 
 class Applier {
  public:
-  using Report = std::function<void(const Change&, Fate)>;
-
-  Applier(Cluster* cluster, Plan* plan, const Report& report)
-      : cluster_(*cluster),
-        plan_(*plan),
-        report_(report),
-        reader_(plan->Remaining()),
-        checkpoint_(plan->checkpoint()),
-        in_doubt_(plan->started()) {}
+  Applier(Job* job, const ApplyOptions& options)
+      : job_(*job), options_(options) {}
 
   Status Run() {
-    if (!plan_.started()) {
-      ASSIGN_OR_RETURN(const auto now, cluster_.Header(plan_.header().any_key));
-      checkpoint_.undo_revision = checkpoint_.known_revision = now.revision();
-      RETURN_IF_ERROR(plan_.Save(checkpoint_));
-    }
-    std::optional<Patience> outage;
-    while (true) {
+    for (bool healthy = true;;) {
       RETURN_IF_ERROR(Fill());
       if (queue_.empty()) break;
       Status status = Step(NextBatch());
-      if (status.ok()) {
-        outage.reset();
-        continue;
-      }
-      if (!outage) outage.emplace(kOutageTimeouts * cluster_.call_timeout());
-      if (!client::IsOutage(status) || !outage->Pause()) return status;
+      const bool first = std::exchange(healthy, status.ok());
+      if (!healthy && (!options_.retry || !options_.retry(status, first)))
+        return status;
     }
-    checkpoint_.next = reader_.offset();
-    return plan_.Save(checkpoint_);
+    checkpoint_.next = job_.position();
+    return job_.Save(checkpoint_);
   }
 
  private:
@@ -119,14 +95,16 @@ class Applier {
   Status Fill() {
     size_t bytes = 0;
     for (const Write& write : queue_) bytes += write.bytes();
-    while (!reader_.done() && queue_.size() < max_ops_ && bytes < max_bytes_) {
-      ASSIGN_OR_RETURN(Change change, reader_.Next());
+    while (queue_.size() < max_ops_ && bytes < max_bytes_) {
+      ASSIGN_OR_RETURN(std::optional<Change> next, job_.Next());
+      if (!next.has_value()) break;
+      Change& change = *next;
       if (!IsWrite(change.action) && !IsLeftDifferent(change)) continue;
       const Fate fate = IsWrite(change.action)              ? Fate::kPending
                         : change.action == Action::kExpired ? Fate::kExpired
                                                             : Fate::kLeaseGone;
       queue_.push_back(
-          {.change = std::move(change), .end = reader_.offset(), .fate = fate});
+          {.change = std::move(change), .end = job_.position(), .fate = fate});
       bytes += queue_.back().bytes();
     }
     return Status::Ok();
@@ -151,15 +129,15 @@ class Applier {
       RETURN_IF_ERROR(CheckHistory(batch));
       in_doubt_ = false;
     }
-    const etcdserverpb::TxnRequest request = GuardedTxn(batch);
-    if (request.success().empty()) return Commit(batch);
+    const TxnRequest request = GuardedTxn(batch, options_.clock->WallNow());
+    if (request.success.empty()) return Commit(batch);
     if (std::exchange(batch.front().change.pause, false)) {
-      std::this_thread::sleep_for(kOwnerPause);
+      SleepFor(kOwnerPause);
     }
-    const auto response = cluster_.Txn(request);
+    const auto response = job_.Txn(request);
     if (!response.ok()) return HandleError(batch, response.status());
-    if (!response->succeeded()) return Retry(CheckGuards(batch));
-    checkpoint_.known_revision = response->header().revision();
+    if (!response->succeeded) return Retry(CheckGuards(batch));
+    checkpoint_.known_revision = response->revision.value();
     for (Write& write : batch) {
       if (write.pending()) write.fate = Fate::kWritten;
     }
@@ -169,7 +147,8 @@ class Applier {
   // A server does not publish its limits, so they are learned from its errors.
   Status HandleError(Batch batch, const Status& error) {
     if (error.reason() == Reason::kTooManyOps && batch.size() > 1) {
-      max_ops_ = batch.size() / 2;
+      max_ops_ = batch.size() > limits::kMaxTxnOps ? limits::kMaxTxnOps
+                                                   : batch.size() / 2;
       return Status::Ok();
     }
     if (error.reason() == Reason::kRequestTooLarge ||
@@ -198,15 +177,13 @@ class Applier {
   Status CheckGuards(Batch batch) {
     for (Write& write : batch) {
       if (!write.pending()) continue;
-      ASSIGN_OR_RETURN(const auto now, cluster_.Get(write.change.key, 0));
+      ASSIGN_OR_RETURN(const auto now, job_.Get(write.change.key));
       write.fate = FateGiven(write.change, now);
       if (write.fate != Fate::kWritten || !now) continue;
       // A restored deadline is later by the time that its put took, so only its
       // presence is compared.
-      ASSIGN_OR_RETURN(const auto header, cluster_.Header(now->key()));
-      ASSIGN_OR_RETURN(const Deadlines found,
-                       cluster_.ReadDeadlines({now->key()}, header.revision()));
-      if (found.empty() != (write.change.deadline == 0)) {
+      ASSIGN_OR_RETURN(const bool expires, job_.HasDeadline(write.change.key));
+      if (expires != (write.change.deadline != 0)) {
         write.fate = Fate::kConflict;
       }
     }
@@ -214,12 +191,14 @@ class Applier {
   }
 
   Status CheckLeases(Batch batch) {
-    cluster_.ForgetLeases();
+    std::map<int64_t, bool> exists;
     for (Write& write : batch) {
-      if (!write.pending() || write.change.lease == 0) continue;
-      ASSIGN_OR_RETURN(const bool exists,
-                       cluster_.HasLease(write.change.lease));
-      if (!exists) write.fate = Fate::kLeaseGone;
+      const int64_t lease = write.change.lease;
+      if (!write.pending() || lease == 0) continue;
+      if (!exists.contains(lease)) {
+        ASSIGN_OR_RETURN(exists[lease], job_.HasLease(lease));
+      }
+      if (!exists[lease]) write.fate = Fate::kLeaseGone;
     }
     return Status::Ok();
   }
@@ -235,18 +214,13 @@ class Applier {
       if (is_absent(write)) keys.push_back(write.change.key);
     }
     if (keys.empty()) return Status::Ok();
-    ASSIGN_OR_RETURN(const auto now, cluster_.Header(keys.front()));
-    if (now.revision() <= checkpoint_.known_revision) return Status::Ok();
     std::set<std::string> touched;
     ASSIGN_OR_RETURN(
-        const int64_t compacted,
-        cluster_.VisitEvents(keys, checkpoint_.known_revision + 1,
-                             now.revision(), [&](const mvccpb::Event& event) {
-                               touched.insert(event.kv().key());
-                             }));
+        const bool known,
+        options_.find_written(keys, checkpoint_.known_revision, &touched));
     for (Write& write : batch) {
       if (!is_absent(write)) continue;
-      if (compacted != 0) write.fate = Fate::kUnknown;
+      if (!known) write.fate = Fate::kUnknown;
       if (touched.contains(write.change.key)) write.fate = Fate::kConflict;
     }
     return Status::Ok();
@@ -254,7 +228,7 @@ class Applier {
 
   Status Commit(Batch batch) {
     for (const Write& write : batch) {
-      report_(write.change, write.fate);
+      job_.Report(write.change, write.fate);
       const bool ended =
           write.fate == Fate::kLeaseGone || write.fate == Fate::kExpired;
       if (ended && write.change.guard == 0) continue;  // it is rightly absent
@@ -266,26 +240,24 @@ class Applier {
     checkpoint_.next = batch.back().end;
     queue_.erase(queue_.begin(), queue_.begin() + std::ssize(batch));
     failures_ = 0;
-    return plan_.Save(checkpoint_);
+    return job_.Save(checkpoint_);
   }
 
-  Cluster& cluster_;
-  Plan& plan_;
-  const Report& report_;
-  ChangeReader reader_;
-  Checkpoint checkpoint_;
+  Job& job_;
+  const ApplyOptions& options_;
+  Checkpoint checkpoint_ = options_.checkpoint;
   std::vector<Write> queue_;  // read, but not yet behind the checkpoint
-  size_t max_ops_ = limits::kMaxTxnOps;
-  size_t max_bytes_ = kTxnBytes;
-  bool in_doubt_;        // the next batch may have been applied already
+  size_t max_ops_ = options_.max_ops;
+  size_t max_bytes_ = options_.max_bytes;
+  // The next batch may have been applied already.
+  bool in_doubt_ = options_.resumed;
   size_t failures_ = 0;  // of the next batch
 };
 
 }  // namespace
 
-Status ApplyPlan(Cluster* cluster, Plan* plan,
-                 const std::function<void(const Change&, Fate)>& report) {
-  return Applier(cluster, plan, report).Run();
+Status ApplyChanges(Job* job, const ApplyOptions& options) {
+  return Applier(job, options).Run();
 }
 
-}  // namespace strata::ctl::undo
+}  // namespace strata::undo

@@ -1,0 +1,22 @@
+#ifndef STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_
+#define STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_
+
+#include <functional>
+
+#include "base/status.h"
+#include "cmd/ctl/undo/cluster.h"
+#include "cmd/ctl/undo/plan.h"
+#include "db/undo/applier.h"
+
+namespace strata::ctl::undo {
+
+using strata::undo::Fate;
+
+// Runs ApplyChanges on a saved plan, and waits out short outages. After an
+// error or a crash, another call continues.
+Status ApplyPlan(Cluster* cluster, Plan* plan,
+                 const std::function<void(const Change&, Fate)>& report);
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_

@@ -1,0 +1,62 @@
+#ifndef STRATA_DB_UNDO_CHANGE_H_
+#define STRATA_DB_UNDO_CHANGE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "strata/undo.h"
+
+namespace strata::undo {
+
+// stratactl's plans store the numbers.
+using Action = UndoAction;
+inline constexpr size_t kActions = 7;
+
+inline bool IsWrite(Action action) { return action <= Action::kDelete; }
+inline bool IsPut(Action action) { return action <= Action::kChange; }
+
+// One step of a plan.
+struct Change {
+  Action action = Action::kCreate;
+  std::string key = {};
+  std::string value = {};  // of kUnknown, a description of the gap
+  int64_t lease = 0;
+  int64_t deadline = 0;  // nanoseconds since 1970; 0: none
+  // The key's mod_revision in the state that was shown; 0: it was absent.
+  int64_t guard = 0;
+  // Its value in that state. A saved plan lacks it.
+  std::optional<std::string> current = std::nullopt;
+  // It is written a moment after the preceding changes.
+  bool pause = false;
+  // For stratactl's WriteOrder: hashes of the object and its owners.
+  uint64_t identity = 0;
+  std::vector<uint64_t> owners = {};
+};
+
+// Whether the past version cannot be restored, and the key has another value,
+// or no longer expires. Other skipped keys have no guard.
+inline bool IsLeftDifferent(const Change& change) {
+  return change.action >= Action::kLeaseGone && change.guard != 0;
+}
+
+// How far a plan has been applied.
+struct Checkpoint {
+  uint64_t next = 0;  // the place of the first change that may be unwritten
+  // The store's revision before the first write; 0: writing has not begun.
+  int64_t undo_revision = 0;
+  // The changes from `next` on were not written up to this revision.
+  int64_t known_revision = 0;
+  uint64_t written = 0;
+  uint64_t conflicts = 0;
+  uint64_t too_large = 0;
+  // Keys that keep another version, because the past one's lease or deadline
+  // has ended.
+  uint64_t expired = 0;
+};
+
+}  // namespace strata::undo
+
+#endif  // STRATA_DB_UNDO_CHANGE_H_
