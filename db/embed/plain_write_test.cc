@@ -39,15 +39,19 @@ TEST(PlainWriteTest, EncodesAsProtobufDoes) {
     const std::string bytes(size, 'v');
     const PutRequest put{"k", bytes, LeaseId(size % 3 - 1)};
     server::ToProto(put, message.mutable_put());
-    ExpectEncodes(PlainWrite(put), &message);
+    const std::string by(size % 3 * 100, 'a');
+    message.mutable_put()->set_strata_by(by);
+    ExpectEncodes(PlainWrite(put, by), &message);
     const DeleteRangeRequest erase{.range = {"k", bytes}};
     server::ToProto(erase, message.mutable_delete_range());
-    ExpectEncodes(PlainWrite(erase), &message);
+    message.mutable_delete_range()->set_strata_by(by);
+    ExpectEncodes(PlainWrite(erase, by), &message);
     TxnRequest batch;
     if (size > 0) batch.success.emplace_back(put);
     if (size > 1) batch.success.emplace_back(DeleteRangeRequest{{bytes}});
     server::ToProto(batch, message.mutable_txn());
-    ExpectEncodes(PlainWrite(batch, /*max_ops=*/2), &message);
+    message.mutable_txn()->set_strata_by(by);
+    ExpectEncodes(PlainWrite(batch, /*max_ops=*/2, by), &message);
   }
 }
 

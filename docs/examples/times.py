@@ -1,4 +1,4 @@
-"""Reads a store as it was at a time, lists what changed, and puts a key that expires."""
+"""Reads a store as it was at a time, lists what changed, puts a key that expires, and undoes an edit."""
 import datetime
 
 import strata
@@ -18,3 +18,11 @@ with strata.open("data") as db:
     db.put(b"session/ann", b"token", ttl=datetime.timedelta(days=14))  # or seconds
     if found := db.get_with_deadline(b"session/ann"):
         print(found.record.value, found.deadline)
+
+    db.by("ann").put(b"conf/color", b"pink")
+    mistake = db.history(b"conf/color")[0]
+    print(mistake.by)  # ann
+    for each in db.undo(mistake.revision - 1, prefix=b"conf/", dry_run=True).changes:
+        print(each.action, each.before, each.after)  # change b'pink' b'red'
+    done = db.by("bob").undo(mistake.revision - 1, prefix=b"conf/")  # or a time, such as "10m"
+    print(done.complete)  # True

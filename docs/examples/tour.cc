@@ -99,6 +99,10 @@ Status LookBack(strata::Db* db) {
     std::cout << each.key() << what << "\n";
   }
   STRATA_RETURN_IF_ERROR(diff.status());
+
+  STRATA_RETURN_IF_ERROR(db->By("ann")->Delete("pet/dog").status());
+  STRATA_ASSIGN_OR_RETURN(auto undone, db->Undo(earlier, {.prefix = "pet/"}));
+  if (!undone.complete) std::cout << "some keys were left as they are\n";
   return db->Put("pet/dog", "home").status();
 }
 

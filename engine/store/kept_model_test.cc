@@ -31,7 +31,10 @@ constexpr std::array kKeptPrefixes = {"a", "a/", "a/b", "a/b/", "c", "d"};
 class KeptTest : public ::testing::Test {
  protected:
   static Stamp StampAt(int64_t revision) {
-    return {1'000'000 + 1000 * revision, revision % 3 == 0 ? "ann" : "bob"};
+    return {1'000'000 + 1000 * revision, revision % 3 == 0 ? "ann" : "bob",
+            revision % 5 < 2    ? ""
+            : revision % 2 == 0 ? "cy"
+                                : "di"};
   }
   static KeepRule RuleFor(const std::string& prefix, bool keeps = true) {
     return {prefix, std::chrono::hours(keeps ? 1 : 0)};
@@ -177,6 +180,7 @@ class KeptTest : public ::testing::Test {
     const Stamp stamp = StampAt(change.kv.mod_revision.value());
     EXPECT_EQ(change.stamp.micros, stamp.micros);
     EXPECT_EQ(change.stamp.user, stamp.user);
+    EXPECT_EQ(change.stamp.by, stamp.by);
     return std::to_string(change.kv.mod_revision.value()) +
            Line(change.kv.key, change.kv.value);
   }

@@ -266,7 +266,8 @@ class Pair {
     }
     constexpr std::array<std::string_view, 3> kUsers = {"", "ann", "bob"};
     if (times_random_.OneIn(20)) return {};
-    return {clock_, kUsers[times_random_.Below(kUsers.size())]};
+    return {clock_, kUsers[times_random_.Below(kUsers.size())],
+            kUsers[static_cast<size_t>(clock_) % kUsers.size()]};
   }
 
   void CheckTimes() {
@@ -278,6 +279,7 @@ class Pair {
       const engine::Stamp& expected = stamps_.at(change.id.main);
       ASSERT_EQ(change.stamp.micros, expected.micros) << change.id.main;
       ASSERT_EQ(change.stamp.user, expected.user) << change.id.main;
+      ASSERT_EQ(change.stamp.by, expected.by) << change.id.main;
     }
     const int64_t time =
         clock_ - static_cast<int64_t>(times_random_.Below(100'000'000));

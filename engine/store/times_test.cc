@@ -132,6 +132,35 @@ TEST_F(TimesTest, ChangeNoHashAndAddNoTableToAStoreWithoutThem) {
   EXPECT_EQ(TableBytes(), "");
 }
 
+TEST_F(TimesTest, EachRevisionMayHaveAnotherUserAndAuthor) {
+  const auto author = [](int64_t at) {
+    return std::string(200, 'a') + std::to_string(at);
+  };
+  for (int64_t at = 2; at < 600; ++at) {
+    const std::string user = std::to_string(at), by = author(at);
+    store()->SetStamp({kStart + at, user, by});
+    CHECK_OK(store()->Put({.key = "k"}));
+    bed_->EndEntry();
+  }
+  EXPECT_GT(store()->memtable_bytes(), 600U * 200);
+  EXPECT_LT(TableBytes().size(), 600U * 220);
+  const auto reader = store()->Pin();
+  StampReader stamps(*reader->keyspace());
+  for (int64_t at = 2; at < 600; ++at) {
+    const Stamp stamp = stamps.At(Revision(at)).value();
+    ASSERT_EQ(stamp.user, std::to_string(at));
+    ASSERT_EQ(stamp.by, author(at));
+  }
+}
+
+TEST_F(TimesTest, AuthorsAreANameThatNoStampHasAsItsUser) {
+  TimeBlock block;
+  block.Load(Revision(), "");
+  block[Revision(0)] = {1, "", "cy"};
+  block[Revision(1)] = {2, "", "cy"};
+  EXPECT_EQ(block.Encode(), "\1\5\1\2cy\1\4\4");
+}
+
 TEST_F(TimesTest, GoWithACompaction) {
   WriteUpTo(599, "former");
   WriteUpTo(700, "current");

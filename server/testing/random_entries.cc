@@ -82,6 +82,8 @@ class Setter {
   void Set(const FieldDescriptor* field) {
     // No key expires in a trial, because each member would log that itself.
     if (field->name() == "strata_ttl") return;
+    // A proposer refuses a long author, but a log may have one.
+    if (field->name() == "strata_by") return;
     switch (field->cpp_type()) {
       case FieldDescriptor::CPPTYPE_INT64:
         return Put(field, &Reflection::SetInt64, &Reflection::AddInt64,

@@ -4,6 +4,7 @@
 #include "strata/c.h"
 #include "strata/c_keep.h"
 #include "strata/c_repair.h"
+#include "strata/c_undo.h"
 
 // Helpers for the tests of the C API. A failed expectation ends the program.
 

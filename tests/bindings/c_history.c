@@ -1,4 +1,4 @@
-// Times, diffs, TTLs and kept history.
+// Times, diffs, TTLs, kept history, authors and undo.
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -152,12 +152,40 @@ static void kept_history(strata_db* db) {
   strata_free(rules);
 }
 
+static void authors_and_undo(strata_db* db) {
+  strata_db* ann;
+  const strata_result* result;
+  const strata_bytes* authors;
+  const strata_undo_result* undone;
+  strata_scan scan = {.prefix = B("a"), .revision = 2, .flags = STRATA_DRY_RUN};
+  OK(strata_by(db, B("ann"), &ann));
+  OK(strata_put(db, B("a"), B("1")));
+  const int64_t then = written_at(db, B("a"));
+  OK(strata_delete(db, B("a")));
+  INVALID(strata_undo(db, NULL, 0, &undone));
+  INVALID(strata_undo_at(db, &scan, then, 0, &undone));
+  OK(strata_undo(db, &scan, 0, &undone));
+  EXPECT(undone->count == 1 && undone->written == 0 && undone->complete);
+  EXPECT(strcmp(undone->changes[0].action, "create") == 0);
+  EXPECT(undone->changes[0].before.data == NULL);
+  strata_free(undone);
+  OK(strata_undo_at(ann, NULL, then, 0, &undone));
+  strata_free(undone);
+  strata_free(ann);
+  OK(strata_history(db, B("a"), 0, 0, &result));
+  OK(strata_result_authors(result, &authors));
+  EXPECT(authors[0].size == 3 && memcmp(authors[0].data, "ann", 3) == 0);
+  EXPECT(authors[2].size == 0 && result->stamps[0].user.size == 0);
+  RECORDS("a=1 a- a=1 ", result);
+}
+
 // Programs that were compiled for release 1.0 pass and index these.
 static void layouts(strata_db* db) {
   (void)db;
   if (sizeof(void*) != 8) return;
   EXPECT(sizeof(strata_record) == 80 && sizeof(strata_op) == 200);
   EXPECT(offsetof(strata_result, response_count) == 56);
+  EXPECT(sizeof(strata_stamp) == 24 && sizeof(strata_result) == 72);
 }
 
 void run_history_tests(void) {
@@ -165,5 +193,6 @@ void run_history_tests(void) {
   RUN(diffs);
   RUN(ttls);
   RUN(kept_history);
+  RUN(authors_and_undo);
   RUN(layouts);
 }

@@ -11,6 +11,7 @@ class ReadmeTest(stores.Case):
         printed = subprocess.check_output([sys.executable, "-B", stores.ROOT / "docs/examples/times.py"], text=True,
                                           cwd=self.folder, env={**os.environ, "PYTHONPATH": stores.PACKAGE_PATH})
         self.assertEqual(["[b'blue']", "b'conf/color' b'blue' b'red'"], printed.splitlines()[:2])
+        self.assertEqual(["ann", "change b'pink' b'red'", "True"], printed.splitlines()[-3:])
 
 
 if __name__ == "__main__":

@@ -1,0 +1,124 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "base/bytes.h"
+#include "tests/api/stores.h"
+
+namespace strata::api_test {
+namespace {
+
+class UndoTest : public ApiTest {
+ protected:
+  static std::string Listed(const StatusOr<UndoResult>& result) {
+    if (!result.ok()) return result.status().ToString();
+    std::string text;
+    for (const UndoChange& change : result->changes) {
+      text += change.key + " " + UndoActionName(change.action) + " " +
+              change.before.value_or("-") + ">" + change.after.value_or("-") +
+              " " + UndoOutcomeName(change.outcome) + "; ";
+    }
+    return text + (result->complete ? "complete" : "partial");
+  }
+  std::string All() { return Join(db_->NewIterator()); }
+  static bool HasOwnCalls() {
+    return !IsEtcd() && (GetParam() != Access::kWrapped || IsClient());
+  }
+};
+INSTANTIATE_TEST_SUITE_P(, UndoTest, testing::ValuesIn(kAccesses), AccessName);
+
+TEST_P(UndoTest, RestoresAPrefixInOneRevisionAndCanBeReversed) {
+  for (const char* key : {"a1", "a2", "a4"}) Put(key, "1");
+  const Revision then = Put("b", "1");
+  Delete("a1");
+  for (const char* key : {"a2", "a3", "b"}) Put(key, "2");
+  const Revision now = Put("a4", "1");
+  EXPECT_EQ(Listed(db_->Undo(
+                then, {.prefix = "a", .dry_run = true, .keep_new = true})),
+            "a1 create ->1 ; a2 change 2>1 ; a3 keep 2>- ; complete");
+  const UndoResult done = db_->By("ann")->Undo(then, {.prefix = "a"}).value();
+  EXPECT_EQ(done.written, 3U);
+  EXPECT_EQ(db_->revision(), now + 1);
+  EXPECT_EQ(All(), "a1=1, a2=1, a4=1, b=2");
+  EXPECT_EQ(db_->History("a3").value().at(0).by, IsEtcd() ? "" : "ann");
+  EXPECT_EQ(Listed(db_->Undo(then, {.prefix = "a"})), "complete");
+  ASSERT_TRUE(db_->Undo(done.from).ok());
+  EXPECT_EQ(All(), "a2=2, a3=2, a4=1, b=2");
+}
+
+TEST_P(UndoTest, LeavesAKeyThatChangesAfterThePlan) {
+  const LeaseId lease = db_->GrantLease(600).value();
+  ASSERT_TRUE(db_->Put({.key = "d", .value = "1", .lease = lease}).ok());
+  for (const char* key : {"a", "b", "c"}) Put(key, "1");
+  const Revision then = db_->revision();
+  for (const char* key : {"a", "b", "c", "d"}) Put(key, "2");
+  const auto interfere = [&](const UndoResult&) {
+    Put("a", "3");
+    Put("b", "1");
+    return db_->RevokeLease(lease).ok();
+  };
+  EXPECT_EQ(Listed(db_->Undo(then, {.confirm = interfere})),
+            "a change 2>1 conflict; b change 2>1 written; c change 2>1 "
+            "written; d change 2>1 lease_gone; partial");
+  EXPECT_EQ(All(), "a=3, b=1, c=1, d=2");
+  EXPECT_EQ(Listed(db_->Undo(then, {.begin = "d", .dry_run = true})),
+            "d lease_gone 2>- ; partial");
+}
+
+TEST_P(UndoTest, RestoresALeaseButNeitherTakesNorReleasesALock) {
+  const LeaseId lease = db_->GrantLease(600).value();
+  const std::string id = HexId(static_cast<uint64_t>(lease.value()));
+  ASSERT_TRUE(
+      db_->Write(WriteBatch().Put("a", "1", lease).Put("old/" + id, "", lease))
+          .ok());
+  const Revision then = db_->revision();
+  ASSERT_TRUE(db_->Write(WriteBatch()
+                             .Delete("a")
+                             .Delete("old/" + id)
+                             .Put("new/" + id, "", lease))
+                  .ok());
+  EXPECT_EQ(Listed(db_->Undo(then)), "a create ->1 written; complete");
+  EXPECT_EQ(db_->Get("a").value().value()->lease, lease);
+}
+
+TEST_P(UndoTest, SplitsWhatExceedsATransaction) {
+  Fill(300, std::string(4000, 'v'));
+  const Revision then = db_->revision();
+  ASSERT_TRUE(db_->DeleteRange({.range = {"k", "l"}}).ok());
+  EXPECT_EQ(db_->Undo(then).value().written, 300U);
+  EXPECT_EQ(Listed(db_->Undo(then)), "complete");
+}
+
+TEST_P(UndoTest, ARefusalWritesNothing) {
+  const Revision then = Put("a", "1");
+  const Revision now = Put("a", "2");
+  EXPECT_EQ(db_->Undo(Revision()).status().code(), Code::kInvalidArgument);
+  EXPECT_EQ(db_->Undo(now + 1).status().code(), Code::kOutOfRange);
+  EXPECT_EQ(db_->Undo(then, {.max_bytes = 10}).status().code(),
+            Code::kResourceExhausted);
+  EXPECT_EQ(
+      db_->Undo(then, {.confirm = [](auto&) { return false; }}).status().code(),
+      Code::kCanceled);
+  EXPECT_EQ(Listed(db_->Undo(then, {.begin = "b", .end = "a"})), "complete");
+  ASSERT_EQ(db_->Compact(now), Status::Ok());
+  EXPECT_EQ(db_->Undo(then).status().reason(), Reason::kCompacted);
+  EXPECT_EQ(db_->revision(), now);
+}
+
+TEST_P(UndoTest, GoesToAKeptTimeAndSparesKeysWithAnUnknownPast) {
+  if (!HasOwnCalls()) GTEST_SKIP() << "not applicable: no rules";
+  ASSERT_EQ(db_->Keep({"a", kTtlMax}), Status::Ok());
+  ASSERT_TRUE(db_->Put("a", "1", std::chrono::hours(1)).ok());
+  const Timestamp then = db_->History("a").value().at(0).time.value();
+  Put("a", "2");
+  ASSERT_EQ(db_->Compact(Put("b", "2")), Status::Ok());
+  EXPECT_EQ(Listed(db_->Undo(then, {.begin = "a"})),
+            "a change 2>1 written; b unknown ->- ; partial");
+  EXPECT_EQ(All(), "a=1, b=2");
+  EXPECT_TRUE(db_->GetWithDeadline("a").value()->deadline.has_value());
+  EXPECT_EQ(db_->RemoveKeepRule("a"), Status::Ok());
+}
+
+}  // namespace
+}  // namespace strata::api_test
