@@ -1,8 +1,58 @@
 #include "db/gaps.h"
 
+#include <algorithm>
+#include <span>
+
 #include "strata/db.h"
 
 namespace strata::api {
+
+namespace {
+
+// Reading this many changes takes about as long as visiting one part.
+constexpr size_t kChangesPerPart = 16;
+
+// Sets unchanged[i] if no key between gaps i - 1 and i has changed. Gives up
+// after an error, which the visit reports, or if visits would be quicker.
+void MarkUnchanged(std::span<const HistoryGap> gaps,
+                   const ChangeLister& changes, std::span<char> unchanged) {
+  std::vector<char> found(gaps.size(), 1);
+  found.front() = 0;
+  ChangeIterator change = changes({gaps.front().end, gaps.back().begin});
+  for (size_t left = kChangesPerPart * gaps.size(); change.Valid();
+       change.Next()) {
+    if (left-- == 0) return;
+    const std::string_view key = change->kv->key;
+    const auto next = std::ranges::partition_point(
+        gaps, [key](const HistoryGap& gap) { return gap.begin < key; });
+    if (next != gaps.end() && next->begin != key)
+      found[next - gaps.begin()] = 0;
+  }
+  if (change.status().ok()) std::ranges::copy(found, unchanged.begin());
+}
+
+std::vector<char> FindUnchanged(std::span<const HistoryGap> gaps,
+                                const ChangeLister& changes) {
+  std::vector<char> unchanged(gaps.size());
+  for (size_t first = 0, end = 0; changes && first < gaps.size();
+       first = ++end) {
+    while (end < gaps.size() && gaps[end].cause == HistoryGap::Cause::kPurged)
+      ++end;
+    if (end - first < kChangesPerPart) continue;
+    MarkUnchanged(gaps.subspan(first, end - first), changes,
+                  std::span(unchanged).subspan(first));
+  }
+  return unchanged;
+}
+
+}  // namespace
+
+ChangeLister ChangesBetween(Db* db, Revision after, Revision until) {
+  return [=](const KeyBounds& keys) {
+    return db->Changes(
+        {.begin = keys.begin, .end = keys.end, .after = after, .until = until});
+  };
+}
 
 GapSource GapsAt(const Db& db, Revision revision) {
   return [&db, revision](const KeyBounds& keys) {
@@ -13,11 +63,14 @@ GapSource GapsAt(const Db& db, Revision revision) {
 
 Status ForEachPart(const GapSource& source, KeyBounds keys,
                    const std::function<Status(const KeyBounds&)>& known,
-                   const std::function<Status(const HistoryGap&)>& unknown) {
+                   const std::function<Status(const HistoryGap&)>& unknown,
+                   const ChangeLister& changes) {
   for (bool more = true; more;) {
     ASSIGN_OR_RETURN(const std::vector<HistoryGap> gaps, source(keys));
-    for (const HistoryGap& gap : gaps) {
-      if (known && keys.begin < gap.begin)
+    const std::vector<char> unchanged = FindUnchanged(gaps, changes);
+    for (size_t i = 0; i < gaps.size(); ++i) {
+      const HistoryGap& gap = gaps[i];
+      if (known && unchanged[i] == 0 && keys.begin < gap.begin)
         RETURN_IF_ERROR(known({keys.begin, gap.begin}));
       if (unknown) RETURN_IF_ERROR(unknown(gap));
       keys.begin = gap.end;

@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "db/key_bounds.h"
+#include "strata/changes.h"
 #include "strata/keep.h"
 
 namespace strata {
@@ -21,11 +22,20 @@ using GapSource =
 // `db` outlives the result.
 GapSource GapsAt(const Db& db, Revision revision);
 
+// Db::Changes between two revisions.
+using ChangeLister = std::function<ChangeIterator(const KeyBounds&)>;
+// `db` outlives the result.
+ChangeLister ChangesBetween(Db* db, Revision after, Revision until);
+
 // Splits `keys` into the parts that can be read and the gaps, and visits them
 // in key order. Either visitor may be null.
+//
+// The purge of a prefix leaves a gap for each key. With `changes`, the parts
+// between many such gaps are skipped unless they have a change.
 Status ForEachPart(const GapSource& source, KeyBounds keys,
                    const std::function<Status(const KeyBounds&)>& known,
-                   const std::function<Status(const HistoryGap&)>& unknown);
+                   const std::function<Status(const HistoryGap&)>& unknown,
+                   const ChangeLister& changes = nullptr);
 
 }  // namespace strata::api
 

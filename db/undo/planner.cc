@@ -153,7 +153,8 @@ Status PlanChanges(const Comparison& states,
     return comparer.AddGap(gap);
   };
   for (const api::KeyBounds& keys : ranges) {
-    RETURN_IF_ERROR(api::ForEachPart(states.gaps, keys, compare, skip));
+    RETURN_IF_ERROR(
+        api::ForEachPart(states.gaps, keys, compare, skip, states.changes));
   }
   return any_kept ? comparer.Flush() : first_gap;
 }

@@ -26,7 +26,8 @@ struct Comparison {
   using ReadDeadlines =
       std::function<StatusOr<Deadlines>(const std::vector<std::string>& keys)>;
 
-  api::GapSource gaps = nullptr;  // of the past
+  api::GapSource gaps = nullptr;        // of the past
+  api::ChangeLister changes = nullptr;  // if one store has both states
   // Visits, in order, at least the keys that were written in between.
   std::function<Status(const api::KeyBounds&, const VisitKey&)> visit = nullptr;
   ReadDeadlines past_deadlines = nullptr;

@@ -134,6 +134,7 @@ class DbJob final : public Job {
     if (keys.empty()) return Status::Ok();
     return PlanChanges(
         {.gaps = api::GapsAt(db_, result_.to),
+         .changes = api::ChangesBetween(&db_, result_.to, result_.from),
          .visit = std::bind_front(&DbJob::VisitWritten, this),
          .past_deadlines = std::bind_front(DeadlinesIn, past),
          .present_deadlines = std::bind_front(DeadlinesIn, present),

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "db/gaps.h"
 #include "tests/api/stores.h"
 
 namespace strata::api_test {
@@ -118,6 +119,29 @@ TEST_P(UndoTest, GoesToAKeptTimeAndSparesKeysWithAnUnknownPast) {
   EXPECT_EQ(All(), "a=1, b=2");
   EXPECT_TRUE(db_->GetWithDeadline("a").value()->deadline.has_value());
   EXPECT_EQ(db_->RemoveKeepRule("a"), Status::Ok());
+}
+
+TEST_P(UndoTest, ReadsOnlyTheChangedPartsBetweenPurgedKeys) {
+  if (!HasOwnCalls() || GetParam() != Access::kDirect)
+    GTEST_SKIP() << "not applicable: one purge suffices";
+  const std::string between = Key(7) + "x";
+  const Revision then = Put(between, "1");
+  Fill(40, "");
+  ASSERT_TRUE(db_->Purge({.key = "k", .prefix = true}).ok());
+  Put(Key(20), "");
+  const Revision now = Delete(between);
+  int parts = 0;
+  const auto count = [&parts](const api::KeyBounds&) {
+    ++parts;
+    return Status::Ok();
+  };
+  EXPECT_EQ(api::ForEachPart(api::GapsAt(*db_, then), {"k", "l"}, count,
+                             nullptr, api::ChangesBetween(db_, then, now)),
+            Status::Ok());
+  EXPECT_EQ(parts, 3);
+  EXPECT_EQ(db_->Undo(then, {.prefix = "k"}).value().written, 1U);
+  EXPECT_EQ(Text(db_->Get(between)), between + "=1");
+  EXPECT_EQ(db_->Compact(db_->revision()), Status::Ok());
 }
 
 }  // namespace

@@ -161,6 +161,16 @@ StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
   return deadlines;
 }
 
+ChangeIterator Cluster::Changes(const Interval& keys, int64_t after,
+                                int64_t until) {
+  const auto db = context_.db();
+  if (!db.ok()) return ChangeIterator(db.status());
+  return (*db)->Changes({.begin = keys.begin,
+                         .end = keys.end,
+                         .after = Revision(after),
+                         .until = Revision(until)});
+}
+
 DiffIterator Cluster::Diff(const Interval& keys, int64_t from, int64_t to) {
   return client::ServerDiff(
       [this](std::string_view method, std::string request) {

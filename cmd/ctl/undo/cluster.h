@@ -11,6 +11,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/key_source.h"
 #include "proto/rpc.pb.h"
+#include "strata/changes.h"
 #include "strata/diff.h"
 
 namespace strata::ctl::undo {
@@ -35,6 +36,7 @@ class Cluster : public KeySource {
   StatusOr<Deadlines> ReadDeadlines(const std::vector<std::string>& keys,
                                     int64_t revision) override;
 
+  ChangeIterator Changes(const Interval& keys, int64_t after, int64_t until);
   // The keys that were written between two revisions. Unimplemented on etcd.
   DiffIterator Diff(const Interval& keys, int64_t from, int64_t to);
   // Db::RevisionAt, for nanoseconds since 1970.

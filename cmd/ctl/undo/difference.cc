@@ -103,6 +103,7 @@ Status FindDifference(const Selection& selection,
     ranges.push_back({keys.begin, keys.end});
   return strata::undo::PlanChanges(
       {.gaps = GapsOf(options.past),
+       .changes = options.server_changes,
        .visit = std::bind_front(VisitSelected, selection, options),
        .past_deadlines = DeadlinesOf(options.past),
        .present_deadlines = DeadlinesOf(options.now),

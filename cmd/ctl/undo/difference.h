@@ -21,6 +21,7 @@ struct DifferenceOptions {
   // Lists the keys that were written between the states, if one server has
   // both. Without it, or if it is Unimplemented, all keys are read twice.
   std::function<DiffIterator(const Interval&)> server_diff = nullptr;
+  api::ChangeLister server_changes = nullptr;  // likewise; see ForEachPart
   // Gets each selected key that is read, in both states; null where it is
   // absent. An error ends the comparison.
   std::function<Status(const KeyValue* past, const KeyValue* now)> inspect =

@@ -154,6 +154,10 @@ class Planner {
         .inspect = inspect,
         .has_lease = [this](int64_t id) { return cluster_.HasLease(id); }};
     if (archive_ == nullptr) {
+      options.server_changes = [this](const api::KeyBounds& keys) {
+        return cluster_.Changes({keys.begin, keys.end}, header_.target,
+                                header_.revision);
+      };
       options.server_diff = [this](const Interval& keys) {
         return cluster_.Diff(keys, header_.target, header_.revision);
       };
