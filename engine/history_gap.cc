@@ -4,6 +4,7 @@
 #include <chrono>
 #include <ctime>
 #include <string>
+#include <utility>
 
 #include "base/bytes.h"
 #include "base/strings.h"
@@ -57,6 +58,15 @@ std::string HistoryGap::ToString() const {
   return text +
          ": earlier versions were lost to a compaction by etcd or an older "
          "Strata, a full disk, or damage";
+}
+
+Status errors::NotKept(const HistoryGap& gap) {
+  std::string hint = gap.ToString();
+  if (gap.cause != HistoryGap::Cause::kPurged)
+    hint +=
+        "; to keep more, set a rule with `stratactl keep set` or the library's "
+        "keep";
+  return Compacted().WithHint(std::move(hint));
 }
 
 }  // namespace strata

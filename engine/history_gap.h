@@ -7,10 +7,8 @@
 
 namespace strata::errors {
 
-// etcd's error, with the gap as its hint.
-inline Status NotKept(const HistoryGap& gap) {
-  return Compacted().WithHint(gap.ToString());
-}
+// etcd's error, whose hint has the gap, and how to keep more.
+Status NotKept(const HistoryGap& gap);
 
 }  // namespace strata::errors
 

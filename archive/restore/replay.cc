@@ -87,4 +87,9 @@ StatusOr<std::unique_ptr<Replayer>> ReplayPlan(const Archive& archive,
       PositionText(plan.end) + " can be restored");
 }
 
+Status ContinueReplay(const Archive& archive, const RestorePlan& plan,
+                      const ReplayOptions& options, Replayer* replayer) {
+  return ReplayFromBase(archive, plan, options, Status::Ok(), replayer);
+}
+
 }  // namespace strata::archive

@@ -18,6 +18,9 @@ StatusOr<std::unique_ptr<Replayer>> ReplayPlan(const Archive& archive,
                                                const RestorePlan& plan,
                                                const std::string& directory,
                                                const ReplayOptions& options);
+// Continues to the end of a later plan of the same timeline.
+Status ContinueReplay(const Archive& archive, const RestorePlan& plan,
+                      const ReplayOptions& options, Replayer* replayer);
 
 }  // namespace strata::archive
 

@@ -218,7 +218,8 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
       std::get_if<etcdserverpb::InternalRaftRequest>(&command);
   if (request == nullptr) {
     RETURN_IF_ERROR(machine_->applier.Replay(entry));
-  } else if (options_.keep_history && DefersCompaction(*request)) {
+  } else if (options_.keep_history &&
+             SkipsToKeepHistory(*request, archived.revision)) {
     store_->EndEntry(entry.index, entry.term);
   } else {
     // A request that was refused the first time is refused again.
@@ -242,9 +243,11 @@ Status Replayer::ApplyOne(const ArchivedEntry& archived,
   return Status::Ok();
 }
 
-// A skipped compaction is made up for if a transaction's outcome depends on it.
-bool Replayer::DefersCompaction(
-    const etcdserverpb::InternalRaftRequest& request) {
+// A transaction may have failed because of a skipped compaction. Its recorded
+// revision shows whether it had an effect; without one, the compaction must
+// run.
+bool Replayer::SkipsToKeepHistory(
+    const etcdserverpb::InternalRaftRequest& request, Revision recorded) {
   if (request.has_compaction() && !server::ChangesKept(request)) {
     const Revision revision(request.compaction().revision());
     if (revision <= store_->revision()) {
@@ -253,6 +256,7 @@ bool Replayer::DefersCompaction(
     return true;
   }
   if (ReadsBefore(request.txn(), deferred_compaction_)) {
+    if (recorded != Revision()) return recorded == store_->revision();
     store_->Compact(deferred_compaction_, nullptr).IgnoreError();
   }
   return false;

@@ -66,7 +66,8 @@ class Replayer {
                     std::optional<Revision> until);
   Status ApplyOne(const ArchivedEntry& archived,
                   const server::Command& command);
-  bool DefersCompaction(const etcdserverpb::InternalRaftRequest& request);
+  bool SkipsToKeepHistory(const etcdserverpb::InternalRaftRequest& request,
+                          Revision recorded);
   void Note(const Status& status);
   void Compacted(Revision revision);
   Status WaitForFlusher(size_t max_compactions);

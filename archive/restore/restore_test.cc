@@ -172,6 +172,7 @@ TEST_F(RestoreTest, KeepsHistoryUnlessATransactionDependsOnItsLoss) {
   source_.Propose(request);
   source_.Cut();
   EXPECT_EQ(StateAt({}), Latest());
+  EXPECT_LE((*Open({}))->store().compact_revision(), Revision(0));
 }
 
 // etcd-backup-restore#1044

@@ -19,6 +19,11 @@ StatusOr<std::unique_ptr<ScratchStore>> ScratchStore::Open(
   return scratch;
 }
 
+Status ScratchStore::Advance(const Archive& archive, const RestorePlan& plan,
+                             const ReplayOptions& options) {
+  return ContinueReplay(archive, plan, options, replayer_.get());
+}
+
 const engine::Store& ScratchStore::store() const { return replayer_->store(); }
 
 Position ScratchStore::position() const { return replayer_->position(); }

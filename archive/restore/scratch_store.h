@@ -27,6 +27,10 @@ class ScratchStore {
       const std::string& parent, const ReplayOptions& options);
   ~ScratchStore();
 
+  // Continues to the end of a later plan of the same timeline.
+  Status Advance(const Archive& archive, const RestorePlan& plan,
+                 const ReplayOptions& options);
+
   // Thread-safe.
   const engine::Store& store() const;
   Position position() const;

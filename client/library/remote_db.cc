@@ -368,15 +368,22 @@ class RemoteDb : public Base {
                                        revision, 1, options_.serializable);
     if (kept.status().code() != Code::kUnimplemented)
       RETURN_IF_ERROR(kept.status());
-    if (!kept.ok() || kept->oldest == Revision()) return recent.status();
+    if (!kept.ok()) return recent.status();
+    Status refused = recent.status();
     if (revision < kept->oldest) {
-      return recent.status().WithHint("no rule keeps history before revision " +
-                                      std::to_string(kept->oldest.value()));
+      // It stays for a user who may not list the gaps of all keys.
+      refused = refused.WithHint("no rule keeps history before revision " +
+                                 std::to_string(kept->oldest.value()));
     }
+    if (kept->oldest == Revision() || revision < kept->oldest)
+      return client::WithOldestHint(refused, Reads(), options_.serializable);
     return client::RemoteView(Reads(), options_.serializable, revision);
   }
   StatusOr<Revision> RevisionAt(Timestamp time) const override {
-    return client::RevisionAt(Reads(), time, options_.serializable);
+    auto found = client::RevisionAt(Reads(), time, options_.serializable);
+    if (found.ok()) return found;
+    return client::WithOldestHint(found.status(), Reads(),
+                                  options_.serializable);
   }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {

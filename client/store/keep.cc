@@ -1,9 +1,11 @@
 #include "client/store/keep.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/wire.h"
 #include "client/store/codec.h"
+#include "engine/history_gap.h"
 #include "rpc/api/history_call.h"
 
 namespace strata::client {
@@ -36,9 +38,19 @@ Status WithGapHint(const Status& error, const ReadCall& call,
                    bool serializable) {
   if (error.reason() != Reason::kCompacted) return error;
   const auto list = ListGaps(call, range, revision, 1, serializable);
-  if (!list.ok() || list->oldest == Revision() || list->gaps.empty())
-    return error;
-  return error.WithHint(list->gaps.front().ToString());
+  if (!list.ok() || list->gaps.empty()) return error;
+  return error.WithHint(errors::NotKept(list->gaps.front()).hint());
+}
+
+Status WithOldestHint(const Status& error, const ReadCall& call,
+                      bool serializable) {
+  if (error.reason() != Reason::kCompacted) return error;
+  constexpr std::string_view kAll("\0", 1);
+  const auto list = ListGaps(call, {kAll, kAll}, Revision(1), 0, serializable);
+  if (!list.ok() || list->gaps.empty()) return error;
+  const HistoryGap& longest =
+      *std::ranges::min_element(list->gaps, {}, &HistoryGap::oldest_revision);
+  return error.WithHint(errors::NotKept(longest).hint());
 }
 
 StatusOr<RangeResult> ReadPastRange(const ReadCall& call,

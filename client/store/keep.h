@@ -23,6 +23,9 @@ StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
 // why.
 Status WithGapHint(const Status& error, const ReadCall& call,
                    const KeyRange& range, Revision revision, bool serializable);
+// The same for a call without keys: names those that reach back furthest.
+Status WithOldestHint(const Status& error, const ReadCall& call,
+                      bool serializable);
 
 // etcd's Range, and Strata's if the revision is compacted.
 StatusOr<RangeResult> ReadPastRange(const ReadCall& call,

@@ -2,6 +2,7 @@
 #define STRATA_CMD_HISTORY_COVERAGE_H_
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "base/status.h"
@@ -34,6 +35,14 @@ inline bool IsPlainCompaction(const HistoryGap& gap) {
 
 // Moves an error's hint into its message, which is all that a command prints.
 Status ShowingHint(const Status& status);
+
+// "revision 7 (2026-03-01 14:00:05.250 +0100)"
+std::string OldestPointText(const HistoryGap& gap);
+// Whether a longer rule or an archive would have prevented the gap.
+inline bool IsAvoidable(const HistoryGap& gap) {
+  return gap.cause != HistoryGap::Cause::kPurged;
+}
+std::string HowToKeepMore(const Db& db);
 
 }  // namespace strata::history
 

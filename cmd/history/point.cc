@@ -20,14 +20,15 @@ StatusOr<Revision> NewestRevision(const Db& db, std::string_view key) {
 }
 
 // Names the keys whose history reaches furthest. REQUIRES: there is a gap
-std::string WhereHistoryBegins(const std::vector<HistoryGap>& gaps) {
+std::string WhereHistoryBegins(const Db& db,
+                               const std::vector<HistoryGap>& gaps) {
   const HistoryGap& gap =
       *std::ranges::min_element(gaps, {}, &HistoryGap::oldest_revision);
-  if (!IsPlainCompaction(gap)) return gap.ToString();
-  return "the history begins at revision " +
-         std::to_string(gap.oldest_revision.value()) +
-         (gap.oldest_time ? " (" + text::LocalTimeText(*gap.oldest_time) + ")"
-                          : "");
+  if (!IsAvoidable(gap)) return gap.ToString();
+  return (IsPlainCompaction(gap)
+              ? "the history begins at " + OldestPointText(gap)
+              : gap.ToString()) +
+         "; " + HowToKeepMore(db);
 }
 
 Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
@@ -58,7 +59,7 @@ Status ExplainPoint(const Status& error, const Db& db, const Point& point,
       ASSIGN_OR_RETURN(const auto gaps, GapsAt(db, Revision(1))(keys));
       if (gaps.empty()) return error;
       return errors::Compacted().WithMessage(
-          subject + " has been compacted: " + WhereHistoryBegins(gaps));
+          subject + " has been compacted: " + WhereHistoryBegins(db, gaps));
     }
     case Reason::kFutureRevision: {
       ASSIGN_OR_RETURN(const Revision newest, NewestRevision(db, keys.begin));

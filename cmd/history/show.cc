@@ -122,18 +122,21 @@ Status VisitOldestChanges(
 Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
                 const Screen& screen) {
   screen.out->flush();
-  return ForEachPart(GapsAt(db, revision), keys, nullptr,
-                     [&](const HistoryGap& gap) {
-                       if (IsPlainCompaction(gap) && gap.begin == keys.begin &&
-                           gap.end == keys.end) {
-                         *screen.err << "Note: the changes up to revision "
-                                     << gap.oldest_revision.value()
-                                     << " have been compacted\n";
-                       } else {
-                         *screen.err << "Note: " << gap.ToString() << "\n";
-                       }
-                       return Status::Ok();
-                     });
+  bool avoidable = false;
+  const auto note = [&](const HistoryGap& gap) {
+    avoidable = avoidable || IsAvoidable(gap);
+    if (IsPlainCompaction(gap) && gap.begin == keys.begin &&
+        gap.end == keys.end) {
+      *screen.err << "Note: the changes up to " << OldestPointText(gap)
+                  << " have been compacted\n";
+    } else {
+      *screen.err << "Note: " << gap.ToString() << "\n";
+    }
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(ForEachPart(GapsAt(db, revision), keys, nullptr, note));
+  if (avoidable) *screen.err << "Note: " << HowToKeepMore(db) << "\n";
+  return Status::Ok();
 }
 
 // Deadlines are read for a batch of keys at a time.

@@ -30,6 +30,7 @@ StatusOr<Revision> OldestToKeep(const engine::Store& store,
 Status Compact(const Context& context, const CompactOptions& options) {
   ASSIGN_OR_RETURN(const std::string path,
                    DatabasePath(context.env, options.target));
+  RETURN_IF_ERROR(RefuseBackupFile(context.env, path));
   ASSIGN_OR_RETURN(const auto offline,
                    OfflineStore::Open(context, path, options.level,
                                       OfflineStore::Use::kWrite));

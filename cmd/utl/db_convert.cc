@@ -14,6 +14,7 @@ struct ConvertArguments {
 };
 
 Status Convert(const Context& context, const ConvertArguments& options) {
+  RETURN_IF_ERROR(RefuseBackupFile(context.env, options.data_dir));
   engine::ConvertOptions convert;
   convert.to.kind =
       options.to == "btree" ? BackendKind::kBtree : BackendKind::kLevelDb;

@@ -212,6 +212,7 @@ Status CopyFile(const Context& context, const CopyArguments& options) {
 
 Status Defrag(const Context& context, const CopyArguments& options) {
   const std::string& data_dir = options.target.data_dir;
+  RETURN_IF_ERROR(RefuseBackupFile(context.env, data_dir));
   const std::string path = DatabaseIn(data_dir);
   ASSIGN_OR_RETURN(const Sizes sizes, CopyInPlace(context, path, std::nullopt));
   if (context.format == Format::kSimple) {

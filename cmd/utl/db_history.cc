@@ -4,6 +4,7 @@
 
 #include "cmd/utl/commands.h"
 #include "db/embed/open.h"
+#include "db/embed/read_only_db.h"
 
 namespace strata::utl {
 namespace {
@@ -32,13 +33,8 @@ void AddDbDiff(Command* db) {
       "Prints as `stratactl diff` does. Example:\n\n"
       "  stratautl db diff --prefix /app/ --from 1h --data-dir data";
   command->run = [options](const Context& context) {
-    LiveTarget target = options->target;
-    if (context.arguments.size() == 1 && target.data_dir.empty() &&
-        !options->diff.prefix) {
-      target.file = options->key;
-    } else if (!context.arguments.empty()) {
-      options->diff.key = options->key;
-    }
+    const LiveTarget target =
+        SplitArguments(context, options->target, &options->diff);
     return ShowOnDirectory(context, target, [&](Db* store, const auto& screen) {
       return history::ShowDiff(store, options->diff, screen);
     });
@@ -58,11 +54,11 @@ void AddDbTtl(Command* db) {
       "Example:\n\n"
       "  stratautl db ttl session/17 --data-dir data";
   command->run = [options](const Context& context) {
-    if (!context.arguments.empty()) options->keys.key = options->key;
-    return ShowOnDirectory(
-        context, options->target, [&](Db* store, const auto& screen) {
-          return history::ShowDeadlines(store, options->keys, screen);
-        });
+    const LiveTarget target =
+        SplitArguments(context, options->target, &options->keys);
+    return ShowOnDirectory(context, target, [&](Db* store, const auto& screen) {
+      return history::ShowDeadlines(store, options->keys, screen);
+    });
   };
 }
 
@@ -71,15 +67,34 @@ void AddDbTtl(Command* db) {
 StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
                                           const LiveTarget& target) {
   if (!target.file.empty() && !context.env->Exists(target.file)) {
-    return NotFoundError(target.file + " does not exist");
+    return NotFoundError(
+        target.file +
+        " does not exist; specify a data directory or a backup file");
   }
-  ASSIGN_OR_RETURN(const std::string data_dir, LiveDataDir(context, target));
+  ASSIGN_OR_RETURN(const auto store, LocateStore(context, target));
+  if (store.is_file) {
+    const auto current = std::make_shared<embed::CurrentStore>();
+    ASSIGN_OR_RETURN(auto opened, server::ReadOnlyStore::Open(store));
+    current->Set(std::move(opened));
+    return embed::NewReadOnlyDb(store, DbOptions().max_txn_ops, current);
+  }
   return embed::OpenGuarded(
-      data_dir, {.env = context.env, .read_only = true},
+      store.data_dir, {.env = context.env, .read_only = true},
       [wal_dir = target.wal_dir](const std::string& directory,
                                  const DbOptions& options) {
         return embed::OpenReadOnlyWithLog(directory, wal_dir, options);
       });
+}
+
+LiveTarget SplitArguments(const Context& context, LiveTarget target,
+                          history::CommonArguments* keys) {
+  if (context.arguments.size() == 1 && target.data_dir.empty() &&
+      !keys->prefix) {
+    target.file = context.arguments[0];
+  } else if (!context.arguments.empty()) {
+    keys->key = context.arguments[0];
+  }
+  return target;
 }
 
 Status ShowOnDirectory(

@@ -12,10 +12,15 @@
 
 namespace strata::utl {
 
-// Opens the directory read-only, whether or not Strata has it open. The Db has
+// Opens the target read-only, whether or not Strata has it open. The Db has
 // the writes that are only in the log.
 StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
                                           const LiveTarget& target);
+
+// Of the arguments `[KEY] [FILE]`, a single one is FILE unless --data-dir or
+// --prefix is given. Sets the key, and returns the target.
+LiveTarget SplitArguments(const Context& context, LiveTarget target,
+                          history::CommonArguments* keys);
 
 // Runs one of the commands of cmd/history/ on that Db.
 Status ShowOnDirectory(

@@ -334,13 +334,13 @@ void AddHistory(Command* db) {
     const auto selects_log = [](const line::Flag& flag) {
       return flag.given && flag.group == kLogGroup;
     };
-    const bool has_key = !context.arguments.empty();
-    if (has_key && std::ranges::none_of(flags->all(), selects_log)) {
+    const LiveTarget target =
+        SplitArguments(context, options->target, &options->log);
+    if (options->log.key && std::ranges::none_of(flags->all(), selects_log)) {
       return ShowHistory(context, *options);
     }
-    if (has_key) options->log.key = options->key;
     return ShowOnDirectory(
-        context, options->target, [&options](Db* store, const auto& screen) {
+        context, target, [&options](Db* store, const auto& screen) {
           return history::ShowLog(store, options->log, screen);
         });
   };

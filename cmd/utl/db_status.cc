@@ -60,8 +60,7 @@ Status ShowStoreHash(const Context& context, const StatusArguments& options) {
 
 void AddDbStatus(Command* db) {
   auto options = std::make_shared<StatusArguments>();
-  Command* status =
-      db->Add("status", "Show a data directory's revision, keys and size");
+  Command* status = db->Add("status", "Show a store's revision, keys and size");
   AddLiveTarget(status, &options->target);
   status->notes =
       "Includes the committed writes that are only in the log; the db file\n"
@@ -69,7 +68,7 @@ void AddDbStatus(Command* db) {
       "  stratautl db status --data-dir /var/lib/etcd/default";
   SetRun(status, options, ShowStoreStatus);
 
-  Command* hash = db->Add("hash", "Hash a data directory's key-value history");
+  Command* hash = db->Add("hash", "Hash a store's key-value history");
   AddLiveTarget(hash, &options->target);
   hash->flags.Add("rev", &options->revision,
                   "Hash up to this revision (default: the latest)");

@@ -156,6 +156,7 @@ StatusOr<std::unique_ptr<Db>> OpenToWrite(Env* env, const WriteTarget& target) {
         "specify one data directory, as the last argument or with --data-dir");
   }
   const std::string& directory = file.empty() ? data_dir : file;
+  RETURN_IF_ERROR(RefuseBackupFile(env, directory));
   ASSIGN_OR_RETURN(DbOptions options,
                    ExclusiveOptions(env, directory, target.create));
   options.max_request_bytes = target.max_request_bytes;

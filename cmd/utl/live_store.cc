@@ -3,11 +3,13 @@
 #include "base/logger.h"
 #include "base/loop/lazy_loop.h"
 #include "engine/meta.h"
+#include "snapshot/db_snapshot.h"
 
 namespace strata::utl {
 
 void AddLiveTarget(Command* command, LiveTarget* target) {
-  command->positionals.Add("FILE", &target->file, "Path to inspect");
+  command->positionals.Add("FILE", &target->file,
+                           "A data directory, its db file, or a backup file");
   command->flags.Add(
       "data-dir", &target->data_dir,
       "A data directory instead of FILE; Strata may be using it");
@@ -19,31 +21,42 @@ bool IsLockHeld(const Status& status) {
   return status.reason() == Reason::kLockHeld;
 }
 
-StatusOr<std::string> LiveDataDir(const Context& context,
-                                  const LiveTarget& target) {
-  ASSIGN_OR_RETURN(const std::string path, DatabasePath(context.env, target));
-  std::string data_dir = DataDirOf(context.env, target);
-  if (data_dir.empty()) {
-    data_dir = DirName(DirName(DirName(path)));
-    if (!("/" + path).ends_with(DatabaseIn("/"))) {
-      return InvalidArgumentError(
-          "cannot find the log of " + path +
-          "; specify its data directory with --data-dir");
-    }
+StatusOr<server::ReadOnlyOptions> LocateStore(const Context& context,
+                                              const LiveTarget& target) {
+  Env* const env = context.env;
+  ASSIGN_OR_RETURN(const std::string path, DatabasePath(env, target));
+  server::ReadOnlyOptions options = {.data_dir = DataDirOf(env, target),
+                                     .wal_dir = target.wal_dir,
+                                     .env = env,
+                                     .logger = Logger::Null(),
+                                     .clock = NewLazyLoop("clock")};
+  if (!options.data_dir.empty()) return options;
+  options.is_file = !("/" + path).ends_with(DatabaseIn("/"));
+  options.data_dir = options.is_file ? path : DirName(DirName(DirName(path)));
+  if (!options.is_file) return options;
+  if (IsBackupFile(env, path)) {
+    RETURN_IF_ERROR(snapshot::VerifyDbSnapshotFile(env, path).status());
+    return options;
   }
-  return data_dir;
+  const Status readable = engine::btree::Inspection::Open(env, path).status();
+  if (IsLockHeld(readable) || !target.wal_dir.empty()) {
+    return InvalidArgumentError("cannot find the log of " + path +
+                                "; specify its data directory with --data-dir");
+  }
+  RETURN_IF_ERROR(readable);
+  *context.err
+      << "warning: " << path
+      << " lacks a backup's checksum. If it is a member's db file, the last "
+         "writes may be only in the log, which --data-dir reads too\n";
+  return options;
 }
 
 StatusOr<std::shared_ptr<const server::ReadOnlyStore>> OpenLiveStore(
     const Context& context, const LiveTarget& target,
     std::optional<Level> level) {
-  ASSIGN_OR_RETURN(const std::string data_dir, LiveDataDir(context, target));
-  return server::ReadOnlyStore::Open({.data_dir = data_dir,
-                                      .wal_dir = target.wal_dir,
-                                      .level = level,
-                                      .env = context.env,
-                                      .logger = Logger::Null(),
-                                      .clock = NewLazyLoop("clock")});
+  ASSIGN_OR_RETURN(auto options, LocateStore(context, target));
+  options.level = level;
+  return server::ReadOnlyStore::Open(options);
 }
 
 std::shared_ptr<const server::ReadOnlyStore> OpenIfLogIsAhead(

@@ -15,7 +15,8 @@
 
 namespace strata::utl {
 
-// A data directory that Strata may have open, or the db file in one.
+// A data directory that Strata may have open, the db file in one, or a backup
+// file.
 struct LiveTarget : Target {
   std::string wal_dir;
 };
@@ -26,9 +27,9 @@ void AddLiveTarget(Command* command, LiveTarget* target);
 // Whether another process holds a lock that the command needs.
 bool IsLockHeld(const Status& status);
 
-// The data directory that the target is, or that its db file is in.
-StatusOr<std::string> LiveDataDir(const Context& context,
-                                  const LiveTarget& target);
+// How to open the target. Verifies the checksum of a backup file.
+StatusOr<server::ReadOnlyOptions> LocateStore(const Context& context,
+                                              const LiveTarget& target);
 
 // Opens the current state of the directory, including the writes that are only
 // in its log. Call CheckIntact before printing what was read.

@@ -23,8 +23,10 @@ Progress::Progress(const Context& context, std::string what, std::string unit,
       total_(std::max<uint64_t>(total, 1)),
       next_(Clock::now() + kFirst) {}
 
-Progress::~Progress() {
-  if (shown_) *context_.err << "\r\x1b[K" << std::flush;
+Progress::~Progress() { Hide(); }
+
+void Progress::Hide() {
+  if (std::exchange(shown_, false)) *context_.err << "\r\x1b[K" << std::flush;
 }
 
 void Progress::Add(uint64_t count) {

@@ -22,6 +22,8 @@ class Progress {
   void Add(uint64_t count);
   // Shows `text` instead of the counts.
   void Say(const std::string& text);
+  // Erases the line, so that something else can be printed.
+  void Hide();
 
  private:
   using Clock = std::chrono::steady_clock;

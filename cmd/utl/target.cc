@@ -2,6 +2,7 @@
 
 #include "engine/backends/backend_dir.h"
 #include "server/layout.h"
+#include "snapshot/db_snapshot.h"
 
 namespace strata::utl {
 namespace {
@@ -53,6 +54,23 @@ std::string WalIn(const std::string& data_dir) {
   return server::layout::InMember(data_dir, server::layout::kWal);
 }
 
+bool IsBackupFile(Env* env, const std::string& path) {
+  constexpr uint64_t kSmallestPageBytes = 512;
+  if (IsDirectory(env, path)) return false;
+  const auto file = env->Open(path, OpenMode::kReadOnly);
+  if (!file.ok()) return false;
+  const StatusOr<uint64_t> size = (*file)->Size();
+  return size.ok() && *size % kSmallestPageBytes == snapshot::kSha256Bytes;
+}
+
+Status RefuseBackupFile(Env* env, const std::string& path) {
+  if (!IsBackupFile(env, path)) return Status::Ok();
+  return FailedPreconditionError(
+      path +
+      " is a backup file, which can only be read, as a command's last "
+      "argument; `stratautl snapshot restore` makes a data directory of it");
+}
+
 std::string DataDirOf(Env* env, const Target& target) {
   if (!target.data_dir.empty() || target.file.empty()) return target.data_dir;
   return IsDirectory(env, target.file) ? target.file : std::string();
@@ -60,6 +78,7 @@ std::string DataDirOf(Env* env, const Target& target) {
 
 StatusOr<std::string> DatabasePath(Env* env, const Target& target) {
   RETURN_IF_ERROR(CheckOne(target, "db file"));
+  RETURN_IF_ERROR(RefuseBackupFile(env, target.data_dir));
   const std::string data_dir = DataDirOf(env, target);
   if (!data_dir.empty()) return DatabaseFileIn(env, data_dir);
   return target.file;

@@ -23,6 +23,11 @@ std::string DatabaseIn(const std::string& data_dir);
 std::string SnapIn(const std::string& data_dir);
 std::string WalIn(const std::string& data_dir);
 
+// Whether `path` ends with a checksum, as the file of `snapshot save` does.
+bool IsBackupFile(Env* env, const std::string& path);
+// For a command that would change `path`.
+Status RefuseBackupFile(Env* env, const std::string& path);
+
 // The data directory that FILE or --data-dir names; empty if FILE is a file.
 std::string DataDirOf(Env* env, const Target& target);
 

@@ -17,6 +17,7 @@
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/past_changes.h"
+#include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
@@ -121,7 +122,11 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
 
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time,
                                   std::optional<int64_t> wall_now) {
-  return engine::RevisionAt(*store.Pin()->keyspace(), time, wall_now);
+  const std::shared_ptr<engine::PinnedReader> reader = store.Pin();
+  auto found = engine::RevisionAt(*reader->keyspace(), time, wall_now);
+  if (found.status().reason() != Reason::kCompacted) return found;
+  return found.status().WithHint(
+      engine::CheckViewRevision(*reader, Revision(1)).hint());
 }
 
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(

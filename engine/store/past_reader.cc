@@ -66,7 +66,6 @@ size_t PastReader::work() const {
 // --- coverage ---
 
 Status PastReader::Refusal(const keep::KeySpan& keys) const {
-  if (!kept_.used()) return errors::Compacted();
   HistoryGap gap = kept_.GapOf(keys.begin);
   gap.begin = keys.begin;
   gap.end = keys.end;

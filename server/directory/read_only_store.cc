@@ -55,15 +55,18 @@ DataPaths PathsOf(const ReadOnlyOptions& options) {
   NodeOptions node;
   node.data_dir = options.data_dir;
   node.wal_dir = options.wal_dir;
-  return DataPaths(node);
+  DataPaths paths(node);
+  if (options.is_file) paths.database = options.data_dir;
+  return paths;
 }
 
 // The copy of a plug-in's log has only a database.
-bool HasOnlyDatabase(Env* env, const DataPaths& paths) {
-  return env->Exists(paths.shared);
+bool HasOnlyDatabase(const ReadOnlyOptions& options, const DataPaths& paths) {
+  return options.is_file || options.env->Exists(paths.shared);
 }
 
 Status CheckLayout(const ReadOnlyOptions& options) {
+  if (options.is_file) return Status::Ok();
   const DataPaths paths = PathsOf(options);
   // Unlike FindBackend, reports a directory that may not be read.
   if (const auto names = options.env->List(paths.snap); !names.ok()) {
@@ -79,8 +82,7 @@ Status CheckLayout(const ReadOnlyOptions& options) {
         " uses the leveldb backend, which cannot be opened read-only; convert "
         "it with `stratautl db convert --to btree`");
   }
-  if (Wal::Exists(options.env, paths.wal) ||
-      HasOnlyDatabase(options.env, paths))
+  if (Wal::Exists(options.env, paths.wal) || HasOnlyDatabase(options, paths))
     return Status::Ok();
   return NotFoundError(
       paths.wal +
@@ -216,14 +218,16 @@ StatusOr<ReadOnlyStore::Files> ReadOnlyStore::ReadFiles(
   ASSIGN_OR_RETURN(files.backend, engine::btree::PinnedBackend::Open(
                                       options.env, paths.database));
   ASSIGN_OR_RETURN(const auto view, files.backend->NewView());
-  files.index = engine::Store::BeginOpen(*view, options.env, paths.index,
-                                         /*helper=*/nullptr);
+  if (!options.is_file) {
+    files.index = engine::Store::BeginOpen(*view, options.env, paths.index,
+                                           /*helper=*/nullptr);
+  }
   if (files.index != nullptr && needs_index)
     RETURN_IF_ERROR(files.index->status());
   ASSIGN_OR_RETURN(const LogIndex applied, StoredAppliedIndex(*view));
   ASSIGN_OR_RETURN(files.members,
                    MembersAt(options.env, paths, *view, applied));
-  if (HasOnlyDatabase(options.env, paths)) return files;
+  if (HasOnlyDatabase(options, paths)) return files;
   StatusOr<wal::LiveLog> log =
       wal::ReadLiveLog(options.env, paths.wal, applied, last);
   // etcd locks the log as Strata does, but the database only with flock.
@@ -307,7 +311,7 @@ StatusOr<bool> ReadOnlyStore::IsCurrent(const ReadOnlyOptions& options) const {
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                    options.env->Open(paths.database, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(const bool same_state, backend_->IsNewestStateOf(*file));
-  if (!same_state || HasOnlyDatabase(options.env, paths)) return same_state;
+  if (!same_state || HasOnlyDatabase(options, paths)) return same_state;
   return wal::StillEndsAt(options.env, paths.wal, log_end_);
 }
 
@@ -335,7 +339,7 @@ StatusOr<std::shared_ptr<ReadOnlyStore>> ReadOnlyStore::OpenFiles(
   for (size_t attempt = 0;; ++attempt) {
     StatusOr<Files> files = ReadFiles(options, attempt < kIndexAttempts, last);
     if (!files.ok()) {
-      if (attempt == kPausesMs.size()) return files.status();
+      if (options.is_file || attempt == kPausesMs.size()) return files.status();
       SleepFor(std::chrono::milliseconds(kPausesMs[attempt]));
       continue;
     }

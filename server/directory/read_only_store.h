@@ -26,6 +26,8 @@ struct ReadOnlyOptions {
   Logger* logger = nullptr;
   // Only its clock is used. Shared, as a store may outlive what opened it.
   std::shared_ptr<const Loop> clock = nullptr;
+  // `data_dir` is a database file without a log, such as a backup.
+  bool is_file = false;
 };
 
 // A log entry as its writer has applied it, so that a reader need not know the

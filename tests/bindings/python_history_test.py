@@ -110,7 +110,8 @@ class StrataTests(DiffTests):
         self.assertEqual([(b"k", None, b"1")], values(db.diff(HOUR, between)))
         self.assertEqual(second, db.revision_at(datetime.timedelta()))
         db.compact(second)
-        self.assertRaises(strata.CompactedError, db.view, at=between)
+        for read in (lambda: db.view(at=between), lambda: db.view(revision=1), lambda: db.get(b"k", revision=1)):
+            self.assertRaisesRegex(strata.CompactedError, rf"begins at revision {second} \(2.*to keep more", read)
 
     def test_each_way_to_put_takes_a_ttl(self):
         db = self.db

@@ -68,7 +68,7 @@ FOLDERS = {
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/history", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
-            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/archived", "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/undo", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd"],
 }

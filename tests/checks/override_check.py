@@ -21,6 +21,9 @@ DEFAULTS = {
     "ReadOnlyDb": {"NewLocalView", "GetArchiveStatus", "WaitArchived"},
     # The protocol has no faster form of these.
     "ClientImpl": {"Write", "NewLocalView", "Refresh", "GetArchiveStatus", "WaitArchived"},
+    # Only the commands of cmd/history/ read it.
+    "ArchiveDb": {"Diff", "EraseCompacted", "Get", "GetStats", "GetWithDeadline", "Keep", "ListKeepRules", "ListLeases",
+                  "NewLocalView", "Purge", "Refresh", "RemoveKeepRule", "WaitArchived", "Write", "closed"},
 }
 
 _CLASS = re.compile(r"\bclass (\w+)(?:\s+final)?\s*(:[^{;]*)?\{")

@@ -17,6 +17,7 @@ from programs import STRATACTL, STRATAD, STRATAUTL, run, server
 import cluster
 
 TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} [+-]\d{4}"
+MORE = "Note: to keep more, .*keep set.*--archive URL\n"
 PATIENT = "--command-timeout=60s"
 
 
@@ -48,6 +49,24 @@ class Case(unittest.TestCase):
         """Revisions 2 to 6."""
         for line in ("put /a/text one", "put /a/text two", "put /b other", "put /a/json [1]", "del /a/text"):
             self.ctl(*line.split())
+
+    def check_backup(self, member: server.Server, lines: list[tuple[object, ...]]) -> None:
+        """A backup file reads like its server, and no command changes it."""
+        file = member.root / "backup.db"
+        self.ctl("snapshot", "save", file)
+        saved = file.read_bytes()
+        for line in [*lines, ("history",)]:
+            self.assertEqual(self.utl(*line, file), self.ctl(*line))
+        self.assertEqual(objects(self.utl("status", file, "-w", "json"))[0]["revision"], member.revision())
+        self.assertIn("other", self.utl("export", file))
+        for command in ("put k v", "del /b", "compact --rev 3", "convert --to leveldb --data-dir",
+                        "rewrite --compression zstd --data-dir"):
+            self.assertIn("is a backup file", self.utl(*command.split(), file, status=1))
+        self.assertEqual(file.read_bytes(), saved)
+        file.write_bytes(saved[:-32])
+        self.assertIn("only in the log", run(STRATAUTL, "db", "history", file).stderr)
+        file.write_bytes(saved.replace(b"other", b"OTHER"))
+        self.assertRegex(self.utl("history", file, status=1), "(?i)sha-?256|checksum")
 
     def log(self, *arguments):
         return [(one["revision"], one["change"], one["key"])
@@ -105,7 +124,10 @@ class OnStrata(Case):
         self.ctl("compaction", 4)
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "/a/text", "--since", "1h")
         self.assertRegex(done.stdout, f"^6  {TIME}  -         deleted  /a/text\n3  {TIME}  - +changed  /a/text\n$")
-        self.assertEqual(done.stderr, "Note: the changes up to revision 4 have been compacted\n")
+        self.assertRegex(done.stderr, rf"^Note: the changes up to revision 4 \({TIME}\) have been compacted\n{MORE}$")
+        for command in ("get /b --at 2", "diff --from 1h", "undo --all --to-time 1h", "undo --all --to-revision 2",
+                        "undo --exact /b --before-deletion"):
+            self.assertRegex(self.ctl(*command.split(), status=1), r"begins at revision 4 \(2.*keep set.*--archive")
         for arguments, status, error in [
                 (("diff", "--from", "1h"), 1, "has been compacted: the history begins at revision 4"),
                 (("diff", "--from", 9), 1, "revision 9 is in the future: the store is at revision 6"),
@@ -132,7 +154,7 @@ class OnStrata(Case):
         self.ctl("put", "k", "new")
         done = run(STRATACTL, "--endpoints", self.endpoint, PATIENT, "history", "k", "--since", "1h")
         self.assertRegex(self.check(done, 0), f"^1003  {TIME}  -         changed  k\n2 +{TIME}  - +added    k\n$")
-        self.assertEqual(done.stderr, "Note: the changes up to revision 1002 have been compacted\n")
+        self.assertRegex(done.stderr, f"^Note: the changes up to revision 1002 have been compacted\n{MORE}$")
         for command in ("get k --at 1h", "diff --from 1h", "history --until 1h", "undo --all --to-time 1h"):
             with self.subTest(command):
                 error = self.ctl(*command.split(), status=1)
@@ -171,6 +193,7 @@ class OnStrata(Case):
                  ("get", "/a/text", "--at", 3)]
         served = [self.ctl(*line) for line in lines]
         deadline = objects(self.ctl("ttl", "/a/session", "-w", "json"))[0]["deadline"]
+        self.check_backup(member, lines)
         for _ in ("running", "stopped"):
             self.assertEqual([self.utl(*line, member.data_dir) for line in lines], served)
             self.assertEqual(objects(self.utl("ttl", "/a/session", member.data_dir, "-w", "json"))[0]["deadline"],
@@ -262,8 +285,9 @@ class OnStrata(Case):
 
 class OnEtcd(Case):
     def test_revisions_work_and_times_are_errors(self):
-        self.serve(server.ETCD_3_5)
+        member = self.serve(server.ETCD_3_5)
         self.write_story()
+        self.check_backup(member, [("history", "/a/text", "-p"), ("diff", "--from", 3), ("get", "/a/text", "--at", 2)])
         self.assertEqual(self.ctl("history", "/a/text", "-n", 1), "6  -  -         deleted  /a/text\n")
         self.assertEqual(self.ctl("diff", "/a/text", "--from", 2, "--to", 3),
                          "from revision 2 to revision 3\n\nchanged /a/text\n@@ -1 +1 @@\n-one\n+two\n")

@@ -109,7 +109,7 @@ class AnyServer:
     def test_a_compacted_revision_points_to_the_archive(self):
         arguments = self.lose_keys()
         self.store.compact()
-        self.fails(f"has been compacted: the cluster's history begins at {self.store.revision()}; pass --archive",
+        self.fails(f"has been compacted: .* begins at revision {self.store.revision()}.*keep set.*; pass --archive",
                    *arguments, "--yes")
 
     def test_resuming_after_kill_9_keeps_later_changes(self):

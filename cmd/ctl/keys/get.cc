@@ -3,6 +3,7 @@
 #include "client/store/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/ctl/keys/past_source.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/point.h"
@@ -42,14 +43,11 @@ StatusOr<RangeResponse> GetWhole(Context& context,
                              {.is_read = true});
 }
 
-StatusOr<RangeResponse> GetFromView(Context& context, const ReadView& view,
+StatusOr<RangeResponse> GetFromView(const ReadView& view,
                                     const RangeRequest& request) {
   const StatusOr<RangeResult> result = view.Range(server::FromProto(request));
   RETURN_IF_ERROR(AsEtcdctl(history::ShowingHint(result.status())));
-  RangeRequest for_header;
-  for_header.set_key(request.key());
-  for_header.set_count_only(true);
-  ASSIGN_OR_RETURN(RangeResponse response, GetWhole(context, for_header));
+  RangeResponse response;
   response.set_count(result->count);
   response.set_more(result->more);
   for (const std::string_view kv : result->kvs) {
@@ -104,11 +102,26 @@ StatusOr<RangeResponse> GetAt(Context& context, const history::Point& at,
                              : GetWhole(context, request);
     if (recent.status().reason() != Reason::kCompacted) return recent;
   }
-  return GetFromView(context, *view, request);
+  ASSIGN_OR_RETURN(RangeResponse response, GetFromView(*view, request));
+  RangeRequest for_header;
+  for_header.set_key(request.key());
+  for_header.set_count_only(true);
+  ASSIGN_OR_RETURN(const RangeResponse now, GetWhole(context, for_header));
+  *response.mutable_header() = now.header();
+  return response;
+}
+
+Status PrintArchived(Context& context, const Db& db, history::Point at,
+                     const RangeRequest& request) {
+  if (!at.given()) at.revision = Revision(request.revision());
+  ASSIGN_OR_RETURN(const ReadView view, history::ViewAt(db, at, request.key()));
+  ASSIGN_OR_RETURN(RangeResponse response, GetFromView(view, request));
+  response.mutable_header()->set_revision(db.revision().value());
+  return context.output->Get(response);
 }
 
 line::Outcome Get(Context& context, const GetOptions& options,
-                  const history::Point& at) {
+                  const history::Point& at, const PastSource& source) {
   RangeRequest request;
   line::Outcome wrong = MakeGet(options, context.arguments, &request);
   if (wrong.exit_code() != 0) return wrong;
@@ -127,6 +140,11 @@ line::Outcome Get(Context& context, const GetOptions& options,
   if (at.given() && options.revision != 0) {
     return line::Outcome::BadArguments("pass either --at or --rev");
   }
+  if (PastSource::IsArchive(context)) {
+    return source.Read(context, [&](const Db* db) {
+      return PrintArchived(context, *db, at, request);
+    });
+  }
   const auto answer = at.given() ? GetAt(context, at, options.stream, request)
                       : options.stream ? GetStream(context, request)
                                        : GetWhole(context, request);
@@ -144,14 +162,16 @@ void AddGet(Command* root) {
   const auto at = std::make_shared<history::Point>();
   history::AddPointFlag("at", at.get(), "Read at this time or revision",
                         &get->flags);
+  const auto source = std::make_shared<PastSource>();
+  source->AddFlags(&get->flags);
   get->notes =
       "Examples\n"
       "  get /config --prefix --keys-only\n"
       "  get a c                             keys in the range [a, c)\n"
       "  get counter --at '2026-03-01 14:00'\n"
       "  get counter --rev 1200 -w json";
-  get->run = [options, at](Context& context) {
-    return Get(context, *options, *at);
+  get->run = [options, at, source](Context& context) {
+    return Get(context, *options, *at, *source);
   };
 }
 

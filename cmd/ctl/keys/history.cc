@@ -1,4 +1,4 @@
-// The commands that cmd/history/ implements, on a cluster.
+// The commands that cmd/history/ implements, on a cluster or an archive.
 #include <functional>
 #include <memory>
 #include <optional>
@@ -7,6 +7,7 @@
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
+#include "cmd/ctl/keys/past_source.h"
 #include "cmd/history/show.h"
 
 namespace strata::ctl {
@@ -14,7 +15,8 @@ namespace {
 
 using ShowFunction = std::function<Status(Db*, const history::Screen&)>;
 
-line::Outcome ShowOnCluster(Context& context, const ShowFunction& show) {
+line::Outcome ShowFrom(Context& context, const PastSource& source,
+                       const ShowFunction& show) {
   history::Screen screen = {.out = context.out,
                             .err = context.err,
                             .is_terminal = context.out_is_terminal,
@@ -29,30 +31,31 @@ line::Outcome ShowOnCluster(Context& context, const ShowFunction& show) {
                                  " prints only -w simple, json or plain"),
             line::Exit::kBadFeature};
   }
-  ASSIGN_OR_RETURN(Db* const db, context.db());
-  return AsEtcdctl(show(db, screen));
+  return source.Read(context, [&](Db* db) { return show(db, screen); });
 }
 
-line::Outcome ShowForKeys(Context& context, history::CommonArguments* keys,
+line::Outcome ShowForKeys(Context& context, const PastSource& source,
+                          history::CommonArguments* keys,
                           const ShowFunction& show) {
   if (context.arguments.size() > 1) {
     return line::Outcome::BadArguments(context.command->name() +
                                        " takes at most one key");
   }
   if (!context.arguments.empty()) keys->key = context.arguments[0];
-  return SuggestUser(ShowOnCluster(context, show));
+  return SuggestUser(ShowFrom(context, source, show));
 }
 
 // --user is also the global flag for the login. After the command it selects
 // changes, unless it comes with a password.
-line::Outcome RunHistory(Context& context, history::LogArguments* arguments) {
+line::Outcome RunHistory(Context& context, const PastSource& source,
+                         history::LogArguments* arguments) {
   const bool by_user = context.command->flags.Given("user") && arguments->user;
   if (by_user && context.client.user.empty() &&
       !context.client.password.empty()) {
     context.client.user = *std::exchange(arguments->user, std::nullopt);
   }
-  line::Outcome outcome =
-      ShowForKeys(context, arguments, [arguments](Db* db, const auto& screen) {
+  line::Outcome outcome = ShowForKeys(
+      context, source, arguments, [arguments](Db* db, const auto& screen) {
         return history::ShowLog(db, *arguments, screen);
       });
   const Status& status = outcome.status();
@@ -80,14 +83,17 @@ void AddHistoryCommand(Command* root) {
                  "\"history\", is your login",
                  set_user, line::Kind::kText)
       ->follows_command = true;
+  const auto source = std::make_shared<PastSource>();
+  source->AddFlags(&command->flags);
   command->notes =
       "The newest change comes first. Without a key, all keys are shown. "
       "Examples\n"
       "  history /app/config -p\n"
       "  history /app/ --prefix --since 2h --user alice\n"
+      "  history /app/config --since 3d --archive s3://backups/prod\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
-  command->run = [arguments](Context& context) {
-    return RunHistory(context, arguments.get());
+  command->run = [arguments, source](Context& context) {
+    return RunHistory(context, *source, arguments.get());
   };
 }
 
@@ -98,12 +104,14 @@ void AddDiffCommand(Command* root) {
       Group::kKeys);
   command->yields_abbreviations = true;
   history::AddDiffFlags(arguments.get(), &command->flags);
+  const auto source = std::make_shared<PastSource>();
+  source->AddFlags(&command->flags);
   command->notes =
       "Without a key, all keys are compared. Examples\n"
       "  diff --prefix /app/ --from 1h\n"
       "  diff /app/config --from 1200 --to '2026-03-01 14:00'";
-  command->run = [arguments](Context& context) {
-    return ShowForKeys(context, arguments.get(),
+  command->run = [arguments, source](Context& context) {
+    return ShowForKeys(context, *source, arguments.get(),
                        [&arguments](Db* db, const auto& screen) {
                          return history::ShowDiff(db, *arguments, screen);
                        });
@@ -118,7 +126,7 @@ void AddTtlCommand(Command* root) {
   command->yields_abbreviations = true;
   history::AddDeadlineFlags(arguments.get(), &command->flags);
   command->run = [arguments](Context& context) {
-    return ShowForKeys(context, arguments.get(),
+    return ShowForKeys(context, PastSource(), arguments.get(),
                        [&](Db* db, const auto& screen) {
                          return history::ShowDeadlines(db, *arguments, screen);
                        });

@@ -6,18 +6,10 @@
 
 #include "archive/format/catalog.h"
 #include "archive/format/names.h"
-#include "archive/restore/open.h"
 #include "archive/restore/plan.h"
-#include "archive/restore/scratch_store.h"
 #include "base/bytes.h"
-#include "base/loop.h"
-#include "base/random.h"
 #include "base/text.h"
-#include "engine/changes.h"
-#include "engine/keyspace/stamps.h"
-#include "engine/store/past_range.h"
-#include "engine/store/past_reader.h"
-#include "engine/store/store.h"
+#include "cmd/archived/past_store.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -31,26 +23,30 @@ constexpr char kForeignAdvice[] =
 class ReplayedArchive : public ArchiveSource {
  public:
   explicit ReplayedArchive(ArchiveSourceOptions options)
-      : options_(std::move(options)), clock_(NewThreadedLoop("undo")) {}
+      : options_(std::move(options)) {}
 
   Status ReadCatalog() {
-    ASSIGN_OR_RETURN(
-        archive::OpenedArchive made,
-        archive::OpenArchive(options_.archive,
-                             {.env = options_.env,
-                              .clock = clock_.get(),
-                              .random_seed = Random::SeedFromSystem(),
-                              .variables = options_.variables}));
-    opened_.emplace(std::move(made));
-    ASSIGN_OR_RETURN(catalog_, archive::ReadCatalog(opened().archive));
+    const auto progress = [this](const std::string& text) {
+      return text.empty() ? Status::Ok() : options_.progress(text);
+    };
+    const auto warn = [this](const std::string& text) {
+      warnings_.push_back(text);
+    };
+    ASSIGN_OR_RETURN(replays_,
+                     archived::Replays::Open({.archive = options_.archive,
+                                              .temp_dir = options_.temp_dir,
+                                              .env = options_.env,
+                                              .variables = options_.variables,
+                                              .progress = progress,
+                                              .warn = warn}));
+    purges_.emplace(replays_.get());
     return Status::Ok();
   }
 
   StatusOr<int64_t> SeekTime(std::optional<int64_t> time) override {
     RETURN_IF_ERROR(Seek({.time = time}));
-    if (!time || !reads_kept_) return store().revision().value();
-    const auto found = engine::RevisionAt(
-        *store().Pin()->keyspace(), Timestamp(Duration(*time)), std::nullopt);
+    if (!time || !reads_kept_) return newest();
+    const auto found = scratch_->RevisionAt(Timestamp(Duration(*time)));
     if (found.ok()) return found->value();
     return OutOfRangeError(
         "that time is before the archive's first base, and not in its kept "
@@ -60,28 +56,26 @@ class ReplayedArchive : public ArchiveSource {
 
   Status SeekRevision(int64_t revision) override {
     const auto has_it = [&] {
-      return scratch_ != nullptr && revision <= store().revision().value() &&
-             (reads_kept_ || revision >= store().compact_revision().value());
+      return scratch_ != nullptr && revision <= newest() &&
+             (reads_kept_ || revision >= scratch_->floor().value());
     };
     if (!has_it()) RETURN_IF_ERROR(Seek({.revision = Revision(revision)}));
     if (has_it()) return Status::Ok();
     return OutOfRangeError("the archive does not have revision " +
                            std::to_string(revision) + "; the nearest is " +
-                           std::to_string(store().revision().value()));
+                           std::to_string(newest()));
   }
 
   StatusOr<etcdserverpb::RangeResponse> Range(
       const etcdserverpb::RangeRequest& request) override {
-    RETURN_IF_ERROR(SeekRevision(request.revision()));
-    ASSIGN_OR_RETURN(
-        const RangeResult result,
-        engine::ReadPastRange(*store().Pin(),
-                              {.range = {request.key(), request.range_end()},
-                               .limit = request.limit(),
-                               .revision = Revision(request.revision()),
-                               .keys_only = request.keys_only(),
-                               .uncounted = true,
-                               .max_bytes = kArchivePageBytes}));
+    ASSIGN_OR_RETURN(const ReadView view, ViewAt(request.revision()));
+    ASSIGN_OR_RETURN(const RangeResult result,
+                     view.Range({.range = {request.key(), request.range_end()},
+                                 .limit = request.limit(),
+
+                                 .keys_only = request.keys_only(),
+                                 .uncounted = true,
+                                 .max_bytes = kArchivePageBytes}));
     etcdserverpb::RangeResponse response;
     response.set_more(result.more);
     for (const std::string_view bytes : result.kvs) {
@@ -96,15 +90,13 @@ class ReplayedArchive : public ArchiveSource {
 
   StatusOr<Deadlines> ReadDeadlines(const std::vector<std::string>& keys,
                                     int64_t revision) override {
-    RETURN_IF_ERROR(SeekRevision(revision));
+    ASSIGN_OR_RETURN(const ReadView view, ViewAt(revision));
+    const std::vector<std::string_view> names(keys.begin(), keys.end());
+    ASSIGN_OR_RETURN(const auto found, view.GetDeadlines(names));
     Deadlines deadlines;
-    for (const std::string& key : keys) {
-      ASSIGN_OR_RETURN(
-          const std::optional<Timestamp> deadline,
-          engine::ReadPastDeadline(*store().Pin(), key, Revision(revision)));
-      if (deadline) {
-        deadlines[key] = Duration(deadline->time_since_epoch()).count();
-      }
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (!found[i]) continue;
+      deadlines[keys[i]] = Duration(found[i]->time_since_epoch()).count();
     }
     return deadlines;
   }
@@ -112,8 +104,7 @@ class ReplayedArchive : public ArchiveSource {
   StatusOr<std::vector<HistoryGap>> Gaps(const Interval& keys,
                                          int64_t revision) override {
     RETURN_IF_ERROR(SeekRevision(revision));
-    return engine::PastReader(*store().Pin())
-        .Gaps({keys.begin, keys.end}, Revision(revision), kGapsMax);
+    return scratch_->Gaps({keys.begin, keys.end}, Revision(revision));
   }
 
   // Each base begins a stretch of history; they are searched newest first.
@@ -121,20 +112,19 @@ class ReplayedArchive : public ArchiveSource {
                                  int64_t until) override {
     RETURN_IF_ERROR(SeekRevision(until));
     while (true) {
-      int64_t deleted = 0;
-      const auto find = [&](const engine::PastChange& change) {
-        if (change.is_delete) deleted = change.kv.mod_revision.value();
-        return deleted == 0;
-      };
-      const Status read =
-          engine::ReadKeyHistory(store(), key, Revision(until), SIZE_MAX, find)
-              .status();
-      if (read.reason() != Reason::kCompacted) RETURN_IF_ERROR(read);
-      if (deleted != 0) return deleted;
+      for (Revision at(until);;) {
+        const auto last = scratch_->History(key, {.limit = 1, .revision = at});
+        if (last.status().reason() == Reason::kCompacted) break;
+        RETURN_IF_ERROR(last.status());
+        if (last->empty()) break;
+        const WatchedChange& change = last->front();
+        if (change.is_delete) return change.kv->mod_revision.value();
+        at = change.kv->create_revision - 1;
+      }
       if (reads_kept_)
         return NotFoundError("the archive has no deletion of it");
       // A compaction drops a deletion at its own revision too.
-      const int64_t oldest = store().compact_revision().value();
+      const int64_t oldest = scratch_->floor().value();
       until = std::min(oldest, until - 1);
       if (until <= 1) return NotFoundError("the archive has no deletion of it");
       const Status earlier = Seek({.revision = Revision(until)});
@@ -144,7 +134,7 @@ class ReplayedArchive : public ArchiveSource {
             std::to_string(oldest));
       }
       RETURN_IF_ERROR(earlier);
-      until = std::min(until, store().revision().value());
+      until = std::min(until, newest());
     }
   }
 
@@ -152,9 +142,7 @@ class ReplayedArchive : public ArchiveSource {
     const archive::Position end = scratch_->position();
     return "timeline " + archive::TimelineText(timeline_) + " of " +
            options_.archive.url +
-           (store().revision().value() == revision
-                ? ", " + archive::TimeText(end.time)
-                : "");
+           (newest() == revision ? ", " + archive::TimeText(end.time) : "");
   }
 
   const std::vector<std::string>& warnings() const override {
@@ -162,17 +150,22 @@ class ReplayedArchive : public ArchiveSource {
   }
 
  private:
-  const archive::OpenedArchive& opened() const { return *opened_; }
-  const engine::Store& store() const { return scratch_->store(); }
+  const archive::Catalog& catalog() const { return replays_->catalog(); }
+  int64_t newest() const { return scratch_->position().revision.value(); }
+
+  StatusOr<ReadView> ViewAt(int64_t revision) {
+    RETURN_IF_ERROR(SeekRevision(revision));
+    return scratch_->NewView(Revision(revision));
+  }
 
   // Whether `id` is a timeline of the live cluster, or an ancestor of one.
   bool LeadsToCluster(archive::TimelineId id) const {
-    for (const archive::TimelineInfo& own : catalog_.timelines) {
+    for (const archive::TimelineInfo& own : catalog().timelines) {
       if (own.record.cluster.value() != options_.cluster_id) continue;
       const archive::TimelineInfo* at = &own;
-      for (size_t i = 0; at != nullptr && i < catalog_.timelines.size(); ++i) {
+      for (size_t i = 0; at != nullptr && i < catalog().timelines.size(); ++i) {
         if (at->id() == id) return true;
-        at = catalog_.Find(at->record.parent.timeline);
+        at = catalog().Find(at->record.parent.timeline);
       }
     }
     return false;
@@ -187,7 +180,7 @@ class ReplayedArchive : public ArchiveSource {
              other.record.created > plan.target.time;
     };
     if (live <= plan.end.revision ||
-        std::ranges::any_of(catalog_.timelines, continues)) {
+        std::ranges::any_of(catalog().timelines, continues)) {
       return Status::Ok();
     }
     return FailedPreconditionError(
@@ -199,7 +192,7 @@ class ReplayedArchive : public ArchiveSource {
   }
 
   const archive::TimelineInfo* FirstTimeline() const {
-    for (const archive::TimelineInfo& timeline : catalog_.timelines) {
+    for (const archive::TimelineInfo& timeline : catalog().timelines) {
       if (!timeline.bases.empty() &&
           archive::TimelineText(timeline.id()).starts_with(options_.timeline) &&
           (options_.cluster_id == 0 || LeadsToCluster(timeline.id()))) {
@@ -223,14 +216,15 @@ class ReplayedArchive : public ArchiveSource {
     RETURN_IF_ERROR(
         Replay({.index = first.index,
                 .timeline = archive::TimelineText(timeline->id())}));
-    reads_kept_ = engine::KeptState(*store().Pin()->keyspace()).used();
+    reads_kept_ = scratch_->has_kept_history();
     return reads_kept_ ? Status::Ok() : replayed;
   }
 
   Status Replay(archive::Target target) {
     if (target.timeline.empty()) target.timeline = options_.timeline;
-    ASSIGN_OR_RETURN(const archive::RestorePlan plan,
-                     archive::PlanRestore(opened().archive, catalog_, target));
+    ASSIGN_OR_RETURN(
+        const archive::RestorePlan plan,
+        archive::PlanRestore(replays_->archive(), catalog(), target));
     if (options_.cluster_id != 0 && !LeadsToCluster(plan.timeline)) {
       return FailedPreconditionError(
           "timeline " + archive::TimelineText(plan.timeline) + " of " +
@@ -242,31 +236,16 @@ class ReplayedArchive : public ArchiveSource {
     scratch_.reset();
     reads_kept_ = false;
     timeline_ = plan.timeline;
-    warnings_ = plan.warnings;
-    const archive::ReplayOptions replay = {
-        .env = options_.env,
-        .progress =
-            [this](const archive::Progress& now) {
-              const uint64_t total =
-                  std::max({now.total, now.done, uint64_t{1}});
-              return options_.progress(std::string(now.phase) + ", " +
-                                       std::to_string(100 * now.done / total) +
-                                       "%");
-            },
-        .warn =
-            [this](const Status& why) { warnings_.push_back(why.message()); },
-        .keep_history = true};
+    for (const std::string& warning : plan.warnings) replays_->Warn(warning);
     ASSIGN_OR_RETURN(scratch_,
-                     archive::ScratchStore::Open(opened().archive, plan,
-                                                 options_.temp_dir, replay));
+                     archived::PastStore::Open(*replays_, &*purges_, plan));
     return Status::Ok();
   }
 
   const ArchiveSourceOptions options_;
-  const std::unique_ptr<Loop> clock_;
-  std::optional<archive::OpenedArchive> opened_;
-  archive::Catalog catalog_;
-  std::unique_ptr<archive::ScratchStore> scratch_;
+  std::unique_ptr<archived::Replays> replays_;
+  std::optional<archived::PurgeFinder> purges_;
+  std::shared_ptr<const archived::PastStore> scratch_;
   bool reads_kept_ = false;  // scratch_ is the first base, and has kept history
   archive::TimelineId timeline_;
   std::vector<std::string> warnings_;

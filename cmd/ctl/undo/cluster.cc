@@ -13,6 +13,7 @@
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "engine/history_gap.h"
 #include "strata/db.h"
 
 namespace strata::ctl::undo {
@@ -266,18 +267,21 @@ StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
   }
   if (last == 0 && from > 1) {
     ASSIGN_OR_RETURN(last, LastKeptDeletion(key, until));
-    ASSIGN_OR_RETURN(const Db* const db, context_.db());
-    const auto gaps = db->Gaps({.begin = key, .end = key + '\0'});
-    if (gaps.ok())
-      from = gaps->empty() ? 1 : gaps->front().oldest_revision.value();
   }
   if (last != 0) return last;
-  return NotFoundError(
-      from == 1
-          ? "the cluster's history has no deletion of it"
-          : "the cluster's history begins at revision " + std::to_string(from) +
-                " and has no deletion of it; pass --archive URL to "
-                "search the archive");
+  const std::string gap = from == 1 ? "" : DescribeGap(key);
+  std::string text = "the cluster's history has no deletion of it";
+  if (!gap.empty())
+    text += ": " + gap + "; pass --archive URL to search the archive";
+  return NotFoundError(text);
+}
+
+std::string Cluster::DescribeGap(const std::string& key) {
+  const StatusOr<Db*> db = context_.db();
+  if (!db.ok()) return "";
+  const auto gaps = (*db)->Gaps({.begin = key, .end = key + '\0'});
+  return gaps.ok() && !gaps->empty() ? errors::NotKept(gaps->front()).hint()
+                                     : "";
 }
 
 StatusOr<std::string> TakeFingerprint(Cluster* cluster, int64_t revision,

@@ -41,6 +41,10 @@ class Cluster : public KeySource {
   // Db::RevisionAt, for nanoseconds since 1970.
   StatusOr<int64_t> RevisionAt(int64_t time);
 
+  // Where the history of `key` begins, and how to keep more. Empty if it is
+  // complete, or that is unknown.
+  std::string DescribeGap(const std::string& key);
+
   // The cluster's ID and revision. The user must be allowed to read `key`.
   StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
   // Sent at most once; after an outage it may or may not have been applied.

@@ -189,37 +189,29 @@ class Planner {
     return Status::Ok();
   }
 
-  std::string WhereWatchesBegin() {
-    const StatusOr<int64_t> oldest =
-        cluster_.VisitEvents({header_.any_key}, header_.target,
-                             header_.revision, [](const mvccpb::Event&) {});
-    if (!oldest.ok() || *oldest == 0) return "";
-    return ": the cluster's history begins at " + std::to_string(*oldest);
-  }
-
   // Says what to do about a compacted revision.
   Status Explained(const Status& status) {
     if (status.reason() != Reason::kCompacted) {
       return status;
     }
     if (archive_ != nullptr) {
-      if (!status.hint().empty())
+      if (cluster_.Get(header_.any_key, header_.revision).ok() &&
+          !status.hint().empty())
         return OutOfRangeError("in the archive, " + status.hint());
       return OutOfRangeError(
           "revision " + std::to_string(header_.revision) +
           " was compacted while it was being compared; run the command again");
     }
-    if (header_.target == 0) {
-      const std::string& key = header_.any_key;
-      const auto gaps = cluster_.Gaps({key, key + '\0'}, /*revision=*/1);
-      return OutOfRangeError(
-          status.message() +
-          (gaps.ok() && !gaps->empty() ? ": " + gaps->front().ToString() : "") +
-          "; pass --archive URL to search the archive");
-    }
+    std::string text = header_.target == 0
+                           ? status.message()
+                           : "revision " + std::to_string(header_.target) +
+                                 " has been compacted";
+    const std::string gap = header_.target == 0 || status.hint().empty()
+                                ? cluster_.DescribeGap(header_.any_key)
+                                : status.hint();
+    if (!gap.empty()) text += ": " + gap;
     return OutOfRangeError(
-        "revision " + std::to_string(header_.target) + " has been compacted" +
-        (status.hint().empty() ? WhereWatchesBegin() : ": " + status.hint()) +
+        text +
         "; pass --archive URL to read it from the archive that stratad "
         "--archive-url writes");
   }

@@ -12,6 +12,7 @@
 #include "cmd/ctl/undo/kubernetes.h"
 #include "cmd/ctl/undo/session.h"
 #include "cmd/line/archive_flags.h"
+#include "cmd/line/temp_dir.h"
 #include "cmd/text/point_in_time.h"
 
 namespace strata::ctl {
@@ -154,16 +155,9 @@ std::string CheckPlanFlags(const Flags& flags, bool all,
 }
 
 Status ChoosePaths(const Context& context, undo::PlanRequest* request) {
-  if (request->temp_dir.empty()) {
-    const auto found = context.variables.find("TMPDIR");
-    const bool is_set =
-        found != context.variables.end() && !found->second.empty();
-    request->temp_dir = is_set ? found->second : "/tmp";
-  }
-  if (!context.env->Exists(request->temp_dir)) {
-    return NotFoundError("the directory " + request->temp_dir +
-                         " does not exist; pass --temp-dir");
-  }
+  ASSIGN_OR_RETURN(
+      request->temp_dir,
+      line::ChooseTempDir(context.env, context.variables, request->temp_dir));
   const std::string stem = JoinPath(
       request->temp_dir, "stratactl-undo-" + HexId(Random::SeedFromSystem()));
   request->temp_file = stem + ".tmp";

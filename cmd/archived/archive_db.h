@@ -1,0 +1,25 @@
+#ifndef STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_
+#define STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_
+
+#include <memory>
+#include <string>
+
+#include "base/status.h"
+#include "cmd/archived/options.h"
+#include "strata/db.h"
+
+namespace strata::archived {
+
+// A timeline and its ancestors as one store that was never compacted, for the
+// commands of cmd/history/. It replays what a read needs, and keeps the last
+// few scratch stores. Unlike other kinds of Db:
+//  - it is used by one thread, and must outlive its views and iterators;
+//  - Changes skips what the archive lacks after its first base, with a warning;
+//  - History goes back only as far as the last base before its revision does;
+//  - it has no writes, watches or leases.
+StatusOr<std::unique_ptr<Db>> OpenArchiveDb(Options options,
+                                            const std::string& timeline);
+
+}  // namespace strata::archived
+
+#endif  // STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_

@@ -1,0 +1,67 @@
+#ifndef STRATA_CMD_ARCHIVED_PAST_STORE_H_
+#define STRATA_CMD_ARCHIVED_PAST_STORE_H_
+
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "cmd/archived/purges.h"
+#include "cmd/archived/replays.h"
+#include "db/key_bounds.h"
+#include "strata/db.h"
+
+namespace strata::archived {
+
+// One point of an archive, with the history of its base and all changes since,
+// but without what was purged later. As in a live store, a purged key that was
+// deleted seems never to have existed, and one that has stayed is a gap before
+// its value. If it is unknown which have stayed, all keys of the purge are a
+// gap.
+//
+// Shared with its views and iterators. Used by one thread.
+class PastStore : public std::enable_shared_from_this<PastStore> {
+ public:
+  // `replays` and `finder` outlive the result.
+  static StatusOr<std::shared_ptr<const PastStore>> Open(
+      const Replays& replays, PurgeFinder* finder,
+      const archive::RestorePlan& plan);
+
+  archive::Position position() const { return scratch_->position(); }
+  // The oldest revision of the keys without a rule.
+  Revision floor() const;
+  bool has_kept_history() const;
+
+  // As the calls of Db, with explicit revisions.
+  StatusOr<Revision> RevisionAt(Timestamp time) const;
+  StatusOr<ReadView> NewView(Revision revision) const;
+  StatusOr<std::vector<HistoryGap>> Gaps(const api::KeyBounds& keys,
+                                         Revision revision) const;
+  StatusOr<std::vector<WatchedChange>> History(
+      std::string_view key, const HistoryOptions& options) const;
+  StatusOr<std::unique_ptr<ChangeSource>> Changes(
+      const ChangesOptions& options) const;
+
+ private:
+  class View;
+  class UnpurgedChanges;
+
+  explicit PastStore(PurgeFinder* finder) : finder_(*finder) {}
+  const engine::Store& store() const { return scratch_->store(); }
+  const ArchivedPurge* LastPurgeOf(std::string_view key) const;
+  // These two require that the purges of the keys are loaded.
+  const engine::keep::Floor* Survivor(const ArchivedPurge& purge,
+                                      std::string_view key) const;
+  void RemovePurged(std::vector<WatchedChange>* changes) const;
+  // In no order. They may overlap.
+  StatusOr<std::vector<HistoryGap>> PurgeGaps(const engine::keep::KeySpan& keys,
+                                              Revision revision) const;
+
+  PurgeFinder& finder_;
+  std::unique_ptr<archive::ScratchStore> scratch_;
+  LaterPurges purges_;
+};
+
+}  // namespace strata::archived
+
+#endif  // STRATA_CMD_ARCHIVED_PAST_STORE_H_

@@ -1,0 +1,32 @@
+#ifndef STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
+#define STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
+
+#include <functional>
+#include <string>
+
+#include "cmd/ctl/command.h"
+#include "strata/archive_options.h"
+
+namespace strata::ctl {
+
+// Where a command reads the past: in the cluster, or with --archive.
+class PastSource {
+ public:
+  // Begins a group of flags, which this object outlives.
+  void AddFlags(Flags* flags);
+  // Whether any of those flags was given.
+  static bool IsArchive(const Context& context);
+
+  // An archive's temporary files are removed also after a signal.
+  line::Outcome Read(Context& context,
+                     const std::function<Status(Db*)>& read) const;
+
+ private:
+  ArchiveOptions archive_;
+  std::string timeline_;
+  std::string temp_dir_;
+};
+
+}  // namespace strata::ctl
+
+#endif  // STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_

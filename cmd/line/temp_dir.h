@@ -1,0 +1,26 @@
+#ifndef STRATA_CMD_LINE_TEMP_DIR_H_
+#define STRATA_CMD_LINE_TEMP_DIR_H_
+
+#include <map>
+#include <string>
+
+#include "base/env.h"
+#include "base/status.h"
+
+namespace strata::line {
+
+// `directory`, from --temp-dir; if that is empty, $TMPDIR or /tmp.
+inline StatusOr<std::string> ChooseTempDir(
+    Env* env, const std::map<std::string, std::string>& variables,
+    std::string directory) {
+  if (directory.empty() && variables.contains("TMPDIR"))
+    directory = variables.at("TMPDIR");
+  if (directory.empty()) directory = "/tmp";
+  if (env->Exists(directory)) return directory;
+  return NotFoundError("the directory " + directory +
+                       " does not exist; pass --temp-dir");
+}
+
+}  // namespace strata::line
+
+#endif  // STRATA_CMD_LINE_TEMP_DIR_H_
