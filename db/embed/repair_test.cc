@@ -430,6 +430,11 @@ TEST(RepairTest, TheIndexNamesExactlyTheLostKeys) {
   EXPECT_EQ(brief.lost_revisions.at(0).last, report.lost_revisions.back().last);
   EXPECT_EQ(victim.Open(env.get(), "/brief")->revision(),
             report.revision + 1'000'000'000);
+  // The change that records the skip is not a key.
+  EXPECT_EQ(victim.Open(env.get(), "/brief")->GetStats()->keys,
+            static_cast<int64_t>(report.keys));
+  EXPECT_EQ(RepairStore("/brief", "/again", {.env = env.get()})->keys,
+            report.keys);
 }
 
 TEST(RepairTest, EitherCopyOfADictionaryIsEnough) {

@@ -14,6 +14,7 @@
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/store/key_count.h"
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/past_changes.h"
@@ -156,7 +157,7 @@ DbStats StatsOf(const engine::Store& store) {
   const engine::BackendSizes sizes = store.Sizes();
   return DbStats{.revision = store.revision(),
                  .oldest_revision = oldest,
-                 .keys = static_cast<int64_t>(store.stats().keys),
+                 .keys = static_cast<int64_t>(engine::CountKeys(store)),
                  .leases = static_cast<int64_t>(store.leases().size()),
                  .file_bytes = sizes.file_bytes,
                  .live_bytes = sizes.in_use_bytes - sizes.pending_bytes,

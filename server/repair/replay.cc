@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/loop.h"
 #include "base/mutex.h"
+#include "engine/store/key_count.h"
 #include "engine/store/lease_table.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
@@ -46,8 +47,8 @@ class LogReplay {
       LoseEntriesUpTo(LogIndex(UINT64_MAX));
     if (keys_.log_may_be_older) findings_.DoubtAfter(store_->revision());
     ASSIGN_OR_RETURN(const uint64_t lost, ListKeys());
-    const Replayed replayed = {
-        store_->revision(), static_cast<uint64_t>(store_->stats().keys) - lost};
+    const Replayed replayed = {store_->revision(),
+                               engine::CountKeys(*store_) - lost};
     RETURN_IF_ERROR(std::exchange(store_, nullptr)->Close());
     return replayed;
   }
@@ -205,8 +206,7 @@ class LogReplay {
     constexpr int64_t kKeysPerRange = 4096;
     uint64_t lost_keys = 0;
     if (!keys_.has_lost_values && KeysAreExact()) return lost_keys;
-    RepairProgress progress = {"finishing", 0,
-                               static_cast<uint64_t>(store_->stats().keys)};
+    RepairProgress progress = {"finishing", 0, engine::CountKeys(*store_)};
     for (std::string from(kLowestKey);;) {
       RETURN_IF_ERROR(ShowProgress(attempt_->options, progress));
       ASSIGN_OR_RETURN(const RangeResult page,
