@@ -14,9 +14,11 @@
 #include "engine/errors.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/store/key_count.h"
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/past_changes.h"
+#include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
@@ -122,7 +124,11 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
 
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time,
                                   std::optional<int64_t> wall_now) {
-  return engine::RevisionAt(*store.Pin()->keyspace(), time, wall_now);
+  const std::shared_ptr<engine::PinnedReader> reader = store.Pin();
+  auto found = engine::RevisionAt(*reader->keyspace(), time, wall_now);
+  if (found.status().reason() != Reason::kCompacted) return found;
+  return found.status().WithHint(
+      engine::CheckViewRevision(*reader, Revision(1)).hint());
 }
 
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
@@ -152,7 +158,7 @@ DbStats StatsOf(const engine::Store& store) {
   const engine::BackendSizes sizes = store.Sizes();
   return DbStats{.revision = store.revision(),
                  .oldest_revision = oldest,
-                 .keys = static_cast<int64_t>(store.stats().keys),
+                 .keys = static_cast<int64_t>(engine::CountKeys(store)),
                  .leases = static_cast<int64_t>(store.leases().size()),
                  .file_bytes = sizes.file_bytes,
                  .live_bytes = sizes.in_use_bytes - sizes.pending_bytes,
