@@ -7,19 +7,21 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/base64.h"
 #include "base/bytes.h"
 #include "base/text.h"
 #include "base/utf8.h"
-#include "cmd/history/patch.h"
 #include "cmd/text/point_in_time.h"
 
 namespace strata::history {
 namespace {
 
-// A longer name does not widen the column for the lines that follow.
-constexpr size_t kMaxUserColumns = 24;
+// A longer name does not widen the column for the other lines.
+constexpr size_t kMaxUserColumns = 32;
+// This many lines are measured before the first of them is printed.
+constexpr size_t kAlignedRows = 1000;
 
 struct Verb {
   const char* word = "";
@@ -43,11 +45,6 @@ Verb VerbOf(const KeyDiff& key) {
   return VerbOf(key.before.has_value(), key.after.has_value());
 }
 
-KeyDiff RecordsOf(const WatchedChange& change) {
-  if (change.is_delete) return {change.prev, std::nullopt};
-  return {change.prev, change.kv};
-}
-
 std::string LeaseName(LeaseId lease) {
   return lease == LeaseId() ? "none"
                             : HexId(static_cast<uint64_t>(lease.value()));
@@ -58,13 +55,26 @@ std::string Padded(const std::string& text, size_t columns) {
          std::string(columns - std::min(columns, DisplayWidth(text)), ' ');
 }
 
+std::string ManagerLabel(const std::string& manager) {
+  if (manager.empty()) return "";
+  return std::string("  (manager: ").append(NameText(manager)).append(")");
+}
+
 class TextPrinter : public Printer {
  public:
-  TextPrinter(std::ostream* out, Palette palette, bool values)
-      : out_(*out), palette_(palette), values_(values) {}
+  TextPrinter(std::ostream* out, Palette palette, bool values,
+              ValueArguments arguments)
+      : out_(*out),
+        palette_(palette),
+        values_(values),
+        arguments_(std::move(arguments)) {}
 
-  void AddChange(const WatchedChange& change) override {
-    if (!values_) return PrintLine(change);
+  Status AddChange(const WatchedChange& change,
+                   const std::string& manager) override {
+    if (!values_) {
+      AddRow(change, manager);
+      return Status::Ok();
+    }
     const Revision revision = change.kv->mod_revision;
     if (revision != last_) {
       PrintTitle("revision " + std::to_string(revision.value()));
@@ -76,22 +86,22 @@ class TextPrinter : public Printer {
       }
       last_ = revision;
     }
-    PrintKey(ShownVerbOf(change), change.kv->key, RecordsOf(change),
-             {.after = change.deadline});
+    return PrintKey(ShownVerbOf(change), change.kv->key, RecordsOf(change),
+                    {.after = change.deadline}, manager);
   }
 
-  void AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines, Revision from,
-               Revision to) override {
+  Status AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines,
+                 Revision from, Revision to) override {
     if (!values_) {
       out_ << Summary(VerbOf(key), key.key()) << "\n";
-      return;
+      return Status::Ok();
     }
     if (last_ != to) {
       PrintTitle("from revision " + std::to_string(from.value()) +
                  " to revision " + std::to_string(to.value()));
       last_ = to;
     }
-    PrintKey(VerbOf(key), key.key(), key, deadlines);
+    return PrintKey(VerbOf(key), key.key(), key, deadlines, /*manager=*/"");
   }
 
   void AddDeadline(const RecordWithDeadline& key, Timestamp now,
@@ -113,30 +123,46 @@ class TextPrinter : public Printer {
     out_ << "\n";
   }
 
+  void Flush() override {
+    for (const Row& row : std::exchange(rows_, {})) {
+      out_ << palette_.Paint(Color::kYellow,
+                             Padded(row.revision, revision_columns_))
+           << "  " << Padded(row.time, time_columns_) << "  "
+           << palette_.Paint(Color::kCyan, Padded(row.user, user_columns_))
+           << "  " << row.rest << "\n";
+    }
+  }
+
  private:
+  struct Row {
+    std::string revision;
+    std::string time;
+    std::string user;
+    std::string rest;
+  };
+
   std::string Summary(Verb verb, std::string_view key) const {
     return palette_.Paint(verb.color, Padded(verb.word, 7)) + "  " +
            NameText(key);
   }
 
-  void PrintLine(const WatchedChange& change) {
-    const std::string revision =
-        std::to_string(change.kv->mod_revision.value());
-    const std::string time =
-        change.time ? text::LocalTimeText(*change.time) : "-";
-    const std::string user = change.user.empty() ? "-" : NameText(change.user);
-    revision_columns_ = std::max(revision_columns_, revision.size());
-    time_columns_ = std::max(time_columns_, time.size());
-    user_columns_ =
-        std::clamp(DisplayWidth(user), user_columns_, kMaxUserColumns);
-    out_ << palette_.Paint(Color::kYellow, Padded(revision, revision_columns_))
-         << "  " << Padded(time, time_columns_) << "  "
-         << palette_.Paint(Color::kCyan, Padded(user, user_columns_)) << "  "
-         << Summary(ShownVerbOf(change), change.kv->key);
+  void AddRow(const WatchedChange& change, const std::string& manager) {
+    Row row = {.revision = std::to_string(change.kv->mod_revision.value()),
+               .time = change.time ? text::LocalTimeText(*change.time) : "-",
+               .user = change.user.empty() ? "-" : NameText(change.user),
+               .rest = Summary(ShownVerbOf(change), change.kv->key) +
+                       ManagerLabel(manager)};
     if (change.deadline && !change.is_delete) {
-      out_ << "  (until " << text::LocalTimeText(*change.deadline) << ")";
+      row.rest.append("  (until ")
+          .append(text::LocalTimeText(*change.deadline))
+          .append(")");
     }
-    out_ << "\n";
+    revision_columns_ = std::max(revision_columns_, row.revision.size());
+    time_columns_ = std::max(time_columns_, row.time.size());
+    user_columns_ =
+        std::clamp(DisplayWidth(row.user), user_columns_, kMaxUserColumns);
+    rows_.push_back(std::move(row));
+    if (rows_.size() == kAlignedRows) Flush();
   }
 
   void PrintTitle(const std::string& title) {
@@ -144,14 +170,14 @@ class TextPrinter : public Printer {
          << palette_.Paint(Color::kYellow, title) << "\n";
   }
 
-  void PrintKey(Verb verb, std::string_view key, const KeyDiff& records,
-                const DeadlineDiff& deadlines) {
+  Status PrintKey(Verb verb, std::string_view key, const KeyDiff& records,
+                  const DeadlineDiff& deadlines, const std::string& manager) {
     out_ << "\n"
          << palette_.Paint(Color::kBold, verb.word + (" " + NameText(key)))
-         << "\n";
+         << ManagerLabel(manager) << "\n";
     const auto& [before, after] = records;
     if (!before && verb.existed) out_ << "The previous value is unknown\n";
-    if (!before && !after) return;
+    if (!before && !after) return Status::Ok();
     const LeaseId old_lease = before ? (*before)->lease : LeaseId();
     if (after && (*after)->lease != old_lease) {
       out_ << "Lease: " << (before ? LeaseName(old_lease) + " -> " : "")
@@ -168,12 +194,14 @@ class TextPrinter : public Printer {
     const auto value = [](const std::optional<Record>& record) {
       return record ? std::optional((*record)->value) : std::nullopt;
     };
-    PrintPatch(value(before), value(after), palette_, &out_);
+    return PrintPatch(value(before), value(after), arguments_, palette_, &out_);
   }
 
   std::ostream& out_;
   const Palette palette_;
   const bool values_;
+  const ValueArguments arguments_;
+  std::vector<Row> rows_;
   Revision last_;  // of the last title
   size_t revision_columns_ = 0;
   size_t time_columns_ = 0;
@@ -185,7 +213,8 @@ class JsonPrinter : public Printer {
   JsonPrinter(std::ostream* out, bool plain, bool values)
       : out_(*out), plain_(plain), values_(values) {}
 
-  void AddChange(const WatchedChange& change) override {
+  Status AddChange(const WatchedChange& change,
+                   const std::string& manager) override {
     Value entry = {{"revision", change.kv->mod_revision.value()},
                    {"time", TimeValue(change.time)},
                    {"user", change.user},
@@ -193,11 +222,13 @@ class JsonPrinter : public Printer {
                    {"key", BytesValue(change.kv->key)}};
     if (change.deadline) entry["deadline"] = TimeValue(change.deadline);
     if (change.expired()) entry["expired"] = true;
+    if (!manager.empty()) entry["manager"] = manager;
     Print(std::move(entry), RecordsOf(change));
+    return Status::Ok();
   }
 
-  void AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines, Revision from,
-               Revision to) override {
+  Status AddDiff(const KeyDiff& key, const DeadlineDiff& deadlines,
+                 Revision from, Revision to) override {
     Value entry = {{"from", from.value()},
                    {"to", to.value()},
                    {"change", VerbOf(key).word},
@@ -205,6 +236,7 @@ class JsonPrinter : public Printer {
     if (deadlines.before) entry["old_deadline"] = TimeValue(deadlines.before);
     if (deadlines.after) entry["deadline"] = TimeValue(deadlines.after);
     Print(std::move(entry), key);
+    return Status::Ok();
   }
 
   void AddDeadline(const RecordWithDeadline& key, Timestamp now,
@@ -264,9 +296,15 @@ class JsonPrinter : public Printer {
 
 }  // namespace
 
+KeyDiff RecordsOf(const WatchedChange& change) {
+  if (change.is_delete) return {change.prev, std::nullopt};
+  return {change.prev, change.kv};
+}
+
 std::unique_ptr<Printer> Printer::Text(std::ostream* out, Palette palette,
-                                       bool values) {
-  return std::make_unique<TextPrinter>(out, palette, values);
+                                       bool values,
+                                       const ValueArguments& arguments) {
+  return std::make_unique<TextPrinter>(out, palette, values, arguments);
 }
 
 std::unique_ptr<Printer> Printer::Json(std::ostream* out, bool plain,

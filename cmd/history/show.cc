@@ -2,12 +2,16 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 
 #include "cmd/history/coverage.h"
+#include "cmd/history/key_filter.h"
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
 #include "db/key_bounds.h"
+#include "readable/object_change.h"
+#include "readable/object_key.h"
 
 namespace strata::history {
 namespace {
@@ -21,33 +25,42 @@ void AddColorFlag(CommonArguments* arguments, line::Flags* flags) {
                    "always, never, or auto: on a terminal");
 }
 
-StatusOr<api::KeyBounds> SelectedKeys(const CommonArguments& arguments) {
-  const std::string key = arguments.key.value_or("");
-  if (arguments.prefix || !arguments.key) {
-    return api::KeyBounds::Of(ChangesOptions{.prefix = key});
-  }
-  // It may come from an unset shell variable.
-  if (key.empty()) {
-    return InvalidArgumentError("the key is empty; add --prefix for all keys");
-  }
-  return api::KeyBounds{key, api::KeyAfter(key)};
+void AddKubernetesFlags(CommonArguments* arguments, line::Flags* flags) {
+  flags->AddCustom(
+      "namespace", "",
+      "This Kubernetes namespace; the key is then KIND or KIND/NAME",
+      line::Store(&arguments->space, std::identity()), line::Kind::kText);
+  flags->Add("etcd-prefix", &arguments->etcd_prefix,
+             "The Kubernetes API server's --etcd-prefix");
+  flags->Add("show-status", &arguments->show_status,
+             "With --namespace, also changes of status alone, renewals of "
+             "Leases, and Events");
 }
 
-bool WantsColor(const Screen& screen, const std::string& choice) {
-  if (choice != "auto") return choice == "always";
-  const auto variable = [&screen](const char* name) {
-    const auto found = screen.variables->find(name);
-    return found == screen.variables->end() ? "" : found->second;
-  };
-  return screen.is_terminal && variable("NO_COLOR").empty() &&
-         variable("TERM") != "dumb";
+// A manager takes both values to find, so a plain list has it only for
+// Kubernetes' keys. JSON has it only with --namespace.
+bool WantsManagers(const LogArguments& arguments, const Screen& screen) {
+  if (arguments.space) return true;
+  return screen.format == Format::kText &&
+         (arguments.patch ||
+          (arguments.key.value_or("") + "/")
+              .starts_with(readable::RootOf(arguments.etcd_prefix)));
+}
+
+std::string ManagerOf(const WatchedChange& change) {
+  if (change.is_delete || (!change.prev && change.kv->version != 1)) return "";
+  const auto before = change.prev
+                          ? readable::OptionalValue((*change.prev)->value)
+                          : std::nullopt;
+  return readable::CompareObjects(before, change.kv->value).manager;
 }
 
 std::unique_ptr<Printer> NewPrinter(const Screen& screen,
-                                    const std::string& color, bool values) {
+                                    const CommonArguments& arguments,
+                                    bool values) {
   if (screen.format == Format::kText) {
-    return Printer::Text(screen.out, Palette(WantsColor(screen, color)),
-                         values);
+    return Printer::Text(screen.out, PaletteFor(screen, arguments.color),
+                         values, arguments.values);
   }
   return Printer::Json(screen.out, screen.format == Format::kPlainJson, values);
 }
@@ -163,14 +176,15 @@ Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
                       (*before)->lease == (*after)->lease &&
                       IsSameDeadline(deadlines);
     if (same) continue;
-    printer->AddDiff(batch[i], deadlines, from.revision(), to.revision());
+    RETURN_IF_ERROR(
+        printer->AddDiff(batch[i], deadlines, from.revision(), to.revision()));
   }
   return Status::Ok();
 }
 
 Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
                       const ReadView& from, const ReadView& to,
-                      Printer* printer) {
+                      KeyFilter* filter, Printer* printer) {
   DiffIterator diff = db.Diff({.begin = keys.begin,
                                .end = keys.end,
                                .from = from.revision(),
@@ -181,11 +195,12 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
     for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
                            bytes < kDeadlineBatchBytes;
          diff.Next()) {
+      if (!filter->Admit(diff->key(), *diff)) continue;
       const auto& [before, after] = batch.emplace_back(*diff);
       bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
                (after ? (*after)->value.size() : 0);
     }
-    RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer));
+    if (!batch.empty()) RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer));
   }
   return diff.status();
 }
@@ -219,6 +234,16 @@ Status ListDeadlines(Db* db, const api::KeyBounds& bounds, Printer* printer) {
 
 }  // namespace
 
+Palette PaletteFor(const Screen& screen, const std::string& color) {
+  if (color != "auto") return Palette(color == "always");
+  const auto variable = [&screen](const char* name) {
+    const auto found = screen.variables->find(name);
+    return found == screen.variables->end() ? "" : found->second;
+  };
+  return Palette(screen.is_terminal && variable("NO_COLOR").empty() &&
+                 variable("TERM") != "dumb");
+}
+
 void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
   AddPrefixFlag(arguments, flags);
   flags->Add("patch,p", &arguments->patch, "Show how the values changed");
@@ -235,6 +260,8 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
       },
       line::Kind::kText);
   AddColorFlag(arguments, flags);
+  AddKubernetesFlags(arguments, flags);
+  AddValueFlags(&arguments->values, flags);
 }
 
 void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
@@ -248,13 +275,17 @@ void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
   flags->Add("keys-only", &arguments->keys_only,
              "List the keys without their values");
   AddColorFlag(arguments, flags);
+  AddKubernetesFlags(arguments, flags);
+  AddValueFlags(&arguments->values, flags);
 }
 
 Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
-  ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
+  ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments));
+  const api::KeyBounds& keys = filter.keys();
+  const bool managers = WantsManagers(arguments, screen);
   LogRequest request = {.changes = {.begin = keys.begin,
                                     .end = keys.end,
-                                    .prev_kv = arguments.patch}};
+                                    .prev_kv = arguments.patch || managers}};
   ASSIGN_OR_RETURN(
       request.changes.until,
       ResolvePoint(*db, EndOfSpan(arguments.since, arguments.until), keys));
@@ -264,7 +295,8 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     return InvalidArgumentError("--since is later than --until");
   }
   if (arguments.user) RETURN_IF_ERROR(CheckRecordsUsers(*db));
-  const auto printer = NewPrinter(screen, arguments.color, arguments.patch);
+  const auto printer = NewPrinter(screen, arguments, arguments.patch);
+  Status printed;
   uint64_t shown = 0;
   bool lacks_time = false;
   bool wants_more = true;
@@ -273,18 +305,24 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
     if (arguments.user && change.user != *arguments.user) return true;
-    printer->AddChange(change);
-    wants_more = ++shown != arguments.limit;
+    if (!filter.Admit(change.kv->key, RecordsOf(change))) return true;
+    printed = printer->AddChange(change, managers ? ManagerOf(change) : "");
+    wants_more = printed.ok() && ++shown != arguments.limit;
     return wants_more;
   };
-  RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, request, show)));
-  if (wants_more && arguments.key && !arguments.prefix) {
+  const auto walk = [&]() -> Status {
+    RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, request, show)));
+    if (!wants_more || !filter.is_one_key()) return Status::Ok();
     ASSIGN_OR_RETURN(const auto gaps, GapsAt(*db, request.changes.after)(keys));
-    if (!gaps.empty())
-      RETURN_IF_ERROR(
-          VisitOldestChanges(db, keys.begin, rest, arguments.since, show));
-  }
+    if (gaps.empty()) return Status::Ok();
+    return VisitOldestChanges(db, keys.begin, rest, arguments.since, show);
+  };
+  const Status walked = walk();
+  printer->Flush();
   screen.out->flush();
+  RETURN_IF_ERROR(walked);
+  RETURN_IF_ERROR(printed);
+  filter.PrintNotes(screen.err);
   if (lacks_time) {
     *screen.err << "Note: some changes have no time or user, because etcd or "
                    "an older Strata wrote or served them\n";
@@ -293,7 +331,8 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
-  ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
+  ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments));
+  const api::KeyBounds& keys = filter.keys();
   const Point end = EndOfSpan(arguments.from, arguments.to);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {
     ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys));
@@ -301,15 +340,17 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   };
   ASSIGN_OR_RETURN(const ReadView from, side(arguments.from));
   ASSIGN_OR_RETURN(const ReadView to, side(end));
-  const auto printer =
-      NewPrinter(screen, arguments.color, !arguments.keys_only);
+  const auto printer = NewPrinter(screen, arguments, !arguments.keys_only);
   const Revision older = std::min(from.revision(), to.revision());
   bool any_known = false;
   const auto print = [&](const api::KeyBounds& part) {
     any_known = true;
-    return ShowingHint(PrintRangeDiff(*db, part, from, to, printer.get()));
+    return ShowingHint(
+        PrintRangeDiff(*db, part, from, to, &filter, printer.get()));
   };
   RETURN_IF_ERROR(ForEachPart(GapsAt(*db, older), keys, print, nullptr));
+  screen.out->flush();
+  if (any_known) filter.PrintNotes(screen.err);
   // An empty diff would say that nothing has changed, so return Diff's error.
   return any_known ? NoteGaps(*db, keys, older, screen) : print(keys);
 }
@@ -321,10 +362,10 @@ void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {
 
 Status ShowDeadlines(Db* db, const CommonArguments& arguments,
                      const Screen& screen) {
-  const auto printer = NewPrinter(screen, "never", /*values=*/false);
+  const auto printer = NewPrinter(screen, arguments, /*values=*/false);
   if (arguments.prefix || !arguments.key) {
-    ASSIGN_OR_RETURN(const api::KeyBounds keys, SelectedKeys(arguments));
-    return ListDeadlines(db, keys, printer.get());
+    ASSIGN_OR_RETURN(const KeyFilter filter, KeyFilter::Of(arguments));
+    return ListDeadlines(db, filter.keys(), printer.get());
   }
   ASSIGN_OR_RETURN(const auto found, db->GetWithDeadline(*arguments.key));
   if (!found)

@@ -9,7 +9,9 @@
 
 #include "base/status.h"
 #include "cmd/history/point.h"
+#include "cmd/history/value_printer.h"
 #include "cmd/line/flags.h"
+#include "readable/object_key.h"
 #include "strata/db.h"
 
 // The commands history, diff and ttl, on any Db. stratactl runs them on a
@@ -32,6 +34,11 @@ struct CommonArguments {
   std::optional<std::string> key = std::nullopt;  // unset: all keys
   bool prefix = false;
   std::string color = "auto";
+  ValueArguments values = {};
+  // A Kubernetes namespace. With it, `key` is KIND or KIND/NAME.
+  std::optional<std::string> space = std::nullopt;
+  std::string etcd_prefix = readable::kDefaultEtcdPrefix;
+  bool show_status = false;
 };
 
 struct LogArguments : CommonArguments {
@@ -47,6 +54,9 @@ struct DiffArguments : CommonArguments {
   Point to = {};
   bool keys_only = false;
 };
+
+// `color` is the value of --color.
+Palette PaletteFor(const Screen& screen, const std::string& color);
 
 // The arguments outlive the flags. Each program sets `key`, and adds --user.
 void AddLogFlags(LogArguments* arguments, line::Flags* flags);

@@ -1,9 +1,6 @@
 #include "cmd/history/terminal.h"
 
-#include <algorithm>
-
 #include "base/text.h"
-#include "base/utf8.h"
 
 namespace strata::history {
 
@@ -14,21 +11,6 @@ std::string NameText(std::string_view name) {
                         name.find(' ') == std::string_view::npos;
   if (is_plain) return std::string(name);
   return quoted;
-}
-
-std::string LineText(std::string_view line) {
-  std::string text;
-  while (!line.empty()) {
-    const size_t size = std::max<size_t>(Utf8CharacterSize(line), 1);
-    if (line[0] == '\t' || (line[0] >= ' ' && line[0] <= '~')) {
-      text += line[0];
-    } else {
-      const std::string quoted = Quoted(line.substr(0, size));
-      text.append(quoted, 1, quoted.size() - 2);
-    }
-    line.remove_prefix(size);
-  }
-  return text;
 }
 
 std::string Palette::Paint(Color color, const std::string& text) const {

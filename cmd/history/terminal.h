@@ -11,9 +11,6 @@ namespace strata::history {
 // or has a space, a quote, a backslash or an invisible character.
 std::string NameText(std::string_view name);
 
-// One line of a value. Invisible characters are escaped, except tabs.
-std::string LineText(std::string_view line);
-
 // The numbers are ANSI's.
 enum class Color { kBold = 1, kRed = 31, kGreen, kYellow, kCyan = 36 };
 

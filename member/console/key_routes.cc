@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -15,17 +14,20 @@
 #include "base/limits.h"
 #include "base/numbers.h"
 #include "base/strings.h"
-#include "engine/errors.h"
+#include "base/time_text.h"
+#include "engine/keyspace/stamps.h"
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
+#include "member/console/change_list.h"
+#include "member/console/key_change.h"
 #include "member/console/key_level.h"
 #include "member/console/key_search.h"
+#include "readable/object_key.h"
 #include "rpc/api/local_copy.h"
 #include "rpc/gateway/codes.h"
 #include "rpc/http/text.h"
 #include "server/load/read_pool.h"
-#include "strata/record.h"
 
 namespace strata::console {
 namespace {
@@ -56,23 +58,29 @@ class Question {
     if (bytes.ok()) return bytes;
     return InvalidArgumentError(std::string(name) + " is not valid base64");
   }
-  StatusOr<Revision> AtRevision() const {
-    const std::string text = Text("revision");
-    if (text.empty()) return Revision(0);
-    const auto value = ParseInteger<int64_t>(text);
-    if (value.has_value()) return Revision(*value);
-    return InvalidArgumentError("revision is not a number");
+  StatusOr<int64_t> Number(const char* name) const {
+    const std::string text = Text(name);
+    const auto value = ParseInteger<int64_t>(text.empty() ? "0" : text);
+    if (value.has_value()) return *value;
+    return InvalidArgumentError(std::string(name) + " is not a number");
   }
-
- private:
-  explicit Question(nlohmann::json json) : json_(std::move(json)) {}
-
+  StatusOr<Revision> AtRevision() const {
+    ASSIGN_OR_RETURN(const int64_t number, Number("revision"));
+    return Revision(number);
+  }
+  bool Has(const char* name) const { return !Text(name).empty(); }
+  readable::Reveal Revealed() const {
+    return {.managed_fields = Has("managed_fields"), .secrets = Has("secrets")};
+  }
   std::string Text(const char* name) const {
     const auto found = json_.find(name);
     return found != json_.end() && found->is_string()
                ? found->get<std::string>()
                : "";
   }
+
+ private:
+  explicit Question(nlohmann::json json) : json_(std::move(json)) {}
 
   nlohmann::json json_;
 };
@@ -133,35 +141,17 @@ StatusOr<Reading> ForSearch(const Question& question,
                  }};
 }
 
-int64_t UnixMillis(Timestamp time) {
-  return std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch())
-      .count();
-}
+struct KeyQuery {
+  std::string key;
+  Revision at;
+  readable::Reveal reveal;
+};
 
-// The time, the user and the deadline are left out where there is none.
-Json DescribeChange(const engine::PastChange& change) {
-  Json json = {{"revision", Text(change.kv.mod_revision)},
-               {"created", Text(change.kv.create_revision)},
-               {"version", change.kv.version}};
-  const WatchedChange timed = {.is_delete = change.is_delete,
-                               .kv = Record({}, nullptr),
-                               .prev = {},
-                               .time = change.stamp.time(),
-                               .user = std::string(change.stamp.user),
-                               .deadline = change.deadline};
-  if (timed.time) json["time"] = UnixMillis(*timed.time);
-  if (!timed.user.empty()) json["user"] = timed.user;
-  if (timed.expired()) json["expired"] = true;
-  if (timed.deadline && !timed.is_delete)
-    json["deadline"] = UnixMillis(*timed.deadline);
-  return json;
-}
-
-StatusOr<Json> ReadHistory(const engine::Store& store, const std::string& key,
-                           Revision at) {
+StatusOr<Json> ReadHistory(const engine::Store& store, const KeyQuery& query) {
+  const std::string& key = query.key;
   Json list = Json::array();
   const StatusOr<Revision> rest = engine::ReadKeyHistory(
-      store, key, std::min(at, store.revision()), kHistoryChanges,
+      store, key, std::min(query.at, store.revision()), kHistoryChanges,
       [&list](const engine::PastChange& change) {
         list.push_back(DescribeChange(change));
         return true;
@@ -175,23 +165,19 @@ StatusOr<Json> ReadHistory(const engine::Store& store, const std::string& key,
   ASSIGN_OR_RETURN(const auto gaps, engine::PastReader(*store.Pin())
                                         .Gaps(engine::keep::KeySpan::OfKey(key),
                                               Revision(1), 1));
-  if (!gaps.empty()) json["gap"] = gaps.front().ToString();
+  if (!gaps.empty()) json["gap"] = DescribeGap(gaps.front());
   return json;
 }
 
-// A key's oldest value may have been put before its history begins.
-StatusOr<Json> ReadValue(const engine::Store& store, const std::string& key,
-                         Revision at) {
-  const auto pinned = store.Pin();
-  engine::PastReader past(*pinned);
-  if (at <= Revision()) at = past.kept().revision();
-  const Revision floor =
-      past.kept().policy().FloorOf(key, past.kept().compacted());
-  ASSIGN_OR_RETURN(const auto found, past.Find(key, std::max(at, floor)));
-  if (found && found->kv.mod_revision <= at)
-    return Json{{"value", EncodeBase64(found->kv.value)}};
-  if (at < floor) return errors::Compacted();
-  return Json::object();
+StatusOr<Json> ReadValue(const engine::Store& store, const KeyQuery& query) {
+  ASSIGN_OR_RETURN(const auto value, ValueAt(store, query.key, query.at));
+  return DescribeValue(value.value_or(""), query.reveal);
+}
+
+StatusOr<Json> ReadPatch(const engine::Store& store, const KeyQuery& query) {
+  ASSIGN_OR_RETURN(const ChangedValues values,
+                   ChangedValues::Read(store, query.key, query.at));
+  return values.Describe(query.reveal);
 }
 
 template <auto kRead>
@@ -199,7 +185,60 @@ StatusOr<Reading> ForKey(const Question& question, const engine::Store* store) {
   ASSIGN_OR_RETURN(const std::string key, question.Bytes("key"));
   ASSIGN_OR_RETURN(const Revision at, question.AtRevision());
   if (key.empty()) return InvalidArgumentError("key is not provided");
-  return Reading{key, "", [store, key, at] { return kRead(*store, key, at); }};
+  const KeyQuery query = {key, at, question.Revealed()};
+  return Reading{key, "", [store, query] { return kRead(*store, query); }};
+}
+
+// The revisions that a revision or a time may mean; without either, all.
+StatusOr<engine::TimeBounds> BoundsOfPoint(const engine::Store& store,
+                                           const std::string& text, int64_t now,
+                                           Tense tense) {
+  if (text.empty()) return engine::TimeBounds{Revision(), store.revision()};
+  if (const auto number = ParseInteger<int64_t>(text))
+    return engine::TimeBounds{Revision(*number), Revision(*number)};
+  ASSIGN_OR_RETURN(const PointInTime time, ParsePointInTime(text, now, tense));
+  if (time.form == PointInTime::Form::kAge)
+    RETURN_IF_ERROR(RefuseCapitalM(text));
+  // The member's time zone need not be the browser's.
+  if (time.local)
+    return InvalidArgumentError(
+        "write an age such as 2h, a time such as 2026-03-01 14:00, or a "
+        "revision");
+  return engine::BoundsAt(*store.Pin()->keyspace(),
+                          Timestamp(Duration(time.nanos)));
+}
+
+StatusOr<Reading> ForChanges(const Question& question,
+                             const engine::Store* store) {
+  ChangeListRequest request = {.show_status = question.Has("status"),
+                               .reveal = question.Revealed()};
+  ASSIGN_OR_RETURN(std::string prefix, question.Bytes("prefix"));
+  ASSIGN_OR_RETURN(request.from, question.Bytes("from"));
+  ASSIGN_OR_RETURN(request.window, question.Number("window"));
+  const auto now = ParseTimestamp(question.Text("now"));
+  if (!now) return InvalidArgumentError("now is not a time");
+  if (question.Has("namespace") || question.Has("object")) {
+    ASSIGN_OR_RETURN(request.objects,
+                     readable::ObjectSelector::Parse(
+                         prefix.empty() ? readable::kDefaultEtcdPrefix : prefix,
+                         question.Text("namespace"), question.Text("object")));
+    prefix = request.objects->prefix();
+  }
+  request.key = prefix.empty() ? std::string(1, '\0') : prefix;
+  if (!request.objects || !request.objects->is_one_key())
+    request.end = PrefixEnd(prefix);
+  // Where a time has no exact revision, the span is the wider one.
+  auto read = [store, request, now, since = question.Text("since"),
+               until = question.Text("until")]() mutable -> StatusOr<Json> {
+    ASSIGN_OR_RETURN(const auto first,
+                     BoundsOfPoint(*store, since, *now, Tense::kPast));
+    ASSIGN_OR_RETURN(const auto last,
+                     BoundsOfPoint(*store, until, *now, Tense::kAny));
+    request.since = first.earliest;
+    request.until = last.latest;
+    return ListChanges(*store, request);
+  };
+  return Reading{request.key, request.end, std::move(read)};
 }
 
 // Reads as the API's Range does (rpc/api/kv_service.cc).
@@ -296,6 +335,8 @@ std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker) {
   return {Route("/console/keys", ForLevel, node, pool),
           Route("/console/search", ForSearch, node, pool),
           Route("/console/history", ForKey<ReadHistory>, node, pool),
+          Route("/console/changes", ForChanges, node, pool),
+          Route("/console/patch", ForKey<ReadPatch>, node, pool),
           Route("/console/value", ForKey<ReadValue>, node, pool)};
 }
 

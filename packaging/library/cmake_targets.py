@@ -67,6 +67,9 @@ class Translator:
         if rule.kind == "embed":
             self.call("_strata_generate", output, "embed.py", ARGUMENTS=[rule.attributes["function"]],
                       INPUTS=rule.files("srcs"))
+        elif rule.kind == "kubernetes_schema":
+            self.call("_strata_generate", output, "kubernetes_schema.py",
+                      INPUTS=self.workspace.rule(rule.attributes["types"]).files("srcs"))
         elif rule.labels("srcs") == [SOURCE_COMMIT]:
             self.call("_strata_source_commit", f"{target(rule)}.generate", output)
         elif (rule.kind != "cc_library" or {"copts", "defines", "local_defines"} & rule.attributes.keys()

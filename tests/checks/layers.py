@@ -17,6 +17,7 @@ MAY_INCLUDE = {
     "raft": ["base/"],
     "wal": ["base/", "raft/types.h"],
     "snapshot": ["base/", "raft/types.h"],
+    "readable": ["base/"],
     "db": ["base/", "engine/"],
     "recipes": ["db/", "base/", "engine/", "strata.h", "strata_client.h"],
     # Commands in the log are messages of the API: messages, not services.
@@ -29,7 +30,7 @@ MAY_INCLUDE = {
     # As someone else's plug-in would: only the public headers.
     "plugins": [],
     "kit": ["base/"],
-    "member/console": _NODE + ["rpc/"],
+    "member/console": _NODE + ["rpc/", "readable/"],
     "client/discovery": _NODE + ["rpc/", "client/"],
     "member": _NODE + ["db/", "db/embed/", "archive/", "rpc/", "member/console/", "client/discovery/"],
     "cmd/proxy": _NODE + ["rpc/", "client/", "client/discovery/"],
@@ -45,6 +46,7 @@ FOLDERS = {
     "raft": ["raft"],
     "wal": ["wal"],
     "snapshot": ["snapshot"],
+    "readable": ["readable"],
     "db": ["db", "db/guard"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/callers", "server/load",
@@ -99,7 +101,7 @@ LIBRARIES = {
     "postgresql/": ["plugins"],
     "CLI/": [],
     "nlohmann/": ["snapshot", "server", "rpc", "archive", "member/console", "client/discovery",
-                  "cmd/proxy", "cmd"],
+                  "cmd/proxy", "cmd", "readable"],
     "gtest/": [],
     "gmock/": [],
     "rapidcheck/": [],

@@ -188,7 +188,7 @@ class Reading(Console):
     def test_all_has_a_name(self) -> None:
         """What can be used is named for those who do not see it."""
         self.member.put("named", "value")
-        for place in ("overview", "keys/named", "watch/", "leases", "usage"):
+        for place in ("overview", "keys/named", "changes", "watch/", "leases", "usage"):
             self.at("#" + place)
             self.page.wait(f"document.title !== 'Strata' && document.querySelector('main h1') !== null && {place!r}")
             nodes = self.page.call("Accessibility.getFullAXTree")["nodes"]
@@ -248,6 +248,69 @@ class Reading(Console):
         self.page.wait_text(".detail", "no rule keeps more")
         self.page.wait_text(".diff", "+ three")
         self.page.wait_text(".detail", "Changed on")
+        self.at("#changes")
+        self.page.wait_text("main", "3 changes in this time span")
+        self.assertRegex(self.page.text("main"), r"(?s)- two.*- one.*begins at revision \d+ \(20.*stratactl keep set")
+
+    def texts(self, selector: str) -> list[str]:
+        return list(self.page.run(f"[...document.querySelectorAll({selector!r})].map((each) => each.textContent)"))
+
+    def test_two_edits_of_a_long_value_show_as_two(self) -> None:
+        lines = [f"line {number}" for number in range(2500)]
+        self.member.put("span/<b>", "\n".join(lines))
+        # The page reads a time to the millisecond.
+        between = datetime.datetime.fromtimestamp(time.time() + 0.002, datetime.timezone(datetime.timedelta(hours=9)))
+        self.page.wait(f"Date.now() > {between.timestamp() * 1000 + 2}")
+        lines[1], lines[-2] = "<img src=x>", "\u202e"
+        self.member.put("span/<b>", "\n".join(lines))
+        edits = ["- line 1", "+ <img src=x>", "- line 2498", r"+ \u202e"]
+        self.page.call("Emulation.setTimezoneOverride", timezoneId="Asia/Tokyo")
+        self.at(f"#changes/prefix=span/&since={between:%F %T.%f}")
+        self.page.wait_text("main", "1 change in this time span")
+        self.assertEqual(self.texts(".added, .removed"), edits)
+        self.page.click(".log a", "span/<b>")
+        self.page.wait_text(".history", "line 2498")
+        self.assertEqual(self.texts(".added, .removed"), edits)
+        self.at("#changes/prefix=span/&since=2h&until=1h")
+        self.page.wait_text("main", "0 changes in this time span")
+        self.at("#changes/since=soon")
+        self.page.wait_text(".note.error", "soon")
+
+    def test_pages_of_changes_have_each_change_once(self) -> None:
+        keys = [f"many/{number:03}" for number in range(120)]
+        for key in keys:
+            self.member.put(key, "")
+        self.member.ask("kv/deleterange", {"key": encoded("many/"), "range_end": encoded("many0")})
+        self.at("#changes/prefix=many/")
+        while "Earlier" in self.page.wait("/Earlier|this time span/.exec(document.body.innerText)?.[0]"):
+            self.page.click("main button", "Earlier changes")
+        self.assertEqual(self.texts(".log a"), keys + keys[::-1])
+
+    def test_what_changed_in_a_namespace(self) -> None:
+        for image in ("dns:1", "dns:2"):
+            for space in ("shop", "other"):
+                self.member.put(f"/registry/pods/{space}/dns", pod("dns", image))
+        for status in (1, 2):
+            self.member.put("/registry/secrets/shop/db", json.dumps({
+                "apiVersion": "v1", "kind": "Secret", "data": {"password": "c2VzYW1l"}, "status": status,
+                "metadata": {"managedFields": [{"manager": "<i>helm"}]}}))
+        self.page.click("nav a", "Changes")
+        self.page.click("input[name=namespace]")
+        self.page.type("shop")
+        self.page.press("Enter")
+        self.page.wait_text("main", "3 changes in this time span. Changes of status left out: 1.")
+        self.assertRegex(self.page.text(".log"), r"(?s)\(manager: <i>helm\).*-   - image: dns:1\s+\+   - image: dns:2")
+        self.assertNotRegex(self.texts(".log")[0], "c2VzYW1l|managedFields")
+        self.page.click("input[name=status]")
+        self.page.wait_text("main", "4 changes")
+        self.page.click("input[name=secrets]")
+        self.page.wait_text(".log", "password: c2VzYW1l")
+        self.page.click(".log a", "secrets")
+        self.page.wait_text(".detail pre", "kind: Secret")
+        self.page.wait_text(".history", "(hidden, changed)")
+        self.assertNotIn("c2VzYW1l", self.texts("main")[0])
+        self.page.click("input[name=secrets]")
+        self.page.wait_text(".detail pre", "password: c2VzYW1l")
 
     def test_values_in_their_forms(self) -> None:
         self.member.put("form/pod", pod("coredns-1", "dns:1.11"))
@@ -255,7 +318,7 @@ class Reading(Console):
         self.at("#keys/form/pod")
         self.page.wait_text(".object", "Pod (v1)")
         self.assertRegex(self.page.text(".object"), r"(?s)coredns-1.*kube-system.*0b5e-uid")
-        self.assertIn('2: "dns:1.11"', self.page.text(".detail pre"))
+        self.assertIn("- image: dns:1.11", self.page.text(".detail pre"))
         self.at("#keys/form/bytes")
         self.page.wait_text(".detail pre", "00000000  00 01 02 03")
         self.assertEqual(self.page.text(".value-head .choice"), "Hex")
@@ -390,7 +453,7 @@ class Reading(Console):
         self.assertEqual(self.page.run(too_wide), 0)
         self.member.ask("lease/grant", {"TTL": "3000"})
         for place, part, text in (("overview", ".members", "healthy"), ("usage", ".prefixes", "All keys"),
-                                  ("leases", ".leases", "50 min")):
+                                  ("leases", ".leases", "50 min"), ("changes/prefix=phone", ".log", "some value")):
             self.at("#" + place)
             self.page.wait_text(part, text)
             self.assertEqual(self.page.run(too_wide), 0, place)
@@ -474,9 +537,10 @@ class Secured(Console):
         self.page.wait("document.querySelector('.login') !== null")
         for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes"):
             self.assertIn(self.page.run(f"fetch('/console/{path}').then((a) => a.status)"), (400, 401))
-        for path in ("keys", "search", "history", "value", "v3/kv/range"):
+        for path in ("keys", "search", "history", "value", "patch", "changes", "v3/kv/range"):
             status, text = self.page.run(f"""fetch('/console/{path}', {{method: 'POST',
-                body: JSON.stringify({{key: btoa('secret')}})}}).then(async (a) => [a.status, await a.text()])""")
+                body: JSON.stringify({{key: btoa('secret'), now: new Date()}})}})
+                .then(async (a) => [a.status, await a.text()])""")
             self.assertGreaterEqual(status, 400)
             self.assertNotIn(encoded("secret"), text)
 
@@ -507,6 +571,12 @@ class Secured(Console):
         self.page.wait_text(".detail pre", "red")
         self.at("#keys/secret")
         self.page.wait_text(".detail .note.error", "permission denied")
+        for refused in ("", "namespace=shop", "prefix=secret"):
+            self.at("#changes/prefix=a")
+            self.page.wait_text(".log", "+ red")
+            self.at("#changes/" + refused)
+            self.page.wait_text(".note.error", "permission denied. Enter a prefix")
+            self.assertEqual(self.page.text(".log"), "")
         self.at("#usage")
         self.page.wait_text(".clients", "Only users with the root role")
         self.page.wait_text(".prefixes", "Only users with the root role")

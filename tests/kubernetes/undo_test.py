@@ -16,11 +16,13 @@ sys.path[:0] = [str(HERE), str(HERE.parent / "harness"), str(HERE.parent / "arch
 import conda
 import containers
 import harness
+import readable
 from containers import wait_until
 from control_plane import CORE, ControlPlane
 
 STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 PAGE = (HERE.parents[1] / "docs/undo.md").read_text()
+HISTORY_PAGE = (HERE.parents[1] / "docs/history.md").read_text()
 CONTROLLERS = "namespace,garbagecollector,serviceaccount,root-ca-cert-publisher,deployment,replicaset"
 MEMBER = types.SimpleNamespace(endpoint="127.0.0.1:2379", log_tail=str)  # ControlPlane's stratad
 SHOP = "/api/v1/namespaces/shop"
@@ -115,8 +117,51 @@ class Undo(unittest.TestCase):
         self.assertEqual(without_pods(self.objects()), without_pods(objects))
         self.assertEqual(self.elsewhere(), elsewhere)
 
+    def ctl(self, *arguments: str) -> str:
+        return self.api.run(STRATACTL, "--endpoints", MEMBER.endpoint, "--command-timeout=60s", *arguments)
+
+    def check_all_objects_are_readable(self) -> None:
+        self.create(f"{CORE}/configmaps", {"metadata": {"name": "awkward"}, "binaryData": {"bytes": "/wA="},
+                                           "data": dict(enumerate(readable.AWKWARD))})
+        before = readable.served(self.api)
+        shown = readable.shown(self.ctl("diff", "--prefix", "/registry/", "--from=1", "--show-secrets",
+                                        "--show-managed-fields"))
+        unchanged = {uid: each for uid, each in readable.served(self.api).items() if before.get(uid) == each}
+        self.assertGreater(len(unchanged), 300)
+        for uid, expected in unchanged.items():
+            with self.subTest(kind=expected["kind"], name=expected["metadata"]["name"]):
+                if expected["kind"] == "Pod":  # observedGeneration is newer than the descriptors
+                    expected["status"]["17"] = expected["status"].pop("observedGeneration", 0)
+                if expected["kind"] == "CustomResourceDefinition":  # stored as JSON, in a version that is not served
+                    expected = json.loads(self.ctl("get", "--prefix", "/registry/apiextensions", "--print-value-only"))
+                self.assertEqual(shown[uid], expected)
+        hidden = self.ctl("diff", "--namespace=shop", "--from=1")
+        self.assertIn("password: (hidden)", hidden)
+        self.assertNotRegex(hidden, "c2VjcmV0|managedFields|awkward|/events/")
+
+    def check_edits_are_found_and_undone(self) -> None:
+        def observed() -> bool:
+            web = self.api.get(f"{APPS}/deployments/web")
+            return bool(web["status"]["observedGeneration"] == web["metadata"]["generation"])
+
+        spec = self.api.get(f"{APPS}/deployments/web")["spec"]
+        for edit in ("set image deployment/web web=bad", "scale deployment/web --replicas=1", "label deploy/web a=b"):
+            self.api.run("kubectl", "-n", "shop", *edit.split())
+            wait_until("the controller has written the status", observed)
+        command = "history --namespace shop deployment/web".split()
+        self.assertIn(" ".join(command), HISTORY_PAGE)
+        edits = [line.split() for line in self.ctl(*command).splitlines() if " changed " in line]
+        self.assertEqual([edit[-1] for edit in edits], ["kubectl-label)", "kubectl)", "kubectl-set)"])
+        self.assertGreater(self.ctl(*command, "--show-status").count(" changed "), 4)
+        self.assertIn("-      - image: web\n+      - image: bad\n", self.ctl(*command, "-p"))
+        self.ctl("undo", "--exact", edits[-1][-3], f"--to-revision={int(edits[-1][0]) - 1}", "--yes",
+                 f"--temp-dir={SCRATCH}")
+        self.assertEqual(self.api.get(f"{APPS}/deployments/web")["spec"], spec)
+        self.assertNotIn("manager", self.ctl(*command, "-n1"))
+
     def test_a_deleted_namespace_comes_back_from_history_and_from_the_archive(self):
         self.fill_namespace()
+        self.check_all_objects_are_readable()
         objects = self.objects()
         self.delete_namespace()
         elsewhere = self.change_elsewhere("first")
@@ -136,6 +181,7 @@ class Undo(unittest.TestCase):
         harness.wait_archived(MEMBER, revision)
         self.undo(command + " --archive s3://backups/prod")
         self.check_restored(objects, elsewhere)
+        self.check_edits_are_found_and_undone()
 
 
 @conda.needed

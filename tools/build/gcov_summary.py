@@ -9,7 +9,7 @@ import json
 import sys
 
 FOLDERS = ("base/", "engine/", "raft/", "wal/", "snapshot/", "server/", "rpc/",
-           "cmd/", "strata.")
+           "readable/", "cmd/", "strata.")
 
 
 def is_product(name):

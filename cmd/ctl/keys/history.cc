@@ -85,6 +85,7 @@ void AddHistoryCommand(Command* root) {
       "Examples\n"
       "  history /app/config -p\n"
       "  history /app/ --prefix --since 2h --user alice\n"
+      "  history --namespace shop deployment/web -p\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
   command->run = [arguments](Context& context) {
     return RunHistory(context, arguments.get());
@@ -101,6 +102,7 @@ void AddDiffCommand(Command* root) {
   command->notes =
       "Without a key, all keys are compared. Examples\n"
       "  diff --prefix /app/ --from 1h\n"
+      "  diff --namespace shop --from 1d\n"
       "  diff /app/config --from 1200 --to '2026-03-01 14:00'";
   command->run = [arguments](Context& context) {
     return ShowForKeys(context, arguments.get(),

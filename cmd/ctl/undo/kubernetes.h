@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "readable/object_key.h"
+
 // How the Kubernetes API server names and encodes its objects.
 namespace strata::ctl::undo {
 
@@ -14,22 +16,9 @@ namespace strata::ctl::undo {
 inline constexpr std::array kServerLeaseKinds = {"masterleases/",
                                                  "peerserverleases/"};
 
-// The prefix of all keys of an API server with this --etcd-prefix.
-std::string RootOf(std::string etcd_prefix);
-
-// The parts of ROOT[group/]resource/[namespace/]name. They point into the key.
-struct ObjectKey {
-  std::string_view kind_prefix = {};  // up to the namespace or name
-  std::string_view group = {};        // empty for most built-in kinds
-  std::string_view resource = {};     // "pods", "services/specs"
-  std::string_view space = {};        // the namespace; empty: cluster-scoped
-  std::string_view name = {};         // has slashes if the key has more parts
-};
-
-// `root` is the API server's --etcd-prefix, with a final slash. Returns nothing
-// if `key` has another form.
-std::optional<ObjectKey> ParseObjectKey(std::string_view root,
-                                        std::string_view key);
+using readable::ObjectKey;
+using readable::ParseObjectKey;
+using readable::RootOf;
 
 struct ObjectMeta {
   struct Owner {

@@ -2,10 +2,11 @@
 
 import * as api from './api.js';
 import {fromBase64, printable, toAddress, toBase64} from './bytes.js';
-import {button, h, note} from './dom.js';
+import {button, h, note, valuesOf} from './dom.js';
 import {DeleteKey, Edit} from './edit.js';
 import {dateAndTime, size, whole} from './format.js';
-import {History, userOf} from './history.js';
+import {History} from './history.js';
+import {revealInputs, userOf} from './patch.js';
 import * as show from './show.js';
 import * as value from './value.js';
 
@@ -25,19 +26,41 @@ export class Detail {
             button('Copy name', () => navigator.clipboard.writeText(printable(key, Infinity))),
         button('Folder', showFolder, {title: 'Show the keys in the same folder'}),
         h('a', {class: 'button', href: '#watch/' + toAddress(key)}, 'Watch'));
-    this.history = new History(key);
+    this.reveal = h('form', {class: 'switches', onchange: () => {
+      this.showValue();
+      this.history.show();
+    }});
+    this.value = h('div');
+    this.history = new History(key, (path, revision) => this.read(path, revision));
     this.body = h('div', {}, note('wait', 'Loading …'));
     this.element = h('article', {'data-key': toBase64(key)},
         h('div', {class: 'key-head'}, h('h1', {}, show.bytes(key)), this.actions),
-        this.body, this.history.element);
+        this.body, this.reveal, this.history.element);
     this.load();
+  }
+
+  async read(path, revision) {
+    const answer = await api.post(path, {key: toBase64(this.key), revision, ...valuesOf(this.reveal)});
+    const hides = answer.object || answer.patch?.includes(': (hidden');  // a deleted Secret has only patches
+    if (hides && !this.reveal.firstChild) this.reveal.append('Also show:', ...revealInputs());
+    return answer;
+  }
+
+  async showValue() {
+    const {kv} = this;
+    if (!kv) return;
+    // The history may have a gap at the revision of a value that is still current.
+    const described = this.read('value', kv.mod_revision).catch(() => this.read('value', '0'));
+    this.value.replaceChildren(await described.then(
+        (rendered) => value.show(fromBase64(kv.value), rendered), (error) => note('error', error.message)));
   }
 
   async load() {
     try {
       const answer = await api.post('v3/kv/range', {key: toBase64(this.key), serializable: true});
-      await this.history.loaded;
-      this.fill(answer.kvs?.[0]);
+      this.kv = answer.kvs?.[0];
+      await Promise.all([this.history.loaded, this.showValue()]);
+      this.fill(this.kv);
     } catch (error) {
       this.body.replaceChildren(note('error', error.message));
     }
@@ -61,7 +84,7 @@ export class Detail {
           fact('Size', size(found.length)),
           kv.lease && kv.lease !== '0' &&
               fact('Lease', h('a', {href: `#leases/${kv.lease}`}, BigInt(kv.lease).toString(16)))),
-        value.show(found));
+        this.value);
     if (!this.session.writes) return;
     this.actions.append(
         button('Edit', () => this.body.replaceChildren(new Edit(kv, this.changed, this.again).element)),

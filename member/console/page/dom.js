@@ -51,6 +51,10 @@ export function button(label, work, attributes = {}) {
   return made;
 }
 
+export const checkbox = (name, label) => h('label', {}, h('input', {type: 'checkbox', name}), label);
+
+export const valuesOf = (form) => Object.fromEntries(new FormData(form));
+
 // One of several, as buttons in a row; `choose` gets its name.
 export function choice(label, names, chosen, choose) {
   const group = h('div', {class: 'choice', role: 'group', 'aria-label': label});

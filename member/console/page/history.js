@@ -1,29 +1,22 @@
 // What a key was before, and what each change changed.
 
 import * as api from './api.js';
-import {fromBase64, fromText, toBase64} from './bytes.js';
-import {diff} from './diff.js';
+import {toBase64} from './bytes.js';
 import {button, h, note} from './dom.js';
-import {dateAndTime, moment, whole} from './format.js';
-import * as show from './show.js';
-import {comparable} from './value.js';
-
-const LINES = 2000;  // of differences
-
-const SIGNS = {added: '+ ', removed: '- ', same: '  ', skipped: '  … '};
-
-export const userOf = (change) => show.bytes(fromText(change.user));
+import {moment, whole} from './format.js';
+import {originOf, showPatch, userOf} from './patch.js';
 
 export class History {
-  constructor(key) {
+  // `read(path, revision)` requests the key's value or patch.
+  constructor(key, read) {
     this.key = key;
+    this.read = read;
     this.list = h('ul', {class: 'changes', 'aria-label': 'Changes, newest first'});
     this.shown = h('div', {'aria-live': 'polite'});
     this.gap = h('small', {class: 'hint'});
     this.element = h('section', {'aria-label': 'History'}, h('h2', {}, 'History'),
                      h('div', {class: 'history'}, this.list, this.shown), this.gap);
     this.changes = [];
-    this.earlier = null;  // loads the next page, if there is one
     this.loaded = this.load('0');
   }
 
@@ -32,7 +25,7 @@ export class History {
       const page = await api.post('history', {key: toBase64(this.key), revision});
       this.gap.textContent = page.gap ? `Note: ${page.gap}.` : '';
       this.add(page.changes);
-      this.earlier = page.more ? this.addMore(page.changes.at(-1).revision) : null;
+      if (page.more) this.addMore(page.changes.at(-1).revision);
     } catch (error) {
       this.shown.replaceChildren(note('error', error.message));
     }
@@ -51,7 +44,7 @@ export class History {
       for (const each of this.list.querySelectorAll('button[data-at]')) {
         each.setAttribute('aria-pressed', each === press.button);
       }
-      this.show(at);
+      this.show(change);
     };
     press.button = h('button', {type: 'button', 'data-at': at, 'aria-pressed': 'false', onclick: press},
         h('span', {}, whole(change.revision)),
@@ -68,45 +61,24 @@ export class History {
     };
     const item = h('li', {}, button('Earlier changes', load));
     this.list.append(item);
-    return load;
   }
 
-  // The value after a change.
-  async valueOf(change) {
-    if (!change || change.version === 0) return '';
-    return fromBase64((await api.post('value', {key: toBase64(this.key), revision: change.revision})).value);
-  }
-
-  async show(at) {
-    const change = this.changes[at];
-    this.wanted = change;
-    if (at + 1 === this.changes.length) await this.earlier?.();
-    const next = this.changes[at + 1];
-    // The versions between two changes may have been lost.
-    const follows = change.version <= 1 || (next?.created === change.created && next.version + 1 === change.version);
-    const earlier = follows ? next : undefined;
+  // Without an argument, it reloads the change that is shown.
+  async show(change = this.wanted) {
+    if (!change) return;
+    const wanted = this.wanted = {...change};
     try {
-      const [before, after] = await Promise.all([this.valueOf(earlier), this.valueOf(change)]);
-      if (this.wanted === change) this.compare(change, earlier, before, after);
+      const described = await this.read('patch', change.revision);
+      if (this.wanted === wanted) this.fill({...change, ...described});
     } catch (error) {
       this.shown.replaceChildren(note('error', error.message));
     }
   }
 
-  compare(change, earlier, before, after) {
-    const forgotten = !earlier && change.version > 1;
+  fill(change) {
     const what = change.version === 0 ? 'Deleted at' : change.version === 1 ? 'Created at' : 'Changed at';
-    const text = forgotten ? ': the previous value has been compacted.' :
-        before === after && change.version > 1 ? ': the value did not change.' : '.';
-    const lines = before === after ? [] :
-        diff(...(forgotten ? comparable('', after) : comparable(before, after)));
-    const more = lines.length - LINES;
     this.shown.replaceChildren(
-        h('p', {class: 'hint'}, `${what} revision ${whole(change.revision)}`,
-          change.time && ` on ${dateAndTime(new Date(change.time))}`,
-          change.user && [' by ', userOf(change)], text),
-        lines.length === 0 ? '' : h('pre', {class: 'diff'}, lines.slice(0, LINES).map(
-            ([kind, line]) => h('span', {class: kind}, SIGNS[kind] + line))),
-        more > 0 ? h('p', {class: 'hint'}, `${whole(more)} more lines.`) : '');
+        h('p', {class: 'hint'}, what, ' ', originOf(change), '.'),
+        showPatch(change));
   }
 }

@@ -1,6 +1,7 @@
 // Startup: the login, the choice of page, and the header of all pages.
 
 import * as api from './api.js';
+import {Changes} from './changes.js';
 import * as cluster from './cluster.js';
 import {button, note} from './dom.js';
 import {Keys} from './keys.js';
@@ -11,7 +12,7 @@ import * as theme from './theme.js';
 import {Usage} from './usage.js';
 import {Watch} from './watch.js';
 
-const PAGES = {overview: Overview, keys: Keys, watch: Watch, leases: Leases, usage: Usage};
+const PAGES = {overview: Overview, keys: Keys, changes: Changes, watch: Watch, leases: Leases, usage: Usage};
 
 const main = document.getElementById('content');
 let session = null;

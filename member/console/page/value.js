@@ -4,9 +4,8 @@ import {runs, toText} from './bytes.js';
 import {choice, h, note} from './dom.js';
 import {size} from './format.js';
 import * as json from './json.js';
-import * as kubernetes from './kubernetes.js';
 
-// More than this is shown only on request. Until then, much longer values are
+// More than this is shown only on request. Until then, much longer JSON is
 // not formatted.
 const SHOWN = 64 * 1024;
 const LAID_OUT = 4 * SHOWN;
@@ -32,71 +31,38 @@ function showText(value) {
 }
 
 const FORMATS = {
-  kubernetes: {
-    label: 'Kubernetes',
-    fits: (value) => kubernetes.layOut(value) !== null,
-    show: (value) => h('pre', {}, kubernetes.layOut(value)),
-    lines: kubernetes.layOut,
-  },
-  json: {
-    label: 'JSON',
-    fits: (value) => '{['.includes(value.trimStart()[0]) && json.layOut(toText(value) ?? '') !== null,
-    show: (value) => json.show(toText(value)),
-    lines: (value) => json.layOut(toText(value)),
-    // An element that is not the last any more is still the same.
-    alike: (a, b) => a.replace(/,$/, '') === b.replace(/,$/, ''),
-  },
-  text: {
-    label: 'Text',
-    fits: (value) => toText(value) !== null,
-    show: showText,
-    lines: (value) => toText(value),
-  },
-  hex: {
-    label: 'Hex',
-    fits: () => true,
-    show: (value) => h('pre', {class: 'hex'}, hexDump(value)),
-    lines: (value) => hexDump(value),
-  },
+  kubernetes: {label: 'Kubernetes', show: (value, rendered) => h('pre', {}, rendered.text)},
+  json: {label: 'JSON', show: (value, rendered) => json.show(rendered.text)},
+  text: {label: 'Text', show: showText},
+  hex: {label: 'Hex', show: (value) => h('pre', {class: 'hex'}, hexDump(value))},
 };
 
-const fitting = (...values) => Object.keys(FORMATS).filter(
-    (name) => values.every((value) => FORMATS[name].fits(value)));
-
-// What diff() wants: both values as lines of text, in the first format that fits
-// both.
-export function comparable(before, after) {
-  const [name] = fitting(...[before, after].filter((value) => value !== ''));
-  const {lines, alike} = FORMATS[name];
-  return [...[before, after].map((value) => value === '' ? [] : lines(value).split('\n')), alike];
-}
-
-function object(value) {
-  const found = kubernetes.identify(value);
+function object(found) {
   if (!found) return null;
   const facts = [['Kind', `${found.kind} (${found.apiVersion})`], ['Name', found.name],
-                 ['Namespace', found.namespace], ['UID', found.uid], ['Created', found.created]];
+                 ['Namespace', found.namespace], ['UID', found.uid], ['Created', found.creationTimestamp]];
   return h('div', {class: 'object'}, h('dl', {}, facts.filter(([, text]) => text).map(
       ([name, text]) => [h('dt', {}, name), h('dd', {}, text)])));
 }
 
-export function show(value) {
+// `rendered` is the member's description of the value.
+export function show(value, rendered) {
   const body = h('div', {});
   const put = (format, whole) => {
     const cut = !whole && value.length > SHOWN;
     body.replaceChildren(
-        FORMATS[format].show(cut ? value.slice(0, SHOWN) : value),
+        FORMATS[format].show(cut ? value.slice(0, SHOWN) : value, rendered),
         cut ? h('p', {class: 'hint'}, `The first ${size(SHOWN)} of ${size(value.length)}. `,
                 h('button', {type: 'button', onclick: () => put(format, true)}, 'Show all')) : '');
   };
   if (value === '') return note('empty', 'The value is empty.');
   const isLaidOut = (name) => name === 'json' || name === 'kubernetes';
-  const formats = fitting(value);
-  const first = formats.find((name) => value.length <= LAID_OUT || !isLaidOut(name));
+  const formats = [rendered.form, toText(value) !== null && 'text', 'hex'].filter(Boolean);
+  const first = formats.find((name) => value.length <= LAID_OUT || name !== 'json');
   put(first, isLaidOut(first));
   return h('div', {},
       h('div', {class: 'value-head'}, h('h2', {}, 'Value'),
         choice('Shown as', formats.map((name) => [name, FORMATS[name].label]), first,
                (name) => put(name, isLaidOut(name)))),
-      object(value), body);
+      object(rendered.object), body);
 }

@@ -3,8 +3,7 @@
 import * as api from './api.js';
 import {fromAddress, fromBase64, parse, printable, toAddress, toBase64} from './bytes.js';
 import {h, note} from './dom.js';
-import {clock, whole} from './format.js';
-import {identify} from './kubernetes.js';
+import {clock, size, whole} from './format.js';
 import {bytes, keyName} from './show.js';
 
 const KEPT = 500;
@@ -15,11 +14,10 @@ function endOf(prefix) {
   return stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : '\0';
 }
 
-// An object of Kubernetes by its kind and place, other values by how they begin.
+// An object of Kubernetes may be a Secret, and its key names it.
 function summary(value) {
-  const object = identify(value);
-  if (!object) return bytes(value, 300);
-  return `${object.kind} ${object.namespace && object.namespace + '/'}${object.name}`;
+  const isObject = /^(k8s\0|k8s:enc:|\{("kind":"\w+",)?"apiVersion":)/.test(value);
+  return isObject ? `Kubernetes object, ${size(value.length)}` : bytes(value, 300);
 }
 
 export class Watch {

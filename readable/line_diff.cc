@@ -1,4 +1,4 @@
-#include "cmd/history/line_diff.h"
+#include "readable/line_diff.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -7,7 +7,7 @@
 
 // Patience diff: the lines that occur once in each text, and in the same order,
 // are unchanged. Myers' algorithm compares the stretches between them.
-namespace strata::history {
+namespace strata::readable {
 namespace {
 
 // Myers' algorithm needs memory for the square of this many edits.
@@ -204,4 +204,4 @@ std::vector<LineEdit> DiffLines(const Lines& before, const Lines& after) {
   return LineDiffer(before, after).Run();
 }
 
-}  // namespace strata::history
+}  // namespace strata::readable

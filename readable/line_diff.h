@@ -1,11 +1,11 @@
-#ifndef STRATA_CMD_HISTORY_LINE_DIFF_H_
-#define STRATA_CMD_HISTORY_LINE_DIFF_H_
+#ifndef STRATA_READABLE_LINE_DIFF_H_
+#define STRATA_READABLE_LINE_DIFF_H_
 
 #include <cstddef>
 #include <string_view>
 #include <vector>
 
-namespace strata::history {
+namespace strata::readable {
 
 using Lines = std::vector<std::string_view>;
 
@@ -31,6 +31,6 @@ Lines SplitLines(std::string_view text);
 // edits is too costly to find, a whole stretch counts as replaced.
 std::vector<LineEdit> DiffLines(const Lines& before, const Lines& after);
 
-}  // namespace strata::history
+}  // namespace strata::readable
 
-#endif  // STRATA_CMD_HISTORY_LINE_DIFF_H_
+#endif  // STRATA_READABLE_LINE_DIFF_H_

@@ -1,23 +1,15 @@
-#include "cmd/history/patch.h"
+#include "readable/patch.h"
 
 #include <gtest/gtest.h>
 
-#include <sstream>
 #include <string>
 #include <vector>
 
 #include "base/random.h"
-#include "cmd/history/line_diff.h"
+#include "readable/line_diff.h"
 
-namespace strata::history {
+namespace strata::readable {
 namespace {
-
-std::string Patch(std::optional<std::string_view> before,
-                  std::optional<std::string_view> after, bool color = false) {
-  std::ostringstream out;
-  PrintPatch(before, after, Palette(color), &out);
-  return out.str();
-}
 
 // Checks that the edits lead from one text to the other. Returns the number of
 // lines that they remove or add.
@@ -84,8 +76,6 @@ TEST(PatchTest, PrintsHunksAsGitDoes) {
             "@@ -6,4 +6,3 @@\n 6\n 7\n 8\n-9\n");
   EXPECT_EQ(Patch("a\n", "a"),
             "@@ -1 +1 @@\n-a\n+a\n\\ No newline at end of value\n");
-  EXPECT_EQ(Patch("a", "b", /*color=*/true),
-            "\x1b[36m@@ -1 +1 @@\x1b[m\n\x1b[31m-a\x1b[m\n\x1b[32m+b\x1b[m\n");
 }
 
 TEST(PatchTest, SaysWhyThereAreNoLines) {
@@ -95,6 +85,8 @@ TEST(PatchTest, SaysWhyThereAreNoLines) {
   EXPECT_EQ(Patch("text", "\xff"), "Binary value: 4 bytes -> 1 byte\n");
   EXPECT_EQ(Patch(std::string("k8s\0", 4), std::nullopt),
             "Binary value: 4 bytes\n");
+  EXPECT_EQ(Patch("a", "k8s:enc:aescbc:v1:key:\xff"),
+            "Value encrypted by Kubernetes: 1 byte -> 23 bytes\n");
 }
 
 TEST(PatchTest, IndentsJsonWithoutChangingItsTokens) {
@@ -116,11 +108,7 @@ TEST(PatchTest, IndentsJsonWithoutChangingItsTokens) {
 TEST(PatchTest, UsersTextCannotControlTheTerminal) {
   EXPECT_EQ(Patch(std::nullopt, "\x1b[2J\r\x7f\xc2\x9b\t\"caf\xc3\xa9\\"),
             "@@ -0,0 +1 @@\n+\\x1b[2J\\r\\x7f\\u009b\t\"caf\xc3\xa9\\\n");
-  EXPECT_EQ(NameText("/app/caf\xc3\xa9"), "/app/caf\xc3\xa9");
-  EXPECT_EQ(NameText("a\n9  \x1b]0;\xff"), R"("a\n9  \x1b]0;\xff")");
-  EXPECT_EQ(NameText("a b"), R"("a b")");
-  EXPECT_EQ(NameText("-"), R"("-")");
 }
 
 }  // namespace
-}  // namespace strata::history
+}  // namespace strata::readable

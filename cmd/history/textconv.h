@@ -1,0 +1,18 @@
+#ifndef STRATA_CMD_HISTORY_TEXTCONV_H_
+#define STRATA_CMD_HISTORY_TEXTCONV_H_
+
+#include <string>
+#include <string_view>
+
+#include "base/status.h"
+
+namespace strata::history {
+
+// As git does, runs the shell command with the name of a private temporary file
+// that holds `value`, and returns its output. Fails unless it exits with 0.
+StatusOr<std::string> RunTextconv(const std::string& command,
+                                  std::string_view value);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_TEXTCONV_H_

@@ -1,0 +1,39 @@
+#ifndef STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
+#define STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "base/status.h"
+#include "engine/store/store.h"
+#include "member/console/answer.h"
+#include "readable/object_selector.h"
+#include "readable/value.h"
+
+namespace strata::console {
+
+struct ChangeListRequest {
+  std::string key = {};  // with `end`, a KeyRange
+  std::string end = {};
+  std::optional<readable::ObjectSelector> objects = std::nullopt;
+  bool show_status = false;  // of `objects`
+  readable::Reveal reveal = {};
+
+  // The position: what remains are the revisions in (since, until], and of the
+  // last of those only the keys from `from` on.
+  Revision since = {};
+  Revision until = {};
+  std::string from = {};
+  int64_t window = 0;  // the number of revisions to search in this step
+};
+
+// One step through the changes of a range, the newest first, each with its
+// patch. Its work is bounded, or that of one revision, so it may find nothing.
+// Unless it is the last, "next" has the position of the following step.
+StatusOr<Json> ListChanges(const engine::Store& store,
+                           ChangeListRequest request);
+
+}  // namespace strata::console
+
+#endif  // STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_

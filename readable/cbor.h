@@ -1,0 +1,18 @@
+#ifndef STRATA_READABLE_CBOR_H_
+#define STRATA_READABLE_CBOR_H_
+
+#include <optional>
+#include <string_view>
+
+#include "readable/tree.h"
+
+namespace strata::readable {
+
+// Decodes CBOR (RFC 8949) as Kubernetes writes custom resources: with definite
+// lengths, and with text in byte strings, which Tree::from_cbor refuses as
+// names. Nullopt if it is malformed or too large.
+std::optional<Tree> DecodeCbor(std::string_view bytes);
+
+}  // namespace strata::readable
+
+#endif  // STRATA_READABLE_CBOR_H_

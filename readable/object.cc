@@ -1,0 +1,84 @@
+#include "readable/object.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "readable/cbor.h"
+#include "readable/protobuf.h"
+
+namespace strata::readable {
+namespace {
+
+constexpr std::string_view kEnvelopeMagic("k8s\0", 4);
+constexpr std::string_view kCborMagic = "\xd9\xd9\xf7";
+// The API server refuses requests above 3 MiB.
+constexpr size_t kMaxObjectBytes = 4 << 20;
+
+std::optional<Tree> DecodeTree(std::string_view value, const Schema& schema) {
+  if (value.size() > kMaxObjectBytes) return std::nullopt;
+  if (value.starts_with(kEnvelopeMagic))
+    return DecodeEnvelope(value.substr(kEnvelopeMagic.size()), schema);
+  if (value.starts_with(kCborMagic)) return DecodeCbor(value);
+  if (!value.starts_with('{') ||
+      value.find("\"apiVersion\"") == std::string_view::npos)
+    return std::nullopt;
+  // Neither the parser nor the destructor is recursive.
+  return std::make_optional(
+      Tree::parse(value, nullptr, /*allow_exceptions=*/false));
+}
+
+// Subtracts the indentation of the tree's lines from `bytes_left`.
+bool FitsIndented(const Tree& tree, size_t depth, size_t* bytes_left) {
+  size_t lines = 1;
+  if (tree.is_string())
+    lines += std::ranges::count(tree.get_ref<const std::string&>(), '\n');
+  if (depth > kMaxTreeDepth || 2 * depth * lines > *bytes_left) return false;
+  *bytes_left -= 2 * depth * lines;
+  return !tree.is_structured() ||
+         std::all_of(tree.begin(), tree.end(), [&](const Tree& child) {
+           return FitsIndented(child, depth + 1, bytes_left);
+         });
+}
+
+void HideMembers(const Tree& previous, Tree* values) {
+  const auto hide = [](const Tree& old, Tree* value) {
+    *value = old.is_null() || old == *value ? "(hidden)" : "(hidden, changed)";
+  };
+  if (!values->is_object()) return hide(previous, values);
+  for (const auto& member : values->items())
+    hide(MemberOf(previous, member.key()), &member.value());
+}
+
+}  // namespace
+
+std::optional<Tree> DecodeObject(std::string_view value, const Schema& schema) {
+  std::optional<Tree> tree = DecodeTree(value, schema);
+  size_t bytes_left = MaxIndentedBytes(value);
+  if (!tree || TextOf(*tree, "apiVersion").empty() ||
+      TextOf(*tree, "kind").empty() ||
+      !MemberOf(*tree, "metadata").is_object() ||
+      !FitsIndented(*tree, 0, &bytes_left))
+    return std::nullopt;
+  return tree;
+}
+
+bool IsSecret(const Tree& object) { return TextOf(object, "kind") == "Secret"; }
+
+void HideSecretValues(const Tree& previous, Tree* secret) {
+  // Lists what may be shown, because the values may be in unknown fields.
+  constexpr std::string_view kShown[] = {"apiVersion", "immutable", "kind",
+                                         "metadata", "type"};
+  for (const auto& member : secret->items()) {
+    if (std::ranges::count(kShown, member.key()) == 0)
+      HideMembers(MemberOf(previous, member.key()), &member.value());
+  }
+  Tree& metadata = (*secret)["metadata"];
+  if (metadata.contains("annotations")) {
+    HideMembers(MemberOf(MemberOf(previous, "metadata"), "annotations"),
+                &metadata["annotations"]);
+  }
+}
+
+}  // namespace strata::readable
