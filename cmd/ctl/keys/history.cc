@@ -91,6 +91,7 @@ void AddHistoryCommand(Command* root) {
       "  history /app/config -p\n"
       "  history /app/ --prefix --since 2h --user alice\n"
       "  history /app/config --since 3d --archive s3://backups/prod\n"
+      "  history --namespace shop deployment/web -p\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
   command->run = [arguments, source](Context& context) {
     return RunHistory(context, *source, arguments.get());
@@ -109,6 +110,7 @@ void AddDiffCommand(Command* root) {
   command->notes =
       "Without a key, all keys are compared. Examples\n"
       "  diff --prefix /app/ --from 1h\n"
+      "  diff --namespace shop --from 1d\n"
       "  diff /app/config --from 1200 --to '2026-03-01 14:00'";
   command->run = [arguments, source](Context& context) {
     return ShowForKeys(context, *source, arguments.get(),
