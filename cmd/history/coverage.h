@@ -2,9 +2,11 @@
 #define STRATA_CMD_HISTORY_COVERAGE_H_
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "base/status.h"
+#include "db/gaps.h"
 #include "db/key_bounds.h"
 #include "strata/keep.h"
 
@@ -15,17 +17,9 @@ class Db;
 // Rules and purges give the keys of one range histories of different lengths.
 namespace strata::history {
 
-// Db::Gaps at one revision.
-using GapSource =
-    std::function<StatusOr<std::vector<HistoryGap>>(const api::KeyBounds&)>;
-// `db` outlives the result.
-GapSource GapsAt(const Db& db, Revision revision);
-
-// Splits `keys` into the parts that can be read and the gaps, and visits them
-// in key order. Either visitor may be null.
-Status ForEachPart(const GapSource& source, api::KeyBounds keys,
-                   const std::function<Status(const api::KeyBounds&)>& known,
-                   const std::function<Status(const HistoryGap&)>& unknown);
+using api::ForEachPart;
+using api::GapsAt;
+using api::GapSource;
 
 // Whether only a compaction has caused the gap, as in a store without rules.
 inline bool IsPlainCompaction(const HistoryGap& gap) {
@@ -34,6 +28,14 @@ inline bool IsPlainCompaction(const HistoryGap& gap) {
 
 // Moves an error's hint into its message, which is all that a command prints.
 Status ShowingHint(const Status& status);
+
+// "revision 7 (2026-03-01 14:00:05.250 +0100)"
+std::string OldestPointText(const HistoryGap& gap);
+// Whether a longer rule or an archive would have prevented the gap.
+inline bool IsAvoidable(const HistoryGap& gap) {
+  return gap.cause != HistoryGap::Cause::kPurged;
+}
+std::string HowToKeepMore(const Db& db);
 
 }  // namespace strata::history
 

@@ -4,22 +4,24 @@
 #include <chrono>
 #include <optional>
 
+#include "base/check.h"
 #include "base/text.h"
 #include "base/wire.h"
 #include "client/refusals.h"
+#include "client/store/codec.h"
 #include "client/store/deadlines.h"
 #include "client/store/diff.h"
 #include "client/store/keep.h"
 #include "cmd/ctl/keys/ttl.h"
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
+#include "engine/history_gap.h"
 #include "strata/db.h"
 
 namespace strata::ctl::undo {
 namespace {
 
 constexpr uint64_t kMaxResponseBytes = 32 << 20;
-constexpr size_t kMaxCachedLeases = 65536;
 constexpr size_t kMaxQueuedResponses = 16;
 constexpr Duration kProgressInterval = std::chrono::milliseconds(100);
 // Older releases of etcd report progress while a watch is still behind. They
@@ -133,9 +135,14 @@ StatusOr<etcdserverpb::ResponseHeader> Cluster::Header(const std::string& key) {
   return response.header();
 }
 
-StatusOr<etcdserverpb::TxnResponse> Cluster::Txn(
-    const etcdserverpb::TxnRequest& request) {
-  return CallTxn(context_, request);
+StatusOr<TxnResult> Cluster::Txn(const TxnRequest& request) {
+  etcdserverpb::TxnRequest message;
+  CHECK(
+      message.ParseFromString(client::Encode(request, /*serializable=*/false)));
+  ASSIGN_OR_RETURN(const auto response, CallTxn(context_, message));
+  return TxnResult{.revision = Revision(response.header().revision()),
+                   .succeeded = response.succeeded(),
+                   .responses = {}};
 }
 
 StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
@@ -153,6 +160,16 @@ StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
     }
   }
   return deadlines;
+}
+
+ChangeIterator Cluster::Changes(const Interval& keys, int64_t after,
+                                int64_t until) {
+  const auto db = context_.db();
+  if (!db.ok()) return ChangeIterator(db.status());
+  return (*db)->Changes({.begin = keys.begin,
+                         .end = keys.end,
+                         .after = Revision(after),
+                         .until = Revision(until)});
 }
 
 DiffIterator Cluster::Diff(const Interval& keys, int64_t from, int64_t to) {
@@ -177,17 +194,13 @@ StatusOr<int64_t> Cluster::RevisionAt(int64_t time) {
 }
 
 StatusOr<bool> Cluster::HasLease(int64_t id) {
-  if (const auto found = leases_.find(id); found != leases_.end()) {
-    return found->second;
-  }
   etcdserverpb::LeaseTimeToLiveRequest request;
   request.set_id(id);
   ASSIGN_OR_RETURN(const auto response,
                    Call<etcdserverpb::LeaseTimeToLiveResponse>(
                        context_, "/etcdserverpb.Lease/LeaseTimeToLive", request,
                        {.is_read = true}));
-  if (leases_.size() == kMaxCachedLeases) leases_.clear();
-  return leases_[id] = response.ttl() >= 0;
+  return response.ttl() >= 0;
 }
 
 StatusOr<int64_t> Cluster::VisitEvents(
@@ -266,18 +279,21 @@ StatusOr<int64_t> Cluster::LastDeletion(const std::string& key, int64_t until) {
   }
   if (last == 0 && from > 1) {
     ASSIGN_OR_RETURN(last, LastKeptDeletion(key, until));
-    ASSIGN_OR_RETURN(const Db* const db, context_.db());
-    const auto gaps = db->Gaps({.begin = key, .end = key + '\0'});
-    if (gaps.ok())
-      from = gaps->empty() ? 1 : gaps->front().oldest_revision.value();
   }
   if (last != 0) return last;
-  return NotFoundError(
-      from == 1
-          ? "the cluster's history has no deletion of it"
-          : "the cluster's history begins at revision " + std::to_string(from) +
-                " and has no deletion of it; pass --archive URL to "
-                "search the archive");
+  const std::string gap = from == 1 ? "" : DescribeGap(key);
+  std::string text = "the cluster's history has no deletion of it";
+  if (!gap.empty())
+    text += ": " + gap + "; pass --archive URL to search the archive";
+  return NotFoundError(text);
+}
+
+std::string Cluster::DescribeGap(const std::string& key) {
+  const StatusOr<Db*> db = context_.db();
+  if (!db.ok()) return "";
+  const auto gaps = (*db)->Gaps({.begin = key, .end = key + '\0'});
+  return gaps.ok() && !gaps->empty() ? errors::NotKept(gaps->front()).hint()
+                                     : "";
 }
 
 StatusOr<std::string> TakeFingerprint(Cluster* cluster, int64_t revision,

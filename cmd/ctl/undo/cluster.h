@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <unordered_map>
 #include <vector>
 
 #include "base/loop.h"
@@ -12,6 +11,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/key_source.h"
 #include "proto/rpc.pb.h"
+#include "strata/changes.h"
 #include "strata/diff.h"
 
 namespace strata::ctl::undo {
@@ -36,20 +36,23 @@ class Cluster : public KeySource {
   StatusOr<Deadlines> ReadDeadlines(const std::vector<std::string>& keys,
                                     int64_t revision) override;
 
+  ChangeIterator Changes(const Interval& keys, int64_t after, int64_t until);
   // The keys that were written between two revisions. Unimplemented on etcd.
   DiffIterator Diff(const Interval& keys, int64_t from, int64_t to);
   // Db::RevisionAt, for nanoseconds since 1970.
   StatusOr<int64_t> RevisionAt(int64_t time);
 
+  // Where the history of `key` begins, and how to keep more. Empty if it is
+  // complete, or that is unknown.
+  std::string DescribeGap(const std::string& key);
+
   // The cluster's ID and revision. The user must be allowed to read `key`.
   StatusOr<etcdserverpb::ResponseHeader> Header(const std::string& key);
   // Sent at most once; after an outage it may or may not have been applied.
-  StatusOr<etcdserverpb::TxnResponse> Txn(
-      const etcdserverpb::TxnRequest& request);
+  // The result has no responses.
+  StatusOr<TxnResult> Txn(const TxnRequest& request);
 
-  // The result is cached until ForgetLeases.
   StatusOr<bool> HasLease(int64_t id);
-  void ForgetLeases() { leases_.clear(); }
 
   // Visits the events of `keys` from revision `from` on, at least up to
   // `until`. Returns 0, or the oldest available revision if `from` has been
@@ -65,7 +68,6 @@ class Cluster : public KeySource {
   StatusOr<int64_t> LastKeptDeletion(const std::string& key, int64_t until);
 
   Context& context_;
-  std::unordered_map<int64_t, bool> leases_;
 };
 
 // Clusters that were created with the same flags have the same ID. Their

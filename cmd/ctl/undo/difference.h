@@ -21,6 +21,7 @@ struct DifferenceOptions {
   // Lists the keys that were written between the states, if one server has
   // both. Without it, or if it is Unimplemented, all keys are read twice.
   std::function<DiffIterator(const Interval&)> server_diff = nullptr;
+  api::ChangeLister server_changes = nullptr;  // likewise; see ForEachPart
   // Gets each selected key that is read, in both states; null where it is
   // absent. An error ends the comparison.
   std::function<Status(const KeyValue* past, const KeyValue* now)> inspect =
@@ -28,9 +29,7 @@ struct DifferenceOptions {
   std::function<StatusOr<bool>(int64_t lease)> has_lease = nullptr;
 };
 
-// Calls `add`, in key order, with the changes that take the selected keys from
-// their present state back to the past one. Each gap in the history is one
-// Action::kUnknown. Reason::kCompacted if no selected key was kept.
+// Runs PlanChanges (db/undo/planner.h) on the selected keys.
 Status FindDifference(const Selection& selection,
                       const DifferenceOptions& options,
                       const std::function<Status(Change)>& add);
