@@ -43,12 +43,20 @@ std::vector<RouteCase> RouteCases() {
   const Json txn = {
       {"success",
        Json::array({{{"request_put", {{"key", EncodeBase64("a2")}}}}})}};
+  const auto changes = [](Json query) {
+    query["now"] = "2026-03-01T13:00:00Z";
+    return query;
+  };
   return {{"/keys", prefix, "/v3/kv/range", range},
           {"/keys", none, "/v3/kv/range", all},
           {"/search", prefix, "/v3/kv/range", range},
           {"/search", none, "/v3/kv/range", all},
           {"/history", key, "/v3/kv/range", key},
           {"/value", key, "/v3/kv/range", key},
+          {"/patch", key, "/v3/kv/range", key},
+          {"/changes", changes(prefix), "/v3/kv/range", range},
+          {"/changes", changes(none), "/v3/kv/range", all},
+          {"/changes", changes({{"namespace", "a"}}), "/v3/kv/range", all},
           {"/members", nullptr, "/v3/cluster/member/list", none},
           {"/members", nullptr, "/v3/maintenance/status", none},
           {"/members", nullptr, "/v3/maintenance/alarm", none},
