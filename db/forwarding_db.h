@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/memory.h"
 #include "base/shortage.h"
 #include "db/call_kind.h"
 #include "strata/db.h"
@@ -128,6 +129,7 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
 
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override {
+    PrefetchLines(key.data(), 1);  // arrives while the call takes its locks
     return this->wrapper().Forward(
         CallKind::kGet, [&](Db& db) { return db.Get(key, revision); });
   }
