@@ -155,8 +155,12 @@ class Descent {
   };
 
   uint64_t BytesOf(const char* page, const PageHeader& header) const {
-    return std::min<uint64_t>((uint64_t{header.overflow} + 1) * page_size_,
-                              file_ + pages_ * page_size_ - page);
+    // Garbage must not look like a huge value. An inline leaf has no id either.
+    const bool has_id =
+        header.id * page_size_ == static_cast<uint64_t>(page - file_);
+    return std::min<uint64_t>(
+        (has_id ? uint64_t{header.overflow} + 1 : 1) * page_size_,
+        file_ + pages_ * page_size_ - page);
   }
 
   [[gnu::always_inline]] bool Open(Search* search, bool leaf) const {

@@ -99,7 +99,9 @@ void StateView::GetManyUnverified(Table table,
       if (!row.empty()) PrefetchLines(&row.back(), 1);
     }
     for (size_t i = 0; i < count; ++i) {
-      if (IsValueOf(keys[numbers[i]], located[i]))
+      // The caller may not get to use a large value.
+      if (located[i].size() <= state_->source().page_size() &&
+          IsValueOf(keys[numbers[i]], located[i]))
         values[numbers[i]] = located[i];
     }
   }

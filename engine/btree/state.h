@@ -93,12 +93,12 @@ class StateView : public MappedView {
 
   const State& state() const { return *state_; }
 
- private:
   // Locate, which builds the LeafTable only if `may_build`: on a server, the
   // delay would hit other clients too.
   void Search(std::span<const ChangeId> puts,
               std::span<std::string_view> stored, bool may_build) const;
 
+ private:
   State* const state_;
 };
 

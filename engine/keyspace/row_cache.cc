@@ -58,7 +58,9 @@ RowCache::Table RowCache::Table::WithBuckets(uint64_t count) {
 }
 
 inline RowCache::Bucket* RowCache::Table::BucketOf(uint32_t checksum) const {
-  return &buckets[checksum * count >> 32];
+  // A CRC is linear, so similar rows would crowd into some buckets.
+  constexpr uint32_t kGoldenRatio = 0x9e3779b1;
+  return &buckets[uint32_t{checksum * kGoldenRatio} * count >> 32];
 }
 
 inline uint64_t RowCache::Table::Find(uint32_t checksum) const {

@@ -1,7 +1,6 @@
 #include "engine/keyspace/row_reader.h"
 
 #include <algorithm>
-#include <array>
 #include <atomic>
 #include <functional>
 #include <utility>
@@ -20,11 +19,11 @@ constexpr ptrdiff_t kRowsAheadBytes = 2048;
 constexpr size_t kMaxBatchRows = 64;
 constexpr size_t kMemoryPageBytes = 4096;
 
-// Initializing all entries would cost a get more than its search.
+// Initializing all entries would cost a short walk as much as a row.
 template <typename T>
 union LocateBuffer {
   LocateBuffer() {}  // NOLINT(modernize-use-equals-default)
-  std::array<T, MappedView::kLocateRows> entries;
+  T entries[MappedView::kLocateRows];
 };
 
 // Null if the place is unknown, or beyond the end of the file.
@@ -95,9 +94,9 @@ void RowReader::Locate() {
   for (const WantedRow& row : rows_) {
     if (!is_in_file(row)) continue;
     const char* const address = AddressOf(file_, row.place);
-    ids.entries[count] = row.id;
-    stored.entries[count++] = {address,
-                               address != nullptr ? row.place.size : 0};
+    std::construct_at(&ids.entries[count], row.id);
+    std::construct_at(&stored.entries[count++], address,
+                      address != nullptr ? row.place.size : 0);
   }
   if (count == 0) return;
   mapped_->Locate(std::span(ids.entries).first(count),

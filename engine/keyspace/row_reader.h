@@ -25,7 +25,8 @@ namespace strata::engine {
 //
 //   - The place is compared with the size of the mapping, and a truncation of
 //     the file ends only the copy (TryAccess).
-//   - Each byte is loaded once, and all checks use the copy.
+//   - All checks use the copy, which cannot change. A group is searched in
+//     place, but within its bounds, and zstd gets a copy of the entry.
 //   - The copy counts only if it has the wanted key and revision, and the
 //     CRC-32C that the index recorded for the put. A row never changes, so an
 //     intact one is right wherever it was found. A copy that is torn after its

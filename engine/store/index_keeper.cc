@@ -356,6 +356,20 @@ Status IndexKeeper::Reclaim(const Snapshot& index, bool paced) {
   return AddJob(files, index.swept, Purpose::kReclaim, paced);
 }
 
+// Only the library's gets use them. A file that will soon be merged again would
+// not repay them, and a full disk has no room for them.
+bool IndexKeeper::WantsShortcuts(LayerSpan inputs, bool closing) const {
+  if (!options_.write_on_close) return false;
+  const bool lasts = closing || Now() - seen_at_ >= options_.pause ||
+                     Total(inputs).keys * 2 > Total(Look().frozen).keys;
+  const uint64_t memory = Total(inputs).keys * RunOutput::kShortcutBytes;
+  if (!lasts ||
+      memory > std::min(options_.resident_bytes, kMaxMergedInMemoryBytes))
+    return false;
+  const auto free = options_.env->FreeBytes(options_.directory);
+  return !free.ok() || MergedBytes(inputs, 0) + memory <= *free / 2;
+}
+
 Status IndexKeeper::AddJob(LayerSpan inputs, const SweepState& swept,
                            Purpose purpose, bool paced) {
   // After a merge into memory the old files make room for the new one. Until
@@ -365,14 +379,7 @@ Status IndexKeeper::AddJob(LayerSpan inputs, const SweepState& swept,
   ASSIGN_OR_RETURN(RunOutput output,
                    directory_.NewOutput(to_file, keyspace_->revision()));
   output.paced = paced && yields_;
-  // Only the library's gets use shortcuts. Files that will soon be merged again
-  // would not repay them.
-  const bool lasts = !paced || Now() - seen_at_ >= options_.pause ||
-                     inputs.front() == Look().frozen.front();
-  output.shortcuts =
-      options_.write_on_close && to_file && lasts &&
-      Total(inputs).keys * RunOutput::kShortcutBytes <=
-          std::min(options_.resident_bytes, kMaxMergedInMemoryBytes);
+  output.shortcuts = to_file && WantsShortcuts(inputs, /*closing=*/!paced);
   jobs_.push_back(
       {std::make_unique<LayerMerge>(inputs, swept.revision,
                                     UsesFiles() ? options_.value_bytes : 0,

@@ -121,6 +121,7 @@ class IndexKeeper {
   // Begins a merge that frees the space of compacted changes, if one is due.
   // REQUIRES: no merge is running
   Status Reclaim(const Snapshot& index, bool paced) REQUIRES(kWork);
+  bool WantsShortcuts(LayerSpan inputs, bool closing) const REQUIRES(kWork);
   Status AddJob(LayerSpan inputs, const SweepState& swept, Purpose purpose,
                 bool paced) REQUIRES(kWork);
   Status Continue() REQUIRES(kWork);

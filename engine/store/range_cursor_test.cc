@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "base/random.h"
 #include "base/testing/fake_env.h"
 #include "base/testing/sim_loop.h"

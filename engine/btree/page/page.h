@@ -161,9 +161,6 @@ class Page {
     return true;
   }
 
-  const char* ElementAddress(int i) const {
-    return data_ + kHeaderBytes + i * kElementBytes;
-  }
   // Where the item's bytes begin, from the page's first byte.
   size_t PositionOf(const Item& item) const { return item.key.data() - data_; }
 

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/host/memory_reserve.h"
 #include "engine/btree/page/page.h"
 
 namespace strata::engine::btree {
@@ -73,8 +74,9 @@ class PageBuffers {
     if (at_ < blocks_.size()) ++at_;
     used_ = 0;
     if (at_ < blocks_.size() && blocks_[at_].bytes >= bytes) return;
-    const size_t size =
-        std::max(bytes, kBlockBytes[std::min(at_, kBlockBytes.size() - 1)]);
+    size_t size = kBlockBytes[std::min(at_, kBlockBytes.size() - 1)];
+    if (at_ > 0 && !HasMemoryFor(size)) size = kBlockBytes[0];
+    size = std::max(size, bytes);
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(at_),
                    {std::make_unique_for_overwrite<char[]>(size), size});
   }

@@ -50,7 +50,7 @@ class ReadAheadPolicy {
     if (samples_left_ == 0) return ReadAhead::kNone;
     return overflows_ > 0 ? ReadAhead::kExtents : ReadAhead::kPages;
   }
-  // The thread has opened a file, of which its past says nothing.
+  // The thread has opened or changed a file, so its past says little.
   void Restart() {
     unsampled_ = kKeysPerSample;
     cold_keys_ = 0;

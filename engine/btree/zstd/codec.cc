@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
+#include "base/posix/mapping_faults.h"
 
 namespace strata::engine::btree {
 namespace {
@@ -123,12 +124,20 @@ std::optional<std::string_view> OnlyBlock(std::string_view frame) {
   return frame.substr(kHeaders);
 }
 
+// False if the file was truncated, or the disk has failed.
+bool CopyFromFile(std::string_view bytes, char* to) {
+  return TryAccess([&bytes, to] { bytes.copy(to, bytes.size()); });
+}
+
+// Empty if the block cannot be read.
 std::string_view FrameOfBlock(std::string_view block, std::string* buffer) {
-  char header[sizeof(uint32_t)];
+  const size_t bytes = kFrameHeader.size() + kBlockHeaderBytes + block.size();
+  if (buffer->size() <= bytes) buffer->resize(bytes + 1);
+  char* const header =
+      buffer->data() + kFrameHeader.copy(buffer->data(), bytes);
   StoreLittle32(header, LastBlockHeader(block.size()));
-  return buffer->assign(kFrameHeader)
-      .append(header, kBlockHeaderBytes)
-      .append(block);
+  return {buffer->data(),
+          CopyFromFile(block, header + kBlockHeaderBytes) ? bytes : 0};
 }
 
 // Compressing all rows together shows about what a dictionary could achieve, in
@@ -244,8 +253,9 @@ StatusOr<std::string_view> RowDecompressor::Decompress(
 Status RowDecompressor::DecompressTo(const StoredRow& row, char* plain) const {
   const size_t size = row.plain_bytes();
   if (row.codec == RowCodec::kNone) {
-    row.bytes.copy(plain, size);
-    return Status::Ok();
+    return CopyFromFile(row.bytes, plain)
+               ? Status::Ok()
+               : DataLossError("a row cannot be read");
   }
   const ZSTD_DDict* dictionary = nullptr;
   if (row.dictionary != DictionaryId::kNone) {

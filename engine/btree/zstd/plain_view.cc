@@ -54,7 +54,17 @@ StatusOr<std::optional<std::string_view>> PlainView::Get(
 StatusOr<std::optional<std::string_view>> PlainView::GetUnverified(
     Table table, std::string_view key) const {
   if (!IsCompressed(table)) return stored_->GetUnverified(table, key);
-  Warm(table, {&key, 1});  // for its read-ahead
+  ChangeId id;
+  std::string_view group;
+  if (bool tombstone = false; ParseRevisionKey(key, &id, &tombstone)) {
+    static_cast<const StateView*>(stored_->mapped())
+        ->Search({&id, 1}, {&group, 1}, /*may_build=*/false);
+  }
+  if (!group.empty() && IsReadable(&group.back()) && IsGroup(group)) {
+    ElementRows rows = ElementRows::OfGroup(group);
+    rows.Seek(key);
+    if (rows.Valid() && rows.key() == key) return KeepPlain(key, rows.row());
+  }
   return GetRow(state_->source(), key);
 }
 
@@ -96,10 +106,7 @@ std::string_view PlainView::Decompress(ChangeId put, std::string_view stored,
     row = ElementRows::FindUnverified(
         stored, {static_cast<uint64_t>(put.main.value()), put.sub});
   };
-  if (!TryAccess(std::cref(find)) || !row || row->bytes.empty() ||
-      !IsReadable(&row->bytes.back())) {
-    return {};
-  }
+  if (!TryAccess(std::cref(find)) || !row) return {};
   const size_t size = row->plain_bytes();
   char* const plain = memory->Allocate(size);
   if (!decompressor_->DecompressTo(*row, plain).ok()) return {};
@@ -155,8 +162,12 @@ StatusOr<std::optional<std::string_view>> PlainView::GetRow(
     if (!rows.status().ok()) return ErrorOfRow(key, rows.status());
     return kMissing;
   }
+  return KeepPlain(key, rows.row());
+}
+
+StatusOr<std::optional<std::string_view>> PlainView::KeepPlain(
+    std::string_view key, StoredRow row) const {
   std::forward_list<std::string> buffer(1);
-  StoredRow row = rows.row();
   if (row.codec == RowCodec::kNone) {
     // Another program may overwrite a file whose view copies its values.
     if (stored_->mapped() == stored_.get()) return std::optional(row.bytes);

@@ -23,6 +23,7 @@ namespace strata::engine::btree {
 class PlainView final : public MappedView, public SummedView {
  public:
   // `stored` shows the rows of `state` as they are in the file, and pins it.
+  // Its mapped() is a StateView.
   PlainView(std::shared_ptr<const View> stored, const State* state,
             std::shared_ptr<const RowDecompressor> decompressor)
       : stored_(std::move(stored)),
@@ -61,6 +62,8 @@ class PlainView final : public MappedView, public SummedView {
   }
   StatusOr<std::optional<std::string_view>> GetRow(const PageSource& source,
                                                    std::string_view key) const;
+  StatusOr<std::optional<std::string_view>> KeepPlain(std::string_view key,
+                                                      StoredRow row) const;
 
   const std::shared_ptr<const View> stored_;
   const State* const state_;
