@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "cmd/line/confirm.h"
 #include "cmd/text/encoding.h"
 #include "strata/client.h"
 
@@ -104,16 +105,7 @@ std::string ShellWord(std::string_view word) {
 }
 
 line::Outcome Confirm(const World& world, std::string_view question) {
-  *world.err << question << " [y/N] " << std::flush;
-  std::string answer;
-  std::string refusal = "not confirmed";
-  if (!std::getline(*world.in, answer)) {
-    *world.err << "\n";
-    refusal += "; pass --yes to apply without a prompt";
-  }
-  answer = Lower(Trimmed(answer));
-  if (answer == "y" || answer == "yes") return {};
-  return {Status(Code::kCanceled, refusal), line::Exit::kInterrupted};
+  return line::Confirm(world.in, world.err, question);
 }
 
 line::Outcome SuggestUser(line::Outcome outcome) {

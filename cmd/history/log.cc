@@ -35,7 +35,7 @@ struct Window {
 size_t BytesOf(const WatchedChange& change) {
   const size_t previous = change.prev ? (*change.prev)->value.size() : 0;
   return sizeof change + 2 * change.kv->key.size() + change.kv->value.size() +
-         previous + change.user.size();
+         previous + change.user.size() + change.by.size();
 }
 
 // A record may keep a whole response in memory.

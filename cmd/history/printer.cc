@@ -81,6 +81,7 @@ class TextPrinter : public Printer {
       if (!change.user.empty()) {
         out_ << "User: " << NameText(change.user) << "\n";
       }
+      if (!change.by.empty()) out_ << "By:   " << NameText(change.by) << "\n";
       if (change.time) {
         out_ << "Date: " << text::LocalTimeText(*change.time) << "\n";
       }
@@ -129,7 +130,7 @@ class TextPrinter : public Printer {
                              Padded(row.revision, revision_columns_))
            << "  " << Padded(row.time, time_columns_) << "  "
            << palette_.Paint(Color::kCyan, Padded(row.user, user_columns_))
-           << "  " << row.rest << "\n";
+           << "  " << Padded(row.by, by_columns_) << row.rest << "\n";
     }
   }
 
@@ -138,6 +139,7 @@ class TextPrinter : public Printer {
     std::string revision;
     std::string time;
     std::string user;
+    std::string by = {};  // with its label and the gap after it
     std::string rest;
   };
 
@@ -161,6 +163,10 @@ class TextPrinter : public Printer {
     time_columns_ = std::max(time_columns_, row.time.size());
     user_columns_ =
         std::clamp(DisplayWidth(row.user), user_columns_, kMaxUserColumns);
+    if (!change.by.empty())
+      row.by.append("by ").append(NameText(change.by)).append("  ");
+    by_columns_ =
+        std::clamp(DisplayWidth(row.by), by_columns_, kMaxUserColumns);
     rows_.push_back(std::move(row));
     if (rows_.size() == kAlignedRows) Flush();
   }
@@ -206,6 +212,7 @@ class TextPrinter : public Printer {
   size_t revision_columns_ = 0;
   size_t time_columns_ = 0;
   size_t user_columns_ = 8;
+  size_t by_columns_ = 0;
 };
 
 class JsonPrinter : public Printer {
@@ -220,6 +227,7 @@ class JsonPrinter : public Printer {
                    {"user", change.user},
                    {"change", VerbOf(change).word},
                    {"key", BytesValue(change.kv->key)}};
+    if (!change.by.empty()) entry["by"] = change.by;
     if (change.deadline) entry["deadline"] = TimeValue(change.deadline);
     if (change.expired()) entry["expired"] = true;
     if (!manager.empty()) entry["manager"] = manager;

@@ -70,7 +70,7 @@ Status CheckRecordsUsers(const Db& db) {
   const Status status =
       db.RevisionAt(std::chrono::system_clock::now()).status();
   if (status.reason() != Reason::kTimesUnsupported) return Status::Ok();
-  return status.WithContext("cannot select changes by user");
+  return status.WithContext("cannot select changes by user or author");
 }
 
 // Whether each selected change that is not compacted has a time after `time`.
@@ -256,6 +256,13 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
                "Only changes up to this time or revision", flags, Tense::kAny);
   flags->Add("limit,n", &arguments->limit, "Maximum number of changes");
   flags->AddCustom(
+      "by", "", "Only the changes whose program has claimed this author",
+      [arguments](const std::string& name) {
+        arguments->by = name;
+        return Status::Ok();
+      },
+      line::Kind::kText);
+  flags->AddCustom(
       "author", "", "Only this user's changes",
       [arguments](const std::string& name) {
         arguments->user = name;
@@ -297,7 +304,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   if (request.changes.after > request.changes.until) {
     return InvalidArgumentError("--since is later than --until");
   }
-  if (arguments.user) RETURN_IF_ERROR(CheckRecordsUsers(*db));
+  if (arguments.user || arguments.by) RETURN_IF_ERROR(CheckRecordsUsers(*db));
   const auto printer = NewPrinter(screen, arguments, arguments.patch);
   Status printed;
   uint64_t shown = 0;
@@ -308,6 +315,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
     if (arguments.user && change.user != *arguments.user) return true;
+    if (arguments.by && change.by != *arguments.by) return true;
     if (!filter.Admit(change.kv->key, RecordsOf(change))) return true;
     printed = printer->AddChange(change, managers ? ManagerOf(change) : "");
     wants_more = printed.ok() && ++shown != arguments.limit;
@@ -351,7 +359,10 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
     return ShowingHint(
         PrintRangeDiff(*db, part, from, to, &filter, printer.get()));
   };
-  RETURN_IF_ERROR(ForEachPart(GapsAt(*db, older), keys, print, nullptr));
+  RETURN_IF_ERROR(
+      ForEachPart(GapsAt(*db, older), keys, print, nullptr,
+                  api::ChangesBetween(
+                      db, older, std::max(from.revision(), to.revision()))));
   screen.out->flush();
   if (any_known) filter.PrintNotes(screen.err);
   // An empty diff would say that nothing has changed, so return Diff's error.

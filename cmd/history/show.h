@@ -45,6 +45,7 @@ struct LogArguments : CommonArguments {
   Point since = {};
   Point until = {};
   std::optional<std::string> user = std::nullopt;
+  std::optional<std::string> by = std::nullopt;
   uint64_t limit = 0;
   bool patch = false;
 };

@@ -44,9 +44,11 @@ Json DescribeChange(const engine::PastChange& change) {
                                .prev = {},
                                .time = change.stamp.time(),
                                .user = std::string(change.stamp.user),
-                               .deadline = change.deadline};
+                               .deadline = change.deadline,
+                               .by = std::string(change.stamp.by)};
   if (timed.time) json["time"] = UnixMillis(*timed.time);
   if (!timed.user.empty()) json["user"] = timed.user;
+  if (!timed.by.empty()) json["by"] = timed.by;
   if (timed.expired()) json["expired"] = true;
   if (timed.deadline && !timed.is_delete)
     json["deadline"] = UnixMillis(*timed.deadline);

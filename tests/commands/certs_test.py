@@ -141,6 +141,10 @@ class AuthSetupTest(Case):
             member.launch()
             self.expect(setup(), 2, "stays disabled.*--client-cert-auth")
             self.expect(ctl("user", "list"), 0, "^root\n$")
+            # The history has the name, but only if the certificate was verified.
+            self.expect(ctl("put", "a", "b"), 0)
+            user = "root" if flags and binary == STRATAD else ""
+            self.expect(ctl("history", "a", "-n1", "-w", "json"), 0, f'"user":"{user}"')
             member.stop()
         member.flags.append("--client-cert-auth")
         member.launch()

@@ -20,6 +20,7 @@ from programs import STRATACTL, STRATAD, STRATAUTL, run, server
 
 import harness
 import s3_server
+from gateway import Gateway, encoded
 
 SECRET = "Secret-7f3a9c1e"
 
@@ -73,6 +74,27 @@ class FromArchive(unittest.TestCase):
         """The first one that reaches the revision."""
         segments = sorted(path for path in self.archive.directory.glob("*/log/**/*") if path.is_file())
         return next(path for path in segments if int(path.name.split("-")[2]) >= revision)
+
+    def test_every_source_has_the_authors(self) -> None:
+        self.serve()
+        gateway = Gateway(self.member.client_port)
+        for by in ("ann", "", "eve\x1b"):
+            gateway.must("/v3/kv/put", {"key": encoded("k"), "strata_by": encoded(by)})
+        with self.assertRaisesRegex(AssertionError, "at most 256 bytes"):
+            gateway.must("/v3/kv/deleterange", {"key": encoded("k"), "strata_by": encoded("x" * 257)})
+        self.assertRegex(self.live("history k"),
+                         r'- {9}by "eve\\x1b"  changed  k\n.*- {23}changed  k\n.*by ann {8}added')
+        self.assertEqual([json.loads(line).get("by") for line in self.live("history k -w json").splitlines()],
+                         ["eve\x1b", None, "ann"])
+        self.assertEqual(self.live("history k --author ann"), "")
+        line, backup = "history k --by ann -p", self.archive.root / "backup"
+        shown = self.live(line)
+        self.assertRegex(shown, "^revision 2\nBy:   ann\nDate")
+        self.live(f"snapshot save {backup}")
+        self.live("compaction 4")
+        harness.wait_archived(self.member, 4)
+        self.assertEqual(run(*self.on_archive(line)).stdout, shown)
+        self.assertEqual(run(STRATAUTL, "db", *line.split(), backup).stdout, shown)
 
     def test_reads_as_the_server_did_before_its_compactions(self) -> None:
         self.serve()

@@ -324,6 +324,23 @@ class Writing(Case):
                          {"revision": 4, "deleted": 2})
         self.utl("check", data)
 
+    def test_undo(self) -> None:
+        root = server.scratch("strata-history-")
+        self.addCleanup(shutil.rmtree, root)
+        data = root / "data"
+        for key, value in (("a", "one"), ("a", "two"), ("ab", "new")):
+            self.utl("put", key, value, data, "--create")
+        undo = "undo", data, "--to-revision=2"
+        self.assertEqual(self.utl(*undo, "--exact=a", "--dry-run", "-p"),
+                         "Undo from revision 4 to revision 2:\n  change  a\n@@ -1 +1 @@\n-two\n+one\n1 to write\n")
+        self.assertIn("pass --yes", self.utl(*undo, "--all", status=5))
+        for wrong in ((), ("--all", "--prefix=a"), ("--all", "--to-time=1h"), ("--all", "-w", "json")):
+            self.assertIn("needs", self.utl(*undo, *wrong, status=128))
+        self.assertIn("Restored 2 keys", self.utl(*undo, "--prefix=a", "--yes", "--by=ann"))
+        self.assertRegex(self.utl("history", "a", data, "--by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
+        self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to-time=1h", "-y", "-w", "json"))["changes"],
+                         [{"action": "delete", "key": "YQ==", "outcome": "written"}])
+
     def test_a_member_of_a_cluster_is_refused(self):
         member = self.enterContext(cluster.Cluster([STRATAD] * 2)).follower()
         member.stop()

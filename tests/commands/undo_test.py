@@ -398,6 +398,25 @@ class OnStrata(AnyServer, UndoCase):
         self.assertIn("has been created again", self.undo_json(*arguments)["warnings"][0])
         self.assertEqual(self.undo_json(*arguments)["warnings"], [])
 
+    def test_shows_how_values_change(self) -> None:
+        def secret(password: str) -> str:
+            return '{"apiVersion": "v1", "kind": "Secret", "metadata": {}, "data": {"password": "%s"}}' % password
+
+        store = self.serve()
+        key, plan = "/registry/secrets/shop/db", self.temp / "plan"
+        target = store.put_all({"a": "one", key: secret("b2xk")})
+        store.put_all({"a": "two", "b": "new", key: secret("bmV3")})
+        shown = self.undo("--all", "--to-revision", target, "--dry-run", "-p", "--plan", plan)[0]
+        self.assertRegex(shown, r"(?s)password: \(hidden.*change  a\n@@ -1 \+1 @@\n-two\n\+one\n  delete  b\n.*-new")
+        self.assertNotRegex(shown, "b2xk|bmV3")
+        store.put("c", "")
+        store.compact()
+        again = "--resume", plan, "--dry-run", "-p"
+        self.assertIn("-  password: bmV3\n+  password: b2xk\n", self.undo(*again, "--show-secrets")[0])
+        self.assertIn("-TWO\n+ONE\n", self.undo(*again, "--textconv", "tr a-z A-Z <")[0])
+        self.assertEqual([(each["before"], each.get("after")) for each in self.undo_json(*again)["changes"][1:]],
+                         [("dHdv", "b25l"), ("bmV3", None)])
+
     def test_asks_for_a_restart_only_if_a_deleted_object_comes_back(self):
         store = self.serve()
         pod, elsewhere = "/registry/pods/shop/a", "/registry/pods/other/a"

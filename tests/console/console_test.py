@@ -286,6 +286,13 @@ class Reading(Console):
             self.page.click("main button", "Earlier changes")
         self.assertEqual(self.texts(".log a"), keys + keys[::-1])
 
+    def test_a_claimed_author_is_not_shown_as_the_user(self) -> None:
+        self.member.ask("kv/put", {"key": encoded("claim"), "strata_by": encoded(b"<b>root\xff")})
+        for place, part in (("keys/claim", ".facts"), ("keys/claim", ".history"), ("changes/prefix=claim", ".log")):
+            self.at("#" + place)
+            self.page.wait_text(part, "(claimed: <b>root")
+            self.assertNotRegex(self.page.text("main"), "Changed by|by <b>root")
+
     def test_what_changed_in_a_namespace(self) -> None:
         for image in ("dns:1", "dns:2"):
             for space in ("shop", "other"):

@@ -154,8 +154,9 @@ class Undo(unittest.TestCase):
         self.assertEqual([edit[-1] for edit in edits], ["kubectl-label)", "kubectl)", "kubectl-set)"])
         self.assertGreater(self.ctl(*command, "--show-status").count(" changed "), 4)
         self.assertIn("-      - image: web\n+      - image: bad\n", self.ctl(*command, "-p"))
-        self.ctl("undo", "--exact", edits[-1][-3], f"--to-revision={int(edits[-1][0]) - 1}", "--yes",
-                 f"--temp-dir={SCRATCH}")
+        undo = "undo", "--exact", edits[-1][-3], f"--to-revision={int(edits[-1][0]) - 1}", f"--temp-dir={SCRATCH}"
+        self.assertIn("-      - image: bad\n+      - image: web\n", self.ctl(*undo, "--dry-run", "-p"))
+        self.ctl(*undo, "--yes")
         self.assertEqual(self.api.get(f"{APPS}/deployments/web")["spec"], spec)
         self.assertNotIn("manager", self.ctl(*command, "-n1"))
 

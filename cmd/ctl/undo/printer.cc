@@ -16,19 +16,18 @@ namespace {
 constexpr uint64_t kListedKeys = 100;  // of each action
 
 struct ActionWords {
-  const char* json = "";
   const char* column = "";
   const char* count = "";
 };
 
 constexpr std::array<ActionWords, kActions> kActionWords = {{
-    {"create", "create", "to create"},
-    {"change", "change", "to change"},
-    {"delete", "delete", "to delete"},
-    {"keep", "keep  ", "new and kept"},
-    {"lease_gone", "skip  ", "skipped because the lease is gone"},
-    {"expired", "skip  ", "skipped because the deadline has passed"},
-    {"unknown", "skip  ", "skipped because the past is unknown"},
+    {"create", "to create"},
+    {"change", "to change"},
+    {"delete", "to delete"},
+    {"keep  ", "new and kept"},
+    {"skip  ", "skipped because the lease is gone"},
+    {"skip  ", "skipped because the deadline has passed"},
+    {"skip  ", "skipped because the past is unknown"},
 }};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
@@ -61,6 +60,11 @@ std::string KeyText(const Change& change) {
   return Printable(change.key, SIZE_MAX);
 }
 
+std::optional<std::string_view> NewValue(const Change& change) {
+  if (!strata::undo::IsPut(change.action)) return std::nullopt;
+  return change.value;
+}
+
 class TextPrinter : public Printer {
  public:
   TextPrinter(std::ostream* out, std::string program, std::string connection,
@@ -70,7 +74,8 @@ class TextPrinter : public Printer {
         connection_(std::move(connection)),
         all_keys_(all_keys) {}
 
-  Status Show(const Plan& plan, const Counts& counts) override {
+  Status Show(const Plan& plan, const Counts& counts,
+              const Patches& patches) override {
     const PlanHeader& header = plan.header();
     if (!header.time.empty()) {
       out_ << "The state at " << header.time << " is revision " << header.target
@@ -80,7 +85,7 @@ class TextPrinter : public Printer {
          << header.arguments << " from revision " << header.revision
          << " to revision " << header.target
          << (header.origin.empty() ? "" : " (" + header.origin + ")") << ":\n";
-    RETURN_IF_ERROR(ListKeys(plan));
+    RETURN_IF_ERROR(ListKeys(plan, patches));
     std::string summary;
     for (size_t i = 0; i < kActions; ++i) {
       if (!IsWrite(static_cast<Action>(i)) && counts.by_action[i] == 0)
@@ -117,7 +122,7 @@ class TextPrinter : public Printer {
   }
 
  private:
-  Status ListKeys(const Plan& plan) {
+  Status ListKeys(const Plan& plan, const Patches& patches) {
     std::array<uint64_t, kActions> seen = {};
     uint64_t unlisted = 0;
     for (ChangeReader reader = plan.Remaining(); !reader.done();) {
@@ -136,6 +141,10 @@ class TextPrinter : public Printer {
         out_ << " (" << change.value << ")";
       if (IsLeftDifferent(change)) out_ << "; the current value stays";
       out_ << "\n";
+      if (patches.current == nullptr || !IsWrite(change.action)) continue;
+      ASSIGN_OR_RETURN(const auto current, patches.current(change));
+      RETURN_IF_ERROR(history::PrintPatch(
+          current, NewValue(change), patches.values, patches.palette, &out_));
     }
     if (unlisted > 0) {
       out_ << "  and " << unlisted << " more, which --dry-run lists\n";
@@ -153,7 +162,8 @@ class JsonPrinter : public Printer {
  public:
   explicit JsonPrinter(std::ostream* out) : out_(*out) {}
 
-  Status Show(const Plan& plan, const Counts& counts) override {
+  Status Show(const Plan& plan, const Counts& counts,
+              const Patches& patches) override {
     const PlanHeader& header = plan.header();
     JsonWriter json(JsonWriter::Escape::kNeeded);
     json.Begin('{');
@@ -168,14 +178,19 @@ class JsonPrinter : public Printer {
     for (size_t i = 0; i < kActions; ++i) {
       // Scripts that use no TTLs or rules get the counts that they always got.
       if (i >= IndexOf(Action::kExpired) && counts.by_action[i] == 0) continue;
-      json.Name(kActionWords[i].json).Add(counts.by_action[i]);
+      json.Name(UndoActionName(static_cast<Action>(i)))
+          .Add(counts.by_action[i]);
     }
     json.End('}');
     json.Name("changes").Begin('[');
     out_ << json.Take();
     for (ChangeReader reader = plan.Remaining(); !reader.done();) {
-      ASSIGN_OR_RETURN(const Change change, reader.Next());
-      AddKey("action", kActionWords[IndexOf(change.action)].json, change);
+      ASSIGN_OR_RETURN(Change change, reader.Next());
+      const bool values = patches.current != nullptr && IsWrite(change.action);
+      if (values) {
+        ASSIGN_OR_RETURN(change.current, patches.current(change));
+      }
+      AddKey("action", UndoActionName(change.action), change, values);
     }
     out_ << "],\"not_written\":[" << std::flush;
     first_ = true;
@@ -199,13 +214,17 @@ class JsonPrinter : public Printer {
   }
 
  private:
-  void AddKey(std::string_view name, const char* word, const Change& change) {
+  void AddKey(std::string_view name, const char* word, const Change& change,
+              bool values = false) {
     JsonWriter json(JsonWriter::Escape::kNeeded);
     json.Begin('{');
     json.Name(name).Add(word);
     json.Name("key").Add(EncodeBase64(change.key));
     json.Name("text").Add(KeyText(change));
     if (change.action == Action::kUnknown) json.Name("gap").Add(change.value);
+    if (change.current) json.Name("before").Add(EncodeBase64(*change.current));
+    if (values && NewValue(change))
+      json.Name("after").Add(EncodeBase64(change.value));
     json.End('}');
     out_ << (std::exchange(first_, false) ? "" : ",") << json.Take();
   }

@@ -3,7 +3,9 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <ostream>
 #include <string>
 
@@ -11,6 +13,7 @@
 #include "cmd/ctl/undo/change_file.h"
 #include "cmd/ctl/undo/cluster_job.h"
 #include "cmd/ctl/undo/plan.h"
+#include "cmd/history/value_printer.h"
 
 namespace strata::ctl::undo {
 
@@ -24,6 +27,15 @@ struct Counts {
 // Reads them all, and so finds damage before anything is written.
 StatusOr<Counts> CountChanges(const Plan& plan);
 
+// What -p needs.
+struct Patches {
+  // Reads the value that a write replaces. Null: no values are shown.
+  std::function<StatusOr<std::optional<std::string>>(const Change&)> current =
+      nullptr;
+  history::ValueArguments values = {};
+  history::Palette palette = history::Palette(false);
+};
+
 // Prints an undo as it goes, without holding its keys in memory. The methods
 // are called in their order here.
 class Printer {
@@ -36,7 +48,8 @@ class Printer {
   static std::unique_ptr<Printer> Json(std::ostream* out);
   virtual ~Printer() = default;
 
-  virtual Status Show(const Plan& plan, const Counts& counts) = 0;
+  virtual Status Show(const Plan& plan, const Counts& counts,
+                      const Patches& patches) = 0;
   virtual void NotWritten(const Change& change, Fate fate) = 0;
   // `kept`: the plan's file remains.
   virtual void Finish(const Plan& plan, bool kept, const Status& status) = 0;

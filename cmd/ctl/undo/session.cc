@@ -11,6 +11,7 @@
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/ctl/undo/cluster_job.h"
 #include "cmd/ctl/undo/printer.h"
+#include "cmd/history/show.h"
 #include "cmd/utl/progress.h"
 
 namespace strata::ctl::undo {
@@ -126,9 +127,28 @@ class Session {
     return same.status();
   }
 
+  // The plan lacks the values that it replaces. Once its revision is compacted,
+  // the present ones stand in: any that differs is a conflict, and stays.
+  StatusOr<std::optional<std::string>> ReplacedValue(const Change& change) {
+    if (change.guard == 0) return std::optional<std::string>();
+    auto read = cluster_.Get(change.key, plan_->header().revision);
+    if (read.status().reason() == Reason::kCompacted)
+      read = cluster_.Get(change.key, 0);
+    RETURN_IF_ERROR(read.status());
+    return *read ? std::optional((*read)->value()) : std::nullopt;
+  }
+
+  Patches MakePatches() {
+    if (!options_.patch) return {};
+    return {std::bind_front(&Session::ReplacedValue, this), options_.values,
+            history::PaletteFor({.is_terminal = context_.out_is_terminal,
+                                 .variables = &context_.variables},
+                                "auto")};
+  }
+
   line::Outcome ShowAndApply() {
     ASSIGN_OR_RETURN(const Counts counts, CountChanges(*plan_));
-    RETURN_IF_ERROR(printer_->Show(*plan_, counts));
+    RETURN_IF_ERROR(printer_->Show(*plan_, counts, MakePatches()));
     shown_ = true;
     for (const std::string& warning : plan_->header().warnings) {
       *context_.err << "Warning: " << warning << "\n";

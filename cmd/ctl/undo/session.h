@@ -3,6 +3,7 @@
 
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/undo/planner.h"
+#include "cmd/history/value_printer.h"
 #include "cmd/line/outcome.h"
 
 namespace strata::ctl::undo {
@@ -16,6 +17,8 @@ struct SessionOptions {
   bool dry_run = false;
   bool yes = false;
   bool json = false;
+  bool patch = false;
+  history::ValueArguments values = {};
 };
 
 // One run of the command: makes or opens a plan, shows it, asks, and applies

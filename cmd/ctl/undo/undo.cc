@@ -18,6 +18,8 @@
 namespace strata::ctl {
 namespace {
 
+constexpr char kValuesGroup[] = "Values";
+
 struct UndoFlags {
   undo::SessionOptions session = {};
   bool all = false;
@@ -107,13 +109,16 @@ void AddRunFlags(UndoFlags* undo, Flags* flags) {
              "Apply or continue the plan in this file");
   flags->Add("temp-dir", &undo->session.request.temp_dir,
              "The directory for temporary files; by default $TMPDIR or /tmp");
+  flags->Group(kValuesGroup);
+  flags->Add("patch,p", &undo->session.patch, "Show how the values change");
+  history::AddValueFlags(&undo->session.values, flags);
 }
 
 // Returns the usage error, or an empty string.
 std::string CheckResumeFlags(const Flags& flags) {
   for (const Flag& flag : flags.all()) {
     if (flag.given && flag.name != "resume" && flag.name != "yes" &&
-        flag.name != "dry-run") {
+        flag.name != "dry-run" && flag.group != kValuesGroup) {
       return "--resume applies a saved plan, so it does not take --" +
              flag.name;
     }
@@ -215,7 +220,7 @@ void AddUndo(Command* root) {
       "interrupted, and with 7 if some keys are not as they were, or their\n"
       "past is unknown. Examples\n"
       "  undo --exact /app/config --to-revision 1200\n"
-      "  undo --prefix /app/ --to-time 10m\n"
+      "  undo --prefix /app/ --to-time 10m --dry-run -p\n"
       "  undo --namespace shop --before-deletion\n"
       "  undo --prefix /app/ --to-time '2 days ago' --archive "
       "s3://backups/prod";

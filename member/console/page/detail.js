@@ -6,7 +6,7 @@ import {button, h, note, valuesOf} from './dom.js';
 import {DeleteKey, Edit} from './edit.js';
 import {dateAndTime, size, whole} from './format.js';
 import {History} from './history.js';
-import {revealInputs, userOf} from './patch.js';
+import {claimOf, revealInputs, userOf} from './patch.js';
 import * as show from './show.js';
 import * as value from './value.js';
 
@@ -78,6 +78,7 @@ export class Detail {
           fact('Changed at', whole(kv.mod_revision)),
           change.time && fact('Changed on', dateAndTime(new Date(change.time))),
           change.user && fact('Changed by', userOf(change)),
+          change.by && fact('Author', claimOf(change)),
           change.deadline && fact('Expires', dateAndTime(new Date(change.deadline))),
           fact('Created at', whole(kv.create_revision)),
           fact('Version', whole(kv.version)),

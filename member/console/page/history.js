@@ -4,7 +4,7 @@ import * as api from './api.js';
 import {toBase64} from './bytes.js';
 import {button, h, note} from './dom.js';
 import {moment, whole} from './format.js';
-import {originOf, showPatch, userOf} from './patch.js';
+import {claimOf, originOf, showPatch, userOf} from './patch.js';
 
 export class History {
   // `read(path, revision)` requests the key's value or patch.
@@ -50,7 +50,8 @@ export class History {
         h('span', {}, whole(change.revision)),
         h('small', {}, change.version ? `version ${whole(change.version)}` : change.expired ? 'expired' : 'deleted'),
         change.time && h('small', {class: 'when'}, moment(new Date(change.time))),
-        change.user && h('small', {class: 'who'}, userOf(change)));
+        change.user && h('small', {class: 'who'}, userOf(change)),
+        change.by && h('small', {class: 'who'}, claimOf(change)));
     return h('li', {}, press.button);
   }
 

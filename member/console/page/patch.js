@@ -9,10 +9,15 @@ const KINDS = {'+': 'added', '-': 'removed', ' ': 'same'};
 
 export const userOf = (change) => bytes(fromText(change.user));
 
+// Any writer can give any name, so it must not look like the user.
+export const claimOf = (change) => h('span', {class: 'claim', title: 'The author that the program named; not verified'},
+                                     '(claimed: ', bytes(fromText(change.by)), ')');
+
 export const originOf = (change) => [
   `revision ${whole(change.revision)}`,
   change.time && ` on ${dateAndTime(new Date(change.time))}`,
   change.user && [' by ', userOf(change)],
+  change.by && [' ', claimOf(change)],
   change.manager && h('span', {title: 'The name that the program gave itself in managedFields'},
                       ' (manager: ', bytes(fromText(change.manager)), ')'),
 ];
