@@ -56,7 +56,10 @@ int CheckedOutput::sync() {
 
 void CheckedOutput::Fail() {
   if (failed_.exchange(true)) return;
-  std::perror("Error: cannot write to standard output");
+  // A command that has blocked SIGPIPE cleans up, and then ends silently by it.
+  sigset_t pending;
+  if (sigpending(&pending) != 0 || sigismember(&pending, SIGPIPE) != 1)
+    std::perror("Error: cannot write to standard output");
   struct sigaction action = {};
   sigaction(SIGTERM, nullptr, &action);
   if (action.sa_handler == SIG_DFL || action.sa_handler == SIG_IGN) {

@@ -41,10 +41,12 @@ class FromArchive(unittest.TestCase):
         harness.wait_archived(self.member)
 
     def command(self, line: str) -> list[str]:
-        return [STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s", *self.login, *shlex.split(line)]
+        return [STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s", *self.login,
+                *shlex.split(line)]
 
     def on_archive(self, line: str) -> list[str]:
-        return [*self.command(line), "--archive", self.archive.url, f"--temp-dir={self.temp}", *self.archive.access_flags]
+        return [*self.command(line), "--archive", self.archive.url, f"--temp-dir={self.temp}",
+                *self.archive.access_flags]
 
     def live(self, line: str, status: int = 0) -> str:
         done = run(*self.command(line))
@@ -106,8 +108,8 @@ class FromArchive(unittest.TestCase):
         self.new_base()
         self.write("put z 2", "purge u/ --prefix -y", "put u/gone again", "purge token -y", "put z 3")
         for _ in ("after the last base", "before it"):
-            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --from 4", "diff --from 6 --to 9",
-                         "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
+            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --from 4",
+                         "diff --from 6 --to 9", "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
                 self.assertEqual(self.read(line), self.live(line), line)
             for line in ("get token --at 4", "get u/ --prefix --at 3"):
                 self.assertIn("its past was purged", self.read(line, 1))
@@ -164,12 +166,14 @@ class FromArchive(unittest.TestCase):
         self.serve()
         self.write(*(f"put k{number} '" + "line\n" * 20_000 + "'" for number in range(3)))
         for number in (signal.SIGPIPE, signal.SIGINT):
-            with subprocess.Popen(self.on_archive("history -p"), stdout=subprocess.PIPE,
+            with subprocess.Popen(self.on_archive("history -p"), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                   env=server.clean_environment()) as process:
                 assert process.stdout and process.stdout.readline()
                 self.assertNotEqual(list(self.temp.iterdir()), [])
                 if number == signal.SIGINT:
                     process.send_signal(number)
+                process.stdout.close()
+                self.assertEqual(process.stderr and process.stderr.read(), b"")
             self.assertEqual((process.returncode, list(self.temp.iterdir())), (-signal.SIGPIPE, []))
 
     @s3_server.needed

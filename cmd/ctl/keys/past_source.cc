@@ -17,8 +17,8 @@ namespace {
 
 constexpr char kArchiveGroup[] = "Archive";
 
-// While it exists, a closed pipe fails this thread's writes. It ends the
-// process only afterwards.
+// While it exists, a closed pipe is a failed write, which line::CheckedOutput
+// turns into an interrupt. It ends the process only afterwards.
 class DeferredBrokenPipe {
  public:
   DeferredBrokenPipe() {
@@ -81,7 +81,6 @@ line::Outcome PastSource::Read(Context& context,
     } else {
       progress.Say(text);
     }
-    if (context.out->fail()) return UnavailableError("cannot write the output");
     return interrupted ? Status(Code::kCanceled, "interrupted") : Status::Ok();
   };
   options.warn = [&](const std::string& text) {
