@@ -20,6 +20,7 @@ from programs import STRATACTL, STRATAD, STRATAUTL, run, server
 
 import harness
 import s3_server
+from gateway import Gateway, encoded
 
 SECRET = "Secret-7f3a9c1e"
 
@@ -41,10 +42,12 @@ class FromArchive(unittest.TestCase):
         harness.wait_archived(self.member)
 
     def command(self, line: str) -> list[str]:
-        return [STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s", *self.login, *shlex.split(line)]
+        return [STRATACTL, "--endpoints", self.member.endpoint, "--command-timeout=60s", *self.login,
+                *shlex.split(line)]
 
     def on_archive(self, line: str) -> list[str]:
-        return [*self.command(line), "--archive", self.archive.url, f"--temp-dir={self.temp}", *self.archive.access_flags]
+        return [*self.command(line), "--archive", self.archive.url, f"--temp-dir={self.temp}",
+                *self.archive.access_flags]
 
     def live(self, line: str, status: int = 0) -> str:
         done = run(*self.command(line))
@@ -73,6 +76,27 @@ class FromArchive(unittest.TestCase):
         """The first one that reaches the revision."""
         segments = sorted(path for path in self.archive.directory.glob("*/log/**/*") if path.is_file())
         return next(path for path in segments if int(path.name.split("-")[2]) >= revision)
+
+    def test_every_source_has_the_authors(self) -> None:
+        self.serve()
+        gateway = Gateway(self.member.client_port)
+        for by in ("ann", "", "eve\x1b"):
+            gateway.must("/v3/kv/put", {"key": encoded("k"), "strata_by": encoded(by)})
+        with self.assertRaisesRegex(AssertionError, "at most 256 bytes"):
+            gateway.must("/v3/kv/deleterange", {"key": encoded("k"), "strata_by": encoded("x" * 257)})
+        self.assertRegex(self.live("history k"),
+                         r'- {9}by "eve\\x1b"  changed  k\n.*- {23}changed  k\n.*by ann {8}added')
+        self.assertEqual([json.loads(line).get("by") for line in self.live("history k -w json").splitlines()],
+                         ["eve\x1b", None, "ann"])
+        self.assertEqual(self.live("history k --author ann"), "")
+        line, backup = "history k --by ann -p", self.archive.root / "backup"
+        shown = self.live(line)
+        self.assertRegex(shown, "^revision 2\nBy:   ann\nDate")
+        self.live(f"snapshot save {backup}")
+        self.live("compaction 4")
+        harness.wait_archived(self.member, 4)
+        self.assertEqual(run(*self.on_archive(line)).stdout, shown)
+        self.assertEqual(run(STRATAUTL, "db", *line.split(), backup).stdout, shown)
 
     def test_reads_as_the_server_did_before_its_compactions(self) -> None:
         self.serve()
@@ -106,8 +130,8 @@ class FromArchive(unittest.TestCase):
         self.new_base()
         self.write("put z 2", "purge u/ --prefix -y", "put u/gone again", "purge token -y", "put z 3")
         for _ in ("after the last base", "before it"):
-            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --from 4", "diff --from 6 --to 9",
-                         "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
+            for line in ("history -p", "history u/stays -p", "history u/gone -p", "diff --from 4",
+                         "diff --from 6 --to 9", "get u/ --from-key --at 6 --limit 1", "get u/gone --at 2"):
                 self.assertEqual(self.read(line), self.live(line), line)
             for line in ("get token --at 4", "get u/ --prefix --at 3"):
                 self.assertIn("its past was purged", self.read(line, 1))
@@ -164,12 +188,14 @@ class FromArchive(unittest.TestCase):
         self.serve()
         self.write(*(f"put k{number} '" + "line\n" * 20_000 + "'" for number in range(3)))
         for number in (signal.SIGPIPE, signal.SIGINT):
-            with subprocess.Popen(self.on_archive("history -p"), stdout=subprocess.PIPE,
+            with subprocess.Popen(self.on_archive("history -p"), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
                                   env=server.clean_environment()) as process:
                 assert process.stdout and process.stdout.readline()
                 self.assertNotEqual(list(self.temp.iterdir()), [])
                 if number == signal.SIGINT:
                     process.send_signal(number)
+                process.stdout.close()
+                self.assertEqual(process.stderr and process.stderr.read(), b"")
             self.assertEqual((process.returncode, list(self.temp.iterdir())), (-signal.SIGPIPE, []))
 
     @s3_server.needed
