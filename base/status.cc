@@ -218,10 +218,8 @@ Status AsFinalWriteError(Status status) {
 }
 
 Status ErrnoError(std::string_view what, int error_number) {
-  char buffer[128];
-  // GNU's strerror_r: the text may or may not be in the buffer.
-  const char* text = strerror_r(error_number, buffer, sizeof buffer);
-  std::string message = std::string(what) + ": " + std::string(text);
+  std::string message =
+      std::string(what) + ": " + std::generic_category().message(error_number);
   switch (error_number) {
     case EMFILE:
     case ENFILE:

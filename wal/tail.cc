@@ -65,7 +65,8 @@ bool BodyFitsLength(std::string_view start, uint64_t body_bytes) {
 bool LooksTorn(std::string_view segment, uint64_t offset) {
   if (HasPlaceholder(segment, offset)) return true;
   const Frame frame = ParseFrame(segment, offset);
-  const uint64_t sector_end = std::min(SectorEnd(offset), segment.size());
+  const uint64_t sector_end =
+      std::min<uint64_t>(SectorEnd(offset), segment.size());
   if (frame.kind == Frame::Kind::kNone) {
     return AllZero(segment.substr(offset, sector_end - offset));
   }

@@ -62,7 +62,7 @@ bool MayBeUnwritten(std::string_view segment, uint64_t offset,
   // The kernel may have written a later page of the record in the middle of
   // StoreRecords, which leaves zeros at one end of that page.
   for (uint64_t page = (offset / kPageBytes + 1) * kPageBytes;
-       page < std::min(offset + frame.bytes, segment.size());
+       page < std::min<uint64_t>(offset + frame.bytes, segment.size());
        page += kPageBytes) {
     const std::string_view bytes = segment.substr(page, kPageBytes);
     if (bytes.size() < kPageBytes || AllZero(bytes.substr(0, kLengthBytes)) ||

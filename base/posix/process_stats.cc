@@ -20,7 +20,7 @@ constexpr int kStartTicks = 19;
 constexpr int kVirtualBytes = 20;
 constexpr int kResidentPages = 21;
 
-uint64_t Limit(__rlimit_resource resource) {
+uint64_t Limit(decltype(RLIMIT_NOFILE) resource) {
   rlimit limit = {};
   if (getrlimit(resource, &limit) != 0) return 0;
   return limit.rlim_cur == RLIM_INFINITY ? UINT64_MAX : limit.rlim_cur;

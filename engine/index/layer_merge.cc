@@ -24,7 +24,7 @@ StatusOr<SortedRun::Pointer> LayerMerge::Step() {
   if (!std::exchange(started_, true)) RETURN_IF_ERROR(cursor_.Seek({}));
   const uint64_t begin = writer_.bytes();
   for (size_t keys = 0; cursor_.Valid(); ++keys) {
-    if (std::max(writer_.bytes() - begin, keys * kMinRecordBytes) >
+    if (std::max<uint64_t>(writer_.bytes() - begin, keys * kMinRecordBytes) >
         piece_bytes_) {
       return SortedRun::Pointer();
     }

@@ -514,7 +514,8 @@ bool SortedRun::FindAmongSeparators(std::string_view key,
     *at = first + child;
     return true;
   }
-  const size_t children = std::min(Node::kFanout, nodes.children - first);
+  const size_t children =
+      std::min<uint64_t>(Node::kFanout, nodes.children - first);
   auto [low, high] =
       EqualHeads(node.heads, children - 1, HeadOfKey(key, node.common));
   while (low < high) {
