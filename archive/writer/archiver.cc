@@ -69,7 +69,8 @@ Archiver::Archiver(const ArchiveOptions& options, Deps deps)
       published_(current_),
       exposed_since_(deps_.loop->Now()) {
   // A new cluster has no version yet, which a standby takes from the base.
-  if (locator_.has_archived() ||
+  // A restored one is not new, even if it is empty.
+  if (locator_.has_archived() || locator_.HasOrigin() ||
       deps_.backlog->opened().position.revision > Revision(1)) {
     bases_.PinNow();
     start_image_until_ = deps_.loop->Now() + kMaxStartImageAge;

@@ -177,6 +177,12 @@ StatusOr<std::optional<Origin>> Locator::FindOrigin() const {
   return ReadOrigin(deps_.env, deps_.data_dir);
 }
 
+// BeginIfDue reports an error.
+bool Locator::HasOrigin() const {
+  const StatusOr<std::optional<Origin>> origin = FindOrigin();
+  return origin.ok() && origin->has_value();
+}
+
 // A member that is behind its cluster overlaps with no timeline, and must not
 // conclude that there is none.
 Status Locator::BeginIfDue(bool undecided) {

@@ -50,6 +50,8 @@ class Locator {
   // known whether the store is behind its cluster, or was rolled back.
   bool tentative() const { return tentative_; }
   bool has_archived() const { return last_.id != TimelineId(); }
+  // Whether a restore or a promotion has made the store.
+  bool HasOrigin() const;
   // Not OK if a restore or a promotion has replaced this cluster.
   const Status& replaced() const { return replaced_; }
   // The store may have been compacted offline, which only a base records.

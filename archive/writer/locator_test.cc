@@ -125,6 +125,45 @@ TEST_F(LocatorTest, ACloneDoesNotContinueTheOriginalsTimeline) {
   EXPECT_EQ(Timelines()[1].record.parent, Origin());
 }
 
+TEST_F(LocatorTest, ARestoredEmptyStoreLosesNoWriteToAShortOutage) {
+  SimMember& member = AddAlone();
+  CHECK_OK(WriteOrigin(&member.env, "data",
+                       {TimelineId(5), {LogIndex(1), Revision(1), 1}}));
+  member.SetCutOff(true);
+  member.Start();
+  Load(1);
+  member.SetCutOff(false);
+  Pass(20s);
+  EXPECT_EQ(Ranges(), "1-3");
+}
+
+TEST_F(LocatorTest, ASkipOfRevisionsInAnotherLineageIsNoDivergence) {
+  SimMember& old = AddAlone();
+  old.history = {.id = 1};
+  old.Start();
+  Load(2);
+  old.Stop();
+  // With peers, its first segment repeats entry 5, at the new revision.
+  SimMember& restored = Add();
+  restored.leads = true;
+  restored.history = {.id = 2, .copied = true};
+  restored.revision_offset = 1000;
+  restored.Start();
+  Pass(20s);
+  restored.Stop();
+  old.Start();
+  Pass(20s);
+  EXPECT_EQ(old.progress().stats.error, Status::Ok());
+  EXPECT_EQ(old.progress().stats.timeline, TimelineText(Timelines()[0].id()));
+
+  // Within one lineage it is one.
+  restored.revision_offset = 2000;
+  CHECK_OK(restored.env.Remove("data/member/archive-bookmark"));
+  restored.Start();
+  Pass(20s);
+  EXPECT_EQ(restored.progress().stats.error.code(), Code::kDataLoss);
+}
+
 TEST_F(LocatorTest, WritesWithoutTheArchiveLeaveAGap) {
   SimMember& member = StartAlone();
   member.Stop();

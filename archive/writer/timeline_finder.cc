@@ -15,6 +15,10 @@ bool Precedes(const Timeline& a, const Timeline& b) {
          std::tie(b.number, b.created, b.id);
 }
 
+bool IsOtherLineage(const HistoryIdentity& own, const Timeline& timeline) {
+  return own.id != 0 && timeline.history != 0 && own.id != timeline.history;
+}
+
 }  // namespace
 
 StatusOr<bool> TimelineFinder::List() {
@@ -102,10 +106,14 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
       ASSIGN_OR_RETURN(const TimelineEnd end,
                        ReadEnd(*archive_, record->id, std::nullopt));
       const LogIndex top = std::min(end.position().index, history_->last());
-      ASSIGN_OR_RETURN(
-          const Verdict verdict,
+      StatusOr<Verdict> proof =
           ProveToJoin(*archive_, record->id, end, top,
-                      is_last ? last.proven : std::nullopt, history_));
+                      is_last ? last.proven : std::nullopt, history_);
+      // Another lineage may have skipped revisions at an entry that both have.
+      if (proof.status().code() == Code::kDataLoss && !is_last &&
+          IsOtherLineage(source_->identity(), *record))
+        proof = Verdict::kForeign;
+      ASSIGN_OR_RETURN(const Verdict verdict, proof);
       if (verdict == Verdict::kOwn) {
         return Found{.timeline = std::make_unique<TimelineWriter>(
                          archive_, history_, *record, end, top, Floor())};
@@ -122,8 +130,8 @@ StatusOr<TimelineFinder::Found> TimelineFinder::Find(const Last& last) {
 
 bool TimelineFinder::HasBranchedFrom(const Timeline& timeline) const {
   const HistoryIdentity identity = source_->identity();
-  return (identity.forced || identity.copied) && identity.id != 0 &&
-         timeline.history != 0 && identity.id != timeline.history;
+  return (identity.forced || identity.copied) &&
+         IsOtherLineage(identity, timeline);
 }
 
 StatusOr<Origin> TimelineFinder::ForkFrom(const Last& last) const {

@@ -225,18 +225,6 @@ class Model {
     return life.member->progress().stats.timeline;
   }
 
-  // A replaced primary that is idle at the very entry at which a restore
-  // skipped revisions looks diverged. It reports that, and has no timeline
-  // until it writes.
-  bool StandsAtASkip(const Life& life) const {
-    const auto skipped_there = [&](const Life& other) {
-      return other.began == life.log.size() && other.offset != life.offset;
-    };
-    return fresh_seeds_ && &life != primary_ && TimelineOf(life).empty() &&
-           life.member->progress().stats.error.code() == Code::kDataLoss &&
-           std::ranges::any_of(lives_, skipped_there);
-  }
-
   // As ReplayPlan, with the simulated store.
   StatusOr<uint64_t> Replay(const RestorePlan& plan) const {
     ASSIGN_OR_RETURN(const auto base, sim_.reader.GetManifest(plan.bases[0]));
@@ -285,7 +273,7 @@ class Model {
     RETURN_IF_ERROR(
         Expect(Restore(catalog, {}), primary_->state(), "the latest point"));
     for (const Life& life : lives_) {
-      if (!life.writes || StandsAtASkip(life)) continue;
+      if (!life.writes) continue;
       const auto own = Restore(catalog, {.timeline = TimelineOf(life)});
       RETURN_IF_ERROR(own.status().WithContext("healthy, but not restorable"));
       RETURN_IF_ERROR(Expect(own, life.state(), "the end of a timeline"));
@@ -303,12 +291,7 @@ class Model {
         const std::string what =
             "revision " + std::to_string(target.revision->value());
         StatusOr<uint64_t> restored = Restore(catalog, target);
-        // The restore of an empty store pins no image, like a new cluster, so
-        // its timeline may begin after the first writes.
-        const bool complete = !fresh_seeds_ || &life == &lives_.front() ||
-                              life.RevisionOf(life.began) > Revision(1);
-        if (!restored.ok() && life.writes && !deletes_ && complete &&
-            !StandsAtASkip(life)) {
+        if (!restored.ok() && life.writes && !deletes_) {
           target.timeline = TimelineOf(life);
           restored = Restore(catalog, target);
           RETURN_IF_ERROR(restored.status().WithContext("lost " + what));
@@ -342,8 +325,6 @@ class Model {
   Tally* const tally_;
   const bool deletes_ = random_.OneIn(2);
   const bool checksums_ = random_.OneIn(2);
-  // The default seeds reach neither of the refusals that others may.
-  const bool fresh_seeds_ = std::getenv("SEED") != nullptr;
   Life* primary_ = nullptr;
   std::vector<Disk> disks_;
   std::vector<Disk> old_disks_;  // of the primary that was replaced
