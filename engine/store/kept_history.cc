@@ -87,7 +87,15 @@ Status KeptHistory::Apply(const keep::KeepChange& change, Revision compacted) {
         "while etcd or an older Strata served it");
   }
   SetPlan(kept, std::move(policy), std::move(sweeps));
+  if (change.kind == keep::KeepChange::Kind::kPurge)
+    worker_->Post(this, &KeptHistory::FlushPlan);
   return Status::Ok();
+}
+
+// Steps follow the plan in the backend, and a purge's caller waits for them.
+void KeptHistory::FlushPlan() {
+  MemtableFlusher* const flusher = state_->flusher();
+  flusher->HasFlushed(flusher->newest_sequence());
 }
 
 bool KeptHistory::Release(Revision revision) {

@@ -70,6 +70,7 @@ class KeptHistory {
   void RecordGap(const keep::Floor& gap, const char* cause,
                  keep::Progress* progress) const;
 
+  void FlushPlan() REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   // Returns the pause before the next step, or nothing if none is needed.
   std::optional<Duration> Advance() REQUIRES(kWork);

@@ -269,6 +269,12 @@ class Purge(Case):
         self.member.stop()
         self.assertFalse(has_secret(self.member))
 
+    def test_a_second_purge_does_not_wait_for_the_batch_interval(self) -> None:
+        self.serve("--backend-batch-interval=1h")
+        for line in ("put a 1", "put b 1", "put b 2", "purge a -y", "purge b -y"):
+            self.ctl(line)
+        self.assertEqual([revision for revision, _, _ in self.log("b")], [4])
+
     def test_more_purged_keys_than_one_call_lists(self) -> None:
         Store(self.serve()).put_all({f"k/{number}": "v" for number in range(4100)})
         self.ctl("purge k/ --prefix -y")
