@@ -73,6 +73,11 @@ Rendered Render(std::string_view value, Reveal reveal,
   return {Form::kText, std::string(value)};
 }
 
+bool IsSecretValue(OptionalValue value) {
+  const std::optional<Tree> object = DecodeObject(value.value_or(""));
+  return object && IsSecret(*object);
+}
+
 std::string VisibleText(std::string_view text) {
   std::string visible;
   while (!text.empty()) {

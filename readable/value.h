@@ -34,6 +34,8 @@ struct Rendered {
 Rendered Render(std::string_view value, Reveal reveal = {},
                 std::string_view previous = {});
 
+bool IsSecretValue(OptionalValue value);
+
 // Escapes invisible characters, except tabs and newlines.
 std::string VisibleText(std::string_view text);
 // For kEncrypted and kBinary: "Binary value: 4 bytes -> 1 byte".

@@ -48,7 +48,8 @@ void KeyFilter::PrintNotes(std::ostream* err) const {
   if (matched_) return;
   if (objects_) {
     *err << "Note: no matching object has changed at "
-         << NameText(objects_->prefix()) << "\n";
+         << NameText(objects_->prefix())
+         << "; check the namespace, the kind and the name\n";
   } else if (const auto object = readable::ObjectSelector::Parse(
                  arguments_->etcd_prefix, "default", keys_.begin);
              is_one_key() && object.ok() && object->is_one_key()) {

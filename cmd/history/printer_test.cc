@@ -52,5 +52,18 @@ TEST(PrinterTest, ComparesTheOutputOfTextconv) {
             "--textconv \"yes\" failed: it printed more than 64 MiB");
 }
 
+TEST(PrinterTest, TextconvGetsASecretOnlyOnRequest) {
+  for (const bool shown : {false, true}) {
+    ValueArguments arguments = {.textconv = "tr -d { <"};
+    arguments.reveal.secrets = shown;
+    std::ostringstream out;
+    EXPECT_EQ(PrintPatch(R"({"apiVersion":"v1","kind":"Secret","metadata":{},)"
+                         R"("data":{"password":"hunter2"}})",
+                         std::nullopt, arguments, Palette(false), &out),
+              Status::Ok());
+    EXPECT_EQ(out.str().find("hunter2") != std::string::npos, shown);
+  }
+}
+
 }  // namespace
 }  // namespace strata::history

@@ -12,7 +12,9 @@ namespace {
 StatusOr<std::string> ConvertedPatch(readable::OptionalValue before,
                                      readable::OptionalValue after,
                                      const ValueArguments& arguments) {
-  if (arguments.textconv.empty() || before == after)
+  if (arguments.textconv.empty() || before == after ||
+      (!arguments.reveal.secrets &&
+       (readable::IsSecretValue(before) || readable::IsSecretValue(after))))
     return readable::Patch(before, after, arguments.reveal);
   std::string old_text, new_text;
   if (before) {

@@ -67,8 +67,8 @@ Status RefuseBackupFile(Env* env, const std::string& path) {
   if (!IsBackupFile(env, path)) return Status::Ok();
   return FailedPreconditionError(
       path +
-      " is a backup file, which can only be read, as a command's last "
-      "argument; `stratautl snapshot restore` makes a data directory of it");
+      " is a backup file, which can only be read, and not through --data-dir; "
+      "`stratautl snapshot restore` makes a data directory of it");
 }
 
 std::string DataDirOf(Env* env, const Target& target) {

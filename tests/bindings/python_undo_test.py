@@ -44,6 +44,8 @@ class UndoTest(stores.Case):
                      lambda: db.undo(1, key=b"a", prefix=b"a"),
                      lambda: db.transact(lambda txn: db.mapping().within(txn).by("ann"))):
             self.assertRaises(TypeError, call)
+        self.assertRaisesRegex(ValueError, "one author", db.transact, ann.prefixed(b"p").mapping().within)
+        ann.transact(db.mapping().by("ann").within)
         for call in (lambda: db.by("ä" * 129), lambda: db.undo(0), lambda: db.undo(datetime.datetime(2200, 1, 1))):
             self.assertRaises(strata.InvalidArgumentError, call)
         self.assertEqual(db.undo(1, key=b"").changes, [])

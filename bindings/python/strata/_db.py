@@ -37,6 +37,7 @@ class Db(_core.Db, Reader):
     # Of prefixed() and by(): the Db that the collector would close, and the prefix in the whole store.
     _parent: "Db | None" = None
     _prefix = b""
+    _author = ""
 
     def __init__(self, handle: Any, run: Runner) -> None:
         super().__init__(handle, run, lib.strata_execute)
@@ -254,7 +255,9 @@ class Db(_core.Db, Reader):
         """
         if not isinstance(author, str):
             raise TypeError(f"author must be a str, not {type(author).__name__}")
-        return self._derived(owned("strata_db", lib.strata_by, self._handle, c_bytes(author.encode(), "author")), b"")
+        own = self._derived(owned("strata_db", lib.strata_by, self._handle, c_bytes(author.encode(), "author")), b"")
+        own._author = author
+        return own
 
     # Prefixes, mappings, locks and elections
 
@@ -266,6 +269,7 @@ class Db(_core.Db, Reader):
     def _derived(self, handle: Any, prefix: bytes) -> "Db":
         part = Db(handle, self._run)
         part._parent, part._prefix, part._identity = self, self._prefix + prefix, self._identity
+        part._author = self._author
         return part
 
     def mapping(self, prefix: str = "", *, codec: Codec | None = None, ttl: Duration | None = None) -> Mapping:

@@ -242,6 +242,8 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
             raise TypeError(f"txn must be a strata.Transaction, not {type(txn).__name__}")
         own = copy.copy(self)
         store = self._source._store if isinstance(self._source, Transaction) else self._source
+        if store._author not in ("", txn._store._author):
+            raise ValueError(f"a transaction has one author; name it with db.by({store._author!r}).transact()")
         own._source, own._prefix = txn, txn._local(self, store, store._prefix + self._prefix)
         return own
 

@@ -63,7 +63,7 @@ StatusOr<FoundMeta> PinNewestState(File* file) {
   }
   if (bytes / found.meta.page_size < found.meta.high_water) {
     return DataLossError(file->path() + " offset " + std::to_string(bytes) +
-                         ": the file ends here, but it has " +
+                         ": the file is truncated; expected " +
                          std::to_string(found.meta.high_water) + " pages");
   }
   return found;
