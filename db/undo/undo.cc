@@ -132,7 +132,7 @@ class DbJob final : public Job {
     result_.from = present.revision();
     const api::KeyBounds keys = api::KeyBounds::Of(options_);
     if (keys.empty()) return Status::Ok();
-    return PlanChanges(
+    Status planned = PlanChanges(
         {.gaps = api::GapsAt(db_, result_.to),
          .changes = api::ChangesBetween(&db_, result_.to, result_.from),
          .visit = std::bind_front(&DbJob::VisitWritten, this),
@@ -143,6 +143,11 @@ class DbJob final : public Job {
          .wall_time = clock_->WallNow(),
          .past_time = past_time.count()},
         {&keys, 1}, std::bind_front(&DbJob::Add, this));
+    if (planned.reason() != Reason::kCompacted) return planned;
+    // The store's own error knows whether it is an embedded one.
+    const Status own = db_.Get(api::KeyAfter(keys.begin), result_.to).status();
+    return own.reason() == Reason::kCompacted ? own.WithHint(planned.hint())
+                                              : planned;
   }
 
   Status VisitWritten(const api::KeyBounds& keys, const VisitKey& visit) {
