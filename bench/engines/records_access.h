@@ -45,7 +45,12 @@ class StoredRecords {
 class ValueSink {
  public:
   void Add(std::string_view value) {
-    digest_.Add({buffer_.data(), value.copy(buffer_.data(), buffer_.size())});
+    // To the middle of a page. Some CPUs copy many times more slowly if the
+    // target's offset in its page is just above the source's, and all of LMDB's
+    // large values have the same offset.
+    const auto address = reinterpret_cast<uintptr_t>(buffer_.data());
+    char* const to = &buffer_[(kPageBytes / 2 - address) % kPageBytes];
+    digest_.Add({to, value.copy(to, kMaxRecordValueBytes)});
   }
   void AddCopy(std::string_view copy) { digest_.Add(copy); }
   Status AddRange(StoreReader* reader, std::string_view from, uint64_t rows);
@@ -53,7 +58,9 @@ class ValueSink {
   Status Expect(const ValueDigest& written);
 
  private:
-  std::string buffer_ = std::string(kMaxRecordValueBytes, '\0');
+  static constexpr size_t kPageBytes = 4096;
+
+  std::string buffer_ = std::string(kMaxRecordValueBytes + kPageBytes, '\0');
   ValueDigest digest_;
 };
 
