@@ -48,9 +48,11 @@ TEST_F(StrataTest, KeepsThePastUntilItIsCompacted) {
   EXPECT_EQ(Get("k"), "two");
   EXPECT_EQ(Get("k", first->revision), "one");
   ASSERT_TRUE(db_->Compact(Revision(3)).ok());
-  EXPECT_EQ(Get("k", first->revision),
-            "OutOfRange: mvcc: required revision has been "
-            "compacted");
+  EXPECT_TRUE(
+      Get("k", first->revision)
+          .starts_with(
+              "OutOfRange: mvcc: required revision has been compacted: the "
+              "history of the key \"k\" begins at revision 3 ("));
   EXPECT_EQ(Get("k"), "two");
 }
 
