@@ -44,7 +44,7 @@ struct Flag {
   std::string group = "Options";        // its heading in the help
   bool is_unsigned = false;
   bool required = false;
-  bool hidden = false;  // stratad neither shows nor suggests it
+  bool hidden = false;  // neither shown in the help nor suggested
   bool given = false;   // on the command line, by its variable or in a file
   // stratad got a non-empty value. Templates pass empty text for unset values.
   bool has_value = false;

@@ -110,6 +110,7 @@ std::string FlagsHelp(const Command& command) {
   for (const Command* at = &command; at != nullptr; at = at->parent()) {
     if (at != &command && ListsFlagsApart(*at)) break;
     for (const Flag& flag : at->flags.all()) {
+      if (flag.hidden) continue;
       std::string left = "--" + flag.name;
       if (flag.letter != 0) left = std::string("-") + flag.letter + ", " + left;
       left += kKindNames[static_cast<int>(flag.kind)];

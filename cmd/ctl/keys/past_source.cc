@@ -40,12 +40,16 @@ class DeferredBrokenPipe {
 void PastSource::AddFlags(Flags* flags) {
   flags->Group(kArchiveGroup);
   flags->Add("archive", &archive_.url,
-             "Read this archive instead of a cluster");
+             "Read this archive instead of a cluster; the --archive-s3-* "
+             "options of undo apply");
   flags->Add("timeline", &timeline_,
              "Read this timeline and its ancestors; by default the newest");
   flags->Add("temp-dir", &temp_dir_,
              "The directory for temporary files; by default $TMPDIR or /tmp");
   line::AddArchiveAccessFlags(&archive_, flags);
+  for (Flag& flag : flags->all()) {
+    if (flag.name.starts_with("archive-s3-")) flag.hidden = true;
+  }
 }
 
 bool PastSource::IsArchive(const Context& context) {
