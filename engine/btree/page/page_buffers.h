@@ -2,7 +2,6 @@
 #define STRATA_ENGINE_BTREE_PAGE_PAGE_BUFFERS_H_
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -27,6 +26,7 @@ class PageBuffers {
     }
     char* const data = blocks_[at_].data.get() + used_;
     used_ += bytes;
+    ++takes_;
     return data;
   }
 
@@ -47,13 +47,15 @@ class PageBuffers {
   // Call when the pages from Take() are no longer in use. Large commits come in
   // series, so their memory is kept until a smaller one.
   void Reset() {
-    const size_t most = std::min({std::max(at_ + 1, kLeastKeptBlocks),
-                                  kBlockBytes.size(), blocks_.size()});
     size_t kept = 0;
-    while (kept < most && blocks_[kept].bytes == kBlockBytes[kept]) ++kept;
+    for (size_t bytes = 0; kept < blocks_.size(); ++kept) {
+      bytes += blocks_[kept].bytes;
+      if (bytes > (kept <= at_ ? kMostKeptBytes : kLeastKeptBytes) ||
+          blocks_[kept].bytes > (kept == 0 ? kBlockBytes : kLargeBlockBytes))
+        break;
+    }
     blocks_.resize(kept);
-    at_ = 0;
-    used_ = 0;
+    at_ = used_ = takes_ = 0;
   }
 
  private:
@@ -61,30 +63,32 @@ class PageBuffers {
     std::unique_ptr<char[]> data;
     size_t bytes;
   };
-  // The first block is for small commits. The later ones allow large writes,
-  // which the kernel caches in huge pages: those save a reader of the mapped
-  // file most of its page faults.
-  static constexpr std::array<size_t, 4> kBlockBytes = {1 << 20, 4 << 20,
-                                                        12 << 20, 16 << 20};
-  static constexpr size_t kLeastKeptBlocks = 2;
+  static constexpr size_t kBlockBytes = 1 << 20;
+  // Large blocks allow writes that the kernel caches in huge pages. Those save
+  // readers of large rows many page faults, but slow the writers of small ones.
+  static constexpr size_t kLargeBlockBytes = 16 << 20;
+  static constexpr size_t kLargeLeafBytes = 6 << 10;
+  static constexpr size_t kLeastKeptBytes = 4 << 20;
+  static constexpr size_t kMostKeptBytes = kBlockBytes + 2 * kLargeBlockBytes;
   static constexpr size_t kKeptItems = 16 << 10;
   static constexpr size_t kKeptLists = 8;
 
   void NextBlock(size_t bytes) {
     if (at_ < blocks_.size()) ++at_;
-    used_ = 0;
-    if (at_ < blocks_.size() && blocks_[at_].bytes >= bytes) return;
-    size_t size = kBlockBytes[std::min(at_, kBlockBytes.size() - 1)];
-    if (at_ > 0 && !HasMemoryFor(size)) size = kBlockBytes[0];
-    size = std::max(size, bytes);
+    const bool large =
+        used_ > takes_ * kLargeLeafBytes && HasMemoryFor(kLargeBlockBytes);
+    used_ = takes_ = 0;
+    const size_t size = std::max(bytes, large ? kLargeBlockBytes : kBlockBytes);
+    if (at_ < blocks_.size() && blocks_[at_].bytes >= size) return;
     blocks_.insert(blocks_.begin() + static_cast<ptrdiff_t>(at_),
                    {std::make_unique_for_overwrite<char[]>(size), size});
   }
 
   std::vector<std::vector<Item>> items_;
   std::vector<Block> blocks_;
-  size_t at_ = 0;    // the block that is being filled
-  size_t used_ = 0;  // bytes used in that block
+  size_t at_ = 0;     // the block that is being filled
+  size_t used_ = 0;   // bytes used in that block
+  size_t takes_ = 0;  // that have used them
 };
 
 }  // namespace strata::engine::btree
