@@ -9,6 +9,7 @@
 #include "cmd/text/point_in_time.h"
 #include "db/timed_view.h"
 #include "engine/errors.h"
+#include "engine/stamp.h"
 
 namespace strata::history {
 namespace {
@@ -85,7 +86,7 @@ Status ParsePoint(const std::string& word, Tense tense, Point* point) {
                        : InvalidArgumentError("the first revision is 1");
   }
   ASSIGN_OR_RETURN(const PointInTime time, text::ParseTimeFlag(word, tense));
-  point->time = Timestamp(Duration(time.nanos));
+  point->time = engine::TimestampOf(time.nanos);
   point->text = word;
   return Status::Ok();
 }
@@ -98,10 +99,10 @@ Point EndOfSpan(const Point& begin, Point end) {
   const auto last = ParsePointInTime(end.text, now, Tense::kPast);
   if (!first.ok() || !last.ok() || first->form != last->form) return end;
   if (last->form == PointInTime::Form::kDay && last->nanos == first->nanos) {
-    end.time = Timestamp(Duration(last->day_end - 1));
+    end.time = engine::TimestampOf(last->day_end - 1);
   } else if (last->form == PointInTime::Form::kTimeOfDay &&
              last->nanos >= first->nanos) {
-    end.time = Timestamp(Duration(last->nanos));
+    end.time = engine::TimestampOf(last->nanos);
   }
   return end;
 }

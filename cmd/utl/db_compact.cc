@@ -5,6 +5,7 @@
 #include "cmd/utl/output.h"
 #include "cmd/utl/target.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::utl {
@@ -24,7 +25,7 @@ StatusOr<Revision> OldestToKeep(const engine::Store& store,
   ASSIGN_OR_RETURN(const PointInTime time,
                    text::ParseTimeFlag(point, Tense::kPast));
   return engine::RevisionAt(*store.Pin()->keyspace(),
-                            Timestamp(Duration(time.nanos)));
+                            engine::TimestampOf(time.nanos));
 }
 
 Status Compact(const Context& context, const CompactOptions& options) {

@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/output.h"
+#include "engine/stamp.h"
 
 namespace strata::utl {
 namespace {
@@ -147,7 +148,7 @@ StatusOr<PlainRecord> RecordOfRow(const RecordLayout& layout,
         "the deadline " + QuotedShort(deadline->text) +
         " is not a time with an offset, such as 2030-03-01T10:00:00Z");
   }
-  record.deadline = Timestamp(Duration(*nanos));
+  record.deadline = engine::TimestampOf(*nanos);
   return record;
 }
 

@@ -16,6 +16,7 @@
 #include "base/strings.h"
 #include "base/time_text.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
@@ -205,7 +206,7 @@ StatusOr<engine::TimeBounds> BoundsOfPoint(const engine::Store& store,
         "write an age such as 2h, a time such as 2026-03-01 14:00, or a "
         "revision");
   return engine::BoundsAt(*store.Pin()->keyspace(),
-                          Timestamp(Duration(time.nanos)));
+                          engine::TimestampOf(time.nanos));
 }
 
 StatusOr<Reading> ForChanges(const Question& question,

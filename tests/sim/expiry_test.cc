@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "engine/stamp.h"
 #include "server/node/expirer.h"
 #include "server/testing/requests.h"
 #include "tests/sim/cluster.h"
@@ -225,7 +226,7 @@ class ExpiryFaultsTest : public ::testing::TestWithParam<uint64_t>,
     }
   }
   static Timestamp TimeAt(const Member* member) {
-    return Timestamp(Duration(member->WallNow()));
+    return engine::TimestampOf(member->WallNow());
   }
 
   void Write(const std::string& key) {

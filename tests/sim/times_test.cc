@@ -9,6 +9,7 @@
 
 #include "base/random.h"
 #include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 #include "tests/sim/cluster.h"
 
@@ -37,8 +38,8 @@ class ClockJumpTest : public testing::TestWithParam<uint64_t> {
     }
     const Revision revision = cluster_.Put(member, "k", "v").value();
     cluster_.RunFor(std::chrono::milliseconds(random_.Between(1, 1500)));
-    moments_.push_back({Timestamp(Duration(SimOptions().wall_start_ns) +
-                                  cluster_.world().Now()),
+    moments_.push_back({engine::TimestampOf(SimOptions().wall_start_ns +
+                                            cluster_.world().Now().count()),
                         revision, good_clock});
     cluster_.RunFor(std::chrono::milliseconds(1));
   }

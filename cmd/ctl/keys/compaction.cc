@@ -4,6 +4,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/line/numbers.h"
 #include "cmd/text/point_in_time.h"
+#include "engine/stamp.h"
 #include "strata/db.h"
 
 namespace strata::ctl {
@@ -42,7 +43,7 @@ line::Outcome Compact(Context& context, bool physical) {
     RETURN_IF_ERROR(RefuseCapitalM(word));
     const StatusOr<PointInTime> time = text::ParseTimeFlag(word, Tense::kPast);
     if (time.ok()) {
-      return CompactBefore(context, Timestamp(Duration(time->nanos)), physical);
+      return CompactBefore(context, engine::TimestampOf(time->nanos), physical);
     }
     // A word without a digit gets etcdctl's error.
     if (word.find_first_of("0123456789") != std::string::npos) {

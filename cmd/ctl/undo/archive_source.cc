@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cmd/archived/past_store.h"
+#include "engine/stamp.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -46,7 +47,7 @@ class ReplayedArchive : public ArchiveSource {
   StatusOr<int64_t> SeekTime(std::optional<int64_t> time) override {
     RETURN_IF_ERROR(Seek({.time = time}));
     if (!time || !reads_kept_) return newest();
-    const auto found = scratch_->RevisionAt(Timestamp(Duration(*time)));
+    const auto found = scratch_->RevisionAt(engine::TimestampOf(*time));
     if (found.ok()) return found->value();
     return OutOfRangeError(
         "that time is before the archive's first base, and not in its kept "

@@ -16,6 +16,7 @@
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
 #include "engine/history_gap.h"
+#include "engine/stamp.h"
 #include "strata/db.h"
 
 namespace strata::ctl::undo {
@@ -188,7 +189,7 @@ DiffIterator Cluster::Diff(const Interval& keys, int64_t from, int64_t to) {
 
 StatusOr<int64_t> Cluster::RevisionAt(int64_t time) {
   ASSIGN_OR_RETURN(const Db* const db, context_.db());
-  const StatusOr<Revision> found = db->RevisionAt(Timestamp(Duration(time)));
+  const StatusOr<Revision> found = db->RevisionAt(engine::TimestampOf(time));
   if (!found.ok()) return AsEtcdctl(found.status());
   return found->value();
 }

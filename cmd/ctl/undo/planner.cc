@@ -9,6 +9,7 @@
 #include "cmd/ctl/undo/difference.h"
 #include "cmd/ctl/undo/write_order.h"
 #include "cmd/text/point_in_time.h"
+#include "engine/stamp.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -62,7 +63,7 @@ class Planner {
     header_.target = request_.to_revision;
     if (request_.to_time) {
       header_.time =
-          text::LocalTimeText(Timestamp(Duration(*request_.to_time)));
+          text::LocalTimeText(engine::TimestampOf(*request_.to_time));
     }
     if (request_.before_deletion) {
       // The archive may lag behind, so the cluster's history comes first.
