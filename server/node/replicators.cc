@@ -387,7 +387,8 @@ void Replicators::Checkpoint() {
 
 void Replicators::HandOver() {
   MemberId to;
-  RunAndWait(member_->world.loop, [&] { to = raft_->BestSuccessor(); });
+  RunAndWait(member_->world.loop,
+             [&] { to = raft_->BestSuccessor(/*stopping=*/true); });
   if (to == MemberId()) return;
   const auto moved = std::make_shared<std::promise<Status>>();
   raft_->MoveLeader(

@@ -375,18 +375,19 @@ void RaftReplicator::SnapshotTaken(const WalSnapshot& snapshot,
   shell_.SnapshotTaken(snapshot, release, std::move(done));
 }
 
-MemberId RaftReplicator::BestSuccessor() const {
+MemberId RaftReplicator::BestSuccessor(bool stopping) const {
   if (!leading()) return MemberId();
   const raft::Leader& leader = std::get<raft::Leader>(raft().role());
   MemberId best;
-  // Has disk space, is preferred, and has this much log.
-  std::tuple<bool, bool, LogIndex> best_rank;
+  // Has responded, has disk space, is preferred, and has this much log.
+  std::tuple<bool, bool, bool, LogIndex> best_rank;
   for (const raft::Peer& peer : leader.peers) {
-    if (!members().voters.Contains(peer.id) || !peer.progress.recent_active ||
+    const bool responded = peer.progress.recent_active;
+    if (!members().voters.Contains(peer.id) || (!responded && !stopping) ||
         !world_.transport->Reaches(peer.id) || machine_->IsDamaged(peer.id)) {
       continue;
     }
-    const std::tuple rank(!shell_.space().IsFull(peer.id),
+    const std::tuple rank(responded, !shell_.space().IsFull(peer.id),
                           shell_.preference().IsPreferred(peer),
                           peer.progress.match());
     if (best == MemberId() || rank > best_rank) {

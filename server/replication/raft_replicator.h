@@ -82,8 +82,10 @@ class RaftReplicator final : public Replicator {
   bool leading() const { return raft().is_leader(); }
   // The members in raft's configuration.
   const raft::Configuration& members() const { return raft().configuration(); }
-  // A voter that is up to date and can be reached; 0 if there is none.
-  MemberId BestSuccessor() const;
+  // A voter that is up to date, can be reached and has responded lately; 0 if
+  // there is none. Each quorum check forgets who has responded, so a leader
+  // that is `stopping`, and cannot ask again, also takes one that has not.
+  MemberId BestSuccessor(bool stopping = false) const;
 
  private:
   // The proposals that were in flight when this member lost its leader.

@@ -163,7 +163,23 @@ TEST_F(PreferenceTest, IsTheLastChoiceAsASuccessor) {
     Isolate(other);
     Run(25);
     EXPECT_EQ(raft.BestSuccessor(), kIds[avoiding]);
+    EXPECT_EQ(raft.BestSuccessor(/*stopping=*/true), kIds[avoiding]);
   }
+}
+
+TEST_F(PreferenceTest, AStopRightAfterAQuorumCheckHasASuccessor) {
+  Start({2});
+  const int leader = Leader();
+  const RaftReplicator& raft = *members_[leader].raft;
+  int checks = 0;
+  for (int tick = 0; tick < 20; ++tick) {
+    world_.RunFor(std::chrono::milliseconds(100));
+    checks += raft.BestSuccessor() == MemberId();
+    EXPECT_EQ(raft.BestSuccessor(/*stopping=*/true), kIds[1 - leader]);
+    while (Deliver()) {
+    }
+  }
+  EXPECT_EQ(checks, 2);
 }
 
 TEST_F(PreferenceTest, LeadsUntilAnotherHasCaughtUp) {
