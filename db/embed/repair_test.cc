@@ -233,7 +233,9 @@ Repaired RepairAndCheck(FakeEnv* env, const Contents& truth) {
   }
   for (const auto& [key, value] : truth.values) {
     if (got.values.contains(key) || Lists(report->lost_keys, key)) continue;
-    if (report->uncertain_revisions.empty()) unreported.push_back("no " + key);
+    if (report->uncertain_revisions.empty() || report->warnings.empty() ||
+        !report->warnings.back().starts_with("more keys may be missing"))
+      unreported.push_back("no " + key);
   }
   EXPECT_EQ(unreported, std::vector<std::string>());
   EXPECT_EQ(db->Put("later", "write").status(), Status::Ok());

@@ -81,6 +81,11 @@ RepairReport Findings::Report() const {
     if (!tables_[i]) continue;
     report.incomplete_tables.emplace_back(TableName(static_cast<Table>(i)));
   }
+  if (!report.uncertain_revisions.empty()) {
+    report.warnings.emplace_back(
+        "more keys may be missing than are counted as lost, because their "
+        "names are lost too");
+  }
   report.complete = !lost_history() && report.uncertain_key_count == 0 &&
                     report.incomplete_tables.empty();
   return report;
