@@ -103,7 +103,9 @@ TEST_P(UndoTest, ARefusalWritesNothing) {
       Code::kCanceled);
   EXPECT_EQ(Listed(db_->Undo(then, {.begin = "b", .end = "a"})), "complete");
   ASSERT_EQ(db_->Compact(now), Status::Ok());
-  EXPECT_EQ(db_->Undo(then).status().reason(), Reason::kCompacted);
+  const Status compacted = db_->Undo(then).status();
+  EXPECT_EQ(compacted.reason(), Reason::kCompacted);
+  EXPECT_EQ(compacted.message(), db_->Get("a", then).status().message());
   EXPECT_EQ(db_->revision(), now);
 }
 
