@@ -29,6 +29,27 @@ PATIENCE_S = 60
 KEYS = {"Enter": (13, "\r"), "Tab": (9, ""), "ArrowDown": (40, ""), "ArrowUp": (38, ""), "ArrowLeft": (37, ""),
         "ArrowRight": (39, ""), "Home": (36, ""), "End": (35, ""), "Escape": (27, ""), " ": (32, " ")}
 
+# Returns where to click on an element. The layout may change before the click arrives, so until
+# `aim.abort()` a click on anything else is suppressed, and `aim.hit` tells which it was.
+AIM = """(target) => {
+    if (!target) return null;
+    const aim = window.aim = new AbortController();
+    for (const type of ['mousedown', 'mouseup', 'click']) {
+        addEventListener(type, (event) => {
+            if (aim.hit) return;
+            if (target.contains(event.target)) {
+                aim.hit = type === 'click';
+            } else {
+                event.preventDefault();
+                event.stopImmediatePropagation();
+            }
+        }, {capture: true, signal: aim.signal});
+    }
+    target.scrollIntoView({block: 'center'});
+    const box = target.getClientRects()[0];
+    return [box.x + Math.min(box.width / 2, 40), box.y + box.height / 2];
+}"""
+
 
 class BrowserError(Exception):
     """The page is not as a test needs it."""
@@ -179,15 +200,14 @@ class Page:
         """The first such element that can be seen, and has the text; waits for it."""
         find = (f"[...document.querySelectorAll({json.dumps(selector)})].find((each) => each.checkVisibility() "
                 f"&& each.innerText.includes({json.dumps(text)}))")
-        self.wait(f"{find} !== undefined")
-        place = self.run(f"""(() => {{
-            const found = {find};
-            found.scrollIntoView({{block: 'center'}});
-            const box = found.getClientRects()[0];
-            return [box.x + Math.min(box.width / 2, 40), box.y + box.height / 2];
-        }})()""")
-        for kind in ("mousePressed", "mouseReleased"):
-            self.call("Input.dispatchMouseEvent", type=kind, x=place[0], y=place[1], button="left", clickCount=1)
+        deadline = time.monotonic() + PATIENCE_S
+        while time.monotonic() < deadline:
+            x, y = self.wait(f"document.readyState === 'complete' && ({AIM})({find})")
+            for kind in ("mousePressed", "mouseReleased"):
+                self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            if self.run("aim.abort(), aim.hit"):
+                return
+        raise BrowserError(f"no click reaches {selector} {text}: it is covered or disabled")
 
     def type(self, text: str) -> None:
         self.call("Input.insertText", text=text)
