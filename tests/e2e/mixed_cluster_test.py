@@ -85,10 +85,13 @@ class Clients:
                                 stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,
                                 env=server.clean_environment())
 
+    def watch(self, after):
+        with open(self.output, "ab") as output:
+            self.processes.append(self.start("watch", "load", "--prefix", f"--rev={after + 1}", output=output))
+
     def __enter__(self):
-        with open(self.output, "wb") as output:
-            self.processes = [self.start("watch", "load", "--prefix", f"--rev={self.revision + 1}", output=output),
-                              self.start("lease", "keep-alive", self.lease)]
+        self.processes = [self.start("lease", "keep-alive", self.lease)]
+        self.watch(self.revision)
         return self
 
     def __exit__(self, kind, *_):
@@ -103,15 +106,27 @@ class Clients:
 
     def watched(self):
         lines = self.output.read_text().splitlines()
-        return [key for what, key in zip(lines[::3], lines[1::3]) if what == "PUT"]
+        return [key for what, key in zip(lines, lines[1:]) if what == "PUT"]
+
+    def has_watched(self, count, revisions):
+        """A member cancels the watch after three election timeouts without a leader, which
+        split votes or a stalled disk can cause. A client then resumes after its last event."""
+        ended = self.processes[-1].poll() is not None
+        watched = self.watched()
+        if len(watched) >= count:
+            return True
+        if ended and "no leader" in self.output.read_text().rpartition("PUT")[2]:
+            self.watch(revisions[watched[-1]] if watched else self.revision)
+        return False
 
     def check(self):
         last = self.some.leader()
         until = last.must_status()["header"]["revision"]
         got = last.must("get", "load", "--prefix", "--write-out=json", f"--rev={until}", "--command-timeout=20s")
         kvs = sorted(json.loads(got).get("kvs", []), key=lambda kv: kv["mod_revision"])
-        expected = [base64.b64decode(kv["key"]).decode() for kv in kvs if kv["mod_revision"] > self.revision]
-        cluster.wait("all events", lambda: len(self.watched()) >= len(expected), 20,
+        revisions = {base64.b64decode(kv["key"]).decode(): kv["mod_revision"] for kv in kvs}
+        expected = [key for key, revision in revisions.items() if revision > self.revision]
+        cluster.wait("all events", lambda: self.has_watched(len(expected), revisions), 20,
                      lambda: f"{len(self.watched())} of {len(expected)} came, {self.output.read_text()[-200:]}")
         watched = self.watched()[:len(expected)]
         if watched != expected or not expected:
