@@ -203,6 +203,12 @@ bool Lists(const std::vector<RepairReport::Key>& keys, const std::string& key) {
   return std::ranges::binary_search(keys, key, {}, &RepairReport::Key::key);
 }
 
+bool Warns(const RepairReport& report, std::string_view words) {
+  return std::ranges::any_of(report.warnings, [words](const std::string& text) {
+    return text.find(words) != std::string::npos;
+  });
+}
+
 struct Repaired {
   RepairReport report;
   Contents contents;
@@ -233,8 +239,8 @@ Repaired RepairAndCheck(FakeEnv* env, const Contents& truth) {
   }
   for (const auto& [key, value] : truth.values) {
     if (got.values.contains(key) || Lists(report->lost_keys, key)) continue;
-    if (report->uncertain_revisions.empty() || report->warnings.empty() ||
-        !report->warnings.back().starts_with("more keys may be missing"))
+    if (report->uncertain_revisions.empty() ||
+        !Warns(*report, "more keys may be missing"))
       unreported.push_back("no " + key);
   }
   EXPECT_EQ(unreported, std::vector<std::string>());
@@ -472,9 +478,20 @@ TEST(RepairTest, OnlyALogFromTheFirstWriteReplacesTheDatabase) {
     const Victim victim(4, {.compacted = true, .whole_log = whole_log});
     const auto env = victim.Copy();
     ASSERT_EQ(env->Remove(kDamagedDb), Status::Ok());
-    EXPECT_EQ(RepairAndCheck(env.get(), victim.truth).report.complete,
-              whole_log);
+    const RepairReport report = RepairAndCheck(env.get(), victim.truth).report;
+    EXPECT_EQ(report.complete, whole_log);
+    EXPECT_EQ(Warns(report, "set the rules again"), !whole_log);
   }
+}
+
+// The database's bytes, with damage in the root page of every state.
+std::string WithoutRootPages(Env* env) {
+  std::string file = BytesOf(env, kDamagedDb);
+  for (size_t at = file.find("alarm"); at != std::string::npos;
+       at = file.find("alarm", at)) {
+    file[at] = 'x';
+  }
+  return file;
 }
 
 // Neither file says that the log is the older one.
@@ -487,13 +504,28 @@ TEST(RepairTest, AnOlderLogDoesNotPassForTheLastWrites) {
     ASSERT_TRUE(db->Put(key, "newer").ok());
   const Contents truth = Contents::Of(db.get()).value();
   ASSERT_EQ(db->Close(), Status::Ok());
-  std::string file = BytesOf(later.get(), kDamagedDb);
-  for (size_t at = file.find("alarm"); at != std::string::npos;
-       at = file.find("alarm", at)) {
-    file[at] = 'x';  // in each root page
-  }
-  Patch(env.get(), kDamagedDb, 0, file);
+  Patch(env.get(), kDamagedDb, 0, WithoutRootPages(later.get()));
   EXPECT_FALSE(RepairAndCheck(env.get(), truth).report.complete);
+}
+
+TEST(RepairTest, ATruncationLosesNoRepeatedPut) {
+  FakeEnv env;
+  auto db = OpenOn(&env, "/old").value();
+  ASSERT_TRUE(db->Put("gone", "").ok());
+  ASSERT_TRUE(db->Delete("gone").ok());
+  ASSERT_TRUE(db->Purge({.key = "gone"}).ok());  // cuts the log's beginning
+  for (int i = 0; i < 400; ++i)
+    ASSERT_TRUE(db->Put(std::to_string(i % 100), std::string(500, 'v')).ok());
+  const Contents truth = Contents::Of(db.get()).value();
+  ASSERT_EQ(db->Close(), Status::Ok());
+  ASSERT_EQ(env.RemoveAll("/old/member/index"), Status::Ok());
+  ASSERT_EQ(
+      env.Open(kDamagedDb, OpenMode::kReadWrite).value()->Resize(48 * kPage),
+      Status::Ok());
+  Patch(&env, kDamagedDb, 0, WithoutRootPages(&env));
+  const auto [report, contents] = RepairAndCheck(&env, truth);
+  EXPECT_TRUE(contents.values == truth.values);
+  EXPECT_TRUE(Warns(report, "may repeat earlier writes"));
 }
 
 TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {

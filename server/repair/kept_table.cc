@@ -49,7 +49,13 @@ Status ReconcileKeptHistory(Revision last, Attempt* attempt) {
         return true;
       }));
   if (!checker.Finish().ok()) findings.LoseRowsOf(Table::kKept);
-  if (!has_rows || !findings.LostRowsOf(Table::kKept)) return Status::Ok();
+  if (!findings.LostRowsOf(Table::kKept)) return Status::Ok();
+  if (!has_rows) {
+    findings.Warn(
+        "kept history and its rules may be lost, if there were any; set the "
+        "rules again before the next compaction");
+    return Status::Ok();
+  }
 
   ASSIGN_OR_RETURN(const auto view, draft.Commit());
   ASSIGN_OR_RETURN(const auto plan, keep::ReadPlan(*view));

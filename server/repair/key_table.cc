@@ -341,20 +341,27 @@ class KeyCopier {
   }
 
   // Nothing says at which entry the rows end, so this looks for the last put
-  // in the log. If it is not there, the entries are probably later.
+  // in the log. If it is not there, the entries are probably later. Of several
+  // equal puts it takes the first: to repeat writes loses less than to skip
+  // them.
   Status FindPlaceInLog() {
     keys_.applied = {};
     uint64_t matches = 0;
     RETURN_IF_ERROR(ForEachLoggedPut(
         [&](LogIndex entry, const etcdserverpb::PutRequest& put) {
           if (put.key() == last_put_key_ && RowFromPut(put, last_put_)) {
-            keys_.applied = entry;
-            ++matches;
+            if (++matches == 1) keys_.applied = entry;
           }
           return Status::Ok();
         }));
     if (matches != 1) attempt_->findings.DoubtAfter(keys_.last);
-    keys_.log_may_be_older = matches == 0 && !last_put_key_.empty();
+    if (matches > 1) {
+      attempt_->findings.Warn("the history after revision " +
+                              std::to_string(keys_.last.value()) +
+                              " may repeat earlier writes, because the log has "
+                              "the last intact one several times");
+    }
+    keys_.log_may_be_older = matches != 1 && !last_put_key_.empty();
     if (keys_.log_may_be_older && attempt_->log.last() < state_.applied)
       keys_.applied = state_.applied;
     keys_.may_be_ahead = keys_.last > last_put_.id.main;
