@@ -94,6 +94,16 @@ TEST(ObjectTest, SecretsAreHiddenWithAndWithoutDescriptors) {
             "metadata:\n  annotations:\n    key: (hidden)\n");
 }
 
+TEST(ObjectTest, ABrokenSecretIsHiddenToo) {
+  const std::string start = R"({"apiVersion":"v1","kind":"Secret","data":")";
+  EXPECT_THAT(
+      Patch(start + "old", start + "new"),
+      testing::EndsWith("-46 bytes that may be a Secret: (hidden)\n"
+                        "+46 bytes that may be a Secret: (hidden, changed)\n"));
+  EXPECT_TRUE(IsSecretValue(start));
+  EXPECT_EQ(Render(start, {.secrets = true}).text, start);
+}
+
 TEST(ObjectTest, CustomResourcesReadAsYaml) {
   const std::string yaml =
       "apiVersion: v1\nkind: K\nmetadata: {}\ns:\n- -2\n- 1.5\n- true\n";

@@ -54,6 +54,15 @@ std::optional<std::string> IndentedJson(std::string_view json) {
   return text;
 }
 
+// For JSON that is no valid object, as after a faulty edit by hand.
+bool ResemblesSecret(std::string_view value) {
+  constexpr std::string_view kWords[] = {"\"apiVersion\"", "\"kind\"",
+                                         "\"Secret\""};
+  return std::ranges::all_of(kWords, [value](std::string_view word) {
+    return value.find(word) != std::string_view::npos;
+  });
+}
+
 }  // namespace
 
 Rendered Render(std::string_view value, Reveal reveal,
@@ -69,13 +78,19 @@ Rendered Render(std::string_view value, Reveal reveal,
     return {Form::kEncrypted, OpaqueText(Form::kEncrypted, {}, value)};
   if (value.find('\0') != std::string_view::npos || !IsUtf8(value))
     return {Form::kBinary, OpaqueText(Form::kBinary, {}, value)};
+  if (!reveal.secrets && ResemblesSecret(value)) {
+    std::string text = SizeText(value) + " that may be a Secret: ";
+    text += previous.empty() || previous == value ? "(hidden)\n"
+                                                  : "(hidden, changed)\n";
+    return {Form::kObject, std::move(text)};
+  }
   if (auto json = IndentedJson(value)) return {Form::kJson, *std::move(json)};
   return {Form::kText, std::string(value)};
 }
 
 bool IsSecretValue(OptionalValue value) {
   const std::optional<Tree> object = DecodeObject(value.value_or(""));
-  return object && IsSecret(*object);
+  return object ? IsSecret(*object) : ResemblesSecret(value.value_or(""));
 }
 
 std::string VisibleText(std::string_view text) {

@@ -345,6 +345,10 @@ class Reading(Console):
         rows = self.page.run("[...document.querySelectorAll('.events tbody tr')].map((each) => each.innerText)")
         self.assertRegex(rows[0], r"delete\s+seen/<b>")
         self.assertRegex(rows[1], r"put\s+seen/<b>\s+<i>new</i>")
+        for secret in (b'{"data": "sesame", "kind": "Secret", "apiVersion": "v1"}', b"\xd9\xd9\xf7sesame"):
+            self.member.put("seen/secret", secret)
+            self.page.wait_text(".events", f"Kubernetes object, {len(secret)}")
+        self.assertNotIn("sesame", self.page.text())
 
     def test_leases(self) -> None:
         self.member.ask("lease/grant", {"ID": "4711", "TTL": "600"})

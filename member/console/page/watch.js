@@ -16,7 +16,7 @@ function endOf(prefix) {
 
 // An object of Kubernetes may be a Secret, and its key names it.
 function summary(value) {
-  const isObject = /^(k8s\0|k8s:enc:|\{("kind":"\w+",)?"apiVersion":)/.test(value);
+  const isObject = /^(k8s\0|k8s:enc:|\xd9\xd9\xf7)|"apiVersion"\s*:/.test(value);
   return isObject ? `Kubernetes object, ${size(value.length)}` : bytes(value, 300);
 }
 
