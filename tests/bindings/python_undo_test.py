@@ -41,7 +41,8 @@ class UndoTest(stores.Case):
         ann = db.by("ann")
         ann.put(b"a", b"")
         for call in (lambda: db.by(b"ann"), lambda: db.undo(None), lambda: db.undo(1, prefix=None),
-                     lambda: db.undo(1, key=b"a", prefix=b"a"),
+                     lambda: db.undo(1, key=b"a", prefix=b"a"), lambda: db.undo(1, key=None),
+                     lambda: db.mapping().undo(1, key=None),
                      lambda: db.transact(lambda txn: db.mapping().within(txn).by("ann"))):
             self.assertRaises(TypeError, call)
         self.assertRaisesRegex(ValueError, "one author", db.transact, ann.prefixed(b"p").mapping().within)

@@ -11,7 +11,7 @@ from ._blocking import T
 from ._native import Self
 from ._results import Record
 from ._times import Moment
-from ._undo import UndoResult
+from ._undo import ALL_KEYS, UndoResult
 from ._units import Duration
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ class Mapping(FrozenMapping):
     def by(self, author: str) -> "Mapping":
         return Mapping(self._blocking.by(author), self._db.by(author))
 
-    async def undo(self, to: int | Moment, *, key: str | None = None, dry_run: bool = False,
+    async def undo(self, to: int | Moment, *, key: str = ALL_KEYS, dry_run: bool = False,
                    keep_new: bool = False) -> UndoResult:
         return await self._db._threads.write(
             lambda: self._blocking.undo(to, key=key, dry_run=dry_run, keep_new=keep_new))

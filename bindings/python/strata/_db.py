@@ -26,7 +26,7 @@ from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
-from ._undo import UndoResult, undo
+from ._undo import ALL_KEYS, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
 
@@ -232,7 +232,7 @@ class Db(_core.Db, Reader):
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
         return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))
 
-    def undo(self, to: int | Moment, *, key: Bytes | None = None, prefix: Bytes = b"", begin: Bytes | None = None,
+    def undo(self, to: int | Moment, *, key: Bytes = ALL_KEYS, prefix: Bytes = b"", begin: Bytes | None = None,
              end: Bytes | None = None, dry_run: bool = False, keep_new: bool = False,
              max_bytes: Size = 0) -> UndoResult:
         """Puts a key or a range, by default all keys, back to the state at a revision or time.
@@ -241,7 +241,7 @@ class Db(_core.Db, Reader):
         does a key that changes during the undo: check `complete`. The plan may take `max_bytes` (0: 1 GiB) of memory.
         """
         keys = to_bytes(prefix, "prefix"), begin, end
-        if key is not None:
+        if key is not ALL_KEYS:
             if keys != (b"", None, None):
                 raise TypeError("pass either key=, or a range as prefix=, begin= and end=")
             keys = b"", key, to_bytes(key, "key") + b"\0"

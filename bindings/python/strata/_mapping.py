@@ -16,7 +16,7 @@ from ._operations import Compare, Put
 from ._results import Record
 from ._times import Moment
 from ._transaction import Transaction
-from ._undo import UndoResult
+from ._undo import ALL_KEYS, UndoResult
 from ._units import Duration, ttl_seconds
 from ._view import View
 
@@ -227,12 +227,12 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         own._source = self._source.by(author)
         return own
 
-    def undo(self, to: int | Moment, *, key: str | None = None, dry_run: bool = False,
+    def undo(self, to: int | Moment, *, key: str = ALL_KEYS, dry_run: bool = False,
              keep_new: bool = False) -> UndoResult:
         """Like Db.undo, for one item or all. The result has the stored keys and values."""
         if isinstance(self._source, Transaction):
             raise TypeError("a mapping within a transaction has no undo")
-        if key is None:
+        if key is ALL_KEYS:
             return self._source.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new)
         return self._source.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new)
 

@@ -8,6 +8,9 @@ from ._native import Bytes, ffi, from_c_bytes, lib, owned, to_int
 from ._times import Moment, is_moment, past_microseconds
 from ._units import Size, to_size
 
+# The default of key=. It is not None, so that a missing value cannot undo the whole store.
+ALL_KEYS: Any = object()
+
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class UndoChange:
