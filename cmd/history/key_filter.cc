@@ -53,8 +53,8 @@ void KeyFilter::PrintNotes(std::ostream* err) const {
   } else if (const auto object = readable::ObjectSelector::Parse(
                  arguments_->etcd_prefix, "default", keys_.begin);
              is_one_key() && object.ok() && object->is_one_key()) {
-    *err << "Note: this key has no changes; if it names a Kubernetes object, "
-            "add --namespace\n";
+    *err << "Note: no changes in this span; if the key names a Kubernetes "
+            "object, add --namespace\n";
   }
 }
 

@@ -152,6 +152,12 @@ Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
   return Status::Ok();
 }
 
+Status CheckInterrupt(const Screen& screen) {
+  return screen.interrupted != nullptr && *screen.interrupted
+             ? Status(Code::kCanceled, "interrupted")
+             : Status::Ok();
+}
+
 // Deadlines are read for a batch of keys at a time.
 constexpr size_t kDeadlineBatchKeys = 512;
 constexpr size_t kDeadlineBatchBytes = 4 << 20;
@@ -166,7 +172,7 @@ bool IsSameDeadline(const DeadlineDiff& deadlines) {
 
 // Prints the keys that differ in their existence, value, lease or deadline.
 Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
-                  const ReadView& to, Printer* printer) {
+                  const ReadView& to, const Screen& screen, Printer* printer) {
   std::vector<std::string_view> keys;
   keys.reserve(batch.size());
   for (const KeyDiff& key : batch) keys.push_back(key.key());
@@ -179,6 +185,7 @@ Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
                       (*before)->lease == (*after)->lease &&
                       IsSameDeadline(deadlines);
     if (same) continue;
+    RETURN_IF_ERROR(CheckInterrupt(screen));
     RETURN_IF_ERROR(
         printer->AddDiff(batch[i], deadlines, from.revision(), to.revision()));
   }
@@ -187,7 +194,8 @@ Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
 
 Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
                       const ReadView& from, const ReadView& to,
-                      KeyFilter* filter, Printer* printer) {
+                      KeyFilter* filter, const Screen& screen,
+                      Printer* printer) {
   DiffIterator diff = db.Diff({.begin = keys.begin,
                                .end = keys.end,
                                .from = from.revision(),
@@ -203,7 +211,8 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
       bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
                (after ? (*after)->value.size() : 0);
     }
-    if (!batch.empty()) RETURN_IF_ERROR(PrintDiffs(batch, from, to, printer));
+    if (!batch.empty())
+      RETURN_IF_ERROR(PrintDiffs(batch, from, to, screen, printer));
   }
   return diff.status();
 }
@@ -318,6 +327,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     if (arguments.by && change.by != *arguments.by) return true;
     if (!filter.Admit(change.kv->key, RecordsOf(change))) return true;
     printed = printer->AddChange(change, managers ? ManagerOf(change) : "");
+    if (printed.ok()) printed = CheckInterrupt(screen);
     wants_more = printed.ok() && ++shown != arguments.limit;
     return wants_more;
   };
@@ -333,7 +343,9 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   screen.out->flush();
   RETURN_IF_ERROR(walked);
   RETURN_IF_ERROR(printed);
-  filter.PrintNotes(screen.err);
+  // The filter has not seen the changes of other authors.
+  if (shown > 0 || !(arguments.user || arguments.by))
+    filter.PrintNotes(screen.err);
   if (lacks_time) {
     *screen.err << "Note: some changes have no time or user, because etcd or "
                    "an older Strata wrote or served them\n";
@@ -357,7 +369,7 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   const auto print = [&](const api::KeyBounds& part) {
     any_known = true;
     return ShowingHint(
-        PrintRangeDiff(*db, part, from, to, &filter, printer.get()));
+        PrintRangeDiff(*db, part, from, to, &filter, screen, printer.get()));
   };
   RETURN_IF_ERROR(
       ForEachPart(GapsAt(*db, older), keys, print, nullptr,

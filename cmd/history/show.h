@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_HISTORY_SHOW_H_
 #define STRATA_CMD_HISTORY_SHOW_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -27,6 +28,8 @@ struct Screen {
   Format format = Format::kText;
   bool is_terminal = false;
   const std::map<std::string, std::string>* variables = nullptr;
+  // Null if a signal ends the process by itself.
+  const std::atomic<bool>* interrupted = nullptr;
 };
 
 // The flags that the commands share.

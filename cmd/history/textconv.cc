@@ -2,12 +2,12 @@
 
 #include <fcntl.h>
 #include <spawn.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <csignal>
-#include <cstdlib>
 
 #include "base/text.h"
 
@@ -79,17 +79,16 @@ StatusOr<std::string> ConvertFile(const std::string& command,
 
 StatusOr<std::string> ConvertValue(const std::string& command,
                                    std::string_view value) {
-  const char* const variable = std::getenv("TMPDIR");
-  const std::string folder = variable && *variable ? variable : "/tmp";
-  std::string path = folder + "/strata-value-XXXXXX";
-  const int file = mkostemp(path.data(), O_CLOEXEC);
-  if (file < 0)
-    return ErrnoError("cannot create a file in TMPDIR " + folder, errno);
+  // In memory, so that an interrupt leaves no value on a disk. Unlike one in
+  // /dev/fd, the path also works in children that inherit no descriptors.
+  const int file = memfd_create("value", MFD_CLOEXEC);
+  if (file < 0) return ErrnoError("memfd_create", errno);
+  std::string path = "/proc/";
+  path += std::to_string(getpid()) + "/fd/" + std::to_string(file);
   const Status written = WriteValue(file, path, value);
-  close(file);
   auto text = written.ok() ? ConvertFile(command, path)
                            : StatusOr<std::string>(written);
-  unlink(path.c_str());
+  close(file);
   return text;
 }
 

@@ -8,7 +8,7 @@
 
 namespace strata::history {
 
-// As git does, runs the shell command with the name of a private temporary file
+// As git does, runs the shell command with the path of a file in memory
 // that holds `value`, and returns its output. Fails unless it exits with 0.
 StatusOr<std::string> RunTextconv(const std::string& command,
                                   std::string_view value);

@@ -198,6 +198,15 @@ class FromArchive(unittest.TestCase):
                 self.assertEqual(process.stderr and process.stderr.read(), b"")
             self.assertEqual((process.returncode, list(self.temp.iterdir())), (-signal.SIGPIPE, []))
 
+    def test_a_signal_ends_the_output_of_a_batch(self) -> None:
+        self.serve()
+        self.write(*(f"put k{number} v" for number in range(20)), "del k --prefix")
+        for line in ("history -p", "diff --from 21"):
+            done = subprocess.run([*self.on_archive(line), "--textconv=kill -INT $PPID; cat"], capture_output=True,
+                                  env=server.clean_environment(), check=False)
+            self.assertIn(b"interrupted", done.stderr)
+            self.assertLess(done.stdout.count(b"deleted k"), 20)
+
     @s3_server.needed
     def test_an_encrypted_bucket(self) -> None:
         s3 = self.enterContext(s3_server.S3Server(region="us-east-1"))

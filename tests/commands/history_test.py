@@ -340,6 +340,8 @@ class Writing(Case):
         self.assertRegex(self.utl("history", "a", data, "--by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
         self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to-time=1h", "-y", "-w", "json"))["changes"],
                          [{"action": "delete", "key": "YQ==", "outcome": "written"}])
+        self.utl("put", "jobs/1", "", data)
+        self.assertFalse(run(STRATAUTL, "db", "history", "jobs/1", data, "--by=bob").stderr)
 
     def test_a_member_of_a_cluster_is_refused(self):
         member = self.enterContext(cluster.Cluster([STRATAD] * 2)).follower()

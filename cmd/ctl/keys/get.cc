@@ -141,7 +141,7 @@ line::Outcome Get(Context& context, const GetOptions& options,
     return line::Outcome::BadArguments("pass either --at or --rev");
   }
   if (PastSource::IsArchive(context)) {
-    return source.Read(context, [&](const Db* db) {
+    return source.Read(context, [&](const Db* db, const auto& /*interrupted*/) {
       return PrintArchived(context, *db, at, request);
     });
   }

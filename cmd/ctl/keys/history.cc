@@ -31,7 +31,10 @@ line::Outcome ShowFrom(Context& context, const PastSource& source,
                                  " prints only -w simple, json or plain"),
             line::Exit::kBadFeature};
   }
-  return source.Read(context, [&](Db* db) { return show(db, screen); });
+  return source.Read(context, [&](Db* db, const auto& interrupted) {
+    screen.interrupted = &interrupted;
+    return show(db, screen);
+  });
 }
 
 line::Outcome ShowForKeys(Context& context, const PastSource& source,

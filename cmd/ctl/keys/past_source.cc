@@ -59,11 +59,11 @@ bool PastSource::IsArchive(const Context& context) {
                              });
 }
 
-line::Outcome PastSource::Read(Context& context,
-                               const std::function<Status(Db*)>& read) const {
+line::Outcome PastSource::Read(Context& context, const Reader& read) const {
+  std::atomic<bool> interrupted = false;
   if (!IsArchive(context)) {
     ASSIGN_OR_RETURN(Db* const db, context.db());
-    return AsEtcdctl(read(db));
+    return AsEtcdctl(read(db, interrupted));
   }
   if (archive_.url.empty()) {
     return line::Outcome::BadArguments(
@@ -75,7 +75,6 @@ line::Outcome PastSource::Read(Context& context,
       options.temp_dir,
       line::ChooseTempDir(context.env, context.variables, temp_dir_));
   const DeferredBrokenPipe deferred;
-  std::atomic<bool> interrupted = false;
   const utl::Context terminal = {.err = context.err,
                                  .err_is_terminal = context.err_is_terminal};
   utl::Progress progress(terminal, "archive", "", 0);
@@ -94,7 +93,7 @@ line::Outcome PastSource::Read(Context& context,
   ASSIGN_OR_RETURN(
       auto db, archived::OpenArchiveDb(std::move(options), Lower(timeline_)));
   const Interrupts interrupts([&interrupted] { interrupted = true; });
-  const Status status = read(db.get());
+  const Status status = read(db.get(), interrupted);
   db.reset();
   if (status.ok() || !interrupted) return status;
   return {status, line::Exit::kInterrupted};

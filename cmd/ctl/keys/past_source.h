@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
 #define STRATA_CMD_CTL_KEYS_PAST_SOURCE_H_
 
+#include <atomic>
 #include <functional>
 #include <string>
 
@@ -17,9 +18,11 @@ class PastSource {
   // Whether any of those flags was given.
   static bool IsArchive(const Context& context);
 
-  // An archive's temporary files are removed also after a signal.
-  line::Outcome Read(Context& context,
-                     const std::function<Status(Db*)>& read) const;
+  using Reader =
+      std::function<Status(Db*, const std::atomic<bool>& interrupted)>;
+  // An archive's temporary files are removed also after a signal, which fails
+  // the Db's reads and sets `interrupted`.
+  line::Outcome Read(Context& context, const Reader& read) const;
 
  private:
   ArchiveOptions archive_;
