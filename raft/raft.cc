@@ -169,12 +169,12 @@ bool Raft::StepHigherTerm(const Message& message) {
   return true;
 }
 
-// A stale leader ignores this member's vote requests, so it has to learn the
-// newer term from a response. So does a stale pre-candidate.
+// A stale leader has to learn the newer term from a response: it may ignore
+// this member's vote requests, or get none because this is a learner or does
+// not know it yet. So does a stale pre-candidate.
 void Raft::StepLowerTerm(const Message& message) {
-  const bool told = options_.check_quorum || options_.pre_vote;
-  if (told && (message.type == MessageType::kHeartbeat ||
-               message.type == MessageType::kAppend)) {
+  if (message.type == MessageType::kHeartbeat ||
+      message.type == MessageType::kAppend) {
     Send({.type = MessageType::kAppendResponse, .to = message.from});
   } else if (message.type == MessageType::kPreVote) {
     Send({.type = MessageType::kPreVoteResponse,

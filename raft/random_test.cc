@@ -50,6 +50,10 @@ TEST(RandomTest, ACandidateThatAppliesItsOwnRemovalDoesNotLead) {
   EXPECT_EQ(RandomSchedule(1939314116).Run(3000), "");
 }
 
+TEST(RandomTest, ALeaderThatGetsNoVoteRequestLearnsTheNewerTerm) {
+  EXPECT_EQ(RandomSchedule(894973160).Run(3000), "");
+}
+
 TEST(RandomTest, TheSameSeedGivesTheSameRun) {
   RandomSchedule one(7);
   RandomSchedule two(7);
