@@ -37,6 +37,10 @@ TEST(OperatorTest, HistoriesStayApart) {
   }
 }
 
+TEST(OperatorTest, AKilledHostPromisesOnlyWhatItKnowsToBeCommitted) {
+  EXPECT_EQ(SimulateOperator({.seed = 1508448166}).violation, "");
+}
+
 class OperatorPlantsTest : public ::testing::TestWithParam<const char*> {};
 
 TEST_P(OperatorPlantsTest, IsFound) {

@@ -130,17 +130,27 @@ class Operator {
   void Rebuild(Site::Keys kept, const std::function<void(Member*)>& prepare) {
     const std::unique_ptr<FakeEnv> old = chosen_->CopyDisk();
     const bool forgotten = random_.OneIn(3);
-    if (forgotten) {  // its history may prevail
+    const auto limit_to_chosen = [&] {  // its history may prevail
       const Site::Keys present = Site::KeysOf(chosen_);
       std::erase_if(kept,
                     [&](const auto& key) { return !present.contains(key); });
+    };
+    if (forgotten) {
+      limit_to_chosen();
       site_.Note("it keeps its disk");
       if (random_.OneIn(2)) chosen_->Kill();
     }
     site_.MayLose(kept);
     Site::Configure(hosts_);
     for (Member* const host : forgotten ? Others() : hosts_) prepare(host);
-    if (forgotten) return StartAll(hosts_);
+    if (forgotten) {
+      const bool killed = !chosen_->running();
+      StartAll(hosts_);
+      // It may no longer know that its last entries were committed, and
+      // --force-new-cluster drops such entries.
+      if (killed && chosen_->up()) limit_to_chosen();
+      return site_.MayLose(kept);
+    }
     site_.Recovered();
     StartAll(hosts_);
     Work();
