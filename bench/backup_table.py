@@ -56,6 +56,13 @@ def replay_rate(args: argparse.Namespace, url: str, folder: str) -> float:
     return float(restored["entries_replayed"] / restored["seconds"])
 
 
+def added_percent(rounds: list[tuple[float, float]]) -> str:
+    """Compares adjacent rounds, because the machine's speed drifts by more than the difference."""
+    # /metrics counts CPU time in ticks of 10 ms, so a very short round may have none.
+    added = [100 * (second / first - 1) for first, second in rounds if first and second]
+    return f"{statistics.median(added):.1f}" if added else "-"
+
+
 def measure(args: argparse.Namespace) -> str:
     with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
         archive = pathlib.Path(folder, "archive").resolve()
@@ -68,11 +75,9 @@ def measure(args: argparse.Namespace) -> str:
             delay = delay_p99(args, archived)
             archived.stop(SETTLE_SECONDS)
         without, with_archive = (statistics.median(side) for side in zip(*rounds))
-        # The machine's speed drifts by more than the difference, so adjacent rounds are compared.
-        added = statistics.median(100 * (second / first - 1) for first, second in rounds)
         rows = [["CPU time per put without an archive, µs", number(without)],
                 ["CPU time per put with --archive-url, µs", number(with_archive)],
-                ["Added, median of adjacent rounds, %", f"{added:.1f}"],
+                ["Added, median of adjacent rounds, %", added_percent(rounds)],
                 ["Delay until a write is archived, p99, s", number(delay)],
                 ["Restore, log entries/s", number(replay_rate(args, url, folder))]]
     return table(rows, ["One member, stock client, 64 in flight", "Strata"])

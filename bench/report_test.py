@@ -14,6 +14,7 @@ from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "bench"))
+import backup_table  # noqa: E402
 import cost_plot  # noqa: E402
 import pods_table  # noqa: E402
 import real_records  # noqa: E402
@@ -49,6 +50,10 @@ class ReportTest(unittest.TestCase):
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
         self.assertRegex(sections(readme.read_text())["kubernetes"], r"and etcd \S+,\nin single runs of 0\.2 s\.\n")
+
+    def test_a_round_without_measurable_cpu_time_is_left_out(self) -> None:
+        self.assertEqual(backup_table.added_percent([(0, 9), (20, 23), (9, 0)]), "15.0")
+        self.assertEqual(backup_table.added_percent([(0, 0)]), "-")
 
     def test_the_readme_shows_the_tables_of_the_page(self) -> None:
         for name, headline in (("records", records_table.headline), ("kubernetes", server_tables.kubernetes_headline)):
