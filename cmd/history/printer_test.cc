@@ -47,9 +47,9 @@ TEST(PrinterTest, ComparesTheOutputOfTextconv) {
   };
   EXPECT_EQ(patch("head -c 1"), "@@ -1 +1 @@\n-a\n+b\n");
   EXPECT_EQ(patch("wc -c <"), "Same text after --textconv\n");
-  EXPECT_EQ(patch("! stat -Lc %h $1 | grep -v ^0 #"),
+  EXPECT_EQ(patch("test ! -L $1 && stat -f -c %T $1 | grep tmpfs #"),
             "Same text after --textconv\n")
-      << "the file has a name";
+      << "it is not a regular file in memory";
   EXPECT_EQ(patch("false"), "--textconv \"false\" failed: exit status 1");
   EXPECT_EQ(patch("yes"),
             "--textconv \"yes\" failed: it printed more than 64 MiB");
