@@ -25,6 +25,7 @@ struct WriteArguments {
   WriteTarget target;
   std::string key;
   std::string value;
+  std::string by;
   Duration ttl{};
   bool prefix = false;
 };
@@ -73,7 +74,8 @@ Status PutKey(const Context& context, const WriteArguments& arguments,
   ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments.target));
   ASSIGN_OR_RETURN(
       const PutResult put,
-      db->Put({.key = arguments.key, .value = arguments.value, .ttl = ttl}));
+      db->By(arguments.by)
+          ->Put({.key = arguments.key, .value = arguments.value, .ttl = ttl}));
   if (context.format == Format::kSimple) {
     *context.out << "OK\n";
   } else {
@@ -87,8 +89,9 @@ Status DeleteKeys(const Context& context, const WriteArguments& arguments) {
   if (arguments.key.empty()) return InvalidArgumentError("the key is empty");
   const std::string end = arguments.prefix ? PrefixEnd(arguments.key) : "";
   ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments.target));
-  ASSIGN_OR_RETURN(const DeleteRangeResult result,
-                   db->DeleteRange({.range = {arguments.key, end}}));
+  ASSIGN_OR_RETURN(
+      const DeleteRangeResult result,
+      db->By(arguments.by)->DeleteRange({.range = {arguments.key, end}}));
   if (context.format == Format::kSimple) {
     *context.out << result.deleted << "\n";
   } else {
@@ -107,6 +110,7 @@ void AddDbPut(Command* db) {
   AddWriteTarget(command, &options->target);
   command->flags.Add("ttl", &options->ttl,
                      "Delete the key after this time, such as 90s or 14d");
+  command->flags.Add("by", &options->by, "Record this name as the author");
   command->flags.Add("create", &options->target.create,
                      "Create the store if the directory holds none");
   command->notes =
@@ -139,6 +143,7 @@ void AddDbDel(Command* db) {
   AddWriteTarget(command, &options->target);
   command->flags.Add("prefix", &options->prefix,
                      "Delete all keys that begin with KEY");
+  command->flags.Add("by", &options->by, "Record this name as the author");
   command->notes =
       "Prints the number of deleted keys. The store must be closed, or open "
       "as\n"

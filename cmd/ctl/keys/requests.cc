@@ -134,6 +134,7 @@ void AddPutFlags(PutOptions* options, Flags* flags) {
   flags->Add("prev-kv", &options->prev_kv, "Print the previous key-value pair");
   flags->Add("ignore-value", &options->ignore_value, "Keep the current value");
   flags->Add("ignore-lease", &options->ignore_lease, "Keep the current lease");
+  flags->Add("by", &options->by, "Record this name as the author");
   flags->AddCustom("ttl", "",
                    "Delete the key after this time, such as 90s or 14d",
                    [options](const std::string& text) {
@@ -154,6 +155,7 @@ void AddDelFlags(DelOptions* options, Flags* flags) {
              "Delete all keys greater than or equal to the key");
   flags->Add("prev-kv", &options->prev_kv, "Print the deleted key-value pairs");
   flags->Add("range", &options->range, "Delete a range without the 2 s delay");
+  flags->Add("by", &options->by, "Record this name as the author");
 }
 
 line::Outcome MakeGet(const GetOptions& options,
@@ -215,6 +217,7 @@ line::Outcome MakePut(const PutOptions& options,
   }
   request->set_lease(*lease);
   request->set_prev_kv(options.prev_kv);
+  request->set_strata_by(options.by);
   request->set_ignore_value(options.ignore_value);
   request->set_ignore_lease(options.ignore_lease);
   request->set_strata_ttl(options.ttl.count());
@@ -237,6 +240,7 @@ line::Outcome MakeDel(const DelOptions& options,
   }
   SetRange(options, arguments, request);
   request->set_prev_kv(options.prev_kv);
+  request->set_strata_by(options.by);
   return {};
 }
 

@@ -39,6 +39,7 @@ struct PutOptions {
   bool ignore_value = false;
   bool ignore_lease = false;
   Duration ttl{};  // 0: none
+  std::string by = {};
 };
 
 struct DelOptions {
@@ -46,6 +47,7 @@ struct DelOptions {
   bool from_key = false;
   bool prev_kv = false;
   bool range = false;
+  std::string by = {};
 };
 
 // The options outlive the flags.
