@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "base/shortage.h"
+#include "db/emulated_changes.h"
 #include "db/key_bounds.h"
+#include "db/key_intervals.h"
 #include "db/reads.h"
 #include "engine/errors.h"
 #include "strata/db.h"
@@ -82,7 +84,7 @@ StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
 
   KeyRange watched = {api::kZeroKey, api::kZeroKey};
   Revision last = span.until;
-  if (keys.end == api::KeyAfter(keys.begin)) {
+  if (api::IsOneKey(keys)) {
     ASSIGN_OR_RETURN(const auto record, db->Get(keys.begin, span.until));
     if (record.has_value()) {
       watched = {.key = keys.begin};
@@ -137,31 +139,81 @@ StatusOr<std::vector<WatchedChange>> ReplayHistory(
 
 StatusOr<api::RevisionSpan> api::RevisionSpan::Of(const ChangesOptions& options,
                                                   Revision current) {
-  const RevisionSpan span{
-      .after = std::max(options.after, Revision(1)),
-      .until = options.until > Revision() ? options.until : current};
-  if (std::max(span.after, span.until) > current) {
-    return errors::FutureRevision();
+  engine::ChangePosition span = {options.after, options.until};
+  RETURN_IF_ERROR(span.Resolve(current));
+  return RevisionSpan{span.after, span.until};
+}
+
+StatusOr<api::ChangeQuery> api::ChangeQuery::Of(const ChangesOptions& options) {
+  if (options.limit < 0)
+    return InvalidArgumentError("ChangesOptions::limit must not be negative");
+  ChangeQuery query = {
+      .keys = KeyBounds::Of(options),
+      .selection = {.prev_kv = options.prev_kv,
+                    .keys_only = options.keys_only,
+                    .deleted = options.deleted,
+                    .skip_gaps = options.skip_gaps,
+                    .by = std::optional<std::string>(options.by),
+                    .user = std::optional<std::string>(options.user)},
+      .position = {options.after, options.until, options.reverse},
+      .limit = options.limit > 0 ? options.limit : INT64_MAX};
+  RETURN_IF_ERROR(query.position.ResumeAt(options.page_token));
+  return query;
+}
+
+StatusOr<std::vector<WatchedChange>> api::SelectedChanges::Read() {
+  engine::ChangePosition& at = rest_.position;
+  if (after_ == Revision()) after_ = at.after;
+  std::vector<WatchedChange> changes;
+  if (rest_.limit > 0) {
+    ASSIGN_OR_RETURN(changes, ReadSelected());
   }
-  if (span.after > span.until) {
-    return InvalidArgumentError(
-        "ChangesOptions::after must not be greater than ChangesOptions::until");
+  if (std::ssize(changes) > rest_.limit)
+    changes.erase(changes.begin() + rest_.limit, changes.end());
+  rest_.limit -= std::ssize(changes);
+  for (const WatchedChange& change : changes) {
+    at.MoveTo(change.kv->mod_revision);
+    ++at.taken;
+    at.sequence = change.sequence;
   }
-  return span;
+  if (changes.empty() && rest_.selection.skip_gaps && !rest_.keys.empty()) {
+    // Gaps only grow, so those at the end include all that the read has met.
+    const bool stopped_short = at.reverse && rest_.limit == 0;
+    ASSIGN_OR_RETURN(gaps_,
+                     Gaps({.begin = rest_.keys.begin,
+                           .end = rest_.keys.end,
+                           .revision = stopped_short ? at.until - 1 : after_}));
+  }
+  return changes;
+}
+
+std::string api::SelectedChanges::NextPageToken() {
+  return rest_.limit == 0 ? rest_.position.Token() : "";
+}
+
+ChangeIterator api::Iterate(StatusOr<std::unique_ptr<SelectedChanges>> source) {
+  if (!source.ok()) return ChangeIterator(source.status());
+  const Revision until = (*source)->rest().position.until;
+  return {*std::move(source), until};
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 ChangeIterator Db::Changes(const ChangesOptions& options) {
-  StatusOr<ChangeIterator> changes =
-      Replay(this, {this, lifetime_.token}, options);
-  return changes.ok() ? *std::move(changes) : ChangeIterator(changes.status());
+  const api::WeakDb weak = {this, lifetime_.token};
+  const auto replay = [this, weak](const ChangesOptions& plain) {
+    StatusOr<ChangeIterator> all = Replay(this, weak, plain);
+    return all.ok() ? *std::move(all) : ChangeIterator(all.status());
+  };
+  return api::Iterate(
+      api::EmulateChanges(weak, replay, api::ChangeQuery::Of(options)));
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<std::vector<WatchedChange>> Db::History(
     std::string_view key, const HistoryOptions& options) {
-  return api::RetryIfOvertaken(
-      [&] { return ReplayHistory(this, key, options); });
+  auto history =
+      api::RetryIfOvertaken([&] { return ReplayHistory(this, key, options); });
+  return api::OrOldestVersion(std::move(history), this, key, options.revision);
 }
 
 ChangeIterator::ChangeIterator(std::unique_ptr<ChangeSource> source,
@@ -191,7 +243,12 @@ void ChangeIterator::Load() try {
   StatusOr<std::vector<WatchedChange>> next = source_->Read();
   status_ = next.status();
   if (next.ok()) page_ = *std::move(next);
-  if (page_.empty()) source_ = nullptr;
+  if (!page_.empty()) return;
+  if (status_.ok()) {
+    next_page_token_ = source_->NextPageToken();
+    gaps_ = source_->TakeGaps();
+  }
+  source_ = nullptr;
 } catch (const std::bad_alloc&) {
   status_ = OutOfMemoryError();
   source_ = nullptr;

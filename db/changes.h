@@ -1,9 +1,17 @@
 #ifndef STRATA_DB_CHANGES_H_
 #define STRATA_DB_CHANGES_H_
 
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "base/status.h"
+#include "db/key_bounds.h"
+#include "engine/change_selection.h"
 #include "engine/errors.h"
 #include "strata/changes.h"
+#include "strata/sources.h"
 
 namespace strata::api {
 
@@ -17,6 +25,44 @@ struct RevisionSpan {
   Revision after{};
   Revision until{};
 };
+
+// ChangesOptions as a value, with its token applied.
+struct ChangeQuery {
+  static StatusOr<ChangeQuery> Of(const ChangesOptions& options);
+
+  KeyBounds keys = {};
+  engine::ChangeSelection selection = {};
+  engine::ChangePosition position = {};
+  int64_t limit = INT64_MAX;
+};
+
+// The base of every store's source. It applies the limit, and supplies the
+// token and the gaps.
+class SelectedChanges : public ChangeSource {
+ public:
+  // The position must be resolved before the first Read.
+  explicit SelectedChanges(ChangeQuery query) : rest_(std::move(query)) {}
+
+  StatusOr<std::vector<WatchedChange>> Read() final;
+  std::string NextPageToken() final;
+  std::vector<HistoryGap> TakeGaps() final { return std::move(gaps_); }
+
+  // What follows the changes that Read has returned.
+  const ChangeQuery& rest() const { return rest_; }
+
+ protected:
+  // As Read, but it may exceed the limit.
+  virtual StatusOr<std::vector<WatchedChange>> ReadSelected() = 0;
+  virtual StatusOr<std::vector<HistoryGap>> Gaps(const GapOptions& options) = 0;
+  Status Resolve(Revision current) { return rest_.position.Resolve(current); }
+
+ private:
+  ChangeQuery rest_;
+  Revision after_;  // of the first position
+  std::vector<HistoryGap> gaps_;
+};
+
+ChangeIterator Iterate(StatusOr<std::unique_ptr<SelectedChanges>> source);
 
 // Repeats a read of the current revision if a compaction overtakes it.
 template <typename Read>

@@ -1,10 +1,13 @@
 #include "db/diff.h"
 
+#include <deque>
 #include <memory>
 #include <utility>
 #include <vector>
 
 #include "base/shortage.h"
+#include "db/gaps.h"
+#include "db/reads.h"
 #include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/sources.h"
@@ -58,6 +61,71 @@ class MergedRanges : public DiffSource {
   const bool rewritten_;
 };
 
+// DiffOptions::skip_gaps: where a diff meets a gap, it continues with the known
+// parts of its remaining keys.
+class PartialDiff : public DiffSource {
+ public:
+  PartialDiff(api::WeakDb db, const DiffOptions& options, Revision to)
+      : db_(std::move(db)),
+        keys_(api::KeyBounds::Of(options)),
+        form_{.from = api::FromRevision(options),
+              .to = to,
+              .rewritten = options.rewritten},
+        parts_{keys_} {}
+
+  StatusOr<std::vector<KeyDiff>> Read() override {
+    ASSIGN_OR_RETURN(const Db* const db, db_.Get());
+    while (!parts_.empty()) {
+      Advance(*db);
+      if (diff_->Valid()) {
+        parts_.front().begin = api::KeyAfter((*diff_)->key());
+        return std::vector{**diff_};
+      }
+      const Status ended = std::exchange(diff_, std::nullopt)->status();
+      const api::KeyBounds rest = std::move(parts_.front());
+      parts_.pop_front();
+      if (!ended.ok()) RETURN_IF_ERROR(Split(*db, rest, ended));
+    }
+    if (skipped_) {
+      ASSIGN_OR_RETURN(gaps_, api::GapsAt(*db, older())(keys_));
+    }
+    return std::vector<KeyDiff>();
+  }
+  std::vector<HistoryGap> TakeGaps() override { return std::move(gaps_); }
+
+ private:
+  Revision older() const { return std::min(form_.from, form_.to); }
+
+  void Advance(const Db& db) {
+    if (diff_) return diff_->Next();
+    DiffOptions options = form_;
+    options.begin = parts_.front().begin;
+    options.end = parts_.front().end;
+    diff_ = db.Diff(options);
+  }
+
+  Status Split(const Db& db, const api::KeyBounds& keys, const Status& error) {
+    if (error.reason() != Reason::kCompacted) return error;
+    // Changes only reads, although it is not const.
+    const auto changes = api::ChangesBetween(const_cast<Db*>(&db), older(),
+                                             std::max(form_.from, form_.to));
+    ASSIGN_OR_RETURN(const auto known,
+                     api::ListParts(api::GapsAt(db, older()), keys, changes));
+    if (known == std::vector{keys}) return error;
+    parts_.insert(parts_.begin(), known.begin(), known.end());
+    skipped_ = true;
+    return Status::Ok();
+  }
+
+  const api::WeakDb db_;
+  const api::KeyBounds keys_;
+  const DiffOptions form_;            // without keys
+  std::deque<api::KeyBounds> parts_;  // unread
+  std::optional<DiffIterator> diff_;  // of the first part
+  bool skipped_ = false;
+  std::vector<HistoryGap> gaps_;
+};
+
 StatusOr<std::optional<Record>> CopyIfAny(std::string_view encoded) {
   if (encoded.empty()) return std::optional<Record>();
   ASSIGN_OR_RETURN(const KeyValue kv, engine::DecodeKeyValue(encoded));
@@ -83,7 +151,15 @@ StatusOr<KeyDiff> api::DecodeKeyDiff(std::string_view before,
   return diff;
 }
 
+// Subclasses leave `skip_gaps` to this, which calls them for each part.
 DiffIterator Db::Diff(const DiffOptions& options) const {
+  if (options.skip_gaps) {
+    const StatusOr<ReadView> to = NewPartialView(options.to);
+    if (!to.ok()) return DiffIterator(to.status());
+    return {std::make_unique<PartialDiff>(api::WeakDb{this, lifetime_.token},
+                                          options, to->revision()),
+            api::FromRevision(options), to->revision()};
+  }
   const StatusOr<ReadView> from = NewView(api::FromRevision(options));
   if (!from.ok()) return DiffIterator(from.status());
   const StatusOr<ReadView> to = NewView(options.to);
@@ -119,7 +195,9 @@ void DiffIterator::Load() try {
   StatusOr<std::vector<KeyDiff>> next = source_->Read();
   status_ = next.status();
   if (next.ok()) page_ = *std::move(next);
-  if (page_.empty()) source_ = nullptr;
+  if (!page_.empty()) return;
+  if (status_.ok()) gaps_ = source_->TakeGaps();
+  source_ = nullptr;
 } catch (const std::bad_alloc&) {
   status_ = OutOfMemoryError();
   source_ = nullptr;

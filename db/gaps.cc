@@ -81,4 +81,16 @@ Status ForEachPart(const GapSource& source, KeyBounds keys,
   return known ? known(keys) : Status::Ok();
 }
 
+StatusOr<std::vector<KeyBounds>> ListParts(const GapSource& source,
+                                           const KeyBounds& keys,
+                                           const ChangeLister& changes) {
+  std::vector<KeyBounds> parts;
+  const auto add = [&parts](const KeyBounds& part) {
+    if (!part.empty()) parts.push_back(part);
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(ForEachPart(source, keys, add, nullptr, changes));
+  return parts;
+}
+
 }  // namespace strata::api

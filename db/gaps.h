@@ -36,6 +36,10 @@ Status ForEachPart(const GapSource& source, KeyBounds keys,
                    const std::function<Status(const KeyBounds&)>& known,
                    const std::function<Status(const HistoryGap&)>& unknown,
                    const ChangeLister& changes = nullptr);
+// Returns the parts that ForEachPart visits as known.
+StatusOr<std::vector<KeyBounds>> ListParts(
+    const GapSource& source, const KeyBounds& keys,
+    const ChangeLister& changes = nullptr);
 
 }  // namespace strata::api
 

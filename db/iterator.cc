@@ -71,6 +71,13 @@ Iterator::~Iterator() {
   if (Valid()) state_->CountKeys(at_);
 }
 
+StatusOr<std::vector<HistoryGap>> Iterator::Gaps() const {
+  if (!status_.ok()) return status_;
+  if (state_ == nullptr) return std::vector<HistoryGap>();
+  return ReadView(state_->source)
+      .Gaps({.begin = state_->bounds.begin, .end = state_->bounds.end});
+}
+
 void Iterator::SeekToFirst() { Seek({}); }
 
 void Iterator::SeekToLast() { Load({}, /*reverse=*/true, /*continues=*/false); }

@@ -34,6 +34,8 @@ struct KeyBounds {
     return bounds;
   }
 
+  friend bool operator==(const KeyBounds&, const KeyBounds&) = default;
+
   // An empty `key` changes nothing.
   void LowerEnd(std::string_view key) {
     if (!key.empty() && (end.empty() || key < end)) end = key;

@@ -14,8 +14,25 @@
 // Db's default reads, and ReadView.
 namespace strata {
 namespace api {
+namespace {
 
-StatusOr<std::optional<Record>> FirstRecord(RangeResult result) {
+// Where the history of `key` begins, if that is after `at` and explains
+// `error`.
+std::optional<Revision> LaterFloor(const Status& error, const Db& db,
+                                   std::string_view key, Revision at) {
+  if (error.reason() != Reason::kCompacted || at <= Revision()) return {};
+  const auto gaps =
+      db.Gaps({.begin = key, .end = KeyAfter(key), .revision = at});
+  if (!gaps.ok() || gaps->empty() || gaps->front().oldest_revision <= at)
+    return {};
+  return gaps->front().oldest_revision;
+}
+
+}  // namespace
+
+StatusOr<std::optional<Record>> FirstRecord(StatusOr<RangeResult> read) {
+  RETURN_IF_ERROR(read.status());
+  RangeResult& result = *read;
   if (result.kvs.empty()) return std::optional<Record>();
   ASSIGN_OR_RETURN(const KeyValue kv,
                    engine::DecodeKeyValue(result.kvs.front()));
@@ -45,6 +62,39 @@ StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
     }
   }
   return newest;
+}
+
+StatusOr<std::optional<Record>> OrOldestVersion(
+    StatusOr<std::optional<Record>> read, Db* db, std::string_view key,
+    Revision at) {
+  const auto floor = LaterFloor(read.status(), *db, key, at);
+  if (!floor) return read;
+  auto oldest = db->Get(key, *floor);
+  return oldest.ok() && *oldest && (**oldest)->mod_revision <= at ? oldest
+                                                                  : read;
+}
+
+StatusOr<std::optional<RecordWithDeadline>> OrOldestVersion(
+    StatusOr<std::optional<RecordWithDeadline>> read, Db* db,
+    std::string_view key, Revision at) {
+  const auto floor = LaterFloor(read.status(), *db, key, at);
+  if (!floor) return read;
+  auto oldest = db->GetWithDeadline(key, *floor);
+  return oldest.ok() && *oldest && (*oldest)->record->mod_revision <= at
+             ? oldest
+             : read;
+}
+
+StatusOr<std::vector<WatchedChange>> OrOldestVersion(
+    StatusOr<std::vector<WatchedChange>> read, Db* db, std::string_view key,
+    Revision at) {
+  const auto floor = LaterFloor(read.status(), *db, key, at);
+  if (!floor) return read;
+  ASSIGN_OR_RETURN(auto oldest,
+                   db->History(key, {.limit = 1, .revision = *floor}));
+  if (oldest.empty() || oldest[0].kv->mod_revision > at + 1) return read;
+  if (oldest[0].kv->mod_revision > at) oldest.clear();
+  return oldest;
 }
 
 }  // namespace api
@@ -86,9 +136,9 @@ StatusOr<ReadView> Db::NewViewAt(Timestamp time) const try {
 // NOLINTNEXTLINE(google-default-arguments): see db.h
 StatusOr<std::optional<Record>> Db::Get(std::string_view key,
                                         Revision revision) {
-  ASSIGN_OR_RETURN(RangeResult result,
-                   Range({.range = {.key = key}, .revision = revision}));
-  return api::FirstRecord(std::move(result));
+  auto found =
+      api::FirstRecord(Range({.range = {.key = key}, .revision = revision}));
+  return api::OrOldestVersion(std::move(found), this, key, revision);
 }
 
 // NOLINTNEXTLINE(google-default-arguments): see db.h
@@ -112,7 +162,9 @@ StatusOr<ReadView> Db::NewView(Revision revision) const {
 }
 
 Iterator Db::NewIterator(const IteratorOptions& options) const try {
-  const StatusOr<ReadView> view = NewView(options.revision);
+  const StatusOr<ReadView> view = options.skip_gaps
+                                      ? NewPartialView(options.revision)
+                                      : NewView(options.revision);
   return view.ok() ? view->NewIterator(options) : Iterator(view.status());
 } catch (const std::bad_alloc&) {
   return Iterator(OutOfMemoryError());
@@ -169,8 +221,7 @@ Status ReadView::CheckRevision(Revision requested) const {
 }
 
 StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {
-  ASSIGN_OR_RETURN(RangeResult result, Range({.range = {.key = key}}));
-  return api::FirstRecord(std::move(result));
+  return api::FirstRecord(Range({.range = {.key = key}}));
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError();
 }
@@ -195,6 +246,14 @@ StatusOr<ViewSource::Deadlines> ReadView::GetDeadlines(
   ASSIGN_OR_RETURN(auto deadlines, source_->ReadDeadlines(keys));
   deadlines.resize(keys.size());
   return deadlines;
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError();
+}
+
+StatusOr<std::vector<HistoryGap>> ReadView::Gaps(
+    const GapOptions& options) const try {
+  RETURN_IF_ERROR(CheckRevision(options.revision));
+  return source_->SkippedGaps(options);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError();
 }

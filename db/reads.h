@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "strata/db.h"
@@ -23,8 +24,8 @@ struct WeakDb {
   std::weak_ptr<const void> alive = {};
 };
 
-// The first KeyValue of `result`, if it has one.
-StatusOr<std::optional<Record>> FirstRecord(RangeResult result);
+// The first KeyValue of `read`, if it has one.
+StatusOr<std::optional<Record>> FirstRecord(StatusOr<RangeResult> read);
 
 // Returns the error, if any, of reading `key` at `revision`.
 Status CheckReadable(const Db& db, std::string_view key, Revision revision);
@@ -33,6 +34,19 @@ Status CheckReadable(const Db& db, std::string_view key, Revision revision);
 // `newest` if no older one is readable.
 StatusOr<Revision> FindOldestRevision(const Db& db, std::string_view key,
                                       Revision newest);
+
+// The version that a key has where its history begins may be much older, but
+// etcd and Strata before 1.3 refuse its revision. If a read at `at` has failed
+// so, these repeat it there. Otherwise they return `read`.
+StatusOr<std::optional<Record>> OrOldestVersion(
+    StatusOr<std::optional<Record>> read, Db* db, std::string_view key,
+    Revision at);
+StatusOr<std::optional<RecordWithDeadline>> OrOldestVersion(
+    StatusOr<std::optional<RecordWithDeadline>> read, Db* db,
+    std::string_view key, Revision at);
+StatusOr<std::vector<WatchedChange>> OrOldestVersion(
+    StatusOr<std::vector<WatchedChange>> read, Db* db, std::string_view key,
+    Revision at);
 
 }  // namespace strata::api
 

@@ -31,6 +31,10 @@ class TimedView final : public ViewSource {
     }
     return deadlines;
   }
+  StatusOr<std::vector<HistoryGap>> SkippedGaps(
+      const GapOptions& options) const override {
+    return view_->SkippedGaps(options);
+  }
 
   // Removes the items of the expired `kvs`, and returns their number.
   template <typename KeyValues, typename Item>
@@ -103,9 +107,10 @@ std::unique_ptr<PageReader> TimedView::NewPageReader(bool keys_only) const {
 
 StatusOr<int64_t> TimedView::CountExpired(const KeyRange& range) const {
   constexpr int64_t kPageKeys = 4096;
-  ASSIGN_OR_RETURN(const Deadlines any, view_->ReadDeadlines({&range.key, 1}));
+  // The first key may be in a gap. The reads below report any other error.
+  const StatusOr<Deadlines> any = view_->ReadDeadlines({&range.key, 1});
   int64_t expired = 0;
-  if (any.empty()) return expired;
+  if (any.ok() && any->empty()) return expired;
   for (std::string next(range.key);;) {
     ASSIGN_OR_RETURN(RangeResult page, view_->Range({.range = {next, range.end},
                                                      .limit = kPageKeys,

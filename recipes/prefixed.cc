@@ -1,5 +1,6 @@
 #include "strata/prefixed.h"
 
+#include <algorithm>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -61,15 +62,18 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   }
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override {
-    ASSIGN_OR_RETURN(std::optional<Record> found,
-                     db_->Get(AddPrefix(prefix_)(key), revision));
+    ASSIGN_OR_RETURN(
+        std::optional<Record> found,
+        Explain(db_->Get(AddPrefix(prefix_)(key), revision), key, revision));
     if (found.has_value()) found = WithKey(key, *found);
     return found;
   }
   StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
       std::string_view key, Revision revision) override {
-    ASSIGN_OR_RETURN(std::optional<RecordWithDeadline> found,
-                     db_->GetWithDeadline(AddPrefix(prefix_)(key), revision));
+    ASSIGN_OR_RETURN(
+        std::optional<RecordWithDeadline> found,
+        Explain(db_->GetWithDeadline(AddPrefix(prefix_)(key), revision), key,
+                revision));
     if (found.has_value()) found->record = WithKey(key, found->record);
     return found;
   }
@@ -94,25 +98,34 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   }
 
   StatusOr<ReadView> NewView(Revision revision) const override {
-    ASSIGN_OR_RETURN(ReadView view, db_->NewView(revision));
-    return PrefixedView(std::move(view), prefix_);
+    ASSIGN_OR_RETURN(ReadView view,
+                     Explain(db_->NewView(revision), "", revision));
+    return PrefixedView(std::move(view), prefix_, {this, alive_});
+  }
+  StatusOr<Revision> RevisionAt(Timestamp time) const override {
+    return Explain(db_->RevisionAt(time), "", Revision());
   }
   StatusOr<ReadView> NewLocalView() const override {
     ASSIGN_OR_RETURN(ReadView view, db_->NewLocalView());
-    return PrefixedView(std::move(view), prefix_);
+    return PrefixedView(std::move(view), prefix_, {this, alive_});
   }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {
     ASSIGN_OR_RETURN(std::vector<WatchedChange> history,
-                     db_->History(AddPrefix(prefix_)(key), options));
+                     Explain(db_->History(AddPrefix(prefix_)(key), options),
+                             key, options.revision));
     for (WatchedChange& change : history) CutPrefix(prefix_.size(), &change);
     return history;
   }
   ChangeIterator Changes(const ChangesOptions& options) override {
-    return PrefixedChanges(db_, prefix_, options);
+    return ExplainStart(PrefixedChanges(db_, prefix_, options), options,
+                        options.after);
   }
   DiffIterator Diff(const DiffOptions& options) const override {
-    return PrefixedDiff(*db_, prefix_, options);
+    return ExplainStart(PrefixedDiff(*db_, prefix_, options), options,
+                        options.to > Revision()
+                            ? std::min(options.from, options.to)
+                            : options.from);
   }
 
   Status Keep(const KeepRule& rule) override {
@@ -174,6 +187,22 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
     return db_;
   }
 
+  // An empty `key` stands for all.
+  template <typename T>
+  StatusOr<T> Explain(StatusOr<T> result, std::string_view key,
+                      Revision at) const {
+    if (result.ok()) return result;
+    const std::string end = key.empty() ? "" : api::KeyAfter(key);
+    return WithOwnHint(result.status(), *this,
+                       {.begin = key, .end = end, .revision = at});
+  }
+  template <typename It, typename Options>
+  It ExplainStart(It it, const Options& keys, Revision at) const {
+    if (it.status().ok()) return it;
+    return It(WithOwnHint(it.status(), *this,
+                          {keys.prefix, keys.begin, keys.end, at}));
+  }
+
   template <typename T>
   StatusOr<T> Cut(StatusOr<T> result) const {
     if (!result.ok()) return result;
@@ -188,6 +217,7 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
 
   Db* const db_;
   const std::string prefix_;
+  const std::shared_ptr<const void> alive_ = std::make_shared<char>();
 };
 
 StatusOr<WriteResult> PrefixedDb::Write(const WriteBatch& batch,

@@ -1,5 +1,6 @@
 #include "recipes/prefixed_reads.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -7,6 +8,8 @@
 
 #include "base/status.h"
 #include "db/key_bounds.h"
+#include "db/key_intervals.h"
+#include "engine/history_gap.h"
 #include "recipes/prefix_codec.h"
 #include "strata/sources.h"
 
@@ -23,10 +26,44 @@ api::KeyBounds BoundsUnder(const std::string& prefix, std::string_view begin,
       IteratorOptions{.prefix = prefix, .begin = full_begin, .end = full_end});
 }
 
+// The store's hint has full keys, perhaps of others.
+Status WithKeylessHint(const Status& status) {
+  if (status.reason() != Reason::kCompacted) return status;
+  return status.WithHint(
+      "the history of some keys begins later; list their gaps, or pass "
+      "skip_gaps");
+}
+
+std::vector<HistoryGap> WithoutPrefix(const std::string& prefix,
+                                      std::vector<HistoryGap> gaps) {
+  for (HistoryGap& gap : gaps) {
+    for (std::string* key : {&gap.begin, &gap.end, &gap.prefix}) {
+      key->erase(0, key->starts_with(prefix) ? prefix.size() : key->size());
+    }
+  }
+  return gaps;
+}
+
+// Rewrites the hints of a view, which may outlive its Db.
+struct ViewHints {
+  Status operator()(const Status& status, std::string_view begin,
+                    std::string_view end) const {
+    if (status.ok()) return status;
+    const StatusOr<const Db*> db = prefixed.Get();
+    if (!db.ok()) return WithKeylessHint(status);
+    return WithOwnHint(status, **db,
+                       {.begin = begin, .end = end, .revision = revision});
+  }
+
+  api::WeakDb prefixed;
+  Revision revision;
+};
+
 class PrefixedPages : public PageReader {
  public:
-  PrefixedPages(std::unique_ptr<PageReader> pages, std::string_view prefix)
-      : pages_(std::move(pages)), prefix_(prefix) {}
+  PrefixedPages(std::unique_ptr<PageReader> pages, std::string_view prefix,
+                const ViewHints* hints)
+      : pages_(std::move(pages)), prefix_(prefix), hints_(*hints) {}
 
   Status Read(const Request& request, Page* page) override {
     const api::KeyBounds bounds =
@@ -34,7 +71,8 @@ class PrefixedPages : public PageReader {
     Request stored = request;
     stored.begin = bounds.begin;
     stored.end = bounds.end;
-    RETURN_IF_ERROR(pages_->Read(stored, page));
+    RETURN_IF_ERROR(
+        hints_(pages_->Read(stored, page), request.begin, request.end));
     for (KeyValue& kv : page->kvs) kv.key.remove_prefix(prefix_.size());
     return Status::Ok();
   }
@@ -42,54 +80,65 @@ class PrefixedPages : public PageReader {
  private:
   const std::unique_ptr<PageReader> pages_;
   const std::string prefix_;
+  const ViewHints& hints_;
 };
 
 class PrefixedSource : public ViewSource {
  public:
-  PrefixedSource(ReadView view, std::string_view prefix)
-      : view_(std::move(view)), prefix_(prefix) {}
+  PrefixedSource(ReadView view, std::string_view prefix, api::WeakDb prefixed)
+      : view_(std::move(view)),
+        prefix_(prefix),
+        hints_{std::move(prefixed), view_.revision()} {}
 
   Revision revision() const override { return view_.revision(); }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
-    ASSIGN_OR_RETURN(RangeResult result,
-                     view_.Range(AddPrefix(prefix_)(request)));
-    return CutPrefix(prefix_.size(), std::move(result));
+    StatusOr<RangeResult> result = view_.Range(AddPrefix(prefix_)(request));
+    if (result.ok()) return CutPrefix(prefix_.size(), *std::move(result));
+    const api::KeyBounds keys = api::IntervalOf(request.range);
+    return hints_(result.status(), keys.begin, keys.end);
   }
   StatusOr<Deadlines> ReadDeadlines(
       std::span<const std::string_view> keys) const override {
     AddPrefix add(prefix_);
     std::vector<std::string_view> stored(keys.begin(), keys.end());
     for (std::string_view& key : stored) key = add(key);
-    return view_.source()->ReadDeadlines(stored);
+    StatusOr<Deadlines> deadlines = view_.source()->ReadDeadlines(stored);
+    if (!deadlines.ok()) return WithKeylessHint(deadlines.status());
+    return deadlines;
   }
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
     return std::make_unique<PrefixedPages>(
-        view_.source()->NewPageReader(keys_only), prefix_);
+        view_.source()->NewPageReader(keys_only), prefix_, &hints_);
   }
 
  private:
   const ReadView view_;
   const std::string prefix_;
+  const ViewHints hints_;
 };
 
 class PrefixedChangeSource : public ChangeSource {
  public:
-  PrefixedChangeSource(ChangeIterator changes, size_t prefix_size)
-      : changes_(std::move(changes)), prefix_size_(prefix_size) {}
+  PrefixedChangeSource(ChangeIterator changes, std::string_view prefix)
+      : changes_(std::move(changes)), prefix_(prefix) {}
 
   // One change at a time: `changes_` does the buffering.
   StatusOr<std::vector<WatchedChange>> Read() override {
     if (std::exchange(started_, true)) changes_.Next();
-    RETURN_IF_ERROR(changes_.status());
+    RETURN_IF_ERROR(WithKeylessHint(changes_.status()));
     std::vector<WatchedChange> next;
     if (changes_.Valid())
-      CutPrefix(prefix_size_, &next.emplace_back(*changes_));
+      CutPrefix(prefix_.size(), &next.emplace_back(*changes_));
     return next;
+  }
+  std::string NextPageToken() override { return changes_.next_page_token(); }
+  std::vector<HistoryGap> TakeGaps() override {
+    return WithoutPrefix(prefix_, changes_.gaps());
   }
 
  private:
   ChangeIterator changes_;
-  const size_t prefix_size_;
+  const std::string prefix_;
   bool started_ = false;
 };
 
@@ -101,30 +150,35 @@ Record WithoutPrefix(size_t size, const Record& record) {
 
 class PrefixedDiffSource : public DiffSource {
  public:
-  PrefixedDiffSource(DiffIterator diff, size_t prefix_size)
-      : diff_(std::move(diff)), prefix_size_(prefix_size) {}
+  PrefixedDiffSource(DiffIterator diff, std::string_view prefix)
+      : diff_(std::move(diff)), prefix_(prefix) {}
 
   StatusOr<std::vector<KeyDiff>> Read() override {
     if (std::exchange(started_, true)) diff_.Next();
-    RETURN_IF_ERROR(diff_.status());
+    RETURN_IF_ERROR(WithKeylessHint(diff_.status()));
     std::vector<KeyDiff> next;
     if (!diff_.Valid()) return next;
     KeyDiff& key = next.emplace_back(*diff_);
-    if (key.before) key.before = WithoutPrefix(prefix_size_, *key.before);
-    if (key.after) key.after = WithoutPrefix(prefix_size_, *key.after);
+    if (key.before) key.before = WithoutPrefix(prefix_.size(), *key.before);
+    if (key.after) key.after = WithoutPrefix(prefix_.size(), *key.after);
     return next;
+  }
+  std::vector<HistoryGap> TakeGaps() override {
+    return WithoutPrefix(prefix_, diff_.gaps());
   }
 
  private:
   DiffIterator diff_;
-  const size_t prefix_size_;
+  const std::string prefix_;
   bool started_ = false;
 };
 
 }  // namespace
 
-ReadView PrefixedView(ReadView view, std::string_view prefix) {
-  return ReadView(std::make_shared<PrefixedSource>(std::move(view), prefix));
+ReadView PrefixedView(ReadView view, std::string_view prefix,
+                      api::WeakDb prefixed) {
+  return ReadView(std::make_shared<PrefixedSource>(std::move(view), prefix,
+                                                   std::move(prefixed)));
 }
 
 ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
@@ -138,9 +192,8 @@ ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
   stored.end = bounds.end;
   ChangeIterator changes = db->Changes(stored);
   const Revision until = changes.until();
-  return {
-      std::make_unique<PrefixedChangeSource>(std::move(changes), prefix.size()),
-      until};
+  return {std::make_unique<PrefixedChangeSource>(std::move(changes), prefix),
+          until};
 }
 
 DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
@@ -155,8 +208,8 @@ DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
   DiffIterator diff = db.Diff(stored);
   const Revision from = diff.from();
   const Revision to = diff.to();
-  return {std::make_unique<PrefixedDiffSource>(std::move(diff), prefix.size()),
-          from, to};
+  return {std::make_unique<PrefixedDiffSource>(std::move(diff), prefix), from,
+          to};
 }
 
 StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
@@ -168,12 +221,17 @@ StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
                    db.Gaps({.begin = bounds.begin,
                             .end = bounds.end,
                             .revision = options.revision}));
-  for (HistoryGap& gap : gaps) {
-    for (std::string* key : {&gap.begin, &gap.end, &gap.prefix}) {
-      key->erase(0, key->starts_with(prefix) ? prefix.size() : key->size());
-    }
-  }
-  return gaps;
+  return WithoutPrefix(prefix, std::move(gaps));
+}
+
+Status WithOwnHint(const Status& status, const Db& prefixed,
+                   const GapOptions& keys) {
+  if (status.reason() != Reason::kCompacted) return status;
+  const auto gaps = prefixed.Gaps(keys);
+  if (!gaps.ok() || gaps->empty()) return WithKeylessHint(status);
+  const auto longest =
+      std::ranges::min_element(*gaps, {}, &HistoryGap::oldest_revision);
+  return status.WithHint(errors::NotKept(*longest).hint());
 }
 
 void CutPrefix(size_t size, WatchedChange* change) {

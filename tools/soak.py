@@ -18,6 +18,7 @@ SUITES = {
     "index": "RC_PARAMS=seed={seed} bazel-bin/engine/index_file_test --gtest_filter='*Property.*'",
     "store model": "SEED={seed} bazel-bin/engine/store_model_test --gtest_filter='StoreModelTest.Agrees*'",
     "API model": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*EveryResultMatchesTheModel*'",
+    "selections": "SEED={seed} bazel-bin/tests/api/api_test --gtest_filter='*SelectionModelTest*'",
     "archive model": "SEED={seed} bazel-bin/tests/archive/model_test --gtest_filter='*ExactOrRefused'",
     "raft": "bazel-bin/raft/random_test --first={seed} --seeds=400 --gtest_filter='*InvariantsHold*'",
     "client": "SEED={seed} SEEDS=5 bazel-bin/tests/sim/client_test --gtest_filter='*OnceAndInOrder'",

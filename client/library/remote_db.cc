@@ -152,8 +152,8 @@ Status ExplainError(std::string_view method, const Status& error) {
     return NameLimit(error);
   }
   return UnimplementedError(
-             "the server has no keys with a TTL: it is etcd, Strata 1.0 or a "
-             "proxy; connect to a newer member, or use a lease")
+             "the server has no keys with a TTL: it is etcd, Strata 1.0 or an "
+             "older proxy; connect to a newer member, or use a lease")
       .WithReason(Reason::kDeadlinesUnsupported);
 }
 
@@ -249,11 +249,10 @@ class RemoteDb : public Base {
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override {
     if (revision <= Revision()) return Db::Get(key, revision);
-    ASSIGN_OR_RETURN(RangeResult result,
-                     client::ReadPastRange(
-                         Reads(), {.range = {.key = key}, .revision = revision},
-                         options_.serializable));
-    return api::FirstRecord(std::move(result));
+    auto found = api::FirstRecord(client::ReadPastRange(
+        Reads(), {.range = {.key = key}, .revision = revision},
+        options_.serializable));
+    return api::OrOldestVersion(std::move(found), this, key, revision);
   }
   StatusOr<std::optional<RecordWithDeadline>> GetWithDeadline(
       std::string_view key, Revision revision) override {
@@ -262,8 +261,10 @@ class RemoteDb : public Base {
         Wait(rpc::kGetWithDeadlineMethod,
              client::Encode(request, options_.serializable), /*is_read=*/true);
     if (answer.ok()) return client::DecodeWithDeadline(*std::move(answer));
-    return client::WithGapHint(answer.status(), Reads(), request.range,
-                               revision, options_.serializable);
+    StatusOr<std::optional<RecordWithDeadline>> refused =
+        client::WithGapHint(answer.status(), Reads(), request.range, revision,
+                            options_.serializable);
+    return api::OrOldestVersion(std::move(refused), this, key, revision);
   }
   using Base::DeleteRange;
   StatusOr<DeleteRangeResult> DeleteRange(
@@ -401,18 +402,22 @@ class RemoteDb : public Base {
       std::string_view key, const HistoryOptions& options) override {
     auto history =
         client::KeyHistory(Reads(), key, options, options_.serializable);
-    if (history.status().code() != Code::kUnimplemented) return history;
-    return Db::History(key, options);
+    if (history.status().code() == Code::kUnimplemented)
+      return Db::History(key, options);
+    return api::OrOldestVersion(std::move(history), this, key,
+                                options.revision);
   }
   ChangeIterator Changes(const ChangesOptions& options) override {
-    const auto replay =
-        [this, db = api::WeakDb{this, alive_}](const ChangesOptions& rest) {
-          const Status alive = db.Get().status();
-          return alive.ok() ? Db::Changes(rest) : ChangeIterator(alive);
-        };
-    return client::Changes(Reads(), replay, options, options_.serializable);
+    client::ChangesFallback fallback = {
+        .db = {this, alive_},
+        .native = [this](const ChangesOptions& all) { return Changes(all); },
+        .replay =
+            [this](const ChangesOptions& all) { return Db::Changes(all); }};
+    return api::Iterate(client::Changes(Reads(), std::move(fallback), options,
+                                        options_.serializable));
   }
   DiffIterator Diff(const DiffOptions& options) const override {
+    if (options.skip_gaps) return Db::Diff(options);
     return client::Diff(Reads(), options, options_.serializable);
   }
 

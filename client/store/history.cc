@@ -1,9 +1,9 @@
 #include "client/store/history.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
-#include <tuple>
 #include <utility>
 
 #include "client/store/keep.h"
@@ -35,81 +35,100 @@ Status StuckPageError() {
   return InternalError("the response of strata.History does not advance");
 }
 
-class RemoteChanges : public ChangeSource {
+class RemoteChanges : public api::SelectedChanges {
  public:
-  RemoteChanges(ReadCall call, ReplayChanges replay,
-                const ChangesOptions& options, bool serializable)
-      : call_(std::move(call)),
-        replay_(std::move(replay)),
-        keys_(api::KeyBounds::Of(options)),
-        next_{.key = keys_.range().key,
-              .range_end = keys_.range().end,
-              .after = options.after,
-              .until = options.until,
-              .prev_kv = options.prev_kv,
-              .serializable = serializable} {}
+  RemoteChanges(ReadCall call, ChangesFallback fallback,
+                const api::ChangeQuery& query, bool serializable)
+      : SelectedChanges(query),
+        call_(std::move(call)),
+        fallback_(std::move(fallback)),
+        serializable_(serializable),
+        next_(query.position) {}
 
-  // Reads the first changes, which also resolves until().
+  // Resolves the position, with the first page unless that would move it.
   Status Start() {
-    ASSIGN_OR_RETURN(first_, Read());
-    return Status::Ok();
-  }
-  Revision until() const { return next_.until; }
-
-  StatusOr<std::vector<WatchedChange>> Read() override {
-    std::vector<WatchedChange> changes = std::exchange(first_, {});
-    while (changes.empty() && !done_) {
-      RETURN_IF_ERROR(replayed_ ? ReadReplayed(&changes) : ReadPage(&changes));
+    if (next_.reverse && next_.until <= Revision()) {
+      ASSIGN_OR_RETURN(const Db* const db, fallback_.db.Get());
+      ASSIGN_OR_RETURN(
+          const RangeResult now,
+          db->Range({.range = {.key = rest().keys.begin}, .count_only = true}));
+      next_.until = now.revision;
     }
-    return changes;
+    const Revision until = next_.until;
+    RETURN_IF_ERROR(ReadPage());
+    return Resolve(std::max(until, next_.until));
   }
 
  private:
-  Status ReadPage(std::vector<WatchedChange>* changes) {
+  StatusOr<std::vector<WatchedChange>> ReadSelected() override {
+    while (page_.empty() && !emulated_ && !next_.done())
+      RETURN_IF_ERROR(ReadPage());
+    if (emulated_) return emulated_->Read();
+    return std::exchange(page_, {});
+  }
+
+  StatusOr<std::vector<HistoryGap>> Gaps(const GapOptions& options) override {
+    ASSIGN_OR_RETURN(const Db* const db, fallback_.db.Get());
+    return db->Gaps(options);
+  }
+
+  // Whether a server before 1.3 can answer.
+  bool is_plain() const {
+    const engine::ChangeSelection& selection = rest().selection;
+    return !next_.reverse && !selection.filters() && !selection.keys_only &&
+           !selection.skip_gaps;
+  }
+
+  Status ReadPage() {
+    const KeyRange keys = rest().keys.range();
     const StatusOr<rpc::HistoryPage> page =
-        ReadHistoryPage(call_, rpc::kChangesMethod, next_, changes);
-    // In a mixed cluster this may happen at any page.
-    if (page.status().code() == Code::kUnimplemented) return BeginReplay();
-    RETURN_IF_ERROR(WithGapHint(page.status(), call_, keys_.range(),
-                                next_.after, next_.serializable));
-    done_ = page->after >= page->until;
-    if (!done_ && std::tie(page->after, page->taken) <=
-                      std::tie(next_.after, next_.taken)) {
-      return StuckPageError();
-    }
-    next_.after = page->after;
-    next_.taken = page->taken;
-    next_.until = page->until;
+        ReadHistoryPage(call_, rpc::kChangesMethod,
+                        {.key = keys.key,
+                         .range_end = keys.end,
+                         .after = next_.after,
+                         .taken = next_.taken,
+                         .until = next_.until,
+                         .limit = rest().limit,
+                         .reverse = next_.reverse,
+                         .selection = rest().selection,
+                         .page_token = next_.Token(),
+                         .serializable = serializable_},
+                        &page_);
+    // In a mixed cluster this may happen at any page. An older server's error
+    // may be about a gap that this read would skip, or never reach.
+    const bool ignored = page.ok()
+                             ? !page->selected
+                             : page.status().reason() == Reason::kCompacted;
+    if (page.status().code() == Code::kUnimplemented ||
+        (ignored && !is_plain()))
+      return FallBack();
+    RETURN_IF_ERROR(
+        WithGapHint(page.status(), call_, keys, next_.after, serializable_));
+    const engine::ChangePosition last = std::exchange(
+        next_, {page->after, page->until, next_.reverse, page->taken});
+    RETURN_IF_ERROR(next_.ResumeAt(page->next_page_token));
+    return next_ == last && !next_.done() ? StuckPageError() : Status::Ok();
+  }
+
+  Status FallBack() {
+    page_.clear();
+    api::ChangeQuery query = rest();
+    query.position = next_;
+    ASSIGN_OR_RETURN(
+        emulated_,
+        api::EmulateChanges(fallback_.db,
+                            is_plain() ? fallback_.replay : fallback_.native,
+                            query));
+    next_ = emulated_->rest().position;
     return Status::Ok();
   }
 
-  Status BeginReplay() {
-    replayed_ = replay_({.begin = keys_.begin,
-                         .end = keys_.end,
-                         .after = next_.after,
-                         .until = next_.until,
-                         .prev_kv = next_.prev_kv});
-    next_.until = replayed_->until();
-    for (uint64_t i = 0; i < next_.taken; ++i) replayed_->Next();
-    return replayed_->status();
-  }
-
-  // One at a time, so that an error follows the changes before it.
-  Status ReadReplayed(std::vector<WatchedChange>* changes) {
-    if (std::exchange(has_replayed_, true)) replayed_->Next();
-    done_ = !replayed_->Valid();
-    if (!done_) changes->push_back(**replayed_);
-    return replayed_->status();
-  }
-
   const ReadCall call_;
-  const ReplayChanges replay_;
-  const api::KeyBounds keys_;
-  rpc::HistoryCall next_;  // borrows from keys_
-  bool done_ = false;
-  std::vector<WatchedChange> first_;
-  std::optional<ChangeIterator> replayed_;
-  bool has_replayed_ = false;
+  const ChangesFallback fallback_;
+  const bool serializable_;
+  engine::ChangePosition next_;  // after page_
+  std::vector<WatchedChange> page_;
+  std::unique_ptr<api::SelectedChanges> emulated_;
 };
 
 StatusOr<std::vector<WatchedChange>> ReadKeyPages(const ReadCall& call,
@@ -141,7 +160,8 @@ StatusOr<Revision> RevisionAt(const ReadCall& call, Timestamp time,
   const auto response = call(rpc::kRevisionAtMethod, request.Encode());
   if (response.status().code() == Code::kUnimplemented) {
     return UnimplementedError(
-               "the server has no times: it is etcd, a proxy, or Strata 1.0 or "
+               "the server has no times: it is etcd, an older proxy, or Strata "
+               "1.0 or "
                "older; read by revision instead")
         .WithReason(Reason::kTimesUnsupported);
   }
@@ -166,17 +186,17 @@ StatusOr<std::vector<WatchedChange>> KeyHistory(const ReadCall& call,
   return history;
 }
 
-ChangeIterator Changes(ReadCall call, ReplayChanges replay,
-                       const ChangesOptions& options, bool serializable) {
+StatusOr<std::unique_ptr<api::SelectedChanges>> Changes(
+    ReadCall call, ChangesFallback fallback, const ChangesOptions& options,
+    bool serializable) {
+  ASSIGN_OR_RETURN(const api::ChangeQuery query, api::ChangeQuery::Of(options));
   // Without keys, a replay only checks the revisions.
-  if (api::KeyBounds::Of(options).empty()) return replay(options);
+  if (query.keys.empty())
+    return api::EmulateChanges(fallback.db, fallback.replay, query);
   auto changes = std::make_unique<RemoteChanges>(
-      std::move(call), std::move(replay), options, serializable);
-  if (Status started = changes->Start(); !started.ok()) {
-    return ChangeIterator(std::move(started));
-  }
-  const Revision until = changes->until();
-  return {std::move(changes), until};
+      std::move(call), std::move(fallback), query, serializable);
+  RETURN_IF_ERROR(changes->Start());
+  return changes;
 }
 
 }  // namespace strata::client

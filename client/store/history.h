@@ -1,16 +1,17 @@
 #ifndef STRATA_CLIENT_STORE_HISTORY_H_
 #define STRATA_CLIENT_STORE_HISTORY_H_
 
-#include <functional>
+#include <memory>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
 #include "client/store/diff.h"
+#include "db/emulated_changes.h"
 #include "strata/changes.h"
 
 // Db's RevisionAt, History and Changes over the network, by the methods of
-// rpc/api/history_call.h. etcd, Strata 1.0 and the gRPC proxy lack those.
+// rpc/api/history_call.h. etcd and Strata 1.0 lack those.
 namespace strata::client {
 
 StatusOr<Revision> RevisionAt(const ReadCall& call, Timestamp time,
@@ -22,10 +23,16 @@ StatusOr<std::vector<WatchedChange>> KeyHistory(const ReadCall& call,
                                                 const HistoryOptions& options,
                                                 bool serializable);
 
-// Where a member lacks the method, `replay` reads the remaining changes.
-using ReplayChanges = std::function<ChangeIterator(const ChangesOptions&)>;
-ChangeIterator Changes(ReadCall call, ReplayChanges replay,
-                       const ChangesOptions& options, bool serializable);
+// Where a member cannot select, the rest is emulated on `db`: with `native`,
+// which calls this again, or with `replay` if the member lacks the method.
+struct ChangesFallback {
+  api::WeakDb db;
+  api::PlainChanges native;
+  api::PlainChanges replay;
+};
+StatusOr<std::unique_ptr<api::SelectedChanges>> Changes(
+    ReadCall call, ChangesFallback fallback, const ChangesOptions& options,
+    bool serializable);
 
 }  // namespace strata::client
 

@@ -148,6 +148,9 @@ WatchUpdate::Event WatchUpdate::Event::Decode(std::string_view bytes) {
     }
     if (field.number == rpc::kEventUserField) event.stamp.user = field.bytes;
     if (field.number == rpc::kEventByField) event.stamp.by = field.bytes;
+    if (field.number == rpc::kEventSequenceField) {
+      event.sequence = static_cast<uint32_t>(field.varint);
+    }
     if (field.number == rpc::kEventDeadlineField) {
       event.deadline = engine::TimestampOf(static_cast<int64_t>(field.varint));
     }
@@ -164,7 +167,8 @@ StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
                        .time = stamp.time(),
                        .user = std::string(stamp.user),
                        .deadline = deadline,
-                       .by = std::string(stamp.by)};
+                       .by = std::string(stamp.by),
+                       .sequence = sequence};
   if (!prev.empty()) {
     ASSIGN_OR_RETURN(const KeyValue before, engine::DecodeKeyValue(prev));
     change.prev.emplace(before, owner);

@@ -58,6 +58,7 @@ struct WatchUpdate {
     std::string_view prev = {};  // the same; empty: none
     engine::Stamp stamp = {};
     std::optional<Timestamp> deadline = std::nullopt;
+    uint32_t sequence = 0;
   };
 
   Kind kind = Kind::kEvents;

@@ -1,5 +1,6 @@
 #include "cmd/history/key_filter.h"
 
+#include "db/key_intervals.h"
 #include "readable/object_change.h"
 
 namespace strata::history {
@@ -52,7 +53,7 @@ void KeyFilter::PrintNotes(std::ostream* err) const {
          << "; check the namespace, the kind and the name\n";
   } else if (const auto object = readable::ObjectSelector::Parse(
                  arguments_->etcd_prefix, "default", keys_.begin);
-             is_one_key() && object.ok() && object->is_one_key()) {
+             api::IsOneKey(keys_) && object.ok() && object->is_one_key()) {
     *err << "Note: no changes in this span; if the key names a Kubernetes "
             "object, add --namespace\n";
   }

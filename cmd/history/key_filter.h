@@ -22,7 +22,6 @@ class KeyFilter {
 
   // The range to read.
   const api::KeyBounds& keys() const { return keys_; }
-  bool is_one_key() const { return keys_.end == api::KeyAfter(keys_.begin); }
 
   // Whether to show a difference of a key in that range.
   bool Admit(std::string_view key, const KeyDiff& records);

@@ -38,10 +38,10 @@ class LogTest : public testing::Test {
   }
 
   Status Walk(
-      size_t buffer_bytes, const std::function<void()>& on_change = [] {}) {
+      int64_t limit, const std::function<void()>& on_change = [] {}) {
     seen_.clear();
     return VisitNewestFirst(
-        db_.get(), {{.prefix = "a/", .until = Revision(kLast)}, buffer_bytes},
+        db_.get(), {.prefix = "a/", .limit = limit},
         [&](const WatchedChange& change) {
           seen_.emplace_back(change.kv->mod_revision.value(), change.kv->key);
           on_change();
@@ -53,16 +53,18 @@ class LogTest : public testing::Test {
   Entries seen_;
 };
 
-TEST_F(LogTest, AnyBufferGivesEachChangeOnce) {
-  for (const size_t bytes : {1, 5000, 1 << 20}) {
-    EXPECT_EQ(Walk(bytes), Status::Ok());
-    EXPECT_EQ(seen_, Expected(0)) << bytes;
+TEST_F(LogTest, ALimitGivesTheFirstLinesOfTheWholeLog) {
+  for (const int64_t limit : {0, 1, 2, 3, 501}) {
+    Entries expected = Expected(0);
+    if (limit > 0) expected.resize(limit);
+    EXPECT_EQ(Walk(limit), Status::Ok());
+    EXPECT_EQ(seen_, expected) << limit;
   }
 }
 
 TEST_F(LogTest, EndsAtACompactionThatOvertakesIt) {
   const auto compact = [this] { db_->Compact(Revision(700)).IgnoreError(); };
-  EXPECT_EQ(Walk(1 << 20, compact), Status::Ok());
+  EXPECT_EQ(Walk(0, compact), Status::Ok());
   EXPECT_EQ(seen_, Expected(700));
 }
 
@@ -73,10 +75,8 @@ TEST_F(LogTest, FollowsEachKeyAsFarAsItsRule) {
   std::erase_if(expected, [](const auto& entry) {
     return entry.first <= 700 && entry.second == "a/1";
   });
-  for (const size_t bytes : {1, 5000, 1 << 20}) {
-    EXPECT_EQ(Walk(bytes), Status::Ok());
-    EXPECT_EQ(seen_, expected) << bytes;
-  }
+  EXPECT_EQ(Walk(0), Status::Ok());
+  EXPECT_EQ(seen_, expected);
 }
 
 }  // namespace

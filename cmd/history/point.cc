@@ -7,6 +7,7 @@
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
 #include "cmd/text/point_in_time.h"
+#include "db/key_intervals.h"
 #include "db/timed_view.h"
 #include "engine/errors.h"
 #include "engine/stamp.h"
@@ -41,10 +42,9 @@ Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
     if (gap.begin != next) return Status::Ok();
     next = gap.end;
   }
-  // A single key may still have versions from before a loss.
-  if (keys.end == api::KeyAfter(keys.begin) &&
-      gaps[0].cause == HistoryGap::Cause::kLost) {
-    ASSIGN_OR_RETURN(const ReadView view, db.NewView(revision));
+  // A single key may still have versions in a gap.
+  if (api::IsOneKey(keys)) {
+    ASSIGN_OR_RETURN(const ReadView view, db.NewPartialView(revision));
     return view.Get(keys.begin).status();
   }
   return errors::Compacted();
@@ -131,11 +131,10 @@ StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
 }
 
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
-                          std::string_view key) {
-  ASSIGN_OR_RETURN(
-      const Revision revision,
-      ResolvePoint(db, point, {std::string(key), api::KeyAfter(key)}));
-  ASSIGN_OR_RETURN(ReadView view, db.NewView(revision));
+                          const KeyRange& range) {
+  ASSIGN_OR_RETURN(const Revision revision,
+                   ResolvePoint(db, point, api::IntervalOf(range)));
+  ASSIGN_OR_RETURN(ReadView view, db.NewPartialView(revision));
   return point.time ? api::WithoutExpiredKeys(view, *point.time) : view;
 }
 

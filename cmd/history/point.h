@@ -36,9 +36,9 @@ Point EndOfSpan(const Point& begin, Point end);
 // keeps its reason, and says what to pass instead.
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
                                 const api::KeyBounds& keys);
-// The state at `point`: at a time, without the keys that had expired by then.
+// A partial view at `point`: at a time, without the keys that had expired.
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
-                          std::string_view key);
+                          const KeyRange& range);
 
 }  // namespace strata::history
 

@@ -10,6 +10,7 @@
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
 #include "db/key_bounds.h"
+#include "db/key_intervals.h"
 #include "readable/object_change.h"
 #include "readable/object_key.h"
 
@@ -75,10 +76,9 @@ Status CheckRecordsUsers(const Db& db) {
 
 // Whether each selected change that is not compacted has a time after `time`.
 StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
-  selected.prev_kv = false;
   bool all = true;
   RETURN_IF_ERROR(
-      VisitNewestFirst(db, {selected}, [&](const WatchedChange& change) {
+      VisitNewestFirst(db, selected, [&](const WatchedChange& change) {
         all = change.time && *change.time > time;
         return all;
       }));
@@ -152,6 +152,27 @@ Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
   return Status::Ok();
 }
 
+// `span` has the keys and revisions of the log.
+void NoteMissingWriters(Db* db, ChangesOptions span,
+                        const LogArguments& arguments, bool found,
+                        bool lacks_time, std::ostream* err) {
+  // The store has left out such changes. After a migration they are the oldest.
+  if (arguments.user || arguments.by) {
+    span.limit = 1;
+    const ChangeIterator oldest = db->Changes(span);
+    lacks_time = lacks_time || (oldest.Valid() && !oldest->time);
+  }
+  if (lacks_time) {
+    *err << "Note: some changes have no time or user, because etcd or "
+            "an older Strata wrote or served them\n";
+  }
+  if (!found && arguments.user && !arguments.by) {
+    *err << "Note: no change was made by a logged-in user "
+         << NameText(*arguments.user)
+         << "; for an author that a program has named, pass --by\n";
+  }
+}
+
 Status CheckInterrupt(const Screen& screen) {
   return screen.interrupted != nullptr && *screen.interrupted
              ? Status(Code::kCanceled, "interrupted")
@@ -196,11 +217,25 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
                       const ReadView& from, const ReadView& to,
                       KeyFilter* filter, const Screen& screen,
                       Printer* printer) {
+  // Gets also find the versions that the log lists in a gap.
+  if (api::IsOneKey(keys)) {
+    KeyDiff key;
+    ASSIGN_OR_RETURN(key.before, from.Get(keys.begin));
+    ASSIGN_OR_RETURN(key.after, to.Get(keys.begin));
+    const auto revision = [](const std::optional<Record>& record) {
+      return record ? (*record)->mod_revision : Revision();
+    };
+    if (revision(key.before) == revision(key.after) ||
+        !filter->Admit(keys.begin, key))
+      return Status::Ok();
+    return PrintDiffs({key}, from, to, screen, printer);
+  }
   DiffIterator diff = db.Diff({.begin = keys.begin,
                                .end = keys.end,
                                .from = from.revision(),
                                .to = to.revision(),
-                               .rewritten = true});
+                               .rewritten = true,
+                               .skip_gaps = true});
   while (diff.Valid()) {
     std::vector<KeyDiff> batch;
     for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
@@ -218,7 +253,7 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
 }
 
 Status ListDeadlines(Db* db, const api::KeyBounds& bounds, Printer* printer) {
-  // A view of etcd or a proxy would only seem to have no deadlines.
+  // A view of etcd would only seem to have no deadlines.
   RETURN_IF_ERROR(db->GetWithDeadline(bounds.begin).status());
   ASSIGN_OR_RETURN(const ReadView view, db->NewView());
   Iterator keys = view.NewIterator(
@@ -272,7 +307,7 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
       },
       line::Kind::kText);
   flags->AddCustom(
-      "author", "", "Only this user's changes",
+      "author", "", "Only this logged-in user's changes; see --by",
       [arguments](const std::string& name) {
         arguments->user = name;
         return Status::Ok();
@@ -302,24 +337,31 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments));
   const api::KeyBounds& keys = filter.keys();
   const bool managers = WantsManagers(arguments, screen);
-  LogRequest request = {.changes = {.begin = keys.begin,
-                                    .end = keys.end,
-                                    .prev_kv = arguments.patch || managers}};
+  ChangesOptions span = {.begin = keys.begin,
+                         .end = keys.end,
+                         .keys_only = true,
+                         .skip_gaps = true};
   ASSIGN_OR_RETURN(
-      request.changes.until,
+      span.until,
       ResolvePoint(*db, EndOfSpan(arguments.since, arguments.until), keys));
-  ASSIGN_OR_RETURN(request.changes.after,
-                   ResolveSince(db, arguments.since, request.changes));
-  if (request.changes.after > request.changes.until) {
+  ASSIGN_OR_RETURN(span.after, ResolveSince(db, arguments.since, span));
+  if (span.after > span.until) {
     return InvalidArgumentError("--since is later than --until");
   }
   if (arguments.user || arguments.by) RETURN_IF_ERROR(CheckRecordsUsers(*db));
+  ChangesOptions selected = span;
+  selected.prev_kv = arguments.patch || managers;
+  selected.keys_only = !selected.prev_kv;
+  selected.by = arguments.by;
+  selected.user = arguments.user;
+  if (!arguments.space)
+    selected.limit = std::min<uint64_t>(arguments.limit, INT64_MAX);
   const auto printer = NewPrinter(screen, arguments, arguments.patch);
   Status printed;
   uint64_t shown = 0;
   bool lacks_time = false;
   bool wants_more = true;
-  Revision rest = request.changes.until;  // later changes have been visited
+  Revision rest = span.until;  // later changes have been visited
   const auto show = [&](const WatchedChange& change) {
     rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
@@ -332,11 +374,13 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     return wants_more;
   };
   const auto walk = [&]() -> Status {
-    RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, request, show)));
-    if (!wants_more || !filter.is_one_key()) return Status::Ok();
-    ASSIGN_OR_RETURN(const auto gaps, GapsAt(*db, request.changes.after)(keys));
+    RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, selected, show)));
+    if (!wants_more || !api::IsOneKey(keys)) return Status::Ok();
+    ASSIGN_OR_RETURN(const auto gaps, GapsAt(*db, span.after)(keys));
     if (gaps.empty()) return Status::Ok();
-    return VisitOldestChanges(db, keys.begin, rest, arguments.since, show);
+    return VisitOldestChanges(db, keys.begin,
+                              std::min(rest, gaps[0].oldest_revision),
+                              arguments.since, show);
   };
   const Status walked = walk();
   printer->Flush();
@@ -346,11 +390,8 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   // The filter has not seen the changes of other authors.
   if (shown > 0 || !(arguments.user || arguments.by))
     filter.PrintNotes(screen.err);
-  if (lacks_time) {
-    *screen.err << "Note: some changes have no time or user, because etcd or "
-                   "an older Strata wrote or served them\n";
-  }
-  return NoteGaps(*db, keys, wants_more ? request.changes.after : rest, screen);
+  NoteMissingWriters(db, span, arguments, shown > 0, lacks_time, screen.err);
+  return NoteGaps(*db, keys, wants_more ? span.after : rest, screen);
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
@@ -359,26 +400,17 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   const Point end = EndOfSpan(arguments.from, arguments.to);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {
     ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys));
-    return db->NewView(at);
+    return db->NewPartialView(at);
   };
   ASSIGN_OR_RETURN(const ReadView from, side(arguments.from));
   ASSIGN_OR_RETURN(const ReadView to, side(end));
   const auto printer = NewPrinter(screen, arguments, !arguments.keys_only);
-  const Revision older = std::min(from.revision(), to.revision());
-  bool any_known = false;
-  const auto print = [&](const api::KeyBounds& part) {
-    any_known = true;
-    return ShowingHint(
-        PrintRangeDiff(*db, part, from, to, &filter, screen, printer.get()));
-  };
-  RETURN_IF_ERROR(
-      ForEachPart(GapsAt(*db, older), keys, print, nullptr,
-                  api::ChangesBetween(
-                      db, older, std::max(from.revision(), to.revision()))));
+  RETURN_IF_ERROR(ShowingHint(
+      PrintRangeDiff(*db, keys, from, to, &filter, screen, printer.get())));
   screen.out->flush();
-  if (any_known) filter.PrintNotes(screen.err);
-  // An empty diff would say that nothing has changed, so return Diff's error.
-  return any_known ? NoteGaps(*db, keys, older, screen) : print(keys);
+  filter.PrintNotes(screen.err);
+  if (api::IsOneKey(keys)) return Status::Ok();
+  return NoteGaps(*db, keys, std::min(from.revision(), to.revision()), screen);
 }
 
 void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {

@@ -199,7 +199,7 @@ Status GetKeyAt(const Context& context, const KeysArguments& options) {
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, options.target));
   ASSIGN_OR_RETURN(const ReadView view,
-                   history::ViewAt(*db, options.at, options.key));
+                   history::ViewAt(*db, options.at, {.key = options.key}));
   ASSIGN_OR_RETURN(const auto record, view.Get(options.key));
   PrintValues(context, KeysAt::Of(record));
   return Status::Ok();

@@ -102,6 +102,8 @@ class IntactChanges final : public ChangeSource {
     RETURN_IF_ERROR(CheckIntact(store_));
     return read;
   }
+  std::string NextPageToken() override { return changes_->NextPageToken(); }
+  std::vector<HistoryGap> TakeGaps() override { return changes_->TakeGaps(); }
 
  private:
   const std::unique_ptr<ViewSource> view_;
@@ -301,15 +303,17 @@ ChangeIterator ReadOnlyDb::Changes(const ChangesOptions& options) {
   const StatusOr<CurrentStore::Pointer> latest = current_->Latest();
   if (!latest.ok()) return ChangeIterator(latest.status());
   const CurrentStore::Pointer& state = *latest;
-  const auto span = ReadableSpan(state->store(), options);
-  if (!span.ok()) return ChangeIterator(span.status());
-  return {std::make_unique<IntactChanges>(
-              Hold(state, state->store().Pin(), span->until),
-              NewStoredChanges(calls_, &state->store(), *span, options), state),
-          span->until};
+  auto changes = NewStoredChanges(calls_, &state->store(), options);
+  if (!changes.ok()) return ChangeIterator(changes.status());
+  const Revision until = (*changes)->rest().position.until;
+  return {
+      std::make_unique<IntactChanges>(Hold(state, state->store().Pin(), until),
+                                      *std::move(changes), state),
+      until};
 }
 
 DiffIterator ReadOnlyDb::Diff(const DiffOptions& options) const {
+  if (options.skip_gaps) return Db::Diff(options);
   const CallGate::Call call(calls_.get());
   if (call.refused()) return DiffIterator(StoreClosedError());
   const StatusOr<CurrentStore::Pointer> state = current_->Latest();

@@ -105,13 +105,11 @@ ChangeIterator NodeDb::Changes(const ChangesOptions& options) {
   if (call.refused()) return ChangeIterator(StoreClosedError());
   const Status read = BeforeRead(server::Expirer::kAllKeys, options.until);
   if (!read.ok()) return ChangeIterator(read);
-  const engine::Store* const store = node_->store();
-  const auto span = ReadableSpan(*store, options);
-  if (!span.ok()) return ChangeIterator(span.status());
-  return {NewStoredChanges(calls_, store, *span, options), span->until};
+  return api::Iterate(NewStoredChanges(calls_, node_->store(), options));
 }
 
 DiffIterator NodeDb::Diff(const DiffOptions& options) const {
+  if (options.skip_gaps) return Db::Diff(options);
   const Call call(calls_.get());
   if (call.refused()) return DiffIterator(StoreClosedError());
   if (Status read = BeforeRead(server::Expirer::kAllKeys, options.to);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -27,9 +28,11 @@
 namespace strata::embed {
 namespace {
 
-// Copies each change into `changes`.
-engine::TakeChange AppendTo(std::vector<WatchedChange>* changes) {
-  return [changes](const engine::PastChange& past) {
+// Copies each change into `changes`, up to `max` of them.
+engine::TakeChange AppendTo(std::vector<WatchedChange>* changes,
+                            int64_t max = INT64_MAX) {
+  return [changes, max](const engine::PastChange& past) {
+    if (std::ssize(*changes) == max) return false;
     changes->push_back({.is_delete = past.is_delete,
                         .kv = Record::Copy(past.kv),
                         .prev = past.prev
@@ -38,37 +41,50 @@ engine::TakeChange AppendTo(std::vector<WatchedChange>* changes) {
                         .time = past.stamp.time(),
                         .user = std::string(past.stamp.user),
                         .deadline = past.deadline,
-                        .by = std::string(past.stamp.by)});
+                        .by = std::string(past.stamp.by),
+                        .sequence = past.sequence});
     return true;
   };
 }
 
-class StoredChanges : public ChangeSource {
+class StoredChanges : public api::SelectedChanges {
  public:
   StoredChanges(std::shared_ptr<CallGate> calls, const engine::Store* store,
-                api::RevisionSpan span, const ChangesOptions& options)
-      : calls_(std::move(calls)), store_(store), until_(span.until) {
-    const api::KeyBounds keys = api::KeyBounds::Of(options);
-    if (keys.empty()) return;
-    reader_.emplace(keys.range(), options.prev_kv,
-                    engine::PastChanges::Position{.after = span.after});
+                const api::ChangeQuery& query)
+      : SelectedChanges(query),
+        calls_(std::move(calls)),
+        store_(store),
+        reader_(query.keys.range(), query.selection, query.position,
+                std::bind_front(&StoredChanges::MayHold, this)) {}
+
+ private:
+  // A short page needs only the first names of a large revision.
+  bool MayHold(size_t bytes) const {
+    constexpr size_t kNameBytes = 256;
+    return rest().selection.filters() ||
+           std::cmp_greater(rest().limit, bytes / kNameBytes);
   }
 
-  StatusOr<std::vector<WatchedChange>> Read() override {
+  StatusOr<std::vector<WatchedChange>> ReadSelected() override {
     std::vector<WatchedChange> changes;
-    while (changes.empty() && reader_ && reader_->position().after < until_) {
+    while (changes.empty() && !reader_.position().done()) {
       const CallGate::Call call(calls_.get());
       if (call.refused()) return StoreClosedError();
-      RETURN_IF_ERROR(reader_->ReadSome(*store_, until_, AppendTo(&changes)));
+      RETURN_IF_ERROR(
+          reader_.ReadSome(*store_, AppendTo(&changes, rest().limit)));
     }
     return changes;
   }
 
- private:
+  StatusOr<std::vector<HistoryGap>> Gaps(const GapOptions& options) override {
+    const CallGate::Call call(calls_.get());
+    if (call.refused()) return StoreClosedError();
+    return ReadGaps(*store_, options);
+  }
+
   const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
   const engine::Store* const store_;       // valid only inside a Call
-  const Revision until_;
-  std::optional<engine::PastChanges> reader_;  // unless there are no keys
+  engine::PastChanges reader_;
 };
 
 [[gnu::noinline]] StatusOr<std::optional<Record>> ReadKeptRecord(
@@ -81,21 +97,19 @@ class StoredChanges : public ChangeSource {
 
 }  // namespace
 
-StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,
-                                         const ChangesOptions& options) {
-  ASSIGN_OR_RETURN(const auto span,
-                   api::RevisionSpan::Of(options, store.revision()));
-  RETURN_IF_ERROR(engine::CheckChangesAfter(
-      store, api::KeyBounds::Of(options).range(), span.after));
-  return span;
-}
-
-std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
-                                               const engine::Store* store,
-                                               api::RevisionSpan span,
-                                               const ChangesOptions& options) {
-  return std::make_unique<StoredChanges>(std::move(calls), store, span,
-                                         options);
+StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
+    std::shared_ptr<CallGate> calls, const engine::Store* store,
+    const ChangesOptions& options) {
+  ASSIGN_OR_RETURN(api::ChangeQuery query, api::ChangeQuery::Of(options));
+  RETURN_IF_ERROR(query.position.Resolve(store->revision()));
+  const Revision after = query.position.after;
+  if (!options.skip_gaps && !options.reverse &&
+      after < store->compact_revision()) {
+    RETURN_IF_ERROR(
+        engine::PastReader(*store->Pin())
+            .CheckFloors({query.keys.begin, query.keys.end}, after));
+  }
+  return std::make_unique<StoredChanges>(std::move(calls), store, query);
 }
 
 StatusOr<std::vector<WatchedChange>> ReadHistory(

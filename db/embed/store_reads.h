@@ -27,14 +27,10 @@ StatusOr<Revision> ReadRevisionAt(
     const engine::Store& store, Timestamp time,
     std::optional<int64_t> wall_now = std::nullopt);
 
-// The revisions that `options` ask for, if `store` still has them.
-StatusOr<api::RevisionSpan> ReadableSpan(const engine::Store& store,
-                                         const ChangesOptions& options);
 // `store` must exist until `calls` is closed or the source is destroyed.
-std::unique_ptr<ChangeSource> NewStoredChanges(std::shared_ptr<CallGate> calls,
-                                               const engine::Store* store,
-                                               api::RevisionSpan span,
-                                               const ChangesOptions& options);
+StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
+    std::shared_ptr<CallGate> calls, const engine::Store* store,
+    const ChangesOptions& options);
 
 StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
     const engine::Store& store, std::string_view key, Revision revision);

@@ -112,10 +112,10 @@ StatusOr<ViewSource::Deadlines> LocalView::ReadDeadlines(
     std::span<const std::string_view> keys) const {
   const CallGate::Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
-  Deadlines deadlines(reader_->has_deadlines() ? keys.size() : 0);
-  for (size_t i = 0; i < deadlines.size(); ++i) {
-    ASSIGN_OR_RETURN(deadlines[i],
-                     engine::ReadPastDeadline(*reader_, keys[i], revision_));
+  Deadlines deadlines;
+  while (reader_->has_deadlines() && deadlines.size() < keys.size()) {
+    RETURN_IF_ERROR(
+        engine::ReadPastDeadlines(*reader_, keys, revision_, &deadlines));
   }
   return deadlines;
 }

@@ -69,7 +69,7 @@ class GuardedView final : public ViewSource {
 // Wraps a ChangeIterator or a DiffIterator. One item at a time, so that nothing
 // is read ahead of the program.
 template <typename Source, typename It>
-class GuardedItems final : public Source {
+class GuardedItems : public Source {
  public:
   using Items = std::vector<typename It::Position::value_type>;
 
@@ -80,6 +80,10 @@ class GuardedItems final : public Source {
   StatusOr<Items> Read() override {
     return RunCall(domain_.get(), CallKind::kGet, [this] { return ReadOne(); });
   }
+  std::vector<HistoryGap> TakeGaps() override { return items_->gaps(); }
+
+ protected:
+  const It& items() const { return *items_; }
 
  private:
   StatusOr<Items> ReadOne() {
@@ -91,6 +95,12 @@ class GuardedItems final : public Source {
   const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
   std::unique_ptr<It> items_;
   bool started_ = false;
+};
+
+class GuardedChanges final : public GuardedItems<ChangeSource, ChangeIterator> {
+ public:
+  using GuardedItems::GuardedItems;
+  std::string NextPageToken() override { return items().next_page_token(); }
 };
 
 // Calls a function once, for the first of several causes. Thread-safe.
@@ -181,9 +191,7 @@ ChangeIterator GuardReader(ChangeIterator changes) {
   }
   if (!changes.Valid()) return changes;
   const Revision until = changes.until();
-  return {std::make_unique<GuardedItems<ChangeSource, ChangeIterator>>(
-              std::move(changes)),
-          until};
+  return {std::make_unique<GuardedChanges>(std::move(changes)), until};
 }
 
 DiffIterator GuardReader(DiffIterator diff) {

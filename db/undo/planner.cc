@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "db/key_intervals.h"
 #include "engine/history_gap.h"
 
 namespace strata::undo {
@@ -153,6 +154,18 @@ Status PlanChanges(const Comparison& states,
     return comparer.AddGap(gap);
   };
   for (const api::KeyBounds& keys : ranges) {
+    if (api::IsOneKey(keys)) {
+      std::optional<Status> added;
+      const Status read = states.visit_one(
+          keys.begin, [&](const KeyValue* past, const KeyValue* now) {
+            return added.emplace(comparer.Add(past, now));
+          });
+      if (added || read.reason() != Reason::kCompacted) {
+        RETURN_IF_ERROR(read);
+        any_kept = true;
+        continue;
+      }
+    }
     RETURN_IF_ERROR(
         api::ForEachPart(states.gaps, keys, compare, skip, states.changes));
   }

@@ -30,6 +30,10 @@ struct Comparison {
   api::ChangeLister changes = nullptr;  // if one store has both states
   // Visits, in order, at least the keys that were written in between.
   std::function<Status(const api::KeyBounds&, const VisitKey&)> visit = nullptr;
+  // The same for one key, with two gets. Those also find the versions that
+  // History lists in a gap.
+  std::function<Status(const std::string& key, const VisitKey&)> visit_one =
+      nullptr;
   ReadDeadlines past_deadlines = nullptr;
   ReadDeadlines present_deadlines = nullptr;
   std::function<StatusOr<bool>(int64_t lease)> has_lease = nullptr;

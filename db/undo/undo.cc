@@ -47,6 +47,21 @@ StatusOr<Deadlines> DeadlinesIn(const StatusOr<ReadView>& view,
   return deadlines;
 }
 
+// A deleted lock would get a second holder, and a restored one has none.
+Status VisitUnlessLock(const KeyDiff& key, const VisitKey& visit) {
+  if (api::IsLock(key.after ? **key.after : **key.before)) return Status::Ok();
+  return visit(key.before ? &**key.before : nullptr,
+               key.after ? &**key.after : nullptr);
+}
+
+Status VisitOneKey(const ReadView& past, const ReadView& present,
+                   const std::string& name, const VisitKey& visit) {
+  KeyDiff key;
+  ASSIGN_OR_RETURN(key.before, past.Get(name));
+  ASSIGN_OR_RETURN(key.after, present.Get(name));
+  return key.before || key.after ? VisitUnlessLock(key, visit) : Status::Ok();
+}
+
 class DbJob final : public Job {
  public:
   DbJob(Db* db, const UndoOptions& options) : db_(*db), options_(options) {}
@@ -124,10 +139,7 @@ class DbJob final : public Job {
 
   // The views hold both revisions against a compaction.
   Status Plan(Duration past_time) {
-    const StatusOr<ReadView> past = db_.NewView(result_.to);
-    // The gaps explain that error better.
-    if (past.status().reason() != Reason::kCompacted)
-      RETURN_IF_ERROR(past.status());
+    ASSIGN_OR_RETURN(const ReadView past, db_.NewPartialView(result_.to));
     ASSIGN_OR_RETURN(const ReadView present, db_.NewView());
     result_.from = present.revision();
     const api::KeyBounds keys = api::KeyBounds::Of(options_);
@@ -136,6 +148,7 @@ class DbJob final : public Job {
         {.gaps = api::GapsAt(db_, result_.to),
          .changes = api::ChangesBetween(&db_, result_.to, result_.from),
          .visit = std::bind_front(&DbJob::VisitWritten, this),
+         .visit_one = std::bind_front(VisitOneKey, past, present),
          .past_deadlines = std::bind_front(DeadlinesIn, past),
          .present_deadlines = std::bind_front(DeadlinesIn, present),
          .has_lease = std::bind_front(&DbJob::HasLease, this),
@@ -156,12 +169,8 @@ class DbJob final : public Job {
                                   .from = result_.to,
                                   .to = result_.from,
                                   .rewritten = true});
-    for (const KeyDiff& key : diff) {
-      // A deleted lock would get a second holder, and a restored one has none.
-      if (api::IsLock(key.after ? **key.after : **key.before)) continue;
-      RETURN_IF_ERROR(visit(key.before ? &**key.before : nullptr,
-                            key.after ? &**key.after : nullptr));
-    }
+    for (const KeyDiff& key : diff)
+      RETURN_IF_ERROR(VisitUnlessLock(key, visit));
     return diff.status();
   }
 

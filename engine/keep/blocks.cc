@@ -190,7 +190,9 @@ Status VersionCursor::Enter() {
   at_ = 0;
   if (row_->key() == block_.key()) return Status::Ok();
   ++blocks_read_;
-  return block_.Load(row_->key(), row_->value());
+  RETURN_IF_ERROR(block_.Load(row_->key(), row_->value()));
+  bytes_read_ += block_.plain_bytes();
+  return Status::Ok();
 }
 
 Status ForEachJournalEntry(

@@ -114,6 +114,7 @@ class VersionCursor {
     return at_ < block_.items().size() ? &block_.items()[at_] : nullptr;
   }
   size_t blocks_read() const { return blocks_read_; }
+  size_t bytes_read() const { return bytes_read_; }  // decompressed
 
  private:
   Status Enter();
@@ -122,6 +123,7 @@ class VersionCursor {
   Block<Version> block_;
   size_t at_ = 0;
   size_t blocks_read_ = 0;
+  size_t bytes_read_ = 0;
 };
 
 // Visits the journal's entries after a revision, while `visit` returns true.

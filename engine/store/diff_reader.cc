@@ -84,7 +84,7 @@ StatusOr<size_t> DiffReader::CompareKey(const std::string& key) {
 
 StatusOr<size_t> DiffReader::StepKept(size_t work) {
   PastReader past(*reader_);
-  while (past.work() < work && !done() && !full()) {
+  while (past.work() < work && !past.SliceIsOver() && !done() && !full()) {
     if (!kept_->ready()) {
       RETURN_IF_ERROR(kept_->Search(&past));
       continue;

@@ -17,49 +17,56 @@ constexpr size_t kListedKeyOverhead = 64;
 
 }  // namespace
 
-Status KeptChanges::ListMore(PastReader* past, Revision limit) {
+Status KeptChanges::ListMore(PastReader* past, Revision limit,
+                             const Visit& visit) {
   if (wasted_ > 2 * tried_ && tried_ < kWalkWorkMax) {
     tried_ = wasted_;
-    ASSIGN_OR_RETURN(const bool complete, ListByKey(past, limit, tried_));
-    if (complete) return Status::Ok();
+    walk_ = Walk{keys_, limit, tried_};
   }
+  if (walk_) return WalkSome(past, visit);
   const size_t before = past->work();
-  ASSIGN_OR_RETURN(
-      until_, past->ScanChanges(until_, limit,
-                                [this](ChangeId id, std::string_view key) {
-                                  if (keys_.Contains(key))
-                                    listed_.push_back({id, std::string(key)});
-                                }));
+  size_t found = 0;
+  const auto select = [&](ChangeId id, std::string_view key) {
+    if (!keys_.Contains(key)) return;
+    ++found;
+    visit(id, key);
+  };
+  ASSIGN_OR_RETURN(until_, past->ScanChanges(until_, limit, select));
   const size_t work = past->work() - before;
-  wasted_ += work - std::min(work, listed_.size() * kKeptChangeWork);
+  wasted_ += work - std::min(work, found * kKeptChangeWork);
   return Status::Ok();
 }
 
-StatusOr<bool> KeptChanges::ListByKey(PastReader* past, Revision limit,
-                                      size_t work) {
-  const size_t end = past->work() + work;
-  std::deque<Listed> found;
-  size_t bytes = 0;
+Status KeptChanges::WalkSome(PastReader* past, const Visit& visit) {
+  Walk& walk = *walk_;
+  const size_t end = past->work() + walk.work_left;
   const auto affordable = [&] {
-    return past->work() <= end && bytes <= kListedBytesMax;
+    return past->work() <= end && walk.bytes <= kListedBytesMax;
   };
-  for (keep::KeySpan rest = keys_; !rest.empty();) {
-    ASSIGN_OR_RETURN(const auto keys, past->NextKeys(&rest));
-    for (const std::string& key : keys) {
-      RETURN_IF_ERROR(past->ForEachChange(
-          key, EndOf(limit), [&](ChangeId id, const PastChange& /*change*/) {
-            if (id.main <= until_) return false;
-            found.push_back({id, key});
-            bytes += kListedKeyOverhead + key.size();
-            return affordable();
-          }));
-      if (!affordable()) return false;
+  while (affordable() && !(walk.next.empty() && walk.rest.empty())) {
+    walk.work_left = end - past->work();
+    if (past->SliceIsOver()) return Status::Ok();
+    if (walk.next.empty()) {
+      ASSIGN_OR_RETURN(walk.next, past->NextKeys(&walk.rest));
+      continue;
     }
+    const std::string& key = *walk.next.begin();
+    RETURN_IF_ERROR(past->ForEachChange(
+        key, EndOf(walk.limit), [&](ChangeId id, const PastChange& /*change*/) {
+          if (id.main <= until_) return false;
+          walk.found.push_back({id, key});
+          walk.bytes += kListedKeyOverhead + key.size();
+          return affordable();
+        }));
+    walk.next.erase(walk.next.begin());
   }
-  std::ranges::sort(found, {}, &Listed::id);
-  listed_ = std::move(found);
-  until_ = limit;
-  return true;
+  if (affordable()) {
+    std::ranges::sort(walk.found, {}, &Listed::id);
+    for (const Listed& change : walk.found) visit(change.id, change.key);
+    until_ = walk.limit;
+  }
+  walk_.reset();
+  return Status::Ok();
 }
 
 Status KeptDiffKeys::Search(PastReader* past) {

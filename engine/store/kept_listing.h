@@ -2,6 +2,8 @@
 #define STRATA_ENGINE_STORE_KEPT_LISTING_H_
 
 #include <deque>
+#include <functional>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -30,18 +32,26 @@ class KeptChanges {
   KeptChanges(keep::KeySpan keys, Revision after)
       : keys_(std::move(keys)), until_(after) {}
 
-  // Lists further revisions. REQUIRES: listed()->empty(), until() < `limit`
-  Status ListMore(PastReader* past, Revision limit);
-  // The caller removes the changes that it has read. Purged ones may be listed.
-  std::deque<Listed>* listed() { return &listed_; }
+  // Visits the changes of further revisions, if any, and perhaps purged ones.
+  // REQUIRES: until() < `limit`
+  using Visit = std::function<void(ChangeId id, std::string_view key)>;
+  Status ListMore(PastReader* past, Revision limit, const Visit& visit);
   Revision until() const { return until_; }
 
  private:
-  // False if that takes more than `work`.
-  StatusOr<bool> ListByKey(PastReader* past, Revision limit, size_t work);
+  // A walk of the keys. It is given up when its work or memory runs out.
+  struct Walk {
+    keep::KeySpan rest;
+    Revision limit;
+    size_t work_left;
+    std::set<std::string> next = {};  // before `rest`
+    std::deque<Listed> found = {};
+    size_t bytes = 0;
+  };
+  Status WalkSome(PastReader* past, const Visit& visit);
 
   const keep::KeySpan keys_;
-  std::deque<Listed> listed_;
+  std::optional<Walk> walk_;
   Revision until_;
   size_t wasted_ = 0;  // by the scan
   size_t tried_ = 0;   // the work of the last walk that failed

@@ -199,6 +199,19 @@ class KeptTest : public ::testing::Test {
     }
     return OrError(result.status(), text);
   }
+  // A get also finds the version with which a key's history begins.
+  std::string ExpectedRead(const KeyRange& range, int64_t at) {
+    if (range.single()) {
+      const KeptModel::Key& key = model_.keys[std::string(range.key)];
+      const std::string value = KeptModel::ValueAt(key, at);
+      const bool replaced =
+          std::ranges::any_of(key.changes, [&](const auto& change) {
+            return change.revision > at && change.revision <= key.floor;
+          });
+      if (!value.empty() && !replaced) return Line(range.key, value);
+    }
+    return Expected(range, at);
+  }
   std::string Expected(const KeyRange& range, int64_t at) {
     std::string text;
     for (const auto& [name, key] : model_.keys) {
@@ -210,7 +223,7 @@ class KeptTest : public ::testing::Test {
     return text;
   }
   void CheckRange(const KeyRange& range, int64_t at) {
-    const std::string expected = Expected(range, at);
+    const std::string expected = ExpectedRead(range, at);
     EXPECT_EQ(Read(range, at), expected)
         << Printable(range.key) << " at " << at;
     const auto reader = store()->Pin();
@@ -255,34 +268,42 @@ class KeptTest : public ::testing::Test {
     EXPECT_EQ(read, expected);
   }
   void CheckChanges(const KeyRange& range, int64_t after, int64_t until) {
+    const ChangeSelection selection = {.prev_kv = true,
+                                       .deleted = random_.OneIn(4),
+                                       .skip_gaps = random_.OneIn(2)};
+    const bool reverse = random_.OneIn(2);
     std::map<int64_t, std::string> lines;
     bool known = true;
     for (const auto& [name, key] : model_.keys) {
       if (!range.Contains(name)) continue;
       known = known && after >= key.floor;
       for (const auto& [revision, value] : key.changes) {
-        if (revision <= after || revision > until) continue;
+        if (revision <= std::max(after, key.floor) || revision > until ||
+            (selection.deleted && !value.empty()))
+          continue;
         lines[revision] += std::to_string(revision) + Line(name, value) +
                            Line("p", KeptModel::ValueAt(key, revision - 1));
       }
     }
     std::string expected, read;
     for (const auto& entry : lines) expected += entry.second;
-    Status status = CheckChangesAfter(*store(), range, Revision(after));
-    std::optional<PastChanges> changes(std::in_place, range, true,
-                                       PastChanges::Position{Revision(after)});
-    while (status.ok() && changes->position().after < Revision(until)) {
-      status = changes->ReadSome(
-          *store(), Revision(until), [&](const PastChange& change) {
-            if (random_.OneIn(30)) return false;
-            read +=
-                Line(change) + Line("p", change.prev ? change.prev->value : "");
-            return true;
-          });
-      if (random_.OneIn(2))
-        changes.emplace(range, true,
-                        PastChanges::Position(changes->position()));
-    }
+    Status status;
+    std::optional<PastChanges> changes(
+        std::in_place, range, selection,
+        ChangePosition{Revision(after), Revision(until), reverse});
+    do {
+      status = changes->ReadSome(*store(), [&](const PastChange& change) {
+        if (random_.OneIn(30)) return false;
+        read.insert(
+            reverse ? 0 : read.size(),
+            Line(change) + Line("p", change.prev ? change.prev->value : ""));
+        return true;
+      });
+      ChangePosition position = changes->position();
+      if (random_.OneIn(2)) position.sequence = 0;  // as from an older client
+      if (random_.OneIn(2)) changes.emplace(range, selection, position);
+    } while (status.ok() && !changes->position().done());
+    known = known || selection.skip_gaps || (reverse && after == until);
     EXPECT_EQ(OrError(status, read), known ? expected : "unknown")
         << after << " to " << until;
   }

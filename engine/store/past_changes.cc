@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "engine/errors.h"
@@ -12,6 +13,11 @@
 
 namespace strata::engine {
 namespace {
+
+constexpr int64_t kWindowGrowth = 4;
+// For one scan. Previous values may be large however small the changes are.
+constexpr uint64_t kScanChangesMax = 1000;
+constexpr uint64_t kScanChangesWithPrevMax = 16;
 
 // REQUIRES: `reader` can read the revision before a delete
 Status AddDeadline(const PinnedReader& reader, PastChange* change) {
@@ -23,25 +29,18 @@ Status AddDeadline(const PinnedReader& reader, PastChange* change) {
   return Status::Ok();
 }
 
-// Returns false if `take` refuses the change. One that was purged is skipped.
-StatusOr<bool> TakeListed(PastReader* past, const KeptChanges::Listed& listed,
-                          bool prev_kv, const TakeChange& take) {
-  std::string before;
-  if (prev_kv) {
-    const auto found = past->Find(listed.key, listed.id.main - 1);
-    if (found.status().reason() != Reason::kCompacted)
-      RETURN_IF_ERROR(found.status());
-    if (found.ok() && found->has_value()) before = EncodeKeyValue((*found)->kv);
-  }
-  bool taken = true;
-  RETURN_IF_ERROR(past->ForEachChange(
-      listed.key, listed.id, [&](ChangeId id, PastChange change) {
-        if (!before.empty() && change.kv.version != 1)
-          change.prev = *DecodeKeyValue(before);
-        taken = id != listed.id || take(change);
-        return false;
-      }));
-  return taken;
+Status CheckHistoryAt(PastReader* past, std::string_view key, Revision at) {
+  const KeptState& kept = past->kept();
+  if (at >= kept.compacted() && at <= kept.revision()) return Status::Ok();
+  // Before a gap, the versions that remain are still listed.
+  if (at < kept.progress().gap.revision &&
+      at >= kept.policy().FloorOf(key, kept.compacted()))
+    return Status::Ok();
+  Status known = past->Find(key, at).status();
+  if (known.reason() != Reason::kCompacted) return known;
+  // The page after the oldest version is empty.
+  const auto oldest = past->Find(key, at + 1);
+  return oldest.ok() && oldest->has_value() ? Status::Ok() : known;
 }
 
 }  // namespace
@@ -51,13 +50,8 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
                                   const TakeChange& take) {
   const std::shared_ptr<PinnedReader> reader = store.Pin();
   PastReader past(*reader);
-  const KeptState& kept = past.kept();
-  if (at <= Revision()) at = kept.revision();
-  // Before a gap, the versions that remain are still listed.
-  const bool before_gap = at < kept.progress().gap.revision &&
-                          at >= kept.policy().FloorOf(key, kept.compacted());
-  if (!before_gap && (at < kept.compacted() || at > kept.revision()))
-    RETURN_IF_ERROR(past.Find(key, at).status());
+  if (at <= Revision()) at = past.kept().revision();
+  RETURN_IF_ERROR(CheckHistoryAt(&past, key, at));
   Revision rest;
   RETURN_IF_ERROR(past.ForEachChange(
       key, EndOf(at), [&](ChangeId id, const PastChange& change) {
@@ -72,110 +66,231 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
   return rest;
 }
 
-Status CheckChangesAfter(const Store& store, const KeyRange& range,
-                         Revision after) {
-  if (after >= store.compact_revision()) return Status::Ok();
-  const std::shared_ptr<PinnedReader> reader = store.Pin();
-  return PastReader(*reader).CheckFloors(keep::KeySpan::Of(range), after);
-}
-
-PastChanges::PastChanges(const KeyRange& range, bool prev_kv, Position start)
-    : key_(range.key),
-      end_(range.end),
-      prev_kv_(prev_kv),
+PastChanges::PastChanges(const KeyRange& range, ChangeSelection selection,
+                         ChangePosition start, MayHold may_hold)
+    : keys_(keep::KeySpan::Of(range)),
+      selection_(std::move(selection)),
+      may_hold_(std::move(may_hold)),
+      start_(start),
       position_(start),
-      reader_(std::array{range}) {}
-
-Status PastChanges::ReadSome(const Store& store, Revision until,
-                             const TakeChange& take) {
-  const std::shared_ptr<PinnedReader> pinned = store.Pin();
-  if (position_.after < pinned->compacted())
-    return ReadKept(*pinned, until, take);
-  kept_.reset();
-  const Status read = ReadRecent(store, *pinned, until, take);
-  // After a concurrent compaction, the next call finds out what is kept.
-  return read.reason() == Reason::kCompacted &&
-                 position_.after < store.compact_revision()
-             ? Status::Ok()
-             : read;
+      recent_(std::array{range}) {
+  if (start.sequence == 0) to_skip_ = std::exchange(position_.taken, 0);
 }
 
-Status PastChanges::ReadKept(const PinnedReader& pinned, Revision until,
-                             const TakeChange& take) {
-  constexpr size_t kWorkMax = 16 << 10;
-  const keep::KeySpan keys = keep::KeySpan::Of({key_, end_});
-  PastReader past(pinned);
-  RETURN_IF_ERROR(past.CheckFloors(keys, position_.after));
-  const bool resumes = !kept_.has_value();
-  if (resumes) kept_.emplace(keys, position_.after);
-  std::deque<KeptChanges::Listed>& listed = *kept_->listed();
-  if (listed.empty())
-    RETURN_IF_ERROR(
-        kept_->ListMore(&past, std::min(until, pinned.compacted())));
-  for (uint64_t i = 0; resumes && i < position_.taken && !listed.empty() &&
-                       listed.front().id.main == position_.after + 1;
-       ++i) {
-    listed.pop_front();
+Revision PastChanges::Floor(const PastReader& past) const {
+  std::vector<Revision> floors;
+  if (position_.after < past.kept().compacted()) {
+    for (const keep::KeySpan& part : past.kept().policy().Split(keys_))
+      floors.push_back(past.FloorOf(part.begin));
   }
-  size_t bytes = 0;
-  const TakeChange count = [&](const PastChange& change) {
-    bytes += change.kv.value.size();
-    return take(change);
-  };
-  for (; !listed.empty(); listed.pop_front(), ++position_.taken) {
-    if (const Revision before = listed.front().id.main - 1;
-        position_.after != before) {
-      position_ = {.after = before};
-      if (past.work() > kWorkMax || bytes > ChangeRequest().max_bytes)
-        return Status::Ok();
+  if (floors.empty()) return position_.after;
+  return std::clamp(selection_.skip_gaps ? std::ranges::min(floors)
+                                         : std::ranges::max(floors),
+                    position_.after, position_.until);
+}
+
+void PastChanges::MoveTo(Revision revision) {
+  if (revision != position_.next()) to_skip_ = 0;
+  position_.MoveTo(revision);
+}
+
+Status PastChanges::ReadSome(const Store& store, const TakeChange& take) {
+  const std::shared_ptr<PinnedReader> pinned = store.Pin();
+  PastReader past(*pinned);
+  const bool reverse = position_.reverse;
+  if (reverse && position_.done()) return Status::Ok();
+  if (!selection_.skip_gaps)
+    RETURN_IF_ERROR(past.CheckFloors(keys_, position_.next() - 1));
+  const Revision floor = keys_.empty() ? position_.until : Floor(past);
+  if (!reverse) {
+    MoveTo(floor + 1);
+  } else if (floor == position_.until) {
+    MoveTo(position_.after);
+  }
+  if (position_.done()) return Status::Ok();
+
+  if (listed_until_ == Revision() && reverse)
+    listed_after_ = listed_until_ = position_.until - window_;
+  listed_after_ = std::max(listed_after_, floor);
+  listed_until_ = std::max(listed_until_, floor);
+  if (reverse ? listed_until_ < position_.until : listed_.empty()) {
+    if (listed_until_ < past.kept().compacted()) {
+      RETURN_IF_ERROR(ListKept(&past));
+    } else if (Status read = ScanRecent(store, *pinned, take); !read.ok()) {
+      // After a concurrent compaction, the next call finds out what is kept.
+      if (read.reason() != Reason::kCompacted ||
+          listed_until_ >= store.compact_revision())
+        return read;
+      return Status::Ok();
     }
-    ASSIGN_OR_RETURN(const bool taken,
-                     TakeListed(&past, listed.front(), prev_kv_, count));
-    if (!taken) return Status::Ok();
+    if (reverse && listed_until_ < position_.until) return Status::Ok();
   }
-  position_ = {.after = kept_->until()};
+  return ReadListed(&past, floor, take);
+}
+
+bool PastChanges::Offer(ChangeId id, PastChange* change,
+                        const TakeChange& take) {
+  MoveTo(id.main);
+  if (change != nullptr) {
+    change->sequence = id.sub + 1;
+    if (selection_.keys_only) change->kv.value = {};
+    if (selection_.keys_only && change->prev) change->prev->value = {};
+    if (to_skip_ > 0) {
+      --to_skip_;
+    } else if (!take(*change)) {
+      return false;
+    }
+    ++position_.taken;
+  }
+  position_.sequence = id.sub + 1;
+  return true;
+}
+
+// --- finding changes ---
+
+Status PastChanges::ListKept(PastReader* past) {
+  if (!kept_ || kept_->until() != listed_until_)
+    kept_.emplace(keys_, listed_until_);
+  RETURN_IF_ERROR(
+      kept_->ListMore(past, std::min(position_.until, past->kept().compacted()),
+                      std::bind_front(&PastChanges::List, this)));
+  listed_until_ = kept_->until();
   return Status::Ok();
 }
 
-Status PastChanges::ReadRecent(const Store& store, const PinnedReader& pinned,
-                               Revision until, const TakeChange& take) {
-  // Previous values may be large however small the changes are.
-  constexpr uint64_t kChangesMax = 1000;
-  constexpr uint64_t kChangesWithPrevMax = 16;
-  const Position start = position_;
+// Forwards, it offers the changes as it scans them, which needs no index. The
+// previous values of a large revision take several calls, so that is listed.
+Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
+                               const TakeChange& take) {
+  const bool is_short = selection_.prev_kv && !position_.reverse;
   ASSIGN_OR_RETURN(
       const ChangeList list,
-      reader_.Read(store, {.from = start.after + 1,
-                           .end = until + 1,
-                           .max_changes =
-                               prev_kv_ ? kChangesWithPrevMax : kChangesMax}));
+      recent_.Read(store, {.from = listed_until_ + 1,
+                           .end = position_.until + 1,
+                           .max_changes = is_short ? kScanChangesWithPrevMax
+                                                   : kScanChangesMax}));
   // The store also accepts the compacted revision, whose deletes may be gone.
-  if (start.after < store.compact_revision()) return errors::Compacted();
-  const KeyRange range = {.key = key_, .end = end_};
-  Position at = {.after = start.after};
+  if (listed_until_ < store.compact_revision()) return errors::Compacted();
+  const bool lists =
+      position_.reverse || (is_short && list.changes.size() > kScanChangesMax);
   for (const Change& stored : list.changes) {
+    const Revision revision = stored.id.main;
+    if (position_.HasPassed(revision, stored.id.sub + 1) ||
+        !selection_.Admits(stored.tombstone, stored.stamp))
+      continue;
     PastChange change = {.is_delete = stored.tombstone, .stamp = stored.stamp};
     ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kv));
-    if (!range.Contains(change.kv.key)) continue;
-    const Revision revision = change.kv.mod_revision = stored.id.main;
-    if (at.after != revision - 1) at = {.after = revision - 1};
-    if (at.after > start.after || at.taken >= start.taken) {
-      position_ = at;
-      std::optional<std::string> before;
-      if (prev_kv_ && change.kv.version != 1) {
-        ASSIGN_OR_RETURN(
-            before, store.ReadBefore(change.kv.key, revision, /*held=*/false));
-      }
-      if (before.has_value()) {
-        ASSIGN_OR_RETURN(change.prev, DecodeKeyValue(*before));
-      }
-      RETURN_IF_ERROR(AddDeadline(pinned, &change));
-      if (!take(change)) return Status::Ok();
+    if (!keys_.Contains(change.kv.key)) continue;
+    if (lists) {
+      List(stored.id, change.kv.key);
+      continue;
     }
-    ++at.taken;
+    change.kv.mod_revision = revision;
+    MoveTo(revision);
+    listed_until_ = revision - 1;
+    std::optional<std::string> before;
+    if (selection_.prev_kv && change.kv.version != 1) {
+      ASSIGN_OR_RETURN(
+          before, store.ReadBefore(change.kv.key, revision, /*held=*/false));
+    }
+    if (before.has_value()) {
+      ASSIGN_OR_RETURN(change.prev, DecodeKeyValue(*before));
+    }
+    RETURN_IF_ERROR(AddDeadline(pinned, &change));
+    if (!Offer(stored.id, &change, take)) return Status::Ok();
   }
-  position_ = {.after = list.next - 1};
+  listed_until_ = list.next - 1;
   return Status::Ok();
+}
+
+void PastChanges::List(ChangeId id, std::string_view key) {
+  if (position_.HasPassed(id.main, id.sub + 1)) return;
+  if (truncated_ && !position_.reverse) return;
+  listed_.push_back({id, std::string(key)});
+  listed_bytes_ += sizeof(Listed) + key.size();
+  while (listed_bytes_ > list_bytes_max_ && listed_.size() > 1) {
+    // Each part of a revision takes a scan of all of it.
+    if (listed_.front().id.main == id.main && may_hold_ != nullptr) {
+      if (may_hold_(2 * list_bytes_max_)) {
+        list_bytes_max_ *= 2;
+        continue;
+      }
+      may_hold_ = nullptr;
+    }
+    Unlist(/*newest=*/!position_.reverse);
+    truncated_ = true;
+  }
+}
+
+void PastChanges::Unlist(bool newest) {
+  listed_bytes_ -=
+      sizeof(Listed) + (newest ? listed_.back() : listed_.front()).key.size();
+  newest ? listed_.pop_back() : listed_.pop_front();
+}
+
+// --- reading the list ---
+
+Status PastChanges::ReadListed(PastReader* past, Revision floor,
+                               const TakeChange& take) {
+  const bool reverse = position_.reverse;
+  size_t bytes = 0;
+  const TakeChange count = [&](const PastChange& change) {
+    bytes +=
+        change.kv.value.size() + (change.prev ? change.prev->value.size() : 0);
+    return take(change);
+  };
+  for (; !listed_.empty(); Unlist(/*newest=*/reverse)) {
+    if (past->SliceIsOver() || bytes > ChangeRequest().max_bytes)
+      return Status::Ok();
+    const Listed& listed = reverse ? listed_.back() : listed_.front();
+    if (listed.id.main <= floor) continue;  // it has risen since the listing
+    ASSIGN_OR_RETURN(const bool passed, OfferListed(past, listed, count));
+    if (!passed) return Status::Ok();
+  }
+  if (std::exchange(truncated_, false)) {
+    window_ = listed_until_ - position_.until + 1;
+  } else if (reverse) {
+    MoveTo(listed_after_);
+    window_ = std::min(window_, INT64_MAX / kWindowGrowth) * kWindowGrowth;
+  } else {
+    MoveTo(listed_until_ + 1);
+  }
+  listed_until_ = Revision();
+  return Status::Ok();
+}
+
+// A change that was purged since the listing is not found, and so skipped.
+StatusOr<bool> PastChanges::OfferListed(PastReader* past, const Listed& listed,
+                                        const TakeChange& take) {
+  std::optional<PastChange> change;  // valid until the next read of `past`
+  const auto find = [&] {
+    return past->ForEachChange(
+        listed.key, listed.id, [&](ChangeId id, const PastChange& found) {
+          if (id == listed.id &&
+              selection_.Admits(found.is_delete, found.stamp))
+            change = found;
+          return false;
+        });
+  };
+  if (listed.id.main <= past->FloorOf(listed.key))
+    return Offer(listed.id, nullptr, take);
+  // A change that is only counted need not be read.
+  if (to_skip_ > 0 && listed.id.main == start_.next() &&
+      !selection_.filters() &&
+      past->kept().PendingPurge(listed.key) == Revision())
+    return Offer(listed.id, &change.emplace(), take);
+  RETURN_IF_ERROR(find());
+  std::string before;
+  if (change && selection_.prev_kv && change->kv.version != 1) {
+    const auto found = past->Find(listed.key, listed.id.main - 1);
+    if (found.status().reason() != Reason::kCompacted)
+      RETURN_IF_ERROR(found.status());
+    if (found.ok() && found->has_value()) before = EncodeKeyValue((*found)->kv);
+    change.reset();
+    RETURN_IF_ERROR(find());
+    if (change && !before.empty()) change->prev = *DecodeKeyValue(before);
+  }
+  return Offer(listed.id, change ? &*change : nullptr, take);
 }
 
 }  // namespace strata::engine

@@ -3,12 +3,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "base/status.h"
+#include "engine/change_selection.h"
 #include "engine/requests.h"
 #include "engine/stamp.h"
 #include "engine/store/change_reader.h"
@@ -25,51 +27,80 @@ struct PastChange {
   std::optional<KeyValue> prev = std::nullopt;
   Stamp stamp = {};
   std::optional<Timestamp> deadline = std::nullopt;  // as in WatchedChange
+  uint32_t sequence = 0;                             // likewise
 };
 // Returns false to refuse the change, which ends the read.
 using TakeChange = std::function<bool(const PastChange&)>;
 
 // Reads at most `max` changes of `key` at or before `at` (0: now), the newest
 // first. Returns the revision at which the rest begins, or 0 if there certainly
-// is none. OutOfRange if `at` cannot be read.
+// is none. OutOfRange if `at` cannot be read, unless it is just before
+// the oldest version.
 StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
                                   Revision at, size_t max,
                                   const TakeChange& take);
 
-// OK if the changes of `range` after that revision are recent or kept.
-Status CheckChangesAfter(const Store& store, const KeyRange& range,
-                         Revision after);
-
-// Reads the changes of a range in the order in which they were applied. Holds
+// Selects the changes of some keys, recent or kept, in either direction. Holds
 // nothing of the store between two reads. Used by one thread at a time.
+//
+// A store finds changes only forwards. So a read in reverse lists the names of
+// those in a window of revisions, and then reads them from the last. For
+// (0, 1000], the windows are (936, 1000], (680, 936] and (0, 680]. If a list
+// outgrows its memory, it keeps its newest part, and the next window begins
+// where that ends.
 class PastChanges {
  public:
-  // It is the same on all members.
-  struct Position {
-    Revision after = {};  // all revisions up to this one are read
-    uint64_t taken = 0;   // and this many of the range's changes in the next
-  };
+  // Whether the list of one large revision may grow to this size. Null: no.
+  using MayHold = std::function<bool(size_t bytes)>;
 
-  PastChanges(const KeyRange& range, bool prev_kv, Position start);
+  // REQUIRES: `start` is resolved
+  PastChanges(const KeyRange& range, ChangeSelection selection,
+              ChangePosition start, MayHold may_hold = nullptr);
 
-  // Examines a bounded number of changes, or one revision, up to `until`. It
-  // may find none. OutOfRange if the position is compacted, and not kept.
-  // REQUIRES: position().after < until <= store.revision()
-  Status ReadSome(const Store& store, Revision until, const TakeChange& take);
-  const Position& position() const { return position_; }
+  // Examines a bounded number of changes, or the names of one revision. It may
+  // find none. Without `skip_gaps`, Reason::kCompacted if the next revision of
+  // some key is unknown; forwards, even if nothing is left to read.
+  Status ReadSome(const Store& store, const TakeChange& take);
+  ChangePosition position() const { return to_skip_ > 0 ? start_ : position_; }
+  size_t memory_bytes() const { return listed_bytes_; }
 
  private:
-  Status ReadRecent(const Store& store, const PinnedReader& pinned,
-                    Revision until, const TakeChange& take);
-  Status ReadKept(const PinnedReader& pinned, Revision until,
-                  const TakeChange& take);
+  using Listed = KeptChanges::Listed;
 
-  const std::string key_;
-  const std::string end_;
-  const bool prev_kv_;
-  Position position_;
-  ChangeReader reader_;
-  std::optional<KeptChanges> kept_;  // while the position is compacted
+  // The revision after which all keys are known, or with `skip_gaps` any.
+  Revision Floor(const PastReader& past) const;
+  void MoveTo(Revision revision);
+  // Passes a change; null if it is not selected. False if `take` refuses it.
+  bool Offer(ChangeId id, PastChange* change, const TakeChange& take);
+
+  // These find the changes after listed_until_, and raise that.
+  Status ListKept(PastReader* past);
+  Status ScanRecent(const Store& store, const PinnedReader& pinned,
+                    const TakeChange& take);
+  void List(ChangeId id, std::string_view key);
+  void Unlist(bool newest);
+
+  Status ReadListed(PastReader* past, Revision floor, const TakeChange& take);
+  StatusOr<bool> OfferListed(PastReader* past, const Listed& listed,
+                             const TakeChange& take);
+
+  const keep::KeySpan keys_;
+  const ChangeSelection selection_;
+  MayHold may_hold_;
+  const ChangePosition start_;
+  ChangePosition position_;
+  uint64_t to_skip_ = 0;  // to reach a start_ that has no sequence
+  ChangeReader recent_;
+  std::optional<KeptChanges> kept_;
+
+  // The unread changes of (listed_after_, listed_until_], oldest first.
+  std::deque<Listed> listed_;
+  size_t listed_bytes_ = 0;
+  size_t list_bytes_max_ = 256 << 10;
+  Revision listed_after_;
+  Revision listed_until_;   // 0: there is no window
+  bool truncated_ = false;  // those to be read last did not fit
+  int64_t window_ = 64;     // revisions
 };
 
 }  // namespace strata::engine

@@ -6,32 +6,15 @@
 
 #include "engine/errors.h"
 #include "engine/keyspace/selection.h"
+#include "engine/sort_order.h"
 #include "engine/store/past_reader.h"
 
 namespace strata::engine {
-namespace {
 
-bool SortsBefore(SortTarget target, const KeyValue& a, const KeyValue& b) {
-  switch (target) {
-    case SortTarget::kVersion:
-      return a.version < b.version;
-    case SortTarget::kCreate:
-      return a.create_revision < b.create_revision;
-    case SortTarget::kMod:
-      return a.mod_revision < b.mod_revision;
-    case SortTarget::kValue:
-      return a.value < b.value;
-    case SortTarget::kKey:
-      break;
-  }
-  return a.key < b.key;
-}
-
-}  // namespace
-
-PastRange::PastRange(const RangeRequest& request)
+PastRange::PastRange(const RangeRequest& request, Charge charge)
     : request_(request),
       single_(request.range.single()),
+      charge_(std::move(charge)),
       rest_(keep::KeySpan::Of(request.range)) {
   request_.range = {};
   if (request_.limit <= 0) request_.limit = INT64_MAX;
@@ -46,27 +29,30 @@ bool PastRange::sorts() const {
 StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
   PastReader past(reader);
   result_.revision = past.kept().revision();
-  std::set<std::string> keys = {rest_.begin};
-  if (!single_) {
+  if (single_) {
+    listed_ = {rest_.begin};
+  } else if (listed_.empty()) {
     RETURN_IF_ERROR(past.CheckFloors(rest_, request_.revision));
-    ASSIGN_OR_RETURN(keys, past.NextKeys(&rest_));
+    ASSIGN_OR_RETURN(listed_, past.NextKeys(&rest_));
   }
-  for (const std::string& key : keys) {
-    ASSIGN_OR_RETURN(const auto found, past.Find(key, request_.revision));
-    if (found) Add(found->kv);
+  for (; !listed_.empty(); listed_.erase(listed_.begin())) {
+    if (past.SliceIsOver()) return false;
+    ASSIGN_OR_RETURN(const auto found,
+                     past.Find(*listed_.begin(), request_.revision));
+    if (found) RETURN_IF_ERROR(Add(found->kv));
     if (result_.more && request_.uncounted && !sorts()) return true;
   }
   return single_ || rest_.empty();
 }
 
-void PastRange::Add(KeyValue kv) {
+Status PastRange::Add(KeyValue kv) {
   ++result_.count;
   const KeyState state = {.id = {kv.mod_revision},
                           .create_revision = kv.create_revision,
                           .version = kv.version};
   if (request_.count_only || !Passes(request_, state) ||
       (result_.more && !sorts()))
-    return;
+    return Status::Ok();
   // Without an order or a filter, etcd sorts only the first keys, and one more.
   const bool filters =
       std::max({request_.min_mod_revision, request_.max_mod_revision,
@@ -74,9 +60,13 @@ void PastRange::Add(KeyValue kv) {
       Revision();
   if (request_.sort_order == SortOrder::kNone && !filters &&
       std::ssize(rows_) > request_.limit)
-    return;
+    return Status::Ok();
   if (request_.keys_only && request_.sort_target != SortTarget::kValue)
     kv.value = {};
+  if (charge_ != nullptr) {
+    RETURN_IF_ERROR(
+        charge_(bytes_ + kv.key.size() + kv.value.size(), rows_.size() + 1));
+  }
   bytes_ += rows_.emplace_back(EncodeKeyValue(kv)).size();
   // Sorting after each row would take quadratic time.
   const int slack = sorts() ? 2 : 1;
@@ -84,6 +74,7 @@ void PastRange::Add(KeyValue kv) {
       (!sorts() && bytes_ > request_.max_bytes)) {
     SortAndCut(/*is_final=*/!sorts());
   }
+  return Status::Ok();
 }
 
 void PastRange::SortAndCut(bool is_final) {
@@ -136,11 +127,30 @@ StatusOr<RangeResult> ReadPastRange(const PinnedReader& reader,
 StatusOr<std::optional<Timestamp>> ReadPastDeadline(const PinnedReader& reader,
                                                     std::string_view key,
                                                     Revision revision) {
+  std::vector<std::optional<Timestamp>> deadlines;
+  RETURN_IF_ERROR(ReadPastDeadlines(reader, {&key, 1}, revision, &deadlines));
+  return deadlines.front();
+}
+
+Status ReadPastDeadlines(const PinnedReader& reader,
+                         std::span<const std::string_view> keys,
+                         Revision revision,
+                         std::vector<std::optional<Timestamp>>* deadlines) {
   if (revision > reader.keyspace()->revision()) return errors::FutureRevision();
-  if (revision >= reader.compacted()) return reader.ReadDeadline(key, revision);
+  keys = keys.subspan(deadlines->size());
+  if (revision >= reader.compacted()) {
+    for (const std::string_view key : keys) {
+      ASSIGN_OR_RETURN(deadlines->emplace_back(),
+                       reader.ReadDeadline(key, revision));
+    }
+    return Status::Ok();
+  }
   PastReader past(reader);
-  ASSIGN_OR_RETURN(const auto found, past.Find(key, revision));
-  return found ? found->deadline : std::nullopt;
+  for (size_t i = 0; i < keys.size() && !past.SliceIsOver(); ++i) {
+    ASSIGN_OR_RETURN(const auto found, past.Find(keys[i], revision));
+    deadlines->push_back(found ? found->deadline : std::nullopt);
+  }
+  return Status::Ok();
 }
 
 Status CheckViewRevision(const PinnedReader& reader, Revision revision) {

@@ -2,7 +2,10 @@
 #define STRATA_ENGINE_STORE_PAST_RANGE_H_
 
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -20,25 +23,29 @@ class PinnedReader;  // engine/store/pinned_reader.h
 // Holds nothing of the store between them. Used by one thread at a time.
 class PastRange {
  public:
+  // Gets the size that the rows will have, before one is copied. An error ends
+  // the read.
+  using Charge = std::function<Status(uint64_t bytes, uint64_t keys)>;
+
   // Copies the keys. REQUIRES: the request has a revision and a key
-  explicit PastRange(const RangeRequest& request);
+  explicit PastRange(const RangeRequest& request, Charge charge = nullptr);
 
   // Returns true when the result is complete.
   StatusOr<bool> Step(const PinnedReader& reader);
-  uint64_t bytes() const { return bytes_; }
-  uint64_t keys() const { return rows_.size(); }
   // Owns its bytes. Call once.
   RangeResult Take();
 
  private:
   bool sorts() const;
-  void Add(KeyValue kv);
+  Status Add(KeyValue kv);
   // The limit of bytes applies only if no later row can precede these.
   void SortAndCut(bool is_final);
 
   RangeRequest request_;
   const bool single_;
-  keep::KeySpan rest_;
+  const Charge charge_;
+  std::set<std::string> listed_;  // the next keys to read
+  keep::KeySpan rest_;            // after those
   std::vector<std::string> rows_;
   uint64_t bytes_ = 0;
   RangeResult result_;
@@ -50,6 +57,11 @@ StatusOr<RangeResult> ReadPastRange(const PinnedReader& reader,
 StatusOr<std::optional<Timestamp>> ReadPastDeadline(const PinnedReader& reader,
                                                     std::string_view key,
                                                     Revision revision);
+// One slice of that for many keys: appends the results of at least one more.
+Status ReadPastDeadlines(const PinnedReader& reader,
+                         std::span<const std::string_view> keys,
+                         Revision revision,
+                         std::vector<std::optional<Timestamp>>* deadlines);
 
 // OK if any key can be read at `revision`.
 Status CheckViewRevision(const PinnedReader& reader, Revision revision);

@@ -16,6 +16,9 @@ constexpr size_t kScannedChanges = 4096;
 constexpr size_t kBlockWork = 128;
 constexpr size_t kFindWork = 8;
 constexpr size_t kEntriesPerWork = 4;
+// Each slice decompresses its first block again, so it must read several.
+constexpr size_t kPastSliceWork = 4096;
+constexpr size_t kPastSliceBytes = 4 << 20;
 
 std::optional<Timestamp> DeadlineFromMillis(int64_t millis) {
   if (millis <= 0 || millis > kMaxStampMicros / 1000) return std::nullopt;
@@ -63,7 +66,17 @@ size_t PastReader::work() const {
   return work_ + (versions_ ? versions_->blocks_read() * kBlockWork : 0);
 }
 
+bool PastReader::SliceIsOver() const {
+  return work() > kPastSliceWork ||
+         (versions_ && versions_->bytes_read() > kPastSliceBytes);
+}
+
 // --- coverage ---
+
+Revision PastReader::FloorOf(std::string_view key) const {
+  return std::max(kept_.policy().FloorOf(key, kept_.compacted()),
+                  std::min(kept_.progress().gap.revision, kept_.compacted()));
+}
 
 Status PastReader::Refusal(const keep::KeySpan& keys) const {
   HistoryGap gap = kept_.GapOf(keys.begin);
@@ -76,10 +89,7 @@ Status PastReader::CheckFloors(const keep::KeySpan& keys, Revision at) const {
   if (at > kept_.revision()) return errors::FutureRevision();
   if (at >= kept_.compacted()) return Status::Ok();
   for (const keep::KeySpan& part : kept_.policy().Split(keys)) {
-    if (at < std::max(kept_.policy().FloorOf(part.begin, kept_.compacted()),
-                      kept_.progress().gap.revision)) {
-      return Refusal(part);
-    }
+    if (at < FloorOf(part.begin)) return Refusal(part);
   }
   return at < kept_.oldest() ? errors::Compacted() : Status::Ok();
 }
@@ -203,8 +213,12 @@ StatusOr<std::optional<PastChange>> PastReader::FindStored(std::string_view key,
   if (at >= purged && at < kept_.intact()) {
     RETURN_IF_ERROR(versions().Seek(key, EndOf(at)));
     const keep::Version* const version = versions().get();
-    if (version != nullptr && version->kv.key == key && version->end.main > at)
-      return std::optional(PutOf(*version));
+    if (version != nullptr && version->kv.key == key) {
+      if (version->end.main > at) return std::optional(PutOf(*version));
+      // History lists this delete, even if a loss follows it.
+      if (version->deleted && version->end.main == at)
+        return std::optional<PastChange>();
+    }
   }
   if (at < kept_.progress().gap.revision)
     return Refusal(keep::KeySpan::OfKey(key));
@@ -217,9 +231,11 @@ StatusOr<std::optional<PastChange>> PastReader::Find(std::string_view key,
                                                      Revision at) {
   work_ += kFindWork;
   if (at > kept_.revision()) return errors::FutureRevision();
-  if (at < kept_.policy().FloorOf(key, kept_.compacted()))
-    return Refusal(keep::KeySpan::OfKey(key));
-  return Recover([&] { return FindStored(key, at); });
+  const Revision floor = kept_.policy().FloorOf(key, kept_.compacted());
+  auto found = Recover([&] { return FindStored(key, std::max(at, floor)); });
+  if (at >= floor || !found.ok() || (*found && (*found)->kv.mod_revision <= at))
+    return found;
+  return Refusal(keep::KeySpan::OfKey(key));
 }
 
 Status PastReader::ForEachChange(std::string_view key, ChangeId from,
@@ -273,18 +289,26 @@ StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest) {
     ASSIGN_OR_RETURN(const auto recent,
                      rows_.Keys(*rest, Revision(), kPastPageKeys));
     page.keys.insert(recent.begin(), recent.end());
+    const size_t bytes_max = versions().bytes_read() + kPastSliceBytes;
     RETURN_IF_ERROR(
         versions().Seek(keep::HeadOf(rest->begin), EndOf(keep::kNever)));
     while (versions().get() != nullptr &&
            page.Wants(versions().get()->kv.key)) {
       const std::string key(versions().get()->kv.key);
       page.Add(key);
+      // Large values end the page early. Long keys are not stored in order.
+      if (versions().bytes_read() > bytes_max && key == keep::HeadOf(key) &&
+          page.keys.contains(key)) {
+        page.keys.erase(page.keys.upper_bound(key), page.keys.end());
+        page.max = page.keys.size();
+        break;
+      }
       RETURN_IF_ERROR(versions().Seek(key, ChangeId()));
     }
     return Status::Ok();
   }));
   work_ += kFindWork + page.keys.size();
-  if (page.keys.size() < kPastPageKeys) {
+  if (page.keys.size() < page.max) {
     rest->end = rest->begin;
   } else {
     rest->begin = *page.keys.rbegin() + '\0';

@@ -29,6 +29,8 @@ class PastReader {
 
   const KeptState& kept() const { return kept_; }
 
+  // Every change of `key` after this revision is known, or was purged.
+  Revision FloorOf(std::string_view key) const;
   // OK if `at` is not in the future, and no key's floor is above it. Find
   // reports the purged keys.
   Status CheckFloors(const keep::KeySpan& keys, Revision at) const;
@@ -36,12 +38,12 @@ class PastReader {
   StatusOr<std::vector<HistoryGap>> Gaps(const keep::KeySpan& keys, Revision at,
                                          size_t max);
 
-  // The record at a revision, without its stamp. Valid until the next call.
+  // The record at a revision, without its stamp. Valid until the next call. The
+  // record that a key has at its floor is known for all of its lifetime.
   StatusOr<std::optional<PastChange>> Find(std::string_view key, Revision at);
 
   // Visits the changes of `key` up to `from`, the newest first, while `visit`
   // returns true. The last one is its record at its floor, if any.
-  // REQUIRES: `from` is not before that floor
   using Visit = std::function<bool(ChangeId id, const PastChange& change)>;
   Status ForEachChange(std::string_view key, ChangeId from, const Visit& visit);
 
@@ -56,6 +58,8 @@ class PastReader {
 
   // A measure of the work so far, in RangeScan's units.
   size_t work() const;
+  // Whether a long read should now let others run.
+  bool SliceIsOver() const;
 
  private:
   template <typename Read>

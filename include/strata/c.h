@@ -7,8 +7,8 @@
 // The C API (C99), for the embedded store, a cluster member inside the program,
 // and the cluster client. docs/c.md is the manual. Each call has the semantics
 // of its counterpart in <strata/db.h> or <strata/member.h>. Kept history is in
-// <strata/c_keep.h>, undo in <strata/c_undo.h>, and repair in
-// <strata/c_repair.h>.
+// <strata/c_keep.h>, selections of changes in <strata/c_history.h>, undo in
+// <strata/c_undo.h>, and repair in <strata/c_repair.h>.
 //
 // Errors. A function returns NULL on success and an error otherwise. After an
 // error its outputs are NULL or 0. A NULL, freed or mistyped handle is
@@ -103,7 +103,8 @@ enum {
   STRATA_NO_SYNC = 0x400,      // write: do not wait for the disk
   STRATA_LEARNER = 0x800,      // new member: no vote until it is promoted
   STRATA_TTL = 0x1000,         // put: the key expires after `ttl_ms`
-  STRATA_REWRITTEN = 0x2000    // diff: also keys put again with an equal value
+  STRATA_REWRITTEN = 0x2000,   // diff: also keys put again with an equal value
+  STRATA_SKIP_GAPS = 0x10000   // see <strata/c_history.h>
 };
 
 // A key at one revision, or a change to it.
@@ -549,7 +550,7 @@ const strata_error* strata_revision_at(strata_db* db, int64_t time_us,
                                        int64_t* revision);
 
 // Reads the past changes after revision `after`, oldest first. The scan's
-// `flags`: STRATA_PREVIOUS.
+// `flags` are those of strata_changes_select.
 const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
                                        int64_t after, strata_changes** changes);
 // The last revision that is read.

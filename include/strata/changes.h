@@ -5,9 +5,12 @@
 #include <cstdint>
 #include <iterator>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "strata/keep.h"
 #include "strata/record.h"
 #include "strata/status.h"
 #include "strata/types.h"
@@ -30,10 +33,26 @@ struct ChangesOptions {
   Revision after{};      // exclusive; 0: since the store was created
   Revision until{};      // inclusive; 0: the current revision
   bool prev_kv = false;  // fill WatchedChange::prev
+
+  bool reverse = false;  // the newest first, also within a revision
+  int64_t limit = 0;     // at most this many changes; 0: all
+  // Only the changes with this WatchedChange::by, or user; an empty name
+  // selects those without one. Reason::kTimesUnsupported if the server is etcd.
+  std::optional<std::string_view> by = std::nullopt;
+  std::optional<std::string_view> user = std::nullopt;
+  bool deleted = false;    // only deletes, which include expiries
+  bool keys_only = false;  // values are empty, also the previous ones
+  // Each key's changes begin where its history does, and ChangeIterator::gaps
+  // lists the keys for which that is later than `after`. Without this option,
+  // the read fails when it reaches such a revision.
+  bool skip_gaps = false;
+  // ChangeIterator::next_page_token of a read with the same selection and
+  // order. It replaces `after` and `until`. InvalidArgument if it is damaged.
+  std::string_view page_token = {};
 };
 
-// Reads past changes in the order in which they were applied. Unlike a watch,
-// it ends at its last revision and does not wait for new writes:
+// Reads past changes in the order in which they were applied, or in reverse.
+// Unlike a watch, it ends at its last revision and does not wait for writes:
 //
 //   strata::ChangeIterator changes = db->Changes({.after = last_seen});
 //   for (const strata::WatchedChange& change : changes) Apply(change);
@@ -58,8 +77,15 @@ class ChangeIterator {
   // compaction has removed changes that were not read yet. No change is ever
   // skipped silently.
   const Status& status() const { return status_; }
-  // The last revision that is read.
+  // The newest revision that is read.
   Revision until() const { return until_; }
+  // Once the limit has ended the iteration: where the next page, which may be
+  // empty, begins. Otherwise empty. It is short, safe in a URL, names no key,
+  // and works in any process and on any member of the store.
+  const std::string& next_page_token() const { return next_page_token_; }
+  // With `skip_gaps`, once the iteration has ended: the keys whose changes may
+  // be missing from it, as Db::Gaps lists them.
+  const std::vector<HistoryGap>& gaps() const { return gaps_; }
 
   // Does nothing if the iterator is invalid.
   void Next();
@@ -96,6 +122,8 @@ class ChangeIterator {
   size_t at_ = 0;
   Revision until_;
   Status status_;
+  std::string next_page_token_;
+  std::vector<HistoryGap> gaps_;
 };
 
 }  // namespace strata

@@ -142,7 +142,8 @@ class Db {
   // --- Reads. A future revision is OutOfRange, and so is a compacted one
   // unless it is kept (see Keep); 0 is the current revision. ---
 
-  // Returns the key's value at `revision`, or nullopt if it did not exist.
+  // Returns the key's value at `revision`, or nullopt if it did not exist. A
+  // version that History lists can be read even if its revision is compacted.
   virtual StatusOr<std::optional<Record>> Get(std::string_view key,
                                               Revision revision = Revision());
   // Reads a range into memory. For a large range, use an iterator.
@@ -166,10 +167,16 @@ class Db {
   virtual StatusOr<Revision> RevisionAt(Timestamp time) const;
   // NewView of RevisionAt(time), without the keys whose deadlines had passed.
   StatusOr<ReadView> NewViewAt(Timestamp time) const;
+  // Like NewView and NewViewAt, but ranges and iterators leave out the keys
+  // whose past is unknown, and ReadView::Gaps lists those. A Get of such a key
+  // still fails. The Db must exist for as long as the view reads.
+  StatusOr<ReadView> NewPartialView(Revision revision) const;
+  StatusOr<ReadView> NewPartialViewAt(Timestamp time) const;
 
   // Returns the puts and deletes of `key`, newest first. After a compaction the
   // oldest entry is the value that the key had at its oldest readable revision,
-  // if any.
+  // if any. For the next page, pass the revision before the last entry; after
+  // the oldest, that page is empty. An earlier revision is OutOfRange.
   virtual StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options = {});
   // Errors are reported by ChangeIterator::status().
@@ -232,7 +239,7 @@ class Db {
   // show the key until a writer has deleted it.
   //
   // Such a put fails with Reason::kDeadlinesUnsupported, and has no effect, if
-  // a member is etcd or Strata 1.0, or if a Client talks to one or to a proxy.
+  // a member is etcd or Strata 1.0, or if a Client talks to one.
 
   // Like Get, and also returns the deadline of that record. A Client of etcd,
   // and the default, return Reason::kDeadlinesUnsupported.

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "strata/keep.h"
 #include "strata/record.h"
 #include "strata/status.h"
 #include "strata/types.h"
@@ -27,6 +28,9 @@ struct DiffOptions {
   // Also lists the keys that were written between the two revisions, but have
   // the same value and lease at both.
   bool rewritten = false;
+  // Leaves out the keys whose past is unknown; see DiffIterator::gaps. The Db
+  // must then exist for as long as the iterator reads.
+  bool skip_gaps = false;
 };
 
 // A key whose existence, value or lease differs between two revisions. Owns its
@@ -68,6 +72,9 @@ class DiffIterator {
   // The revisions that are compared, with the defaults applied.
   Revision from() const { return from_; }
   Revision to() const { return to_; }
+  // With `skip_gaps`, once the iteration has ended: the keys that were left
+  // out, as Db::Gaps lists them.
+  const std::vector<HistoryGap>& gaps() const { return gaps_; }
 
   // Does nothing if the iterator is invalid.
   void Next();
@@ -105,6 +112,7 @@ class DiffIterator {
   Revision from_;
   Revision to_;
   Status status_;
+  std::vector<HistoryGap> gaps_;
 };
 
 }  // namespace strata

@@ -5,7 +5,9 @@
 #include <iterator>
 #include <memory>
 #include <string_view>
+#include <vector>
 
+#include "strata/keep.h"
 #include "strata/record.h"
 #include "strata/requests.h"
 #include "strata/status.h"
@@ -23,6 +25,9 @@ struct IteratorOptions {
   std::string_view end = {};
   Revision revision{};     // 0: the current revision, or that of the ReadView
   bool keys_only = false;  // values are empty
+  // Db::NewIterator reads from a Db::NewPartialView. The iterator of a ReadView
+  // follows its view instead.
+  bool skip_gaps = false;
 };
 
 // Reads keys in byte order, in either direction, at one revision:
@@ -56,6 +61,8 @@ class Iterator {
   const Status& status() const { return status_; }
   // The revision that is read; 0 if the iterator could not be created.
   Revision revision() const { return revision_; }
+  // ReadView::Gaps within the bounds.
+  StatusOr<std::vector<HistoryGap>> Gaps() const;
 
   // Each leaves the iterator invalid if there is no such key within the bounds.
   void SeekToFirst();

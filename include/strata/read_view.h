@@ -41,9 +41,12 @@ class ReadView {
   Iterator NewIterator(const IteratorOptions& options = {}) const;
   // Returns the deadline of each key; nullopt if it has none or does not exist.
   // With an iterator, this lists the keys that expire. A Client needs one call
-  // for up to 1,024 keys, and finds no deadlines on etcd or behind a proxy.
+  // for up to 1,024 keys, and finds no deadlines on etcd.
   StatusOr<std::vector<std::optional<Timestamp>>> GetDeadlines(
       std::span<const std::string_view> keys) const;
+  // The selected keys that a Db::NewPartialView leaves out, as Db::Gaps lists
+  // them. Call it after the reads, because gaps grow. Other views have none.
+  StatusOr<std::vector<HistoryGap>> Gaps(const GapOptions& options = {}) const;
 
   // For a Db that wraps another one.
   const std::shared_ptr<const ViewSource>& source() const { return source_; }

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_RECORD_H_
 #define STRATA_INCLUDE_STRATA_RECORD_H_
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -60,6 +61,9 @@ struct WatchedChange {
   std::optional<Timestamp> deadline = std::nullopt;
   // The author that the writer has claimed with Db::By. Nothing verifies it.
   std::string by = {};
+  // Its place among all changes of its revision, from 1. Only Changes sets it,
+  // and not from etcd or a server before Strata 1.3.
+  uint32_t sequence = 0;
 
   // Whether it is a delete of a key whose deadline had passed.
   bool expired() const {

@@ -4,10 +4,12 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "strata/diff.h"
+#include "strata/keep.h"
 #include "strata/record.h"
 #include "strata/requests.h"
 #include "strata/status.h"
@@ -63,6 +65,11 @@ class ViewSource {
       std::span<const std::string_view> /*keys*/) const {
     return Deadlines();
   }
+  // For ReadView::Gaps.
+  virtual StatusOr<std::vector<HistoryGap>> SkippedGaps(
+      const GapOptions& /*options*/) const {
+    return std::vector<HistoryGap>();
+  }
 };
 
 // Supplies the changes of one ChangeIterator. Used by one thread at a time.
@@ -72,6 +79,9 @@ class ChangeSource {
 
   // Returns the next changes, or none at the end.
   virtual StatusOr<std::vector<WatchedChange>> Read() = 0;
+  // The iterator calls each of these once, at the end.
+  virtual std::string NextPageToken() { return {}; }
+  virtual std::vector<HistoryGap> TakeGaps() { return {}; }
 };
 
 // Supplies the keys of one DiffIterator. Used by one thread at a time.
@@ -81,6 +91,8 @@ class DiffSource {
 
   // Returns the next keys, or none at the end.
   virtual StatusOr<std::vector<KeyDiff>> Read() = 0;
+  // The iterator calls it once, at the end.
+  virtual std::vector<HistoryGap> TakeGaps() { return {}; }
 };
 
 }  // namespace strata

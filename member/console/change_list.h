@@ -1,7 +1,6 @@
 #ifndef STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
 #define STRATA_MEMBER_CONSOLE_CHANGE_LIST_H_
 
-#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -20,19 +19,17 @@ struct ChangeListRequest {
   bool show_status = false;  // of `objects`
   readable::Reveal reveal = {};
 
-  // The position: what remains are the revisions in (since, until], and of the
-  // last of those only the keys from `from` on.
+  // The revisions in (since, until], unless there is a token.
   Revision since = {};
   Revision until = {};
-  std::string from = {};
-  int64_t window = 0;  // the number of revisions to search in this step
+  std::string page_token = {};
 };
 
 // One step through the changes of a range, the newest first, each with its
 // patch. Its work is bounded, or that of one revision, so it may find nothing.
 // Unless it is the last, "next" has the position of the following step.
 StatusOr<Json> ListChanges(const engine::Store& store,
-                           ChangeListRequest request);
+                           const ChangeListRequest& request);
 
 }  // namespace strata::console
 

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <utility>
 
-#include "engine/errors.h"
 #include "engine/store/past_reader.h"
 #include "readable/object.h"
 #include "readable/object_change.h"
@@ -63,19 +62,14 @@ std::string DescribeGap(const HistoryGap& gap) {
                      : "");
 }
 
-// A key's oldest value may have been put before its history begins.
 StatusOr<std::optional<std::string>> ValueAt(const engine::Store& store,
                                              const std::string& key,
                                              Revision at) {
   const auto pinned = store.Pin();
   engine::PastReader past(*pinned);
   if (at <= Revision()) at = past.kept().revision();
-  const Revision floor =
-      past.kept().policy().FloorOf(key, past.kept().compacted());
-  ASSIGN_OR_RETURN(const auto found, past.Find(key, std::max(at, floor)));
-  if (found && found->kv.mod_revision <= at)
-    return std::optional<std::string>(found->kv.value);
-  if (at < floor) return errors::Compacted();
+  ASSIGN_OR_RETURN(const auto found, past.Find(key, at));
+  if (found) return std::optional<std::string>(found->kv.value);
   return std::optional<std::string>();
 }
 
@@ -95,6 +89,14 @@ Json DescribeValue(const std::string& value, readable::Reveal reveal) {
       add(object->at("metadata"), name);
   }
   return json;
+}
+
+ChangedValues ChangedValues::Of(const engine::PastChange& change) {
+  ChangedValues values = {.before_unknown =
+                              !change.prev && change.kv.version != 1};
+  if (change.prev) values.before = change.prev->value;
+  if (!change.is_delete) values.after = change.kv.value;
+  return values;
 }
 
 StatusOr<ChangedValues> ChangedValues::Read(const engine::Store& store,

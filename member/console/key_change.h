@@ -25,6 +25,8 @@ Json DescribeValue(const std::string& value, readable::Reveal reveal);
 
 // A key's values around one of its changes.
 struct ChangedValues {
+  // REQUIRES: it was read with its previous value
+  static ChangedValues Of(const engine::PastChange& change);
   static StatusOr<ChangedValues> Read(const engine::Store& store,
                                       const std::string& key,
                                       Revision revision);

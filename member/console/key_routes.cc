@@ -214,8 +214,7 @@ StatusOr<Reading> ForChanges(const Question& question,
   ChangeListRequest request = {.show_status = question.Has("status"),
                                .reveal = question.Revealed()};
   ASSIGN_OR_RETURN(std::string prefix, question.Bytes("prefix"));
-  ASSIGN_OR_RETURN(request.from, question.Bytes("from"));
-  ASSIGN_OR_RETURN(request.window, question.Number("window"));
+  request.page_token = question.Text("from");
   const auto now = ParseTimestamp(question.Text("now"));
   if (!now) return InvalidArgumentError("now is not a time");
   if (question.Has("namespace") || question.Has("object")) {

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 
-// The service strata.KV, for keys that expire. etcd, Strata 1.0 and proxies
+// The service strata.KV, for keys that expire. etcd and Strata 1.0
 // lack it and return Unimplemented, where their KV service would ignore a TTL.
 namespace strata::rpc {
 

@@ -35,9 +35,16 @@ std::string HistoryCall::Encode() const {
   wire::AppendNonZero(&bytes, 4, static_cast<int64_t>(taken));
   wire::AppendNonZero(&bytes, 5, until.value());
   wire::AppendNonZero(&bytes, 6, limit);
-  wire::AppendNonZero(&bytes, 7, prev_kv ? 1 : 0);
+  wire::AppendNonZero(&bytes, 7, selection.prev_kv ? 1 : 0);
   wire::AppendNonZero(&bytes, 8, time_nanos);
   wire::AppendNonZero(&bytes, 9, serializable ? 1 : 0);
+  wire::AppendNonZero(&bytes, 10, reverse ? 1 : 0);
+  if (selection.by) wire::AppendBytes(&bytes, 11, *selection.by);
+  if (selection.user) wire::AppendBytes(&bytes, 12, *selection.user);
+  wire::AppendNonZero(&bytes, 13, selection.deleted ? 1 : 0);
+  wire::AppendNonZero(&bytes, 14, selection.keys_only ? 1 : 0);
+  wire::AppendNonZero(&bytes, 15, selection.skip_gaps ? 1 : 0);
+  wire::AppendNonEmpty(&bytes, 16, page_token);
   return bytes;
 }
 
@@ -52,9 +59,16 @@ StatusOr<HistoryCall> HistoryCall::Decode(std::string_view bytes) {
     if (field.number == 4) call.taken = field.varint;
     if (field.number == 5) call.until = Revision(number);
     if (field.number == 6) call.limit = number;
-    if (field.number == 7) call.prev_kv = number != 0;
+    if (field.number == 7) call.selection.prev_kv = number != 0;
     if (field.number == 8) call.time_nanos = number;
     if (field.number == 9) call.serializable = number != 0;
+    if (field.number == 10) call.reverse = number != 0;
+    if (field.number == 11) call.selection.by = field.bytes;
+    if (field.number == 12) call.selection.user = field.bytes;
+    if (field.number == 13) call.selection.deleted = number != 0;
+    if (field.number == 14) call.selection.keys_only = number != 0;
+    if (field.number == 15) call.selection.skip_gaps = number != 0;
+    if (field.number == 16) call.page_token = field.bytes;
   }
   if (reader.ok()) return call;
   return InvalidArgumentError("cannot decode the request of strata.History");
@@ -64,6 +78,8 @@ void HistoryPage::AppendPosition(std::string* out) const {
   wire::AppendNonZero(out, 2, after.value());
   wire::AppendNonZero(out, 3, static_cast<int64_t>(taken));
   wire::AppendNonZero(out, 4, until.value());
+  wire::AppendNonZero(out, 5, selected ? 1 : 0);
+  wire::AppendNonEmpty(out, 6, next_page_token);
 }
 
 StatusOr<HistoryPage> HistoryPage::Decode(std::string_view bytes) {
@@ -75,6 +91,8 @@ StatusOr<HistoryPage> HistoryPage::Decode(std::string_view bytes) {
     if (field.number == 2) page.after = revision;
     if (field.number == 3) page.taken = field.varint;
     if (field.number == 4) page.until = revision;
+    if (field.number == 5) page.selected = field.varint != 0;
+    if (field.number == 6) page.next_page_token = field.bytes;
   }
   if (reader.ok()) return page;
   return InternalError("cannot decode the response of strata.History");

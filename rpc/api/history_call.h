@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/change_selection.h"
 #include "engine/stamp.h"
 #include "engine/time_bounds.h"
 
@@ -24,6 +25,7 @@ inline constexpr uint32_t kWatchStampsField = 9010;
 inline constexpr uint32_t kEventTimeField = 9010;
 inline constexpr uint32_t kEventUserField = 9011;
 inline constexpr uint32_t kEventByField = 9012;
+inline constexpr uint32_t kEventSequenceField = 9013;
 inline constexpr uint32_t kEventDeadlineField = 9020;
 
 // Appends an Event's time and names, which take EventStampSize bytes.
@@ -41,7 +43,9 @@ struct HistoryCall {
   uint64_t taken = 0;  // changes of the next revision that the caller has
   Revision until{};    // 0: the current revision
   int64_t limit = 0;   // 0: none
-  bool prev_kv = false;
+  bool reverse = false;
+  engine::ChangeSelection selection = {};
+  std::string_view page_token = {};
   int64_t time_nanos = 0;  // since 1970
   bool serializable = false;
 };
@@ -55,6 +59,8 @@ struct HistoryPage {
   Revision after{};
   uint64_t taken = 0;
   Revision until{};
+  bool selected = false;  // false from a server that ignores the selection
+  std::string next_page_token = {};
 };
 
 std::string EncodeTimeBounds(const engine::TimeBounds& bounds);

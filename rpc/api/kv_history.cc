@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/wire.h"
 #include "engine/errors.h"
@@ -18,6 +19,7 @@
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "proto/kv.pb.h"
+#include "rpc/api/deadline_call.h"
 #include "rpc/api/encode.h"
 #include "rpc/api/header.h"
 #include "rpc/api/keep_call.h"
@@ -35,6 +37,8 @@ constexpr uint64_t kHistoryRevisionBytes = 16 << 20;
 // These keep a call well within its client's timeout.
 constexpr int kHistoryPageSlices = 1024;
 constexpr int64_t kKeyHistoryPageChanges = 1024;
+// For the numbers and names of an event, and the position after it.
+constexpr uint64_t kEventOverheadBytes = 1024;
 
 uint64_t HistoryBytesMax(const server::CallBudget* budget) {
   if (budget == nullptr || budget->account() == nullptr) {
@@ -44,16 +48,26 @@ uint64_t HistoryBytesMax(const server::CallBudget* budget) {
                   budget->account()->budget().limit() / 32);
 }
 
+// Reserves memory for a response and for what is held while it is built.
+Status ChargeHistory(server::CallBudget* budget, uint64_t response_bytes,
+                     uint64_t held_bytes = 0) {
+  if (budget == nullptr) return Status::Ok();
+  const uint64_t cost = budget->CostOf(response_bytes, /*keys=*/0) + held_bytes;
+  RETURN_IF_ERROR(budget->CheckSize(cost));
+  return budget->Reserve(cost);
+}
+
 // Builds one response. Used by one thread at a time.
 class HistoryRead {
  public:
-  HistoryRead(server::Node* node, std::string_view method,
-              const HistoryCall& call, uint64_t max_bytes)
+  HistoryRead(server::Node* node, std::string_view method, HistoryCall call,
+              server::CallBudget* budget)
       : node_(node),
         store_(node->store()),
         method_(method),
-        call_(call),
-        max_bytes_(max_bytes) {}
+        call_(std::move(call)),
+        budget_(budget),
+        max_bytes_(HistoryBytesMax(budget)) {}
 
   // Does a bounded amount of work. Returns true when the response is complete.
   StatusOr<bool> Step() {
@@ -64,7 +78,6 @@ class HistoryRead {
     return true;
   }
   std::string* response() { return &response_; }
-  uint64_t bytes() const { return response_.size(); }
 
  private:
   Status ReadTime() {
@@ -99,51 +112,71 @@ class HistoryRead {
                      engine::ReadKeyHistory(*store_, call_.key, call_.until,
                                             static_cast<size_t>(max), Taker()));
     HistoryPage{.until = rest}.AppendPosition(&response_);
-    return Status::Ok();
+    return refusal_;
   }
 
   Status BeginChanges() {
-    const Revision current = store_->revision();
-    call_.after = std::max(call_.after, Revision(1));
-    if (call_.until <= Revision()) call_.until = current;
-    if (std::max(call_.after, call_.until) > current) {
-      return errors::FutureRevision();
-    }
-    if (call_.after > call_.until) {
-      return InvalidArgumentError(
-          "ChangesOptions::after must not be greater than "
-          "ChangesOptions::until");
-    }
-    RETURN_IF_ERROR(engine::CheckChangesAfter(
-        *store_, {call_.key, call_.range_end}, call_.after));
-    changes_.emplace(KeyRange{call_.key, call_.range_end}, call_.prev_kv,
-                     engine::PastChanges::Position{call_.after, call_.taken});
+    start_ = {call_.after, call_.until, call_.reverse, call_.taken};
+    RETURN_IF_ERROR(start_.ResumeAt(call_.page_token));
+    RETURN_IF_ERROR(start_.Resolve(store_->revision()));
+    changes_.emplace(
+        KeyRange{call_.key, call_.range_end}, call_.selection, start_,
+        [this](size_t bytes) {
+          return bytes <= max_bytes_ &&
+                 ChargeHistory(budget_, response_.size(), bytes).ok();
+        });
     return Status::Ok();
   }
 
   StatusOr<bool> ReadChanges() {
     if (!changes_.has_value()) RETURN_IF_ERROR(BeginChanges());
-    const engine::PastChanges::Position& at = changes_->position();
-    if (at.after < call_.until) {
-      RETURN_IF_ERROR(changes_->ReadSome(*store_, call_.until, Taker()));
-    }
-    if (at.after < call_.until && !full_ && ++slices_ < kHistoryPageSlices) {
+    const Status read = changes_->ReadSome(*store_, Taker());
+    // The changes before a gap are sent, and the next page reports it.
+    if (events_ == 0 || read.reason() != Reason::kCompacted)
+      RETURN_IF_ERROR(read);
+    RETURN_IF_ERROR(refusal_);
+    const engine::ChangePosition at = changes_->position();
+    if (read.ok() && !at.done() && !full_ && !ReachedLimit() &&
+        (at == start_ || ++slices_ < kHistoryPageSlices)) {
+      RETURN_IF_ERROR(
+          ChargeHistory(budget_, response_.size(), changes_->memory_bytes()));
       return false;
     }
-    HistoryPage{.after = at.after, .taken = at.taken, .until = call_.until}
+    HistoryPage{.after = at.after,
+                .taken = at.taken,
+                .until = at.until,
+                .selected = true,
+                .next_page_token = at.done() ? "" : at.Token()}
         .AppendPosition(&response_);
     return true;
   }
 
+  bool ReachedLimit() const {
+    return call_.limit > 0 && events_ >= call_.limit;
+  }
+
   engine::TakeChange Taker() {
     return [this](const engine::PastChange& change) {
-      const bool continues = change.kv.mod_revision == last_;
-      full_ =
-          response_.size() >
-          (continues ? max_bytes_ : std::min(max_bytes_, kHistoryPageBytes));
+      full_ = !MakeRoomFor(change);
       if (!full_) Append(change);
       return !full_;
     };
+  }
+
+  bool MakeRoomFor(const engine::PastChange& change) {
+    const bool continues = change.kv.mod_revision == last_;
+    if (ReachedLimit() ||
+        response_.size() >
+            (continues ? max_bytes_ : std::min(max_bytes_, kHistoryPageBytes)))
+      return false;
+    const Status charged =
+        ChargeHistory(budget_,
+                      response_.size() + kEventOverheadBytes +
+                          2 * change.kv.key.size() + change.kv.value.size() +
+                          (change.prev ? change.prev->value.size() : 0),
+                      changes_ ? changes_->memory_bytes() : 0);
+    if (events_ == 0) refusal_ = charged;
+    return charged.ok();
   }
 
   void Append(const engine::PastChange& change) {
@@ -159,32 +192,42 @@ class HistoryRead {
                         engine::EncodeKeyValue(*change.prev));
     }
     AppendEventStamp(change.stamp, &event);
+    wire::AppendNonZero(&event, kEventSequenceField, change.sequence);
     if (change.deadline.has_value()) {
       wire::AppendInt(&event, kEventDeadlineField,
                       Duration(change.deadline->time_since_epoch()).count());
     }
     wire::AppendBytes(&response_, 1, event);
     last_ = change.kv.mod_revision;
+    ++events_;
   }
 
   const server::Node* const node_;
   const engine::Store* const store_;
   const std::string_view method_;
-  HistoryCall call_;
+  const HistoryCall call_;
+  server::CallBudget* const budget_;
   const uint64_t max_bytes_;
 
+  engine::ChangePosition start_;
   std::optional<engine::PastChanges> changes_;
   int slices_ = 0;
+  int64_t events_ = 0;
   bool full_ = false;
-  Revision last_;  // of the last change in the response
+  Status refusal_;  // if not even the first change fits the budget
+  Revision last_;   // of the last change in the response
   std::string response_;
 };
 
 // Like HistoryRead.
 class KeptRangeRead {
  public:
-  KeptRangeRead(server::Node* node, const RangeRequest& request)
-      : node_(node), range_(request) {}
+  KeptRangeRead(server::Node* node, const RangeRequest& request,
+                server::CallBudget* budget)
+      : node_(node), range_(request, [budget](uint64_t bytes, uint64_t keys) {
+          return ChargeHistory(budget, bytes,
+                               bytes + keys * sizeof(std::string));
+        }) {}
 
   StatusOr<bool> Step() {
     ASSIGN_OR_RETURN(const bool done, range_.Step(*node_->store()->Pin()));
@@ -193,13 +236,43 @@ class KeptRangeRead {
     return done;
   }
   std::string* response() { return &response_; }
-  uint64_t bytes() const {
-    return range_.bytes() + range_.keys() * sizeof(std::string);
-  }
 
  private:
   server::Node* const node_;
   engine::PastRange range_;
+  std::string response_;
+};
+
+// Likewise.
+class DeadlinesRead {
+ public:
+  DeadlinesRead(server::Node* node, std::vector<std::string_view> keys,
+                Revision revision)
+      : node_(node), keys_(std::move(keys)), revision_(revision) {}
+
+  StatusOr<bool> Step() {
+    const auto reader = node_->store()->Pin();
+    RETURN_IF_ERROR(
+        engine::ReadPastDeadlines(*reader, keys_, revision_, &deadlines_));
+    if (!reader->has_deadlines()) deadlines_.resize(keys_.size());
+    if (deadlines_.size() < keys_.size()) return false;
+    response_ = EncodeRangeResponse(CurrentHeader(node_), {});
+    for (const std::optional<Timestamp>& deadline : deadlines_) {
+      wire::AppendInt(
+          &response_, kDeadlineField,
+          deadline ? Duration(deadline->time_since_epoch()).count() : 0);
+    }
+    if (!reader->has_deadlines())
+      wire::AppendUint(&response_, kNoDeadlinesField, 1);
+    return true;
+  }
+  std::string* response() { return &response_; }
+
+ private:
+  server::Node* const node_;
+  const std::vector<std::string_view> keys_;
+  const Revision revision_;
+  std::vector<std::optional<Timestamp>> deadlines_;
   std::string response_;
 };
 
@@ -234,9 +307,7 @@ StatusOr<bool> ChargedHistoryStep(Read* read, server::CallBudget* budget) {
   if (budget == nullptr) return read->Step();
   if (budget->cancelled()) return Status(Code::kCanceled, "context canceled");
   ASSIGN_OR_RETURN(const bool complete, read->Step());
-  const uint64_t cost = budget->CostOf(read->bytes(), /*keys=*/0);
-  RETURN_IF_ERROR(budget->CheckSize(cost));
-  RETURN_IF_ERROR(budget->Reserve(cost));
+  RETURN_IF_ERROR(ChargeHistory(budget, read->response()->size()));
   return complete;
 }
 
@@ -247,11 +318,12 @@ void RunInSlices(server::Node* node, server::ReadPool* pool,
                  const server::Access& checked, const Reply& reply) {
   using Next = server::ReadPool::Next;
   pool->Add(budget == nullptr ? nullptr : budget->account(),
-            [node, budget, read, checked, reply] {
-              if (budget != nullptr && !budget->cancelled() &&
-                  read->bytes() == 0 && !budget->WithinShare()) {
+            [node, budget, read, checked, reply, begun = false]() mutable {
+              if (budget != nullptr && !budget->cancelled() && !begun &&
+                  !budget->WithinShare()) {
                 return Next::kWait;
               }
+              begun = true;
               const auto complete = ChargedHistoryStep(read.get(), budget);
               if (complete.ok() && !*complete) return Next::kMore;
               const Status status = complete.ok()
@@ -271,10 +343,10 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
                    const Reply& reply) {
   const auto access = AccessToHistory(node, credentials, method, call);
   if (!access.ok()) return reply(access.status());
-  RunInSlices(node, pool, credentials.budget,
-              std::make_shared<HistoryRead>(
-                  node, method, call, HistoryBytesMax(credentials.budget)),
-              *access, reply);
+  RunInSlices(
+      node, pool, credentials.budget,
+      std::make_shared<HistoryRead>(node, method, call, credentials.budget),
+      *access, reply);
 }
 
 void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
@@ -286,7 +358,29 @@ void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
                       {.key = request.key(), .range_end = request.range_end()});
   if (!access.ok()) return reply(access.status());
   RunInSlices(node, pool, credentials.budget,
-              std::make_shared<KeptRangeRead>(node, WithOwnFields(request)),
+              std::make_shared<KeptRangeRead>(node, WithOwnFields(request),
+                                              credentials.budget),
+              *access, reply);
+}
+
+void AnswerDeadlines(server::Node* node, server::ReadPool* pool,
+                     const server::Credentials& credentials,
+                     std::vector<std::string_view> keys, Revision revision,
+                     const Reply& reply) {
+  const auto access = node->auth()->AccessOf(credentials);
+  if (!access.ok()) return reply(access.status());
+  if (keys.size() > kMaxDeadlineKeys || revision <= Revision()) {
+    return reply(InvalidArgumentError(
+        "a request for deadlines needs a revision, and at most " +
+        std::to_string(kMaxDeadlineKeys) + " keys"));
+  }
+  for (const std::string_view key : keys) {
+    Status allowed =
+        key.empty() ? errors::EmptyKey() : access->CheckRead({.key = key});
+    if (!allowed.ok()) return reply(std::move(allowed));
+  }
+  RunInSlices(node, pool, credentials.budget,
+              std::make_shared<DeadlinesRead>(node, std::move(keys), revision),
               *access, reply);
 }
 

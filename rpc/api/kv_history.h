@@ -2,6 +2,7 @@
 #define STRATA_RPC_API_KV_HISTORY_H_
 
 #include <string_view>
+#include <vector>
 
 #include "rpc/api/history_call.h"
 #include "rpc/api/unary.h"
@@ -22,6 +23,11 @@ void AnswerHistory(server::Node* node, server::ReadPool* pool,
 void AnswerKeptRange(server::Node* node, server::ReadPool* pool,
                      const server::Credentials& credentials,
                      const etcdserverpb::RangeRequest& request,
+                     const Reply& reply);
+// The same for kGetWithDeadlineMethod with a list of keys.
+void AnswerDeadlines(server::Node* node, server::ReadPool* pool,
+                     const server::Credentials& credentials,
+                     std::vector<std::string_view> keys, Revision revision,
                      const Reply& reply);
 
 }  // namespace strata::rpc

@@ -70,6 +70,21 @@ bool HasReads(const etcdserverpb::TxnRequest& txn) {
          std::ranges::any_of(txn.failure(), reads);
 }
 
+// The first author in `txn`, or else an empty one.
+std::string_view FirstAuthorIn(const etcdserverpb::TxnRequest& txn) {
+  if (!txn.strata_by().empty()) return txn.strata_by();
+  for (const auto* branch : {&txn.success(), &txn.failure()}) {
+    for (const etcdserverpb::RequestOp& op : *branch) {
+      std::string_view by = op.request_put().strata_by();
+      if (op.has_request_delete_range())
+        by = op.request_delete_range().strata_by();
+      if (op.has_request_txn()) by = FirstAuthorIn(op.request_txn());
+      if (!by.empty()) return by;
+    }
+  }
+  return {};
+}
+
 // The index counts the keys of a range without reading them.
 uint64_t ComparedKeys(const engine::Store& store,
                       const etcdserverpb::TxnRequest& txn) {
@@ -193,42 +208,11 @@ std::vector<std::string_view> DeadlineKeysOf(
   return keys;
 }
 
-StatusOr<std::string> ReadListedDeadlines(
-    server::Node* node, const server::Access& access,
-    const std::vector<std::string_view>& keys, Revision revision) {
-  if (keys.size() > kMaxDeadlineKeys || revision <= Revision()) {
-    return InvalidArgumentError(
-        "a request for deadlines needs a revision, and "
-        "at most " +
-        std::to_string(kMaxDeadlineKeys) + " keys");
-  }
-  std::string response = EncodeRangeResponse(CurrentHeader(node), {});
-  const auto reader = node->store()->Pin();
-  for (const std::string_view key : keys) {
-    if (key.empty()) return errors::EmptyKey();
-    RETURN_IF_ERROR(access.CheckRead({.key = key}));
-    ASSIGN_OR_RETURN(const std::optional<Timestamp> deadline,
-                     engine::ReadPastDeadline(*reader, key, revision));
-    wire::AppendInt(
-        &response, kDeadlineField,
-        deadline ? Duration(deadline->time_since_epoch()).count() : 0);
-  }
-  if (!reader->has_deadlines()) {
-    wire::AppendUint(&response, kNoDeadlinesField, 1);
-  }
-  RETURN_IF_ERROR(node->auth()->CheckUnchanged(access));
-  return response;
-}
-
 StatusOr<std::string> ReadWithDeadline(
     server::Node* node, const server::Credentials& credentials,
     const etcdserverpb::RangeRequest& request) {
   ASSIGN_OR_RETURN(const server::Access access,
                    AccessToRead(node, credentials, request));
-  if (const auto keys = DeadlineKeysOf(request); !keys.empty()) {
-    return ReadListedDeadlines(node, access, keys,
-                               Revision(request.revision()));
-  }
   ASSIGN_OR_RETURN(const engine::RangeWithDeadline found,
                    engine::ReadKeyWithDeadline(*node->store(), request.key(),
                                                Revision(request.revision())));
@@ -250,12 +234,19 @@ void AnswerWithDeadline(server::Node* node, server::ReadPool* pool,
                         const etcdserverpb::RangeRequest* request,
                         const Reply& reply) {
   using Next = server::ReadPool::Next;
-  StatusOr<std::string> response =
-      ReadWithDeadline(node, credentials, *request);
+  const Revision revision(request->revision());
+  if (auto keys = DeadlineKeysOf(*request); !keys.empty()) {
+    return AnswerDeadlines(node, pool, credentials, std::move(keys), revision,
+                           reply);
+  }
   const server::CallBudget* const budget = credentials.budget;
-  if (budget == nullptr ||
-      response.status().reason() != Reason::kTooManyRequests) {
-    return reply(std::move(response));
+  // Kept history is decompressed, which must not delay this thread's calls.
+  if (budget == nullptr || revision <= Revision() ||
+      revision >= node->store()->compact_revision()) {
+    auto response = ReadWithDeadline(node, credentials, *request);
+    if (budget == nullptr ||
+        response.status().reason() != Reason::kTooManyRequests)
+      return reply(std::move(response));
   }
   pool->Add(budget->account(), [node, credentials, budget, request, reply] {
     if (!budget->cancelled() && !budget->WithinShare()) return Next::kWait;
@@ -426,6 +417,9 @@ void KvService::Txn(const server::Credentials& credentials,
     return reply(std::move(status));
   }
   if (!IsReadOnly(*request)) {
+    // Before it is logged, so that members of all releases record the same.
+    if (const std::string_view by = FirstAuthorIn(*request); !by.empty())
+      request->set_strata_by(std::string(by));
     InternalRaftRequest* raft = NewRaftRequest(request);
     raft->unsafe_arena_set_allocated_txn(request);
     if (Status status = CheckComparedKeys(node_, credentials, *request,

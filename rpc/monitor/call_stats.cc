@@ -146,8 +146,11 @@ CallStats::CallStats(std::string_view path) {
   const auto* const found =
       google::protobuf::DescriptorPool::generated_pool()->FindMethodByName(
           service + "." + method);
-  CHECK(found != nullptr) << std::string(path);
-  type = found->client_streaming()   ? "bidi_stream"
+  // Strata's own methods have no descriptors, and none of them is a stream.
+  CHECK(found != nullptr || service.starts_with("strata."))
+      << std::string(path);
+  type = found == nullptr            ? "unary"
+         : found->client_streaming() ? "bidi_stream"
          : found->server_streaming() ? "server_stream"
                                      : "unary";
 }

@@ -54,7 +54,36 @@ TEST_P(HistoryTest, EndsWithTheValueAtTheCompactedRevision) {
   ASSERT_EQ(db_->Compact(compacted), Status::Ok());
   EXPECT_EQ(History("a"), "a=3, a=2");
   EXPECT_EQ(History("gone"), "");
-  EXPECT_EQ(History("a", {.revision = first}), "OutOfRange");
+  EXPECT_EQ(History("a", {.revision = first + 1}), "a=2");
+  EXPECT_EQ(History("a", {.revision = first}), "");
+  EXPECT_EQ(History("a", {.revision = first - 1}), "OutOfRange");
+}
+
+TEST_P(HistoryTest, AListedVersionCanBeReadAndRestored) {
+  Put("a", "older");
+  const Revision good = Put("a", "good");
+  ASSERT_EQ(db_->Compact(Put("other", "1")), Status::Ok());
+  Put("a", "bad");
+  EXPECT_EQ(Text(db_->Get("a", good)), "a=good");
+  EXPECT_EQ(Text(db_->Get("a", good - 1)), "OutOfRange");
+  EXPECT_EQ(Text(db_->Get("other", good)), "OutOfRange");
+  const UndoOptions one_key = {.begin = "a", .end = {"a\0", 2}};
+  EXPECT_EQ(db_->Undo(good - 1, one_key).status().reason(), Reason::kCompacted);
+  EXPECT_TRUE(db_->Undo(good, one_key).value().complete);
+  EXPECT_EQ(Text(db_->Get("a")), "a=good");
+}
+
+TEST_P(HistoryTest, ABadPageTokenIsRefused) {
+  Fill(3, "v");
+  ChangeIterator page = db_->Changes({.after = start_, .limit = 2});
+  Join(page);
+  std::string token = page.next_page_token();
+  EXPECT_EQ(Changes({.page_token = token}), Key(2) + "=v");
+  EXPECT_EQ(Changes({.reverse = true, .page_token = token}), "InvalidArgument");
+  EXPECT_EQ(Changes({.page_token = token.substr(1)}), "InvalidArgument");
+  token[2] ^= 1;
+  EXPECT_EQ(Changes({.page_token = token}), "InvalidArgument");
+  EXPECT_EQ(Changes({.limit = -1}), "InvalidArgument");
 }
 
 TEST_P(HistoryTest, ChangesLeadFromOneRevisionToAnother) {
@@ -123,6 +152,18 @@ TEST_P(HistoryTest, ChangesAreReadInPiecesAndNeverSkipped) {
               TestedKind() == DbKind::kShared);
   store_.Destroy();
   EXPECT_TRUE(!complete(&orphan) || may_be_buffered);
+}
+
+TEST_P(HistoryTest, WithSkipGapsAReadOutlastsACompaction) {
+  Fill(60, std::string(100'000, 'v'));
+  const Revision last = Put("last", "v");
+  ChangeIterator changes = db_->Changes({.keys_only = true, .skip_gaps = true});
+  ASSERT_EQ(db_->Compact(last - 1), Status::Ok());
+  int read = 0;
+  for (; changes->kv->key == Key(read); changes.Next()) ++read;
+  EXPECT_EQ(Join(changes), "last=");
+  EXPECT_EQ(changes.status(), Status::Ok());
+  EXPECT_TRUE(read == 60 || changes.gaps().at(0).oldest_revision == last - 1);
 }
 
 // Compacts at the first revision of a watch, just before the watch begins.

@@ -130,8 +130,77 @@ TEST_P(KeepTest, APurgeForgetsItsKeysAlone) {
     EXPECT_EQ(Text(db->Get("other", first)), "other=1");
   }
   ASSERT_EQ(db_->Compact(then), Status::Ok());
-  EXPECT_EQ(db_->Get("other", first).status().reason(), Reason::kCompacted);
+  EXPECT_EQ(db_->Get("other", first - 1).status().reason(), Reason::kCompacted);
   EXPECT_EQ(Text(db_->Get("other", then)), "other=1");
+}
+
+TEST_P(KeepTest, HintsNameNoNeighbor) {
+  const auto own = Prefixed(db_, "acme/");
+  const Revision then = own->Put("k", "1")->revision;
+  CHECK_OK(own->Put("k", "2"));
+  CompactAll();
+  Iterator keys = own->NewIterator({.revision = then});
+  keys.SeekToFirst();
+  ChangeIterator newest = own->Changes({.reverse = true});
+  for (const Status& status :
+       {own->Get("k", then).status(), keys.status(), newest.status(),
+        own->Undo(then).status(), own->NewView(Revision(1)).status(),
+        own->RevisionAt(Timestamp()).status(),
+        Status(own->Diff({.from = then}).status())}) {
+    EXPECT_THAT(status.ToString(),
+                testing::Not(testing::ContainsRegex("conf|acme")));
+  }
+  EXPECT_EQ(newest.status().reason(), Reason::kCompacted);
+}
+
+TEST_P(KeepTest, APurgeBetweenTwoPagesSkipsNothing) {
+  const Revision after = db_->revision();
+  CHECK_OK(db_->Write(WriteBatch().Put("a", "1").Put("b", "1").Put("c", "1")));
+  ChangeIterator first = db_->Changes({.after = after, .limit = 2});
+  EXPECT_EQ(Join(first), "a=1, b=1");
+  Delete("a");
+  CHECK_OK(db_->Purge({"a"}));
+  EXPECT_EQ(
+      Join(store_.other()->Changes({.page_token = first.next_page_token()})),
+      "c=1");
+}
+
+// Its names exceed what a reader lists at a time.
+TEST_P(KeepTest, ALargeRevisionIsReadInPages) {
+  constexpr int kKeys = 1500;
+  const auto name = [](int i) {
+    return "conf/" + Key(i) + std::string(1000, 'k');
+  };
+  WriteBatch batch;
+  for (int i = 0; i < kKeys; ++i) {
+    if (batch.Put(name(i), Key(i)).size() < 100) continue;
+    CHECK_OK(db_->Write(batch));
+    batch.Clear();
+  }
+  const Revision after = db_->revision();
+  CHECK_OK(db_->Write(WriteBatch().DeletePrefix("conf/")));
+  for (int round = 0; round < 4; ++round) {
+    if (round == 2) CompactAll();
+    const bool reverse = round % 2 == 1;
+    int read = 0;
+    std::string token;
+    do {
+      ChangeIterator page = db_->Changes({.prefix = "conf/",
+                                          .after = after,
+                                          .prev_kv = true,
+                                          .reverse = reverse,
+                                          .limit = 1200,
+                                          .page_token = token});
+      for (const WatchedChange& change : page) {
+        ASSERT_EQ(change.prev.value()->value,
+                  Key(reverse ? kKeys - 1 - read : read));
+        ++read;
+      }
+      ASSERT_EQ(page.status(), Status::Ok());
+      token = page.next_page_token();
+    } while (!token.empty());
+    EXPECT_EQ(read, kKeys);
+  }
 }
 
 }  // namespace

@@ -38,7 +38,8 @@ std::vector<WatchedChange> Model::Changes(Revision after,
 std::vector<WatchedChange> Model::History(std::string_view key,
                                           Revision at) const {
   std::vector<WatchedChange> history;
-  if (const auto first = At(oldest_).find(key); first != At(oldest_).end()) {
+  if (const auto first = At(oldest_).find(key);
+      first != At(oldest_).end() && first->second->mod_revision <= at) {
     history.push_back({false, first->second, {}});
   }
   for (const WatchedChange& change : Changes(oldest_, at)) {

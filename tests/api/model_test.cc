@@ -348,7 +348,10 @@ class ModelRun {
     const std::string_view key = Key();
     const Revision at = AnyRevision();
     const auto got = db()->Get(key, at);
-    ASSERT_EQ(got.status().code(), model_.Check(at)) << got.status();
+    const bool listed =
+        at < model_.oldest() && !model_.History(key, at).empty();
+    ASSERT_EQ(got.status().code(), listed ? Code::kOk : model_.Check(at))
+        << got.status();
     if (!got.ok()) return;
     EXPECT_EQ(*got ? Lines{Line(***got)} : Lines(),
               LinesOf(model_.At(at), {.key = key}));
@@ -479,7 +482,10 @@ class ModelRun {
         .limit = static_cast<int64_t>(random_.Below(4)),
         .revision = AnyRevision()};
     const auto history = db()->History(key, options);
-    ASSERT_EQ(history.status().code(), model_.Check(options.revision));
+    const bool ends_paging = options.revision < model_.oldest() &&
+                             !model_.History(key, options.revision + 1).empty();
+    ASSERT_EQ(history.status().code(),
+              ends_paging ? Code::kOk : model_.Check(options.revision));
     if (!history.ok()) return;
     Lines got, expected;
     for (const WatchedChange& change : *history) got.push_back(Line(change));

@@ -73,7 +73,8 @@ class KeepTests:
                         self.assertTrue(read())
                 for name, read in past_reads(db, b"tmp/", *past).items():
                     with self.subTest(name, erased=erased):
-                        self.assertRaisesRegex(strata.CompactedError, r"tmp/.* begins at revision 7 \(.*no rule", read)
+                        hint = ("of the keys" if name == "prefixed" else "tmp/.*") + r" begins at revision 7 \("
+                        self.assertRaisesRegex(strata.CompactedError, hint + ".*no rule", read)
                 self.assertRaises(strata.CompactedError, db.execute, strata.Range(b"conf/a", revision=past[0]))
         rule, = self.reader().keep_rules()
         self.assertTrue(rule.bytes > 0 and rule.versions > 0 and rule.oldest_time <= past[1], rule)

@@ -23,6 +23,7 @@ MAY_INCLUDE = {
     # Commands in the log are messages of the API: messages, not services.
     "server": _NODE,
     "db/embed": _NODE + ["db/", "archive/"],
+    "db/archived": _NODE + ["db/", "db/embed/", "archive/"],
     "rpc": _NODE + ["db/lock_queue.h"],
     "archive": _NODE + ["rpc/x509/", "rpc/net/", "rpc/http/"],
     "client": _NODE + ["db/", "rpc/"],
@@ -58,6 +59,7 @@ FOLDERS = {
     "archive": ["archive/store/s3", "archive/store", "archive/format", "archive/restore", "archive/writer",
                 "archive/standby", "archive"],
     "db/embed": ["db/embed", "db/embed/shared"],
+    "db/archived": ["db/archived"],
     "rpc": ["rpc/x509", "rpc/net", "rpc/http", "rpc/api", "rpc/auth", "rpc/locks", "rpc/grpc",
             "rpc/gateway", "rpc/peer", "rpc/members", "rpc/monitor", "rpc/callers", "rpc", "rpc/client"],
     "client": ["client", "client/store", "client/library"],
@@ -70,7 +72,7 @@ FOLDERS = {
     "cmd/proxy": ["cmd/proxy/cluster", "cmd/proxy/watch", "cmd/proxy"],
     "cmd": ["cmd/text",
             "cmd/line", "cmd/history", "cmd/daemon/flags", "cmd/daemon", "cmd/ctl/output", "cmd/ctl/live",
-            "cmd/archived", "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
+            "cmd/utl", "cmd/ctl", "cmd/ctl/keys",
             "cmd/ctl/concurrency", "cmd/ctl/undo", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd"],
 }

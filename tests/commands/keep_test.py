@@ -91,6 +91,55 @@ class Case(unittest.TestCase):
         self.assertEqual(self.log("conf/ --prefix --until 7"), STORY)
 
 
+class PartlyKnown(Case):
+    def test_get_prints_the_known_keys_and_fails(self) -> None:
+        self.serve()
+        self.write_story()
+        self.ctl("purge conf/a --yes")
+        for keys, at in (("conf/", 4), ("''", self.then)):
+            said = self.ctl(f"get {keys} --prefix --at {at}", 1)
+            self.assertRegex(said, '(?s)^conf/b\ngone\nNote: .*key "conf/a".*purged.*incomplete')
+
+    def test_a_listed_version_can_be_read_and_restored(self) -> None:
+        self.serve()
+        self.ctl("put color blue --by ann")
+        self.member.put("other", "1")
+        self.compact()
+        self.ctl("del color --by bob")
+        self.assertEqual(self.log("color --by ann"), [(2, "added", "color")])
+        self.assertEqual(self.log("color --by bob"), [(4, "deleted", "color")])
+        self.assertIn("pass --by", self.ctl("history color --author bob"))
+        self.assertEqual(self.ctl("get color --at 2"), "color\nblue\n")
+        self.assertIn("-blue", self.ctl("diff color --from 2"))
+        self.ctl("undo --exact color --to-revision 2 --yes")
+        self.assertEqual(self.ctl("get color"), "color\nblue\n")
+        self.member.stop()
+        store = f"--data-dir {self.member.data_dir}"
+        self.utl(f"db put color red --by cy {store}")
+        self.utl(f"db del color --by cy {store}")
+        self.assertRegex(self.utl(f"db history color --by cy {store}"), "^7 .*deleted.*\n6 .*changed")
+        self.assertIn("Restored 1 key", self.utl(f"db undo --exact color --to-revision 2 --yes {store}"))
+
+    def test_a_kept_range_beyond_the_memory_for_clients_is_refused(self) -> None:
+        self.serve("--unsafe-no-fsync", f"--grpc-memory-bytes={16 << 20}")
+        self.ctl("keep set a/ --age 1y")
+        for number in range(20):
+            self.ctl(f"put a/{number}", answer="x" * 1_000_000)
+        self.ctl("del a/ --prefix")
+        self.compact()
+        self.assertIn("response is too large", self.ctl("get a/ --prefix --at 21", 1))
+        self.assertEqual(self.ctl("get a/ --prefix --at 21 --keys-only").count("a/"), 20)
+        self.assertEqual(len(self.objects("history a/ --prefix -p")), 40)
+
+    def test_textconv_gets_a_private_file_that_not_even_a_kill_leaves(self) -> None:
+        self.serve()
+        self.member.put("a", SECRET)
+        self.assertIn("+regular file 600", self.ctl("history a -p --textconv 'stat -c \"%F %a\"'"))
+        path = self.ctl("history a -p --textconv 'kill -9 $PPID; echo >&2'", -9).split()[-1]
+        self.assertIn("strata-value", path)
+        cluster.wait("the file's removal", lambda: not os.path.exists(path))
+
+
 class Rules(Case):
     def test_set_list_and_remove(self) -> None:
         self.serve()
@@ -361,6 +410,15 @@ class WithEtcd(Case):
                 self.assertIn(error, self.ctl(line, 1))
         self.assertEqual(self.rules(), {})
 
+    def test_a_listed_version_can_be_restored(self) -> None:
+        self.serve(binary=server.ETCD_3_5)
+        self.member.put("color", "blue")
+        self.member.put("other", "1")
+        self.compact()
+        self.ctl("del color")
+        self.assertEqual(self.ctl("get color --at 2"), "color\nblue\n")
+        self.assertIn("Restored 1 key", self.ctl("undo --exact color --to-revision 2 --yes"))
+
     def test_a_compaction_by_etcd_is_a_gap(self) -> None:
         directory = self.serve().data_dir
         self.write_story()
@@ -375,7 +433,9 @@ class WithEtcd(Case):
         self.assertEqual(harness.metrics(self.member)["strata_kept_rules_with_gap"], 1)
         self.assertEqual(self.ctl("get conf/a --at 4"), "conf/a\nold\n")
         self.assertEqual(self.log("conf/a"), [(9, "changed", "conf/a"), (2, "added", "conf/a")])
-        for line in ("get conf/a --at 8", "diff conf/a --from 4", "undo --prefix conf/ --to-revision 4 -y"):
+        for line in ("diff conf/a --from 4", "undo --exact conf/a --to-revision 2 --dry-run -p"):
+            self.assertRegex(self.ctl(line), r"\n[-+]old\n")
+        for line in ("get conf/a --at 8", "diff conf/a --from 8", "undo --prefix conf/ --to-revision 4 -y"):
             self.assertIn("lost to a compaction by etcd", self.ctl(line, 1))
 
 

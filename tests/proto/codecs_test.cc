@@ -75,13 +75,22 @@ TEST_F(ProtoCodecsTest, HistoryRequests) {
                               .taken = 4,
                               .until = Revision(5),
                               .limit = 6,
-                              .prev_kv = true,
+                              .selection = {.prev_kv = true},
                               .time_nanos = -8},
              "HistoryRequest",
              R"(key: "a" range_end: "\xff" after: 3 taken: 4 until: 5 limit: 6
                 prev_kv: true time_nanos: -8)");
   ExpectSame(rpc::HistoryCall{.serializable = true}, "HistoryRequest",
              "serializable: true");
+  ExpectSame(rpc::HistoryCall{.reverse = true,
+                              .selection = {.keys_only = true, .by = ""},
+                              .page_token = "t"},
+             "HistoryRequest",
+             R"(reverse: true keys_only: true by: "" page_token: "t")");
+  ExpectSame(rpc::HistoryCall{.selection = {.deleted = true, .user = "ann"}},
+             "HistoryRequest", R"(deleted: true user: "ann")");
+  ExpectSame(rpc::HistoryCall{.selection = {.skip_gaps = true}},
+             "HistoryRequest", "skip_gaps: true");
 }
 
 TEST_F(ProtoCodecsTest, HistoryResponses) {

@@ -72,6 +72,21 @@ class GeneratedClientTest(unittest.TestCase):
         (row,) = self.call("KV", "Diff", key=b"a", range_end=b"z", from_revision=2, to_revision=3).rows
         self.assertEqual((b"blue", b"red"), (row.before.value, row.after.value))
 
+    def test_selected_changes_in_pages(self):
+        self.call("KV", "Put", key=b"a", value=b"1")
+        inner = {"success": [{"request_put": {"key": b"c", "value": b"1", "strata_by": b"bob"}}]}
+        self.call("KV", "Txn", success=[{"request_put": {"key": b"b", "value": b"1"}}, {"request_txn": inner},
+                                        {"request_delete_range": {"key": b"a", "strata_by": b"eve"}}])
+        self.call("KV", "Txn", **inner, strata_by=b"ann")
+        pages, token = [], ""
+        while token or not pages:
+            page = self.call("History", "Changes", key=b"a", range_end=b"z", by=b"bob", user=b"root", reverse=True,
+                             keys_only=True, limit=2, page_token=token)
+            self.assertTrue(page.selected)
+            pages.append([(event.kv.key + event.kv.value, event.sequence) for event in page.events])
+            token = page.next_page_token
+        self.assertEqual([[(b"a", 3), (b"c", 2)], [(b"b", 1)]], pages)
+
     def test_kept_history(self):
         rule = {"prefix": b"a/", "age_nanos": HOUR_NANOS, "max_bytes": 10**6}
         self.call("Keep", "SetRule", **rule)

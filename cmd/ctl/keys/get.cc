@@ -7,6 +7,8 @@
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/coverage.h"
 #include "cmd/history/point.h"
+#include "db/key_intervals.h"
+#include "engine/errors.h"
 #include "server/state/convert.h"
 #include "strata/sources.h"
 
@@ -59,6 +61,27 @@ StatusOr<RangeResponse> GetFromView(const ReadView& view,
   return response;
 }
 
+// Lists the keys that a view has left out. A script must not take its output
+// for the whole range, so that is an error.
+Status ReportGaps(Context& context, const Db& db, const RangeRequest& request,
+                  Revision revision) {
+  if (request.range_end().empty()) return Status::Ok();
+  context.out->flush();
+  bool partial = false;
+  const auto note = [&](const HistoryGap& gap) {
+    partial = true;
+    *context.err << "Note: " << gap.ToString() << "\n";
+    return Status::Ok();
+  };
+  const KeyRange range = {request.key(), request.range_end()};
+  RETURN_IF_ERROR(AsEtcdctl(history::ForEachPart(
+      history::GapsAt(db, revision), api::IntervalOf(range), nullptr, note)));
+  if (!partial) return Status::Ok();
+  return errors::Compacted().WithMessage(
+      "the result is incomplete: for the keys in the notes, revision " +
+      std::to_string(revision.value()) + " has been compacted");
+}
+
 // A stream may be too large for one response, so its keys are filtered here.
 StatusOr<RangeResponse> GetLiveStream(Context& context,
                                       const RangeRequest& request,
@@ -82,25 +105,26 @@ StatusOr<RangeResponse> GetLiveStream(Context& context,
 
 // etcd's calls neither leave out the keys that had expired at a time, nor read
 // kept history. A view does both.
-StatusOr<RangeResponse> GetAt(Context& context, const history::Point& at,
-                              bool stream, RangeRequest request) {
+Status PrintAt(Context& context, const history::Point& at, bool stream,
+               RangeRequest request) {
   ASSIGN_OR_RETURN(const Db* const db, context.db());
   const std::string_view key = request.key();
-  const StatusOr<ReadView> view = history::ViewAt(*db, at, key);
+  const StatusOr<ReadView> view =
+      history::ViewAt(*db, at, {key, request.range_end()});
   RETURN_IF_ERROR(AsEtcdctl(view.status()));
   request.set_revision(view->revision().value());
   bool may_expire = false;
   if (at.time) {
     const auto any = view->source()->ReadDeadlines({&key, 1});
-    RETURN_IF_ERROR(AsEtcdctl(any.status()));
-    may_expire = !any->empty();
+    may_expire = !any.ok() || !any->empty();  // the first key may be in a gap
   }
   if (!may_expire ||
       (stream && request.limit() == 0 && !request.count_only())) {
     auto recent = may_expire ? GetLiveStream(context, request, *at.time)
                   : stream   ? GetStream(context, request)
                              : GetWhole(context, request);
-    if (recent.status().reason() != Reason::kCompacted) return recent;
+    if (recent.ok()) return context.output->Get(*recent);
+    if (recent.status().reason() != Reason::kCompacted) return recent.status();
   }
   ASSIGN_OR_RETURN(RangeResponse response, GetFromView(*view, request));
   RangeRequest for_header;
@@ -108,16 +132,20 @@ StatusOr<RangeResponse> GetAt(Context& context, const history::Point& at,
   for_header.set_count_only(true);
   ASSIGN_OR_RETURN(const RangeResponse now, GetWhole(context, for_header));
   *response.mutable_header() = now.header();
-  return response;
+  RETURN_IF_ERROR(context.output->Get(response));
+  return ReportGaps(context, *db, request, view->revision());
 }
 
 Status PrintArchived(Context& context, const Db& db, history::Point at,
                      const RangeRequest& request) {
   if (!at.given()) at.revision = Revision(request.revision());
-  ASSIGN_OR_RETURN(const ReadView view, history::ViewAt(db, at, request.key()));
+  ASSIGN_OR_RETURN(
+      const ReadView view,
+      history::ViewAt(db, at, {request.key(), request.range_end()}));
   ASSIGN_OR_RETURN(RangeResponse response, GetFromView(view, request));
   response.mutable_header()->set_revision(db.revision().value());
-  return context.output->Get(response);
+  RETURN_IF_ERROR(context.output->Get(response));
+  return ReportGaps(context, db, request, view.revision());
 }
 
 line::Outcome Get(Context& context, const GetOptions& options,
@@ -145,9 +173,9 @@ line::Outcome Get(Context& context, const GetOptions& options,
       return PrintArchived(context, *db, at, request);
     });
   }
-  const auto answer = at.given() ? GetAt(context, at, options.stream, request)
-                      : options.stream ? GetStream(context, request)
-                                       : GetWhole(context, request);
+  if (at.given()) return PrintAt(context, at, options.stream, request);
+  const auto answer =
+      options.stream ? GetStream(context, request) : GetWhole(context, request);
   if (!answer.ok()) return answer.status();
   return context.output->Get(*answer);
 }

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/strings.h"
-#include "cmd/archived/archive_db.h"
 #include "cmd/ctl/live/interrupts.h"
 #include "cmd/line/archive_flags.h"
 #include "cmd/line/temp_dir.h"
 #include "cmd/utl/progress.h"
+#include "db/archived/archive_db.h"
 
 namespace strata::ctl {
 namespace {

@@ -15,7 +15,8 @@ StatusOr<Response> CallWithTtl(Context& context, std::string_view method,
   const Status& status = response.status();
   if (status.code() != Code::kUnimplemented) return response;
   return status.WithMessage(
-      "the server is etcd, Strata 1.0 or a proxy, and cannot put a key with a "
+      "the server is etcd, Strata 1.0 or an older proxy, and cannot put a key "
+      "with a "
       "TTL; use a lease instead");
 }
 

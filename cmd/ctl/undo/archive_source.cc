@@ -9,7 +9,7 @@
 #include "archive/restore/plan.h"
 #include "base/bytes.h"
 #include "base/text.h"
-#include "cmd/archived/past_store.h"
+#include "db/archived/past_store.h"
 #include "engine/stamp.h"
 
 namespace strata::ctl::undo {

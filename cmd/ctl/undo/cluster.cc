@@ -16,6 +16,7 @@
 #include "cmd/ctl/live/inbox.h"
 #include "cmd/ctl/live/watch_feed.h"
 #include "engine/history_gap.h"
+#include "engine/key_value.h"
 #include "engine/stamp.h"
 #include "strata/db.h"
 
@@ -114,6 +115,17 @@ StatusOr<etcdserverpb::RangeResponse> Cluster::Range(
                                                     *kept);
 }
 
+StatusOr<std::optional<KeyValue>> Cluster::GetListed(const std::string& key,
+                                                     int64_t revision) {
+  ASSIGN_OR_RETURN(Db* const db, context_.db());
+  const auto record = db->Get(key, Revision(revision));
+  RETURN_IF_ERROR(AsEtcdctl(record.status()));
+  std::optional<KeyValue> kv;
+  if (*record)
+    CHECK(kv.emplace().ParseFromString(engine::EncodeKeyValue(***record)));
+  return kv;
+}
+
 StatusOr<std::vector<HistoryGap>> Cluster::Gaps(const Interval& keys,
                                                 int64_t revision) {
   ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
@@ -151,9 +163,15 @@ StatusOr<Deadlines> Cluster::ReadDeadlines(const std::vector<std::string>& keys,
   Deadlines deadlines;
   ASSIGN_OR_RETURN(client::Channel* const channel, context_.channel());
   const std::vector<std::string_view> names(keys.begin(), keys.end());
-  const auto found =
+  auto found =
       client::ReadDeadlines(ReadsOn(channel), names, Revision(revision),
                             /*serializable=*/false);
+  if (found.status().reason() == Reason::kCompacted) {  // see GetListed
+    ASSIGN_OR_RETURN(const Db* const db, context_.db());
+    ASSIGN_OR_RETURN(const ReadView view,
+                     db->NewPartialView(Revision(revision)));
+    found = view.GetDeadlines(names);
+  }
   RETURN_IF_ERROR(AsEtcdctl(found.status()));
   for (size_t i = 0; i < found->size(); ++i) {
     if (const std::optional<Timestamp>& deadline = (*found)[i]) {

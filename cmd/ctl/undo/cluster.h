@@ -28,6 +28,8 @@ class Cluster : public KeySource {
   // Without kept history.
   StatusOr<etcdserverpb::RangeResponse> RecentRange(
       const etcdserverpb::RangeRequest& request);
+  StatusOr<std::optional<KeyValue>> GetListed(const std::string& key,
+                                              int64_t revision) override;
   StatusOr<std::vector<HistoryGap>> Gaps(const Interval& keys,
                                          int64_t revision) override;
   StatusOr<int64_t> LastDeletion(const std::string& key,

@@ -64,11 +64,11 @@ Status CompareAllKeys(const Interval& interval,
   }
 }
 
-Status VisitSelected(const Selection& selection,
-                     const DifferenceOptions& options,
-                     const api::KeyBounds& keys,
-                     const strata::undo::VisitKey& visit) {
-  const auto select = [&](const KeyValue* past, const KeyValue* now) {
+// The result borrows the arguments.
+VisitMessages IfSelected(const Selection& selection,
+                         const DifferenceOptions& options,
+                         const strata::undo::VisitKey& visit) {
+  return [&](const KeyValue* past, const KeyValue* now) {
     const KeyValue& either = past != nullptr ? *past : *now;
     if (!selection.Contains(either)) return Status::Ok();
     RETURN_IF_ERROR(options.inspect(past, now));
@@ -77,6 +77,25 @@ Status VisitSelected(const Selection& selection,
     return visit(past != nullptr ? &before : nullptr,
                  now != nullptr ? &after : nullptr);
   };
+}
+
+Status VisitOneKey(const Selection& selection, const DifferenceOptions& options,
+                   const std::string& key,
+                   const strata::undo::VisitKey& visit) {
+  ASSIGN_OR_RETURN(const auto past,
+                   options.past.source->GetListed(key, options.past.revision));
+  ASSIGN_OR_RETURN(const auto now,
+                   options.now.source->Get(key, options.now.revision));
+  if (!past && !now) return Status::Ok();
+  return IfSelected(selection, options, visit)(past ? &*past : nullptr,
+                                               now ? &*now : nullptr);
+}
+
+Status VisitSelected(const Selection& selection,
+                     const DifferenceOptions& options,
+                     const api::KeyBounds& keys,
+                     const strata::undo::VisitKey& visit) {
+  const VisitMessages select = IfSelected(selection, options, visit);
   std::optional<Interval> rest = Interval{keys.begin, keys.end};
   if (options.server_diff != nullptr) {
     ASSIGN_OR_RETURN(rest, CompareOnServer(*rest, options, select));
@@ -105,6 +124,7 @@ Status FindDifference(const Selection& selection,
       {.gaps = GapsOf(options.past),
        .changes = options.server_changes,
        .visit = std::bind_front(VisitSelected, selection, options),
+       .visit_one = std::bind_front(VisitOneKey, selection, options),
        .past_deadlines = DeadlinesOf(options.past),
        .present_deadlines = DeadlinesOf(options.now),
        .has_lease = options.has_lease,

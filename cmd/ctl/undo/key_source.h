@@ -66,6 +66,11 @@ class KeySource {
   // Revision 0 is the current one.
   StatusOr<std::optional<KeyValue>> Get(const std::string& key,
                                         int64_t revision);
+  // As Db::Get: it finds each version that the key's history lists.
+  virtual StatusOr<std::optional<KeyValue>> GetListed(const std::string& key,
+                                                      int64_t revision) {
+    return Get(key, revision);
+  }
 };
 
 // A source at one revision.

@@ -1,4 +1,4 @@
-#include "cmd/archived/replays.h"
+#include "db/archived/replays.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "cmd/archived/past_store.h"
+#include "db/archived/past_store.h"
 
 #include <algorithm>
 #include <utility>
@@ -136,12 +136,12 @@ StatusOr<std::vector<WatchedChange>> PastStore::History(
 StatusOr<std::unique_ptr<ChangeSource>> PastStore::Changes(
     const ChangesOptions& options) const {
   const api::KeyBounds keys = api::KeyBounds::Of(options);
-  ASSIGN_OR_RETURN(const auto span, embed::ReadableSpan(store(), options));
+  ASSIGN_OR_RETURN(auto all,
+                   embed::NewStoredChanges(std::make_shared<embed::CallGate>(),
+                                           &store(), options));
   RETURN_IF_ERROR(finder_.Load(purges_, {keys.begin, keys.end}));
-  return std::unique_ptr<ChangeSource>(std::make_unique<UnpurgedChanges>(
-      shared_from_this(),
-      embed::NewStoredChanges(std::make_shared<embed::CallGate>(), &store(),
-                              span, options)));
+  return std::unique_ptr<ChangeSource>(
+      std::make_unique<UnpurgedChanges>(shared_from_this(), std::move(all)));
 }
 
 const ArchivedPurge* PastStore::LastPurgeOf(std::string_view key) const {

@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_ARCHIVED_OPTIONS_H_
-#define STRATA_CMD_ARCHIVED_OPTIONS_H_
+#ifndef STRATA_DB_ARCHIVED_OPTIONS_H_
+#define STRATA_DB_ARCHIVED_OPTIONS_H_
 
 #include <functional>
 #include <map>
@@ -26,4 +26,4 @@ struct Options {
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_OPTIONS_H_
+#endif  // STRATA_DB_ARCHIVED_OPTIONS_H_

@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_ARCHIVED_REPLAYS_H_
-#define STRATA_CMD_ARCHIVED_REPLAYS_H_
+#ifndef STRATA_DB_ARCHIVED_REPLAYS_H_
+#define STRATA_DB_ARCHIVED_REPLAYS_H_
 
 #include <memory>
 #include <optional>
@@ -12,7 +12,7 @@
 #include "archive/restore/scratch_store.h"
 #include "base/loop.h"
 #include "base/status.h"
-#include "cmd/archived/options.h"
+#include "db/archived/options.h"
 
 namespace strata::archived {
 
@@ -53,4 +53,4 @@ archive::RestorePlan PlanBetween(const archive::TimelineInfo& timeline,
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_REPLAYS_H_
+#endif  // STRATA_DB_ARCHIVED_REPLAYS_H_

@@ -1,11 +1,11 @@
-#ifndef STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_
-#define STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_
+#ifndef STRATA_DB_ARCHIVED_ARCHIVE_DB_H_
+#define STRATA_DB_ARCHIVED_ARCHIVE_DB_H_
 
 #include <memory>
 #include <string>
 
 #include "base/status.h"
-#include "cmd/archived/options.h"
+#include "db/archived/options.h"
 #include "strata/db.h"
 
 namespace strata::archived {
@@ -22,4 +22,4 @@ StatusOr<std::unique_ptr<Db>> OpenArchiveDb(Options options,
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_ARCHIVE_DB_H_
+#endif  // STRATA_DB_ARCHIVED_ARCHIVE_DB_H_

@@ -1,5 +1,5 @@
-#ifndef STRATA_CMD_ARCHIVED_PURGES_H_
-#define STRATA_CMD_ARCHIVED_PURGES_H_
+#ifndef STRATA_DB_ARCHIVED_PURGES_H_
+#define STRATA_DB_ARCHIVED_PURGES_H_
 
 #include <cstdint>
 #include <functional>
@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/archived/replays.h"
+#include "db/archived/replays.h"
 #include "engine/keep/policy.h"
 
 namespace strata::archived {
@@ -69,4 +69,4 @@ class PurgeFinder {
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_PURGES_H_
+#endif  // STRATA_DB_ARCHIVED_PURGES_H_

@@ -1,13 +1,14 @@
-#include "cmd/archived/archive_db.h"
+#include "db/archived/archive_db.h"
 
 #include <algorithm>
 #include <list>
 #include <utility>
 #include <vector>
 
-#include "cmd/archived/lineage.h"
-#include "cmd/archived/past_store.h"
+#include "db/archived/lineage.h"
+#include "db/archived/past_store.h"
 #include "db/changes.h"
+#include "db/emulated_changes.h"
 #include "strata/sources.h"
 
 namespace strata::archived {
@@ -121,12 +122,11 @@ StatusOr<Revision> StretchCache::RevisionAt(Timestamp time) {
 // Reads the changes of one stretch after another.
 class LineageChanges final : public ChangeSource {
  public:
-  LineageChanges(StretchCache* cache, api::RevisionSpan span,
-                 const ChangesOptions& options)
+  LineageChanges(StretchCache* cache, const ChangesOptions& options)
       : cache_(*cache),
         keys_(api::KeyBounds::Of(options)),
         prev_kv_(options.prev_kv),
-        rest_(span) {}
+        rest_{options.after, options.until} {}
 
   StatusOr<std::vector<WatchedChange>> Read() override {
     for (;;) {
@@ -219,10 +219,12 @@ class ArchiveDb final : public Db {
     return store->History(key, options);
   }
   ChangeIterator Changes(const ChangesOptions& options) override {
-    const auto span = api::RevisionSpan::Of(options, revision());
-    if (!span.ok()) return ChangeIterator(span.status());
-    return {std::make_unique<LineageChanges>(&cache_, *span, options),
-            span->until};
+    const auto read = [this](const ChangesOptions& plain) {
+      return ChangeIterator(std::make_unique<LineageChanges>(&cache_, plain),
+                            plain.until);
+    };
+    return api::Iterate(api::EmulateChanges({this, alive_}, read,
+                                            api::ChangeQuery::Of(options)));
   }
   Status Close() override { return Status::Ok(); }
 
@@ -256,6 +258,7 @@ class ArchiveDb final : public Db {
   }
 
   mutable StretchCache cache_;
+  const std::shared_ptr<const void> alive_ = std::make_shared<char>();
 };
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "cmd/archived/lineage.h"
+#include "db/archived/lineage.h"
 
 #include <algorithm>
 

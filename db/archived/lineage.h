@@ -1,11 +1,11 @@
-#ifndef STRATA_CMD_ARCHIVED_LINEAGE_H_
-#define STRATA_CMD_ARCHIVED_LINEAGE_H_
+#ifndef STRATA_DB_ARCHIVED_LINEAGE_H_
+#define STRATA_DB_ARCHIVED_LINEAGE_H_
 
 #include <string>
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/archived/replays.h"
+#include "db/archived/replays.h"
 
 namespace strata::archived {
 
@@ -27,4 +27,4 @@ StatusOr<std::vector<Stretch>> ListStretches(Replays* replays,
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_LINEAGE_H_
+#endif  // STRATA_DB_ARCHIVED_LINEAGE_H_

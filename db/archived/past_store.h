@@ -1,13 +1,13 @@
-#ifndef STRATA_CMD_ARCHIVED_PAST_STORE_H_
-#define STRATA_CMD_ARCHIVED_PAST_STORE_H_
+#ifndef STRATA_DB_ARCHIVED_PAST_STORE_H_
+#define STRATA_DB_ARCHIVED_PAST_STORE_H_
 
 #include <memory>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/archived/purges.h"
-#include "cmd/archived/replays.h"
+#include "db/archived/purges.h"
+#include "db/archived/replays.h"
 #include "db/key_bounds.h"
 #include "strata/db.h"
 
@@ -39,6 +39,7 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
                                          Revision revision) const;
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) const;
+  // Only as api::PlainChanges.
   StatusOr<std::unique_ptr<ChangeSource>> Changes(
       const ChangesOptions& options) const;
 
@@ -64,4 +65,4 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
 
 }  // namespace strata::archived
 
-#endif  // STRATA_CMD_ARCHIVED_PAST_STORE_H_
+#endif  // STRATA_DB_ARCHIVED_PAST_STORE_H_

@@ -1,4 +1,4 @@
-#include "cmd/archived/purges.h"
+#include "db/archived/purges.h"
 
 #include <algorithm>
 #include <variant>
