@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "cmd/proxy/cluster/call_settings.h"
+#include "cmd/proxy/cluster/history_methods.h"
 #include "rpc/api/all_methods.h"
+#include "rpc/api/deadline_call.h"
 
 namespace strata::proxy {
 namespace {
@@ -50,7 +52,8 @@ class SingleCall : public rpc::StreamHandler {
   bool OnMessage(std::string_view bytes) override {
     called_ = true;
     client::CallSettings settings = SettingsOf(*sink_);
-    settings.is_read = IsAmong(kReads, method_);
+    settings.is_read =
+        IsAmong(kReads, method_) || FindHistoryMethod(method_) != nullptr;
     channel_->Call(
         method_, std::string(bytes), settings,
         [sink = sink_, witness = witness_, method = method_,
@@ -112,12 +115,9 @@ class StreamedCall : public rpc::StreamHandler {
   std::unique_ptr<client::Stream> stream_;
 };
 
-rpc::StreamMethod Pass(client::Channel* channel,
-                       const MethodDescriptor& descriptor,
-                       const Witness& witness) {
-  const std::string path = rpc::MethodPath(descriptor);
-  if (descriptor.client_streaming() || descriptor.server_streaming() ||
-      IsAmong(kLong, path)) {
+rpc::StreamMethod Pass(client::Channel* channel, const std::string& path,
+                       bool streams, const Witness& witness) {
+  if (streams || IsAmong(kLong, path)) {
     return {path,
             [channel, path](const std::shared_ptr<rpc::StreamSink>& sink) {
               return std::make_shared<StreamedCall>(channel->Open(
@@ -137,8 +137,16 @@ std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
                                               const Witness& witness) {
   std::vector<rpc::StreamMethod> methods;
   for (const MethodDescriptor* const method : rpc::AllApiMethods()) {
-    methods.push_back(Pass(channel, *method, witness));
+    methods.push_back(Pass(
+        channel, rpc::MethodPath(*method),
+        method->client_streaming() || method->server_streaming(), witness));
   }
+  for (const HistoryMethod& method : HistoryMethods()) {
+    methods.push_back(
+        Pass(channel, std::string(method.path), /*streams=*/false, witness));
+  }
+  for (const char* path : {rpc::kPutWithTtlMethod, rpc::kTxnWithTtlMethod})
+    methods.push_back(Pass(channel, path, /*streams=*/false, witness));
   return methods;
 }
 

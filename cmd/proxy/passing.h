@@ -19,7 +19,8 @@ using Witness =
     std::function<void(std::string_view method, std::string_view request,
                        const std::string& answer)>;
 
-// Returns all API methods. The channel outlives them and their calls.
+// Returns etcd's methods, and those of history_methods.h. The channel outlives
+// them and their calls.
 std::vector<rpc::StreamMethod> PassAllMethods(client::Channel* channel,
                                               const Witness& witness);
 

@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "cmd/proxy/cluster/history_methods.h"
+
 namespace strata::proxy {
 namespace {
 
@@ -23,6 +25,7 @@ bool ChangesNothing(std::string_view method) {
       "/etcdserverpb.Auth/Authenticate",
       "/etcdserverpb.Auth/AuthStatus"};
   return std::ranges::count(kReads, method) > 0 ||
+         FindHistoryMethod(method) != nullptr ||
          method.starts_with("/etcdserverpb.Cluster/") ||
          method.starts_with("/etcdserverpb.Maintenance/");
 }
@@ -102,7 +105,7 @@ void CacheLayer::Call(std::string_view method, std::string request,
   if (ChangesNothing(method)) {
     return below()->Call(method, std::move(request), settings, std::move(done));
   }
-  auto forget = InvalidationFor(method, request);
+  auto forget = InvalidationFor(WithoutTtl(method), request);
   below()->Call(method, std::move(request), settings,
                 [cache = cache_, forget = std::move(forget),
                  done = std::move(done)](StatusOr<std::string> answer) {

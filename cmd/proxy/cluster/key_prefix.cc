@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/strings.h"
+#include "cmd/proxy/cluster/history_methods.h"
 
 namespace strata::proxy {
 namespace {
@@ -82,7 +83,8 @@ constexpr Method kMethods[] = {
 };
 
 const Method* Find(std::string_view path) {
-  const auto* const found = std::ranges::find(kMethods, path, &Method::path);
+  const auto* const found =
+      std::ranges::find(kMethods, WithoutTtl(path), &Method::path);
   return found == std::end(kMethods) ? nullptr : found;
 }
 
@@ -94,12 +96,16 @@ void KeyPrefix::TranslateRequest(std::string_view method,
   if (found != nullptr && found->request != nullptr) {
     found->request(*this, bytes);
   }
+  const HistoryMethod* const own = FindHistoryMethod(method);
+  if (own != nullptr && !own->AddPrefix(prefix_, bytes)) *bytes = kNoMessage;
 }
 
 void KeyPrefix::TranslateAnswer(std::string_view method,
                                 std::string* bytes) const {
   const Method* const found = Find(method);
   if (found != nullptr && found->answer != nullptr) found->answer(*this, bytes);
+  const HistoryMethod* const own = FindHistoryMethod(method);
+  if (own != nullptr && !own->RemovePrefix(prefix_, bytes)) *bytes = kNoMessage;
 }
 
 void KeyPrefix::AddToKey(std::string* key) const {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/wire.h"
+#include "cmd/proxy/cluster/history_methods.h"
 #include "proto/rpc.pb.h"
 
 namespace strata::proxy {
@@ -31,7 +32,7 @@ bool OrderLayer::See(const std::string& answer) {
 
 void OrderLayer::Call(std::string_view method, std::string request,
                       const client::CallSettings& settings, Done done) {
-  if (!method.starts_with("/etcdserverpb.KV/")) {
+  if (!WithoutTtl(method).starts_with("/etcdserverpb.KV/")) {
     return below()->Call(method, std::move(request), settings, std::move(done));
   }
   etcdserverpb::RangeRequest range;
