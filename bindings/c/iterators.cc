@@ -8,10 +8,12 @@
 
 #include "base/mutex.h"
 #include "base/shortage.h"
+#include "bindings/c/keep.h"
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
 #include "bindings/c/times.h"
+#include "strata/c_history.h"
 
 namespace strata::c {
 namespace {
@@ -79,8 +81,9 @@ using DiffCursorPtr = std::shared_ptr<DiffCursor>;
 template <typename Source>
 StatusOr<strata_iterator*> NewKeyCursor(StorePtr store, const Source& source,
                                         const strata_scan* scan) {
-  ASSIGN_OR_RETURN(const IteratorOptions options,
-                   ToIteratorOptions(scan, STRATA_KEYS_ONLY));
+  ASSIGN_OR_RETURN(
+      const IteratorOptions options,
+      ToIteratorOptions(scan, STRATA_KEYS_ONLY | STRATA_SKIP_GAPS));
   Iterator iterator = source.NewIterator(options);
   RETURN_IF_ERROR(iterator.status());
   return NewHandle<KeyCursor>(std::move(store), std::move(iterator));
@@ -149,36 +152,99 @@ const strata_error* SeekKey(strata_iterator* handle, strata_bytes key,
   });
 }
 
+// `create` gets the Db, and returns its view.
+template <typename CreateView>
+const strata_error* NewViewHandle(strata_db* db, strata_view** view,
+                                  const CreateView& create) {
+  return With<Store>(db, view,
+                     [&](const StorePtr& store) -> StatusOr<strata_view*> {
+                       ASSIGN_OR_RETURN(ReadView created, create(*store->db()));
+                       return NewHandle<View>(store, std::move(created));
+                     });
+}
+
+bool ScanHas(const strata_scan* scan, unsigned flag) {
+  return scan != nullptr && (scan->flags & flag) != 0;
+}
+
+StatusOr<ChangesOptions> ToChangesOptions(const strata_scan* scan,
+                                          const strata_selection& selection) {
+  constexpr unsigned kAllowed = STRATA_PREVIOUS | STRATA_DESCENDING |
+                                STRATA_NO_PUTS | STRATA_KEYS_ONLY |
+                                STRATA_SKIP_GAPS;
+  ASSIGN_OR_RETURN(const IteratorOptions keys,
+                   ToIteratorOptions(scan, kAllowed));
+  RETURN_IF_ERROR(CheckReserved(selection.reserved));
+  ChangesOptions options = {.prefix = keys.prefix,
+                            .begin = keys.begin,
+                            .end = keys.end,
+                            .after = Revision(selection.after),
+                            .until = keys.revision,
+                            .prev_kv = ScanHas(scan, STRATA_PREVIOUS),
+                            .reverse = ScanHas(scan, STRATA_DESCENDING),
+                            .limit = selection.limit,
+                            .deleted = ScanHas(scan, STRATA_NO_PUTS),
+                            .keys_only = keys.keys_only,
+                            .skip_gaps = keys.skip_gaps};
+  ASSIGN_OR_RETURN(const std::string_view by, ToView(selection.by, "by"));
+  ASSIGN_OR_RETURN(const std::string_view user, ToView(selection.user, "user"));
+  if (selection.by.data != nullptr) options.by = by;
+  if (selection.user.data != nullptr) options.user = user;
+  if (selection.page_token != nullptr)
+    options.page_token = selection.page_token;
+  return options;
+}
+
+// An early call would seem to say that nothing follows, or is missing.
+template <typename It>
+Status CheckEnded(const It& iterator) {
+  if (!iterator.Valid()) return iterator.status();
+  return FailedPreconditionError(
+      "read to the end before you ask for the page token or the gaps");
+}
+
+template <typename Cursor>
+GapsOr GapsOfCursor(const std::shared_ptr<Cursor>& cursor) {
+  const MutexLock lock(&cursor->mutex);
+  RETURN_IF_ERROR(CheckEnded(cursor->iterator));
+  return PublishGaps(cursor->iterator.gaps());
+}
+
 }  // namespace
 
 extern "C" {
 
 const strata_error* strata_view_new(strata_db* db, int64_t revision,
                                     strata_view** view) {
-  return With<Store>(
-      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
-        ASSIGN_OR_RETURN(ReadView created,
-                         store->db()->NewView(Revision(revision)));
-        return NewHandle<View>(store, std::move(created));
-      });
+  return NewViewHandle(db, view, [&](const Db& store) {
+    return store.NewView(Revision(revision));
+  });
 }
 
 const strata_error* strata_view_new_at(strata_db* db, int64_t time_us,
                                        strata_view** view) {
-  return With<Store>(
-      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
-        ASSIGN_OR_RETURN(ReadView created,
-                         store->db()->NewViewAt(ToTimestamp(time_us)));
-        return NewHandle<View>(store, std::move(created));
-      });
+  return NewViewHandle(db, view, [&](const Db& store) {
+    return store.NewViewAt(ToTimestamp(time_us));
+  });
+}
+
+const strata_error* strata_view_new_partial(strata_db* db, int64_t revision,
+                                            strata_view** view) {
+  return NewViewHandle(db, view, [&](const Db& store) {
+    return store.NewPartialView(Revision(revision));
+  });
+}
+
+const strata_error* strata_view_new_partial_at(strata_db* db, int64_t time_us,
+                                               strata_view** view) {
+  return NewViewHandle(db, view, [&](const Db& store) {
+    return store.NewPartialViewAt(ToTimestamp(time_us));
+  });
 }
 
 const strata_error* strata_view_new_local(strata_db* db, strata_view** view) {
-  return With<Store>(
-      db, view, [&](const StorePtr& store) -> StatusOr<strata_view*> {
-        ASSIGN_OR_RETURN(ReadView created, store->db()->NewLocalView());
-        return NewHandle<View>(store, std::move(created));
-      });
+  return NewViewHandle(db, view,
+                       [](const Db& store) { return store.NewLocalView(); });
 }
 
 const strata_error* strata_view_revision(strata_view* view, int64_t* revision) {
@@ -313,19 +379,35 @@ const strata_error* strata_revision_at(strata_db* db, int64_t time_us,
 const strata_error* strata_changes_new(strata_db* db, const strata_scan* scan,
                                        int64_t after,
                                        strata_changes** changes) {
+  strata_selection selection = {};
+  selection.after = after;
+  return strata_changes_select(db, scan, &selection, changes);
+}
+
+const strata_error* strata_changes_select(strata_db* db,
+                                          const strata_scan* scan,
+                                          const strata_selection* selection,
+                                          strata_changes** changes) {
   return With<Store>(
       db, changes, [&](const StorePtr& store) -> StatusOr<strata_changes*> {
-        ASSIGN_OR_RETURN(const IteratorOptions keys,
-                         ToIteratorOptions(scan, STRATA_PREVIOUS));
-        ChangeIterator iterator = store->db()->Changes(
-            {.prefix = keys.prefix,
-             .begin = keys.begin,
-             .end = keys.end,
-             .after = Revision(after),
-             .until = keys.revision,
-             .prev_kv = scan != nullptr && scan->flags == STRATA_PREVIOUS});
+        ASSIGN_OR_RETURN(
+            const ChangesOptions options,
+            ToChangesOptions(
+                scan, selection != nullptr ? *selection : strata_selection()));
+        ChangeIterator iterator = store->db()->Changes(options);
         RETURN_IF_ERROR(iterator.status());
         return NewHandle<ChangeCursor>(store, std::move(iterator));
+      });
+}
+
+const strata_error* strata_changes_page_token(strata_changes* changes,
+                                              const char** token) {
+  return With<ChangeCursor>(
+      changes, token,
+      [](const ChangeCursorPtr& cursor) -> StatusOr<const char*> {
+        const MutexLock lock(&cursor->mutex);
+        RETURN_IF_ERROR(CheckEnded(cursor->iterator));
+        return cursor->iterator.next_page_token().c_str();
       });
 }
 
@@ -351,15 +433,17 @@ const strata_error* strata_diff_new(strata_db* db, const strata_scan* scan,
                                     int64_t from, strata_diff** diff) {
   return With<Store>(
       db, diff, [&](const StorePtr& store) -> StatusOr<strata_diff*> {
-        ASSIGN_OR_RETURN(const IteratorOptions keys,
-                         ToIteratorOptions(scan, STRATA_REWRITTEN));
-        DiffIterator iterator = store->db()->Diff(
-            {.prefix = keys.prefix,
-             .begin = keys.begin,
-             .end = keys.end,
-             .from = Revision(from),
-             .to = keys.revision,
-             .rewritten = scan != nullptr && scan->flags == STRATA_REWRITTEN});
+        ASSIGN_OR_RETURN(
+            const IteratorOptions keys,
+            ToIteratorOptions(scan, STRATA_REWRITTEN | STRATA_SKIP_GAPS));
+        DiffIterator iterator =
+            store->db()->Diff({.prefix = keys.prefix,
+                               .begin = keys.begin,
+                               .end = keys.end,
+                               .from = Revision(from),
+                               .to = keys.revision,
+                               .rewritten = ScanHas(scan, STRATA_REWRITTEN),
+                               .skip_gaps = keys.skip_gaps});
         RETURN_IF_ERROR(iterator.status());
         return NewHandle<DiffCursor>(store, std::move(iterator));
       });
@@ -376,6 +460,33 @@ const strata_error* strata_diff_next(strata_diff* diff, size_t limit,
   return With<DiffCursor>(diff, result, [&](const DiffCursorPtr& cursor) {
     const MutexLock lock(&cursor->mutex);
     return ReadPage(&cursor->iterator, &DiffIterator::Next, cursor->to, limit);
+  });
+}
+
+const strata_error* strata_changes_gaps(strata_changes* changes,
+                                        const strata_gap_list** list) {
+  return With<ChangeCursor>(changes, list, GapsOfCursor<ChangeCursor>);
+}
+
+const strata_error* strata_diff_gaps(strata_diff* diff,
+                                     const strata_gap_list** list) {
+  return With<DiffCursor>(diff, list, GapsOfCursor<DiffCursor>);
+}
+
+const strata_error* strata_iterator_gaps(strata_iterator* iterator,
+                                         const strata_gap_list** list) {
+  return With<KeyCursor>(iterator, list, [](const KeyCursorPtr& cursor) {
+    const MutexLock lock(&cursor->mutex);
+    return PublishGaps(cursor->iterator.Gaps());
+  });
+}
+
+const strata_error* strata_view_gaps(strata_view* view, const strata_scan* scan,
+                                     const strata_gap_list** list) {
+  return With<View>(view, list, [&](const ViewPtr& found) -> GapsOr {
+    ASSIGN_OR_RETURN(const IteratorOptions keys, ToIteratorOptions(scan, 0));
+    return PublishGaps(
+        found->view.Gaps({keys.prefix, keys.begin, keys.end, keys.revision}));
   });
 }
 

@@ -1,8 +1,11 @@
 // The exported functions for rules and gaps. strata_purge is in erase.cc.
+#include "bindings/c/keep.h"
+
 #include <array>
 #include <chrono>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "bindings/c/requests.h"
@@ -63,12 +66,11 @@ struct GapReport : Object {
   strata_gap_list list = {};
 };
 
-StatusOr<const strata_gap_list*> ReportGaps(const Db& db,
-                                            const strata_scan* scan) {
-  ASSIGN_OR_RETURN(const IteratorOptions keys, ToIteratorOptions(scan, 0));
+}  // namespace
+
+GapsOr PublishGaps(StatusOr<std::vector<HistoryGap>> gaps) {
   const auto report = std::make_shared<GapReport>();
-  ASSIGN_OR_RETURN(report->found,
-                   db.Gaps({keys.prefix, keys.begin, keys.end, keys.revision}));
+  ASSIGN_OR_RETURN(report->found, std::move(gaps));
   report->descriptions.reserve(report->found.size());  // so that none moves
   for (const HistoryGap& gap : report->found) {
     report->descriptions.push_back(gap.ToString());
@@ -86,8 +88,6 @@ StatusOr<const strata_gap_list*> ReportGaps(const Db& db,
   report->list = {report->gaps.data(), report->gaps.size(), more ? 1 : 0};
   return Publish(&report->list, report);
 }
-
-}  // namespace
 
 extern "C" {
 
@@ -116,8 +116,10 @@ const strata_error* strata_keep_rules(strata_db* db,
 
 const strata_error* strata_gaps(strata_db* db, const strata_scan* scan,
                                 const strata_gap_list** list) {
-  return With<Store>(db, list, [&](const StorePtr& store) {
-    return ReportGaps(*store->db(), scan);
+  return With<Store>(db, list, [&](const StorePtr& store) -> GapsOr {
+    ASSIGN_OR_RETURN(const IteratorOptions keys, ToIteratorOptions(scan, 0));
+    return PublishGaps(
+        store->db()->Gaps({keys.prefix, keys.begin, keys.end, keys.revision}));
   });
 }
 

@@ -91,16 +91,17 @@ Status CheckReserved(std::span<const int64_t> reserved) {
 }
 
 StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
-                                            unsigned flag) {
+                                            unsigned allowed_flags) {
   IteratorOptions options;
   if (scan == nullptr) return options;
   RETURN_IF_ERROR(CheckReserved(scan->reserved));
-  RETURN_IF_ERROR(CheckFlags(scan->flags, flag));
+  RETURN_IF_ERROR(CheckFlags(scan->flags, allowed_flags));
   ASSIGN_OR_RETURN(options.prefix, ToView(scan->prefix, "prefix"));
   ASSIGN_OR_RETURN(options.begin, ToView(scan->begin, "begin"));
   ASSIGN_OR_RETURN(options.end, ToView(scan->end, "end"));
   options.revision = Revision(scan->revision);
   options.keys_only = (scan->flags & STRATA_KEYS_ONLY) != 0;
+  options.skip_gaps = (scan->flags & STRATA_SKIP_GAPS) != 0;
   return options;
 }
 

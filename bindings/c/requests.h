@@ -23,9 +23,8 @@ StatusOr<std::string_view> ToView(strata_bytes bytes, std::string_view name);
 Duration ToTimeout(int64_t milliseconds);
 Status CheckFlags(unsigned flags, unsigned allowed);
 Status CheckReserved(std::span<const int64_t> reserved);
-// `flag` is the only one that the caller accepts.
 StatusOr<IteratorOptions> ToIteratorOptions(const strata_scan* scan,
-                                            unsigned flag);
+                                            unsigned allowed_flags);
 
 // The requests borrow from the arguments and from this object. Use one for each
 // call.

@@ -2,6 +2,7 @@
 #define STRATA_TESTS_BINDINGS_C_CHECK_H_
 
 #include "strata/c.h"
+#include "strata/c_history.h"
 #include "strata/c_keep.h"
 #include "strata/c_repair.h"
 #include "strata/c_undo.h"

@@ -179,6 +179,44 @@ static void authors_and_undo(strata_db* db) {
   RECORDS("a=1 a- a=1 ", result);
 }
 
+static void selections_and_gaps(strata_db* db) {
+  strata_changes *first, *next;
+  strata_view* view;
+  const strata_result* result;
+  const strata_gap_list* gaps;
+  strata_scan scan = {.flags = STRATA_DESCENDING | STRATA_SKIP_GAPS};
+  strata_selection selection = {.limit = 2, .by = B("")};
+  OK(strata_keep(db, B("a"), INT64_MAX, 0));
+  OK(strata_put(db, B("a"), B("1")));
+  OK(strata_put(db, B("b"), B("1")));
+  OK(strata_delete(db, B("a")));
+  OK(strata_put(db, B("b"), B("2")));
+  OK(strata_compact(db, 4));
+  OK(strata_changes_select(db, &scan, &selection, &first));
+  FAILS(STRATA_FAILED_PRECONDITION,
+        strata_changes_page_token(first, &selection.page_token));
+  OK(strata_changes_next(first, 9, &result));
+  RECORDS("b=2 a- ", result);
+  OK(strata_changes_page_token(first, &selection.page_token));
+  OK(strata_changes_select(db, &scan, &selection, &next));
+  strata_free(first);
+  OK(strata_changes_next(next, 9, &result));
+  RECORDS("a=1 ", result);
+  OK(strata_changes_gaps(next, &gaps));
+  EXPECT(gaps->count == 2 && gaps->gaps[1].oldest_revision == 4);
+  strata_free(gaps);
+  strata_free(next);
+  selection.page_token = "damaged";
+  INVALID(strata_changes_select(db, &scan, &selection, &next));
+
+  OK(strata_view_new_partial(db, 2, &view));
+  FAILS(STRATA_COMPACTED, strata_view_get(view, B("b"), &result));
+  OK(strata_view_gaps(view, NULL, &gaps));
+  EXPECT(gaps->count == 2);
+  strata_free(gaps);
+  strata_free(view);
+}
+
 // Programs that were compiled for release 1.0 pass and index these.
 static void layouts(strata_db* db) {
   (void)db;
@@ -194,5 +232,6 @@ void run_history_tests(void) {
   RUN(ttls);
   RUN(kept_history);
   RUN(authors_and_undo);
+  RUN(selections_and_gaps);
   RUN(layouts);
 }

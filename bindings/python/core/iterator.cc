@@ -111,6 +111,11 @@ PyObject* SeekIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
   return Py_NewRef(self);
 }
 
+PyObject* AddressOfIterator(PyObject* self, PyObject* /*unused*/) {
+  return CheckOpen(self) ? PyLong_FromVoidPtr(IteratorOf(self).c_iterator())
+                         : nullptr;
+}
+
 void DeallocateIterator(PyObject* self) {
   IteratorOf(self).Release();
   DeallocateHandle(self);
@@ -123,6 +128,7 @@ PyMethodDef iterator_methods[] = {
      "`key`. Returns the iterator."},
     {"_seek", AsMethod(SeekIterator<true>), kFastCall, nullptr},
     {"_load_page", LoadPage, METH_NOARGS, nullptr},
+    {"_address", AddressOfIterator, METH_NOARGS, nullptr},
     {"_release", ReleaseIterator, METH_NOARGS, nullptr},
     {}};
 PyMemberDef iterator_members[] = {
@@ -153,15 +159,19 @@ bool ScanArguments::Convert(const Module& module, PyObject* const* values) {
   if (backwards < 0) return false;
   const int keys_only = values[5] == nullptr ? 0 : PyObject_IsTrue(values[5]);
   if (keys_only < 0) return false;
+  const int skip_gaps = values[6] == nullptr ? 0 : PyObject_IsTrue(values[6]);
+  if (skip_gaps < 0) return false;
   reverse = backwards != 0;
   scan.flags = keys_only != 0 ? STRATA_KEYS_ONLY : 0;
+  if (skip_gaps != 0) scan.flags |= STRATA_SKIP_GAPS;
   return ToRevision(module, values[3], &scan.revision);
 }
 
 PyObject* ScanArguments::Dispatch(PyObject* source) const {
-  return PyObject_CallMethod(source, "_dispatch", "sOOOLiI", "_iterator",
-                             bounds[0].get(), bounds[1].get(), bounds[2].get(),
-                             scan.revision, reverse ? 1 : 0, scan.flags);
+  return PyObject_CallMethod(
+      source, "_dispatch", "sOOOLiII", "_iterator", bounds[0].get(),
+      bounds[1].get(), bounds[2].get(), scan.revision, reverse ? 1 : 0,
+      scan.flags & STRATA_KEYS_ONLY, scan.flags & STRATA_SKIP_GAPS);
 }
 
 PyObject* WrapIterator(PyObject* source, strata_iterator* iterator,

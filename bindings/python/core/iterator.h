@@ -10,13 +10,16 @@ namespace strata::python {
 
 inline constexpr char kNewIteratorHelp[] =
     "iterator($self, *, prefix=b'', begin=None, end=None, revision=0, "
-    "reverse=False, keys_only=False)\n--\n\n"
-    "Iterates over a range at one revision. Later writes are not visible.";
+    "reverse=False, keys_only=False, skip_gaps=False)\n--\n\n"
+    "Iterates over a range at one revision. Later writes are not visible.\n\n"
+    "`skip_gaps` leaves out the keys whose past is unknown. In a view, the "
+    "view decides that.";
 
 // The arguments of Db.iterator and View.iterator.
 struct ScanArguments {
   static constexpr const char* kNames[] = {"prefix",   "begin",   "end",
-                                           "revision", "reverse", "keys_only"};
+                                           "revision", "reverse", "keys_only",
+                                           "skip_gaps"};
 
   bool Convert(const Module& module, PyObject* const* values);
   // Calls source._iterator through _dispatch; see Handle::direct.
@@ -35,8 +38,8 @@ template <typename CHandle, bool kDispatched>
 PyObject* NewIterator(PyObject* self, PyObject* const* args, Py_ssize_t count,
                       PyObject* keywords) {
   static constexpr Signature kSignature = {"iterator", ScanArguments::kNames,
-                                           kDispatched ? 6 : 0};
-  PyObject* values[6] = {};
+                                           kDispatched ? 7 : 0};
+  PyObject* values[7] = {};
   const Handle& source = HandleOf(self);
   ScanArguments given;
   if (!Parse(kSignature, args, count, keywords, values) || !CheckOpen(self) ||

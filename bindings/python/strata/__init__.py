@@ -13,6 +13,7 @@ from . import _native
 from ._batch import Batch
 from ._db import Db
 from ._erase import EraseProgress, EraseResult, Remnant
+from ._item_changes import ItemChange, ItemChanges
 from ._iterators import Changes, Diff, Iterator, Watch
 from ._keep import HistoryGap, KeepRule
 from ._lease import Lease
@@ -39,7 +40,7 @@ __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap", "UndoChange", "UndoResult",
-    "Transaction", "Mapping", "FrozenMapping", "Codec", "Lock", "Election", "Leader",
+    "Transaction", "Mapping", "FrozenMapping", "Codec", "ItemChange", "ItemChanges", "Lock", "Election", "Leader",
     "repair", "RepairProgress", "RepairReport",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",
     "Record", "Change", "Response", "PutResult", "DeleteResult", "RangeResult", "TxnResult", "LeaseInfo", "Stats",

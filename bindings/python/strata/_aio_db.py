@@ -90,11 +90,12 @@ class _Reader:
         return await self._threads.reads.run(_bind(self._blocking.__contains__, key))
 
     def iterator(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                 revision: int = 0, reverse: bool = False, keys_only: bool = False) -> Iterator:
+                 revision: int = 0, reverse: bool = False, keys_only: bool = False,
+                 skip_gaps: bool = False) -> Iterator:
         """Iterates over a range at one revision, with `async for`. Later writes are not visible."""
         return Iterator(self._threads, self._threads.reads, _bind(
             self._blocking.iterator, prefix=prefix, begin=begin, end=end, revision=revision, reverse=reverse,
-            keys_only=keys_only))
+            keys_only=keys_only, skip_gaps=skip_gaps))
 
     async def close(self) -> None:
         """Closes the object, even if the task is canceled meanwhile. May be called again."""
@@ -118,6 +119,7 @@ class View(_Reader):
         self.revision = blocking.revision
 
     get = _coroutine(_view.View.get, _READ)
+    gaps = _coroutine(_view.View.gaps, _READ)
 
 
 class Lease:
@@ -212,10 +214,10 @@ class Db(_Reader):
     gaps = _coroutine(_db.Db.gaps, _READ)
     purge = _coroutine(_db.Db.purge, _MAINTAIN)
 
-    def view(self, revision: int | Moment = 0, *, at: Moment | None = None) -> Opening[View]:
+    def view(self, revision: int | Moment = 0, *, at: Moment | None = None, skip_gaps: bool = False) -> Opening[View]:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
         return Opening(self._threads.reads.create(
-            lambda: View(self._blocking.view(revision, at=at), self._threads), View._close))
+            lambda: View(self._blocking.view(revision, at=at, skip_gaps=skip_gaps), self._threads), View._close))
 
     def local_view(self) -> Opening[View]:
         """On a Member, returns its local copy, which needs no majority and may be stale. Otherwise like view()."""
@@ -225,16 +227,21 @@ class Db(_Reader):
         return Opening(threads.reads.create(lambda: View(self._blocking.local_view(), threads), View._close))
 
     def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False) -> Changes:
-        """Iterates over the changes after the revision or time `after`, up to and including `until`."""
+                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False, reverse: bool = False,
+                limit: int = 0, by: str | None = None, user: str | None = None, deleted: bool = False,
+                keys_only: bool = False, skip_gaps: bool = False, page_token: str | None = None) -> Changes:
+        """Like strata.Db.changes, with `async for`."""
         return Changes(self._threads, self._threads.reads, _bind(
-            self._blocking.changes, prefix=prefix, begin=begin, end=end, after=after, until=until, previous=previous))
+            self._blocking.changes, prefix=prefix, begin=begin, end=end, after=after, until=until, previous=previous,
+            reverse=reverse, limit=limit, by=by, user=user, deleted=deleted, keys_only=keys_only, skip_gaps=skip_gaps,
+            page_token=page_token))
 
     def diff(self, since: int | Moment, until: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
-             end: Bytes | None = None, rewritten: bool = False) -> Diff:
+             end: Bytes | None = None, rewritten: bool = False, skip_gaps: bool = False) -> Diff:
         """Like strata.Db.diff, with `async for`."""
         return Diff(self._threads, self._threads.reads, _bind(
-            self._blocking.diff, since, until, prefix=prefix, begin=begin, end=end, rewritten=rewritten))
+            self._blocking.diff, since, until, prefix=prefix, begin=begin, end=end, rewritten=rewritten,
+            skip_gaps=skip_gaps))
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int | Moment = 0, previous: bool = False, puts: bool = True,
@@ -249,7 +256,7 @@ class Db(_Reader):
         """A batch that is written at the end of the `async with` block, unless the block raises."""
         batch = Batch()
         yield batch
-        await self.write(batch, sync=sync)
+        batch.revision = await self.write(batch, sync=sync)
 
     async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
@@ -272,6 +279,18 @@ class Db(_Reader):
     async def transact(self, function: Callable[[Transaction], Awaitable[T]], *, attempts: int = ATTEMPTS) -> T:
         """Like strata.Db.transact, for a coroutine function."""
         return (await transact(self, function, attempts))[0]
+
+    async def commit(self, function: Callable[[Transaction], Awaitable[T]], *,
+                     attempts: int = ATTEMPTS) -> tuple[T, int | None]:
+        """Like strata.Db.commit, for a coroutine function."""
+        last: Transaction
+
+        def attempt(txn: Transaction) -> Awaitable[T]:
+            nonlocal last
+            return function(last := txn)
+
+        result, revision = await transact(self, attempt, attempts)
+        return result, revision if last._blocking._has_written else None
 
     async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
                      attempts: int = ATTEMPTS) -> int:

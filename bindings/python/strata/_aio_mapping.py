@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING, Any
 from . import _lock_keys, _mapping, _transaction
 from ._aio_opening import Opening
 from ._aio_recipes import Transaction, transact_on_worker
-from ._aio_streams import Iterator
+from ._aio_streams import Changes, Iterator
 from ._blocking import T
+from ._item_changes import Decode, ItemChange
+from ._keep import HistoryGap
 from ._native import Self
 from ._results import Record
 from ._times import Moment
@@ -16,6 +18,39 @@ from ._units import Duration
 
 if TYPE_CHECKING:
     from ._aio_db import Db
+
+
+class ItemChanges(AsyncIterator[ItemChange]):
+    """strata.ItemChanges for asyncio."""
+
+    def __init__(self, changes: Changes, decode: Decode) -> None:
+        self._changes, self._decode = changes, decode
+
+    async def __anext__(self) -> ItemChange:
+        while (item := self._decode(await anext(self._changes))) is None:
+            pass
+        return item
+
+    @property
+    def until(self) -> int:
+        return self._changes.until
+
+    @property
+    def next_page_token(self) -> str | None:
+        return self._changes.next_page_token
+
+    async def gaps(self) -> list[HistoryGap]:
+        return await self._changes.gaps()
+
+    async def close(self) -> None:
+        await self._changes.close()
+
+    async def __aenter__(self) -> Self:
+        await self._changes
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
 
 
 class FrozenMapping:
@@ -34,6 +69,9 @@ class FrozenMapping:
 
     async def count(self) -> int:
         return await self._read(self._blocking.__len__)
+
+    async def gaps(self) -> list[HistoryGap]:
+        return await self._read(self._blocking.gaps)
 
     def keys(self) -> AsyncIterator[str]:
         return self._scan(self._blocking._key_of, keys_only=True)
@@ -76,13 +114,15 @@ class Mapping(FrozenMapping):
 
     _blocking: _mapping.Mapping
 
-    async def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> None:
+    async def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> int | None:
         data = self._blocking._encode(value)  # now: the task may change the value after a cancellation
-        await self._db._threads.write(lambda: self._blocking._put(key, data, ttl))
+        return await self._db._threads.write(lambda: self._blocking._put(key, data, ttl))
 
-    async def delete(self, key: str) -> None:
+    async def delete(self, key: str) -> int | None:
         """Raises KeyError if the key does not exist."""
-        await self._atomically(lambda own: own.__delitem__(key))
+        if isinstance(self._blocking._source, _transaction.Transaction):
+            return await self._read(lambda: self._blocking.delete(key))
+        return (await self._db.commit(lambda txn: self.within(txn).delete(key)))[1]
 
     async def pop(self, key: str, default: Any = _mapping.MISSING) -> Any:
         return await self._atomically(lambda own: own.pop(key, default))
@@ -116,9 +156,24 @@ class Mapping(FrozenMapping):
     async def increment(self, key: str, by: float = 1) -> Any:
         return await self._atomically(lambda own: own.increment(key, by))
 
-    def view(self, revision: int = 0, *, at: Moment | None = None) -> Opening[FrozenMapping]:
+    def view(self, revision: int = 0, *, at: Moment | None = None, skip_gaps: bool = False) -> Opening[FrozenMapping]:
         return Opening(self._db._threads.reads.create(
-            lambda: FrozenMapping(self._blocking.view(revision, at=at), self._db), lambda past: past._blocking.close()))
+            lambda: FrozenMapping(self._blocking.view(revision, at=at, skip_gaps=skip_gaps), self._db),
+            lambda past: past._blocking.close()))
+
+    async def history(self, key: str, *, revision: int | Moment = 0, limit: int = 0) -> list[ItemChange]:
+        return await self._read(lambda: self._blocking.history(key, revision=revision, limit=limit))
+
+    def changes(self, *, after: int | Moment = 0, until: int | Moment = 0, previous: bool = False,
+                reverse: bool = False, limit: int = 0, by: str | None = None, user: str | None = None,
+                deleted: bool = False, keys_only: bool = False, skip_gaps: bool = False,
+                page_token: str | None = None) -> ItemChanges:
+        own = self._blocking
+        own._db_for("changes")
+        changes = self._db.changes(
+            prefix=own._prefix, after=after, until=until, previous=True, reverse=reverse, limit=limit, by=by,
+            user=user, deleted=deleted, keys_only=keys_only, skip_gaps=skip_gaps, page_token=page_token)
+        return ItemChanges(changes, lambda change: own._item_change(change, previous, keys_only))
 
     def by(self, author: str) -> "Mapping":
         return Mapping(self._blocking.by(author), self._db.by(author))

@@ -13,6 +13,7 @@ from typing import Any, Generic, TypeVar, cast
 from . import _core, _iterators, errors
 from ._aio_workers import Job, Threads, Workers, call_soon
 from ._blocking import start_thread
+from ._keep import HistoryGap
 from ._native import Bytes, Self, Timeout, check, ffi, lib, output, owned, to_bytes, to_seconds
 from ._resource import Resource
 from ._results import Change, KeyDiff, Record
@@ -139,6 +140,11 @@ class Iterator(_Stream[_iterators.Iterator, Record]):
     def revision(self) -> int:
         return self._source.revision
 
+    async def gaps(self) -> list[HistoryGap]:
+        """After the loop, returns the keys that skip_gaps has left out."""
+        await self
+        return await self._workers.run(self._source.gaps)
+
     async def seek(self, key: Bytes) -> Self:
         """Continues at the first key >= `key`; in reverse, at the last key <= `key`. Returns the iterator."""
         target = to_bytes(key, "key")
@@ -154,11 +160,23 @@ class Iterator(_Stream[_iterators.Iterator, Record]):
 
 
 class Changes(_Stream[_iterators.Changes, Change]):
-    """Yields past changes, oldest first, and ends at revision `until`."""
+    """Yields past changes up to revision `until`, oldest first or in reverse."""
 
     @property
     def until(self) -> int:
         return self._source.until
+
+    @property
+    def next_page_token(self) -> str | None:
+        """As in strata.Changes."""
+        if self._items:
+            raise errors.FailedPreconditionError("read to the end before you ask for the page token")
+        return self._source.next_page_token
+
+    async def gaps(self) -> list[HistoryGap]:
+        """After the loop, returns the keys that skip_gaps has left out."""
+        await self
+        return await self._workers.run(self._source.gaps)
 
 
 class Diff(_Stream[_iterators.Diff, KeyDiff]):
@@ -171,6 +189,11 @@ class Diff(_Stream[_iterators.Diff, KeyDiff]):
     @property
     def until(self) -> int:
         return self._source.until
+
+    async def gaps(self) -> list[HistoryGap]:
+        """After the loop, returns the keys that skip_gaps has left out."""
+        await self
+        return await self._workers.run(self._source.gaps)
 
 
 _Waiting = dict[int, tuple[asyncio.AbstractEventLoop, asyncio.Event]]

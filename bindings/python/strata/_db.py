@@ -15,7 +15,7 @@ from ._erase import EraseProgress, EraseResult, erase
 from ._identity import Identity
 from ._iterators import Changes, Diff, Watch
 from ._keep import HistoryGap, KeepRule, list_gaps, list_rules, rule_limits
-from ._keys import Scan, select
+from ._keys import Scan, Selection, select
 from ._lease import Lease
 from ._load import Loader, Pairs, chunks
 from ._mapping import Codec, Mapping
@@ -25,7 +25,7 @@ from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
-from ._transaction import ATTEMPTS, Transaction, put_edited, transact, update_attempts
+from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
 from ._undo import ALL_KEYS, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
@@ -84,15 +84,19 @@ class Db(_core.Db, Reader):
         with self.view() as view, view.iterator(prefix=prefix, begin=begin, end=end, keys_only=True) as records:
             return dict(itertools.islice(view._deadlines(records), to_int(limit, "limit") or None))
 
-    def view(self, revision: int | Moment = 0, *, at: Moment | None = None) -> View:
-        """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""
+    def view(self, revision: int | Moment = 0, *, at: Moment | None = None, skip_gaps: bool = False) -> View:
+        """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree.
+
+        With `skip_gaps`, its ranges leave out the keys whose past is unknown, and View.gaps lists those.
+        """
         if is_moment(revision):
-            return self.view(int(at is not None), at=revision)  # with both, that call refuses
-        create, point = lib.strata_view_new, to_int(revision, "revision")
+            return self.view(int(at is not None), at=revision, skip_gaps=skip_gaps)  # with both, that call refuses
+        create, point = lib.strata_view_new_partial if skip_gaps else lib.strata_view_new, to_int(revision, "revision")
         if at is not None:
             if point:
                 raise TypeError("view() accepts either revision or at, not both")
-            create, point = lib.strata_view_new_at, to_microseconds(at, "at")
+            create = lib.strata_view_new_partial_at if skip_gaps else lib.strata_view_new_at
+            point = to_microseconds(at, "at")
         return View(self._run(lambda: owned("strata_view", create, self._handle, point)), self)
 
     def revision_at(self, at: Moment) -> int:
@@ -116,31 +120,49 @@ class Db(_core.Db, Reader):
         return to_changes(self._run(lambda: owned("strata_result", lib.strata_history, self._handle, *arguments)))
 
     def changes(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None,
-                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False) -> Changes:
-        """Iterates over the changes after the revision or time `after`, up to and including `until`."""
+                after: int | Moment = 0, until: int | Moment = 0, previous: bool = False, reverse: bool = False,
+                limit: int = 0, by: str | None = None, user: str | None = None, deleted: bool = False,
+                keys_only: bool = False, skip_gaps: bool = False, page_token: str | None = None) -> Changes:
+        """Iterates over the changes after the revision or time `after`, up to and including `until`.
+
+        `by`, `user` and `deleted` select changes, and `reverse` begins with the newest. For the next `limit` changes,
+        repeat the call with the result's next_page_token. With `skip_gaps`, each key's changes begin where its
+        history does; otherwise the loop raises CompactedError when it gets there.
+        """
         refuse_empty_span(after, until)
-        scan = Scan(prefix, begin, end, self._to_revision(until, "until"), to_flags(previous=previous))
-        first = self._to_revision(after, "after")
-        handle = self._run(lambda: owned("strata_changes", lib.strata_changes_new, self._handle, scan.pointer, first))
-        return Changes(handle, self)
+        if page_token:  # it has both, and their times may have been compacted since
+            after = until = 0
+        flags = to_flags(previous=previous, descending=reverse, no_puts=deleted, keys_only=keys_only,
+                         skip_gaps=skip_gaps)
+        scan = Scan(prefix, begin, end, self._to_revision(until, "until", skip_gaps), flags)
+        selection = Selection(self._to_revision(after, "after", skip_gaps or reverse), limit, by, user, page_token)
+        return Changes(self._run(lambda: owned(
+            "strata_changes", lib.strata_changes_select, self._handle, scan.pointer, selection.pointer)), self)
 
     def diff(self, since: int | Moment, until: int | Moment = 0, *, prefix: Bytes = b"", begin: Bytes | None = None,
-             end: Bytes | None = None, rewritten: bool = False) -> Diff:
+             end: Bytes | None = None, rewritten: bool = False, skip_gaps: bool = False) -> Diff:
         """Iterates over the keys whose existence, value or lease differs between two revisions or times.
 
         Revision 0 is the empty store for `since`, and the current revision for `until`. `rewritten` adds the keys
-        that were written in between, but have the same value and lease.
+        that were written in between, but have the same value and lease. `skip_gaps` leaves out the keys whose past
+        is unknown.
         """
         refuse_empty_span(since, until)
-        first, last = self._to_revision(since, "since"), self._to_revision(until, "until")
-        scan = Scan(prefix, begin, end, last, to_flags(rewritten=rewritten))
+        first, last = self._to_revision(since, "since", skip_gaps), self._to_revision(until, "until", skip_gaps)
+        scan = Scan(prefix, begin, end, last, to_flags(rewritten=rewritten, skip_gaps=skip_gaps))
         handle = self._run(lambda: owned("strata_diff", lib.strata_diff_new, self._handle, scan.pointer, first))
         return Diff(handle, self, first)
 
-    def _to_revision(self, point: int | Moment, name: str) -> int:
+    def _to_revision(self, point: int | Moment, name: str, skip_gaps: bool = False) -> int:
         if not is_moment(point):
             return to_int(point, name)
-        return self.revision_at(point) if name == "until" else self._revision_at(past_microseconds(point, name))
+        try:
+            return self.revision_at(point) if name == "until" else self._revision_at(past_microseconds(point, name))
+        except errors.CompactedError:
+            if not skip_gaps:
+                raise
+        with self.view(at=point, skip_gaps=True) as before_all_history:
+            return before_all_history.revision
 
     def watch(self, key: Bytes | None = None, *, prefix: Bytes | None = None, begin: Bytes | None = None,
               end: Bytes | None = None, start_revision: int | Moment = 0, previous: bool = False, puts: bool = True,
@@ -175,10 +197,10 @@ class Db(_core.Db, Reader):
 
     @contextlib.contextmanager
     def batch(self, *, sync: bool | None = None) -> Generator[Batch, None, None]:
-        """A batch that is written at the end of the `with` block, unless the block raises."""
+        """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
         batch = Batch()
         yield batch
-        self.write(batch, sync=sync)
+        batch.revision = self.write(batch, sync=sync)
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
@@ -214,6 +236,11 @@ class Db(_core.Db, Reader):
         the function has caused by writing outside `txn`.
         """
         return transact(self, function, attempts)[0]
+
+    def commit(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> tuple[T, int | None]:
+        """Like transact(), but returns the function's result and the revision of its writes; None if it only read."""
+        (result, txn), revision = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
+        return result, revision if txn._has_written else None
 
     def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = ATTEMPTS) -> int:
         """Stores edit(current value), and starts again if another writer changed the key.
@@ -345,7 +372,7 @@ class Db(_core.Db, Reader):
             at = self._to_revision(revision, "revision")
         except errors.CompactedError:  # the time is before all history
             at = 0
-        return self._run(lambda: list_gaps(self._handle, at, prefix, begin, end))
+        return self._run(lambda: list_gaps(lib.strata_gaps, self._handle, at, prefix, begin, end))
 
     def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None,
               progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:

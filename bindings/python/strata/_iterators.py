@@ -9,7 +9,8 @@ from typing import Any, Generic, NoReturn, cast
 from . import _core, errors
 from ._blocking import SIGNAL_CHECK_SECONDS, T, gevent_event, gevent_hub
 from ._greenlets import await_watch
-from ._native import Self, Timeout, check, ffi, integer, lib, owned, to_seconds
+from ._keep import HistoryGap, skipped_gaps
+from ._native import Self, Timeout, check, ffi, integer, lib, output, owned, to_seconds
 from ._resource import Resource
 from ._responses import to_changes, to_diffs
 from ._results import Change, KeyDiff
@@ -44,6 +45,11 @@ class Iterator(_core.Iterator, _Cursor):
     revision: int
     _owned = ffi.NULL  # _core creates the object, and owns its handle
 
+    def gaps(self) -> list[HistoryGap]:
+        """Returns the keys that skip_gaps leaves out, in up to 4,096 gaps. Call it after the loop, as gaps grow."""
+        handle = ffi.cast("strata_iterator*", self._address())
+        return self._store._run(lambda: skipped_gaps(lib.strata_iterator_gaps, handle))
+
     def _dispatch(self, method: str, *arguments: object) -> object:
         call: Callable[..., object] = getattr(self, method)
         return self._move(lambda _: call(*arguments))
@@ -55,6 +61,9 @@ class Iterator(_core.Iterator, _Cursor):
 
 class _Pages(_Cursor, Generic[T]):
     """Yields the items of the results that the C function `read` returns."""
+
+    _list_gaps: Any  # a C function
+    _gaps: list[HistoryGap] | None = None
 
     def __init__(self, handle: Any, store: Resource, read: Any, convert: Callable[[Any], list[T]]) -> None:
         super().__init__(handle, store)
@@ -71,8 +80,20 @@ class _Pages(_Cursor, Generic[T]):
                 owned("strata_result", self._read, handle, self._limit))))
             self._limit = min(2 * self._limit, _core.LARGEST_PAGE)
             if not self._page:
+                self._finish()
                 raise StopIteration
         return self._page.popleft()
+
+    def gaps(self) -> list[HistoryGap]:
+        """After the loop, returns the keys that skip_gaps has left out, in up to 4,096 gaps."""
+        return self._finish() if self._gaps is None else self._gaps
+
+    def _finish(self) -> list[HistoryGap]:
+        """Keeps what is known only at the end, so that it outlasts close()."""
+        if self._page:
+            raise errors.FailedPreconditionError("read to the end before you ask for the page token or the gaps")
+        self._gaps = skipped_gaps(self._list_gaps, self._handle)
+        return self._gaps
 
     def close(self) -> None:
         self._page.clear()
@@ -80,15 +101,31 @@ class _Pages(_Cursor, Generic[T]):
 
 
 class Changes(_Pages[Change]):
-    """Yields past changes, oldest first, and ends at revision `until`."""
+    """Yields past changes up to revision `until`, oldest first or in reverse."""
+
+    _list_gaps = staticmethod(lib.strata_changes_gaps)
+    _token = ""
 
     def __init__(self, handle: Any, store: Resource) -> None:
         super().__init__(handle, store, lib.strata_changes_next, to_changes)
         self.until = integer(lib.strata_changes_until, handle)
 
+    @property
+    def next_page_token(self) -> str | None:
+        """After the loop: the `page_token` of the next page, which may be empty. None unless `limit` was reached."""
+        if self._gaps is None:
+            self._finish()
+        return self._token or None
+
+    def _finish(self) -> list[HistoryGap]:
+        self._token = ffi.string(output("const char*", lib.strata_changes_page_token, self._handle)).decode()
+        return super()._finish()
+
 
 class Diff(_Pages[KeyDiff]):
     """Yields the keys that differ between the revisions `since` and `until`, in key order, in bounded memory."""
+
+    _list_gaps = staticmethod(lib.strata_diff_gaps)
 
     def __init__(self, handle: Any, store: Resource, since: int) -> None:
         super().__init__(handle, store, lib.strata_diff_next, to_diffs)

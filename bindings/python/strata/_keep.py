@@ -68,11 +68,17 @@ def _gap(c: Any) -> HistoryGap:
                       ffi.string(c.description).decode(errors="replace"))
 
 
-def list_gaps(handle: Any, revision: int, prefix: Bytes, begin: Bytes | None, end: Bytes | None) -> list[HistoryGap]:
+def skipped_gaps(function: Any, handle: Any) -> list[HistoryGap]:
+    page = owned("strata_gap_list", function, handle)
+    return [_gap(page.gaps[i]) for i in range(page.count)]
+
+
+def list_gaps(function: Any, handle: Any, revision: int, prefix: Bytes, begin: Bytes | None,
+              end: Bytes | None) -> list[HistoryGap]:
     gaps: list[HistoryGap] = []
     while True:
         scan = Scan(prefix, gaps[-1].end if gaps else begin, end, revision, 0)
-        page = owned("strata_gap_list", lib.strata_gaps, handle, scan.pointer)
+        page = owned("strata_gap_list", function, handle, scan.pointer)
         gaps += (_gap(page.gaps[i]) for i in range(page.count))
         if not page.more:
             return gaps

@@ -1,7 +1,7 @@
 """Converts the arguments that select keys."""
 from typing import Any
 
-from ._native import Bytes, c_bytes, ffi, to_bytes, to_int
+from ._native import Bytes, c_bytes, c_string, ffi, to_bytes, to_int
 
 # The smallest key; and for the C API, as the end of a range: no bound.
 _ZERO = b"\0"
@@ -41,3 +41,18 @@ class Scan:
         self._fields = {"begin": c_bytes(first, "begin"), "end": c_bytes(last or b"", "end"),
                         "revision": to_int(revision, "revision"), "flags": flags}
         self.pointer = ffi.new("strata_scan*", self._fields)
+
+
+class Selection:
+    """A strata_selection, and the memory that it points to."""
+
+    def __init__(self, after: int, limit: int, by: str | None, user: str | None, page_token: str | None) -> None:
+        for name, text in ("by", by), ("user", user), ("page_token", page_token):
+            if not isinstance(text, (str, type(None))):
+                raise TypeError(f"{name} must be a str, not {type(text).__name__}")
+        self._fields = {"after": after, "limit": to_int(limit, "limit"),
+                        "page_token": ffi.new("char[]", c_string(page_token or "", "page_token"))}
+        for name, text in ("by", by), ("user", user):
+            if text is not None:
+                self._fields[name] = c_bytes(text.encode(errors="surrogateescape"), name)
+        self.pointer = ffi.new("strata_selection*", self._fields)

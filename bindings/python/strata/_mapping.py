@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING, Any, Protocol, cast
 
 from . import _json, _lock_keys, errors
 from ._blocking import T
+from ._item_changes import ItemChange, ItemChanges
+from ._keep import HistoryGap
 from ._load import Chunk, batches, put_all
 from ._native import Self
 from ._operations import Compare, Put
-from ._results import Record
+from ._results import Change, Record
 from ._times import Moment
 from ._transaction import Transaction
 from ._undo import ALL_KEYS, UndoResult
@@ -92,6 +94,10 @@ class FrozenMapping(abc.Mapping[str, Any]):
     def values(self) -> abc.ValuesView[Any]:
         return _Values(self)
 
+    def gaps(self) -> list[HistoryGap]:
+        """Returns the stored keys that a view with skip_gaps leaves out."""
+        return self._source.gaps(prefix=self._prefix) if isinstance(self._source, View) else []
+
     def close(self) -> None:
         """Releases a view's revision. Does nothing for a Mapping."""
         if isinstance(self._source, View):
@@ -144,9 +150,12 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
     def __setitem__(self, key: str, value: Any) -> None:
         self.set(key, value)
 
-    def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> None:
-        """Stores a value that expires after `ttl`, or else after the mapping's."""
-        self._put(key, self._encode(value), ttl)
+    def set(self, key: str, value: Any, *, ttl: Duration | None = None) -> int | None:
+        """Stores a value that expires after `ttl`, or else after the mapping's.
+
+        Returns the revision; within a transaction None, and Db.commit has it.
+        """
+        return self._put(key, self._encode(value), ttl)
 
     def update(self, other: Any = (), /, **more: Any) -> None:
         """Like dict.update, in batches. After an error the mapping has the items up to some point."""
@@ -169,7 +178,14 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
             put_all(self._source.write, batch, self._ttl)
 
     def __delitem__(self, key: str) -> None:
+        self.delete(key)
+
+    def delete(self, key: str) -> int | None:
+        """Like `del`, and returns the revision as set() does."""
+        if not isinstance(self._source, Transaction):
+            return self._source.commit(lambda txn: self.within(txn).delete(key))[1]
         self._atomically(lambda own, txn: txn.delete(own._existing(key).key))
+        return None
 
     def pop(self, key: str, default: Any = MISSING) -> Any:
         def take(own: Mapping, txn: Transaction) -> Any:
@@ -213,11 +229,42 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         """Adds to a number, and returns the sum. A missing key counts as 0."""
         return self.modify(key, lambda number: number + by, 0)
 
-    def view(self, revision: int = 0, *, at: Moment | None = None) -> FrozenMapping:
+    def view(self, revision: int = 0, *, at: Moment | None = None, skip_gaps: bool = False) -> FrozenMapping:
         """Returns the mapping at a revision, at a datetime, or a timedelta ago; by default as it is now."""
+        past = self._db_for("views").view(revision, at=at, skip_gaps=skip_gaps)
+        return FrozenMapping(past, self._prefix, self._codec)
+
+    def history(self, key: str, *, revision: int | Moment = 0, limit: int = 0) -> list[ItemChange]:
+        """Like Db.history, for one item."""
+        changes = self._db_for("history").history(self._stored(key), revision=revision, limit=limit)
+        return list(filter(None, map(self._item_change, changes)))
+
+    def changes(self, *, after: int | Moment = 0, until: int | Moment = 0, previous: bool = False,
+                reverse: bool = False, limit: int = 0, by: str | None = None, user: str | None = None,
+                deleted: bool = False, keys_only: bool = False, skip_gaps: bool = False,
+                page_token: str | None = None) -> ItemChanges:
+        """Like Db.changes, for all items."""
+        # Only the previous record tells the delete of a lock from that of an item.
+        changes = self._db_for("changes").changes(
+            prefix=self._prefix, after=after, until=until, previous=True, reverse=reverse, limit=limit, by=by,
+            user=user, deleted=deleted, keys_only=keys_only, skip_gaps=skip_gaps, page_token=page_token)
+        return ItemChanges(changes, lambda change: self._item_change(change, previous, keys_only))
+
+    def _item_change(self, change: Change, previous: bool = False, keys_only: bool = False) -> ItemChange | None:
+        def decoded(record: Record | None, wanted: bool) -> Any:
+            return self._codec.loads(record.value) if record and wanted and not keys_only else None
+
+        whole = change.previous if change.deleted and change.previous else change.record
+        if _lock_keys.is_lock(whole._replace(value=b"unknown") if keys_only else whole):
+            return None
+        return ItemChange(self._key_of(change.record), decoded(change.record, not change.deleted), change.deleted,
+                          decoded(change.previous, previous), change.revision, change.time, change.user, change.by,
+                          change.expired)
+
+    def _db_for(self, call: str) -> "Db":
         if isinstance(self._source, Transaction):
-            raise TypeError("a mapping within a transaction has no views")
-        return FrozenMapping(self._source.view(revision, at=at), self._prefix, self._codec)
+            raise TypeError(f"a mapping within a transaction has no {call}")
+        return self._source
 
     def by(self, author: str) -> Self:
         """Returns the same mapping with an author for its writes, as in Db.by. A transaction has its Db's author."""
@@ -230,11 +277,10 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
     def undo(self, to: int | Moment, *, key: str = ALL_KEYS, dry_run: bool = False,
              keep_new: bool = False) -> UndoResult:
         """Like Db.undo, for one item or all. The result has the stored keys and values."""
-        if isinstance(self._source, Transaction):
-            raise TypeError("a mapping within a transaction has no undo")
+        db = self._db_for("undo")
         if key is ALL_KEYS:
-            return self._source.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new)
-        return self._source.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new)
+            return db.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new)
+        return db.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new)
 
     def within(self, txn: Transaction) -> Self:
         """Returns the same mapping as part of a transaction of its store."""
@@ -251,8 +297,9 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         data = self._codec.dumps(value)
         return data.encode() if isinstance(data, str) else data
 
-    def _put(self, key: str, data: bytes, ttl: Duration | None) -> None:
-        self._source.put(self._stored(key), data, ttl=self._ttl if ttl is None else ttl)
+    def _put(self, key: str, data: bytes, ttl: Duration | None) -> int | None:
+        put = self._source.put(self._stored(key), data, ttl=self._ttl if ttl is None else ttl)
+        return put.revision if put else None
 
     def _existing(self, key: str) -> Record:
         if (record := self._record(key)) is None:

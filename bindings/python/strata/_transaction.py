@@ -47,6 +47,7 @@ class Transaction(Resource):
         self._outdated = False  # a compaction has overtaken this attempt
         self._mutex = threading.RLock()  # held for a whole call, such as a mapping's read and write
         self._attempt = 0
+        self._has_written = False  # in this attempt
         self._past_attempts: set[int] = set()
 
     def get(self, key: Bytes) -> Record | None:
@@ -77,7 +78,9 @@ class Transaction(Resource):
         if not -2**63 <= to_int(by, "by") < 2**63:
             raise errors.InvalidArgumentError(f"by must fit into 64 bits, not {by}")
         arguments = c_bytes(key, "key"), by, ttl_milliseconds(ttl)
-        return self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
+        total = self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
+        self._has_written = True
+        return total
 
     def require(self, condition: Compare | Fence) -> None:
         """Unless the compare holds, or the lock or election is still held, at the commit, nothing is written.
@@ -94,6 +97,7 @@ class Transaction(Resource):
     def _clear(self, prefix: bytes) -> None:
         keys = c_bytes(prefix, "prefix")
         self._read(lambda: check(lib.strata_transaction_clear(self._handle, keys)))
+        self._has_written = True
 
     def _atomically(self, call: Callable[[], T]) -> T:
         with self._mutex:
@@ -103,6 +107,7 @@ class Transaction(Resource):
 
     def _begin_attempt(self) -> int:
         self._attempt = output("uint64_t", lib.strata_transaction_attempt, self._handle)
+        self._has_written = False
         return self._attempt
 
     def _end_attempt(self) -> None:
@@ -133,6 +138,7 @@ class Transaction(Resource):
 
     def _buffer(self, write: Operation) -> None:
         self._atomically(lambda: check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL)))
+        self._has_written = True
 
     def _commit(self, milliseconds: int = 0) -> Any:
         self._outdated = False
@@ -143,6 +149,13 @@ class Transaction(Resource):
     def _commit_in_turn(self, milliseconds: int) -> Any:
         commit = self._commit(milliseconds)
         return None if commit.state == lib.STRATA_WAITING else commit
+
+
+def refuse_coroutine(result: T) -> T:
+    if inspect.iscoroutine(result):
+        result.close()
+        raise TypeError("for a coroutine function, open the store with strata.aio")
+    return result
 
 
 def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
@@ -158,9 +171,7 @@ def transact(store: "Db", function: Callable[[Transaction], T], attempts: int,
                 if not txn._outdated:
                     raise
             else:
-                if inspect.iscoroutine(result):
-                    result.close()
-                    raise TypeError("for a coroutine function, open the store with strata.aio")
+                refuse_coroutine(result)
             commit = txn._run(functools.partial(txn._commit_in_turn, 0)) or in_slices(txn._commit_in_turn, None)
             assert commit is not None
             if commit.state == lib.STRATA_COMMITTED:

@@ -8,6 +8,7 @@ from typing import Any, cast
 from . import _core
 from ._blocking import Runner
 from ._iterators import Iterator
+from ._keep import HistoryGap, list_gaps
 from ._native import Bytes, c_bytes, check, ffi, integer, lib, owned
 from ._operations import Operation, Range, SortField
 from ._resource import Resource
@@ -61,6 +62,10 @@ class View(_core.View, Reader):
         super().__init__(handle, store._run, lib.strata_view_range)
         self._store = store  # the collector would close it
         self.revision = integer(lib.strata_view_revision, handle)
+
+    def gaps(self, *, prefix: Bytes = b"", begin: Bytes | None = None, end: Bytes | None = None) -> list[HistoryGap]:
+        """Returns the keys of a range that a view with skip_gaps leaves out. Call it after the reads, as gaps grow."""
+        return self._run(lambda: list_gaps(lib.strata_view_gaps, self._handle, 0, prefix, begin, end))
 
     def _deadlines(self, records: Iterable[Record]) -> Generator[tuple[bytes, datetime.datetime], None, None]:
         keys = (record.key for record in records)

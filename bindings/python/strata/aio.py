@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 
 from . import _db, _open, _repair
 from ._aio_db import Db, Lease, Member, P, View
-from ._aio_mapping import FrozenMapping, Mapping
+from ._aio_mapping import FrozenMapping, ItemChanges, Mapping
 from ._aio_opening import Opening
 from ._aio_recipes import Election, Lock, Transaction
 from ._aio_streams import Changes, Diff, Iterator, Watch
@@ -21,7 +21,7 @@ from ._aio_workers import Threads, Workers
 from ._blocking import T
 
 __all__ = ["open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Lease",
-           "Diff", "Transaction", "Mapping", "FrozenMapping", "Lock", "Election", "repair"]
+           "Diff", "Transaction", "Mapping", "FrozenMapping", "ItemChanges", "Lock", "Election", "repair"]
 
 _Store = TypeVar("_Store", bound=Db)
 

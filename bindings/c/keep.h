@@ -1,0 +1,17 @@
+#ifndef STRATA_BINDINGS_C_KEEP_H_
+#define STRATA_BINDINGS_C_KEEP_H_
+
+#include <vector>
+
+#include "base/status.h"
+#include "strata/c_keep.h"
+#include "strata/keep.h"
+
+namespace strata::c {
+
+using GapsOr = StatusOr<const strata_gap_list*>;
+GapsOr PublishGaps(StatusOr<std::vector<HistoryGap>> gaps);
+
+}  // namespace strata::c
+
+#endif  // STRATA_BINDINGS_C_KEEP_H_

@@ -1,0 +1,37 @@
+"""A small wiki: recent changes, one author's changes and a trash list, each in one call."""
+import strata
+
+
+def save(db: strata.Db, author: str, title: bytes, text: bytes | None, reason: bytes) -> int | None:
+    """Writes or deletes a page, and returns the revision."""
+    def write(txn: strata.Transaction) -> None:
+        if text is None:
+            txn.delete(b"page/" + title)
+        else:
+            txn.put(b"page/" + title, text)
+        txn.put(b"reason", reason)  # in the same revision, so its history has the reason of each change
+
+    _, revision = db.by(author).commit(write)
+    return revision
+
+
+def show(db: strata.Db, heading: str, changes: strata.Changes) -> None:
+    print(heading)
+    for change in changes:
+        reason = db.get(b"reason", revision=change.revision)
+        why = reason.value.decode() if reason and reason.mod_revision == change.revision else "no reason"
+        print(f"  {change.by} {'deleted' if change.deleted else 'saved'} {change.key.decode()}: {why}")
+
+
+with strata.open("wiki") as db:
+    db.keep(b"", age="1y")
+    save(db, "ann", b"Cats", b"Cats purr.", b"first draft")
+    save(db, "ann", b"Dogs", b"Dogs bark.", b"for balance")
+    save(db, "bob", b"Cats", b"Cats purr and hiss.", b"more detail")
+    save(db, "bob", b"Dogs", None, b"off topic")
+
+    recent = db.changes(prefix=b"page/", reverse=True, limit=3)
+    show(db, "Recent changes", recent)
+    show(db, "Earlier", db.changes(prefix=b"page/", reverse=True, limit=3, page_token=recent.next_page_token))
+    show(db, "By bob", db.changes(prefix=b"page/", by="bob", after="1d"))
+    show(db, "Trash", db.changes(prefix=b"page/", deleted=True, reverse=True, skip_gaps=True))
