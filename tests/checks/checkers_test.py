@@ -1,6 +1,7 @@
 """Each check of the tree finds the fault it is there for, and only that."""
 import os
 import pathlib
+import re
 import tempfile
 import unittest
 
@@ -14,6 +15,7 @@ import length_check
 import override_check
 import python_check
 import replicator_check
+import script_check
 import source
 import tidy_check
 import tree
@@ -408,6 +410,30 @@ class Python(Planted):
         self.assertEqual(self.found("tools/a.py", "import os\n", older), [])
         (self.top / "tools/a.py").unlink()
         self.assert_found(python_check.problems(self.top, set(older)), "take it out")
+
+
+class Scripts(Planted):
+
+    def found(self, name, text, older=()):
+        self.plant(name, text)
+        return "\n".join(script_check.problems(self.top, set(older)))
+
+    def test_javascript(self):
+        self.assertEqual(self.found("member/console/page/a.js", "export const a = document.body?.id;\n"), "")
+        self.assertIn("no-undef", self.found("member/console/page/a.js", "export const a = documnet;\n"))
+
+    def test_shell_without_a_suffix(self):
+        self.assertEqual(self.found("tools/a", '#!/bin/bash\nrm "$1"\n'), "")
+        self.assertIn("SC2086", self.found("tools/a", "#!/bin/bash\nrm $1\n"))
+        self.assertEqual(self.found("tools/a", "#!/bin/bash\nrm $1\n", older=["tools/a"]), "")
+
+
+class TidyFilter(unittest.TestCase):
+
+    def test_it_matches_each_header_of_the_tree(self):
+        pattern = re.search(r"^HeaderFilterRegex: '(.*)'$", tree.read(tree.root(), ".clang-tidy"), re.MULTILINE)[1]
+        names = tree.cplusplus(tree.root()) + ["a_new/folder.h", "proto/rpc.pb.h"]
+        self.assertEqual([name for name in names if not re.search(pattern, "./" + name)], ["proto/rpc.pb.h"])
 
 
 class Documents(Planted):
