@@ -308,7 +308,8 @@ class Measuring(Case):
     def test_a_light_client_is_measured_beside_each_greedy_one(self) -> None:
         report = self.measure("run", "greedy", f"--server={STRATAD}", "--keys=200", "--duration=100ms")
         self.assertEqual([one["workload"] for one in report["measurements"]],
-                         ["alone", "beside puts", "beside lists", "beside compares", "beside watchers"])
+                         ["alone", "beside puts", "beside lists", "beside compares", "beside watchers",
+                          "beside past lists", "beside history"])
         for one in report["measurements"]:
             self.assertGreater(self.metrics(one)["event p99"], 0)
         self.fails("needs --server", "run", "greedy", f"--endpoints={self.serve().endpoint}")

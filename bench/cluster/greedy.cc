@@ -13,6 +13,8 @@
 #include "bench/cluster/messages.h"
 #include "bench/measure/histogram.h"
 #include "client/store/codec.h"
+#include "rpc/api/history_call.h"
+#include "rpc/api/keep_call.h"
 
 namespace strata::bench {
 namespace {
@@ -46,7 +48,7 @@ std::string EncodeRangeCompares(const std::string& begin,
   return txn;
 }
 
-GreedyLoad LoadOf(Greed greed, const std::string& prefix) {
+GreedyLoad LoadOf(Greed greed, const std::string& prefix, Revision past = {}) {
   const std::string end = prefix + "~";
   const std::string put =
       EncodePut({.key = prefix, .value_bytes = kGreedyValueBytes});
@@ -62,6 +64,21 @@ GreedyLoad LoadOf(Greed greed, const std::string& prefix) {
               1};
     case Greed::kWatchers:
       return {"beside watchers", kPutMethod, put, 1};
+    case Greed::kPastLists:
+      return {
+          "beside past lists", rpc::kKeptRangeMethod,
+          client::Encode(RangeRequest{.range = {prefix, end}, .revision = past},
+                         /*serializable=*/false),
+          8};
+    case Greed::kChanges:
+      // No change has this author, so the search examines all of them.
+      return {"beside history", rpc::kChangesMethod,
+              rpc::HistoryCall{.key = prefix,
+                               .range_end = end,
+                               .reverse = true,
+                               .selection = {.skip_gaps = true, .by = "none"}}
+                  .Encode(),
+              8};
   }
   return {.name = "alone"};
 }
@@ -79,6 +96,29 @@ Status FillForGreed(Cluster* cluster, const std::string& prefix,
     RETURN_IF_ERROR(cluster->Call(kTxnMethod, std::move(txn)).status());
   }
   return Status::Ok();
+}
+
+// Returns a revision whose values have all moved into kept history.
+StatusOr<Revision> FillKeptHistory(Cluster* cluster, const std::string& prefix,
+                                   uint64_t keys) {
+  constexpr uint32_t kRevision = 1, kPhysical = 2;
+  RETURN_IF_ERROR(cluster
+                      ->Call(rpc::kSetKeepRuleMethod,
+                             rpc::EncodeKeepRule({prefix, Duration::max()}))
+                      .status());
+  std::array<int64_t, 2> filled = {};
+  for (int64_t& revision : filled) {
+    RETURN_IF_ERROR(FillForGreed(cluster, prefix, keys));
+    ASSIGN_OR_RETURN(const std::string now,
+                     cluster->Call(kRangeMethod, EncodeRange(prefix)));
+    revision = RevisionOf(now);
+  }
+  std::string compaction;
+  wire::AppendInt(&compaction, kRevision, filled[1]);
+  wire::AppendUint(&compaction, kPhysical, 1);
+  RETURN_IF_ERROR(
+      cluster->Call("/etcdserverpb.KV/Compact", compaction).status());
+  return Revision(filled[0]);
 }
 
 // Watchers of one prefix, whose responses are counted and dropped.
@@ -228,7 +268,7 @@ class LightClient {
 StatusOr<Measurement> RunGreedy(Cluster* cluster,
                                 const GreedyOptions& options) {
   const std::string prefix = cluster->prefix() + "greedy/";
-  const GreedyLoad load = LoadOf(options.greed, prefix);
+  GreedyLoad load = LoadOf(options.greed, prefix);
   cluster->monitor()->Show("preparing: " + load.name);
   Crowd crowd;
   if (options.greed == Greed::kWatchers) {
@@ -236,6 +276,13 @@ StatusOr<Measurement> RunGreedy(Cluster* cluster,
   } else if (options.greed == Greed::kLists ||
              options.greed == Greed::kCompares) {
     RETURN_IF_ERROR(FillForGreed(cluster, prefix, options.keys));
+  } else if (options.greed == Greed::kPastLists ||
+             options.greed == Greed::kChanges) {
+    ASSIGN_OR_RETURN(const Revision past,
+                     FillKeptHistory(cluster, prefix, options.keys));
+    load = LoadOf(options.greed, prefix, past);
+    // A refused request would be no load.
+    RETURN_IF_ERROR(cluster->Call(load.method, load.request).status());
   }
   ASSIGN_OR_RETURN(const std::string before,
                    cluster->Call(kRangeMethod, EncodeRange(prefix)));

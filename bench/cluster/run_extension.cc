@@ -239,12 +239,12 @@ class ClusterRun {
     const auto round = [&](const ClusterSpec& spec, Measurements* finished) {
       for (const Greed greed : kEveryGreed) {
         greedy.greed = greed;
-        ASSIGN_OR_RETURN(
-            Measurement measurement,
-            WithCluster(spec, context.monitor, [&greedy](Cluster* cluster) {
-              return RunGreedy(cluster, greedy);
-            }));
-        finished->push_back(std::move(measurement));
+        auto measurement = WithCluster(
+            spec, context.monitor,
+            [&greedy](Cluster* cluster) { return RunGreedy(cluster, greedy); });
+        if (measurement.status().code() == Code::kUnimplemented) continue;
+        RETURN_IF_ERROR(measurement.status());
+        finished->push_back(*std::move(measurement));
       }
       return Status::Ok();
     };
