@@ -66,14 +66,6 @@ std::unique_ptr<Printer> NewPrinter(const Screen& screen,
   return Printer::Json(screen.out, screen.format == Format::kPlainJson, values);
 }
 
-// Without this, a server that knows no users would seem to have no match.
-Status CheckRecordsUsers(const Db& db) {
-  const Status status =
-      db.RevisionAt(std::chrono::system_clock::now()).status();
-  if (status.reason() != Reason::kTimesUnsupported) return Status::Ok();
-  return status.WithContext("cannot select changes by user or author");
-}
-
 // Whether each selected change that is not compacted has a time after `time`.
 StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
   bool all = true;
@@ -152,7 +144,7 @@ Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
   return Status::Ok();
 }
 
-// `span` has the keys and revisions of the log.
+// `span` has the keys and revisions that the log has covered.
 void NoteMissingWriters(Db* db, ChangesOptions span,
                         const LogArguments& arguments, bool found,
                         bool lacks_time, std::ostream* err) {
@@ -348,7 +340,6 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   if (span.after > span.until) {
     return InvalidArgumentError("--since is later than --until");
   }
-  if (arguments.user || arguments.by) RETURN_IF_ERROR(CheckRecordsUsers(*db));
   ChangesOptions selected = span;
   selected.prev_kv = arguments.patch || managers;
   selected.keys_only = !selected.prev_kv;
@@ -390,8 +381,9 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   // The filter has not seen the changes of other authors.
   if (shown > 0 || !(arguments.user || arguments.by))
     filter.PrintNotes(screen.err);
+  if (!wants_more) span.after = rest;
   NoteMissingWriters(db, span, arguments, shown > 0, lacks_time, screen.err);
-  return NoteGaps(*db, keys, wants_more ? span.after : rest, screen);
+  return NoteGaps(*db, keys, span.after, screen);
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {

@@ -92,6 +92,8 @@ class SelectionTests:
         self.assertEqual(pages.history("a"), list(pages.changes(reverse=True)))
         self.assertEqual([("a", [1, 2])],
                          [(each.key, each.previous) for each in pages.changes(deleted=True, previous=True)])
+        broken = self.db.put(b"page/a", b"{").revision
+        self.assertRaisesRegex(ValueError, f"page/a. of revision {broken}", pages.history, "a")
 
 
 class EmbeddedTest(SelectionTests, stores.Case):

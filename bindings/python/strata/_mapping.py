@@ -252,7 +252,13 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
 
     def _item_change(self, change: Change, previous: bool = False, keys_only: bool = False) -> ItemChange | None:
         def decoded(record: Record | None, wanted: bool) -> Any:
-            return self._codec.loads(record.value) if record and wanted and not keys_only else None
+            if record is None or not wanted or keys_only:
+                return None
+            try:
+                return self._codec.loads(record.value)
+            except ValueError as error:
+                raise ValueError(f"cannot decode {record.key!r} of revision {record.mod_revision}: {error}; "
+                                 "the Db's own history() and changes() return the bytes") from error
 
         whole = change.previous if change.deleted and change.previous else change.record
         if _lock_keys.is_lock(whole._replace(value=b"unknown") if keys_only else whole):
