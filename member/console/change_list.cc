@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/base64.h"
@@ -18,12 +19,15 @@ constexpr size_t kStepValueBytes = 512 << 10;
 constexpr int kStepReads = 32;
 constexpr size_t kStepGaps = 100;
 
+// The page lists each revision from its beginning. So a step in reverse returns
+// only whole revisions, and the next steps read forwards through the one that
+// it has stopped in.
 class ChangeListStep {
  public:
   ChangeListStep(const engine::Store& store, const ChangeListRequest& request)
       : store_(store), request_(request) {}
 
-  StatusOr<Json> Run(const engine::ChangePosition& start) {
+  StatusOr<Json> Run(Revision since, const engine::ChangePosition& start) {
     const KeyRange range = {request_.key, request_.end};
     engine::PastChanges reader(range, {.prev_kv = true, .skip_gaps = true},
                                start);
@@ -33,27 +37,40 @@ class ChangeListStep {
          ++reads) {
       RETURN_IF_ERROR(reader.ReadSome(store_, take));
     }
-    Json json = {{"changes", Json::array()},
-                 {"folded", folded_},
-                 {"gaps", Json::array()}};
-    for (auto& [place, change] : changes_)
-      json["changes"].push_back(std::move(change));
-    ASSIGN_OR_RETURN(
-        const auto gaps,
-        engine::PastReader(*store_.Pin())
-            .Gaps(engine::keep::KeySpan::Of(range), start.after, kStepGaps));
-    for (const HistoryGap& gap : gaps) json["gaps"].push_back(DescribeGap(gap));
-    if (const engine::ChangePosition next = reader.position(); !next.done()) {
-      json["next"] = {{"since", std::to_string(next.after.value())},
-                      {"until", std::to_string(next.until.value())},
-                      {"from", next.Token()}};
-    }
-    return json;
+    const engine::ChangePosition at = reader.position();
+    if (at.done()) return Describe(since, start.after, "");
+    if (!at.reverse) return Describe(since, at.until, at.Token());
+    if (at.sequence == 0) return Describe(since, at.until, "");
+    changes_.erase(changes_.lower_bound({-at.until.value(), ""}),
+                   changes_.end());
+    folded_.erase(at.until);
+    return Describe(since, at.until,
+                    engine::ChangePosition{at.until - 1, at.until}.Token());
   }
 
  private:
+  // The arguments are those of the next step.
+  StatusOr<Json> Describe(Revision since, Revision until,
+                          const std::string& token) {
+    Json json = {{"changes", Json::array()},
+                 {"folded", folded_.size()},
+                 {"gaps", Json::array()}};
+    for (auto& [place, change] : changes_)
+      json["changes"].push_back(std::move(change.second));
+    const auto keys = engine::keep::KeySpan::Of({request_.key, request_.end});
+    ASSIGN_OR_RETURN(
+        const auto gaps,
+        engine::PastReader(*store_.Pin()).Gaps(keys, since, kStepGaps));
+    for (const HistoryGap& gap : gaps) json["gaps"].push_back(DescribeGap(gap));
+    if (until <= since) return json;
+    json["next"] = {{"since", std::to_string(since.value())},
+                    {"until", std::to_string(until.value())},
+                    {"from", token}};
+    return json;
+  }
+
   bool full() const {
-    return changes_.size() + folded_ == kStepChanges ||
+    return changes_.size() + folded_.size() == kStepChanges ||
            bytes_ > kStepValueBytes;
   }
 
@@ -67,22 +84,26 @@ class ChangeListStep {
     if (request_.objects && !request_.show_status &&
         (request_.objects->IsIncidentalEvent(key) ||
          readable::CompareObjects(values.before, values.after).status_only)) {
-      ++folded_;
+      folded_.insert(change.kv.mod_revision);
       return true;
     }
     Json json = DescribeChange(change);
     json["key"] = EncodeBase64(key);
     json.update(values.Describe(request_.reveal));
-    changes_.try_emplace({-change.kv.mod_revision.value(), std::string(key)},
-                         std::move(json));
+    auto& [sequence, shown] =
+        changes_[{-change.kv.mod_revision.value(), std::string(key)}];
+    if (change.sequence < sequence) return true;
+    sequence = change.sequence;
+    shown = std::move(json);
     return true;
   }
 
   const engine::Store& store_;
   const ChangeListRequest& request_;
-  // The newest revision first, and in it the last change of each key.
-  std::map<std::pair<int64_t, std::string>, Json> changes_;
-  size_t folded_ = 0;
+  // The newest revision first, and in it the last change of each key, with its
+  // sequence.
+  std::map<std::pair<int64_t, std::string>, std::pair<uint32_t, Json>> changes_;
+  std::multiset<Revision> folded_;
   size_t bytes_ = 0;
 };
 
@@ -93,13 +114,14 @@ StatusOr<Json> ListChanges(const engine::Store& store,
   if (request.since > request.until)
     return InvalidArgumentError("the time span ends before it begins");
   const Revision current = store.revision();
+  const Revision since = std::clamp(request.since, Revision(1), current);
   engine::ChangePosition start = {
-      .after = std::min(request.since, current),
+      .after = since,
       .until = std::clamp(request.until, Revision(1), current),
-      .reverse = true};
+      .reverse = request.page_token.empty()};
   RETURN_IF_ERROR(start.ResumeAt(request.page_token));
   RETURN_IF_ERROR(start.Resolve(current));
-  return ChangeListStep(store, request).Run(start);
+  return ChangeListStep(store, request).Run(since, start);
 }
 
 }  // namespace strata::console

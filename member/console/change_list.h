@@ -19,7 +19,7 @@ struct ChangeListRequest {
   bool show_status = false;  // of `objects`
   readable::Reveal reveal = {};
 
-  // The revisions in (since, until], unless there is a token.
+  // The revisions in (since, until]. A token is a place within the last.
   Revision since = {};
   Revision until = {};
   std::string page_token = {};
