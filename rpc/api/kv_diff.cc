@@ -52,18 +52,27 @@ void AnswerDiff(server::Node* node, server::ReadPool* pool,
   if (!access.ok()) return reply(access.status());
   Status allowed = access->CheckRead(diff->range);
   if (!allowed.ok()) return reply(std::move(allowed));
-  server::ReadDiffOrRefuse(
-      pool, credentials.budget,
-      [node, wanted = *diff] {
-        return server::DiffReads::New(*node->store(), wanted);
-      },
-      [node, checked = std::move(*access),
-       reply](const StatusOr<server::DiffPage>& page) {
-        if (!page.ok()) return reply(page.status());
-        Status unchanged = node->auth()->CheckUnchanged(checked);
-        if (!unchanged.ok()) return reply(std::move(unchanged));
-        reply(EncodeDiffPage(*page));
-      });
+  server::CallBudget* const budget = credentials.budget;
+  const auto begin = [node, wanted = *diff] {
+    return server::DiffReads::New(*node->store(), wanted);
+  };
+  const auto finish = [node, checked = std::move(*access),
+                       reply](const StatusOr<server::DiffPage>& page) {
+    if (!page.ok()) return reply(page.status());
+    Status unchanged = node->auth()->CheckUnchanged(checked);
+    if (!unchanged.ok()) return reply(std::move(unchanged));
+    reply(EncodeDiffPage(*page));
+  };
+  const Revision older =
+      diff->to > Revision() ? std::min(diff->from, diff->to) : diff->from;
+  if (older >= node->store()->compact_revision())
+    return server::ReadDiffOrRefuse(pool, budget, begin, finish);
+  // Even a short diff of kept history decompresses, which must not delay this
+  // thread's calls.
+  pool->Add(budget == nullptr ? nullptr : budget->account(), [=] {
+    server::ReadDiffOrRefuse(pool, budget, begin, finish);
+    return server::ReadPool::Next::kDone;
+  });
 }
 
 }  // namespace strata::rpc

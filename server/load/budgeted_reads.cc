@@ -131,12 +131,9 @@ void ReadOrRefuse(ReadPool* pool, CallBudget* call, BeginReads begin,
   RunOrRefuse<TxnReads>(pool, call, std::move(begin), std::move(done));
 }
 
-// Even a short diff may decompress kept history, so none starts on this thread.
 void ReadDiffOrRefuse(ReadPool* pool, CallBudget* call,
                       BeginOf<DiffReads> begin, DoneOf<DiffReads> done) {
-  Enqueue<DiffReads>(
-      pool, {.call = call, .begin = std::move(begin), .done = std::move(done)},
-      ReadPool::Priority::kNormal);
+  RunOrRefuse<DiffReads>(pool, call, std::move(begin), std::move(done));
 }
 
 void ReadAfterApply(ReadPool* pool, CallBudget* call,
