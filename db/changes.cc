@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "base/shortage.h"
 #include "db/emulated_changes.h"
 #include "db/key_bounds.h"
@@ -26,6 +27,11 @@ namespace {
 // gives up after this many checks.
 constexpr Duration kReplayCheckInterval = std::chrono::seconds(1);
 constexpr int kReplayChecksMax = 60;
+
+// Never 0, and too short to identify a key.
+uint32_t KeyHashOf(const WatchedChange& change) {
+  return 1 + (crc32c::Value(change.kv->key) >> 12);
+}
 
 // Replays a watch that is known to have an event at revision `span.until`.
 class WatchReplay : public ChangeSource {
@@ -158,10 +164,34 @@ StatusOr<api::ChangeQuery> api::ChangeQuery::Of(const ChangesOptions& options) {
       .position = {options.after, options.until, options.reverse},
       .limit = options.limit > 0 ? options.limit : INT64_MAX};
   RETURN_IF_ERROR(query.position.ResumeAt(options.page_token));
+  if (query.position.key_hash != 0 && query.position.taken > 0) {
+    query.repeated_hash = std::exchange(query.position.key_hash, 0);
+    --query.position.taken;
+    if (query.limit < INT64_MAX) ++query.limit;
+  }
   return query;
 }
 
 StatusOr<std::vector<WatchedChange>> api::SelectedChanges::Read() {
+  const Revision revision = rest_.position.next();
+  ASSIGN_OR_RETURN(auto changes, ReadAndAdvance());
+  const uint32_t expected = std::exchange(repeated_hash_, 0);
+  if (expected == 0) return changes;
+  const bool in_revision =
+      !changes.empty() && changes[0].kv->mod_revision == revision;
+  if (in_revision && KeyHashOf(changes[0]) == expected) {
+    changes.erase(changes.begin());
+    if (changes.empty()) return ReadAndAdvance();
+    return changes;
+  }
+  return Status(Code::kAborted,
+                "a purge or a compaction has changed revision " +
+                    std::to_string(revision.value()) +
+                    " since the previous page, and this server cannot tell "
+                    "where that page ended; read it again without the token");
+}
+
+StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAndAdvance() {
   engine::ChangePosition& at = rest_.position;
   if (after_ == Revision()) after_ = at.after;
   std::vector<WatchedChange> changes;
@@ -175,6 +205,7 @@ StatusOr<std::vector<WatchedChange>> api::SelectedChanges::Read() {
     at.MoveTo(change.kv->mod_revision);
     ++at.taken;
     at.sequence = change.sequence;
+    at.key_hash = change.sequence == 0 ? KeyHashOf(change) : 0;
   }
   if (changes.empty() && rest_.selection.skip_gaps && !rest_.keys.empty()) {
     // Gaps only grow, so those at the end include all that the read has met.

@@ -34,6 +34,9 @@ struct ChangeQuery {
   engine::ChangeSelection selection = {};
   engine::ChangePosition position = {};
   int64_t limit = INT64_MAX;
+  // The token's key_hash. If it has one, the position and the limit include the
+  // last change of the previous page.
+  uint32_t repeated_hash = 0;
 };
 
 // The base of every store's source. It applies the limit, and supplies the
@@ -41,7 +44,9 @@ struct ChangeQuery {
 class SelectedChanges : public ChangeSource {
  public:
   // The position must be resolved before the first Read.
-  explicit SelectedChanges(ChangeQuery query) : rest_(std::move(query)) {}
+  explicit SelectedChanges(ChangeQuery query)
+      : rest_(std::move(query)),
+        repeated_hash_(std::exchange(rest_.repeated_hash, 0)) {}
 
   StatusOr<std::vector<WatchedChange>> Read() final;
   std::string NextPageToken() final;
@@ -57,7 +62,10 @@ class SelectedChanges : public ChangeSource {
   Status Resolve(Revision current) { return rest_.position.Resolve(current); }
 
  private:
+  StatusOr<std::vector<WatchedChange>> ReadAndAdvance();
+
   ChangeQuery rest_;
+  uint32_t repeated_hash_;
   Revision after_;  // of the first position
   std::vector<HistoryGap> gaps_;
 };

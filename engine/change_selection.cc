@@ -17,6 +17,7 @@ std::string ChangePosition::Token() const {
   wire::AppendNonZero(&bytes, 3, reverse ? 1 : 0);
   wire::AppendNonZero(&bytes, 4, static_cast<int64_t>(taken));
   wire::AppendNonZero(&bytes, 5, sequence);
+  wire::AppendNonZero(&bytes, 7, key_hash);
   wire::AppendUint(&bytes, 6, crc32c::Value(bytes));
   return EncodeBase64Url(bytes);
 }
@@ -34,6 +35,7 @@ Status ChangePosition::ResumeAt(std::string_view token) {
     if (field.number == 3) read.reverse = field.varint != 0;
     if (field.number == 4) read.taken = field.varint;
     if (field.number == 5) read.sequence = static_cast<uint32_t>(field.varint);
+    if (field.number == 7) read.key_hash = static_cast<uint32_t>(field.varint);
   }
   if (read.Token() != token) {
     return InvalidArgumentError(

@@ -37,7 +37,8 @@ struct ChangeSelection {
 //
 // Say revision 8 wrote a, x, b and c, and a read of [a, d) has returned a and
 // b. Then after = 7, taken = 2 and sequence = 3. A store resumes by `sequence`,
-// which stays right if a is purged. etcd sends none, so there `taken` counts.
+// which stays right if a is purged. etcd and Strata 1.2 send none, so there
+// `taken` counts, and `key_hash` shows whether b is still the second.
 struct ChangePosition {
   friend bool operator==(const ChangePosition&,
                          const ChangePosition&) = default;
@@ -55,7 +56,7 @@ struct ChangePosition {
   void MoveTo(Revision revision) {
     if (revision == next()) return;
     (reverse ? until : after) = reverse ? revision : revision - 1;
-    taken = sequence = 0;
+    taken = sequence = key_hash = 0;
   }
   // Whether a change with this WatchedChange::sequence has been passed.
   bool HasPassed(Revision revision, uint32_t place) const {
@@ -68,6 +69,7 @@ struct ChangePosition {
   bool reverse = false;
   uint64_t taken = 0;     // the selected changes of next() that were passed
   uint32_t sequence = 0;  // of the last one passed, selected or not; 0: unknown
+  uint32_t key_hash = 0;  // without a `sequence`, of the last one taken
 };
 
 }  // namespace strata::engine

@@ -165,6 +165,19 @@ TEST_P(KeepTest, APurgeBetweenTwoPagesSkipsNothing) {
       "c=1");
 }
 
+TEST(TokenTest, AStoreWithoutSequencesNoticesAChangedRevision) {
+  if (!IsLocal()) GTEST_SKIP() << "not applicable: it needs two stores";
+  const TestStore whole(Access::kWrapped), purged(Access::kWrapped);
+  CHECK_OK(whole.db()->Write(
+      WriteBatch().Put("a", "1").Put("b", "1").Put("c", "1")));
+  CHECK_OK(purged.db()->Write(WriteBatch().Put("b", "1").Put("c", "1")));
+  ChangeIterator first = whole.db()->Changes({.limit = 2});
+  EXPECT_EQ(Join(first), "a=1, b=1");
+  const ChangesOptions next = {.page_token = first.next_page_token()};
+  EXPECT_EQ(Join(whole.db()->Changes(next)), "c=1");
+  EXPECT_EQ(purged.db()->Changes(next).status().code(), Code::kAborted);
+}
+
 // Its names exceed what a reader lists at a time.
 TEST_P(KeepTest, ALargeRevisionIsReadInPages) {
   constexpr int kKeys = 1500;
