@@ -6,6 +6,7 @@
 
 #include "db/reads.h"
 #include "db/session_lease.h"
+#include "engine/own_compares.h"
 
 namespace strata::api {
 namespace {
@@ -258,6 +259,11 @@ void Attempt::Require(const Compare& condition) {
                        std::string(condition.value)});
 }
 
+void Attempt::NoteRange(const KeyBounds& keys, int64_t count) {
+  read_ranges_.Add(keys);
+  if (count > 0) counted_.emplace_back(keys, count);
+}
+
 std::vector<Compare> Attempt::Requirements() const {
   std::vector<Compare> compares;
   for (const Requirement& required : required_) {
@@ -298,6 +304,10 @@ TxnRequest Attempt::Request() {
                            .result = CompareResult::kLess,
                            .target = CompareTarget::kMod,
                            .number = revision_.value() + 1});
+  }
+  for (const auto& [keys, count] : counted_) {
+    txn.compare.push_back(
+        engine::AtLeast(engine::kKeyCountTarget, keys.range(), count));
   }
   SplitDeletedRanges();
   for (const KeyBounds& range : deleted_pieces_) {

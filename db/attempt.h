@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
@@ -24,7 +25,7 @@ namespace strata::api {
 // if the same reads would return the same records at the commit, which makes
 // the commit the transaction's place in the serial order. A range needs two
 // kinds: one for the whole range finds new and changed keys, but only a compare
-// of its own finds that a key was deleted.
+// of its own, or of the range's count, finds that a key was deleted.
 //
 // Used by one thread at a time.
 class Attempt {
@@ -38,6 +39,16 @@ class Attempt {
   Status Delete(const KeyRange& range);
   Status DeleteExceptLocks(const KeyRange& range);
   void Require(const Compare& condition);
+
+  // For reads that the caller has made by itself, at one revision. `count` is
+  // the number of keys in the range, or 0 if each is added with NoteKey.
+  void NoteRevision(Revision revision) { revision_ = revision; }
+  void NoteRange(const KeyBounds& keys, int64_t count);
+  void NoteKey(std::string_view key, Revision mod_revision) {
+    read_keys_.emplace(key, mod_revision);
+  }
+  // Its revision is too old for what it must read.
+  void Outdate() { outdated_ = true; }
 
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }
@@ -86,6 +97,7 @@ class Attempt {
   // The mod_revision of each key that was read; 0 if it did not exist.
   std::map<std::string, Revision, std::less<>> read_keys_;
   KeyIntervals read_ranges_;
+  std::vector<std::pair<KeyBounds, int64_t>> counted_;
   std::vector<LockSpans::Span> cleared_;  // each must keep its kind
   std::vector<Requirement> required_;
 
@@ -101,6 +113,9 @@ class Attempt {
   std::vector<KeyBounds> compared_ranges_;
   std::vector<KeyBounds> deleted_pieces_;
 };
+
+// The open attempt. REQUIRES: `txn` is from Transaction::Begin
+Attempt& AttemptOf(Transaction& txn);
 
 inline Status TooManyConflicts(int attempts) {
   return Status(Code::kAborted,

@@ -9,13 +9,6 @@
 namespace strata::api {
 namespace {
 
-// Only the store knows its limit. It checks that before any permission.
-bool AllowsOperations(Db* db, size_t count) {
-  TxnRequest probe;
-  probe.compare.assign(count, Compare{.range = {.key = kZeroKey}});
-  return db->Txn(probe).status().reason() != Reason::kTooManyOps;
-}
-
 // Each nested Txn may have as many operations as its parent has left.
 void NestOperations(TxnRequest* txn) {
   std::vector<Op> ops = std::exchange(txn->success, {});
@@ -65,6 +58,13 @@ Status CheckRequirements(Db* db, const Attempt& attempt) {
 }
 
 }  // namespace
+
+// Only the store knows its limit. It checks that before any permission.
+bool AllowsOperations(Db* db, size_t count) {
+  TxnRequest probe;
+  probe.compare.assign(count, Compare{.range = {.key = kZeroKey}});
+  return db->Txn(probe).status().reason() != Reason::kTooManyOps;
+}
 
 StatusOr<std::optional<Revision>> CommitAttempt(Db* db, Attempt* attempt) {
   ASSIGN_OR_RETURN(const TxnResult result, SendAttempt(db, attempt));

@@ -10,6 +10,9 @@ namespace strata::api {
 // Sends the attempt's Txn. Returns its revision, or nullopt after a conflict.
 StatusOr<std::optional<Revision>> CommitAttempt(Db* db, Attempt* attempt);
 
+// Whether a Txn may have this many compares, or operations.
+bool AllowsOperations(Db* db, size_t count);
+
 }  // namespace strata::api
 
 #endif  // STRATA_DB_COMMIT_H_

@@ -52,8 +52,9 @@ class MergedRanges : public DiffSource {
     return it.Valid() && (!other.Valid() || it->key <= other->key);
   }
   bool Differ(const KeyValue& a, const KeyValue& b) const {
-    return a.mod_revision != b.mod_revision &&
-           (rewritten_ || a.lease != b.lease || a.value != b.value);
+    // The views may be of different stores, so equal revisions prove nothing.
+    return (rewritten_ && a.mod_revision != b.mod_revision) ||
+           a.lease != b.lease || a.value != b.value;
   }
 
   Iterator before_;

@@ -3,11 +3,14 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/status.h"
 #include "db/key_bounds.h"
+#include "db/key_intervals.h"
 #include "engine/key_value.h"
+#include "strata/iterator.h"
 #include "strata/sources.h"
 
 namespace strata {
@@ -25,12 +28,20 @@ constexpr int64_t kPageGrowthMax = 8;
 constexpr int kPagesBeforeSplit = 2;
 constexpr size_t kSplitKeysMax = 1024;
 
+// A forward scan narrows its window, once its pages have their full size.
+constexpr int kPagesBeforeWindow = 3;
+constexpr int64_t kWindowPagesMax = 16;
+
 // Reads pages with ViewSource::Range.
 //
 // etcd serves a descending Range by loading and sorting the whole range,
 // whatever the limit, which would make a reverse scan quadratic. So a long
 // reverse scan first reads the keys in ascending order and remembers a few of
 // them. Each page then sorts only the keys after the nearest split key.
+//
+// etcd also counts all keys of a range, whatever the limit. So a long forward
+// scan requests only a window: the keys that share some leading bytes with its
+// position. It narrows a window of many pages, and widens one of few keys.
 class RangePageReader : public PageReader {
  public:
   RangePageReader(const ViewSource* source, bool keys_only)
@@ -41,25 +52,65 @@ class RangePageReader : public PageReader {
       limit_ = kFirstPageKeys;
       pages_ = 0;
       splits_.clear();
+      shared_bytes_ = window_keys_ = 0;
+      read_up_to_.clear();
     }
-    api::KeyBounds bounds{std::string(request.begin), std::string(request.end)};
+    const api::KeyBounds all{std::string(request.begin),
+                             std::string(request.end)};
+    api::KeyBounds bounds = all;
     if (request.reverse) RETURN_IF_ERROR(Narrow(&bounds));
-    ASSIGN_OR_RETURN(
-        result_,
-        source_->Range({.range = bounds.range(),
-                        .limit = limit_,
-                        .revision = source_->revision(),
-                        .sort_order = request.reverse ? SortOrder::kDescend
-                                                      : SortOrder::kNone,
-                        .keys_only = keys_only_,
-                        .uncounted = !request.reverse,
-                        .max_bytes = kPageBytes}));
+    RETURN_IF_ERROR(request.reverse ? Fetch(bounds, SortOrder::kDescend)
+                                    : FetchWindow(&bounds));
     ++pages_;
-    page->more = result_.more || bounds.begin != request.begin;
+    page->more = result_.more || (request.reverse ? bounds.begin != all.begin
+                                                  : bounds.end != all.end);
     return Fill(page);
   }
 
  private:
+  Status Fetch(const api::KeyBounds& bounds, SortOrder order) {
+    for (;; limit_ = std::max<int64_t>(limit_ / kPageGrowthMax, 1)) {
+      auto read = source_->Range({.range = bounds.range(),
+                                  .limit = limit_,
+                                  .revision = source_->revision(),
+                                  .sort_order = order,
+                                  .keys_only = keys_only_,
+                                  .uncounted = order == SortOrder::kNone,
+                                  .max_bytes = kPageBytes});
+      if (read.status().reason() == Reason::kResponseTooLarge && limit_ > 1)
+        continue;
+      ASSIGN_OR_RETURN(result_, std::move(read));
+      return Status::Ok();
+    }
+  }
+
+  // Narrows `bounds` to the first window that has keys, or to the last.
+  Status FetchWindow(api::KeyBounds* bounds) {
+    const std::string end = bounds->end;
+    bounds->begin = std::max(bounds->begin, read_up_to_);
+    for (;; *bounds = {read_up_to_, end}) {
+      const std::string stem = bounds->begin.substr(0, shared_bytes_);
+      bounds->LowerEnd(api::KeyBounds::Of(IteratorOptions{.prefix = stem}).end);
+      RETURN_IF_ERROR(Fetch(*bounds, SortOrder::kNone));
+      AdaptWindow(*bounds);
+      if (!result_.empty() || bounds->end == end) return Status::Ok();
+    }
+  }
+
+  void AdaptWindow(const api::KeyBounds& window) {
+    window_keys_ += std::ssize(result_);
+    if (!result_.more || result_.empty()) {
+      read_up_to_ = window.end;
+      if (std::exchange(window_keys_, 0) <= limit_ / 4 && shared_bytes_ > 0)
+        shared_bytes_ = std::min(shared_bytes_ - 1, window.end.size());
+    } else if (pages_ >= kPagesBeforeWindow && result_.size() > 1 &&
+               result_.count > kWindowPagesMax * limit_) {
+      shared_bytes_ =
+          api::CommonPrefix(result_[0].key, result_[result_.size() - 1].key)
+              .size();
+    }
+  }
+
   Status Fill(Page* page) {
     if (result_.kvs.empty()) return Status::Ok();
     if (result_.pin == nullptr) KeepBytes();
@@ -123,6 +174,9 @@ class RangePageReader : public PageReader {
   int64_t limit_ = kFirstPageKeys;
   int64_t pages_ = 0;                // since the last seek
   std::vector<std::string> splits_;  // existing keys, ascending
+  size_t shared_bytes_ = 0;  // of the window's keys; 0: there is no window
+  int64_t window_keys_ = 0;  // read from it so far
+  std::string read_up_to_;   // the end of the last finished window
 };
 
 }  // namespace

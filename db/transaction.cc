@@ -15,6 +15,7 @@
 #include "db/outside_writes.h"
 #include "db/priority.h"
 #include "db/turn_queue.h"
+#include "db/undo/revert.h"
 
 namespace strata {
 namespace api {
@@ -84,6 +85,9 @@ class RetryingTransaction : public Transaction {
   Status DeleteExceptLocks(const KeyRange& range) override {
     return WhileOpen([&] { return attempt_->DeleteExceptLocks(range); });
   }
+  StatusOr<RevertResult> Revert(const RevertOptions& options) override {
+    return WhileOpen([&] { return undo::RevertIn(db_, *this, options); });
+  }
   void Require(const Compare& condition) override {
     Buffer([&] {
       attempt_->Require(condition);
@@ -97,6 +101,7 @@ class RetryingTransaction : public Transaction {
   }
   bool outdated() const override { return attempt_->outdated(); }
   uint64_t attempt() const override { return attempt_id_; }
+  Attempt& current() { return *attempt_; }
 
  private:
   enum class Phase { kOpen, kCommitting, kRetrying, kEnded };
@@ -252,6 +257,11 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Retry() {
 }
 
 }  // namespace
+
+Attempt& AttemptOf(Transaction& txn) {
+  return static_cast<RetryingTransaction&>(txn).current();
+}
+
 }  // namespace api
 
 StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
@@ -267,6 +277,10 @@ StatusOr<std::unique_ptr<Transaction>> Transaction::Begin(
 
 Status Transaction::DeleteExceptLocks(const KeyRange& /*range*/) {
   return UnimplementedError("this Transaction lacks DeleteExceptLocks");
+}
+
+StatusOr<RevertResult> Transaction::Revert(const RevertOptions& /*options*/) {
+  return UnimplementedError("this Transaction lacks Revert");
 }
 
 uint64_t Transaction::SetCurrentAttempt(uint64_t attempt) {

@@ -12,6 +12,7 @@
 #include "bindings/c/requests.h"
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
+#include "bindings/c/undo.h"
 #include "strata/keys.h"
 #include "strata/transaction.h"
 
@@ -132,6 +133,21 @@ const strata_error* strata_transaction_clear(strata_transaction* txn,
   return WithTransaction(txn, [&](Transaction* found) -> Status {
     ASSIGN_OR_RETURN(const std::string_view keys, ToView(prefix, "prefix"));
     return found->DeleteExceptLocks(KeysWithPrefix(keys).range());
+  });
+}
+
+const strata_error* strata_transaction_revert(
+    strata_transaction* txn, const strata_revert_options* options,
+    int* outdated, const strata_revert_result** result) {
+  if (outdated != nullptr) *outdated = 0;
+  if (result != nullptr) *result = nullptr;
+  return WithTransaction(txn, [&](Transaction* found) -> Status {
+    if (result == nullptr) return NullError("the output argument");
+    ASSIGN_OR_RETURN(const RevertOptions revert, ToRevertOptions(options));
+    StatusOr<RevertResult> done = found->Revert(revert);
+    if (outdated != nullptr) *outdated = found->outdated() ? 1 : 0;
+    ASSIGN_OR_RETURN(*result, PublishRevert(std::move(done)));
+    return Status::Ok();
   });
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/wire.h"
 #include "engine/key_value.h"
+#include "engine/own_compares.h"
 #include "engine/stamp.h"
 #include "engine/ttl.h"
 #include "rpc/api/deadline_call.h"
@@ -28,6 +29,8 @@ std::string EncodeCompare(const Compare& compare) {
   wire::AppendNonZero(&out, 2, static_cast<int>(compare.target));
   wire::AppendNonEmpty(&out, 3, compare.range.key);
   // A oneof field is encoded even if it is zero.
+  if (engine::IsOwnTarget(compare.target))
+    wire::AppendInt(&out, 6, compare.number);
   switch (compare.target) {
     case CompareTarget::kVersion:
       wire::AppendInt(&out, 4, compare.number);

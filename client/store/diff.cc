@@ -96,8 +96,7 @@ StatusOr<ReadView> NewCalledView(const DiffPager& pages, Revision revision) {
 
 class RemoteDiff : public DiffSource {
  public:
-  RemoteDiff(DiffPager pages, bool falls_back)
-      : pages_(std::move(pages)), falls_back_(falls_back) {}
+  explicit RemoteDiff(DiffPager pages) : pages_(std::move(pages)) {}
 
   // Reads the first keys, which also resolves to().
   Status Start() {
@@ -111,8 +110,10 @@ class RemoteDiff : public DiffSource {
     std::vector<KeyDiff> keys;
     while (merged_ == nullptr && keys.empty() && !pages_.done()) {
       const StatusOr<rpc::DiffReply> page = pages_.Next();
-      // In a mixed cluster this may happen at any page.
-      if (falls_back_ && page.status().code() == Code::kUnimplemented) {
+      // In a mixed cluster this may happen at any page. And both values of a
+      // key may be too large for a response, where one is not.
+      if (page.status().code() == Code::kUnimplemented ||
+          page.status().reason() == Reason::kResponseTooLarge) {
         RETURN_IF_ERROR(FallBack());
         break;
       }
@@ -141,40 +142,27 @@ class RemoteDiff : public DiffSource {
   }
 
   DiffPager pages_;
-  const bool falls_back_;
   Revision to_;
   std::vector<KeyDiff> first_;
   std::unique_ptr<DiffSource> merged_;
 };
 
-DiffIterator StartDiff(ReadCall call, const DiffOptions& options,
-                       bool serializable, bool falls_back) {
+}  // namespace
+
+DiffIterator Diff(ReadCall call, const DiffOptions& options,
+                  bool serializable) {
   const Revision from = api::FromRevision(options);
   auto diff = std::make_unique<RemoteDiff>(
       DiffPager(std::move(call), api::KeyBounds::Of(options),
                 {.from = from,
                  .to = std::max(options.to, Revision()),
                  .rewritten = options.rewritten,
-                 .serializable = serializable}),
-      falls_back);
+                 .serializable = serializable}));
   if (Status started = diff->Start(); !started.ok()) {
     return DiffIterator(std::move(started));
   }
   const Revision to = diff->to();
   return {std::move(diff), from, to};
-}
-
-}  // namespace
-
-DiffIterator Diff(ReadCall call, const DiffOptions& options,
-                  bool serializable) {
-  return StartDiff(std::move(call), options, serializable, /*falls_back=*/true);
-}
-
-DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
-                        bool serializable) {
-  return StartDiff(std::move(call), options, serializable,
-                   /*falls_back=*/false);
 }
 
 ReadView RemoteView(ReadCall call, bool serializable, Revision revision) {

@@ -20,9 +20,6 @@ using ReadCall = std::function<StatusOr<std::string>(std::string_view method,
 // Where a member lacks the method (etcd, Strata 1.0), reads the rest of the
 // range at both revisions.
 DiffIterator Diff(ReadCall call, const DiffOptions& options, bool serializable);
-// Like Diff, but the iterator's status is then Unimplemented.
-DiffIterator ServerDiff(ReadCall call, const DiffOptions& options,
-                        bool serializable);
 
 // Does not check or hold `revision`.
 ReadView RemoteView(ReadCall call, bool serializable, Revision revision);

@@ -151,6 +151,8 @@ WatchUpdate::Event WatchUpdate::Event::Decode(std::string_view bytes) {
     if (field.number == rpc::kEventSequenceField) {
       event.sequence = static_cast<uint32_t>(field.varint);
     }
+    if (field.number == rpc::kEventEndsRevisionField)
+      event.ends_revision = field.varint != 0;
     if (field.number == rpc::kEventDeadlineField) {
       event.deadline = engine::TimestampOf(static_cast<int64_t>(field.varint));
     }
@@ -168,7 +170,8 @@ StatusOr<WatchedChange> WatchUpdate::Event::ToChange(
                        .user = std::string(stamp.user),
                        .deadline = deadline,
                        .by = std::string(stamp.by),
-                       .sequence = sequence};
+                       .sequence = sequence,
+                       .ends_revision = ends_revision};
   if (!prev.empty()) {
     ASSIGN_OR_RETURN(const KeyValue before, engine::DecodeKeyValue(prev));
     change.prev.emplace(before, owner);

@@ -59,6 +59,7 @@ struct WatchUpdate {
     engine::Stamp stamp = {};
     std::optional<Timestamp> deadline = std::nullopt;
     uint32_t sequence = 0;
+    bool ends_revision = false;
   };
 
   Kind kind = Kind::kEvents;

@@ -16,6 +16,7 @@ void AddWatch(Command* root);
 void AddHistory(Command* root);  // and diff, ttl
 
 // undo/
+void AddRevert(Command* root);
 void AddUndo(Command* root);
 
 // concurrency/

@@ -28,6 +28,7 @@ void AddCommands(Command* root) {
   AddCompaction(root);
   AddWatch(root);
   AddHistory(root);
+  AddRevert(root);
   AddUndo(root);
   AddLease(root);
   AddLock(root);

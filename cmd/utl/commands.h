@@ -15,6 +15,7 @@ void AddDbKeys(Command* db);     // and get, history
 void AddDbHistory(Command* db);  // diff and ttl
 void AddDbWrite(Command* db);    // put and del
 void AddDbStatus(Command* db);   // and hash
+void AddDbRevert(Command* db);
 void AddDbUndo(Command* db);
 void AddDbExport(Command* db);
 void AddDbImport(Command* db);

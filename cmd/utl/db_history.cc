@@ -105,12 +105,16 @@ Status ShowOnDirectory(
     return InvalidArgumentError("this command prints only -w simple or json");
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, target));
-  return show(db.get(), {.out = context.out,
-                         .err = context.err,
-                         .format = is_json ? history::Format::kJson
-                                           : history::Format::kText,
-                         .is_terminal = context.out_is_terminal,
-                         .variables = &context.variables});
+  return show(db.get(), ScreenOf(context));
+}
+
+history::Screen ScreenOf(const Context& context) {
+  return {.out = context.out,
+          .err = context.err,
+          .format = context.format == Format::kJson ? history::Format::kJson
+                                                    : history::Format::kText,
+          .is_terminal = context.out_is_terminal,
+          .variables = &context.variables};
 }
 
 void AddDbHistory(Command* db) {

@@ -22,6 +22,8 @@ StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
 LiveTarget SplitArguments(const Context& context, LiveTarget target,
                           history::CommonArguments* keys);
 
+history::Screen ScreenOf(const Context& context);
+
 // Runs one of the commands of cmd/history/ on that Db.
 Status ShowOnDirectory(
     const Context& context, const LiveTarget& target,

@@ -44,6 +44,7 @@ void AddCommands(Command* root) {
   AddDbKeys(db);
   AddDbHistory(db);
   AddDbWrite(db);
+  AddDbRevert(db);
   AddDbUndo(db);
   AddDbExport(db);
   AddDbImport(db);

@@ -266,6 +266,11 @@ class ArchiveDb final : public Db {
 StatusOr<std::unique_ptr<Db>> OpenArchiveDb(Options options,
                                             const std::string& timeline) {
   ASSIGN_OR_RETURN(auto replays, Replays::Open(std::move(options)));
+  return OpenArchiveDb(std::move(replays), timeline);
+}
+
+StatusOr<std::unique_ptr<Db>> OpenArchiveDb(std::unique_ptr<Replays> replays,
+                                            const std::string& timeline) {
   ASSIGN_OR_RETURN(auto stretches, ListStretches(replays.get(), timeline));
   return std::unique_ptr<Db>(
       std::make_unique<ArchiveDb>(std::move(replays), std::move(stretches)));

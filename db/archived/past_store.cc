@@ -90,10 +90,6 @@ Revision PastStore::floor() const {
       .Base(store().compact_revision());
 }
 
-bool PastStore::has_kept_history() const {
-  return engine::KeptState(*store().Pin()->keyspace()).used();
-}
-
 StatusOr<Revision> PastStore::RevisionAt(Timestamp time) const {
   return embed::ReadRevisionAt(store(), time);
 }

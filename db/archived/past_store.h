@@ -30,7 +30,6 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
   archive::Position position() const { return scratch_->position(); }
   // The oldest revision of the keys without a rule.
   Revision floor() const;
-  bool has_kept_history() const;
 
   // As the calls of Db, with explicit revisions.
   StatusOr<Revision> RevisionAt(Timestamp time) const;

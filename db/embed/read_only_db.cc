@@ -29,6 +29,7 @@
 #include "server/errors.h"
 #include "server/load/txn_reads.h"
 #include "server/state/convert.h"
+#include "server/state/count_guard.h"
 #include "server/state/validate.h"
 #include "snapshot/db_snapshot.h"
 #include "strata/sources.h"
@@ -350,6 +351,10 @@ StatusOr<TxnResult> ReadOnlyDb::Txn(const TxnRequest& request) {
   etcdserverpb::TxnRequest checked;
   server::ToProto(request, &checked);
   RETURN_IF_ERROR(server::CheckTxn(checked, max_txn_ops_));
+  if (server::IsProbe(checked)) {  // the writer's limit is unknown
+    return server::AnswerProbe(checked, max_txn_ops_,
+                               DbOptions::kDefaultRequestBytes, nullptr);
+  }
   return Read<TxnResult>(
       [&](const CurrentStore::Pointer& state) -> StatusOr<TxnResult> {
         server::TxnReads reads(state->store(), server::FromProto(checked),

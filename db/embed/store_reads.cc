@@ -42,7 +42,8 @@ engine::TakeChange AppendTo(std::vector<WatchedChange>* changes,
                         .user = std::string(past.stamp.user),
                         .deadline = past.deadline,
                         .by = std::string(past.stamp.by),
-                        .sequence = past.sequence});
+                        .sequence = past.sequence,
+                        .ends_revision = past.ends_revision});
     return true;
   };
 }

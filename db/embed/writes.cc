@@ -16,6 +16,7 @@
 #include "engine/store/pinned_reader.h"
 #include "server/node/quota_room.h"
 #include "server/state/convert.h"
+#include "server/state/count_guard.h"
 #include "server/state/quota.h"
 #include "server/state/validate.h"
 
@@ -334,6 +335,8 @@ StatusOr<TxnResult> NodeDb::Txn(const TxnRequest& request) {
   if (const Status valid = Encode(request, proposal.get()); !valid.ok()) {
     return NameLimit(valid, *proposal.get(), options_);
   }
+  if (server::IsProbe(proposal->txn()))
+    return node_->Probe(proposal->txn(), options_.max_txn_ops);
   const api::TakenAuthor author;
   author.SetIn(proposal->mutable_txn());
   StatusOr<TxnResult> result = WriteFor<TxnResult>(proposal.get());

@@ -13,6 +13,7 @@
 
 #include "base/host/threads.h"
 #include "base/limits.h"
+#include "db/undo/key_rules.h"
 
 namespace strata::undo {
 namespace {
@@ -40,8 +41,8 @@ TxnRequest GuardedTxn(Batch batch, int64_t now) {
   TxnRequest request;
   for (Write& write : batch) {
     if (!write.pending()) continue;
-    const Change& change = write.change;
-    if (change.deadline != 0 && change.deadline <= now) {
+    const ChangeView change = ChangeView::Of(write.change);
+    if (change.HasExpired(now)) {
       write.fate = Fate::kExpired;
       continue;
     }
@@ -53,29 +54,15 @@ TxnRequest GuardedTxn(Batch batch, int64_t now) {
           DeleteRangeRequest{.range = {.key = change.key}});
       continue;
     }
-    PutRequest put = {.key = change.key,
-                      .value = change.value,
-                      .lease = LeaseId(change.lease)};
-    if (change.deadline != 0) put.ttl = Duration(change.deadline - now);
-    request.success.emplace_back(put);
+    request.success.emplace_back(change.ToPut(now));
   }
   return request;
 }
 
-Fate FateGiven(const Change& change, const std::optional<Record>& now) {
-  if ((now ? (*now)->mod_revision.value() : 0) == change.guard)
-    return Fate::kPending;
-  const bool as_planned = change.action == Action::kDelete
-                              ? !now.has_value()
-                              : now && (*now)->value == change.value &&
-                                    (*now)->lease.value() == change.lease;
-  return as_planned ? Fate::kWritten : Fate::kConflict;
-}
-
 class Applier {
  public:
-  Applier(Job* job, const ApplyOptions& options)
-      : job_(*job), options_(options) {}
+  Applier(Db* db, Job* job, const ApplyOptions& options)
+      : db_(*db), job_(*job), options_(options) {}
 
   Status Run() {
     for (bool healthy = true;;) {
@@ -105,7 +92,10 @@ class Applier {
                                                             : Fate::kLeaseGone;
       queue_.push_back(
           {.change = std::move(change), .end = job_.position(), .fate = fate});
-      bytes += queue_.back().bytes();
+      Write& write = queue_.back();
+      if (write.pending() && write.bytes() > options_.max_change_bytes)
+        write.fate = Fate::kTooLarge;
+      bytes += write.bytes();
     }
     return Status::Ok();
   }
@@ -129,12 +119,12 @@ class Applier {
       RETURN_IF_ERROR(CheckHistory(batch));
       in_doubt_ = false;
     }
-    const TxnRequest request = GuardedTxn(batch, options_.clock->WallNow());
+    const TxnRequest request = GuardedTxn(batch, WallTime());
     if (request.success.empty()) return Commit(batch);
     if (std::exchange(batch.front().change.pause, false)) {
       SleepFor(kOwnerPause);
     }
-    const auto response = job_.Txn(request);
+    const auto response = db_.Txn(request);
     if (!response.ok()) return HandleError(batch, response.status());
     if (!response->succeeded) return Retry(CheckGuards(batch));
     checkpoint_.known_revision = response->revision.value();
@@ -177,15 +167,7 @@ class Applier {
   Status CheckGuards(Batch batch) {
     for (Write& write : batch) {
       if (!write.pending()) continue;
-      ASSIGN_OR_RETURN(const auto now, job_.Get(write.change.key));
-      write.fate = FateGiven(write.change, now);
-      if (write.fate != Fate::kWritten || !now) continue;
-      // A restored deadline is later by the time that its put took, so only its
-      // presence is compared.
-      ASSIGN_OR_RETURN(const bool expires, job_.HasDeadline(write.change.key));
-      if (expires != (write.change.deadline != 0)) {
-        write.fate = Fate::kConflict;
-      }
+      ASSIGN_OR_RETURN(write.fate, CurrentFate(&db_, write.change));
     }
     return Status::Ok();
   }
@@ -196,7 +178,7 @@ class Applier {
       const int64_t lease = write.change.lease;
       if (!write.pending() || lease == 0) continue;
       if (!exists.contains(lease)) {
-        ASSIGN_OR_RETURN(exists[lease], job_.HasLease(lease));
+        ASSIGN_OR_RETURN(exists[lease], HasLease(db_, lease));
       }
       if (!exists[lease]) write.fate = Fate::kLeaseGone;
     }
@@ -229,13 +211,7 @@ class Applier {
   Status Commit(Batch batch) {
     for (const Write& write : batch) {
       job_.Report(write.change, write.fate);
-      const bool ended =
-          write.fate == Fate::kLeaseGone || write.fate == Fate::kExpired;
-      if (ended && write.change.guard == 0) continue;  // it is rightly absent
-      ++(write.fate == Fate::kWritten    ? checkpoint_.written
-         : write.fate == Fate::kTooLarge ? checkpoint_.too_large
-         : ended                         ? checkpoint_.expired
-                                         : checkpoint_.conflicts);
+      checkpoint_.Count(write.change, write.fate);
     }
     checkpoint_.next = batch.back().end;
     queue_.erase(queue_.begin(), queue_.begin() + std::ssize(batch));
@@ -243,6 +219,7 @@ class Applier {
     return job_.Save(checkpoint_);
   }
 
+  Db& db_;
   Job& job_;
   const ApplyOptions& options_;
   Checkpoint checkpoint_ = options_.checkpoint;
@@ -256,8 +233,25 @@ class Applier {
 
 }  // namespace
 
-Status ApplyChanges(Job* job, const ApplyOptions& options) {
-  return Applier(job, options).Run();
+StatusOr<Fate> CurrentFate(Db* db, const Change& change) {
+  ASSIGN_OR_RETURN(const auto now, db->Get(change.key));
+  if ((now ? (*now)->mod_revision.value() : 0) == change.guard)
+    return Fate::kPending;
+  if (change.action == Action::kDelete)
+    return now ? Fate::kConflict : Fate::kWritten;
+  if (!now || (*now)->value != change.value ||
+      (*now)->lease.value() != change.lease)
+    return Fate::kConflict;
+  // A restored deadline is later by the time that its put took, so only its
+  // presence is compared.
+  ASSIGN_OR_RETURN(const Deadlines deadlines,
+                   DeadlinesIn(db->NewView(), {change.key}));
+  return deadlines.empty() == (change.deadline == 0) ? Fate::kWritten
+                                                     : Fate::kConflict;
+}
+
+Status ApplyChanges(Db* db, Job* job, const ApplyOptions& options) {
+  return Applier(db, job, options).Run();
 }
 
 }  // namespace strata::undo

@@ -9,28 +9,14 @@
 #include <string>
 #include <vector>
 
-#include "base/loop.h"
 #include "base/status.h"
 #include "db/undo/change.h"
-#include "strata/record.h"
+#include "strata/db.h"
 
-// Writes the plan of an undo, for Db::Undo and for `stratactl undo`.
+// Writes the plan of an undo key by key, for Db::Undo and for `stratactl undo`.
 namespace strata::undo {
 
-// The outcome of a change.
-enum class Fate : uint8_t {
-  kPending,
-  kWritten,   // or the key was already as planned
-  kConflict,  // the key has changed since the plan was made
-  // The key may have been written and deleted again, and the history that would
-  // show it has been compacted. Counts as a conflict.
-  kUnknown,
-  kTooLarge,  // for the server or the client, even in a transaction of its own
-  kLeaseGone,
-  kExpired,  // the past version's deadline has passed
-};
-
-// One plan, and the store that it is written to. Used by one thread.
+// One plan. Used by one thread.
 class Job {
  public:
   virtual ~Job() = default;
@@ -41,20 +27,13 @@ class Job {
   virtual uint64_t position() const = 0;
   virtual void Report(const Change& change, Fate fate) = 0;
   virtual Status Save(const Checkpoint& checkpoint) = 0;
-
-  // Sent at most once; after an outage it may or may not have been applied.
-  virtual StatusOr<TxnResult> Txn(const TxnRequest& request) = 0;
-  // These three read the current state.
-  virtual StatusOr<std::optional<Record>> Get(const std::string& key) = 0;
-  virtual StatusOr<bool> HasDeadline(const std::string& key) = 0;
-  virtual StatusOr<bool> HasLease(int64_t id) = 0;
 };
 
 struct ApplyOptions {
-  const Loop* clock = nullptr;
   // Of a transaction. They shrink until the store accepts it.
   size_t max_ops = 0;
   size_t max_bytes = 0;
+  size_t max_change_bytes = SIZE_MAX;  // a larger one is Fate::kTooLarge
   Checkpoint checkpoint = {};
 
   // The rest is for a plan that outlasts errors and crashes.
@@ -69,10 +48,14 @@ struct ApplyOptions {
       find_written = nullptr;
 };
 
+// Reads the key. kPending if it is still as the plan saw it, and otherwise
+// kWritten or kConflict.
+StatusOr<Fate> CurrentFate(Db* db, const Change& change);
+
 // Writes the remaining changes, each only if its key is still in the state that
 // the plan recorded. After each transaction it reports the fates, in the plan's
 // order, and then saves a checkpoint.
-Status ApplyChanges(Job* job, const ApplyOptions& options);
+Status ApplyChanges(Db* db, Job* job, const ApplyOptions& options);
 
 }  // namespace strata::undo
 

@@ -5,15 +5,18 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
+#include "strata/requests.h"
 #include "strata/undo.h"
 
 namespace strata::undo {
 
 // stratactl's plans store the numbers.
 using Action = UndoAction;
-inline constexpr size_t kActions = 7;
+inline constexpr size_t kActions = 8;
 
 inline bool IsWrite(Action action) { return action <= Action::kDelete; }
 inline bool IsPut(Action action) { return action <= Action::kChange; }
@@ -36,6 +39,54 @@ struct Change {
   std::vector<uint64_t> owners = {};
 };
 
+// The fields of a Change that decide its write. Borrows its bytes.
+struct ChangeView {
+  static ChangeView Of(const Change& c) {
+    return {c.action, c.key, c.value, c.lease, c.deadline, c.guard};
+  }
+  bool HasExpired(int64_t now) const {
+    return deadline != 0 && deadline <= now;
+  }
+  // REQUIRES: IsPut(action), !HasExpired(now)
+  PutRequest ToPut(int64_t now) const {
+    PutRequest put = {.key = key, .value = value, .lease = LeaseId(lease)};
+    if (deadline != 0) put.ttl = Duration(deadline - now);
+    return put;
+  }
+
+  Action action = Action::kCreate;
+  std::string_view key = {};
+  std::string_view value = {};
+  int64_t lease = 0;
+  int64_t deadline = 0;
+  int64_t guard = 0;
+};
+
+inline UndoChange Listed(Change change) {
+  UndoChange listed = {.action = change.action,
+                       .key = std::move(change.key),
+                       .before = std::move(change.current)};
+  if (change.action == Action::kUnknown) {
+    listed.gap = std::move(change.value);
+  } else if (IsPut(change.action)) {
+    listed.after = std::move(change.value);
+  }
+  return listed;
+}
+
+// The outcome of a change.
+enum class Fate : uint8_t {
+  kPending,
+  kWritten,   // or the key was already as planned
+  kConflict,  // the key has changed since the plan was made
+  // The key may have been written and deleted again, and the history that would
+  // show it has been compacted. Counts as a conflict.
+  kUnknown,
+  kTooLarge,  // for the server or the client, even in a transaction of its own
+  kLeaseGone,
+  kExpired,  // the past version's deadline has passed
+};
+
 // Whether the past version cannot be restored, and the key has another value,
 // or no longer expires. Other skipped keys have no guard.
 inline bool IsLeftDifferent(const Change& change) {
@@ -44,6 +95,16 @@ inline bool IsLeftDifferent(const Change& change) {
 
 // How far a plan has been applied.
 struct Checkpoint {
+  void Count(const Change& change, Fate fate) {
+    const bool ended = fate == Fate::kLeaseGone || fate == Fate::kExpired;
+    // An absent key whose past version has ended is rightly absent.
+    if (fate == Fate::kPending || (ended && change.guard == 0)) return;
+    ++(fate == Fate::kWritten    ? written
+       : fate == Fate::kTooLarge ? too_large
+       : ended                   ? expired
+                                 : conflicts);
+  }
+
   uint64_t next = 0;  // the place of the first change that may be unwritten
   // The store's revision before the first write; 0: writing has not begun.
   int64_t undo_revision = 0;

@@ -2,174 +2,123 @@
 
 #include <optional>
 #include <string>
-#include <unordered_map>
 #include <utility>
-#include <vector>
 
+#include "db/diff.h"
+#include "db/gaps.h"
 #include "db/key_intervals.h"
+#include "db/undo/key_rules.h"
 #include "engine/history_gap.h"
+#include "strata/sources.h"
 
 namespace strata::undo {
 namespace {
 
-// Deadlines are read for a batch of keys at a time.
-constexpr size_t kBatchKeys = 256;
-constexpr size_t kBatchBytes = 4 << 20;
-constexpr size_t kMaxCachedLeases = 65536;
-
-// Turns the two states of each key into a change, and keeps the keys' order.
-class KeyComparer {
+class Planner {
  public:
-  KeyComparer(const Comparison& states,
-              const std::function<Status(Change)>& add)
-      : states_(states), add_(add) {}
+  // The views hold both revisions against a compaction.
+  Planner(const Comparison& states, ReadView past, ReadView present,
+          const std::function<Status(Change)>& add)
+      : states_(states),
+        past_(std::move(past)),
+        present_(std::move(present)),
+        rules_({.store = states.present.db,
+                .past_deadlines = std::bind_front(DeadlinesIn, past_),
+                .present_deadlines = std::bind_front(DeadlinesIn, present_),
+                .keep_new = states.keep_new,
+                .past_time = states.past_time,
+                .add = add}) {}
 
-  // At most one of `past` and `now` is null.
-  Status Add(const KeyValue* past, const KeyValue* now) {
-    const bool same_lease =
-        past != nullptr && now != nullptr && now->lease == past->lease;
-    const bool same = same_lease && now->value == past->value;
-    if (same && now->mod_revision == past->mod_revision) return Status::Ok();
-    Change change = {.action = NewKeyAction(),
-                     .key = std::string((past != nullptr ? past : now)->key)};
-    if (now != nullptr) {
-      change.guard = now->mod_revision.value();
-      change.current.emplace(now->value);
-    }
-    if (past == nullptr) return Queue({std::move(change)});
-    change.lease = past->lease.value();
-    if (change.lease != 0 && !same_lease) {
-      ASSIGN_OR_RETURN(const bool exists, HasLease(change.lease));
-      if (!exists) {
-        change.action = Action::kLeaseGone;
-        // Its owner may have put the same value with a new lease.
-        if (now != nullptr && now->value == past->value &&
-            now->lease != LeaseId())
-          change.guard = 0;
-        return Queue({std::move(change)});
+  Status AddRange(const api::KeyBounds& keys) {
+    read_.push_back(keys);
+    // A get also finds the versions that History lists in a gap.
+    if (api::IsOneKey(keys)) {
+      const auto past = past_.Get(keys.begin);
+      if (past.status().reason() != Reason::kCompacted) {
+        RETURN_IF_ERROR(past.status());
+        ASSIGN_OR_RETURN(const auto now, present_.Get(keys.begin));
+        return *past || now ? AddKey({*past, now}) : Status::Ok();
       }
     }
-    change.action = now == nullptr ? Action::kCreate : Action::kChange;
-    change.value = past->value;
-    return Queue({std::move(change), same});
+    Db* const db = states_.past.db;
+    return api::ForEachPart(
+        api::GapsAt(*db, past_.revision()), keys,
+        std::bind_front(&Planner::AddKnown, this),
+        std::bind_front(&Planner::AddGap, this),
+        is_one_store()
+            ? api::ChangesBetween(db, past_.revision(), present_.revision())
+            : nullptr);
   }
 
-  Status AddGap(const HistoryGap& gap) {
-    return Queue({{.action = Action::kUnknown,
-                   .key = gap.begin,
-                   .value = gap.ToString()}});
-  }
-
-  Status Flush() {
-    std::vector<std::string> put_keys, same_keys;
-    for (const auto& [change, same] : batch_) {
-      if (IsPut(change.action)) put_keys.push_back(change.key);
-      if (same) same_keys.push_back(change.key);
-    }
-    ASSIGN_OR_RETURN(Deadlines past,
-                     ReadDeadlines(states_.past_deadlines, put_keys));
-    ASSIGN_OR_RETURN(Deadlines now,
-                     ReadDeadlines(states_.present_deadlines, same_keys));
-    for (auto& [change, same] : batch_) {
-      change.deadline = past[change.key];
-      if (same && change.deadline == now[change.key]) continue;
-      if (change.deadline != 0 && change.deadline <= states_.past_time) {
-        if (change.guard == 0) continue;  // absent then and now
-        DropPut(NewKeyAction(), &change);
-      } else if (change.deadline != 0 && change.deadline <= states_.wall_time) {
-        if (same && now[change.key] != 0) change.guard = 0;  // it was extended
-        DropPut(Action::kExpired, &change);
-      }
-      RETURN_IF_ERROR(add_(std::move(change)));
-    }
-    batch_.clear();
-    batch_bytes_ = 0;
-    return Status::Ok();
+  StatusOr<std::vector<api::KeyBounds>> Finish() {
+    std::erase_if(read_, std::mem_fn(&api::KeyBounds::empty));
+    RETURN_IF_ERROR(read_.empty() ? first_gap_ : rules_.Flush());
+    return std::move(read_);
   }
 
  private:
-  struct Candidate {
-    Change change = {};
-    bool same = false;  // at most the deadline differs
-  };
+  bool is_one_store() const { return states_.past.db == states_.present.db; }
 
-  Action NewKeyAction() const {
-    return states_.keep_new ? Action::kKeep : Action::kDelete;
-  }
-
-  static void DropPut(Action instead, Change* change) {
-    change->action = instead;
-    change->value.clear();
-    change->lease = change->deadline = 0;
-  }
-
-  static StatusOr<Deadlines> ReadDeadlines(
-      const Comparison::ReadDeadlines& read,
-      const std::vector<std::string>& keys) {
-    if (keys.empty()) return Deadlines();
-    return read(keys);
-  }
-
-  StatusOr<bool> HasLease(int64_t id) {
-    if (const auto found = leases_.find(id); found != leases_.end()) {
-      return found->second;
+  Status AddKey(const KeyDiff& key) {
+    if (states_.select != nullptr) {
+      ASSIGN_OR_RETURN(const bool selected,
+                       states_.select(OrNull(key.before), OrNull(key.after)));
+      if (!selected) return Status::Ok();
     }
-    ASSIGN_OR_RETURN(const bool exists, states_.has_lease(id));
-    if (leases_.size() == kMaxCachedLeases) leases_.clear();
-    return leases_[id] = exists;
+    return rules_.Add(OrNull(key.before), OrNull(key.after));
   }
 
-  Status Queue(Candidate candidate) {
-    const Change& change = candidate.change;
-    batch_bytes_ += change.key.size() + change.value.size() +
-                    (change.current ? change.current->size() : 0);
-    batch_.push_back(std::move(candidate));
-    const bool full = batch_.size() == kBatchKeys || batch_bytes_ > kBatchBytes;
-    return full ? Flush() : Status::Ok();
+  Status AddKnown(const api::KeyBounds& keys) {
+    ASSIGN_OR_RETURN(DiffIterator diff, Diff({.begin = keys.begin,
+                                              .end = keys.end,
+                                              .from = past_.revision(),
+                                              .to = present_.revision(),
+                                              .rewritten = true}));
+    for (const KeyDiff& key : diff) RETURN_IF_ERROR(AddKey(key));
+    return diff.status();
+  }
+
+  StatusOr<DiffIterator> Diff(const DiffOptions& options) const {
+    if (is_one_store()) return states_.past.db->Diff(options);
+    // In a partial view, a key in a gap would look absent.
+    ASSIGN_OR_RETURN(const ReadView past,
+                     states_.past.db->NewView(options.from));
+    return DiffIterator(api::MergeViews(past, present_, options), options.from,
+                        options.to);
+  }
+
+  // Purged keys stay in their range, which they would split into many.
+  Status AddGap(const HistoryGap& gap) {
+    if (first_gap_.ok()) first_gap_ = errors::NotKept(gap);
+    if (gap.cause != HistoryGap::Cause::kPurged) {
+      std::string end = std::exchange(read_.back().end, gap.begin);
+      if (!gap.end.empty()) read_.push_back({gap.end, std::move(end)});
+    }
+    return rules_.AddGap(gap);
   }
 
   const Comparison& states_;
-  const std::function<Status(Change)>& add_;
-  std::vector<Candidate> batch_;
-  size_t batch_bytes_ = 0;
-  std::unordered_map<int64_t, bool> leases_;
+  const ReadView past_;
+  const ReadView present_;
+  KeyRules rules_;
+  std::vector<api::KeyBounds> read_;
+  Status first_gap_;
 };
 
 }  // namespace
 
-Status PlanChanges(const Comparison& states,
-                   std::span<const api::KeyBounds> ranges,
-                   const std::function<Status(Change)>& add) {
-  KeyComparer comparer(states, add);
-  const VisitKey add_key = std::bind_front(&KeyComparer::Add, &comparer);
-  bool any_kept = false;
-  Status first_gap;
-  const auto compare = [&](const api::KeyBounds& keys) -> Status {
-    any_kept = true;
-    return states.visit(keys, add_key);
-  };
-  const auto skip = [&](const HistoryGap& gap) {
-    any_kept = any_kept || gap.cause == HistoryGap::Cause::kPurged;
-    if (first_gap.ok()) first_gap = errors::NotKept(gap);
-    return comparer.AddGap(gap);
-  };
+StatusOr<std::vector<api::KeyBounds>> PlanChanges(
+    const Comparison& states, std::span<const api::KeyBounds> ranges,
+    const std::function<Status(Change)>& add) {
+  ASSIGN_OR_RETURN(ReadView past,
+                   states.past.db->NewPartialView(states.past.revision));
+  ASSIGN_OR_RETURN(ReadView present,
+                   states.present.db->NewView(states.present.revision));
+  Planner planner(states, std::move(past), std::move(present), add);
   for (const api::KeyBounds& keys : ranges) {
-    if (api::IsOneKey(keys)) {
-      std::optional<Status> added;
-      const Status read = states.visit_one(
-          keys.begin, [&](const KeyValue* past, const KeyValue* now) {
-            return added.emplace(comparer.Add(past, now));
-          });
-      if (added || read.reason() != Reason::kCompacted) {
-        RETURN_IF_ERROR(read);
-        any_kept = true;
-        continue;
-      }
-    }
-    RETURN_IF_ERROR(
-        api::ForEachPart(states.gaps, keys, compare, skip, states.changes));
+    if (!keys.empty()) RETURN_IF_ERROR(planner.AddRange(keys));
   }
-  return any_kept ? comparer.Flush() : first_gap;
+  return planner.Finish();
 }
 
 }  // namespace strata::undo

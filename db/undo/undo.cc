@@ -1,14 +1,14 @@
-// Db::Undo: the planner and the applier on any Db, with the plan in memory.
+// Db::Undo: plans on any Db, in memory, and writes the plan.
 #include "strata/undo.h"
 
+#include <algorithm>
 #include <array>
 #include <new>
 #include <utility>
 
-#include "base/loop/lazy_loop.h"
 #include "base/shortage.h"
-#include "db/session_lease.h"
 #include "db/undo/applier.h"
+#include "db/undo/atomic_write.h"
 #include "db/undo/planner.h"
 #include "strata/db.h"
 
@@ -16,11 +16,13 @@ namespace strata {
 namespace undo {
 namespace {
 
-// Within a server's default limit, and enough to make most undos atomic.
+// For an undo that is not atomic. It is within a server's default limit.
 constexpr size_t kLibraryTxnBytes = 1 << 20;
 
 UndoOutcome OutcomeOf(Fate fate) {
   switch (fate) {
+    case Fate::kPending:
+      return UndoOutcome::kNone;
     case Fate::kWritten:
       return UndoOutcome::kWritten;
     case Fate::kTooLarge:
@@ -34,58 +36,20 @@ UndoOutcome OutcomeOf(Fate fate) {
   }
 }
 
-StatusOr<Deadlines> DeadlinesIn(const StatusOr<ReadView>& view,
-                                const std::vector<std::string>& keys) {
-  RETURN_IF_ERROR(view.status());
-  const std::vector<std::string_view> names(keys.begin(), keys.end());
-  ASSIGN_OR_RETURN(const auto found, view->GetDeadlines(names));
-  Deadlines deadlines;
-  for (size_t i = 0; i < found.size(); ++i) {
-    if (found[i])
-      deadlines[keys[i]] = Duration(found[i]->time_since_epoch()).count();
-  }
-  return deadlines;
-}
-
-// A deleted lock would get a second holder, and a restored one has none.
-Status VisitUnlessLock(const KeyDiff& key, const VisitKey& visit) {
-  if (api::IsLock(key.after ? **key.after : **key.before)) return Status::Ok();
-  return visit(key.before ? &**key.before : nullptr,
-               key.after ? &**key.after : nullptr);
-}
-
-Status VisitOneKey(const ReadView& past, const ReadView& present,
-                   const std::string& name, const VisitKey& visit) {
-  KeyDiff key;
-  ASSIGN_OR_RETURN(key.before, past.Get(name));
-  ASSIGN_OR_RETURN(key.after, present.Get(name));
-  return key.before || key.after ? VisitUnlessLock(key, visit) : Status::Ok();
-}
-
 class DbJob final : public Job {
  public:
   DbJob(Db* db, const UndoOptions& options) : db_(*db), options_(options) {}
 
   StatusOr<UndoResult> Run(Revision to, Duration past_time) {
     result_.to = to;
-    RETURN_IF_ERROR(Plan(past_time));
+    past_time_ = past_time;
+    RETURN_IF_ERROR(Plan());
+    RETURN_IF_ERROR(CheckAtomic());
     if (options_.dry_run) return std::move(result_);
-    if (options_.confirm != nullptr && !options_.confirm(result_)) {
-      return Status(Code::kCanceled,
-                    "the undo was not confirmed; nothing was written");
-    }
-    Status applied = ApplyChanges(this, {.clock = clock_.get(),
-                                         .max_ops = SIZE_MAX,
-                                         .max_bytes = kLibraryTxnBytes});
-    if (applied.ok()) return std::move(result_);
-    if (result_.written == 0) return applied;
-    std::string hint = applied.hint();
-    hint += hint.empty() ? "" : "; ";
-    return applied.WithHint(
-        hint + "the undo has restored " + std::to_string(result_.written) +
-        " keys; undo to revision " + std::to_string(to.value()) +
-        " to finish it, or to " + std::to_string(result_.from.value()) +
-        " to reverse it");
+    RETURN_IF_ERROR(Confirm());
+    if (result_.atomic) RETURN_IF_ERROR(WriteAtomically());
+    if (!result_.atomic) RETURN_IF_ERROR(WriteByKey());
+    return std::move(result_);
   }
 
   StatusOr<std::optional<Change>> Next() override {
@@ -111,24 +75,6 @@ class DbJob final : public Job {
     return Status::Ok();
   }
 
-  StatusOr<TxnResult> Txn(const TxnRequest& request) override {
-    return db_.Txn(request);
-  }
-  StatusOr<std::optional<Record>> Get(const std::string& key) override {
-    return db_.Get(key);
-  }
-  StatusOr<bool> HasDeadline(const std::string& key) override {
-    ASSIGN_OR_RETURN(const Deadlines found, DeadlinesIn(db_.NewView(), {key}));
-    return !found.empty();
-  }
-  StatusOr<bool> HasLease(int64_t id) override {
-    const Status found = db_.GetLease(LeaseId(id)).status();
-    if (found.code() == Code::kNotFound) return false;
-    // The lease may also have keys that this user cannot read.
-    if (found.code() != Code::kPermissionDenied) RETURN_IF_ERROR(found);
-    return true;
-  }
-
  private:
   // What a Change has, and an UndoChange lacks.
   struct Details {
@@ -137,41 +83,87 @@ class DbJob final : public Job {
     int64_t guard;
   };
 
-  // The views hold both revisions against a compaction.
-  Status Plan(Duration past_time) {
+  Status Plan() {
+    result_ = {.to = result_.to};
+    details_.clear();
+    bytes_ = 0;
+    // In this order, the present is not older than the past. The views hold
+    // both against a compaction.
     ASSIGN_OR_RETURN(const ReadView past, db_.NewPartialView(result_.to));
     ASSIGN_OR_RETURN(const ReadView present, db_.NewView());
     result_.from = present.revision();
     const api::KeyBounds keys = api::KeyBounds::Of(options_);
-    if (keys.empty()) return Status::Ok();
-    Status planned = PlanChanges(
-        {.gaps = api::GapsAt(db_, result_.to),
-         .changes = api::ChangesBetween(&db_, result_.to, result_.from),
-         .visit = std::bind_front(&DbJob::VisitWritten, this),
-         .visit_one = std::bind_front(VisitOneKey, past, present),
-         .past_deadlines = std::bind_front(DeadlinesIn, past),
-         .present_deadlines = std::bind_front(DeadlinesIn, present),
-         .has_lease = std::bind_front(&DbJob::HasLease, this),
-         .keep_new = options_.keep_new,
-         .wall_time = clock_->WallNow(),
-         .past_time = past_time.count()},
-        {&keys, 1}, std::bind_front(&DbJob::Add, this));
-    if (planned.reason() != Reason::kCompacted) return planned;
+    auto ranges = PlanChanges({.past = {&db_, result_.to},
+                               .present = {&db_, result_.from},
+                               .keep_new = options_.keep_new,
+                               .past_time = past_time_.count()},
+                              {&keys, 1}, std::bind_front(&DbJob::Add, this));
+    if (ranges.ok()) return Prepare(*std::move(ranges));
+    const Status& error = ranges.status();
+    if (error.reason() != Reason::kCompacted) return error;
     // The store's own error knows whether it is an embedded one.
     const Status own = db_.Get(api::KeyAfter(keys.begin), result_.to).status();
-    return own.reason() == Reason::kCompacted ? own.WithHint(planned.hint())
-                                              : planned;
+    return own.reason() == Reason::kCompacted ? own.WithHint(error.hint())
+                                              : error;
   }
 
-  Status VisitWritten(const api::KeyBounds& keys, const VisitKey& visit) {
-    DiffIterator diff = db_.Diff({.begin = keys.begin,
-                                  .end = keys.end,
-                                  .from = result_.to,
-                                  .to = result_.from,
-                                  .rewritten = true});
-    for (const KeyDiff& key : diff)
-      RETURN_IF_ERROR(VisitUnlessLock(key, visit));
-    return diff.status();
+  Status Prepare(std::vector<api::KeyBounds> ranges) {
+    if (options_.atomic == false) return Status::Ok();
+    WholePlan plan = {.from = result_.from,
+                      .ranges = std::move(ranges),
+                      .keep_new = options_.keep_new};
+    plan.changes.reserve(details_.size());
+    for (size_t i = 0; i < details_.size(); ++i) {
+      const UndoChange& listed = result_.changes[i];
+      plan.changes.push_back({listed.action, listed.key,
+                              listed.after ? *listed.after : std::string_view(),
+                              details_[i].lease, details_[i].deadline,
+                              details_[i].guard});
+    }
+    return write_.Prepare(std::move(plan));
+  }
+
+  Status Confirm() const {
+    if (options_.confirm == nullptr || options_.confirm(result_))
+      return Status::Ok();
+    return Status(Code::kCanceled,
+                  "the undo was not confirmed; nothing was written");
+  }
+
+  Status CheckAtomic() {
+    result_.atomic = options_.atomic != false && write_.obstacle().empty();
+    if (result_.atomic || options_.atomic != true) return Status::Ok();
+    return FailedPreconditionError(
+        "the undo cannot be atomic, because " + write_.obstacle() +
+        "; nothing was written. Select fewer keys, or raise that limit");
+  }
+
+  Status WriteAtomically() {
+    std::function<Status()> replan;
+    if (options_.confirm == nullptr) replan = [this] { return Plan(); };
+    ASSIGN_OR_RETURN(AtomicWrite::Outcome done, write_.Commit(replan));
+    RETURN_IF_ERROR(CheckAtomic());
+    if (!result_.atomic) return Confirm();  // that is another plan
+    for (size_t i = 0; i < done.fates.size(); ++i)
+      result_.changes[i].outcome = OutcomeOf(done.fates[i]);
+    result_.written = std::ranges::count(done.fates, Fate::kWritten);
+    result_.complete = result_.complete && done.committed;
+    result_.revision = done.revision;
+    result_.conflicts = std::move(done.conflicts);
+    return Status::Ok();
+  }
+
+  Status WriteByKey() {
+    Status applied = ApplyChanges(
+        &db_, this, {.max_ops = SIZE_MAX, .max_bytes = kLibraryTxnBytes});
+    if (applied.ok() || result_.written == 0) return applied;
+    std::string hint = applied.hint();
+    hint += hint.empty() ? "" : "; ";
+    return applied.WithHint(
+        hint + "the undo has restored " + std::to_string(result_.written) +
+        " keys; undo to revision " + std::to_string(result_.to.value()) +
+        " to finish it, or to " + std::to_string(result_.from.value()) +
+        " to reverse it");
   }
 
   Status Add(Change change) {
@@ -183,24 +175,21 @@ class DbJob final : public Job {
           "the undo's plan exceeds max_bytes, and nothing was written; select "
           "fewer keys, or raise that limit");
     }
+    if (change.action == Action::kLock) {
+      result_.locks.push_back(std::move(change.key));
+      return Status::Ok();
+    }
     if (change.action == Action::kUnknown || IsLeftDifferent(change))
       result_.complete = false;
     details_.push_back({change.lease, change.deadline, change.guard});
-    UndoChange& listed = result_.changes.emplace_back();
-    listed.action = change.action;
-    listed.key = std::move(change.key);
-    listed.before = std::move(change.current);
-    if (change.action == Action::kUnknown) {
-      listed.gap = std::move(change.value);
-    } else if (IsPut(change.action)) {
-      listed.after = std::move(change.value);
-    }
+    result_.changes.push_back(Listed(std::move(change)));
     return Status::Ok();
   }
 
   Db& db_;
   const UndoOptions& options_;
-  const std::unique_ptr<Loop> clock_ = NewLazyLoop("strata-clock");
+  Duration past_time_{};
+  AtomicWrite write_{&db_};
   UndoResult result_;
   std::vector<Details> details_;  // one for each of result_.changes
   uint64_t bytes_ = 0;
@@ -213,7 +202,8 @@ class DbJob final : public Job {
 
 const char* UndoActionName(UndoAction action) {
   constexpr std::array<const char*, undo::kActions> kNames = {
-      "create", "change", "delete", "keep", "lease_gone", "expired", "unknown"};
+      "create",     "change",  "delete",  "keep",
+      "lease_gone", "expired", "unknown", "lock"};
   const auto index = static_cast<size_t>(action);
   return index < kNames.size() ? kNames[index] : "";
 }

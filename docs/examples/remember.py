@@ -1,4 +1,4 @@
-"""Keeps the history of a prefix, finds who deleted a key, and undoes that."""
+"""Keeps the history of a prefix, finds who deleted a key, and reverts that."""
 import strata
 
 with strata.open("data") as db:
@@ -8,6 +8,6 @@ with strata.open("data") as db:
 
     mistake = db.history(b"conf/color")[0]
     print(mistake.by)  # bob
-    db.undo(mistake.revision - 1, prefix=b"conf/")  # or to a time, such as "10m"
+    db.revert(mistake.revision)  # only that change, whatever others have written since
     if record := db.get(b"conf/color"):
         print(record.value)  # b'blue'

@@ -1,4 +1,4 @@
-"""Reads a store as it was at a time, lists what changed, puts a key that expires, and undoes an edit."""
+"""Reads a store as it was at a time, lists what changed, puts a key that expires, and reverts an edit."""
 import datetime
 
 import strata
@@ -22,7 +22,7 @@ with strata.open("data") as db:
     db.by("ann").put(b"conf/color", b"pink")
     mistake = db.history(b"conf/color")[0]
     print(mistake.by)  # ann
-    for each in db.undo(mistake.revision - 1, prefix=b"conf/", dry_run=True).changes:
+    for each in db.revert(mistake.revision, dry_run=True).changes:
         print(each.action, each.before, each.after)  # change b'pink' b'red'
-    done = db.by("bob").undo(mistake.revision - 1, prefix=b"conf/")  # or a time, such as "10m"
+    done = db.by("bob").revert(mistake.revision)  # or made_by="ann", after="1h"
     print(done.complete)  # True

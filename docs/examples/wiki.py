@@ -1,4 +1,4 @@
-"""A small wiki: recent changes, one author's changes and a trash list, each in one call."""
+"""A small wiki: recent changes, one author's changes, a trash list and a rollback, each in one call."""
 import strata
 
 
@@ -13,6 +13,16 @@ def save(db: strata.Db, author: str, title: bytes, text: bytes | None, reason: b
 
     _, revision = db.by(author).commit(write)
     return revision
+
+
+def roll_back(db: strata.Db, admin: str, author: str) -> None:
+    """Takes back an author's edits of the last day, except those that others have built on."""
+    def write(txn: strata.Transaction) -> None:
+        # Every edit rewrites the reason, so only the pages are reverted.
+        if txn.revert(made_by=author, after="1d", prefix=b"page/", skip_conflicts=True).changes:
+            txn.put(b"reason", b"rolled back " + author.encode())
+
+    db.by(admin).transact(write)
 
 
 def show(db: strata.Db, heading: str, changes: strata.Changes) -> None:
@@ -35,3 +45,6 @@ with strata.open("wiki") as db:
     show(db, "Earlier", db.changes(prefix=b"page/", reverse=True, limit=3, page_token=recent.next_page_token))
     show(db, "By bob", db.changes(prefix=b"page/", by="bob", after="1d"))
     show(db, "Trash", db.changes(prefix=b"page/", deleted=True, reverse=True, skip_gaps=True))
+
+    roll_back(db, "cy", "bob")
+    show(db, "By cy", db.changes(prefix=b"page/", by="cy", after="1d"))

@@ -78,6 +78,19 @@ void WriteItems(std::span<const Item> items, std::string* plain) {
   }
 }
 
+// 1.2 ignores the bitmap, and drops it when it rewrites the block.
+struct JournalRow : BlockRow {
+  std::string_view ends = {};  // a bit for each JournalEntry::ends_revision
+};
+void Fields(FieldWriter& write, JournalRow& m) {
+  write(static_cast<BlockRow&>(m));
+  if (!m.ends.empty()) write(m.ends);
+}
+void Fields(FieldReader& read, JournalRow& m) {
+  read(static_cast<BlockRow&>(m));
+  if (read.more()) read(m.ends);
+}
+
 void AppendChange(uint64_t main, uint32_t sub, std::string* row) {
   AppendBig64(row, main);
   row->resize(row->size() + sizeof sub);
@@ -109,7 +122,7 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
   ProbeRead();
   key_.clear();
   items_.clear();
-  ASSIGN_OR_RETURN(const BlockRow row, DecodeRow<BlockRow>(key, value));
+  ASSIGN_OR_RETURN(const auto row, DecodeRow<JournalRow>(key, value));
   if (row.plain_bytes > kMaxBackendValueBytes) return InvalidRow(key);
   plain_ = std::make_unique_for_overwrite<char[]>(row.plain_bytes);
   plain_bytes_ = ZSTD_decompress(plain_.get(), row.plain_bytes,
@@ -125,6 +138,10 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
   if (!read.ok() || items_.empty() || std::ssize(items_) != row.count) {
     items_.clear();
     return InvalidRow(key);
+  }
+  if constexpr (std::is_same_v<Item, JournalEntry>) {
+    for (size_t i = 0; i < std::min(items_.size(), 8 * row.ends.size()); ++i)
+      items_[i].ends_revision = (row.ends[i / 8] >> i % 8 & 1) != 0;
   }
   key_ = key;
   usage_ = {row.owner, std::ssize(key) + std::ssize(value), row.count};
@@ -147,11 +164,17 @@ StatusOr<std::string> BlockEncoder::Encode(std::span<const Version> items,
 StatusOr<std::string> BlockEncoder::Encode(
     std::span<const JournalEntry> items) {
   WriteItems(items, &plain_);
-  return Compress(
-      {.count = std::ssize(items), .oldest = items.front().id.main});
+  std::string ends((items.size() + 7) / 8, '\0');
+  for (size_t i = 0; i < items.size(); ++i) {
+    if (items[i].ends_revision)
+      ends[i / 8] = static_cast<char>(ends[i / 8] | 1 << i % 8);
+  }
+  return Compress({.count = std::ssize(items), .oldest = items.front().id.main},
+                  ends);
 }
 
-StatusOr<std::string> BlockEncoder::Compress(BlockRow row) {
+StatusOr<std::string> BlockEncoder::Compress(BlockRow row,
+                                             std::string_view ends) {
   if (context_ == nullptr) context_ = ZSTD_createCCtx();
   if (context_ == nullptr) return OutOfMemoryError();
   const size_t bound = ZSTD_compressBound(plain_.size());
@@ -161,7 +184,7 @@ StatusOr<std::string> BlockEncoder::Compress(BlockRow row) {
   if (ZSTD_isError(size) != 0) return OutOfMemoryError();
   row.plain_bytes = plain_.size();
   row.frame = {frame.get(), size};
-  return EncodeRow(row);
+  return EncodeRow(JournalRow{row, ends});
 }
 
 Status VersionCursor::Seek(std::string_view key, ChangeId at) {

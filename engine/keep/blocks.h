@@ -40,6 +40,7 @@ struct JournalEntry {
   ChangeId id = {};
   int64_t micros = 0;  // as in Stamp
   std::string_view key = {};
+  bool ends_revision = false;  // false if that is unknown
 };
 // For kJournalRow, and for kSummaryRow, which has the block's TimeSpan.
 std::string JournalRowKey(char kind, ChangeId id);
@@ -93,7 +94,7 @@ class BlockEncoder {
   StatusOr<std::string> Encode(std::span<const JournalEntry> items);
 
  private:
-  StatusOr<std::string> Compress(BlockRow row);
+  StatusOr<std::string> Compress(BlockRow row, std::string_view ends = {});
 
   ZSTD_CCtx_s* context_ = nullptr;
   std::string plain_;

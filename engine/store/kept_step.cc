@@ -160,7 +160,10 @@ StatusOr<bool> KeptStep::SaveJournal() {
       // The row with which a restore skips revisions has no key.
       if (DecodeKey(change.kv, &key) && !key.empty() &&
           change.id.main > FloorOf(key)) {
-        entries.push_back({change.id, change.stamp.micros, keys.Copy(key)});
+        const bool ends = &change == &list.changes.back() ||
+                          (&change + 1)->id.main != change.id.main;
+        entries.push_back(
+            {change.id, change.stamp.micros, keys.Copy(key), ends});
       }
     }
     at_.journal_from = list.next;

@@ -290,6 +290,14 @@ StatusOr<bool> PastChanges::OfferListed(PastReader* past, const Listed& listed,
     RETURN_IF_ERROR(find());
     if (change && !before.empty()) change->prev = *DecodeKeyValue(before);
   }
+  // Within a large revision, a neighbor shows that this is not its end.
+  const bool continues = !position_.reverse && listed_.size() > 1 &&
+                         listed_[1].id.main == listed.id.main;
+  const bool follows = position_.reverse && position_.sequence != 0 &&
+                       position_.next() == listed.id.main;
+  if (change && selection_.prev_kv && !continues && !follows) {
+    ASSIGN_OR_RETURN(change->ends_revision, past->EndsRevision(listed.id));
+  }
   return Offer(listed.id, change ? &*change : nullptr, take);
 }
 

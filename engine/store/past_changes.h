@@ -28,6 +28,7 @@ struct PastChange {
   Stamp stamp = {};
   std::optional<Timestamp> deadline = std::nullopt;  // as in WatchedChange
   uint32_t sequence = 0;                             // likewise
+  bool ends_revision = false;                        // likewise
 };
 // Returns false to refuse the change, which ends the read.
 using TakeChange = std::function<bool(const PastChange&)>;

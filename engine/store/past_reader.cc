@@ -346,4 +346,30 @@ StatusOr<Revision> PastReader::ScanChanges(Revision after, Revision until,
   return until;
 }
 
+StatusOr<bool> PastReader::EndsRevision(ChangeId id) {
+  if (id.main > kept_.compacted()) return false;
+  if (id.main > kept_.intact()) {  // it is not in the journal yet
+    if (unsaved_end_.main != id.main) {
+      const auto note = [this](ChangeId each, auto) { unsaved_end_ = each; };
+      RETURN_IF_ERROR(ScanChanges(id.main - 1, id.main, note).status());
+    }
+    return unsaved_end_ == id;
+  }
+  const std::vector<keep::JournalEntry>& entries = journal_.items();
+  if (entries.empty() || id < entries.front().id || entries.back().id < id) {
+    work_ += kBlockWork;
+    const Status read = keep::ForEachRow(
+        kept_.view(), keep::JournalRowKey(keep::kJournalRow, id),
+        [this](auto key, auto value) -> StatusOr<bool> {
+          RETURN_IF_ERROR(journal_.Load(key, value));
+          return false;
+        });
+    keyspace_.damage->ReportBackend(read);
+    RETURN_IF_ERROR(read);
+  }
+  const auto at =
+      std::ranges::lower_bound(entries, id, {}, &keep::JournalEntry::id);
+  return at != entries.end() && at->id == id && at->ends_revision;
+}
+
 }  // namespace strata::engine

@@ -55,6 +55,8 @@ class PastReader {
   using VisitKey = std::function<void(ChangeId id, std::string_view key)>;
   StatusOr<Revision> ScanChanges(Revision after, Revision until,
                                  const VisitKey& visit);
+  // As WatchedChange::ends_revision. It is quick for neighboring changes.
+  StatusOr<bool> EndsRevision(ChangeId id);
 
   // A measure of the work so far, in RangeScan's units.
   size_t work() const;
@@ -83,6 +85,9 @@ class PastReader {
   const KeptState kept_;
   RecentRows rows_;
   std::optional<keep::VersionCursor> versions_;
+  // What EndsRevision has read last.
+  keep::Block<keep::JournalEntry> journal_;
+  ChangeId unsaved_end_;
   size_t work_ = 0;
 };
 

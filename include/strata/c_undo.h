@@ -3,13 +3,20 @@
 
 #include "strata/c.h"
 
-// Undo in the C API. The structs have the fields of those in <strata/undo.h>.
+// Undo and revert in the C API. The structs have the fields of those in
+// <strata/undo.h>.
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
-enum { STRATA_DRY_RUN = 0x4000, STRATA_KEEP_NEW = 0x8000 };
+enum {
+  STRATA_DRY_RUN = 0x4000,
+  STRATA_KEEP_NEW = 0x8000,
+  STRATA_ATOMIC = 0x20000,  // UndoOptions::atomic is true
+  STRATA_BY_KEY = 0x40000,  // it is false
+  STRATA_SKIP_CONFLICTS = 0x80000
+};
 
 typedef struct strata_undo_change {
   // "create", "change", "delete", "keep", "lease_gone", "expired" or "unknown"
@@ -30,10 +37,17 @@ typedef struct strata_undo_result {
   size_t count;
   uint64_t written;
   int complete;
+  int atomic;
+  int64_t revision;
+  const strata_bytes* conflicts;
+  size_t conflict_count;
+  const strata_bytes* locks;
+  size_t lock_count;
 } strata_undo_result;
 
 // Puts the scan's keys back to their state at the scan's revision. Its `flags`:
-// STRATA_DRY_RUN, STRATA_KEEP_NEW. A `max_bytes` of 0 is 1 GiB.
+// STRATA_DRY_RUN, STRATA_KEEP_NEW, STRATA_ATOMIC or STRATA_BY_KEY. A
+// `max_bytes` of 0 is 1 GiB.
 const strata_error* strata_undo(strata_db* db, const strata_scan* scan,
                                 uint64_t max_bytes,
                                 const strata_undo_result** result);
@@ -41,6 +55,62 @@ const strata_error* strata_undo(strata_db* db, const strata_scan* scan,
 const strata_error* strata_undo_at(strata_db* db, const strata_scan* scan,
                                    int64_t time_us, uint64_t max_bytes,
                                    const strata_undo_result** result);
+
+// Gets the plan, which is valid during the call. Returning 0 cancels the undo.
+typedef int (*strata_undo_confirm)(void* context,
+                                   const strata_undo_result* plan);
+// Like strata_undo, or with `time_us` like strata_undo_at. It writes no other
+// plan than the confirmed one. `time_us` and `confirm` may be NULL.
+const strata_error* strata_undo_confirmed(
+    strata_db* db, const strata_scan* scan, const int64_t* time_us,
+    uint64_t max_bytes, strata_undo_confirm confirm, void* context,
+    const strata_undo_result** result);
+
+typedef struct strata_revert_options {
+  int64_t revision;
+  // These three are unset if their `data` is NULL.
+  strata_bytes made_by;
+  strata_bytes user;
+  strata_bytes prefix;
+  int64_t after;
+  int64_t until;
+  unsigned flags;      // STRATA_DRY_RUN, STRATA_SKIP_CONFLICTS
+  uint64_t max_bytes;  // 0: 1 GiB
+  int64_t reserved[4];
+} strata_revert_options;
+
+typedef struct strata_revert_conflict {
+  int64_t revision;
+  strata_bytes key;
+  int64_t changed;
+  strata_bytes by;
+  strata_bytes user;
+  int expired;
+} strata_revert_conflict;
+
+typedef struct strata_revert_result {
+  int64_t revision;
+  const int64_t* reverted;
+  size_t reverted_count;
+  const strata_revert_conflict* skipped;
+  size_t skipped_count;
+  const strata_undo_change* changes;
+  size_t count;
+  const strata_bytes* locks;
+  size_t lock_count;
+  int complete;
+} strata_revert_result;
+
+// Writes the inverse of the selected revisions as one new revision. Returns
+// STRATA_ABORTED, and writes nothing, if one of their keys has another value.
+const strata_error* strata_revert(strata_db* db,
+                                  const strata_revert_options* options,
+                                  const strata_revert_result** result);
+// The same as a part of a transaction. After an error, `*outdated` says whether
+// to commit anyway, which then asks for another attempt. It may be NULL.
+const strata_error* strata_transaction_revert(
+    strata_transaction* txn, const strata_revert_options* options,
+    int* outdated, const strata_revert_result** result);
 
 #ifdef __cplusplus
 }  // extern "C"

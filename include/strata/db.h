@@ -374,7 +374,7 @@ class Db {
   virtual StatusOr<EraseResult> Purge(const PurgeRequest& request,
                                       const EraseWatch& progress = nullptr);
 
-  // --- Authors and undo ---
+  // --- Authors, revert and undo ---
 
   // Returns a Db whose writes, transactions and undos have `author` as their
   // WatchedChange::by: db->By("ann")->Put("color", "red"). The name is a claim,
@@ -385,14 +385,26 @@ class Db {
   // through a subclass that forwards a write on the calling thread.
   std::unique_ptr<Db> By(std::string_view author);
 
+  // Writes the inverse of the selected revisions as one new revision, with the
+  // earlier leases and deadlines. It touches no other key, and no lock or
+  // election. After these errors nothing is written:
+  //   Aborted             a key has another value by now; see RevertConflict
+  //   NotFound            the one revision has changed no selected key
+  //   Reason::kCompacted  a part of the past is unknown
+  //   kTooManyOps, kRequestTooLarge  it does not fit into one write
+  StatusOr<RevertResult> Revert(const RevertOptions& options);
+  StatusOr<RevertResult> Revert(Revision revision) {
+    return Revert({.revision = revision});
+  }
+
   // Puts the selected keys back to their state at a revision or time, with
-  // their leases and deadlines, by writing new revisions. It leaves locks and
-  // elections alone, and any key that changes while it runs: check
-  // UndoResult::complete. Reason::kCompacted if no selected key's past is
-  // known.
+  // their leases and deadlines, whoever has changed them since. It leaves locks
+  // and elections alone. Reason::kCompacted if no selected key's past is known.
   //
-  // Up to 1 MiB is one transaction, if the store's limits allow that. After an
-  // error some keys may be restored; repeat the call with the same revision.
+  // If it fits into one write, it is a transaction that has read all selected
+  // keys; after too many conflicts it writes nothing. A larger one skips the
+  // keys that change meanwhile, and after an error some keys may be restored:
+  // repeat it with the same revision. Either way, check UndoResult::complete.
   StatusOr<UndoResult> Undo(Revision to, const UndoOptions& options = {});
   StatusOr<UndoResult> Undo(Timestamp to, const UndoOptions& options = {});
 

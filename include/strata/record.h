@@ -64,6 +64,10 @@ struct WatchedChange {
   // Its place among all changes of its revision, from 1. Only Changes sets it,
   // and not from etcd or a server before Strata 1.3.
   uint32_t sequence = 0;
+  // No change of its revision came after it. With `sequence`, this shows that
+  // no rule or purge has left out a part. Only Changes with `prev_kv` sets it,
+  // for a revision that Strata 1.3 or later has compacted.
+  bool ends_revision = false;
 
   // Whether it is a delete of a key whose deadline had passed.
   bool expired() const {

@@ -75,6 +75,10 @@ class Transaction {
   // It reads the range to find them. Only a key with a lease is a conflict.
   virtual Status DeleteExceptLocks(const KeyRange& range);
 
+  // Like Db::Revert: it reads the keys, and buffers the writes. An error
+  // buffers nothing. The options cannot have `confirm`.
+  virtual StatusOr<RevertResult> Revert(const RevertOptions& options);
+
   // Like Db::Increment.
   StatusOr<int64_t> Increment(std::string_view key, int64_t delta,
                               std::optional<Duration> ttl = std::nullopt);

@@ -10,10 +10,10 @@
 
 #include "strata/types.h"
 
-// The arguments and results of Db::Undo. See docs/undo.md.
+// The arguments and results of Db::Undo and Db::Revert. See docs/undo.md.
 namespace strata {
 
-// What an undo plans for a key. Only the first three write.
+// What either plans for a key. Only the first three write.
 enum class UndoAction : uint8_t {
   kCreate = 0,
   kChange = 1,
@@ -22,6 +22,7 @@ enum class UndoAction : uint8_t {
   kLeaseGone = 4,  // the past version's lease has ended
   kExpired = 5,    // the past version's deadline has passed
   kUnknown = 6,    // a gap in the history begins at the key
+  kLock = 7,       // only in the plans of stratactl; see UndoResult::locks
 };
 
 enum class UndoOutcome : uint8_t {
@@ -57,6 +58,15 @@ struct UndoResult {
   // False if a past is unknown, or a key keeps a value that it did not have
   // then, except by `keep_new`. A dry run cannot foresee conflicts.
   bool complete = true;
+  // It is one transaction. Otherwise each key is guarded only by itself.
+  bool atomic = false;
+  Revision revision = {};  // that an atomic undo has written, or 0
+  // If an atomic undo has written nothing because others wrote first: up to 100
+  // of their keys, which need not be among `changes`.
+  std::vector<std::string> conflicts = {};
+  // The keys that differ, but stay because they may be locks or elections: they
+  // are named NAME/LEASE after their lease, in hexadecimal.
+  std::vector<std::string> locks = {};
 };
 
 // Keys are selected as in IteratorOptions.
@@ -69,7 +79,59 @@ struct UndoOptions {
   // The plan is in memory. A larger one is ResourceExhausted, before any write.
   uint64_t max_bytes = uint64_t{1} << 30;
   // Gets the plan, unless it is a dry run. False cancels the undo (Canceled).
+  // No other plan is then written. It is asked again if an older store turns
+  // out to refuse the plan as one transaction.
   std::function<bool(const UndoResult& plan)> confirm = nullptr;
+  // True refuses an undo that cannot be atomic (FailedPrecondition). False
+  // writes key by key, which also finishes beside writers that never pause.
+  std::optional<bool> atomic = std::nullopt;
+};
+
+// A revision that cannot be reverted, because `key` no longer has the value
+// that it left.
+struct RevertConflict {
+  std::string ToString() const;
+
+  Revision revision = {};
+  std::string key = {};
+  // The key's last change. It is 0 if it is a write of the same transaction, or
+  // its history is gone.
+  Revision changed = {};
+  std::string by = {};  // as in WatchedChange
+  std::string user = {};
+  // Instead, the lease or the deadline of the key's earlier value has ended.
+  bool expired = false;
+};
+
+struct RevertResult {
+  // That it has written, and that reverts it. 0 if there was nothing to write,
+  // in a dry run, and in a Transaction.
+  Revision revision = {};
+  std::vector<Revision> reverted = {};       // the newest first
+  std::vector<RevertConflict> skipped = {};  // likewise
+  std::vector<UndoChange> changes = {};      // in key order
+  std::vector<std::string> locks = {};       // as in UndoResult
+  bool complete = true;                      // no revision was skipped
+};
+
+// Set `revision`, or else at least one of `made_by`, `user` and `after`.
+struct RevertOptions {
+  Revision revision = {};
+  // As `by`, `user`, `after` and `until` in ChangesOptions. A name must not be
+  // empty. For a time, use Db::RevisionAt.
+  std::optional<std::string_view> made_by = std::nullopt;
+  std::optional<std::string_view> user = std::nullopt;
+  Revision after = {};
+  Revision until = {};
+  // Reverts only this part of each revision. Without it, a revision that may
+  // have had more changes than can be read is refused (Reason::kCompacted).
+  std::optional<std::string_view> prefix = std::nullopt;
+  bool skip_conflicts = false;  // list those revisions, and revert the others
+  bool dry_run = false;
+  // The selected changes are in memory. More are ResourceExhausted.
+  uint64_t max_bytes = uint64_t{1} << 30;
+  // As in UndoOptions. If the plan changes afterwards, the error is Aborted.
+  std::function<bool(const RevertResult& plan)> confirm = nullptr;
 };
 
 }  // namespace strata

@@ -26,6 +26,7 @@ inline constexpr uint32_t kEventTimeField = 9010;
 inline constexpr uint32_t kEventUserField = 9011;
 inline constexpr uint32_t kEventByField = 9012;
 inline constexpr uint32_t kEventSequenceField = 9013;
+inline constexpr uint32_t kEventEndsRevisionField = 9014;
 inline constexpr uint32_t kEventDeadlineField = 9020;
 
 // Appends an Event's time and names, which take EventStampSize bytes.

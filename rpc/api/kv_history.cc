@@ -193,6 +193,8 @@ class HistoryRead {
     }
     AppendEventStamp(change.stamp, &event);
     wire::AppendNonZero(&event, kEventSequenceField, change.sequence);
+    wire::AppendNonZero(&event, kEventEndsRevisionField,
+                        change.ends_revision ? 1 : 0);
     if (change.deadline.has_value()) {
       wire::AppendInt(&event, kEventDeadlineField,
                       Duration(change.deadline->time_since_epoch()).count());

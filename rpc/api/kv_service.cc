@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "base/wire.h"
 #include "engine/errors.h"
+#include "engine/own_compares.h"
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/pinned_reader.h"
 #include "rpc/api/after_expiry.h"
@@ -28,6 +29,7 @@
 #include "server/load/budgeted_reads.h"
 #include "server/load/call_origin.h"
 #include "server/state/convert.h"
+#include "server/state/count_guard.h"
 #include "server/state/validate.h"
 #include "server/stats/describe_request.h"
 #include "server/stats/request_times.h"
@@ -90,7 +92,9 @@ uint64_t ComparedKeys(const engine::Store& store,
                       const etcdserverpb::TxnRequest& txn) {
   uint64_t keys = 0;
   for (const etcdserverpb::Compare& compare : txn.compare()) {
-    if (compare.range_end().empty()) continue;
+    if (compare.range_end().empty() ||
+        engine::IsOwnTarget(static_cast<CompareTarget>(compare.target())))
+      continue;
     const auto range = store.Range(
         {.range = {compare.key(), compare.range_end()}, .count_only = true});
     if (range.ok()) keys += range->count;
@@ -108,11 +112,13 @@ uint64_t ComparedKeys(const engine::Store& store,
 Status CheckComparedKeys(server::Node* node,
                          const server::Credentials& credentials,
                          const etcdserverpb::TxnRequest& txn, uint64_t max) {
-  if (max == 0 || ComparedKeys(*node->store(), txn) <= max) return Status::Ok();
-  // The refusal tells how many keys a range has.
+  const bool fits = max == 0 || ComparedKeys(*node->store(), txn) <= max;
+  if (fits && !server::HasCountGuard(txn)) return Status::Ok();
+  // The refusal, here or of a guard, tells how many keys a range has.
   ASSIGN_OR_RETURN(const server::Access access,
                    node->auth()->AccessOf(credentials));
   RETURN_IF_ERROR(access.Check(txn, node->store()->leases()));
+  if (fits) return Status::Ok();
   return InvalidArgumentError(
       "etcdserver: too many operations in txn request (its compares cover "
       "more than --max-txn-compare-keys, " +
@@ -415,6 +421,14 @@ void KvService::Txn(const server::Credentials& credentials,
   if (Status status = server::CheckTxn(*request, options_.max_txn_ops);
       !status.ok()) {
     return reply(std::move(status));
+  }
+  if (server::IsProbe(*request)) {
+    const Status allowed = CheckComparedKeys(node_, credentials, *request,
+                                             options_.max_txn_compare_keys);
+    if (!allowed.ok()) return reply(allowed);
+    const auto fits = node_->Probe(*request, options_.max_txn_ops);
+    if (!fits.ok()) return reply(fits.status());
+    return reply(EncodeTxnResponse(CurrentHeader(node_), *fits));
   }
   if (!IsReadOnly(*request)) {
     // Before it is logged, so that members of all releases record the same.

@@ -78,6 +78,9 @@ class Node {
   // it. Bound to the node's loop. REQUIRES: Stop has not been called
   virtual std::optional<StatusOr<PlainWrite::Result>> WriteNow(
       const PlainWrite& write, std::optional<bool> sync) = 0;
+  // AnswerProbe of server/state/count_guard.h, for this member.
+  virtual StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
+                                    uint64_t max_ops) const = 0;
 
   // Calls `done` once store() shows every change acknowledged before this call.
   // May call back before it returns (one member always does). Like Propose, it

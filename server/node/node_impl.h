@@ -68,6 +68,10 @@ class NodeImpl final : public Node {
   void ProposeWithSync(
       etcdserverpb::InternalRaftRequest* request, std::optional<bool> sync,
       std::function<void(StatusOr<ApplyResult>)> reply) override;
+  StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
+                            uint64_t max_ops) const override {
+    return proposals_.Probe(probe, max_ops);
+  }
   void ProposeDeferred(
       etcdserverpb::InternalRaftRequest* request,
       std::function<void(StatusOr<ApplyResult>)> reply) override {

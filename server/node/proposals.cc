@@ -8,6 +8,7 @@
 #include "server/errors.h"
 #include "server/space/disk_space.h"
 #include "server/space/space_cost.h"
+#include "server/state/count_guard.h"
 #include "server/state/entry_stamp.h"
 #include "server/state/quota.h"
 #include "server/tenants/stored_limits.h"
@@ -81,9 +82,34 @@ void Proposals::Propose(Term required_term,
     });
   } else if (Status load = CheckLoad(memtable_bytes, *proposal); !load.ok()) {
     proposal->reply(std::move(load));
+  } else if (Status guards = ReplaceGuards(request, proposal.get());
+             !guards.ok()) {
+    proposal->reply(std::move(guards));
   } else {
     ProposeWithSpace(std::move(proposal));
   }
+}
+
+Status Proposals::ReplaceGuards(etcdserverpb::InternalRaftRequest* request,
+                                Proposal* proposal) const {
+  if (!request->has_txn() || !HasCountGuard(request->txn()))
+    return Status::Ok();
+  if (capabilities().shares_log) {
+    RETURN_IF_ERROR(ExpandCountGuards(*store_, request->mutable_txn()));
+    proposal->bytes = request->ByteSizeLong();
+    return Status::Ok();
+  }
+  proposal->before_logging = [store = store_, request, proposal] {
+    DecideCountGuards(*store, request->mutable_txn());
+    proposal->bytes = request->ByteSizeLong();
+  };
+  return Status::Ok();
+}
+
+StatusOr<TxnResult> Proposals::Probe(const etcdserverpb::TxnRequest& probe,
+                                     uint64_t max_ops) const {
+  return AnswerProbe(probe, max_ops, max_request_bytes_,
+                     capabilities().shares_log ? store_ : nullptr);
 }
 
 std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,

@@ -84,6 +84,9 @@ class Proposals final : public Consensus {
 
   Replicator* replicator() const { return replicator_.load(); }
   Capabilities capabilities() const { return replicator()->capabilities(); }
+  // Node::Probe.
+  StatusOr<TxnResult> Probe(const etcdserverpb::TxnRequest& probe,
+                            uint64_t max_ops) const;
   // Whether so many entries wait to be applied that writes are refused.
   bool IsFarBehind() const;
   IdGenerator* ids() { return &ids_; }
@@ -93,6 +96,8 @@ class Proposals final : public Consensus {
   StatusOr<ApplyResult> ReplyWhenHalted(
       const etcdserverpb::InternalRaftRequest& request) const;
   Status CheckLoad(uint64_t memtable_bytes, const Proposal& proposal) const;
+  Status ReplaceGuards(etcdserverpb::InternalRaftRequest* request,
+                       Proposal* proposal) const;
   void ProposeWithSpace(std::unique_ptr<Proposal> proposal);
 
   // Constant after construction.

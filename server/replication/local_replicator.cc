@@ -93,9 +93,11 @@ void LocalReplicator::Drain() {
   for (size_t begin = 0; begin < queue.size();) {
     size_t end = begin;
     uint64_t bytes = 0;
+    if (queue[begin]->before_logging) queue[begin]->before_logging();
     while (end < queue.size() && end - begin < limits::kMaxLogBatchEntries &&
            (end == begin ||
-            bytes + queue[end]->bytes <= limits::kMaxLogBatchBytes)) {
+            (bytes + queue[end]->bytes <= limits::kMaxLogBatchBytes &&
+             !queue[end]->before_logging))) {
       bytes += queue[end++]->bytes;
     }
     Commit(Batch(queue).subspan(begin, end - begin));

@@ -57,6 +57,9 @@ struct Proposal {
   Time logged = {};
   // Held until the proposal is destroyed.
   SpaceClaim space = {};
+  // If set, a replicator that shares no log calls it just before it logs the
+  // request, with all earlier entries applied. It may change the request.
+  std::function<void()> before_logging = nullptr;
   // Called on the node's loop: after the change is durable and applied, or with
   // the error that kept it from being so. Must not block.
   std::function<void(StatusOr<ApplyResult>)> reply;

@@ -1,5 +1,6 @@
 #include "server/state/convert.h"
 
+#include "engine/own_compares.h"
 #include "engine/ttl.h"
 
 namespace strata::server {
@@ -72,6 +73,8 @@ void ToProto(const Compare& compare, etcdserverpb::Compare* message) {
       static_cast<etcdserverpb::Compare::CompareResult>(compare.result));
   message->set_target(
       static_cast<etcdserverpb::Compare::CompareTarget>(compare.target));
+  if (engine::IsOwnTarget(compare.target))
+    message->set_mod_revision(compare.number);
   switch (compare.target) {
     case CompareTarget::kVersion:
       message->set_version(compare.number);

@@ -197,8 +197,6 @@ TEST(DiffOfOneKindTest, AClientContinuesAtAMemberWithoutTheMethod) {
   std::string keys;
   for (const KeyDiff& key : diff) keys += key.key();
   EXPECT_EQ(keys, "abcd") << diff.status();
-  EXPECT_EQ(DiffText(client::ServerDiff(call, options, false)),
-            "Unimplemented");
 }
 
 }  // namespace

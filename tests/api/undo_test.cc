@@ -4,7 +4,9 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "db/gaps.h"
+#include "db/undo/atomic_write.h"
 #include "tests/api/stores.h"
 
 namespace strata::api_test {
@@ -48,7 +50,7 @@ TEST_P(UndoTest, RestoresAPrefixInOneRevisionAndCanBeReversed) {
   EXPECT_EQ(All(), "a2=2, a3=2, a4=1, b=2");
 }
 
-TEST_P(UndoTest, LeavesAKeyThatChangesAfterThePlan) {
+TEST_P(UndoTest, ByKeyItLeavesAKeyThatChangesAfterThePlan) {
   const LeaseId lease = db_->GrantLease(600).value();
   ASSERT_TRUE(db_->Put({.key = "d", .value = "1", .lease = lease}).ok());
   for (const char* key : {"a", "b", "c"}) Put(key, "1");
@@ -59,7 +61,7 @@ TEST_P(UndoTest, LeavesAKeyThatChangesAfterThePlan) {
     Put("b", "1");
     return db_->RevokeLease(lease).ok();
   };
-  EXPECT_EQ(Listed(db_->Undo(then, {.confirm = interfere})),
+  EXPECT_EQ(Listed(db_->Undo(then, {.confirm = interfere, .atomic = false})),
             "a change 2>1 conflict; b change 2>1 written; c change 2>1 "
             "written; d change 2>1 lease_gone; partial");
   EXPECT_EQ(All(), "a=3, b=1, c=1, d=2");
@@ -83,11 +85,98 @@ TEST_P(UndoTest, RestoresALeaseButNeitherTakesNorReleasesALock) {
   EXPECT_EQ(db_->Get("a").value().value()->lease, lease);
 }
 
-TEST_P(UndoTest, SplitsWhatExceedsATransaction) {
+TEST_P(UndoTest, AConfirmedPlanIsVoidIfAnyKeyEntersOrLeavesItsRange) {
+  Fill(IsEtcd() ? 100 : 5000, "1");
+  const Revision then = db_->revision();
+  Put(Key(0), "2");
+  for (const std::string& key : {Key(0), Key(7), Key(7) + "new"}) {
+    const auto interfere = [&](const UndoResult& plan) {
+      CHECK_OK(key.ends_with("new") ? store_.other()->Put(key, "").status()
+                                    : store_.other()->Delete(key).status());
+      return plan.atomic;
+    };
+    const UndoResult done = db_->Undo(then, {.confirm = interfere}).value();
+    EXPECT_EQ(db_->revision(), done.from + 1);
+    EXPECT_EQ(done.conflicts, std::vector{key});
+    EXPECT_FALSE(done.complete);
+  }
+  EXPECT_EQ(db_->Undo(then, {.atomic = true}).value().written, 3U);
+}
+
+TEST_P(UndoTest, AConfirmedPlanOutlastsWhatDoesNotAlterIt) {
+  const LeaseId lease = db_->GrantLease(600).value();
+  const std::string candidate =
+      "a/" + HexId(static_cast<uint64_t>(lease.value()));
+  const std::function<Status()> events[] = {
+      [&] { return db_->Compact(Put("b", "")); },
+      [&] { return db_->Put("a/new", "").status(); },
+      [&] {
+        return db_->Put({candidate, "ann", lease}).status();
+      }};
+  for (const auto& event : events) {
+    const Revision then = Put("a", "1");
+    Put("a", "2");
+    EXPECT_EQ(Listed(db_->Undo(
+                  then, {.prefix = "a",
+                         .keep_new = &event == &events[1],
+                         .confirm = [&](auto&) { return event().ok(); }})),
+              "a change 2>1 written; complete");
+  }
+  EXPECT_EQ(db_->Undo(db_->revision() - 2).value().locks,
+            std::vector{candidate});
+}
+
+TEST_P(UndoTest, PlansAgainAfterAConflict) {
+  struct InterruptedDb : MinimalDb {
+    using MinimalDb::MinimalDb;
+    StatusOr<TxnResult> Txn(const TxnRequest& request) override {
+      if (!request.success.empty() && std::exchange(first, false))
+        CHECK_OK(Delete("b"));
+      return MinimalDb::Txn(request);
+    }
+    bool first = true;
+  };
+  Put("a", "1");
+  const Revision then = Put("b", "1");
+  Put("a", "2");
+  EXPECT_EQ(Listed(InterruptedDb(db_).Undo(then)),
+            "a change 2>1 written; b create ->1 written; complete");
+}
+
+TEST_P(UndoTest, AnOutageDoesNotCostAWriteItsGuards) {
+  struct FlakyDb : MinimalDb {
+    using MinimalDb::MinimalDb;
+    StatusOr<RangeResult> Range(const RangeRequest& request) const override {
+      if (down) return UnavailableError("no leader");
+      return MinimalDb::Range(request);
+    }
+    bool down = true;
+  };
+  FlakyDb db(db_);
+  undo::AtomicWrite write(&db);
+  EXPECT_FALSE(write
+                   .Prepare({.from = Put("a", "1"),
+                             .ranges = {{"a", "c"}},
+                             .changes = {{.key = "b"}}})
+                   .ok());
+  Delete("a");
+  db.down = false;
+  EXPECT_FALSE(write.Commit(nullptr).value().committed);
+}
+
+TEST_P(UndoTest, IsAtomicIfItFitsIntoOneWrite) {
   Fill(300, std::string(4000, 'v'));
   const Revision then = db_->revision();
   ASSERT_TRUE(db_->DeleteRange({.range = {"k", "l"}}).ok());
-  EXPECT_EQ(db_->Undo(then).value().written, 300U);
+  const auto plan = db_->Undo(then, {.dry_run = true, .atomic = true});
+  if (IsLocal() || IsClient()) {
+    EXPECT_EQ(plan.status().code(),
+              IsLocal() ? Code::kOk : Code::kFailedPrecondition);
+  }
+  const UndoResult done = db_->Undo(then).value();
+  EXPECT_EQ(done.written, 300U);
+  EXPECT_EQ(done.atomic, plan.ok());
+  EXPECT_EQ(done.atomic, db_->revision() == then + 2);
   EXPECT_EQ(Listed(db_->Undo(then)), "complete");
 }
 

@@ -152,6 +152,30 @@ static void kept_history(strata_db* db) {
   strata_free(rules);
 }
 
+static int interfere(void* db, const strata_undo_result* plan) {
+  OK(strata_put(db, B("b"), B("")));
+  return plan->atomic;
+}
+
+// Revision 3 has deleted a, and ann has restored it.
+static void revert_and_confirm(strata_db* db) {
+  const strata_revert_result* done;
+  const strata_undo_result* undone;
+  strata_revert_options options = {.revision = 3, .flags = STRATA_SKIP_CONFLICTS};
+  INVALID(strata_revert(db, NULL, &done));
+  OK(strata_revert(db, &options, &done));
+  EXPECT(done->skipped_count == 1 && done->skipped[0].changed == 4);
+  strata_free(done);
+  options = (strata_revert_options){.made_by = B("ann")};
+  OK(strata_revert(db, &options, &done));
+  EXPECT(done->revision == 5 && done->reverted[0] == 4 && done->count == 1);
+  strata_free(done);
+  const strata_scan scan = {.revision = 2, .flags = STRATA_ATOMIC};
+  OK(strata_undo_confirmed(db, &scan, NULL, 0, interfere, db, &undone));
+  EXPECT(!undone->complete && undone->conflict_count == 1);
+  strata_free(undone);
+}
+
 static void authors_and_undo(strata_db* db) {
   strata_db* ann;
   const strata_result* result;
@@ -177,6 +201,7 @@ static void authors_and_undo(strata_db* db) {
   EXPECT(authors[0].size == 3 && memcmp(authors[0].data, "ann", 3) == 0);
   EXPECT(authors[2].size == 0 && result->stamps[0].user.size == 0);
   RECORDS("a=1 a- a=1 ", result);
+  revert_and_confirm(db);
 }
 
 static void selections_and_gaps(strata_db* db) {

@@ -116,7 +116,8 @@ class EmbeddedTest(SelectionTests, stores.Case):
     def test_the_wiki(self) -> None:
         edit, delete = "  bob saved page/Cats: more detail", "  bob deleted page/Dogs: off topic"
         self.assertEqual(["Recent changes", delete, edit, "  ann saved page/Dogs: for balance",
-                          "Earlier", "  ann saved page/Cats: first draft", "By bob", edit, delete, "Trash", delete],
+                          "Earlier", "  ann saved page/Cats: first draft", "By bob", edit, delete, "Trash", delete,
+                          "By cy", "  cy saved page/Cats: rolled back bob", "  cy saved page/Dogs: rolled back bob"],
                          self.run_python(stores.ROOT / "docs/examples/wiki.py").splitlines())
 
     def test_asyncio(self) -> None:

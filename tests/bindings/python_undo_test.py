@@ -1,4 +1,4 @@
-"""Authors and undo in Python and asyncio, and what an author survives."""
+"""Authors, revert and undo in Python and asyncio, and what an author survives."""
 import asyncio
 import datetime
 
@@ -35,6 +35,40 @@ class UndoTest(stores.Case):
         with db.by("ann").lock("lock"):
             self.assertEqual([change.by for change in db.changes()], ["ann"])
             self.assertEqual(db.undo(1).changes, [])
+            self.assertEqual(db.undo(1).locks, [change.key for change in db.changes()])
+            self.assertIsNone(db.revert(made_by="ann").revision)
+
+    def test_revert(self) -> None:
+        db = self.enterContext(strata.open("", in_memory=True))
+        users = db.mapping("u/")
+        users["a"] = 1
+        first, second, later = users.by("bob").set("a", 2), users.by("bob").set("b", 2), users.by("cy").set("b", 3)
+        with self.assertRaisesRegex(strata.AbortedError, f'"u/b" .* revision {later} by "cy"'):
+            db.revert(made_by="bob", after="1h")
+        self.assertEqual(users.by("di").revert(made_by="bob", skip_conflicts=True), strata.RevertResult(
+            later + 1, [first], [strata.RevertConflict(second, b"u/b", later, "cy", None)],
+            [strata.UndoChange(b"u/a", "change", b"2", b"1", "written", None)], [], False))
+        self.assertEqual(db.commit(lambda txn: users.within(txn).revert(later))[1], later + 2)
+        self.assertEqual(dict(users), {"a": 1, "b": 2})
+        self.assertRaises(TypeError, db.revert, made_by=None, after=1)
+        for arguments in {}, {"made_by": ""}, {"until": 3}, {"revision": 3, "made_by": "bob"}, {"revision": -1}:
+            self.assertRaises(strata.InvalidArgumentError, db.revert, **arguments)
+
+    def test_an_unknown_past_ends_the_whole_transaction(self) -> None:
+        db = self.enterContext(strata.open("", in_memory=True))
+        db.compact(revision := db.put(b"a", b"").revision)
+        self.assertRaises(strata.CompactedError, db.transact, lambda txn: (txn.put(b"b", b""), txn.revert(revision)))
+        self.assertEqual(db.revision(), revision)
+
+    def test_only_the_confirmed_plan_is_written(self) -> None:
+        db = self.enterContext(strata.open("", in_memory=True))
+        db.put(b"a", b"")
+        self.assertRaises(strata.CanceledError, db.undo, 1, confirm=lambda plan: None)
+        self.assertRaises(ZeroDivisionError, db.undo, 1, confirm=lambda plan: 1 / 0)
+        self.assertRaises(TypeError, db.undo, 1, confirm=asyncio.sleep)
+        done = db.undo(1, confirm=lambda plan: plan.atomic and db.put(b"b", b""))
+        self.assertEqual((done.written, done.complete, done.conflicts), (0, False, [b"b"]))
+        self.assertEqual(db.mapping().undo(1, confirm=lambda plan: len(plan.changes) == 2).revision, 4)
 
     def test_misuse(self) -> None:
         db = self.enterContext(strata.open(self.folder / "db"))
@@ -65,6 +99,9 @@ class UndoTest(stores.Case):
                 await db.mapping().by("bob").undo(4)
                 await db.by("cy").undo(1, prefix=b"a")
                 self.assertEqual([each.by for each in await db.history(b"a")], ["cy", "bob", "ann", "a"])
+                revision = (await db.mapping().revert((await db.revert(made_by="cy")).revision)).revision
+                await db.transact(lambda txn: txn.revert(revision))
+                self.assertEqual((await db.get(b"a")).value, b"1")
 
         asyncio.run(run())
 

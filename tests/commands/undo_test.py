@@ -70,13 +70,52 @@ class AnyServer:
         for key in "aef":
             store.delete(key)
         store.put_all({"b": "new", "c": "new", "d": "new"})
-        process = self.until_prompt("--all", "--to-revision", target)
+        process = self.until_prompt("--all", "--to-revision", target, "--plan", self.temp / "saved")
         store.put_all({"a": "theirs", "b": "theirs", "c": "theirs", "e": "old"})
         store.delete("d")
         out, err = self.finish(process, "yes\n", status=7)
         self.assertEqual(re.findall(r"Not written: (\w) \(it has changed", out), list("abdc"))
         self.assertIn("4 in conflict", err)
         self.assertEqual(store.values(), {"a": "theirs", "b": "theirs", "c": "theirs", "e": "old", "f": "old"})
+
+    def test_a_small_undo_writes_all_or_nothing(self):
+        store = self.serve()
+        target = store.put_all({"a": "old", "b": "old"})
+        store.put("a", "new")
+        process = self.until_prompt("--all", "--to", target)
+        store.delete("b")
+        self.assertIn("Not written: b (it has changed", self.finish(process, "y\n", status=7)[0])
+        self.assertEqual(store.values(), {"a": "new"})
+        self.assertTrue(self.undo_json("a", "--to", target, "--yes")["atomic"])
+        self.assertEqual(store.values(), {"a": "old"})
+
+    def test_a_large_undo_says_that_it_is_not_atomic(self):
+        arguments = self.lose_keys()
+        self.assertIn("not atomic, because it exceeds the store's max_txn_ops", self.undo(*arguments, "--dry-run")[0])
+        self.fails("cannot be atomic", *arguments, "--atomic", "--yes")
+        self.assertFalse(self.undo_json(*arguments, "--yes")["atomic"])
+        self.store.delete("/app/000")
+        self.assertEqual(self.undo_json(*arguments, "--yes")["atomic"], self.binary != server.ETCD_3_5)
+
+    def test_an_atomic_undo_is_not_repeated_after_a_kill(self):
+        store = self.serve()
+        arguments = "--all", "--to", store.put_all({"a": "1", "b": "1"})
+        store.delete_all()
+        self.fails("interrupted", "--resume", self.kill_after(1, *arguments), "--yes", status=0)
+        store.delete_all()
+        plan = self.kill_after(1, *arguments)
+        store.delete_all()
+        self.fails("whole or not at all", "--resume", plan, "--yes", status=7)
+
+    def test_locks_and_elections_stay(self):
+        store = self.serve()
+        lease = store.grant()
+        released, held = (f"{name}/{int(lease):x}" for name in ("lock", "vote"))
+        target = store.put(released, "", lease)
+        store.delete(released)
+        store.put(held, "ann", lease)
+        self.assertEqual(listed(self.undo_json("--all", "--to", target, "--yes")), [("lock", released), ("lock", held)])
+        self.assertEqual(store.values(), {held: "ann"})
 
     def test_keys_get_their_lease_back_unless_it_is_gone(self):
         store = self.serve()
@@ -238,7 +277,7 @@ class OnStrata(AnyServer, UndoCase):
                 ("is not a valid time", 1, "--all", "--to-time=soon"),
                 ("--timeline needs the URL", 128, "--all", "--to-revision=1", "--timeline=ab"),
                 ("--before-deletion needs --namespace", 128, "--all", "--before-deletion"),
-                ("select keys with --prefix /app/", 128, "/app/", "--to-revision=1"),
+                ("select keys with --prefix /app/", 128, "/app/", "--prefix", "--to-revision=1"),
                 ("needs --yes or --dry-run", 128, "--all", "--to-revision=1", "-w", "json"),
                 ("prints only", 4, "--all", "--to-revision=1", "-w", "table"),
                 ("does not take --all", 128, "--all", "--resume=plan"),

@@ -26,7 +26,7 @@ from ._repair import RepairProgress, RepairReport, repair
 from ._results import (ArchiveStatus, Change, DeleteResult, KeyDiff, LeaseInfo, PutResult, RangeResult, Record,
                        RecordWithDeadline, Response, Stats, TxnResult)
 from ._transaction import Transaction
-from ._undo import UndoChange, UndoResult
+from ._undo import RevertConflict, RevertResult, UndoChange, UndoResult
 from ._view import View
 from .errors import (AbortedError, AlreadyExistsError, CanceledError, ClosedError, CompactedError, DataLossError,
                      DeadlineExceededError, Error, FailedPreconditionError, ForkedError, InternalError,
@@ -40,6 +40,7 @@ __all__ = [
     "open", "member", "connect", "restore", "Db", "Member", "View", "Iterator", "Changes", "Watch", "Batch", "Lease",
     "Leadership", "MemberInfo", "ArchiveStatus", "EraseProgress", "EraseResult", "Remnant",
     "Diff", "KeyDiff", "RecordWithDeadline", "KeepRule", "HistoryGap", "UndoChange", "UndoResult",
+    "RevertConflict", "RevertResult",
     "Transaction", "Mapping", "FrozenMapping", "Codec", "ItemChange", "ItemChanges", "Lock", "Election", "Leader",
     "repair", "RepairProgress", "RepairReport",
     "Compare", "Operation", "Put", "Delete", "Range", "Txn",

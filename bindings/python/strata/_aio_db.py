@@ -203,6 +203,7 @@ class Db(_Reader):
     put = _coroutine(_db.Db.put, _WRITE)
     delete = _coroutine(_db.Db.delete, _WRITE)
     write = _coroutine(_db.Db.write, _WRITE)
+    revert = _coroutine(_db.Db.revert, _WRITE)
     undo = _coroutine(_db.Db.undo, _WRITE)
     compact = _coroutine(_db.Db.compact, _WRITE)
     snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)

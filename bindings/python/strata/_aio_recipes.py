@@ -12,7 +12,9 @@ from ._blocking import T
 from ._native import Bytes, Self, check, lib, to_bytes
 from ._operations import Compare
 from ._results import Record
-from ._units import Duration
+from ._times import Moment
+from ._undo import ANYONE, RevertResult
+from ._units import Duration, Size
 
 if TYPE_CHECKING:
     from ._aio_db import Db
@@ -79,6 +81,13 @@ class Transaction:
     async def increment(self, key: Bytes, by: int = 1, *, ttl: Duration | None = None) -> int:
         return await self._threads.reads.run(
             functools.partial(self._blocking.increment, to_bytes(key, "key"), by, ttl=ttl))
+
+    async def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
+                     after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
+                     skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+        return await self._threads.reads.run(lambda: self._blocking.revert(
+            revision, made_by=made_by, user=user, after=after, until=until, prefix=prefix,
+            skip_conflicts=skip_conflicts, dry_run=dry_run, max_bytes=max_bytes))
 
     def put(self, key: Bytes, value: Bytes, *, lease: SupportsIndex | None = None, ttl: Duration | None = None,
             keep_lease: bool = False) -> None:

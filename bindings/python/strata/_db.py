@@ -26,7 +26,7 @@ from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
 from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
-from ._undo import ALL_KEYS, UndoResult, undo
+from ._undo import ALL_KEYS, ANYONE, Confirm, Revert, RevertResult, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
 from ._view import Reader, View
 
@@ -259,21 +259,35 @@ class Db(_core.Db, Reader):
         """Adds to a decimal integer, and returns the sum. A missing key counts as 0, and only then gets `ttl`."""
         return self.transact(lambda txn: txn.increment(key, by, ttl=ttl))
 
+    def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
+               after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
+               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+        """Writes the inverse of one revision, or of those of an author or a span, as one new revision.
+
+        It touches no other key, and no lock. If one of its keys has another value by now, it writes nothing and raises
+        AbortedError; `skip_conflicts` skips and lists such revisions instead. With `prefix`, it reverts only that
+        part of each revision. The selected changes may take `max_bytes` (0: 1 GiB) of memory.
+        """
+        call = Revert(self, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run, max_bytes)
+        return self._run(lambda: call.run(lib.strata_revert, self._handle))
+
     def undo(self, to: int | Moment, *, key: Bytes = ALL_KEYS, prefix: Bytes = b"", begin: Bytes | None = None,
              end: Bytes | None = None, dry_run: bool = False, keep_new: bool = False,
-             max_bytes: Size = 0) -> UndoResult:
+             max_bytes: Size = 0, atomic: bool | None = None, confirm: Confirm | None = None) -> UndoResult:
         """Puts a key or a range, by default all keys, back to the state at a revision or time.
 
-        `dry_run` only lists the changes, and `keep_new` spares the keys that were created since. Locks stay, and so
-        does a key that changes during the undo: check `complete`. The plan may take `max_bytes` (0: 1 GiB) of memory.
+        `dry_run` only lists the changes, and `keep_new` spares the keys that were created since. Locks stay.
+        If it fits into one write, it is a transaction. `atomic=True` refuses a larger one, and `atomic=False` writes
+        key by key. `confirm` gets the plan, perhaps on another thread; unless it returns true, the call raises
+        CanceledError. Check `complete`: other writers may come first. The plan may take `max_bytes` (0: 1 GiB).
         """
         keys = to_bytes(prefix, "prefix"), begin, end
         if key is not ALL_KEYS:
             if keys != (b"", None, None):
                 raise TypeError("pass either key=, or a range as prefix=, begin= and end=")
             keys = b"", key, to_bytes(key, "key") + b"\0"
-        flags = to_flags(dry_run=dry_run, keep_new=keep_new)
-        return self._run(lambda: undo(self._handle, to, keys, flags, max_bytes))
+        flags = to_flags(dry_run=dry_run, keep_new=keep_new, atomic=bool(atomic), by_key=atomic is False)
+        return undo(self, to, keys, flags, max_bytes, confirm)
 
     def by(self, author: str) -> "Db":
         """Returns a Db whose writes have `author` as Change.by. Closing it does not close this one.

@@ -18,8 +18,8 @@ from ._operations import Compare, Put
 from ._results import Change, Record
 from ._times import Moment
 from ._transaction import Transaction
-from ._undo import ALL_KEYS, UndoResult
-from ._units import Duration, ttl_seconds
+from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult
+from ._units import Duration, Size, ttl_seconds
 from ._view import View
 
 if TYPE_CHECKING:
@@ -280,13 +280,21 @@ class Mapping(FrozenMapping, abc.MutableMapping[str, Any]):
         own._source = self._source.by(author)
         return own
 
+    def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
+               after: int | Moment = 0, until: int | Moment = 0,
+               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+        """Like Db.revert with the mapping's prefix, so a revision's other keys stay. The result has the stored keys."""
+        return self._source.revert(
+            revision, made_by=made_by, user=user, after=after, until=until, prefix=self._prefix,
+            skip_conflicts=skip_conflicts, dry_run=dry_run, max_bytes=max_bytes)
+
     def undo(self, to: int | Moment, *, key: str = ALL_KEYS, dry_run: bool = False,
-             keep_new: bool = False) -> UndoResult:
+             keep_new: bool = False, atomic: bool | None = None, confirm: Confirm | None = None) -> UndoResult:
         """Like Db.undo, for one item or all. The result has the stored keys and values."""
         db = self._db_for("undo")
         if key is ALL_KEYS:
-            return db.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new)
-        return db.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new)
+            return db.undo(to, prefix=self._prefix, dry_run=dry_run, keep_new=keep_new, atomic=atomic, confirm=confirm)
+        return db.undo(to, key=self._stored(key), dry_run=dry_run, keep_new=keep_new, atomic=atomic, confirm=confirm)
 
     def within(self, txn: Transaction) -> Self:
         """Returns the same mapping as part of a transaction of its store."""

@@ -13,7 +13,9 @@ from ._operations import Compare, Delete, Operation, Put, Range
 from ._resource import Resource
 from ._responses import _records
 from ._results import Record
-from ._units import Duration, ttl_milliseconds
+from ._times import Moment
+from ._undo import ANYONE, Revert, RevertResult
+from ._units import Duration, Size, ttl_milliseconds
 
 if TYPE_CHECKING:
     from ._db import Db
@@ -81,6 +83,21 @@ class Transaction(Resource):
         total = self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
         self._has_written = True
         return total
+
+    def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
+               after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
+               skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
+        """Like Db.revert. After an error, the transaction has none of its writes."""
+        call = Revert(self._store, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run, max_bytes)
+        outdated = ffi.new("int*")
+        try:
+            result = self._atomically(
+                lambda: self._run(lambda: call.run(lib.strata_transaction_revert, self._handle, outdated)))
+        finally:
+            self._outdated = self._outdated or bool(outdated[0])
+        if not dry_run and any(each.action in ("create", "change", "delete") for each in result.changes):
+            self._has_written = True
+        return result
 
     def require(self, condition: Compare | Fence) -> None:
         """Unless the compare holds, or the lock or election is still held, at the commit, nothing is written.

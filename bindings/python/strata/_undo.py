@@ -1,15 +1,23 @@
-"""Db.undo and its results."""
+"""Db.undo, Db.revert and their results."""
 import dataclasses
-from typing import Any
+import inspect
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
 
 from . import errors
 from ._keys import Scan
-from ._native import Bytes, ffi, from_c_bytes, lib, owned, to_int
-from ._times import Moment, is_moment, past_microseconds
+from ._native import Bytes, c_bytes, ffi, from_c_bytes, lib, owned, to_int
+from ._operations import to_flags
+from ._times import Moment, is_moment, past_microseconds, refuse_empty_span
 from ._units import Size, to_size
+
+if TYPE_CHECKING:
+    from ._db import Db
 
 # The default of key=. It is not None, so that a missing value cannot undo the whole store.
 ALL_KEYS: Any = object()
+# Likewise for made_by= and user=: Change.by is None for a change without an author.
+ANYONE: Any = object()
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -29,6 +37,36 @@ class UndoResult:
     changes: list[UndoChange]  # in key order
     written: int
     complete: bool  # False if a past is unknown, or a key keeps a value that it did not have then
+    atomic: bool = dataclasses.field(default=False, compare=False)  # it is one transaction
+    revision: int | None = dataclasses.field(default=None, compare=False)  # that an atomic undo has written
+    # If an atomic undo has written nothing because others wrote first: up to 100 of their keys.
+    conflicts: list[bytes] = dataclasses.field(default_factory=list, compare=False)
+    locks: list[bytes] = dataclasses.field(default_factory=list, compare=False)  # and elections, which it has left
+
+
+Confirm = Callable[[UndoResult], object]
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RevertConflict:
+    """A revision that cannot be reverted, because `key` no longer has the value that it left."""
+
+    revision: int
+    key: bytes
+    changed: int | None  # the revision of the key's last change, if it is known
+    by: str | None  # of that change
+    user: str | None
+    expired: bool = False  # instead, the lease or the deadline of the key's earlier value has ended
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class RevertResult:
+    revision: int | None  # that it has written; None in a dry run, in a transaction, or with nothing to write
+    reverted: list[int]  # the newest first
+    skipped: list[RevertConflict]
+    changes: list[UndoChange]  # in key order
+    locks: list[bytes]  # as in UndoResult
+    complete: bool  # False if a revision was skipped
 
 
 def _value(c: Any) -> bytes | None:
@@ -40,16 +78,87 @@ def _change(c: Any) -> UndoChange:
                       ffi.string(c.outcome).decode() or None, ffi.string(c.gap).decode(errors="replace") or None)
 
 
-def undo(handle: Any, to: int | Moment, keys: tuple[Bytes, Bytes | None, Bytes | None], flags: int,
-         max_bytes: Size) -> UndoResult:
-    """`keys` are the prefix, the beginning and the end."""
+def _name(c: Any) -> str | None:
+    return from_c_bytes(c).decode(errors="surrogateescape") or None
+
+
+def _each(convert: Callable[[Any], Any], array: Any, count: int) -> list[Any]:
+    return [convert(array[i]) for i in range(count)]
+
+
+def _undo_result(c: Any) -> UndoResult:
+    return UndoResult(c.to_revision, c.from_revision, _each(_change, c.changes, c.count), c.written, bool(c.complete),
+                      bool(c.atomic), c.revision or None, _each(from_c_bytes, c.conflicts, c.conflict_count),
+                      _each(from_c_bytes, c.locks, c.lock_count))
+
+
+def _conflict(c: Any) -> RevertConflict:
+    return RevertConflict(c.revision, from_c_bytes(c.key), c.changed or None, _name(c.by), _name(c.user),
+                          bool(c.expired))
+
+
+def _byte_limit(max_bytes: Size) -> int:
     if (limit := to_size(max_bytes, "max_bytes")) < 0:
         raise errors.InvalidArgumentError("max_bytes must not be negative")
+    return limit
+
+
+def undo(db: "Db", to: int | Moment, keys: tuple[Bytes, Bytes | None, Bytes | None], flags: int, max_bytes: Size,
+         confirm: Confirm | None) -> UndoResult:
+    """`keys` are the prefix, the beginning and the end."""
+    limit = _byte_limit(max_bytes)
     if is_moment(to):
-        scan = Scan(*keys, 0, flags)
-        c = owned("strata_undo_result", lib.strata_undo_at, handle, scan.pointer, past_microseconds(to, "to"), limit)
+        scan, time = Scan(*keys, 0, flags), ffi.new("int64_t*", past_microseconds(to, "to"))
     else:
-        scan = Scan(*keys, to_int(to, "to"), flags)
-        c = owned("strata_undo_result", lib.strata_undo, handle, scan.pointer, limit)
-    changes = [_change(c.changes[i]) for i in range(c.count)]
-    return UndoResult(c.to_revision, c.from_revision, changes, c.written, bool(c.complete))
+        scan, time = Scan(*keys, to_int(to, "to"), flags), ffi.NULL
+    # Once it has an exception, of `confirm` or of a signal handler, no answer counts.
+    raised: list[BaseException] = []
+
+    def ask(_context: Any, plan: Any) -> bool:
+        assert confirm is not None
+        try:
+            answer = not raised and confirm(_undo_result(plan))
+            if inspect.iscoroutine(answer):
+                answer.close()
+            if inspect.isawaitable(answer):
+                raise TypeError("confirm must be a plain function; under asyncio it runs on a worker thread")
+            return bool(answer) and not raised
+        except BaseException as error:
+            raised.append(error)
+            return False
+
+    callback = ffi.NULL if confirm is None else ffi.callback("strata_undo_confirm", ask)
+    try:
+        return _undo_result(db._run(lambda: owned(
+            "strata_undo_result", lib.strata_undo_confirmed, db._handle, scan.pointer, time, limit, callback, ffi.NULL)))
+    except BaseException as error:
+        raised.append(error)
+    raise raised[0]
+
+
+class Revert:
+    """A strata_revert_options, and the memory that it points to."""
+
+    def __init__(self, db: "Db", revision: int | None, made_by: str, user: str, after: int | Moment,
+                 until: int | Moment, prefix: Bytes | None, skip_conflicts: bool, dry_run: bool,
+                 max_bytes: Size) -> None:
+        refuse_empty_span(after, until)
+        self._fields: dict[str, Any] = {
+            "revision": 0 if revision is None else to_int(revision, "revision"),
+            "after": db._to_revision(after, "after"), "until": db._to_revision(until, "until"),
+            "flags": to_flags(skip_conflicts=skip_conflicts, dry_run=dry_run), "max_bytes": _byte_limit(max_bytes)}
+        for name, text in ("made_by", made_by), ("user", user):
+            if text is ANYONE:
+                continue
+            if not isinstance(text, str):
+                raise TypeError(f"{name} must be a str, not {type(text).__name__}")
+            self._fields[name] = c_bytes(text.encode(errors="surrogateescape"), name)
+        if prefix is not None:
+            self._fields["prefix"] = c_bytes(prefix, "prefix")
+        self._pointer = ffi.new("strata_revert_options*", self._fields)
+
+    def run(self, function: Any, handle: Any, *outputs: Any) -> RevertResult:
+        c = owned("strata_revert_result", function, handle, self._pointer, *outputs)
+        return RevertResult(c.revision or None, _each(int, c.reverted, c.reverted_count),
+                            _each(_conflict, c.skipped, c.skipped_count), _each(_change, c.changes, c.count),
+                            _each(from_c_bytes, c.locks, c.lock_count), bool(c.complete))

@@ -1,15 +1,15 @@
 #include "cmd/ctl/undo/cluster_job.h"
 
+#include <algorithm>
+#include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/limits.h"
-#include "base/loop/lazy_loop.h"
 #include "client/refusals.h"
 #include "cmd/ctl/live/patience.h"
+#include "db/undo/key_rules.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -32,6 +32,13 @@ class ClusterJob : public strata::undo::Job {
   StatusOr<std::optional<Change>> Next() override {
     if (reader_.done()) return std::optional<Change>();
     ASSIGN_OR_RETURN(Change change, reader_.Next());
+    if (!plan_.header().spares_locks && IsWrite(change.action)) {
+      ASSIGN_OR_RETURN(const bool is_lock, TouchesLock(change));
+      if (is_lock) {
+        change = {.action = Action::kLock, .key = change.key};
+        report_(change, Fate::kPending);
+      }
+    }
     return std::optional(std::move(change));
   }
   uint64_t position() const override { return reader_.offset(); }
@@ -42,40 +49,23 @@ class ClusterJob : public strata::undo::Job {
     return plan_.Save(checkpoint);
   }
 
-  StatusOr<TxnResult> Txn(const TxnRequest& request) override {
-    return cluster_.Txn(request);
-  }
-  StatusOr<std::optional<Record>> Get(const std::string& key) override {
-    ASSIGN_OR_RETURN(const auto kv, cluster_.Get(key, 0));
-    return kv ? std::optional(Record::Copy(ViewOf(*kv))) : std::nullopt;
-  }
-  StatusOr<bool> HasDeadline(const std::string& key) override {
-    ASSIGN_OR_RETURN(const auto now, cluster_.Header(key));
-    ASSIGN_OR_RETURN(const Deadlines found,
-                     cluster_.ReadDeadlines({key}, now.revision()));
-    return !found.empty();
-  }
-  StatusOr<bool> HasLease(int64_t id) override { return cluster_.HasLease(id); }
-
  private:
+  // A lock's name ends in its lease, so most keys need no read.
+  StatusOr<bool> TouchesLock(const Change& change) const {
+    const std::string& key = change.key;
+    if (api::IsNamedAfter(key, LeaseId(change.lease))) return true;
+    if (change.guard == 0 ||
+        key.find_last_not_of("0123456789abcdef") != key.rfind('/'))
+      return false;
+    ASSIGN_OR_RETURN(const auto now, cluster_.db()->Get(key));
+    return strata::undo::MayBeLock(strata::undo::OrNull(now));
+  }
+
   Cluster& cluster_;
   Plan& plan_;
   const std::function<void(const Change&, Fate)>& report_;
   ChangeReader reader_;
 };
-
-StatusOr<bool> FindWritten(Cluster* cluster,
-                           const std::vector<std::string>& keys, int64_t after,
-                           std::set<std::string>* written) {
-  ASSIGN_OR_RETURN(const auto now, cluster->Header(keys.front()));
-  if (now.revision() <= after) return true;
-  const auto add = [written](const mvccpb::Event& event) {
-    written->insert(event.kv().key());
-  };
-  ASSIGN_OR_RETURN(const int64_t compacted,
-                   cluster->VisitEvents(keys, after + 1, now.revision(), add));
-  return compacted == 0;
-}
 
 }  // namespace
 
@@ -88,21 +78,28 @@ Status ApplyPlan(Cluster* cluster, Plan* plan,
     start.undo_revision = start.known_revision = now.revision();
     RETURN_IF_ERROR(plan->Save(start));
   }
-  Patience outage(Duration::zero());
-  const auto retry = [&](const Status& error, bool first) {
-    if (first) outage.Extend(kOutageTimeouts * cluster->call_timeout());
-    return client::IsOutage(error) && outage.Pause();
-  };
-  const auto clock = NewLazyLoop("undo");
   ClusterJob job(cluster, plan, report);
-  return ApplyChanges(&job,
-                      {.clock = clock.get(),
-                       .max_ops = limits::kMaxTxnOps,
-                       .max_bytes = kTxnBytes,
-                       .checkpoint = plan->checkpoint(),
-                       .resumed = resumed,
-                       .retry = retry,
-                       .find_written = std::bind_front(FindWritten, cluster)});
+  const size_t max_bytes = cluster->max_request_bytes();
+  return ApplyChanges(
+      cluster->db()->By(plan->header().by).get(), &job,
+      {.max_ops = limits::kMaxTxnOps,
+       .max_bytes = std::min(kTxnBytes, max_bytes),
+       .max_change_bytes = max_bytes,
+       .checkpoint = plan->checkpoint(),
+       .resumed = resumed,
+       .retry = WaitOutOutages(*cluster),
+       .find_written = std::bind_front(&Cluster::FindWritten, cluster)});
+}
+
+std::function<bool(const Status&, bool)> WaitOutOutages(
+    const Cluster& cluster) {
+  // Shared only because a std::function must be copyable.
+  return [outage = std::make_shared<Patience>(Duration::zero()),
+          limit = kOutageTimeouts * cluster.call_timeout()](const Status& error,
+                                                            bool first) {
+    if (first) outage->Extend(limit);
+    return client::IsOutage(error) && outage->Pause();
+  };
 }
 
 }  // namespace strata::ctl::undo

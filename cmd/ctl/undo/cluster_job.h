@@ -17,6 +17,9 @@ using strata::undo::Fate;
 Status ApplyPlan(Cluster* cluster, Plan* plan,
                  const std::function<void(const Change&, Fate)>& report);
 
+// An ApplyOptions::retry.
+std::function<bool(const Status&, bool)> WaitOutOutages(const Cluster& cluster);
+
 }  // namespace strata::ctl::undo
 
 #endif  // STRATA_CMD_CTL_UNDO_CLUSTER_JOB_H_

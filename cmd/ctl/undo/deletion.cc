@@ -14,21 +14,21 @@ constexpr size_t kNamedMarkedObjects = 10;
 
 struct ObjectVersion {
   Phase phase = Phase::kAbsent;
-  int64_t mod_revision = 0;
+  Revision mod_revision = {};
   std::string uid = {};
 };
 
 // A key that is not Kubernetes' is active for as long as it exists.
 StatusOr<ObjectVersion> ReadObject(const Selection& selection,
                                    const std::string& key, State state) {
-  ASSIGN_OR_RETURN(const auto kv, state.source->Get(key, state.revision));
+  ASSIGN_OR_RETURN(const auto kv, state.db->Get(key, state.revision));
   if (!kv.has_value()) return ObjectVersion{};
-  ObjectVersion version = {Phase::kActive, kv->mod_revision()};
-  if (const std::optional<ObjectMeta> meta = ParseObjectMeta(kv->value())) {
+  ObjectVersion version = {Phase::kActive, (*kv)->mod_revision};
+  if (const std::optional<ObjectMeta> meta = ParseObjectMeta((*kv)->value)) {
     if (meta->terminating) version.phase = Phase::kTerminating;
     version.uid = meta->uid;
   } else if (key.starts_with(selection.root) ||
-             kv->value().starts_with("k8s:enc:")) {
+             (*kv)->value.starts_with("k8s:enc:")) {
     version.phase = Phase::kUnreadable;
   }
   return version;
@@ -38,31 +38,79 @@ StatusOr<ObjectVersion> ReadNamespace(const Selection& selection, State state) {
   return ReadObject(selection, selection.NamespaceKey(), state);
 }
 
+// The change before a key's creation is its deletion, so this skips the rest.
+// It returns 0 if there is none.
+StatusOr<Revision> LastListedDeletion(const std::string& key, State at) {
+  while (at.revision > Revision(1)) {
+    const auto last =
+        at.db->History(key, {.limit = 1, .revision = at.revision});
+    if (last.status().reason() == Reason::kCompacted) break;
+    RETURN_IF_ERROR(last.status());
+    if (last->empty()) break;
+    if (last->front().is_delete) return last->front().kv->mod_revision;
+    at.revision = last->front().kv->create_revision - 1;
+  }
+  return Revision();
+}
+
+// An archive's History ends at a base, but its Changes do not.
+StatusOr<Revision> LastArchivedDeletion(const std::string& key, State at) {
+  ASSIGN_OR_RETURN(const Revision listed, LastListedDeletion(key, at));
+  if (listed != Revision()) return listed;
+  const ChangeIterator last = at.db->Changes({.begin = key,
+                                              .end = api::KeyAfter(key),
+                                              .until = at.revision,
+                                              .reverse = true,
+                                              .limit = 1,
+                                              .deleted = true,
+                                              .skip_gaps = true});
+  RETURN_IF_ERROR(last.status());
+  if (last.Valid()) return last->kv->mod_revision;
+  return NotFoundError("the archive has no deletion of it");
+}
+
+StatusOr<Revision> LastDeletion(Cluster* cluster, const std::string& key,
+                                State at) {
+  if (at.db != cluster->db()) return LastArchivedDeletion(key, at);
+  ASSIGN_OR_RETURN(Revision last, cluster->LastDeletion(key, at.revision));
+  if (last == Revision()) {
+    ASSIGN_OR_RETURN(last, LastListedDeletion(key, at));
+  }
+  if (last != Revision()) return last;
+  std::string text = "the cluster's history has no deletion of it";
+  if (const std::string gap = DescribeGap(*at.db, key); !gap.empty())
+    text += ": " + gap + "; pass --archive URL to search the archive";
+  return NotFoundError(text);
+}
+
 // An object that is absent just before a mark was restored with that mark, by
 // an earlier undo. The search then continues with the deletion before.
-StatusOr<int64_t> SearchBeforeDeletion(const Selection& selection,
-                                       const std::string& key, State at) {
+StatusOr<Revision> SearchBeforeDeletion(Cluster* cluster,
+                                        const Selection& selection,
+                                        const std::string& key, State at) {
   ASSIGN_OR_RETURN(ObjectVersion version, ReadObject(selection, key, at));
   do {
-    int64_t changed = version.mod_revision;
+    Revision changed = version.mod_revision;
     if (version.phase != Phase::kTerminating) {
-      ASSIGN_OR_RETURN(changed, at.source->LastDeletion(key, at.revision));
+      ASSIGN_OR_RETURN(changed, LastDeletion(cluster, key, at));
     }
     at.revision = changed - 1;
     ASSIGN_OR_RETURN(version, ReadObject(selection, key, at));
   } while (version.phase == Phase::kTerminating ||
            version.phase == Phase::kAbsent);
   if (version.phase == Phase::kActive) return at.revision;
-  return FailedPreconditionError("at revision " + std::to_string(at.revision) +
+  return FailedPreconditionError("at revision " +
+                                 std::to_string(at.revision.value()) +
                                  " its object is encrypted or unreadable; pass "
                                  "an earlier --to-revision or --to-time");
 }
 
-std::string HowToGoBack(const Selection& selection, const std::string& key,
-                        State past) {
-  const StatusOr<int64_t> earlier = SearchBeforeDeletion(selection, key, past);
+std::string HowToGoBack(Cluster* cluster, const Selection& selection,
+                        const std::string& key, State past) {
+  const StatusOr<Revision> earlier =
+      SearchBeforeDeletion(cluster, selection, key, past);
   return "pass " +
-         (earlier.ok() ? "--to-revision " + std::to_string(*earlier)
+         (earlier.ok() ? "--to-revision " + std::to_string(earlier->value())
                        : "--archive URL --before-deletion") +
          " to go back to before the deletion began";
 }
@@ -72,22 +120,24 @@ std::string HowToGoBack(const Selection& selection, const std::string& key,
 bool RevivesObject(const Selection& selection, const KeyValue* past,
                    const KeyValue* now) {
   // Only Events have a lease, and the collector ignores them.
-  if (past == nullptr || past->lease() != 0) return false;
-  if (now != nullptr && now->value() == past->value()) return false;
-  const auto key = ParseObjectKey(selection.root, past->key());
+  if (past == nullptr || past->lease != LeaseId()) return false;
+  if (now != nullptr && now->value == past->value) return false;
+  const auto key = ParseObjectKey(selection.root, past->key);
   if (!key || key->space != selection.space) return false;
   if (now == nullptr) return true;
-  const auto before = ParseObjectMeta(past->value());
-  const auto current = ParseObjectMeta(now->value());
+  const auto before = ParseObjectMeta(past->value);
+  const auto current = ParseObjectMeta(now->value);
   return before && current && before->uid != current->uid;
 }
 
-StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
+StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
+                                                     const Selection& selection,
                                                      State past, State now,
                                                      bool revives) {
   std::vector<std::string> warnings;
   const std::string subject = "namespace " + selection.space;
-  const std::string then = " at revision " + std::to_string(past.revision);
+  const std::string then =
+      " at revision " + std::to_string(past.revision.value());
   StatusOr<ObjectVersion> read = ReadNamespace(selection, past);
   if (read.status().reason() == Reason::kCompacted)
     read = ObjectVersion{.phase = Phase::kUnreadable};
@@ -96,7 +146,7 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
     warnings.push_back(
         subject + " was already terminating" + then +
         ": objects may be missing, and Kubernetes will delete it again; " +
-        HowToGoBack(selection, selection.NamespaceKey(), past));
+        HowToGoBack(cluster, selection, selection.NamespaceKey(), past));
   } else if (before.phase == Phase::kAbsent) {
     warnings.push_back(subject + " did not exist" + then +
                        "; check its name and --etcd-prefix, or pass "
@@ -131,21 +181,22 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(const Selection& selection,
 
 }  // namespace
 
-StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
-                                         State latest) {
+StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
+                                          const Selection& selection,
+                                          State latest) {
   const bool of_keys = selection.space.empty();
-  int64_t earliest = latest.revision;
-  int64_t last_written = 0;
+  Revision earliest = latest.revision;
+  Revision last_written;
   for (const std::string& key :
        of_keys ? selection.keys : std::vector{selection.NamespaceKey()}) {
-    const StatusOr<int64_t> found =
-        SearchBeforeDeletion(selection, key, latest);
+    const StatusOr<Revision> found =
+        SearchBeforeDeletion(cluster, selection, key, latest);
     RETURN_IF_ERROR(found.status().WithContext(
         "cannot find when the deletion of " +
         (of_keys ? Printable(key, SIZE_MAX) : "namespace " + selection.space) +
         " began"));
     ASSIGN_OR_RETURN(const ObjectVersion last,
-                     ReadObject(selection, key, {latest.source, *found}));
+                     ReadObject(selection, key, {latest.db, *found}));
     earliest = std::min(earliest, *found);
     last_written = std::max(last_written, last.mod_revision);
   }
@@ -156,16 +207,16 @@ StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
 }
 
 void DeletionWarnings::Inspect(const KeyValue* past, const KeyValue* now) {
-  if (past == nullptr || (now != nullptr && now->value() == past->value())) {
+  if (past == nullptr || (now != nullptr && now->value == past->value)) {
     return;
   }
   if (!selection_.space.empty()) {
-    if (past->key() == selection_.NamespaceKey()) return;
+    if (past->key == selection_.NamespaceKey()) return;
     revives_ = revives_ || RevivesObject(selection_, past, now);
   }
-  const std::optional<ObjectMeta> meta = ParseObjectMeta(past->value());
+  const std::optional<ObjectMeta> meta = ParseObjectMeta(past->value);
   if (meta && meta->terminating && ++marked_ <= kNamedMarkedObjects) {
-    marked_keys_.push_back(past->key());
+    marked_keys_.emplace_back(past->key);
   }
 }
 
@@ -173,15 +224,15 @@ StatusOr<std::vector<std::string>> DeletionWarnings::List(State past,
                                                           State now) const {
   std::vector<std::string> warnings;
   if (!selection_.space.empty()) {
-    ASSIGN_OR_RETURN(warnings,
-                     NamespaceWarnings(selection_, past, now, revives_));
+    ASSIGN_OR_RETURN(
+        warnings, NamespaceWarnings(cluster_, selection_, past, now, revives_));
   }
   for (const std::string& key : marked_keys_) {
     warnings.push_back(Printable(key, SIZE_MAX) +
                        " was already terminating at revision " +
-                       std::to_string(past.revision) +
+                       std::to_string(past.revision.value()) +
                        ", so Kubernetes will delete it again; " +
-                       HowToGoBack(selection_, key, past));
+                       HowToGoBack(cluster_, selection_, key, past));
   }
   if (marked_ > marked_keys_.size()) {
     warnings.push_back(std::to_string(marked_ - marked_keys_.size()) +

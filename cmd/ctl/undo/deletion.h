@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/ctl/undo/key_source.h"
+#include "cmd/ctl/undo/cluster.h"
 #include "cmd/ctl/undo/selection.h"
 
 // Kubernetes deletes an object over many revisions: it marks the object as
@@ -17,21 +17,24 @@ namespace strata::ctl::undo {
 // The revision before the most recent deletion of the selection's namespace
 // began, searching backwards from `latest`. Without a namespace, the earliest
 // such revision of the named keys, if it has the last version of each.
-StatusOr<int64_t> RevisionBeforeDeletion(const Selection& selection,
-                                         State latest);
+// `latest` is of the cluster, or of an archive.
+StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
+                                          const Selection& selection,
+                                          State latest);
 
 // Collects the reasons why Kubernetes may delete again what an undo restores.
 class DeletionWarnings {
  public:
-  // `selection` outlives this object.
-  explicit DeletionWarnings(const Selection& selection)
-      : selection_(selection) {}
+  // Both outlive this object.
+  DeletionWarnings(Cluster* cluster, const Selection& selection)
+      : cluster_(cluster), selection_(selection) {}
 
   // Takes both states of a selected key; null where it is absent.
   void Inspect(const KeyValue* past, const KeyValue* now);
   StatusOr<std::vector<std::string>> List(State past, State now) const;
 
  private:
+  Cluster* const cluster_;
   const Selection& selection_;
   bool revives_ = false;  // a deleted object of the namespace
   // The objects that would be restored with a mark, and the first few keys.

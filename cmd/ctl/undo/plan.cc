@@ -24,6 +24,12 @@ enum HeaderField : uint32_t {
   kWarningField = 8,
   kFingerprintField = 9,
   kHasGapField = 10,
+  kByField = 11,
+  kSparesLocksField = 12,
+  kKeepNewField = 13,
+  kRangeBeginField = 14,
+  kRangeEndField = 15,  // follows its beginning
+  kMustBeAtomicField = 16,
 };
 
 std::string EncodeHeader(const PlanHeader& header) {
@@ -40,6 +46,14 @@ std::string EncodeHeader(const PlanHeader& header) {
   }
   wire::AppendBytes(&bytes, kFingerprintField, header.fingerprint);
   if (header.has_gap) wire::AppendUint(&bytes, kHasGapField, 1);
+  wire::AppendNonEmpty(&bytes, kByField, header.by);
+  if (header.spares_locks) wire::AppendUint(&bytes, kSparesLocksField, 1);
+  if (header.must_be_atomic) wire::AppendUint(&bytes, kMustBeAtomicField, 1);
+  if (header.keep_new) wire::AppendUint(&bytes, kKeepNewField, 1);
+  for (const api::KeyBounds& keys : header.ranges) {
+    wire::AppendBytes(&bytes, kRangeBeginField, keys.begin);
+    wire::AppendBytes(&bytes, kRangeEndField, keys.end);
+  }
   return bytes;
 }
 
@@ -57,6 +71,14 @@ PlanHeader DecodeHeader(std::string_view bytes) {
     if (field.number == kTemporaryField) header.temporary = number != 0;
     if (field.number == kFingerprintField) header.fingerprint = field.bytes;
     if (field.number == kHasGapField) header.has_gap = number != 0;
+    if (field.number == kByField) header.by = field.bytes;
+    if (field.number == kSparesLocksField) header.spares_locks = number != 0;
+    if (field.number == kKeepNewField) header.keep_new = number != 0;
+    if (field.number == kMustBeAtomicField) header.must_be_atomic = number != 0;
+    if (field.number == kRangeBeginField)
+      header.ranges.push_back({std::string(field.bytes)});
+    if (field.number == kRangeEndField && !header.ranges.empty())
+      header.ranges.back().end = field.bytes;
     if (field.number == kWarningField)
       header.warnings.emplace_back(field.bytes);
   }
@@ -132,6 +154,12 @@ Status Plan::Read() {
   ASSIGN_OR_RETURN(const std::string_view header, rest.NextRecord());
   header_ = DecodeHeader(header);
   return Status::Ok();
+}
+
+Status Plan::MoveTo(Env* env, const std::string& path) {
+  RETURN_IF_ERROR(env->Rename(path_, path));
+  path_ = path;
+  return env->SyncDir(DirName(path));
 }
 
 Status Plan::Save(const Checkpoint& checkpoint) {

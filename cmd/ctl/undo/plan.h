@@ -11,6 +11,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "cmd/ctl/undo/change_file.h"
+#include "db/key_bounds.h"
 
 namespace strata::ctl::undo {
 
@@ -25,7 +26,17 @@ struct PlanHeader {
   std::vector<std::string> warnings = {};
   std::string fingerprint = {};  // of the cluster at `revision`
   bool has_gap = false;          // the past of some selected keys is unknown
-  std::string time = {};         // --to-time, as it was understood; not stored
+  std::string by = {};           // the author of its writes
+  bool spares_locks = false;     // false in the plans of releases before 1.3
+  bool keep_new = false;
+  bool must_be_atomic = false;
+  // As in WholePlan. Without them, the plan is written key by key.
+  std::vector<api::KeyBounds> ranges = {};
+
+  // These are not stored.
+  std::string time = {};  // --to-time, as it was understood
+  std::string obstacle =
+      "a saved plan has its conflicts by key";  // to `ranges`
 };
 
 // A file with the changes of one undo, in the order of writing. It is locked
@@ -40,11 +51,12 @@ class Plan {
   static StatusOr<std::unique_ptr<Plan>> Open(Env* env,
                                               const std::string& path);
 
-  const std::string& path() const { return file_->path(); }
+  const std::string& path() const { return path_; }
   const PlanHeader& header() const { return header_; }
   const Checkpoint& checkpoint() const { return checkpoint_; }
   bool started() const { return checkpoint_.undo_revision != 0; }
   bool finished() const { return checkpoint_.next >= end_; }
+  uint64_t end() const { return end_; }  // the last Checkpoint::next
   // The changes from the checkpoint on.
   ChangeReader Remaining() const {
     return {file_.get(), checkpoint_.next, end_};
@@ -52,14 +64,18 @@ class Plan {
 
   // Atomic and durable.
   Status Save(const Checkpoint& checkpoint);
+  // Replaces the file at `path`.
+  Status MoveTo(Env* env, const std::string& path);
 
  private:
-  explicit Plan(std::unique_ptr<File> file) : file_(std::move(file)) {}
+  explicit Plan(std::unique_ptr<File> file)
+      : file_(std::move(file)), path_(file_->path()) {}
 
   Status Write(const std::function<Status(ChangeWriter*)>& fill);
   Status Read();
 
   const std::unique_ptr<File> file_;
+  std::string path_;
   PlanHeader header_;
   Checkpoint checkpoint_;
   uint64_t end_ = 0;

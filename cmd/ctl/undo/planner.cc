@@ -1,14 +1,14 @@
 #include "cmd/ctl/undo/planner.h"
 
-#include <chrono>
 #include <utility>
 
-#include "client/refusals.h"
-#include "cmd/ctl/undo/archive_source.h"
+#include "archive/format/names.h"
 #include "cmd/ctl/undo/deletion.h"
-#include "cmd/ctl/undo/difference.h"
+#include "cmd/ctl/undo/fingerprint.h"
 #include "cmd/ctl/undo/write_order.h"
+#include "cmd/history/kubernetes.h"
 #include "cmd/text/point_in_time.h"
+#include "db/archived/point.h"
 #include "engine/stamp.h"
 
 namespace strata::ctl::undo {
@@ -28,7 +28,11 @@ class Planner {
         progress_(progress),
         header_{.arguments = request.selection.Arguments(),
                 .any_key = request.selection.AnyKey(),
-                .temporary = request.temporary} {}
+                .temporary = request.temporary,
+                .by = request.by,
+                .spares_locks = true,
+                .keep_new = request.keep_new,
+                .must_be_atomic = request.atomic == true} {}
 
   StatusOr<std::unique_ptr<Plan>> Run() {
     WriteOrder order(world_.env, request_.temp_file, request_.selection.root);
@@ -50,10 +54,10 @@ class Planner {
   }
 
   State past() {
-    return {archive_ ? static_cast<KeySource*>(archive_.get()) : &cluster_,
-            header_.target};
+    return {archive_ ? archive_.get() : cluster_.db(),
+            Revision(header_.target)};
   }
-  State now() { return {&cluster_, header_.revision}; }
+  State now() { return {cluster_.db(), Revision(header_.revision)}; }
   bool checks_history() const {
     return archive_ != nullptr && !request_.allow_foreign_archive;
   }
@@ -67,21 +71,21 @@ class Planner {
     }
     if (request_.before_deletion) {
       // The archive may lag behind, so the cluster's history comes first.
-      const auto found = RevisionBeforeDeletion(request_.selection, now());
-      if (found.ok()) header_.target = *found;
+      const auto found =
+          RevisionBeforeDeletion(&cluster_, request_.selection, now());
+      if (found.ok()) header_.target = found->value();
       if (request_.archive.url.empty()) return found.status();
     }
     if (request_.archive.url.empty()) {
       return request_.to_time ? SeekTimeInCluster() : Status::Ok();
     }
     RETURN_IF_ERROR(SeekInArchive());
-    header_.origin = archive_->Describe(header_.target);
-    header_.warnings = archive_->warnings();
     return ReadPresent();  // the replay may have taken long
   }
 
   Status SeekTimeInCluster() {
-    const StatusOr<int64_t> found = cluster_.RevisionAt(*request_.to_time);
+    const auto found =
+        cluster_.db()->RevisionAt(engine::TimestampOf(*request_.to_time));
     const Status& error = found.status();
     if (error.reason() == Reason::kAmbiguousTime ||
         error.reason() == Reason::kTimeNotRecorded ||
@@ -90,27 +94,48 @@ class Planner {
                                " (pass --to-revision N or --archive URL, or "
                                "--before-deletion)");
     }
-    ASSIGN_OR_RETURN(header_.target, found);
+    RETURN_IF_ERROR(error);
+    header_.target = found->value();
     return ReadPresent();  // it must not be older than the target
   }
 
   Status SeekInArchive() {
-    ASSIGN_OR_RETURN(archive_, ArchiveSource::Open(
-                                   {.archive = request_.archive,
-                                    .timeline = request_.timeline,
-                                    .temp_dir = request_.temp_dir,
-                                    .cluster_id = request_.allow_foreign_archive
-                                                      ? 0
-                                                      : header_.cluster_id,
-                                    .cluster_revision = header_.revision,
-                                    .env = world_.env,
-                                    .variables = world_.variables,
-                                    .progress = progress_}));
-    if (header_.target != 0) return archive_->SeekRevision(header_.target);
-    ASSIGN_OR_RETURN(header_.target, archive_->SeekTime(request_.to_time));
-    if (request_.before_deletion) {
-      ASSIGN_OR_RETURN(header_.target,
-                       RevisionBeforeDeletion(request_.selection, past()));
+    const auto progress = [this](const std::string& text) {
+      return text.empty() ? Status::Ok() : progress_(text);
+    };
+    const auto warn = [this](const std::string& text) {
+      header_.warnings.push_back(text);
+    };
+    archive::Target target = {.time = request_.to_time,
+                              .timeline = request_.timeline};
+    if (header_.target != 0) target.revision = Revision(header_.target);
+    const archived::LiveCluster live = {
+        request_.allow_foreign_archive ? 0 : header_.cluster_id,
+        now().revision};
+    ASSIGN_OR_RETURN(archived::ArchivePoint point,
+                     archived::OpenArchivePoint({.archive = request_.archive,
+                                                 .temp_dir = request_.temp_dir,
+                                                 .env = world_.env,
+                                                 .variables = world_.variables,
+                                                 .progress = progress,
+                                                 .warn = warn},
+                                                target, live));
+    archive_ = std::move(point.db);
+    if (request_.before_deletion && !target.revision) {
+      ASSIGN_OR_RETURN(point.revision, RevisionBeforeDeletion(
+                                           &cluster_, request_.selection,
+                                           {archive_.get(), point.revision}));
+    }
+    header_.target = point.revision.value();
+    header_.origin =
+        "timeline " + point.timeline + " of " + request_.archive.url;
+    RETURN_IF_ERROR(archive_->NewPartialView(point.revision).status());
+    const ChangeIterator last = archive_->Changes(
+        {.after = point.revision - 1, .until = point.revision, .limit = 1});
+    if (last->time) {
+      header_.origin +=
+          ", " +
+          archive::TimeText(Duration(last->time->time_since_epoch()).count());
     }
     return Status::Ok();
   }
@@ -133,41 +158,46 @@ class Planner {
     RETURN_IF_ERROR(CheckTarget());
     ASSIGN_OR_RETURN(
         header_.fingerprint,
-        TakeFingerprint(&cluster_, header_.revision, header_.any_key));
+        TakeFingerprint(*cluster_.db(), header_.revision, header_.any_key));
     uint64_t compared = 0;
-    DeletionWarnings deletions(request_.selection);
-    const auto inspect = [&](const KeyValue* before, const KeyValue* after) {
+    const Selection& selection = request_.selection;
+    DeletionWarnings deletions(&cluster_, selection);
+    bool has_objects = !selection.space.empty();
+    const auto select = [&](const KeyValue* before,
+                            const KeyValue* after) -> StatusOr<bool> {
+      const KeyValue& either = before != nullptr ? *before : *after;
+      if (!selection.Contains(either)) return false;
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
       }
       deletions.Inspect(before, after);
-      return checks_history() ? CheckSameHistory(before, after, header_.target)
-                              : Status::Ok();
+      has_objects =
+          has_objects ||
+          history::IsKubernetesObject(selection.root, either.key, either.value);
+      if (checks_history())
+        RETURN_IF_ERROR(CheckSameHistory(before, after, past().revision));
+      return true;
     };
-    const Duration time = std::chrono::system_clock::now().time_since_epoch();
-    DifferenceOptions options = {
-        .past = past(),
-        .now = now(),
-        .keep_new = request_.keep_new,
-        .wall_time = time.count(),
-        .past_time =
-            request_.before_deletion ? 0 : request_.to_time.value_or(0),
-        .inspect = inspect,
-        .has_lease = [this](int64_t id) { return cluster_.HasLease(id); }};
-    if (archive_ == nullptr) {
-      options.server_changes = [this](const api::KeyBounds& keys) {
-        return cluster_.Changes({keys.begin, keys.end}, header_.target,
-                                header_.revision);
-      };
-      options.server_diff = [this](const Interval& keys) {
-        return cluster_.Diff(keys, header_.target, header_.revision);
-      };
-    }
     const auto add = [&](Change change) {
       if (change.action == Action::kUnknown) header_.has_gap = true;
       return order->Add(std::move(change));
     };
-    RETURN_IF_ERROR(FindDifference(request_.selection, options, add));
+    ASSIGN_OR_RETURN(const auto intervals, selection.Intervals(past(), now()));
+    ASSIGN_OR_RETURN(
+        auto ranges,
+        strata::undo::PlanChanges({.past = past(),
+                                   .present = now(),
+                                   .keep_new = request_.keep_new,
+                                   .past_time = request_.to_time.value_or(0),
+                                   .select = select},
+                                  intervals, add));
+    if (has_objects) {
+      header_.obstacle = "Kubernetes' objects have their conflicts by key";
+    } else if (request_.atomic == false) {
+      header_.obstacle = "you have passed --atomic=false";
+    } else if (request_.temporary) {
+      header_.ranges = std::move(ranges);
+    }
     if (compared == 0 && !header_.has_gap)
       RETURN_IF_ERROR(WarnUnlessKeysExist());
     ASSIGN_OR_RETURN(auto warnings, deletions.List(past(), now()));
@@ -177,31 +207,39 @@ class Planner {
     return Status::Ok();
   }
 
-  // The server's diff leaves out the keys that were not written.
+  // A diff leaves out the keys that were not written.
   Status WarnUnlessKeysExist() {
     const Selection& selection = request_.selection;
     ASSIGN_OR_RETURN(const auto intervals, selection.Intervals(now(), now()));
-    for (const Interval& interval : intervals) {
-      for (KeyCursor keys(now(), interval);; keys.Advance()) {
-        ASSIGN_OR_RETURN(const KeyValue* const kv, keys.Peek());
-        if (kv == nullptr) break;
-        if (selection.Contains(*kv)) return Status::Ok();
+    for (const KeyBounds& interval : intervals) {
+      Iterator keys = cluster_.db()->NewIterator(
+          {.begin = interval.begin, .end = interval.end});
+      for (const KeyValue& kv : keys) {
+        if (selection.Contains(kv)) return Status::Ok();
       }
+      RETURN_IF_ERROR(keys.status());
     }
-    header_.warnings.push_back("no key matches " + header_.arguments +
-                               ", now or at revision " +
-                               std::to_string(header_.target));
+    header_.warnings.push_back(
+        "no key matches " + header_.arguments + ", now or at revision " +
+        std::to_string(header_.target) +
+        (selection.keys.empty()
+             ? ""
+             : "; for the keys that begin with it, pass --prefix"));
     return Status::Ok();
   }
 
-  // Says what to do about a compacted revision.
+  // Says what to do about a foreign archive or a compacted revision.
   Status Explained(const Status& status) {
+    if (status.reason() == Reason::kForeignHistory) {
+      return status.WithMessage(status.message() +
+                                "; check --archive and --timeline, or pass "
+                                "--allow-foreign-archive to use it anyway");
+    }
     if (status.reason() != Reason::kCompacted) {
       return status;
     }
     if (archive_ != nullptr) {
-      if (cluster_.Get(header_.any_key, header_.revision).ok() &&
-          !status.hint().empty())
+      if (cluster_.db()->NewView(now().revision).ok() && !status.hint().empty())
         return OutOfRangeError("in the archive, " + status.hint());
       return OutOfRangeError(
           "revision " + std::to_string(header_.revision) +
@@ -212,7 +250,7 @@ class Planner {
                            : "revision " + std::to_string(header_.target) +
                                  " has been compacted";
     const std::string gap = header_.target == 0 || status.hint().empty()
-                                ? cluster_.DescribeGap(header_.any_key)
+                                ? DescribeGap(*cluster_.db(), header_.any_key)
                                 : status.hint();
     if (!gap.empty()) text += ": " + gap;
     return OutOfRangeError(
@@ -226,7 +264,7 @@ class Planner {
   const PlanRequest& request_;
   const Progress& progress_;
   PlanHeader header_;
-  std::unique_ptr<ArchiveSource> archive_;
+  std::unique_ptr<Db> archive_;
 };
 
 }  // namespace

@@ -19,6 +19,8 @@ namespace strata::ctl::undo {
 struct PlanRequest {
   Selection selection = {};
   bool keep_new = false;
+  std::optional<bool> atomic = std::nullopt;  // as in UndoOptions
+  std::string by = {};
 
   // Exactly one is set. before_deletion needs a namespace or named keys.
   int64_t to_revision = 0;

@@ -28,6 +28,7 @@ constexpr std::array<ActionWords, kActions> kActionWords = {{
     {"skip  ", "skipped because the lease is gone"},
     {"skip  ", "skipped because the deadline has passed"},
     {"skip  ", "skipped because the past is unknown"},
+    {"skip  ", "skipped as a lock or an election"},
 }};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
@@ -37,8 +38,12 @@ struct FateWords {
   const char* text = "";
 };
 
-FateWords WordsOf(Fate fate) {
+FateWords WordsOf(const Change& change, Fate fate) {
+  if (change.action == Action::kLock)
+    return {"lock", "it is a lock or an election"};
   switch (fate) {
+    case Fate::kPending:
+      return {"not_tried"};
     case Fate::kUnknown:
       return {"conflict",
               "it may have been restored and deleted again, and the history "
@@ -97,13 +102,18 @@ class TextPrinter : public Printer {
     return Status::Ok();
   }
 
+  void NotAtomic(const std::string& why) override {
+    out_ << "This undo is not atomic, because " << why << ".\n" << std::flush;
+  }
+
   void NotWritten(const Change& change, Fate fate) override {
-    out_ << "Not written: " << KeyText(change) << " (" << WordsOf(fate).text
-         << ")\n"
+    if (fate == Fate::kPending && IsWrite(change.action)) return;
+    out_ << "Not written: " << KeyText(change) << " ("
+         << WordsOf(change, fate).text << ")\n"
          << std::flush;
   }
 
-  void Finish(const Plan& plan, bool kept, const Status& /*status*/) override {
+  void Finish(const Plan& plan, bool kept, const Status& status) override {
     const Checkpoint& done = plan.checkpoint();
     if (plan.started() && done.written == 0) {
       // Until the plan is finished, a write may lack only its response.
@@ -114,7 +124,7 @@ class TextPrinter : public Printer {
            << ". To reverse this: " << program_ << " undo "
            << plan.header().arguments << " --to-revision " << done.undo_revision
            << connection_ << "\n";
-    } else if (kept) {
+    } else if (kept && (status.ok() || plan.header().ranges.empty())) {
       out_ << "Nothing was written. To apply this plan: " << program_
            << " undo --resume " << ShellWord(plan.path()) << connection_
            << "\n";
@@ -137,6 +147,7 @@ class TextPrinter : public Printer {
         out_ << " (lease " << LeaseText(change.lease) << " is gone)";
       }
       if (change.action == Action::kExpired) out_ << " (it has expired)";
+      if (change.action == Action::kLock) out_ << " (a lock or an election)";
       if (change.action == Action::kUnknown)
         out_ << " (" << change.value << ")";
       if (IsLeftDifferent(change)) out_ << "; the current value stays";
@@ -197,14 +208,17 @@ class JsonPrinter : public Printer {
     return Status::Ok();
   }
 
+  void NotAtomic(const std::string& /*why*/) override { atomic_ = false; }
+
   void NotWritten(const Change& change, Fate fate) override {
-    AddKey("reason", WordsOf(fate).json, change);
+    AddKey("reason", WordsOf(change, fate).json, change);
     out_ << std::flush;
   }
 
   void Finish(const Plan& plan, bool kept, const Status& status) override {
     const Checkpoint& done = plan.checkpoint();
     JsonWriter json(JsonWriter::Escape::kNeeded);
+    json.Name("atomic").Add(atomic_);
     json.Name("written").Add(done.written);
     json.Name("conflicts").Add(done.conflicts);
     json.Name("undo_revision").Add(done.undo_revision);
@@ -230,6 +244,7 @@ class JsonPrinter : public Printer {
   }
 
   std::ostream& out_;
+  bool atomic_ = true;
   bool first_ = true;  // of the open array
 };
 

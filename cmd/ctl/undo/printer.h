@@ -50,6 +50,8 @@ class Printer {
 
   virtual Status Show(const Plan& plan, const Counts& counts,
                       const Patches& patches) = 0;
+  // If it is not called, the undo is atomic.
+  virtual void NotAtomic(const std::string& why) = 0;
   virtual void NotWritten(const Change& change, Fate fate) = 0;
   // `kept`: the plan's file remains.
   virtual void Finish(const Plan& plan, bool kept, const Status& status) = 0;

@@ -6,12 +6,17 @@
 #include <vector>
 
 #include "base/status.h"
-#include "cmd/ctl/undo/key_source.h"
-#include "cmd/history/coverage.h"
+#include "db/key_bounds.h"
+#include "db/undo/planner.h"
 
 namespace strata::ctl::undo {
 
-history::GapSource GapsOf(State state);
+using api::KeyBounds;
+using strata::undo::State;
+
+inline KeyBounds KeysOf(std::string_view prefix) {
+  return KeyBounds::Of(IteratorOptions{.prefix = prefix});
+}
 
 // The keys that an undo covers: the named ones, those with one of the prefixes,
 // and those of the Kubernetes namespace.
@@ -32,7 +37,7 @@ struct Selection {
   // Sorted, disjoint intervals that hold every selected key of either state.
   // Finds the kinds of Kubernetes objects by reading a few keys of each, and no
   // values. A gap that may hide several kinds is included whole.
-  StatusOr<std::vector<Interval>> Intervals(State past, State now) const;
+  StatusOr<std::vector<KeyBounds>> Intervals(State past, State now) const;
   // Whether a key from those intervals is selected.
   bool Contains(const KeyValue& kv) const;
 };

@@ -9,7 +9,9 @@
 
 #include "base/bytes.h"
 #include "cmd/ctl/live/interrupts.h"
+#include "cmd/ctl/undo/atomic_job.h"
 #include "cmd/ctl/undo/cluster_job.h"
+#include "cmd/ctl/undo/fingerprint.h"
 #include "cmd/ctl/undo/printer.h"
 #include "cmd/history/show.h"
 #include "cmd/utl/progress.h"
@@ -19,11 +21,11 @@ namespace {
 
 class Session {
  public:
-  Session(Context* context, const SessionOptions& options)
+  Session(Context* context, Cluster cluster, const SessionOptions& options)
       : context_(*context),
         options_(options),
         path_(options.request.path),
-        cluster_(context),
+        cluster_(cluster),
         printer_(options.json ? Printer::Json(context->out)
                               : Printer::Text(context->out, context->program,
                                               context->connection_arguments,
@@ -32,14 +34,15 @@ class Session {
                   .err_is_terminal = context->err_is_terminal} {}
 
   line::Outcome Run() {
-    RETURN_IF_ERROR(context_.channel().status());  // may ask for a password
     const Interrupts interrupts([this] { OnInterrupt(); });
     const Status opened = options_.resume ? OpenPlan() : NewPlan();
     stage_ = plan_ && plan_->started() ? Stage::kWriting : Stage::kShowing;
     if (interrupted_) OnInterrupt();
     RETURN_IF_ERROR(opened);
     line::Outcome outcome = ShowAndApply();
-    const bool needed = plan_->started() ? !plan_->finished() : options_.resume;
+    const bool needed = plan_->started()
+                            ? !plan_->finished()
+                            : options_.resume || stage_ == Stage::kWriting;
     const bool kept = needed || !plan_->header().temporary;
     if (!kept) context_.env->Remove(path_).IgnoreError();
     if (shown_) printer_->Finish(*plan_, kept, outcome.status());
@@ -113,7 +116,7 @@ class Session {
   Status CheckFingerprint() {
     const PlanHeader& header = plan_->header();
     const StatusOr<bool> same =
-        MatchFingerprint(header.fingerprint, &cluster_, header.revision);
+        MatchFingerprint(header.fingerprint, *cluster_.db(), header.revision);
     if (same.status().code() == Code::kFailedPrecondition) {
       return FailedPreconditionError(
           path_ + " is a plan for another cluster with the same ID: " +
@@ -131,11 +134,12 @@ class Session {
   // the present ones stand in: any that differs is a conflict, and stays.
   StatusOr<std::optional<std::string>> ReplacedValue(const Change& change) {
     if (change.guard == 0) return std::optional<std::string>();
-    auto read = cluster_.Get(change.key, plan_->header().revision);
+    auto read =
+        cluster_.db()->Get(change.key, Revision(plan_->header().revision));
     if (read.status().reason() == Reason::kCompacted)
-      read = cluster_.Get(change.key, 0);
+      read = cluster_.db()->Get(change.key);
     RETURN_IF_ERROR(read.status());
-    return *read ? std::optional((*read)->value()) : std::nullopt;
+    return *read ? std::optional(std::string((**read)->value)) : std::nullopt;
   }
 
   Patches MakePatches() {
@@ -146,20 +150,64 @@ class Session {
                                 "auto")};
   }
 
-  line::Outcome ShowAndApply() {
-    ASSIGN_OR_RETURN(const Counts counts, CountChanges(*plan_));
-    RETURN_IF_ERROR(printer_->Show(*plan_, counts, MakePatches()));
+  bool is_atomic() const { return atomic_->obstacle().empty(); }
+
+  Status LoadPlan() {
+    ASSIGN_OR_RETURN(counts_, CountChanges(*plan_));
+    return atomic_->Load(*plan_);
+  }
+
+  // The new plan takes the old one's place only when it is complete.
+  Status Replan() {
+    PlanRequest request = options_.request;
+    request.path += ".new";
+    if (std::exchange(request.before_deletion, false))
+      request.to_revision = plan_->header().target;
+    ASSIGN_OR_RETURN(auto plan, MakePlan(context_, &cluster_, request,
+                                         [](auto&) { return Status::Ok(); }));
+    RETURN_IF_ERROR(plan->MoveTo(context_.env, path_));
+    plan_ = std::move(plan);
+    return LoadPlan();
+  }
+
+  Status CheckAtomic() const {
+    if (is_atomic() || !plan_->header().must_be_atomic) return Status::Ok();
+    return FailedPreconditionError("the undo cannot be atomic, because " +
+                                   atomic_->obstacle() +
+                                   "; nothing was written");
+  }
+
+  Status Show() {
+    RETURN_IF_ERROR(printer_->Show(*plan_, counts_, MakePatches()));
     shown_ = true;
+    if (!is_atomic() && (counts_.writes > 0 || plan_->started()))
+      printer_->NotAtomic(atomic_->obstacle());
     for (const std::string& warning : plan_->header().warnings) {
       *context_.err << "Warning: " << warning << "\n";
     }
+    return Status::Ok();
+  }
+
+  line::Outcome ShowAndApply() {
+    atomic_.emplace(&cluster_, plan_->header().by);
+    RETURN_IF_ERROR(LoadPlan());
+    RETURN_IF_ERROR(CheckAtomic());
+    const bool atomic = is_atomic() && counts_.writes > 0;
+    // A plan that nobody confirms may be replaced, so it is shown at the end.
+    const bool may_replan = atomic && options_.yes && !options_.dry_run &&
+                            !options_.resume &&
+                            options_.request.archive.url.empty();
+    if (!may_replan) RETURN_IF_ERROR(Show());
     if (options_.dry_run) return {};
     line::Outcome outcome;
-    if (!options_.yes && counts.writes > 0)
+    if (!options_.yes && counts_.writes > 0)
       outcome = Confirm(context_, "Apply these changes?");
     if (outcome.exit_code() == 0 &&
-        (counts.writes + counts.left_different > 0 || plan_->started())) {
-      outcome = Apply(counts.writes);
+        (counts_.writes + counts_.left_different > 0 || plan_->started())) {
+      stage_ = Stage::kWriting;
+      if (counts_.writes > 0)
+        *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
+      outcome = atomic ? ApplyAtomically(may_replan) : ApplyByKey();
     }
     if (outcome.exit_code() != 0 || !plan_->header().has_gap) {
       return outcome;
@@ -170,30 +218,67 @@ class Session {
             kExitNotWritten};
   }
 
-  line::Outcome Apply(uint64_t writes) {
-    stage_ = Stage::kWriting;
-    if (writes > 0) {
-      *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
+  line::Outcome ApplyAtomically(bool may_replan) {
+    std::function<Status()> replan;
+    if (may_replan) replan = [this] { return Replan(); };
+    const Status written = atomic_->Write(options_.resume, replan);
+    if (!shown_) {
+      const Status shown = Show();
+      if (!shown.ok() && written.ok() && is_atomic())
+        return shown.WithContext("the undo has ended, but cannot be shown");
+      if (written.ok()) RETURN_IF_ERROR(shown);
+    } else if (!is_atomic()) {
+      printer_->NotAtomic(atomic_->obstacle());
     }
-    utl::Progress progress(terminal_, "writing", writes == 1 ? "key" : "keys",
-                           writes);
-    Status status =
-        ApplyPlan(&cluster_, plan_.get(), [&](const Change& change, Fate fate) {
-          if (fate != Fate::kWritten) {
-            if (context_.err_is_terminal) *context_.err << "\r\x1b[K";
-            printer_->NotWritten(change, fate);
-          }
-          if (IsWrite(change.action)) progress.Add(1);
-        });
-    if (!status.ok()) {
-      if (status.reason() == Reason::kNoSpace) {
-        status = status.WithMessage(status.message() +
-                                    "; deleted values still count, so raise "
-                                    "the prefix's limit or the quota");
+    if (!written.ok()) return Conclude(written);
+    if (!is_atomic()) {
+      stage_ = Stage::kShowing;
+      RETURN_IF_ERROR(CheckAtomic());
+      if (!options_.yes) {
+        line::Outcome answer = Confirm(context_, "Apply them anyway?");
+        if (answer.exit_code() != 0) return answer;
       }
-      if (!plan_->started()) return status;
-      return status.WithMessage(status.message() + "; " + ResumeAdvice());
+      stage_ = Stage::kWriting;
+      return ApplyByKey();
     }
+    const Status finished =
+        atomic_->Finish(plan_.get(), std::bind_front(&Session::Report, this));
+    if (finished.code() == Code::kAborted) return {finished, kExitNotWritten};
+    return Conclude(finished);
+  }
+
+  line::Outcome ApplyByKey() {
+    // An earlier process may have sent it as one transaction.
+    if (options_.resume && !plan_->started() &&
+        !plan_->header().ranges.empty()) {
+      Checkpoint in_doubt = plan_->checkpoint();
+      in_doubt.undo_revision = in_doubt.known_revision;
+      RETURN_IF_ERROR(plan_->Save(in_doubt));
+    }
+    utl::Progress progress(terminal_, "writing",
+                           counts_.writes == 1 ? "key" : "keys",
+                           counts_.writes);
+    return Conclude(
+        ApplyPlan(&cluster_, plan_.get(), [&](const Change& change, Fate fate) {
+          Report(change, fate);
+          if (IsWrite(change.action)) progress.Add(1);
+        }));
+  }
+
+  void Report(const Change& change, Fate fate) {
+    if (fate == Fate::kWritten) return;
+    if (context_.err_is_terminal) *context_.err << "\r\x1b[K";
+    printer_->NotWritten(change, fate);
+  }
+
+  line::Outcome Conclude(Status status) const {
+    if (status.reason() == Reason::kNoSpace) {
+      status = status.WithMessage(status.message() +
+                                  "; deleted values still count, so raise "
+                                  "the prefix's limit or the quota");
+    }
+    if (!status.ok())
+      return status.WithMessage(status.message() + "; " + ResumeAdvice());
     const Checkpoint& done = plan_->checkpoint();
     if (done.conflicts + done.too_large + done.expired == 0) return {};
     return {
@@ -216,6 +301,8 @@ class Session {
   const std::unique_ptr<Printer> printer_;
   const utl::Context terminal_;
   std::unique_ptr<Plan> plan_;
+  Counts counts_;
+  std::optional<AtomicJob> atomic_;
   bool shown_ = false;
   std::atomic<Stage> stage_ = Stage::kPlanning;
   std::atomic<bool> interrupted_ = false;
@@ -224,7 +311,9 @@ class Session {
 }  // namespace
 
 line::Outcome RunSession(Context& context, const SessionOptions& options) {
-  return Session(&context, options).Run();
+  // Before interrupts are caught, because it may ask for a password.
+  ASSIGN_OR_RETURN(const Cluster cluster, Cluster::Connect(&context));
+  return Session(&context, cluster, options).Run();
 }
 
 }  // namespace strata::ctl::undo

@@ -11,6 +11,7 @@
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/undo/kubernetes.h"
 #include "cmd/ctl/undo/session.h"
+#include "cmd/history/point.h"
 #include "cmd/line/archive_flags.h"
 #include "cmd/line/temp_dir.h"
 #include "cmd/text/point_in_time.h"
@@ -23,6 +24,8 @@ constexpr char kValuesGroup[] = "Values";
 struct UndoFlags {
   undo::SessionOptions session = {};
   bool all = false;
+  bool atomic = false;
+  history::Point to = {};
   std::string resume = {};
 };
 
@@ -70,8 +73,11 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
              "Keep keys that were created since, instead of deleting them");
 }
 
-void AddPointFlags(undo::PlanRequest* request, Flags* flags) {
+void AddPointFlags(UndoFlags* undo, Flags* flags) {
+  undo::PlanRequest* const request = &undo->session.request;
   flags->Group("Back to when");
+  history::AddPointFlag("to", &undo->to, "The state at this revision or time",
+                        flags);
   flags->Add("to-revision", &request->to_revision,
              "The state at this revision");
   flags->AddCustom(
@@ -103,6 +109,10 @@ void AddRunFlags(UndoFlags* undo, Flags* flags) {
   flags->Add("dry-run", &undo->session.dry_run,
              "List all changes, and write nothing");
   flags->Add("yes,y", &undo->session.yes, "Do not ask for confirmation");
+  flags->Add("atomic", &undo->atomic,
+             "Refuse an undo that cannot be one transaction; --atomic=false "
+             "writes key by key");
+  flags->Add("by", &undo->session.request.by, "Record this name as the author");
   flags->Add("plan", &undo->session.request.path,
              "Save the plan in this new file, and keep it");
   flags->Add("resume", &undo->resume,
@@ -130,18 +140,19 @@ std::string CheckPlanFlags(const Flags& flags, bool all,
                            const undo::PlanRequest& request) {
   if (request.selection.prefixes.empty() && request.selection.space.empty() &&
       request.selection.keys.empty()) {
-    return "undo needs --exact, --prefix, --namespace or --all";
+    return "undo needs --exact, --prefix, --namespace or --all, or a key";
   }
   // To kubectl, --all --namespace means all objects of that namespace.
-  if (all && (flags.Given("exact") || flags.Given("prefix") ||
+  if (all && (!request.selection.keys.empty() || flags.Given("prefix") ||
               flags.Given("namespace"))) {
     return "--all selects every key of the cluster, so it does not go with "
-           "--exact, --prefix or --namespace; remove --all";
+           "a key, --prefix or --namespace; remove --all";
   }
-  const int points = int{flags.Given("to-revision")} +
+  const int points = int{flags.Given("to")} + int{flags.Given("to-revision")} +
                      int{flags.Given("to-time")} + int{request.before_deletion};
   if (points != 1) {
-    return "undo needs one of --to-revision, --to-time and --before-deletion";
+    return "undo needs one of --to-revision, --to-time, --to and "
+           "--before-deletion";
   }
   if (flags.Given("to-revision") && request.to_revision <= 0) {
     return "--to-revision must be positive";
@@ -183,13 +194,25 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
             line::Exit::kBadFeature};
   }
   if (undo->all) session.request.selection.prefixes.emplace_back();
+  for (const std::string& key : context.arguments)
+    session.request.selection.keys.push_back(key);
+  if (undo->to.revision != Revision())
+    session.request.to_revision = undo->to.revision.value();
+  if (undo->to.time)
+    session.request.to_time =
+        Duration(undo->to.time->time_since_epoch()).count();
+  if (flags.Given("atomic")) session.request.atomic = undo->atomic;
   session.resume = flags.Given("resume");
   std::string problem = session.resume
                             ? CheckResumeFlags(flags)
                             : CheckPlanFlags(flags, undo->all, session.request);
-  if (!context.arguments.empty()) {
-    problem = "undo takes no arguments; select keys with --prefix " +
-              ShellWord(context.arguments[0]) + ", or one key with --exact";
+  if (!context.arguments.empty() &&
+      (context.arguments.size() > 1 || context.arguments[0].empty() ||
+       session.resume || flags.Given("prefix") || flags.Given("namespace"))) {
+    problem =
+        "an argument of undo is one key, and stands alone; select keys with "
+        "--prefix " +
+        ShellWord(context.arguments[0]) + ", or several with --exact";
   }
   if (problem.empty() && session.json && !session.yes && !session.dry_run) {
     problem = "with JSON output, undo needs --yes or --dry-run";
@@ -207,20 +230,21 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
 
 void AddUndo(Command* root) {
   const auto undo = std::make_shared<UndoFlags>();
-  Command* const command =
-      root->Add("undo", "Puts keys back to their state at a revision or time",
-                Group::kKeys);
+  Command* const command = root->Add(
+      "undo [key]", "Puts keys back to their state at a revision or time",
+      Group::kKeys);
   AddSelectionFlags(undo.get(), &command->flags);
-  AddPointFlags(&undo->session.request, &command->flags);
+  AddPointFlags(undo.get(), &command->flags);
   AddRunFlags(undo.get(), &command->flags);
   command->notes =
-      "Shows the difference and asks before it writes. A key that changes in "
-      "the\n"
-      "meantime is never overwritten. Exits with 5 if it was declined or\n"
-      "interrupted, and with 7 if some keys are not as they were, or their\n"
-      "past is unknown. Examples\n"
-      "  undo --exact /app/config --to-revision 1200\n"
-      "  undo --prefix /app/ --to-time 10m --dry-run -p\n"
+      "It resets the keys, whoever has changed them; `revert` takes back one\n"
+      "change. Shows the difference and asks before it writes. If it fits "
+      "into\n"
+      "one transaction, it writes all or nothing. Exits with 5 if it was\n"
+      "declined or interrupted, and with 7 if some keys are not as they were,\n"
+      "or their past is unknown. Examples\n"
+      "  undo /app/config --to 1200\n"
+      "  undo --prefix /app/ --to 10m --dry-run -p\n"
       "  undo --namespace shop --before-deletion\n"
       "  undo --prefix /app/ --to-time '2 days ago' --archive "
       "s3://backups/prod";

@@ -1,0 +1,55 @@
+// The command line of `revert`.
+#include "cmd/history/revert.h"
+
+#include <memory>
+
+#include "cmd/ctl/command.h"
+#include "cmd/ctl/commands.h"
+
+namespace strata::ctl {
+namespace {
+
+line::Outcome RevertOnCluster(Context& context,
+                              history::RevertArguments* arguments) {
+  const Format format = context.output->options().format;
+  if (format != Format::kSimple && format != Format::kJson) {
+    return {InvalidArgumentError("revert prints only -w simple or json"),
+            line::Exit::kBadFeature};
+  }
+  const history::Screen screen = {.out = context.out,
+                                  .err = context.err,
+                                  .format = format == Format::kJson
+                                                ? history::Format::kJson
+                                                : history::Format::kText,
+                                  .is_terminal = context.out_is_terminal,
+                                  .variables = &context.variables};
+  if (!context.arguments.empty()) arguments->revision = context.arguments[0];
+  const std::string problem =
+      context.arguments.size() > 1
+          ? "revert takes one revision; for several, pass --since and --until"
+          : history::RevertProblem(*arguments, screen.format);
+  if (!problem.empty()) return line::Outcome::BadArguments(problem);
+  ASSIGN_OR_RETURN(Db* const db, context.db());
+  return history::RunRevert(db, *arguments, screen, context.in);
+}
+
+}  // namespace
+
+void AddRevert(Command* root) {
+  const auto arguments = std::make_shared<history::RevertArguments>();
+  Command* const command = root->Add(
+      "revert [revision]", "Takes back one revision, or those of one author",
+      Group::kKeys);
+  command->yields_abbreviations = true;
+  history::AddRevertFlags(arguments.get(), &command->flags);
+  command->notes =
+      std::string(history::kRevertNotes) +
+      " Examples\n"
+      "  revert 218\n"
+      "  revert --made-by bob --since 1h --skip-conflicts --by ann";
+  command->run = [arguments](Context& context) {
+    return SuggestUser(RevertOnCluster(context, arguments.get()));
+  };
+}
+
+}  // namespace strata::ctl

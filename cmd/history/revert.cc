@@ -1,0 +1,188 @@
+#include "cmd/history/revert.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/numbers.h"
+#include "cmd/history/coverage.h"
+#include "cmd/history/kubernetes.h"
+#include "cmd/history/undo_printer.h"
+#include "cmd/line/confirm.h"
+
+namespace strata::history {
+namespace {
+
+constexpr size_t kNamedRevisionsMax = 20;
+
+StatusOr<RevertOptions> SelectRevisions(const Db& db,
+                                        const RevertArguments& arguments) {
+  RevertOptions options = arguments.options;
+  options.made_by = arguments.made_by;
+  options.user = arguments.user;
+  options.prefix = arguments.prefix;
+  if (arguments.revision)
+    options.revision = Revision(*ParseInteger<int64_t>(*arguments.revision));
+  const auto keys = api::KeyBounds::Of(
+      IteratorOptions{.prefix = options.prefix.value_or("")});
+  if (arguments.since.given()) {
+    ASSIGN_OR_RETURN(options.after, ResolvePoint(db, arguments.since, keys));
+  }
+  if (arguments.until.given()) {
+    ASSIGN_OR_RETURN(
+        options.until,
+        ResolvePoint(db, EndOfSpan(arguments.since, arguments.until), keys));
+    if (options.until < options.after)
+      return InvalidArgumentError("--since is later than --until");
+  }
+  return options;
+}
+
+Status CheckRevertPlan(const RevertResult& plan) {
+  if (plan.reverted.empty() && plan.skipped.empty()) {
+    return NotFoundError(
+        "no revision matches, and nothing was written; `history` lists the "
+        "changes. --made-by is a claimed name, and --author a login");
+  }
+  const std::string root = readable::RootOf(readable::kDefaultEtcdPrefix);
+  for (const UndoChange& change : plan.changes) {
+    for (const auto* value : {&change.before, &change.after}) {
+      if (!*value || !IsKubernetesObject(root, change.key, **value)) continue;
+      return FailedPreconditionError(
+          NameText(change.key) +
+          " is a Kubernetes object, whose status and controllers a revert does "
+          "not consider; use `stratactl undo`, or kubectl");
+    }
+  }
+  return Status::Ok();
+}
+
+Status PrintRevertPlan(const RevertResult& plan,
+                       const RevertArguments& arguments, const Screen& screen) {
+  std::ostream& out = *screen.out;
+  for (const RevertConflict& conflict : plan.skipped)
+    out << "Skipped: " << conflict.ToString() << "\n";
+  const size_t count = plan.reverted.size();
+  if (count == 0) return Status::Ok();
+  out << (count == 1 ? "Revert of revision " : "Revert of revisions ");
+  for (size_t i = 0; i < std::min(count, kNamedRevisionsMax); ++i)
+    out << (i == 0 ? "" : ", ") << plan.reverted[i];
+  if (count > kNamedRevisionsMax)
+    out << " and " << count - kNamedRevisionsMax << " more";
+  out << ":\n";
+  return PrintChanges(plan.changes, plan.locks,
+                      arguments.patch ? &arguments.values : nullptr, screen);
+}
+
+std::string RevertJson(const RevertResult& done, bool values) {
+  using Object = nlohmann::ordered_json;
+  Object json = {{"revision", done.revision.value()},
+                 {"reverted", Object::array()},
+                 {"skipped", Object::array()},
+                 {"changes", ChangesJson(done.changes, values)},
+                 {"locks", KeysJson(done.locks)},
+                 {"complete", done.complete}};
+  for (const Revision revision : done.reverted)
+    json["reverted"].push_back(revision.value());
+  for (const RevertConflict& conflict : done.skipped) {
+    json["skipped"].push_back({{"revision", conflict.revision.value()},
+                               {"key", EncodeBase64(conflict.key)},
+                               {"changed", conflict.changed.value()},
+                               {"by", conflict.by},
+                               {"user", conflict.user},
+                               {"expired", conflict.expired}});
+  }
+  return json.dump(-1, ' ', true, Object::error_handler_t::replace);
+}
+
+}  // namespace
+
+void AddRevertFlags(RevertArguments* arguments, line::Flags* flags) {
+  const auto add_text = [flags](const char* name,
+                                std::optional<std::string>* text,
+                                const char* help) {
+    flags->AddCustom(
+        name, "", help,
+        line::Store(text, [](const std::string& word) { return word; }),
+        line::Kind::kText);
+  };
+  flags->Group("Which changes");
+  add_text("made-by", &arguments->made_by,
+           "The revisions whose writer has claimed this name with --by");
+  add_text("author", &arguments->user, "The revisions of this login");
+  AddPointFlag("since", &arguments->since,
+               "Only revisions after this time or revision", flags);
+  AddPointFlag("until", &arguments->until,
+               "Only revisions up to this time or revision", flags,
+               Tense::kAny);
+  add_text("prefix", &arguments->prefix,
+           "Only the part of each revision under this prefix");
+  flags->Group("Options");
+  flags->Add("skip-conflicts", &arguments->options.skip_conflicts,
+             "Skip each revision that has a key with another value by now");
+  flags->Add("dry-run", &arguments->options.dry_run,
+             "List the changes, and write nothing");
+  flags->Add("yes,y", &arguments->yes, "Do not ask for confirmation");
+  flags->Add("by", &arguments->by, "Record this name as the revert's author");
+  flags->AddSize("max-bytes", &arguments->options.max_bytes,
+                 "The memory that the selected changes may take");
+  flags->Add("patch,p", &arguments->patch, "Show how the values change");
+  AddValueFlags(&arguments->values, flags);
+}
+
+std::string RevertProblem(const RevertArguments& arguments, Format format) {
+  if (arguments.revision.has_value() == arguments.selects_span() ||
+      (arguments.revision && arguments.until.given()))
+    return "revert needs either a revision, or --made-by, --author or --since";
+  if (arguments.revision &&
+      ParseInteger<int64_t>(*arguments.revision).value_or(0) <= 0) {
+    return NameText(*arguments.revision) +
+           " is not a revision; `history KEY` lists those of a key";
+  }
+  // In `history`, --by selects. Taken so here, it would revert everybody's
+  // work.
+  if (!arguments.by.empty() && arguments.since.given() &&
+      !arguments.until.given() && !arguments.made_by && !arguments.user) {
+    return "--by names the author of the revert; pass --made-by to select "
+           "whose changes to revert, or add --until now for everybody's";
+  }
+  if (format != Format::kText && !arguments.yes && !arguments.options.dry_run)
+    return "with JSON output, revert needs --yes or --dry-run";
+  return "";
+}
+
+line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
+                        const Screen& screen, std::istream* in) {
+  ASSIGN_OR_RETURN(RevertOptions options, SelectRevisions(*db, arguments));
+  const bool is_text = screen.format == Format::kText;
+  const auto review = [&](const RevertResult& plan) -> line::Outcome {
+    RETURN_IF_ERROR(CheckRevertPlan(plan));
+    if (is_text) RETURN_IF_ERROR(PrintRevertPlan(plan, arguments, screen));
+    if (arguments.yes || options.dry_run ||
+        std::ranges::none_of(plan.changes, WritesKey))
+      return {};
+    return line::Confirm(in, screen.err, "Apply these changes?");
+  };
+  line::Outcome reviewed;
+  options.confirm = [&](const RevertResult& plan) {
+    reviewed = review(plan);
+    return reviewed.status().ok();
+  };
+  const StatusOr<RevertResult> done = db->By(arguments.by)->Revert(options);
+  if (done.ok() && options.dry_run) reviewed = review(*done);
+  if (!reviewed.status().ok()) return reviewed;
+  const Status error = ShowingHint(done.status());
+  if (error.code() == Code::kAborted) return {error, kExitIncomplete};
+  RETURN_IF_ERROR(error);
+  if (!is_text) {
+    *screen.out << RevertJson(*done, arguments.patch) << "\n";
+  } else if (done->revision != Revision()) {
+    *screen.out << "Wrote revision " << done->revision
+                << ". To reverse this, revert it.\n";
+  }
+  if (done->complete || options.dry_run) return {};
+  return {Status(Code::kAborted, "some revisions were skipped"),
+          kExitIncomplete};
+}
+
+}  // namespace strata::history

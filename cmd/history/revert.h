@@ -1,0 +1,48 @@
+#ifndef STRATA_CMD_HISTORY_REVERT_H_
+#define STRATA_CMD_HISTORY_REVERT_H_
+
+#include <istream>
+#include <optional>
+#include <string>
+
+#include "cmd/history/point.h"
+#include "cmd/history/show.h"
+#include "cmd/line/flags.h"
+#include "cmd/line/outcome.h"
+
+// `revert`, for stratactl and stratautl.
+namespace strata::history {
+
+struct RevertArguments {
+  std::optional<std::string> revision = std::nullopt;  // each program sets it
+  std::optional<std::string> made_by = std::nullopt;
+  std::optional<std::string> user = std::nullopt;
+  std::optional<std::string> prefix = std::nullopt;
+  Point since = {};
+  Point until = {};
+  RevertOptions options = {};  // without the selection
+  std::string by = {};
+  bool yes = false;
+  bool patch = false;
+  ValueArguments values = {};
+
+  bool selects_span() const { return made_by || user || since.given(); }
+};
+
+// For the help.
+inline constexpr char kRevertNotes[] =
+    "Writes the inverse of the selected revisions as one new revision, and\n"
+    "touches no other key. Shows the changes and asks first. Exits with 5 if\n"
+    "it was declined, and with 7 if a key has another value by now.";
+
+// `arguments` outlives the flags.
+void AddRevertFlags(RevertArguments* arguments, line::Flags* flags);
+// Returns the usage error, or an empty string.
+std::string RevertProblem(const RevertArguments& arguments, Format format);
+// Asks on `in`. REQUIRES: there is no RevertProblem
+line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
+                        const Screen& screen, std::istream* in);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_REVERT_H_

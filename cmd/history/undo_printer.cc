@@ -1,0 +1,53 @@
+#include "cmd/history/undo_printer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/base64.h"
+
+namespace strata::history {
+
+Status PrintChanges(std::span<const UndoChange> changes,
+                    std::span<const std::string> locks,
+                    const ValueArguments* values, const Screen& screen) {
+  std::ostream& out = *screen.out;
+  const Palette palette = PaletteFor(screen, "auto");
+  for (const UndoChange& change : changes) {
+    out << "  " << UndoActionName(change.action) << "  "
+        << NameText(change.key);
+    if (!change.gap.empty()) out << " (" << change.gap << ")";
+    out << "\n";
+    if (values == nullptr || !WritesKey(change)) continue;
+    RETURN_IF_ERROR(
+        PrintPatch(change.before, change.after, *values, palette, &out));
+  }
+  for (const std::string& key : locks)
+    out << "  skip    " << NameText(key) << " (a lock or an election)\n";
+  out << std::ranges::count_if(changes, WritesKey) << " to write\n"
+      << std::flush;
+  return Status::Ok();
+}
+
+nlohmann::ordered_json ChangesJson(std::span<const UndoChange> changes,
+                                   bool values) {
+  auto list = nlohmann::ordered_json::array();
+  for (const UndoChange& change : changes) {
+    nlohmann::ordered_json one = {{"action", UndoActionName(change.action)},
+                                  {"key", EncodeBase64(change.key)}};
+    if (change.outcome != UndoOutcome::kNone)
+      one["outcome"] = UndoOutcomeName(change.outcome);
+    if (!change.gap.empty()) one["gap"] = change.gap;
+    if (values && change.before) one["before"] = EncodeBase64(*change.before);
+    if (values && change.after) one["after"] = EncodeBase64(*change.after);
+    list.push_back(std::move(one));
+  }
+  return list;
+}
+
+nlohmann::ordered_json KeysJson(std::span<const std::string> keys) {
+  auto list = nlohmann::ordered_json::array();
+  for (const std::string& key : keys) list.push_back(EncodeBase64(key));
+  return list;
+}
+
+}  // namespace strata::history

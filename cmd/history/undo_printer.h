@@ -1,0 +1,32 @@
+#ifndef STRATA_CMD_HISTORY_UNDO_PRINTER_H_
+#define STRATA_CMD_HISTORY_UNDO_PRINTER_H_
+
+#include <nlohmann/json.hpp>
+#include <span>
+
+#include "base/status.h"
+#include "cmd/history/show.h"
+#include "cmd/line/outcome.h"
+#include "strata/undo.h"
+
+// The changes in a result of Db::Undo or Db::Revert.
+namespace strata::history {
+
+// Some keys are not as they were asked to be.
+inline constexpr auto kExitIncomplete = static_cast<line::Exit>(7);
+
+inline bool WritesKey(const UndoChange& change) {
+  return change.action <= UndoAction::kDelete;
+}
+
+// A line for each, and their count. With `values`, also the patches.
+Status PrintChanges(std::span<const UndoChange> changes,
+                    std::span<const std::string> locks,
+                    const ValueArguments* values, const Screen& screen);
+nlohmann::ordered_json ChangesJson(std::span<const UndoChange> changes,
+                                   bool values);
+nlohmann::ordered_json KeysJson(std::span<const std::string> keys);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_UNDO_PRINTER_H_

@@ -1,0 +1,87 @@
+#ifndef STRATA_DB_UNDO_ATOMIC_WRITE_H_
+#define STRATA_DB_UNDO_ATOMIC_WRITE_H_
+
+#include <cstdint>
+#include <functional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "db/key_bounds.h"
+#include "db/undo/change.h"
+#include "strata/transaction.h"
+
+namespace strata::undo {
+
+// A plan in memory. It borrows the bytes of its changes.
+struct WholePlan {
+  Revision from = {};                       // the present that it has compared
+  std::vector<api::KeyBounds> ranges = {};  // as PlanChanges returns them
+  std::vector<ChangeView> changes = {};
+  bool keep_new = false;
+};
+
+// Writes a plan as a transaction that has read all of its ranges, for Db::Undo
+// and for `stratactl undo`. Used by one thread.
+//
+// A range is unchanged if no key in it is newer than the plan, and it has as
+// many keys as then. Both survive a compaction. A store that cannot compare the
+// count gets a compare for each key, as from any transaction.
+class AtomicWrite {
+ public:
+  struct Outcome {
+    // Otherwise nothing was written: see obstacle(), `fates` and `conflicts`.
+    bool committed = false;
+    Revision revision = {};        // 0 if there was nothing to write
+    std::vector<Fate> fates = {};  // by change; kPending if it was not tried
+    std::vector<std::string> conflicts = {};  // as in UndoResult
+  };
+
+  explicit AtomicWrite(Db* db) : db_(*db) {}
+
+  // Takes a plan in place of the last, and reads what it needs to guard it.
+  Status Prepare(WholePlan plan);
+  // Gives up on the plan for a reason of the caller's.
+  void Prevent(std::string why) { obstacle_ = std::move(why); }
+  // Why the plan cannot be one transaction; empty if it can.
+  const std::string& obstacle() const { return obstacle_; }
+
+  // After a conflict it calls `replan`, if any, which calls Prepare or Prevent.
+  // After an error the plan may have been written, but only whole, and the
+  // call may be repeated.
+  StatusOr<Outcome> Commit(const std::function<Status()>& replan);
+
+ private:
+  Status Guard();
+  Status CountRanges();
+  Status ListRanges();
+  Status NoteLimit(const Status& error);
+
+  StatusOr<bool> Run(const std::function<Status()>& replan);
+  StatusOr<bool> Recover(const std::function<Status()>& replan);
+  bool DropEndedWrites(int64_t now);
+  Status FindEndedLeases();
+  void Buffer(Transaction& txn, int64_t now) const;
+  StatusOr<bool> FindConflicts(Revision until);
+  bool IsLeftAlone(const KeyDiff& key, const ChangeView* planned);
+  StatusOr<bool> WriterCounts() const;
+
+  Db& db_;
+  WholePlan plan_;
+  std::string_view first_key_;  // that it writes; empty: none
+  std::string obstacle_;
+  bool guarded_ = false;  // the last Guard has succeeded
+  bool counts_ = true;    // as far as is known, the store has count guards
+  // The arguments of Attempt::NoteRange and NoteKey.
+  std::vector<std::pair<api::KeyBounds, int64_t>> ranges_;
+  std::vector<std::pair<std::string, Revision>> keys_;
+  std::set<std::string, std::less<>> new_keys_;  // since the plan, and spared
+  Outcome outcome_;
+};
+
+}  // namespace strata::undo
+
+#endif  // STRATA_DB_UNDO_ATOMIC_WRITE_H_

@@ -1,0 +1,80 @@
+#ifndef STRATA_DB_UNDO_KEY_RULES_H_
+#define STRATA_DB_UNDO_KEY_RULES_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/status.h"
+#include "db/session_lease.h"
+#include "db/undo/change.h"
+#include "strata/db.h"
+
+// What every undo and revert does about locks, leases, deadlines and gaps.
+namespace strata::undo {
+
+// By key, in nanoseconds since 1970. A key without a deadline is missing.
+using Deadlines = std::map<std::string, int64_t>;
+StatusOr<Deadlines> DeadlinesIn(const StatusOr<ReadView>& view,
+                                const std::vector<std::string>& keys);
+int64_t WallTime();  // likewise
+StatusOr<bool> HasLease(const Db& db, int64_t id);
+
+// A deleted lock would get a second holder, and a restored one has none. Unlike
+// api::IsLock this includes the elections of etcd's clients, and so also data
+// that is named like them. `kv` may be null.
+inline bool MayBeLock(const KeyValue* kv) {
+  return kv != nullptr && api::IsNamedAfter(kv->key, kv->lease);
+}
+
+inline const KeyValue* OrNull(const std::optional<Record>& record) {
+  return record ? &**record : nullptr;
+}
+
+// Turns the two states of each key into a change, and keeps the keys' order.
+// Used by one thread.
+class KeyRules {
+ public:
+  using ReadDeadlines =
+      std::function<StatusOr<Deadlines>(const std::vector<std::string>& keys)>;
+  struct Options {
+    const Db* store = nullptr;  // that is written
+    ReadDeadlines past_deadlines = nullptr;
+    ReadDeadlines present_deadlines = nullptr;
+    bool keep_new = false;
+    int64_t past_time = 0;  // if the past was chosen by a time
+    std::function<Status(Change)> add = nullptr;
+  };
+  explicit KeyRules(Options options) : options_(std::move(options)) {}
+
+  // A state that lacks the key is null.
+  Status Add(const KeyValue* past, const KeyValue* now);
+  Status AddGap(const HistoryGap& gap);
+  // Passes on the changes that still wait for their deadlines.
+  Status Flush();
+
+ private:
+  struct Candidate {
+    Change change = {};
+    bool same = false;  // at most the deadline differs
+  };
+
+  Action NewKeyAction() const {
+    return options_.keep_new ? Action::kKeep : Action::kDelete;
+  }
+  StatusOr<bool> LeaseExists(int64_t id);
+  Status Queue(Candidate candidate);
+
+  const Options options_;
+  std::vector<Candidate> batch_;
+  size_t batch_bytes_ = 0;
+  std::unordered_map<int64_t, bool> leases_;
+};
+
+}  // namespace strata::undo
+
+#endif  // STRATA_DB_UNDO_KEY_RULES_H_

@@ -1,0 +1,43 @@
+#include "db/undo/limits.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "base/etcd_errors.h"
+#include "db/commit.h"
+#include "engine/own_compares.h"
+
+namespace strata::undo {
+
+// A put has four tags and lengths: the operation, the put, its key and value.
+void TxnSize::AddWrite(const ChangeView& change) {
+  const uint64_t fields = change.key.size() + change.value.size() +
+                          (change.lease != 0 ? 11 : 0) +
+                          (change.deadline != 0 ? 12 : 0);
+  ++writes;
+  bytes += fields + 4 * (1 + VarintSize(fields + 16));
+}
+
+void TxnSize::AddCompare(const KeyRange& keys) {
+  ++compares;
+  bytes += keys.key.size() + (keys.single() ? 16 : 32 + keys.end.size());
+}
+
+StatusOr<bool> ProbeLimits(Db* db, std::string_view key, const TxnSize& size,
+                           std::span<const Compare> guards) {
+  const size_t ops = std::max(size.writes, size.compares);
+  TxnRequest probe;
+  probe.compare = {engine::AtLeast(engine::kMaxOpsTarget, {.key = key},
+                                   static_cast<int64_t>(ops)),
+                   engine::AtLeast(engine::kMaxBytesTarget, {.key = key},
+                                   static_cast<int64_t>(size.bytes))};
+  probe.compare.insert(probe.compare.end(), guards.begin(), guards.end());
+  ASSIGN_OR_RETURN(const TxnResult answer, db->Txn(probe));
+  if (answer.succeeded) return true;
+  if (size.bytes > size.assumed_bytes_max)
+    return EtcdError(Reason::kRequestTooLarge);
+  if (!api::AllowsOperations(db, ops)) return EtcdError(Reason::kTooManyOps);
+  return false;
+}
+
+}  // namespace strata::undo

@@ -1,0 +1,41 @@
+#ifndef STRATA_DB_UNDO_LIMITS_H_
+#define STRATA_DB_UNDO_LIMITS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "base/limits.h"
+#include "base/status.h"
+#include "db/undo/change.h"
+#include "strata/db.h"
+
+// Finds out whether a transaction fits into one write, without sending it.
+namespace strata::undo {
+
+struct TxnSize {
+  void AddWrite(const ChangeView& change);
+  void AddCompare(const KeyRange& keys);
+
+  size_t writes = 0;
+  size_t compares = 0;
+  uint64_t bytes = kAuthorBytesMax + 128;  // of the request, or a few more
+  // The limit of a store that does not answer probes.
+  uint64_t assumed_bytes_max = limits::kMaxRequestBytes;
+};
+
+inline bool IsTooLarge(const Status& error) {
+  return error.reason() == Reason::kTooManyOps ||
+         error.reason() == Reason::kRequestTooLarge;
+}
+
+// The error IsTooLarge if it does not fit. Returns false for etcd and older
+// members, which lack count guards (server/state/count_guard.h).
+// The user may read `key`.
+StatusOr<bool> ProbeLimits(Db* db, std::string_view key, const TxnSize& size,
+                           std::span<const Compare> guards = {});
+
+}  // namespace strata::undo
+
+#endif  // STRATA_DB_UNDO_LIMITS_H_

@@ -1,0 +1,350 @@
+// Db::Revert and Transaction::Revert.
+#include "db/undo/revert.h"
+
+#include <algorithm>
+#include <map>
+#include <new>
+#include <span>
+#include <string>
+#include <utility>
+
+#include "base/limits.h"
+#include "base/shortage.h"
+#include "base/text.h"
+#include "db/attempt.h"
+#include "db/undo/key_rules.h"
+#include "db/undo/limits.h"
+#include "db/undo/revisions.h"
+#include "engine/errors.h"
+
+namespace strata {
+namespace undo {
+namespace {
+
+bool SameValue(const std::optional<Record>& a, const std::optional<Record>& b) {
+  return a && b ? (*a)->value == (*b)->value : !a && !b;
+}
+
+bool TouchesLock(const KeyDiff& key) {
+  return MayBeLock(OrNull(key.before)) || MayBeLock(OrNull(key.after));
+}
+
+Status WithSizeRemedy(const Status& error) {
+  if (!IsTooLarge(error)) return error;
+  return error.WithHint(
+      std::string("a revert is one write, and this one exceeds ") +
+      (error.reason() == Reason::kTooManyOps
+           ? "max_txn_ops (a server's default is 128 keys)"
+           : "max_request_bytes") +
+      ", so nothing was written; raise that limit, revert fewer revisions or a "
+      "prefix at a time, or use undo, which can take several writes");
+}
+
+// Takes the revisions back one at a time, the newest first, on a copy of their
+// keys. Say bob has set k from a to b in revision 5, ann to c in 6, and bob to
+// d in 7. Reverting 7 finds d, and leaves c. Reverting 5 expects b, and so
+// conflicts with ann's change.
+//
+// It compares values, so a change that was itself reverted is no conflict.
+class Reversal {
+ public:
+  // The arguments outlive this object.
+  Reversal(Db* db, Transaction* txn, const RevertOptions& options)
+      : db_(*db), txn_(*txn), options_(options) {}
+
+  // Reads the keys through the transaction.
+  Status Plan(std::span<const RevisionDiff> revisions) {
+    RETURN_IF_ERROR(ReadKeys(revisions));
+    // A key that cannot be restored blocks its revisions, in the next round.
+    for (bool again = true; std::exchange(again, false);) {
+      RETURN_IF_ERROR(Decide(revisions));
+      for (const Change& change : changes_) {
+        if (IsLeftDifferent(change))
+          again = keys_.at(change.key).expired = true;
+      }
+    }
+    return Status::Ok();
+  }
+
+  // Refuses what the commit would refuse.
+  Status CheckSize() const {
+    TxnSize size = {.assumed_bytes_max = UINT64_MAX};  // the commit will tell
+    for (const auto& [name, key] : keys_) {
+      if (!key.is_lock) size.AddCompare({.key = name});
+    }
+    for (const Change& change : changes_) {
+      if (IsWrite(change.action)) size.AddWrite(ChangeView::Of(change));
+    }
+    if (size.compares == 0) return Status::Ok();
+    return WithSizeRemedy(
+        ProbeLimits(&db_, keys_.begin()->first, size).status());
+  }
+
+  void Buffer() {
+    const bool expires = std::ranges::any_of(changes_, &Change::deadline);
+    const int64_t now = expires ? WallTime() : 0;
+    for (const Change& change : changes_) {
+      if (change.action == Action::kDelete) txn_.Delete(change.key);
+      if (!IsPut(change.action)) continue;
+      // A deadline that has passed since the plan ends the key immediately.
+      txn_.Put(
+          ChangeView::Of(change).ToPut(std::min(now, change.deadline - 1)));
+    }
+  }
+
+  RevertResult TakeResult() {
+    result_.complete = result_.skipped.empty();
+    for (Change& change : changes_) {
+      if (change.action == Action::kLock) {
+        result_.locks.push_back(std::move(change.key));
+      } else {
+        result_.changes.push_back(Listed(std::move(change)));
+      }
+    }
+    return std::move(result_);
+  }
+
+ private:
+  struct Key {
+    bool is_lock = false;  // it is only listed, and so not read
+    std::optional<Record> now;
+    std::optional<Record> wanted;
+    Revision as_of;        // at which it had `wanted`; 0: that is still `now`
+    bool expired = false;  // as in RevertConflict
+  };
+
+  Status ReadKeys(std::span<const RevisionDiff> revisions) {
+    for (const RevisionDiff& revision : revisions) {
+      for (const KeyDiff& diff : revision.keys) {
+        Key& key = keys_[diff.key()];
+        if (TouchesLock(diff))
+          key = {true, diff.after, diff.before, revision.revision - 1};
+      }
+    }
+    if (keys_.size() > limits::kMaxTxnOps) RETURN_IF_ERROR(CheckSize());
+    for (auto& [name, key] : keys_) {
+      if (key.is_lock) continue;
+      ASSIGN_OR_RETURN(key.now, txn_.Get(name));
+      if (key.now && (*key.now)->mod_revision == Revision()) {
+        KeyValue own = **key.now;  // to KeyRules, revision 0 is an absent key
+        own.mod_revision = Revision(INT64_MAX);
+        key.now = Record::Copy(own);
+      }
+    }
+    return Status::Ok();
+  }
+
+  Status Decide(std::span<const RevisionDiff> revisions) {
+    changes_.clear();
+    result_ = {};
+    for (auto& [name, key] : keys_) {
+      if (key.is_lock) continue;
+      key.wanted = key.now;
+      key.as_of = {};
+    }
+    for (const RevisionDiff& revision : revisions)
+      RETURN_IF_ERROR(TakeBack(revision));
+    KeyRules rules(
+        {.store = &db_,
+         .past_deadlines = std::bind_front(&Reversal::PastDeadlines, this),
+         .present_deadlines = std::bind_front(&Reversal::NowDeadlines, this),
+         .add = [this](Change change) {
+           changes_.push_back(std::move(change));
+           return Status::Ok();
+         }});
+    for (const auto& [name, key] : keys_) {
+      if (key.as_of != Revision())
+        RETURN_IF_ERROR(rules.Add(OrNull(key.wanted), OrNull(key.now)));
+    }
+    return rules.Flush();
+  }
+
+  Status TakeBack(const RevisionDiff& revision) {
+    for (const KeyDiff& diff : revision.keys) {
+      const Key& key = keys_.at(diff.key());
+      const bool same = SameValue(key.wanted, diff.after);
+      if (key.is_lock || (same && !key.expired)) continue;
+      RevertConflict conflict = same ? RevertConflict{.expired = true}
+                                     : Describe(revision.revision, diff.key());
+      conflict.revision = revision.revision;
+      conflict.key = diff.key();
+      if (!options_.skip_conflicts) return Refusal(revision, conflict);
+      result_.skipped.push_back(std::move(conflict));
+      return Status::Ok();
+    }
+    for (const KeyDiff& diff : revision.keys) {
+      Key& key = keys_.at(diff.key());
+      if (key.is_lock) continue;
+      key.wanted = diff.before;
+      key.as_of = revision.revision - 1;
+    }
+    result_.reverted.push_back(revision.revision);
+    return Status::Ok();
+  }
+
+  Status Refusal(const RevisionDiff& revision,
+                 const RevertConflict& conflict) const {
+    const bool is_back =
+        std::ranges::all_of(revision.keys, [this](const KeyDiff& diff) {
+          return SameValue(keys_.at(diff.key()).wanted, diff.before);
+        });
+    const std::string advice = conflict.expired
+                                   ? "write that key yourself, or skip"
+                               : is_back ? "that revision seems to be reverted "
+                                           "already. To revert others, skip"
+                                         : "revert that change first, or skip";
+    return Status(Code::kAborted, conflict.ToString())
+        .WithHint("nothing was written; " + advice +
+                  " the revisions that conflict");
+  }
+
+  // Names the key's last writer, unless its history cannot be read.
+  RevertConflict Describe(Revision revision, std::string_view name) {
+    const Revision as_of = keys_.at(name).as_of;
+    const auto [known, is_new] = writers_.try_emplace({name, as_of});
+    if (is_new) {
+      const auto last = db_.History(
+          name,
+          {.limit = 1, .revision = as_of != Revision() ? as_of : read_at()});
+      if (last.ok() && !last->empty()) {
+        known->second = {.changed = last->front().kv->mod_revision,
+                         .by = last->front().by,
+                         .user = last->front().user};
+      }
+    }
+    return known->second.changed > revision ? known->second : RevertConflict();
+  }
+
+  Revision read_at() const { return api::AttemptOf(txn_).revision(); }
+
+  StatusOr<Deadlines> NowDeadlines(const std::vector<std::string>& names) {
+    return DeadlinesIn(db_.NewPartialView(read_at()), names);
+  }
+
+  StatusOr<Deadlines> PastDeadlines(const std::vector<std::string>& names) {
+    std::map<Revision, std::vector<std::string>> groups;
+    for (const std::string& name : names)
+      groups[keys_.at(name).as_of].push_back(name);
+    Deadlines all;
+    for (const auto& [revision, group] : groups) {
+      ASSIGN_OR_RETURN(Deadlines found,
+                       DeadlinesIn(db_.NewPartialView(revision), group));
+      all.merge(found);
+    }
+    return all;
+  }
+
+  Db& db_;
+  Transaction& txn_;
+  const RevertOptions& options_;
+  std::map<std::string_view, Key> keys_;  // the names are in the revisions
+  std::map<std::pair<std::string_view, Revision>, RevertConflict> writers_;
+  std::vector<Change> changes_;
+  RevertResult result_;
+};
+
+StatusOr<RevertResult> Reverse(Db* db, Transaction& txn,
+                               std::span<const RevisionDiff> revisions,
+                               const RevertOptions& options, bool writes) {
+  Reversal reversal(db, &txn, options);
+  RETURN_IF_ERROR(reversal.Plan(revisions));
+  if (writes) {
+    reversal.Buffer();
+  } else {
+    RETURN_IF_ERROR(reversal.CheckSize());
+  }
+  return reversal.TakeResult();
+}
+
+bool IsSamePlan(const RevertResult& a, const RevertResult& b) {
+  const auto same = [](const UndoChange& x, const UndoChange& y) {
+    return x.action == y.action && x.key == y.key;
+  };
+  return a.reverted == b.reverted &&
+         std::ranges::equal(a.changes, b.changes, same);
+}
+
+// `confirmed` may be null.
+StatusOr<RevertResult> CommitRevert(Db* db,
+                                    std::span<const RevisionDiff> revisions,
+                                    const RevertOptions& options,
+                                    const RevertResult* confirmed) {
+  RevertResult result;
+  const auto body = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(result,
+                     Reverse(db, txn, revisions, options, /*writes=*/true));
+    if (confirmed == nullptr || IsSamePlan(*confirmed, result))
+      return Status::Ok();
+    return Status(Code::kAborted,
+                  "the revert's plan has changed since it was confirmed, and "
+                  "nothing was written; try again");
+  };
+  StatusOr<Revision> written = Transact(db, body);
+  // The lease has ended since the plan, which the next one sees.
+  if (written.status().reason() == Reason::kLeaseNotFound)
+    written = Transact(db, body);
+  RETURN_IF_ERROR(WithSizeRemedy(written.status()));
+  for (UndoChange& change : result.changes) {
+    if (!IsWrite(change.action)) continue;
+    change.outcome = UndoOutcome::kWritten;
+    result.revision = *written;
+  }
+  return result;
+}
+
+}  // namespace
+
+StatusOr<RevertResult> RevertIn(Db* db, Transaction& txn,
+                                const RevertOptions& options) {
+  if (options.confirm != nullptr)
+    return InvalidArgumentError("a revert in a transaction takes no `confirm`");
+  api::Attempt& attempt = api::AttemptOf(txn);
+  ASSIGN_OR_RETURN(const auto revisions,
+                   ReadRevisions(db, options, attempt.revision()));
+  if (attempt.revision() != Revision() && !revisions.empty() &&
+      revisions.front().revision > attempt.revision()) {
+    attempt.Outdate();
+    return errors::Compacted().WithMessage(
+        "this attempt has read the store before the revision that it reverts");
+  }
+  return Reverse(db, txn, revisions, options, !options.dry_run);
+}
+
+}  // namespace undo
+
+std::string RevertConflict::ToString() const {
+  std::string text = "cannot revert revision " +
+                     std::to_string(revision.value()) + ": " +
+                     QuotedShort(key, 256);
+  if (expired) return text + " had a value whose lease or deadline has ended";
+  text += " was changed since";
+  if (changed != Revision())
+    text += ", in revision " + std::to_string(changed.value());
+  if (!by.empty()) text += " by " + QuotedShort(by, kAuthorBytesMax);
+  if (!user.empty()) text += " as user " + QuotedShort(user, kAuthorBytesMax);
+  return text;
+}
+
+StatusOr<RevertResult> Db::Revert(const RevertOptions& options) try {
+  ASSIGN_OR_RETURN(const auto revisions,
+                   undo::ReadRevisions(this, options, Revision()));
+  if (!options.dry_run && options.confirm == nullptr)
+    return undo::CommitRevert(this, revisions, options, nullptr);
+  RevertResult plan;
+  const auto look = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(
+        plan, undo::Reverse(this, txn, revisions, options, /*writes=*/false));
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(Transact(this, look).status());
+  if (options.dry_run) return plan;
+  if (!options.confirm(plan)) {
+    return Status(Code::kCanceled,
+                  "the revert was not confirmed; nothing was written");
+  }
+  return undo::CommitRevert(this, revisions, options, &plan);
+} catch (const std::bad_alloc&) {
+  return OutOfMemoryError(Code::kUnavailable);
+}
+
+}  // namespace strata

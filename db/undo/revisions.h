@@ -1,0 +1,26 @@
+#ifndef STRATA_DB_UNDO_REVISIONS_H_
+#define STRATA_DB_UNDO_REVISIONS_H_
+
+#include <vector>
+
+#include "base/status.h"
+#include "strata/db.h"
+
+// Reads what a revert takes back.
+namespace strata::undo {
+
+// What one revision did. A key is there once, also if it was written twice.
+struct RevisionDiff {
+  Revision revision = {};
+  std::vector<KeyDiff> keys = {};
+};
+
+// Returns the selected revisions, the newest first, or an error of Db::Revert.
+// `latest` is the default of RevertOptions::until.
+StatusOr<std::vector<RevisionDiff>> ReadRevisions(Db* db,
+                                                  const RevertOptions& options,
+                                                  Revision latest);
+
+}  // namespace strata::undo
+
+#endif  // STRATA_DB_UNDO_REVISIONS_H_

@@ -1,0 +1,160 @@
+#include <gtest/gtest.h>
+
+#include <chrono>
+#include <string>
+
+#include "base/bytes.h"
+#include "base/check.h"
+#include "strata/transaction.h"
+#include "tests/api/stores.h"
+
+namespace strata::api_test {
+namespace {
+
+class RevertTest : public ApiTest {
+ protected:
+  Revision Write(const char* author, const WriteBatch& batch) {
+    return db_->By(author)->Write(batch).value().revision;
+  }
+  std::string All() { return Join(db_->NewIterator()); }
+  static bool HasOwnCalls() {
+    return !IsEtcd() && (GetParam() != Access::kWrapped || IsClient());
+  }
+};
+INSTANTIATE_TEST_SUITE_P(, RevertTest, testing::ValuesIn(kAccesses),
+                         AccessName);
+
+TEST_P(RevertTest, WritesTheInverseAndTouchesNothingElse) {
+  Write("ann", WriteBatch().Put("a", "1").Put("b", "1"));
+  const Revision mistake =
+      Write("bob", WriteBatch().Put("c", "2").Delete("a").Put("b", "2"));
+  Put("b", "2");  // the same value is no conflict
+  const Revision later = Put("d", "3");
+  EXPECT_EQ(db_->Revert({.revision = mistake, .dry_run = true})
+                .value()
+                .changes.size(),
+            3U);
+  EXPECT_EQ(db_->By("cy")->Revert(mistake).value().revision, later + 1);
+  EXPECT_EQ(All(), "a=1, b=1, d=3");
+  EXPECT_EQ(db_->History("a").value().at(0).by, IsEtcd() ? "" : "cy");
+  EXPECT_EQ(db_->Revert(mistake).status().code(), Code::kAborted);
+  CHECK_OK(db_->Revert(later + 1));
+  EXPECT_EQ(All(), "b=2, c=2, d=3");
+  CHECK_OK(db_->Revert({.revision = mistake, .prefix = "c"}));
+  EXPECT_EQ(All(), "b=2, d=3");
+  EXPECT_EQ(db_->Revert({.revision = mistake, .prefix = "x"}).status().code(),
+            Code::kNotFound);
+  EXPECT_EQ(db_->Revert(later + 9).status().reason(), Reason::kFutureRevision);
+}
+
+TEST_P(RevertTest, SkipsARevisionThatConflictsAsAWhole) {
+  if (IsEtcd()) GTEST_SKIP() << "not applicable: no authors";
+  RevertOptions options = {.made_by = "bob", .after = Put("a", "0")};
+  const Revision first = Write("bob", WriteBatch().Put("a", "1").Put("b", "1"));
+  const Revision anns = Write("ann", WriteBatch().Put("b", "2"));
+  const Revision last = Write("bob", WriteBatch().Put("b", "3").Put("c", "3"));
+  const std::string text = RevertConflict{first, "b", anns, "ann"}.ToString();
+  EXPECT_EQ(db_->Revert(options).status(), Status(Code::kAborted, text));
+  EXPECT_EQ(db_->revision(), last);
+  options.skip_conflicts = true;
+  const RevertResult done = db_->Revert(options).value();
+  EXPECT_EQ(done.reverted, std::vector{last});
+  EXPECT_EQ(done.skipped.at(0).ToString(), text);
+  EXPECT_FALSE(done.complete);
+  EXPECT_EQ(All(), "a=1, b=2");
+}
+
+TEST_P(RevertTest, WritesOnlyTheConfirmedPlan) {
+  const Revision after = Put("a", "1") - 1;
+  Put("b", "1");
+  const auto interfere = [&](auto&) { return db_->Put("a", "2").ok(); };
+  EXPECT_EQ(
+      db_->Revert(
+             {.after = after, .skip_conflicts = true, .confirm = interfere})
+          .status()
+          .code(),
+      Code::kAborted);
+  EXPECT_EQ(All(), "a=2, b=1");
+}
+
+TEST_P(RevertTest, IsPartOfATransaction) {
+  Put("a", "1");
+  Revision mistake;
+  Status end = NotFoundError("changed my mind");
+  const auto body = [&](Transaction& txn) -> Status {
+    RETURN_IF_ERROR(txn.Increment("reverts", 1).status());
+    if (mistake == Revision()) mistake = Put("a", "2");  // after its first read
+    RETURN_IF_ERROR(txn.Revert({.revision = mistake}).status());
+    EXPECT_EQ(Text(txn.Get("a")), "a=1");
+    return end;
+  };
+  EXPECT_EQ(Transact(db_, body).status(), end);
+  end = Status::Ok();
+  EXPECT_EQ(Transact(db_, body).value(), mistake + 1);
+  EXPECT_EQ(All(), "a=1, reverts=1");
+}
+
+TEST_P(RevertTest, RestoresLeasesAndDeadlinesButNoLeadership) {
+  const LeaseId lease = db_->GrantLease(600).value();
+  const std::string leader = "e/" + HexId(static_cast<uint64_t>(lease.value()));
+  const Revision elected = Write("", WriteBatch().Put(leader, "ann", lease));
+  EXPECT_EQ(db_->Revert(elected).value().locks, std::vector{leader});
+  Write("", WriteBatch().Put("a", "1", lease));
+  CHECK_OK(db_->Revert(Write("", WriteBatch().Delete("a").Delete(leader))));
+  EXPECT_EQ(All(), "a=1");
+  EXPECT_EQ(db_->Get("a").value().value()->lease, lease);
+  const Revision detached = Write("", WriteBatch().Put("a", "2").Put("b", "2"));
+  CHECK_OK(db_->RevokeLease(lease));
+  EXPECT_TRUE(db_->Revert({.revision = detached, .skip_conflicts = true})
+                  .value()
+                  .skipped.at(0)
+                  .expired);
+  EXPECT_EQ(All(), "a=2, b=2");
+  if (!HasOwnCalls()) return;
+  CHECK_OK(db_->Put("t", "1", std::chrono::hours(1)));
+  CHECK_OK(db_->Revert(Put("t", "1")));
+  EXPECT_TRUE(db_->GetWithDeadline("t").value()->deadline.has_value());
+}
+
+TEST_P(RevertTest, ACompactedRevisionMustBeWholeOrNeedsAPrefix) {
+  if (!HasOwnCalls()) GTEST_SKIP() << "not applicable: no rules";
+  CHECK_OK(db_->Keep({"k", kTtlMax}));
+  const Revision whole = Write("", WriteBatch().Put("k1", "").Put("k2", ""));
+  const Revision parts[] = {
+      Write("", WriteBatch().Put("a", "").Put("k3", "")),
+      Write("", WriteBatch().Put("k4", "").Put("z", "")),
+      Write("", WriteBatch().Put("k5", "").Put("k6", ""))};
+  const Revision gone = Put("b", "");
+  CHECK_OK(db_->Compact(Delete("k6")));
+  CHECK_OK(
+      db_->Revert({.revision = whole, .dry_run = true}));  // perhaps unsaved
+  CHECK_OK(db_->Purge({"k6"}));
+  CHECK_OK(db_->Revert(whole));
+  EXPECT_EQ(db_->Revert(gone).status().reason(), Reason::kCompacted);
+  for (const Revision part : parts) {
+    EXPECT_EQ(db_->Revert(part).status().reason(), Reason::kCompacted);
+    CHECK_OK(db_->Revert({.revision = part, .prefix = "k"}));
+  }
+  EXPECT_EQ(All(), "a=, b=, z=");
+  CHECK_OK(db_->RemoveKeepRule("k"));
+  CHECK_OK(db_->Compact(db_->revision()));
+}
+
+TEST_P(RevertTest, RefusesMoreThanOneWrite) {
+  Fill(200, "");
+  const Revision mistake =
+      db_->DeleteRange({.range = {"k", "l"}}).value().revision;
+  EXPECT_EQ(
+      db_->Revert({.revision = mistake, .max_bytes = 1000}).status().code(),
+      Code::kResourceExhausted);
+  const Status planned =
+      db_->Revert({.revision = mistake, .dry_run = true}).status();
+  if (IsClient()) {
+    EXPECT_EQ(planned.reason(), Reason::kTooManyOps);
+  }
+  EXPECT_EQ(db_->Revert(mistake).status(), planned);
+  EXPECT_EQ(db_->revision(), mistake + (planned.ok() ? 1 : 0));
+}
+
+}  // namespace
+}  // namespace strata::api_test
