@@ -75,7 +75,7 @@ class RangePageReader : public PageReader {
                                   .revision = source_->revision(),
                                   .sort_order = order,
                                   .keys_only = keys_only_,
-                                  .uncounted = order == SortOrder::kNone,
+                                  .uncounted = true,
                                   .max_bytes = kPageBytes});
       if (read.status().reason() == Reason::kResponseTooLarge && limit_ > 1)
         continue;

@@ -293,5 +293,58 @@ TEST(CostTest, NoCallCostsMoreInALargerStore) {
   EXPECT_GT(large.at("Range of a page, after the load, now"), 10);
 }
 
+// Each key has 16 versions, and one author has 4 changes.
+std::map<std::string, int64_t> CostsOfThePast(int keys, bool kept) {
+  FakeEnv env;
+  DbOptions options;
+  options.env = &env;
+  options.btree.initial_mmap_bytes = 1 << 20;
+  options.durability.mode = DurabilityMode::kNone;
+  auto db = Db::Open("db", options).value();
+  CHECK_OK(db->Keep({"", kTtlMax}));
+  for (int i = 0; i < 16 * keys; ++i) {
+    CHECK_OK(db->By(i % (4 * keys) == 7 ? "rare" : "ann")
+                 ->Put(NumberedKey("k/", i % keys), "v"));
+  }
+  if (kept) CHECK_OK(db->Compact(db->revision()));
+  CHECK_OK(db->Shrink());
+  CHECK_OK(db->Close());
+  options.read_only = true;  // so that no commit replaces the view
+  db = Db::Open("db", options).value();
+  const Revision then(int64_t{8} * keys);
+  const Timestamp time = *db->Changes({.after = then})->time;
+  const std::map<std::string, std::function<bool()>> calls = {
+      {"RevisionAt", [&] { return db->RevisionAt(time).value() > then; }},
+      {"a rare author",
+       [&] {
+         ChangeIterator changes = db->Changes({.reverse = true, .by = "rare"});
+         return std::ranges::distance(changes) == 4;
+       }},
+      {"the last key", [&] {
+         Iterator at = db->NewIterator({.revision = then});
+         at.SeekToLast();
+         return at.Valid() && at.key() == NumberedKey("k/", keys - 1);
+       }}};
+  std::map<std::string, int64_t> costs;
+  for (const auto& [name, call] : calls) {
+    EXPECT_TRUE(call()) << name;
+    records_read = 0;
+    call();
+    costs[name] = records_read;
+  }
+  return costs;
+}
+
+TEST(CostTest, QuestionsAboutThePastCostNoMoreInALongerHistory) {
+  engine::read_probe = CountUnlessBackground;
+  for (const bool kept : {false, true}) {
+    const auto small = CostsOfThePast(kSmallStore, kept);
+    for (const auto& [call, cost] : CostsOfThePast(kLargeStore, kept))
+      EXPECT_LE(cost, 3 * small.at(call) + 32)
+          << call << (kept ? ", kept" : "");
+  }
+  engine::read_probe = nullptr;
+}
+
 }  // namespace
 }  // namespace strata::embed

@@ -30,6 +30,80 @@ uint64_t NumberOfName(std::string_view name,
   return number;
 }
 
+// Most numbers of a block have one or two bytes.
+[[gnu::always_inline]] inline bool ConsumeShort(std::string_view* in,
+                                                uint64_t* number) {
+  if (in->size() < 2 || ((*in)[0] & (*in)[1] & 0x80) != 0) {
+    std::string_view rest = *in;  // so that `in` can stay in registers
+    const bool valid = ConsumeVarint64(&rest, number);
+    *in = rest;
+    return valid;
+  }
+  const uint64_t low = static_cast<uint8_t>((*in)[0]), more = low >> 7;
+  *number = (low & 0x7f) | more * static_cast<uint8_t>((*in)[1]) << 7;
+  in->remove_prefix(1 + more);
+  return true;
+}
+
+// Calls visit(place, stamp) for each stamp, without its author, and sets
+// `authors` to the list of those, if there is one.
+template <typename Visit>
+bool ParseStamps(std::string_view in, const Visit& visit,
+                 std::string_view* authors) {
+  constexpr uint64_t kStamps = TimeBlock::kRevisions;
+  uint64_t count = 0;
+  if (!ConsumeVarint64(&in, &count) || count > kStamps + 1) return false;
+  std::vector<std::string_view> names(count + 1);
+  for (uint64_t i = 1, size = 0; i <= count; ++i) {
+    if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
+    names[i] = in.substr(0, size);
+    in.remove_prefix(size);
+  }
+  Stamp stamp;
+  uint64_t users = 0;
+  for (uint64_t at = 0, head = 0; !in.empty(); ++at) {
+    if (!ConsumeShort(&in, &head)) return false;
+    if (uint64_t skipped = 0, user = 0; head % 2 != 0) {
+      if (!ConsumeVarint64(&in, &skipped) || !ConsumeVarint64(&in, &user) ||
+          skipped >= kStamps || user > count) {
+        return false;
+      }
+      at += skipped;
+      stamp.user = names[user];
+      users = std::max(users, user);
+    }
+    stamp.micros += FromZigZag(head / 2);
+    if (at >= kStamps || !stamp.known()) return false;
+    visit(at, stamp);
+  }
+  if (users != count) *authors = names.back();
+  return true;
+}
+
+// Reads the author of each stamp in turn.
+class AuthorList {
+ public:
+  explicit AuthorList(std::string_view in) : in_(in) {}
+
+  // At most TimeBlock::kRevisions calls.
+  bool Next(std::string_view* author) {
+    uint64_t number = 0;
+    if (!ConsumeShort(&in_, &number) || number > known_) return false;
+    if (uint64_t size = 0; number == known_) {
+      if (!ConsumeShort(&in_, &size) || size > in_.size()) return false;
+      names_[known_++] = in_.substr(0, size);
+      in_.remove_prefix(size);
+    }
+    *author = names_[number];
+    return true;
+  }
+
+ private:
+  std::string_view in_;
+  std::array<std::string_view, TimeBlock::kRevisions + 1> names_;
+  size_t known_ = 1;  // the first is empty
+};
+
 }  // namespace
 
 std::optional<TimeSpan> TimeSpan::Decode(std::string_view bytes) {
@@ -83,48 +157,33 @@ void TimeBlock::Load(Revision base, std::string_view encoded) {
 }
 
 bool TimeBlock::Parse(std::string_view in) {
-  uint64_t count = 0;
-  if (!ConsumeVarint64(&in, &count) || count > stamps_.size() + 1) return false;
-  std::vector<std::string_view> names(count + 1);
-  for (uint64_t i = 1, size = 0; i <= count; ++i) {
-    if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
-    names[i] = in.substr(0, size);
-    in.remove_prefix(size);
-  }
-  Stamp stamp;
-  uint64_t users = 0;
-  for (uint64_t at = 0, head = 0; !in.empty(); ++at) {
-    if (!ConsumeVarint64(&in, &head)) return false;
-    if (uint64_t skipped = 0, user = 0; head % 2 != 0) {
-      if (!ConsumeVarint64(&in, &skipped) || !ConsumeVarint64(&in, &user) ||
-          skipped >= stamps_.size() || user > count) {
-        return false;
-      }
-      at += skipped;
-      stamp.user = names[user];
-      users = std::max(users, user);
-    }
-    stamp.micros += FromZigZag(head / 2);
-    if (at >= stamps_.size() || !stamp.known()) return false;
+  std::string_view listed;
+  const auto store = [this](uint64_t at, const Stamp& stamp) {
     stamps_[at] = stamp;
-  }
-  return users == count || ParseAuthors(names.back());
+  };
+  if (!ParseStamps(in, store, &listed)) return false;
+  if (listed.empty()) return true;
+  AuthorList authors(listed);
+  return std::ranges::all_of(stamps_, [&](Stamp& stamp) {
+    return !stamp.known() || authors.Next(&stamp.by);
+  });
 }
 
-bool TimeBlock::ParseAuthors(std::string_view in) {
-  std::vector<std::string_view> names(1);
-  for (Stamp& stamp : stamps_) {
-    if (!stamp.known()) continue;
-    uint64_t number = 0;
-    if (!ConsumeVarint64(&in, &number) || number > names.size()) return false;
-    if (uint64_t size = 0; number == names.size()) {
-      if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
-      names.push_back(in.substr(0, size));
-      in.remove_prefix(size);
-    }
-    stamp.by = names[number];
+Stamp TimeBlock::Find(std::string_view encoded, Revision revision) {
+  const auto wanted = static_cast<uint64_t>(revision - BaseOf(revision));
+  Stamp found;
+  size_t place = 0;  // among the stamps, from 1
+  const auto look = [&](uint64_t at, const Stamp& stamp) {
+    if (at <= wanted) ++place;
+    if (at == wanted) found = stamp;
+  };
+  std::string_view listed;
+  if (!ParseStamps(encoded, look, &listed) || !found.known()) return {};
+  if (listed.empty()) return found;
+  for (AuthorList authors(listed); place > 0; --place) {
+    if (!authors.Next(&found.by)) return {};
   }
-  return true;
+  return found;
 }
 
 std::string TimeBlock::EncodeAuthors() const {

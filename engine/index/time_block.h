@@ -56,6 +56,8 @@ class TimeBlock {
   // Replaces the content by a copy of `encoded`. If that is empty or malformed,
   // no revision has a stamp.
   void Load(Revision base, std::string_view encoded);
+  // One stamp of `encoded`, whose names it borrows. Quicker than Load.
+  static Stamp Find(std::string_view encoded, Revision revision);
   std::string Encode() const;
   // Nothing if no revision has a stamp.
   std::optional<TimeSpan> Summary() const;
@@ -68,7 +70,6 @@ class TimeBlock {
 
  private:
   bool Parse(std::string_view in);
-  bool ParseAuthors(std::string_view in);
   std::string EncodeAuthors() const;
 
   Revision base_ = Revision(-kRevisions);

@@ -194,21 +194,31 @@ StatusOr<Revision> SealedRevision(const View& view) {
   return CheckSeal(view, seal);
 }
 
+StatusOr<std::string_view> SeekTimeBlock(Revision revision,
+                                         View::Iterator* row) {
+  const std::string key = TimeRowKey(kBlockRow, revision);
+  row->Seek(key);
+  RETURN_IF_ERROR(row->status());
+  return row->Valid() && row->key() == key ? row->value() : std::string_view();
+}
+
 Status ReadTimeBlock(const View& view, Revision revision, TimeBlock* block) {
-  ASSIGN_OR_RETURN(
-      const std::string bytes,
-      CopyOfRow(view, Table::kTimes, TimeRowKey(kBlockRow, revision)));
+  const auto row = view.NewIterator(Table::kTimes);
+  ASSIGN_OR_RETURN(const std::string_view bytes,
+                   SeekTimeBlock(revision, row.get()));
   block->Load(TimeBlock::BaseOf(revision), bytes);
   return Status::Ok();
 }
 
-Status ForEachTimeSpan(const View& view, Revision from,
-                       const std::function<Status(const TimeSpan&)>& visit) {
+Status ForEachTimeSpan(
+    const View& view, Revision from,
+    const std::function<StatusOr<bool>(const TimeSpan&)>& visit) {
   const auto row = view.NewIterator(Table::kTimes);
   for (row->Seek(TimeRowKey(kSummaryRow, from));
        row->Valid() && row->key().starts_with(kSummaryRow); row->Next()) {
     if (const auto span = TimeSpan::Decode(row->value())) {
-      RETURN_IF_ERROR(visit(*span));
+      ASSIGN_OR_RETURN(const bool more, visit(*span));
+      if (!more) break;
     }
   }
   return row->status();

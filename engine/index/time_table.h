@@ -31,10 +31,16 @@ StatusOr<Revision> SealedRevision(const View& view);
 
 // Loads the block of `revision`. REQUIRES: SealedRevision is not 0
 Status ReadTimeBlock(const View& view, Revision revision, TimeBlock* block);
-// Calls `visit` with the summary of each block, from that of `from` on.
+// The same block as it is stored, or nothing. It is valid until `row`, an
+// iterator of Table::kTimes, moves.
+StatusOr<std::string_view> SeekTimeBlock(Revision revision,
+                                         View::Iterator* row);
+// Calls `visit` with the summary of each block, from that of `from` on, while
+// it returns true.
 // REQUIRES: SealedRevision is not 0
-Status ForEachTimeSpan(const View& view, Revision from,
-                       const std::function<Status(const TimeSpan&)>& visit);
+Status ForEachTimeSpan(
+    const View& view, Revision from,
+    const std::function<StatusOr<bool>(const TimeSpan&)>& visit);
 
 // Adds the table's changes to the `batch` that flushes `memtable` onto `view`.
 // A store without any stamp gets no table.

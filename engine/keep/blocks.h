@@ -13,6 +13,7 @@
 #include "engine/backend.h"
 #include "engine/index/time_block.h"
 #include "engine/keep/table.h"
+#include "engine/keep/writer_hash.h"
 #include "engine/stamp.h"
 
 struct ZSTD_CCtx_s;
@@ -41,6 +42,7 @@ struct JournalEntry {
   int64_t micros = 0;  // as in Stamp
   std::string_view key = {};
   bool ends_revision = false;  // false if that is unknown
+  WriterHash writer = {};
 };
 // For kJournalRow, and for kSummaryRow, which has the block's TimeSpan.
 std::string JournalRowKey(char kind, ChangeId id);
@@ -82,6 +84,8 @@ class Block {
   Usage usage_;
 };
 
+struct ExtendedRow;
+
 class BlockEncoder {
  public:
   BlockEncoder() = default;
@@ -94,7 +98,7 @@ class BlockEncoder {
   StatusOr<std::string> Encode(std::span<const JournalEntry> items);
 
  private:
-  StatusOr<std::string> Compress(BlockRow row, std::string_view ends = {});
+  StatusOr<std::string> Compress(ExtendedRow row);
 
   ZSTD_CCtx_s* context_ = nullptr;
   std::string plain_;
@@ -114,6 +118,12 @@ class VersionCursor {
   const Version* get() const {
     return at_ < block_.items().size() ? &block_.items()[at_] : nullptr;
   }
+  // About what that version takes of its block's row. REQUIRES: get()
+  double stored_bytes() const {
+    return static_cast<double>(block_.usage().bytes) *
+           static_cast<double>(get()->kv.key.size() + get()->kv.value.size()) /
+           static_cast<double>(block_.plain_bytes());
+  }
   size_t blocks_read() const { return blocks_read_; }
   size_t bytes_read() const { return bytes_read_; }  // decompressed
 
@@ -127,10 +137,21 @@ class VersionCursor {
   size_t bytes_read_ = 0;
 };
 
+// The head of the last key of `keys` with which a block of versions ends, or
+// else their beginning. It decompresses nothing.
+StatusOr<std::string> LastBlockHead(const View& view, const KeySpan& keys);
+
 // Visits the journal's entries after a revision, while `visit` returns true.
 Status ForEachJournalEntry(
     const View& view, Revision after,
     const std::function<bool(const JournalEntry&)>& visit);
+
+// Visits those of some whole revisions in (after, until] that `writer` may have
+// made, and returns the last of these revisions. Adds to `work` a unit for each
+// entry that it decompresses.
+StatusOr<Revision> ScanJournal(
+    const View& view, Revision after, Revision until, WriterHash writer,
+    const std::function<void(const JournalEntry&)>& visit, size_t* work);
 
 }  // namespace strata::engine::keep
 

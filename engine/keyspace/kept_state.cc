@@ -94,28 +94,25 @@ std::vector<KeptPrefix> KeptState::ListRules() const {
 }
 
 Status KeptState::AddJournalTimes(TimeSearch* search) const {
-  Revision added;
-  return keep::ForEachRow(
-      view(), {&keep::kSummaryRow, 1},
-      [&](auto key, auto value) -> StatusOr<bool> {
-        ASSIGN_OR_RETURN(const TimeSpan span,
-                         keep::DecodeRow<TimeSpan>(key, value));
-        if (span.last < intact() && search->TakesWhole(span)) {
-          search->Add(span);
-        } else {
-          RETURN_IF_ERROR(keep::ForEachJournalEntry(
-              view(), std::max(added, span.first - 1),
-              [&](const keep::JournalEntry& entry) {
-                if (entry.id.main > span.last || entry.id.main >= intact())
-                  return false;
-                if (Stamp{.micros = entry.micros}.known())
-                  search->Add(TimeSpan::Of(entry.id.main, entry.micros));
-                return true;
-              }));
-        }
-        added = span.last;
-        return added < intact();
-      });
+  const auto for_each = [this](Revision from, const TimeTree::Visit& visit) {
+    return keep::ForEachRow(
+        view(), keep::JournalRowKey(keep::kSummaryRow, {from, 0}),
+        [&](auto key, auto value) -> StatusOr<bool> {
+          ASSIGN_OR_RETURN(const TimeSpan span,
+                           keep::DecodeRow<TimeSpan>(key, value));
+          return visit(span);
+        });
+  };
+  const auto add_each = [&](Revision first, Revision last) {
+    return keep::ForEachJournalEntry(
+        view(), first - 1, [&](const keep::JournalEntry& entry) {
+          if (entry.id.main <= last && Stamp{.micros = entry.micros}.known())
+            search->Add(TimeSpan::Of(entry.id.main, entry.micros));
+          return entry.id.main < last;
+        });
+  };
+  return keyspace_.kept_times.Search({state_->view, for_each, add_each},
+                                     Revision(), intact() - 1, search);
 }
 
 // The journal lacks a key's changes up to its floor. So the result may reach a
@@ -130,6 +127,7 @@ Status KeptState::Narrow(int64_t micros, TimeBounds* bounds) const {
   reach(policy().held);
   reach(progress_->gap);
   for (const keep::Region& region : policy().regions) reach(region.floor);
+  if (bounds->earliest == bounds->latest) return Status::Ok();
   bool changed = bounds->latest > intact();
   RETURN_IF_ERROR(keep::ForEachJournalEntry(
       view(), bounds->earliest, [&](const keep::JournalEntry& entry) {

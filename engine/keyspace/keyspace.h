@@ -21,6 +21,7 @@
 #include "engine/keyspace/row_cache.h"
 #include "engine/keyspace/rw_lock.h"
 #include "engine/keyspace/spare_cursors.h"
+#include "engine/keyspace/time_tree.h"
 
 namespace strata::engine {
 
@@ -100,6 +101,8 @@ struct Keyspace {
   std::atomic<int64_t> newest{1};
   mutable ThreadShards ranges;
   mutable SpareCursors cursors{this};
+  mutable TimeTree recent_times;
+  mutable TimeTree kept_times;
 };
 
 }  // namespace strata::engine

@@ -22,7 +22,8 @@ struct StampedChanges {
 
 // The revisions of a keyspace that may have a time: an empty store is at 1.
 struct TimedRevisions {
-  explicit TimedRevisions(const Keyspace& keyspace) {
+  explicit TimedRevisions(const Keyspace& keyspace)
+      : tree(&keyspace.recent_times) {
     const ReaderLock lock(&keyspace.lock);
     state = keyspace.state;
     compacted = std::max(keyspace.compacted, Revision());
@@ -30,6 +31,7 @@ struct TimedRevisions {
     last = keyspace.revision();
   }
 
+  TimeTree* tree;
   std::shared_ptr<const ReadState> state;
   Revision compacted;
   Revision first;
@@ -45,22 +47,17 @@ Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
   ASSIGN_OR_RETURN(Revision sealed, SealedRevision(view));
   // After a failed sync, the view may already have the oldest memtable.
   sealed = std::min(sealed, all.state->first_in_memtables() - 1);
-  if (sealed < all.first) return Status::Ok();
-  TimeBlock block;
-  return ForEachTimeSpan(view, all.first, [&](const TimeSpan& span) -> Status {
-    if (span.first > sealed) return Status::Ok();
-    if (span.first >= all.first && span.last <= sealed &&
-        search->TakesWhole(span)) {
-      search->Add(span);
-      return Status::Ok();
-    }
-    RETURN_IF_ERROR(ReadTimeBlock(view, span.first, &block));
-    const Revision end = std::min(block.end(), sealed + 1);
-    for (Revision at = std::max(block.base(), all.first); at < end; ++at) {
+  const auto add_each = [&](Revision first, Revision last) -> Status {
+    TimeBlock block;
+    RETURN_IF_ERROR(ReadTimeBlock(view, first, &block));
+    for (Revision at = first; at <= last && at < block.end(); ++at)
       AddToSearch(at, block[at], search);
-    }
     return Status::Ok();
-  });
+  };
+  return all.tree->Search(
+      {all.state->view, std::bind_front(ForEachTimeSpan, std::cref(view)),
+       add_each},
+      all.first, sealed, search);
 }
 
 // Adds the times of `all`.
@@ -111,11 +108,40 @@ StatusOr<Stamp> StampReader::At(Revision revision) {
     ASSIGN_OR_RETURN(sealed_, SealedRevision(*state_->view));
   }
   if (revision > *sealed_) return Stamp();
+  const Revision base = TimeBlock::BaseOf(revision);
+  if (block_ != nullptr && block_->base() == base) return (*block_)[revision];
+  const bool is_second = std::exchange(asked_, base) == base;
+  ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(revision));
+  if (!is_second) return TimeBlock::Find(bytes, revision);
   if (block_ == nullptr) block_ = std::make_unique<TimeBlock>();
-  if (block_->base() != TimeBlock::BaseOf(revision)) {
-    RETURN_IF_ERROR(ReadTimeBlock(*state_->view, revision, block_.get()));
-  }
+  block_->Load(base, bytes);
   return (*block_)[revision];
+}
+
+StatusOr<std::string_view> StampReader::BlockOf(Revision revision) {
+  if (row_ == nullptr) row_ = state_->view->NewIterator(Table::kTimes);
+  return SeekTimeBlock(revision, row_.get());
+}
+
+// A block has its names in plain text, so most need not be parsed.
+StatusOr<Revision> StampReader::FindWriter(const ChangeSelection& writer,
+                                           Revision from, Revision end) {
+  const Revision stored_end = state_->first_in_memtables();
+  const std::string& name = writer.by ? *writer.by : *writer.user;
+  while (from < end) {
+    Revision stop = end;
+    if (from < stored_end) {
+      stop = std::min(
+          {end, stored_end, TimeBlock::BaseOf(from) + TimeBlock::kRevisions});
+      ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(from));
+      if (bytes.find(name) == std::string_view::npos) from = stop;
+    }
+    for (; from < stop; ++from) {
+      ASSIGN_OR_RETURN(const Stamp stamp, At(from));
+      if (writer.Admits(/*is_delete=*/true, stamp)) return from;
+    }
+  }
+  return end;
 }
 
 // A watcher that holds back a compaction gets the stamps that it has kept.

@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/change_selection.h"
 #include "engine/changes.h"
 #include "engine/index/time_block.h"
 #include "engine/keyspace/keyspace.h"
@@ -26,25 +27,32 @@ class StampReader {
   // May be unknown for any other revision. The name is valid until the next
   // call.
   StatusOr<Stamp> At(Revision revision);
+  // The first revision before `end` that has this user and author, or `end`.
+  // REQUIRES: writer.names_writer()
+  StatusOr<Revision> FindWriter(const ChangeSelection& writer, Revision from,
+                                Revision end);
 
  private:
   friend Status AddStamps(const ReadState& state, ChangeList* list);
 
   StampReader(const ReadState* state, Revision last)
       : state_(state), last_(last) {}
+  StatusOr<std::string_view> BlockOf(Revision revision);
 
   std::shared_ptr<const ReadState> owned_;
   const ReadState* state_ = nullptr;
   Revision last_;
   std::optional<Revision> sealed_;
+  std::unique_ptr<View::Iterator> row_;
+  // A block is parsed whole only for its second revision in a row.
+  Revision asked_ = Revision(-1);
   std::unique_ptr<TimeBlock> block_;
 };
 
 // Fills Change::stamp. REQUIRES: `list` was read from `state`, and pins it
 Status AddStamps(const ReadState& state, ChangeList* list);
 
-// Reads one summary for every 256 revisions that are not compacted, and for a
-// time before those, one for every 1,024 kept changes.
+// See TimeTree for the cost; it also reads each time of the memtables.
 // `wall_now` replaces the local clock, which tells stamps in the future.
 StatusOr<TimeBounds> BoundsAt(const Keyspace& keyspace, Timestamp time,
                               std::optional<int64_t> wall_now = std::nullopt);

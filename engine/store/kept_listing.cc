@@ -31,7 +31,7 @@ Status KeptChanges::ListMore(PastReader* past, Revision limit,
     ++found;
     visit(id, key);
   };
-  ASSIGN_OR_RETURN(until_, past->ScanChanges(until_, limit, select));
+  ASSIGN_OR_RETURN(until_, past->ScanChanges(until_, limit, select, writer_));
   const size_t work = past->work() - before;
   wasted_ += work - std::min(work, found * kKeptChangeWork);
   return Status::Ok();

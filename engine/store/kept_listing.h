@@ -10,6 +10,7 @@
 
 #include "base/status.h"
 #include "engine/keep/policy.h"
+#include "engine/keep/writer_hash.h"
 #include "engine/key_value.h"
 
 // Finds what has changed in a span of keys and of kept revisions. There are two
@@ -29,10 +30,11 @@ class KeptChanges {
     std::string key;
   };
 
-  KeptChanges(keep::KeySpan keys, Revision after)
-      : keys_(std::move(keys)), until_(after) {}
+  KeptChanges(keep::KeySpan keys, Revision after, keep::WriterHash writer)
+      : keys_(std::move(keys)), writer_(writer), until_(after) {}
 
-  // Visits the changes of further revisions, if any, and perhaps purged ones.
+  // Visits the changes of further revisions, if any, and perhaps purged ones
+  // and those of other writers.
   // REQUIRES: until() < `limit`
   using Visit = std::function<void(ChangeId id, std::string_view key)>;
   Status ListMore(PastReader* past, Revision limit, const Visit& visit);
@@ -51,6 +53,7 @@ class KeptChanges {
   Status WalkSome(PastReader* past, const Visit& visit);
 
   const keep::KeySpan keys_;
+  const keep::WriterHash writer_;
   std::optional<Walk> walk_;
   Revision until_;
   size_t wasted_ = 0;  // by the scan

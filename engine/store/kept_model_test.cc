@@ -2,6 +2,7 @@
 
 #include "engine/testing/kept_model.h"
 
+#include <gtest/gtest-spi.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -18,6 +19,7 @@
 #include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
 #include "engine/testing/index_bed.h"
+#include "tests/plants/planted.h"
 
 namespace strata::engine {
 namespace {
@@ -32,7 +34,8 @@ class KeptTest : public ::testing::Test {
  protected:
   static Stamp StampAt(int64_t revision) {
     return {1'000'000 + 1000 * revision, revision % 3 == 0 ? "ann" : "bob",
-            revision % 5 < 2    ? ""
+            revision % 97 == 0  ? "ed"
+            : revision % 5 < 2  ? ""
             : revision % 2 == 0 ? "cy"
                                 : "di"};
   }
@@ -227,6 +230,17 @@ class KeptTest : public ::testing::Test {
     EXPECT_EQ(Read(range, at), expected)
         << Printable(range.key) << " at " << at;
     const auto reader = store()->Pin();
+    auto forwards =
+        ReadPastRange(*reader, {.range = range, .revision = Revision(at)});
+    const auto backwards =
+        ReadPastRange(*reader, {.range = range,
+                                .revision = Revision(at),
+                                .sort_order = SortOrder::kDescend});
+    ASSERT_EQ(backwards.status(), forwards.status());
+    if (forwards.ok()) {
+      std::ranges::reverse(forwards->kvs);
+      EXPECT_EQ(backwards->kvs, forwards->kvs);
+    }
     const auto gaps =
         PastReader(*reader)
             .Gaps(keep::KeySpan::Of(range), Revision(at), kGapsMax)
@@ -268,9 +282,11 @@ class KeptTest : public ::testing::Test {
     EXPECT_EQ(read, expected);
   }
   void CheckChanges(const KeyRange& range, int64_t after, int64_t until) {
-    const ChangeSelection selection = {.prev_kv = true,
-                                       .deleted = random_.OneIn(4),
-                                       .skip_gaps = random_.OneIn(2)};
+    ChangeSelection selection = {.prev_kv = true,
+                                 .deleted = random_.OneIn(4),
+                                 .skip_gaps = random_.OneIn(2)};
+    if (random_.OneIn(3)) selection.by = StampAt(AnyRevision()).by;
+    if (random_.OneIn(4)) selection.user = StampAt(AnyRevision()).user;
     const bool reverse = random_.OneIn(2);
     std::map<int64_t, std::string> lines;
     bool known = true;
@@ -279,7 +295,7 @@ class KeptTest : public ::testing::Test {
       known = known && after >= key.floor;
       for (const auto& [revision, value] : key.changes) {
         if (revision <= std::max(after, key.floor) || revision > until ||
-            (selection.deleted && !value.empty()))
+            !selection.Admits(value.empty(), StampAt(revision)))
           continue;
         lines[revision] += std::to_string(revision) + Line(name, value) +
                            Line("p", KeptModel::ValueAt(key, revision - 1));
@@ -397,6 +413,22 @@ TEST_F(KeptTest, FollowsTheModel) {
       CheckSomething();
       if (step % 50 == 49) CheckTable();
     }
+  }
+}
+
+TEST_F(KeptTest, TheModelCatchesInjectedBugs) {
+  for (const planted::Mistake& bug : planted::All()) {
+    ::testing::TestPartResultArray failures;
+    for (uint64_t seed = 2; seed < 8 && failures.size() == 0; ++seed) {
+      const planted::Scope active(bug.name);
+      const ::testing::ScopedFakeTestPartResultReporter reporter(&failures);
+      Begin(seed);
+      for (int step = 0; step < 150 && failures.size() == 0; ++step) {
+        ChangeSomething();
+        CheckSomething();
+      }
+    }
+    EXPECT_GT(failures.size(), 0) << bug.what;
   }
 }
 

@@ -163,7 +163,8 @@ StatusOr<bool> KeptStep::SaveJournal() {
         const bool ends = &change == &list.changes.back() ||
                           (&change + 1)->id.main != change.id.main;
         entries.push_back(
-            {change.id, change.stamp.micros, keys.Copy(key), ends});
+            {change.id, change.stamp.micros, keys.Copy(key), ends,
+             keep::WriterHash::Of(change.stamp.by, change.stamp.user)});
       }
     }
     at_.journal_from = list.next;

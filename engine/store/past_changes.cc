@@ -18,6 +18,9 @@ constexpr int64_t kWindowGrowth = 4;
 // For one scan. Previous values may be large however small the changes are.
 constexpr uint64_t kScanChangesMax = 1000;
 constexpr uint64_t kScanChangesWithPrevMax = 16;
+constexpr int64_t kSkippedRevisionsMax = 32 << 10;
+// Reading this many revisions of other writers costs less than another scan.
+constexpr int64_t kScannedGapMax = 32;
 
 // REQUIRES: `reader` can read the revision before a delete
 Status AddDeadline(const PinnedReader& reader, PastChange* change) {
@@ -150,7 +153,8 @@ bool PastChanges::Offer(ChangeId id, PastChange* change,
 
 Status PastChanges::ListKept(PastReader* past) {
   if (!kept_ || kept_->until() != listed_until_)
-    kept_.emplace(keys_, listed_until_);
+    kept_.emplace(keys_, listed_until_,
+                  keep::WriterHash::Of(selection_.by, selection_.user));
   RETURN_IF_ERROR(
       kept_->ListMore(past, std::min(position_.until, past->kept().compacted()),
                       std::bind_front(&PastChanges::List, this)));
@@ -163,12 +167,13 @@ Status PastChanges::ListKept(PastReader* past) {
 Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
                                const TakeChange& take) {
   const bool is_short = selection_.prev_kv && !position_.reverse;
-  ASSIGN_OR_RETURN(
-      const ChangeList list,
-      recent_.Read(store, {.from = listed_until_ + 1,
-                           .end = position_.until + 1,
-                           .max_changes = is_short ? kScanChangesWithPrevMax
-                                                   : kScanChangesMax}));
+  ChangeRequest scan = {
+      .from = listed_until_ + 1,
+      .end = position_.until + 1,
+      .max_changes = is_short ? kScanChangesWithPrevMax : kScanChangesMax};
+  if (selection_.names_writer())
+    RETURN_IF_ERROR(SkipOtherWriters(pinned, &scan));
+  ASSIGN_OR_RETURN(const ChangeList list, recent_.Read(store, scan));
   // The store also accepts the compacted revision, whose deletes may be gone.
   if (listed_until_ < store.compact_revision()) return errors::Compacted();
   const bool lists =
@@ -200,6 +205,30 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
     if (!Offer(stored.id, &change, take)) return Status::Ok();
   }
   listed_until_ = list.next - 1;
+  return Status::Ok();
+}
+
+// Narrows a scan to the writer's next revisions, which their stamps show. It
+// leaves at least one revision. For a few keys, the index is quicker still.
+Status PastChanges::SkipOtherWriters(const PinnedReader& pinned,
+                                     ChangeRequest* scan) const {
+  StampReader stamps(*pinned.keyspace());
+  const auto find = [&](Revision from, int64_t count) {
+    auto found = stamps.FindWriter(selection_, from,
+                                   std::min(from + count, scan->end - 1));
+    pinned.keyspace()->damage->ReportBackend(found.status());
+    return found;
+  };
+  if (recent_.narrowed()) return Status::Ok();
+  ASSIGN_OR_RETURN(scan->from, find(scan->from, kSkippedRevisionsMax));
+  Revision last = scan->from;
+  while (std::cmp_less(last - scan->from + 1, scan->max_changes)) {
+    ASSIGN_OR_RETURN(const Revision next, find(last + 1, kScannedGapMax));
+    if (next <= last || next > last + kScannedGapMax) break;
+    last = next;
+  }
+  scan->max_changes =
+      std::min<uint64_t>(scan->max_changes, last - scan->from + 1);
   return Status::Ok();
 }
 

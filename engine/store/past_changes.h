@@ -78,6 +78,8 @@ class PastChanges {
   Status ListKept(PastReader* past);
   Status ScanRecent(const Store& store, const PinnedReader& pinned,
                     const TakeChange& take);
+  Status SkipOtherWriters(const PinnedReader& pinned,
+                          ChangeRequest* scan) const;
   void List(ChangeId id, std::string_view key);
   void Unlist(bool newest);
 

@@ -22,24 +22,33 @@ PastRange::PastRange(const RangeRequest& request, Charge charge)
 }
 
 bool PastRange::sorts() const {
-  return request_.sort_target != SortTarget::kKey ||
-         request_.sort_order == SortOrder::kDescend;
+  return request_.sort_target != SortTarget::kKey;
 }
 
 StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
   PastReader past(reader);
   result_.revision = past.kept().revision();
+  const bool reverse = !sorts() && request_.sort_order == SortOrder::kDescend;
   if (single_) {
     listed_ = {rest_.begin};
   } else if (listed_.empty()) {
     RETURN_IF_ERROR(past.CheckFloors(rest_, request_.revision));
-    ASSIGN_OR_RETURN(listed_, past.NextKeys(&rest_));
+    // One more than the limit shows that there are more. Keys may be absent.
+    const size_t wanted =
+        request_.uncounted && !sorts()
+            ? static_cast<size_t>(request_.limit) - rows_.size() + 1 + absent_
+            : SIZE_MAX;
+    ASSIGN_OR_RETURN(listed_, reverse ? past.LastKeys(&rest_, wanted)
+                                      : past.NextKeys(&rest_, wanted));
   }
-  for (; !listed_.empty(); listed_.erase(listed_.begin())) {
+  while (!listed_.empty()) {
     if (past.SliceIsOver()) return false;
-    ASSIGN_OR_RETURN(const auto found,
-                     past.Find(*listed_.begin(), request_.revision));
+    const auto key = reverse ? std::prev(listed_.end()) : listed_.begin();
+    ASSIGN_OR_RETURN(const auto found, past.Find(*key, request_.revision));
+    const size_t rows = rows_.size();
     if (found) RETURN_IF_ERROR(Add(found->kv));
+    if (rows_.size() == rows) ++absent_;
+    listed_.erase(key);
     if (result_.more && request_.uncounted && !sorts()) return true;
   }
   return single_ || rest_.empty();

@@ -47,6 +47,7 @@ class PastRange {
   std::set<std::string> listed_;  // the next keys to read
   keep::KeySpan rest_;            // after those
   std::vector<std::string> rows_;
+  size_t absent_ = 0;  // the keys that were read, and gave no row
   uint64_t bytes_ = 0;
   RangeResult result_;
 };

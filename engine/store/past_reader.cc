@@ -12,7 +12,6 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kPastPageKeys = 64;
-constexpr size_t kScannedChanges = 4096;
 constexpr size_t kBlockWork = 128;
 constexpr size_t kFindWork = 8;
 constexpr size_t kEntriesPerWork = 4;
@@ -283,11 +282,12 @@ Status PastReader::ForEachKeptChange(std::string_view key, ChangeId from,
 
 // --- listing ---
 
-StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest) {
-  SmallestKeys page = {*rest, kPastPageKeys};
+StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest,
+                                                     size_t max) {
+  SmallestKeys page = {*rest, std::min(max, kPastPageKeys)};
   RETURN_IF_ERROR(Recover([&]() -> Status {
     ASSIGN_OR_RETURN(const auto recent,
-                     rows_.Keys(*rest, Revision(), kPastPageKeys));
+                     rows_.Keys(*rest, Revision(), page.max));
     page.keys.insert(recent.begin(), recent.end());
     const size_t bytes_max = versions().bytes_read() + kPastSliceBytes;
     RETURN_IF_ERROR(
@@ -316,8 +316,30 @@ StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest) {
   return std::move(page.keys);
 }
 
+// Blocks are read only forwards. So this finds a key from which on both sources
+// have few, and lists those.
+StatusOr<std::set<std::string>> PastReader::LastKeys(keep::KeySpan* rest,
+                                                     size_t max) {
+  keep::KeySpan tail = *rest;
+  const auto find_begin = [&]() -> Status {
+    ASSIGN_OR_RETURN(tail.begin,
+                     rows_.KeyFromEnd(*rest, std::min(max, kPastPageKeys)));
+    ASSIGN_OR_RETURN(tail.begin, keep::LastBlockHead(kept_.view(), tail));
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(Recover(find_begin));
+  rest->end = tail.begin;
+  std::set<std::string> keys;
+  while (!tail.empty()) {
+    ASSIGN_OR_RETURN(std::set<std::string> more, NextKeys(&tail));
+    keys.merge(more);
+  }
+  return keys;
+}
+
 StatusOr<Revision> PastReader::ScanChanges(Revision after, Revision until,
-                                           const VisitKey& visit) {
+                                           const VisitKey& visit,
+                                           keep::WriterHash writer) {
   if (after >= kept_.intact()) {
     ASSIGN_OR_RETURN(const ChangeList list, Recover([&] {
                        return ReadChanges(
@@ -331,19 +353,14 @@ StatusOr<Revision> PastReader::ScanChanges(Revision after, Revision until,
     }
     return list.next - 1;
   }
-  until = std::min(until, kept_.intact());
-  size_t scanned = 0;
-  const Status read = keep::ForEachJournalEntry(
-      kept_.view(), after, [&](const keep::JournalEntry& entry) {
-        if (entry.id.main > until) return false;
-        if (++scanned == kScannedChanges) until = entry.id.main;
-        visit(entry.id, entry.key);
-        return true;
-      });
-  work_ += kBlockWork + scanned / kEntriesPerWork;
-  keyspace_.damage->ReportBackend(read);
-  RETURN_IF_ERROR(read);
-  return until;
+  size_t entries = 0;
+  StatusOr<Revision> reached = keep::ScanJournal(
+      kept_.view(), after, std::min(until, kept_.intact()), writer,
+      [&](const keep::JournalEntry& entry) { visit(entry.id, entry.key); },
+      &entries);
+  work_ += kBlockWork + entries / kEntriesPerWork;
+  keyspace_.damage->ReportBackend(reached.status());
+  return reached;
 }
 
 StatusOr<bool> PastReader::EndsRevision(ChangeId id) {

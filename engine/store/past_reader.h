@@ -49,12 +49,17 @@ class PastReader {
 
   // Returns the next few keys that may ever have existed, and removes them from
   // `rest`, which is empty after the last.
-  StatusOr<std::set<std::string>> NextKeys(keep::KeySpan* rest);
+  StatusOr<std::set<std::string>> NextKeys(keep::KeySpan* rest,
+                                           size_t max = SIZE_MAX);
+  // The same for the last keys. It may also return those of a block or two.
+  StatusOr<std::set<std::string>> LastKeys(keep::KeySpan* rest, size_t max);
   // Visits the keys of some whole revisions in (after, until], and returns the
-  // last of those. Keys that are not kept may be missing.
+  // last of those. Keys that are not kept, or that are of other writers, may
+  // be missing.
   using VisitKey = std::function<void(ChangeId id, std::string_view key)>;
   StatusOr<Revision> ScanChanges(Revision after, Revision until,
-                                 const VisitKey& visit);
+                                 const VisitKey& visit,
+                                 keep::WriterHash writer = {});
   // As WatchedChange::ends_revision. It is quick for neighboring changes.
   StatusOr<bool> EndsRevision(ChangeId id);
 

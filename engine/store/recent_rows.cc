@@ -24,6 +24,19 @@ StatusOr<std::vector<std::string>> RecentRows::Keys(const keep::KeySpan& span,
   return keys;
 }
 
+StatusOr<std::string> RecentRows::KeyFromEnd(const keep::KeySpan& span,
+                                             size_t count) const {
+  const ReaderLock lock(&keyspace_.lock);
+  MergeCursor cursor(keyspace_.index.LayersBetween({}, kept_.revision()),
+                     /*reverse=*/true, Recency::Changed({}));
+  RETURN_IF_ERROR(cursor.Seek(span.end));
+  while (cursor.Valid() && cursor.key() >= span.begin) {
+    if (--count == 0) return std::string(cursor.key());
+    RETURN_IF_ERROR(cursor.Next());
+  }
+  return span.begin;
+}
+
 StatusOr<std::optional<KeyState>> RecentRows::Last(std::string_view key,
                                                    ChangeId at) const {
   RecordBuffer buffer;

@@ -31,6 +31,9 @@ class RecentRows {
   // The first `max` keys that may have a change from `since` on.
   StatusOr<std::vector<std::string>> Keys(const keep::KeySpan& span,
                                           Revision since, size_t max) const;
+  // The key from which on the span has `count` keys, or else its beginning.
+  StatusOr<std::string> KeyFromEnd(const keep::KeySpan& span,
+                                   size_t count) const;
   // The last change up to `at`, which may be a delete.
   StatusOr<std::optional<KeyState>> Last(std::string_view key,
                                          ChangeId at) const;

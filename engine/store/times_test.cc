@@ -111,6 +111,18 @@ TEST_F(TimesTest, AreFoundInMemoryInTheTableAndAfterARestart) {
   }
 }
 
+TEST_F(TimesTest, AreFoundThroughSeveralLevelsOfSummaries) {
+  WriteUpTo(40'000);
+  Work();
+  for (const int64_t compacted : {2, 17'001}) {
+    CHECK_OK(store()->Compact(Revision(compacted), nullptr));
+    bed_->EndEntry();
+    for (int64_t at = compacted; at < 40'000; at += at % 256 == 0 ? 255 : 1)
+      ASSERT_EQ(At(at), std::to_string(at));
+  }
+  EXPECT_EQ(At(17'000), "compacted");
+}
+
 TEST_F(TimesTest, TakeAFewBytesEvenIfEachFlushHasOneRevision) {
   for (int64_t last = 2; last <= 600; ++last) {
     WriteUpTo(last, "a user with a long name");

@@ -1,0 +1,37 @@
+#ifndef STRATA_ENGINE_KEEP_WRITER_HASH_H_
+#define STRATA_ENGINE_KEEP_WRITER_HASH_H_
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/crc32c.h"
+
+namespace strata::engine::keep {
+
+// Lets a search for an author or a user skip changes without reading them. A
+// part is 0 if it is unknown, or not searched for.
+struct WriterHash {
+  using Name = std::optional<std::string_view>;
+  static WriterHash Of(Name by, Name user) {
+    const auto hash = [](Name name) {
+      return static_cast<uint16_t>(name ? 1 + crc32c::Value(*name) % UINT16_MAX
+                                        : 0);
+    };
+    return {hash(by), hash(user)};
+  }
+  friend bool operator==(const WriterHash&, const WriterHash&) = default;
+
+  bool MayBe(const WriterHash& other) const {
+    return (by == other.by || by == 0 || other.by == 0) &&
+           (user == other.user || user == 0 || other.user == 0);
+  }
+
+  uint16_t by = 0;
+  uint16_t user = 0;
+};
+void Fields(auto& io, WriterHash& m) { io(m.by, m.user); }
+
+}  // namespace strata::engine::keep
+
+#endif  // STRATA_ENGINE_KEEP_WRITER_HASH_H_

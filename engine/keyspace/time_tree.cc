@@ -1,0 +1,120 @@
+#include "engine/keyspace/time_tree.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "engine/index/read_probe.h"
+#include "engine/keyspace/time_search.h"
+
+namespace strata::engine {
+namespace {
+
+constexpr size_t kTimeFanout = 8;
+
+void AddChild(size_t number, const TimeSpan& child,
+              std::vector<TimeSpan>* nodes) {
+  number % kTimeFanout == 0 ? nodes->push_back(child)
+                            : nodes->back().Extend(child);
+}
+
+}  // namespace
+
+struct TimeTree::Levels {
+  std::weak_ptr<const View> view;            // a view would hold its pages
+  std::vector<std::vector<TimeSpan>> nodes;  // the leaves first
+};
+
+// A revision may be in several summaries of the journal, so `next_` skips what
+// has been added.
+class TimeTree::Walk {
+ public:
+  Walk(const Source& source, const Levels& levels, Revision first,
+       Revision last, TimeSearch* search)
+      : source_(source),
+        levels_(levels),
+        first_(first),
+        last_(last),
+        search_(*search) {}
+
+  Status AddNodes(size_t level, size_t begin) {
+    const std::vector<TimeSpan>& nodes = levels_.nodes[level];
+    for (size_t i = begin; i < std::min(begin + kTimeFanout, nodes.size());
+         ++i) {
+      if (Passes(nodes[i])) continue;
+      RETURN_IF_ERROR(level > 0 ? AddNodes(level - 1, i * kTimeFanout)
+                                : AddLeaf(nodes[i]));
+    }
+    return Status::Ok();
+  }
+
+ private:
+  // Returns false if the search needs the parts of `span`.
+  bool Passes(const TimeSpan& span) {
+    if (span.last < next_ || span.first > last_) return true;
+    if (span.first < first_ || span.last > last_ || !search_.TakesWhole(span))
+      return false;
+    search_.Add(span);
+    next_ = span.last + 1;
+    return true;
+  }
+
+  Status AddLeaf(const TimeSpan& leaf) {
+    return source_.for_each(
+        std::max(leaf.first, next_),
+        [&](const TimeSpan& span) -> StatusOr<bool> {
+          ProbeRead();
+          if (!Passes(span)) {
+            const Revision from =
+                std::max(span.first, std::exchange(next_, span.last + 1));
+            RETURN_IF_ERROR(source_.add_each(from, std::min(span.last, last_)));
+          }
+          return span.last < leaf.last;
+        });
+  }
+
+  const Source& source_;
+  const Levels& levels_;
+  const Revision first_;
+  const Revision last_;
+  TimeSearch& search_;
+  Revision next_ = first_;
+};
+
+StatusOr<std::shared_ptr<const TimeTree::Levels>> TimeTree::LevelsOf(
+    const Source& source) {
+  {
+    const MutexLock lock(&mutex_);
+    if (levels_ != nullptr && !levels_->view.owner_before(source.view) &&
+        !source.view.owner_before(levels_->view))
+      return levels_;
+  }
+  const auto built = std::make_shared<Levels>();
+  built->view = source.view;
+  built->nodes.emplace_back();
+  size_t count = 0;
+  RETURN_IF_ERROR(source.for_each(Revision(), [&](const TimeSpan& span) {
+    ProbeRead();
+    AddChild(count++, span, &built->nodes.back());
+    return true;
+  }));
+  while (built->nodes.back().size() > kTimeFanout) {
+    std::vector<TimeSpan> parents;
+    count = 0;
+    for (const TimeSpan& child : built->nodes.back())
+      AddChild(count++, child, &parents);
+    built->nodes.push_back(std::move(parents));
+  }
+  const MutexLock lock(&mutex_);
+  return levels_ = built;
+}
+
+Status TimeTree::Search(const Source& source, Revision first, Revision last,
+                        TimeSearch* search) {
+  if (last < first) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto levels, LevelsOf(source));
+  return Walk(source, *levels, first, last, search)
+      .AddNodes(levels->nodes.size() - 1, 0);
+}
+
+}  // namespace strata::engine

@@ -1,0 +1,52 @@
+#ifndef STRATA_ENGINE_KEYSPACE_TIME_TREE_H_
+#define STRATA_ENGINE_KEYSPACE_TIME_TREE_H_
+
+#include <functional>
+#include <memory>
+
+#include "base/mutex.h"
+#include "base/status.h"
+#include "base/types.h"
+
+namespace strata::engine {
+
+struct TimeSpan;   // engine/index/time_block.h
+class TimeSearch;  // engine/keyspace/time_search.h
+class View;        // engine/backend.h
+
+// Summarizes the stored summaries of times, so that a search reads only those
+// around its time. A leaf has 8 of them, and a node 8 children: 2 million
+// revisions take 64 KiB. With good clocks, a search enters one node on each
+// level for its time, and one for each end of its revisions.
+//
+// A tree is of one view. The first search of another view builds it again, from
+// all summaries. Thread-safe.
+class TimeTree {
+ public:
+  using Visit = std::function<StatusOr<bool>(const TimeSpan& summary)>;
+  struct Source {
+    std::shared_ptr<const View> view;
+    // Visits the summaries in order, at least those that end from `from` on,
+    // while `visit` returns true.
+    std::function<Status(Revision from, const Visit& visit)> for_each;
+    // Adds the times of these revisions of one summary to the search.
+    std::function<Status(Revision first, Revision last)> add_each;
+  };
+
+  // Adds the times of the revisions from `first` to `last`.
+  Status Search(const Source& source, Revision first, Revision last,
+                TimeSearch* search);
+
+ private:
+  struct Levels;
+  class Walk;
+  StatusOr<std::shared_ptr<const Levels>> LevelsOf(const Source& source);
+
+  Mutex mutex_;
+  // Searches share it, and may still read it when it is replaced.
+  std::shared_ptr<const Levels> levels_ GUARDED_BY(mutex_);
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEYSPACE_TIME_TREE_H_
