@@ -10,6 +10,34 @@
 
 namespace strata::engine {
 
+namespace {
+
+// Estimates what the versions take that some changes have ended. It weighs each
+// of the first, and then ever fewer, so a million take 400 reads.
+class EndedBytes {
+ public:
+  explicit EndedBytes(const View& view) : versions_(view) {}
+
+  // Returns the total. Damage is left to the sweep, which reads the same
+  // blocks.
+  double Add(const keep::JournalEntry& change) {
+    if (++changes_ - weighed_ <= weighed_ / 32) return bytes_;
+    const int64_t stands_for = changes_ - std::exchange(weighed_, changes_);
+    if (versions_.Seek(change.key, EndOf(change.id.main - 1)).ok() &&
+        versions_.get() != nullptr && versions_.get()->end == change.id)
+      bytes_ += versions_.stored_bytes() * static_cast<double>(stands_for);
+    return bytes_;
+  }
+
+ private:
+  keep::VersionCursor versions_;
+  int64_t changes_ = 0;
+  int64_t weighed_ = 0;
+  double bytes_ = 0;
+};
+
+}  // namespace
+
 Duration TrimInterval(const KeepRule& rule) {
   return std::min<Duration>(rule.age / 32, std::chrono::hours(24));
 }
@@ -34,7 +62,8 @@ StatusOr<std::optional<keep::Trim>> TrimByAge(const Keyspace& keyspace,
   return trim;
 }
 
-// Versions differ in size, so one trim takes at most half of them.
+// Versions differ in size, so a trim ends when it has its share of either them
+// or their bytes. The next one takes what is still too much.
 StatusOr<std::optional<keep::Trim>> TrimBySize(const KeptState& kept,
                                                const keep::Region& region,
                                                uint64_t max_bytes) {
@@ -45,11 +74,13 @@ StatusOr<std::optional<keep::Trim>> TrimBySize(const KeptState& kept,
                                              static_cast<double>(usage.bytes));
   auto changes =
       static_cast<int64_t>(share * static_cast<double>(usage.versions));
+  const double excess = share * static_cast<double>(usage.bytes);
+  EndedBytes ended(kept.view());
   keep::Floor floor = kept.WithTime(kept.intact());
   RETURN_IF_ERROR(keep::ForEachJournalEntry(
       kept.view(), region.floor.revision, [&](const keep::JournalEntry& entry) {
         if (kept.policy().RegionOf(entry.key).owner != region.owner ||
-            changes-- > 0)
+            (changes-- > 0 && ended.Add(entry) < excess))
           return true;
         floor = {entry.id.main,
                  entry.micros > 0 ? entry.micros : keep::kUnknownTime};

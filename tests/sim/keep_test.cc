@@ -161,6 +161,17 @@ TEST(KeepSimTest, TheOldestGoesAtTheBudgetAndNothingCountsForTheQuota) {
   EXPECT_EQ(bed.Write("a", 200, 5000).reason(), Reason::kNoSpace);
 }
 
+TEST(KeepSimTest, ABudgetDiscardsLittleMoreThanItsExcess) {
+  KeepBed bed(1);
+  CHECK_OK(bed.Keep({"a", Duration::max(), 1'000'000}));
+  CHECK_OK(bed.Write("a/document", 49, 20'000));
+  CHECK_OK(bed.Write("a/flag", 1000, 64));
+  bed.Compact();
+  bed.Rest();
+  EXPECT_TRUE(bed.FirstRule().cut_short);
+  EXPECT_GT(bed.FirstRule().bytes, 850'000U);
+}
+
 TEST(KeepSimTest, TheOldestGoesBeforeAFullDiskRefusesAWrite) {
   for (const size_t members : {1, 3}) {
     KeepBed bed(members);
