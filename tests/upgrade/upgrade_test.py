@@ -5,6 +5,7 @@ The steps are those of docs/compatibility.md.
 """
 import http.client
 import itertools
+import json
 import os
 import pathlib
 import subprocess
@@ -87,6 +88,7 @@ class Upgrade:
         harness.wait_archived(self.members[0])
         self.standby = self.enterContext(server.Server(self.release / "stratad", level=None,
                                                        flags=[f"--standby-of={self.archive.url}"]))
+        self.kept = []  # the values that ann has put, the newest first
         self.load = Load(self.members)
         self.load.start()
         self.addCleanup(self.load.finish)
@@ -133,6 +135,7 @@ class Upgrade:
             cluster.wait(f"revision {revision}", lambda: member.revision() >= revision, PATIENCE_S, member.log_tail)
             hashes.add(member.ask("maintenance/hashkv", {"revision": revision})["hash"])
         self.assertEqual(1, len(hashes))
+        self.check_kept_history()
 
     def use_newer_features(self):
         member = self.members[0]
@@ -142,8 +145,30 @@ class Upgrade:
                                    "--ttl=1h"], capture_output=True, check=False).returncode == 0
 
         cluster.wait("a put with a TTL", put_with_ttl, PATIENCE_S, member.log_tail)
+        before = member.revision()
+        ctl(member, "put", "leased2", "mistake")
+        ctl(member, "undo", "--prefix=leased", f"--to={before}", "--atomic", "--yes")  # older readers replay its guard
         ctl(member, "limit", "set", "--prefix=tenant/", "--keys=10")
         member.must("compact", "--physical", str(member.revision()))
+
+    def check_kept_history(self):
+        """Each mix of releases adds to it, compacts and purges. All members then list all of it."""
+        if self.release.name in ("1.0.0", "1.1.0"):
+            return
+        writer = self.members[len(self.kept) % 3]
+        if not self.kept:
+            ctl(writer, "keep", "set", "kept/", "--age=1d")
+        self.kept.insert(0, encoded(str(len(self.kept))))
+        ctl(writer, "put", "kept/a", str(len(self.kept) - 1), "--by=ann")
+        ctl(writer, "put", "kept/a", "mistake", "--by=bob")
+        ctl(writer, "put", "kept/secret", "hunter2", "--by=ann")
+        ctl(writer, "del", "kept/secret")
+        # It exits with 1, because the archive remains.
+        subprocess.run([NEW / "stratactl", f"--endpoints={writer.endpoint}", "--command-timeout=30s", "purge",
+                        "kept/secret", "--yes"], capture_output=True, check=False, timeout=PATIENCE_S)
+        for member in self.members:
+            lines = ctl(member, "history", "kept/", "--prefix", "--by=ann", "-p", "-w", "json").splitlines()
+            self.assertEqual(self.kept, [json.loads(line)["after"]["value"] for line in lines])
 
     def prepare_downgrade(self):
         if self.release.name == "1.0.0":
