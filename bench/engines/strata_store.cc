@@ -123,12 +123,7 @@ class StrataDbStore : public Store {
 
   Status DiscardHistory(bool wait) override {
     RETURN_IF_ERROR(db_->Compact(db_->revision()));
-    if (!wait) return Status::Ok();
-    // Only Shrink waits for a compaction. It is canceled after its first step.
-    const auto shrunk =
-        db_->Shrink([](const ShrinkProgress&) { return false; });
-    return shrunk.status().code() == Code::kCanceled ? Status::Ok()
-                                                     : shrunk.status();
+    return wait ? AwaitCompaction(db_.get()) : Status::Ok();
   }
 
  private:
@@ -154,6 +149,13 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   }
   ASSIGN_OR_RETURN(auto db, Db::Open(options.directory, std::move(db_options)));
   return std::make_unique<StrataDbStore>(std::move(db));
+}
+
+Status AwaitCompaction(Db* db) {
+  // Only Shrink waits for a compaction. It is canceled after its first step.
+  const auto shrunk = db->Shrink([](const ShrinkProgress&) { return false; });
+  return shrunk.status().code() == Code::kCanceled ? Status::Ok()
+                                                   : shrunk.status();
 }
 
 std::vector<std::string> StrataOptionNames(BackendKind backend) {

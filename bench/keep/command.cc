@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "bench/commands/scratch_directory.h"
+#include "bench/keep/revert.h"
 #include "bench/keep/rounds.h"
 
 namespace strata::bench {
@@ -17,6 +18,10 @@ struct KeepWorkload {
   uint64_t keys;
   uint64_t writes;
   uint64_t disk_bytes_per_write;  // a cautious estimate
+  const char* method = "no write is synced";
+  // The names of the two targets.
+  const char* with_rule = "rule";
+  const char* without_rule = "no-rule";
 };
 
 constexpr KeepWorkload kKeepWorkloads[] = {
@@ -26,6 +31,10 @@ constexpr KeepWorkload kKeepWorkloads[] = {
      RunKeptPods, 1000, 30'000, 10'000},
     {"keep-year", "a year of configuration beside counters and sessions",
      RunKeptYear, 10'000, 10'000'000, 30},
+    {"revert", "a revert of one small revision, compared with transactions",
+     RunReverts, 3000, 300, 20'000,
+     "at least 3 keys for each write; every write is synced; median latency",
+     "kept", "recent"},
 };
 
 line::Outcome RunKeepWorkload(const KeepWorkload& workload,
@@ -38,11 +47,12 @@ line::Outcome RunKeepWorkload(const KeepWorkload& workload,
   const std::string name = workload.name;
   Report report{.title = "stratabench: " + name};
   report.settings.push_back({name, std::to_string(writes) + " writes, " +
-                                       std::to_string(keys) +
-                                       " keys; no write is synced"});
+                                       std::to_string(keys) + " keys; " +
+                                       workload.method});
   std::vector<Trial> trials;
   for (const bool has_rule : {true, false}) {
-    const char* const target = has_rule ? "rule" : "no-rule";
+    const char* const target =
+        has_rule ? workload.with_rule : workload.without_rule;
     const auto run = [&, has_rule,
                       target](int) -> StatusOr<std::vector<Measurement>> {
       ASSIGN_OR_RETURN(

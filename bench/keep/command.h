@@ -5,7 +5,7 @@
 
 namespace strata::bench {
 
-// Adds the workloads `keep-reads`, `keep-pods` and `keep-year`.
+// Adds the workloads `keep-reads`, `keep-pods`, `keep-year` and `revert`.
 RunExtension WithKeepWorkloads(RunExtension extension);
 
 }  // namespace strata::bench

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "bench/cluster/objects.h"
+#include "bench/engines/strata_store.h"
 #include "bench/engines/suite_data.h"
 #include "bench/engines/suite_reads.h"
 #include "bench/measure/format.h"
@@ -68,17 +69,12 @@ class KeptStore {
                                                : WrongReadError();
   }
 
-  // Only Shrink waits for a compaction. It is canceled after its first step.
   Status Compact(bool wait) {
     RETURN_IF_ERROR(round_.monitor->CheckInterrupt());
     ASSIGN_OR_RETURN(const DbStats stats, db_->GetStats());
     peak_bytes_ = std::max(peak_bytes_, stats.file_bytes);
     RETURN_IF_ERROR(db_->Compact(stats.revision));
-    if (!wait) return Status::Ok();
-    const auto shrunk =
-        db_->Shrink([](const ShrinkProgress&) { return false; });
-    return shrunk.status().code() == Code::kCanceled ? Status::Ok()
-                                                     : shrunk.status();
+    return wait ? AwaitCompaction(db_.get()) : Status::Ok();
   }
 
   // Ends the writes, and returns the kept bytes.

@@ -94,6 +94,13 @@ class ProgramTest(unittest.TestCase):
             found |= rows[workload, "rule"].keys() & rows[workload, "no-rule"].keys()
         self.assertEqual(found, listed)
 
+    def test_a_revert_is_compared_with_transactions(self) -> None:
+        rows = self.summary("run revert --keys 20 --operations 4 --rounds 1")
+        self.assertEqual(set(rows), {("revert", "recent"), ("revert", "kept")})
+        for metrics in rows.values():
+            for other in "write", "read-write":
+                self.assertAlmostEqual(metrics[f"revert/{other}"] * metrics[other] / metrics["revert"], 1, places=2)
+
     def test_every_engine_runs_on_a_users_records(self) -> None:
         (self.folder / "rows.jsonl").write_text("".join(
             json.dumps({"name": "x" * number, "id": number}) + "\n" for number in range(300)))
