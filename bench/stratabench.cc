@@ -16,6 +16,7 @@
 #include "bench/commands/disk.h"
 #include "bench/commands/run.h"
 #include "bench/commands/sweep.h"
+#include "bench/history/command.h"
 #include "bench/keep/command.h"
 #include "cmd/line/completion.h"
 #include "cmd/line/help.h"
@@ -86,7 +87,7 @@ std::string CommandLine(const std::vector<std::string>& words) {
 }
 
 void AddCommands(Command* root) {
-  AddRun(root, WithKeepWorkloads(ClusterRunExtension()));
+  AddRun(root, WithHistoryWorkload(WithKeepWorkloads(ClusterRunExtension())));
   AddDisk(root);
   AddSweep(root);
   AddCompare(root);

@@ -18,6 +18,8 @@ class FlagUse {
   // `flags` must outlive this.
   explicit FlagUse(const line::Flags* flags) : flags_(flags) {}
 
+  bool Given(const std::string& name) const { return flags_->Given(name); }
+
   void Use(std::initializer_list<std::string> names);
   // All flags under this heading of the help.
   void UseGroup(const std::string& group);

@@ -73,10 +73,11 @@ class RunCommand {
     command->flags
         .Add("rows", &suite_.rows,
              "For the workload embedded: rows of its table, or the groups " +
-                 text::Joined(SuiteRows::Groups(), ", "))
+                 text::Joined(SuiteRows::Groups(), ", ") +
+                 ". For history: shapes and reads")
         ->words = SuiteRows::Groups();
     command->flags.Add("data", &data_,
-                       "For the workload embedded: use these records, which "
+                       "For embedded and history: use these records, which "
                        "are JSON Lines, CSV with a header, or a folder");
     command->flags.Add("data-key", &data_fields_.key,
                        "The field of --data that is the key (default: key, id, "
@@ -97,18 +98,21 @@ class RunCommand {
     suite_.rows = text::ParseList(Lower(JoinCommas(suite_.rows)));
     suite_.cgroup = flags_.options.cgroup;
     suite_.json_values = !command_->flags.Given("compressibility");
-    const bool has_data = command_->flags.Given("data");
-    if (has_data && !command_->flags.Given("rows")) suite_.rows = {"all"};
-    RETURN_IF_ERROR((has_data ? ValidateRecordsRows(suite_.rows)
-                              : SuiteRows::Validate(suite_.rows))
-                        .WithContext("--rows"));
     for (const CustomWorkload& custom : extension_.workloads) {
       if (std::ranges::count(context.arguments, custom.name) == 0) continue;
       if (context.arguments.size() > 1) {
         return InvalidArgumentError(custom.name + " must be the only workload");
       }
-      return custom.run(context, flags_.options);
+      if (custom.run) return custom.run(context, flags_.options);
+      return custom.run_engines(
+          context, {text::ParseList(Lower(JoinCommas(engines_))), suite_.rows,
+                    data_, data_fields_, &flags_});
     }
+    const bool has_data = command_->flags.Given("data");
+    if (has_data && !command_->flags.Given("rows")) suite_.rows = {"all"};
+    RETURN_IF_ERROR((has_data ? ValidateRecordsRows(suite_.rows)
+                              : SuiteRows::Validate(suite_.rows))
+                        .WithContext("--rows"));
     ASSIGN_OR_RETURN(Report report,
                      has_data ? MeasureData(context) : Measure(context));
     AddWinners("", &report);
@@ -161,7 +165,8 @@ class RunCommand {
   StatusOr<Report> MeasureData(const Context& context) const {
     const std::string name = EmbeddedSuiteSpec().name;
     if (context.arguments != std::vector{name}) {
-      return InvalidArgumentError("--data is only for 'run " + name + "'");
+      return InvalidArgumentError("--data is only for 'run " + name +
+                                  "' and 'run history'");
     }
     ASSIGN_OR_RETURN(const auto engines, Engines(/*other_targets=*/false));
     RETURN_IF_ERROR(flags_.UseTuning(engines, context.flags));

@@ -11,6 +11,7 @@
 #include "bench/commands/experiment.h"
 #include "bench/driver/drive_options.h"
 #include "bench/driver/target.h"
+#include "bench/workloads/records.h"
 
 namespace strata::bench {
 
@@ -32,12 +33,25 @@ struct RunOptions {
   uint64_t operations = 0;
 };
 
+class WorkloadFlags;
+
+// The flags for embedded engines. The names in the lists are not validated.
+struct EngineFlags {
+  std::vector<std::string> engines = {};
+  std::vector<std::string> rows = {};
+  std::string data = {};
+  RecordFields data_fields = {};
+  const WorkloadFlags* common = nullptr;
+};
+
 // A workload with a driver of its own. It must be the only one that is named.
 struct CustomWorkload {
   std::string name = {};
   std::string about = {};  // one line of the help
   // The options are valid, and CheckOutput has passed. It ends with Publish.
   std::function<line::Outcome(Context&, const RunOptions&)> run = {};
+  // Replaces `run` in a workload that compares embedded engines.
+  std::function<line::Outcome(Context&, const EngineFlags&)> run_engines = {};
 };
 
 // Other kinds of targets, and other workloads, for `run`.

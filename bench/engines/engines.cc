@@ -27,15 +27,6 @@ BackendKind BackendOf(const std::string& engine) {
   return engine == "strata-mem" ? BackendKind::kMem : BackendKind::kBtree;
 }
 
-// `options` without the tuning that is for other engines.
-StoreOptions OwnOptions(const std::string& engine, StoreOptions options) {
-  const std::vector<std::string> names = OptionNames(engine);
-  std::erase_if(options.tuning, [&names](const Setting& option) {
-    return std::ranges::count(names, option.name) == 0;
-  });
-  return options;
-}
-
 class EmbeddedSession : public TargetSession {
  public:
   EmbeddedSession(Store* store, std::unique_ptr<StoreReader> reader,
@@ -154,6 +145,14 @@ std::vector<std::string> OptionNames(const std::string& engine) {
   if (engine == "rocksdb-history") return PeerOptionNames("rocksdb");
   if (!engine.starts_with("strata")) return PeerOptionNames(engine);
   return StrataOptionNames(BackendOf(engine));
+}
+
+StoreOptions OwnOptions(const std::string& engine, StoreOptions options) {
+  const std::vector<std::string> names = OptionNames(engine);
+  std::erase_if(options.tuning, [&names](const Setting& option) {
+    return std::ranges::count(names, option.name) == 0;
+  });
+  return options;
 }
 
 std::vector<std::string> AllOptionNames() {

@@ -2,26 +2,12 @@
 
 #include <utility>
 
+#include "bench/engines/lmdb_env.h"
 #include "bench/engines/peer_options.h"
 #include "bench/engines/store.h"
-#include "bench/workloads/spec.h"
 
 namespace strata::bench {
 namespace {
-
-Status FromLmdb(int result) {
-  return result == 0
-             ? Status::Ok()
-             : InternalError(std::string("LMDB: ") + mdb_strerror(result));
-}
-
-MDB_val ToVal(std::string_view bytes) {
-  return {bytes.size(), const_cast<char*>(bytes.data())};
-}
-
-std::string_view FromVal(const MDB_val& value) {
-  return {static_cast<const char*>(value.mv_data), value.mv_size};
-}
 
 // It holds its transaction only during a call, so that it keeps no pages from
 // being reused.
@@ -89,16 +75,7 @@ class LmdbStore : public Store {
   }
 
   Status Open() {
-    constexpr size_t kMapBytes = size_t{256} << 30;
-    RETURN_IF_ERROR(FromLmdb(mdb_env_create(&env_)));
-    RETURN_IF_ERROR(FromLmdb(mdb_env_set_mapsize(env_, kMapBytes)));
-    RETURN_IF_ERROR(
-        FromLmdb(mdb_env_set_maxreaders(env_, kMaxConcurrency + 2)));
-    const unsigned flags = MDB_NOTLS | (options_.sync ? 0 : MDB_NOSYNC) |
-                           (peer_.write_map ? MDB_WRITEMAP : 0) |
-                           (peer_.read_ahead ? 0 : MDB_NORDAHEAD);
-    RETURN_IF_ERROR(
-        FromLmdb(mdb_env_open(env_, options_.directory.c_str(), flags, 0600)));
+    RETURN_IF_ERROR(OpenLmdbEnv(options_, /*named_tables=*/0, &env_));
     MDB_txn* txn = nullptr;
     RETURN_IF_ERROR(FromLmdb(mdb_txn_begin(env_, nullptr, MDB_RDONLY, &txn)));
     const int opened = mdb_dbi_open(txn, nullptr, 0, &table_);

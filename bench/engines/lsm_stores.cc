@@ -1,3 +1,5 @@
+#include "bench/engines/lsm_stores.h"
+
 #include <dlfcn.h>
 #include <leveldb/cache.h>
 #include <leveldb/db.h>
@@ -103,29 +105,6 @@ struct RocksDbApi {
   }
 };
 
-Status FromLsm(const auto& status) {
-  return status.ok() ? Status::Ok() : InternalError(status.ToString());
-}
-
-// Newer versions of RocksDB take only a unique_ptr.
-template <typename Db, typename Options>
-Status OpenLsm(const Options& options, const std::string& directory,
-               std::unique_ptr<Db>* db) {
-  constexpr bool kTakesOwner = requires { Db::Open(options, directory, db); };
-  if constexpr (kTakesOwner) {
-    return FromLsm(Db::Open(options, directory, db));
-  } else {
-    Db* opened = nullptr;
-    Status status = FromLsm(Db::Open(options, directory, &opened));
-    db->reset(opened);
-    return status;
-  }
-}
-
-std::string_view ViewOfSlice(const auto& slice) {
-  return {slice.data(), slice.size()};
-}
-
 template <typename Api>
 class LsmReader : public WalkingReader<LsmReader<Api>> {
  public:
@@ -182,7 +161,7 @@ class LsmStore : public Store {
     const PeerOptions peer = PeerOptionsOf(Api::kName, given);
     store->api_.Tune(peer, &options);
     SetIfGiven(peer.write_buffer_bytes, &options.write_buffer_size);
-    RETURN_IF_ERROR(OpenLsm(options, given.directory, &store->db_));
+    RETURN_IF_ERROR(OpenLsm(&store->db_, options, given.directory));
     store->write_.sync = given.sync;
     store->flush_at_close_ = peer.tuned;
     return store;
@@ -319,6 +298,19 @@ bool RocksDbHasAssertions() {
 
 }  // namespace
 
+rocksdb::Options TunedRocksDbOptions(const StoreOptions& given) {
+  const PeerOptions peer = PeerOptionsOf("rocksdb", given);
+  rocksdb::Options options;
+  RocksDbApi::Tune(peer, &options);
+  SetIfGiven(peer.write_buffer_bytes, &options.write_buffer_size);
+  return options;
+}
+
+const rocksdb::Comparator* RocksDbTimestampOrder() {
+  static const TimestampOrder order;
+  return &order;
+}
+
 StatusOr<std::unique_ptr<Store>> OpenLevelDb(const StoreOptions& options) {
   return LsmStore<LevelDbApi>::Open(options);
 }
@@ -329,9 +321,8 @@ StatusOr<std::unique_ptr<Store>> OpenRocksDb(const StoreOptions& options) {
 
 StatusOr<std::unique_ptr<Store>> OpenRocksDbWithHistory(
     const StoreOptions& options) {
-  static const TimestampOrder order;
   rocksdb::Options with_timestamps;
-  with_timestamps.comparator = &order;
+  with_timestamps.comparator = RocksDbTimestampOrder();
   return LsmStore<RocksDbApi>::Open<RocksDbWithHistory>(options,
                                                         with_timestamps);
 }

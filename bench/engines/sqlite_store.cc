@@ -1,101 +1,15 @@
 #include <sqlite3.h>
 
-#include <initializer_list>
-#include <map>
 #include <utility>
 
 #include "base/mutex.h"
 #include "bench/engines/peer_options.h"
+#include "bench/engines/sqlite_connection.h"
 #include "bench/engines/store.h"
 #include "bench/measure/format.h"
 
 namespace strata::bench {
 namespace {
-
-uint64_t SqlitePageBytes(const PeerOptions& peer) {
-  return peer.page_bytes != 0 ? peer.page_bytes : 4096;
-}
-
-// A connection and its prepared statements. Used by one thread at a time.
-class SqliteConnection {
- public:
-  SqliteConnection() = default;
-  SqliteConnection(const SqliteConnection&) = delete;
-  SqliteConnection& operator=(const SqliteConnection&) = delete;
-  ~SqliteConnection() {
-    for (const auto& prepared : statements_) sqlite3_finalize(prepared.second);
-    sqlite3_close(db_);
-  }
-
-  Status Open(const StoreOptions& options) {
-    const std::string path = options.directory + "/kv.sqlite";
-    constexpr int kBusyTimeoutMs = 10'000;
-    const int flags =
-        SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
-    if (sqlite3_open_v2(path.c_str(), &db_, flags, nullptr) != SQLITE_OK) {
-      return Error();
-    }
-    sqlite3_busy_timeout(db_, kBusyTimeoutMs);
-    const PeerOptions peer = PeerOptionsOf("sqlite", options);
-    std::string pragmas;
-    const auto set = [&pragmas](const char* assignment, uint64_t value) {
-      if (value == 0) return;
-      pragmas.append("PRAGMA ")
-          .append(assignment)
-          .append(std::to_string(value))
-          .append(";");
-    };
-    set("page_size = ", peer.page_bytes);
-    set("wal_autocheckpoint = ", peer.checkpoint_bytes / SqlitePageBytes(peer));
-    set("mmap_size = ", peer.mmap_bytes);
-    set("cache_size = -", peer.cache_bytes >> 10);  // a negative size is in KiB
-    const int result =
-        sqlite3_exec(db_, pragmas.c_str(), nullptr, nullptr, nullptr);
-    return result == SQLITE_OK ? Status::Ok() : Error();
-  }
-
-  // Runs a statement, and visits the first two columns of up to `limit` rows.
-  // REQUIRES: `sql` is a literal
-  Status Run(const char* sql, std::initializer_list<std::string_view> blobs,
-             uint64_t limit, const auto& visit) {
-    sqlite3_stmt*& statement = statements_[sql];
-    if (statement == nullptr &&
-        sqlite3_prepare_v2(db_, sql, -1, &statement, nullptr) != SQLITE_OK) {
-      return Error();
-    }
-    int index = 0;
-    for (const std::string_view blob : blobs) {
-      // A null pointer would bind NULL.
-      sqlite3_bind_blob64(statement, ++index, blob.empty() ? "" : blob.data(),
-                          blob.size(), SQLITE_STATIC);
-    }
-    int result = SQLITE_ROW;
-    while (limit-- > 0 && (result = sqlite3_step(statement)) == SQLITE_ROW) {
-      visit(Column(statement, 0), Column(statement, 1));
-    }
-    Status status =
-        result == SQLITE_ROW || result == SQLITE_DONE ? Status::Ok() : Error();
-    sqlite3_reset(statement);
-    return status;
-  }
-  Status Run(const char* sql,
-             std::initializer_list<std::string_view> blobs = {}) {
-    return Run(sql, blobs, UINT64_MAX, [](auto, auto) {});
-  }
-
- private:
-  static std::string_view Column(sqlite3_stmt* statement, int index) {
-    const void* const bytes = sqlite3_column_blob(statement, index);
-    return {static_cast<const char*>(bytes),
-            static_cast<size_t>(sqlite3_column_bytes(statement, index))};
-  }
-  Status Error() const {
-    return InternalError(std::string("SQLite: ") + sqlite3_errmsg(db_));
-  }
-
-  sqlite3* db_ = nullptr;
-  std::map<const char*, sqlite3_stmt*> statements_;
-};
 
 class SqliteReader : public WalkingReader<SqliteReader> {
  public:

@@ -132,8 +132,8 @@ class StrataDbStore : public Store {
 
 }  // namespace
 
-StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
-                                              const StoreOptions& options) {
+StatusOr<std::unique_ptr<Db>> OpenTunedDb(BackendKind backend,
+                                          const StoreOptions& options) {
   DbOptions db_options;
   db_options.backend = backend;
   db_options.durability.mode =
@@ -147,7 +147,12 @@ StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
   for (const Setting& option : options.tuning) {
     RETURN_IF_ERROR(SetStrataOption(option, &db_options));
   }
-  ASSIGN_OR_RETURN(auto db, Db::Open(options.directory, std::move(db_options)));
+  return Db::Open(options.directory, std::move(db_options));
+}
+
+StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
+                                              const StoreOptions& options) {
+  ASSIGN_OR_RETURN(auto db, OpenTunedDb(backend, options));
   return std::make_unique<StrataDbStore>(std::move(db));
 }
 

@@ -14,6 +14,9 @@
 namespace strata::bench {
 
 // The public Db, without a quota or a limit on the size of a write.
+StatusOr<std::unique_ptr<Db>> OpenTunedDb(BackendKind backend,
+                                          const StoreOptions& options);
+// The same as a Store.
 StatusOr<std::unique_ptr<Store>> OpenStrataDb(BackendKind backend,
                                               const StoreOptions& options);
 

@@ -94,6 +94,24 @@ class ProgramTest(unittest.TestCase):
             found |= rows[workload, "rule"].keys() & rows[workload, "no-rule"].keys()
         self.assertEqual(found, listed)
 
+    def test_history_has_the_rows_of_the_manual(self) -> None:
+        table = MANUAL[MANUAL.index("| Row of `history` |"):].split("\n\n")[0]
+        listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
+        reads = listed - {"write", "write-late", "plain", "written", "space", "undo"}
+        line = "run history --operations 100 --keys 10 --rounds 1"
+        rows = self.summary(f"{line} --rows deep") | self.summary(f"{line} --rows wide,jobs --engine strata")
+        self.assertEqual(len(rows), 7)
+        for name, metrics in rows.items():
+            self.assertEqual(set(metrics), listed | {f"{read}-first" for read in reads}, name)
+
+    def test_history_selects_engines_and_rows_on_a_users_records(self) -> None:
+        (self.folder / "rows.csv").write_text("id\n" + "".join(f"{number}\n" for number in range(30)))
+        rows = self.summary("run history --data rows.csv --engine strata,lmdb --rows scan --operations 200 --rounds 1")
+        self.assertEqual(set(rows), {("data", "strata"), ("data", "lmdb")})
+        self.assertEqual(rows["data", "lmdb"].keys() & {"scan", "get"}, {"scan"})
+        for flag in "--engine", "--rows":
+            self.assertIn(f"{flag}: history has no", self.bench(f"run history {flag} other --operations 9", (1,)))
+
     def test_a_revert_is_compared_with_transactions(self) -> None:
         rows = self.summary("run revert --keys 20 --operations 4 --rounds 1")
         self.assertEqual(set(rows), {("revert", "recent"), ("revert", "kept")})
