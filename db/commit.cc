@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "engine/txn_writes.h"
+
 namespace strata::api {
 namespace {
 
@@ -66,11 +68,13 @@ bool AllowsOperations(Db* db, size_t count) {
   return db->Txn(probe).status().reason() != Reason::kTooManyOps;
 }
 
-StatusOr<std::optional<Revision>> CommitAttempt(Db* db, Attempt* attempt) {
+StatusOr<std::optional<WriteResult>> CommitAttempt(Db* db, Attempt* attempt) {
   ASSIGN_OR_RETURN(const TxnResult result, SendAttempt(db, attempt));
-  if (result.succeeded) return std::optional(result.revision);
+  if (result.succeeded)
+    return std::optional(
+        WriteResult{result.revision, !engine::HasChanged(result)});
   RETURN_IF_ERROR(CheckRequirements(db, *attempt));
-  return std::optional<Revision>();
+  return std::optional<WriteResult>();
 }
 
 }  // namespace strata::api

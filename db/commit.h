@@ -7,8 +7,8 @@
 
 namespace strata::api {
 
-// Sends the attempt's Txn. Returns its revision, or nullopt after a conflict.
-StatusOr<std::optional<Revision>> CommitAttempt(Db* db, Attempt* attempt);
+// Sends the attempt's Txn. Returns nullopt after a conflict.
+StatusOr<std::optional<WriteResult>> CommitAttempt(Db* db, Attempt* attempt);
 
 // Whether a Txn may have this many compares, or operations.
 bool AllowsOperations(Db* db, size_t count);

@@ -190,7 +190,7 @@ StatusOr<Transaction::Outcome> RetryingTransaction::Step() {
   ++attempts_;
   if (!attempt_->outdated() && !attempt_->needs_commit()) {
     End(Revision());
-    return Outcome{.revision = attempt_->revision()};
+    return Outcome{.revision = attempt_->revision(), .unchanged = true};
   }
   patience_ = std::clamp(2 * (queue_->Now() - began_), kPatienceMin,
                          Duration(kTurnMax));
@@ -217,11 +217,12 @@ StatusOr<Transaction::Outcome> RetryingTransaction::TryCommit() {
     const Duration pause = priority_.Yield(keys_);
     if (pause > Duration()) return Waiting(pause);
   }
-  ASSIGN_OR_RETURN(const std::optional<Revision> committed,
+  ASSIGN_OR_RETURN(const std::optional<WriteResult> committed,
                    CommitAttempt(db_, &*attempt_));
   if (committed.has_value()) {
-    End(*committed);
-    return Outcome{.revision = *committed};
+    End(committed->revision);
+    return Outcome{.revision = committed->revision,
+                   .unchanged = committed->unchanged};
   }
   losses_.Add(began_);
   if (priority_.held() && losses_.PriorityIsUseless()) priority_.Release();

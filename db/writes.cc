@@ -7,6 +7,7 @@
 #include "db/attempt.h"
 #include "db/batch_txn.h"
 #include "db/outside_writes.h"
+#include "engine/txn_writes.h"
 #include "strata/db.h"
 #include "strata/transaction.h"
 
@@ -30,10 +31,10 @@ StatusOr<WriteResult> Db::Write(const WriteBatch& batch, const WriteOptions&) {
   const TxnRequest txn = api::TxnOf(disjoint);
   if (txn.success.empty()) {
     ASSIGN_OR_RETURN(const Revision current, CurrentRevision());
-    return WriteResult{.revision = current};
+    return WriteResult{.revision = current, .unchanged = true};
   }
   ASSIGN_OR_RETURN(const TxnResult result, Txn(txn));
-  return WriteResult{.revision = result.revision};
+  return WriteResult{result.revision, !engine::HasChanged(result)};
 }
 
 StatusOr<Revision> Db::Update(std::string_view key, const Edit& edit,

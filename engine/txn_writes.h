@@ -20,6 +20,17 @@ inline bool HasWrite(const TxnRequest& request) {
          std::ranges::any_of(request.failure, writes);
 }
 
+// Whether it has made a revision.
+inline bool HasChanged(const TxnResult& result) {
+  return std::ranges::any_of(result.responses, [](const OpResult& op) {
+    if (const auto* nested = std::get_if<std::unique_ptr<TxnResult>>(&op))
+      return HasChanged(**nested);
+    const auto* const erased = std::get_if<DeleteRangeResult>(&op);
+    return erased != nullptr ? erased->deleted > 0
+                             : std::holds_alternative<PutResult>(op);
+  });
+}
+
 }  // namespace strata::engine
 
 #endif  // STRATA_ENGINE_TXN_WRITES_H_

@@ -10,6 +10,7 @@
 #include "bindings/c/results.h"
 #include "bindings/c/store.h"
 #include "bindings/c/times.h"
+#include "strata/c_undo.h"
 
 namespace strata::c {
 namespace {
@@ -297,8 +298,13 @@ const strata_error* strata_write(strata_db* db, strata_batch* batch,
   if (revision != nullptr) *revision = 0;
   return With<Store>(db, [&](const StorePtr& store) {
     return WithBatch(batch, [&](const WriteBatch& operations) -> Status {
-      ASSIGN_OR_RETURN(const WriteOptions options, ToWriteOptions(flags));
-      return ReportRevision(store->db()->Write(operations, options), revision);
+      ASSIGN_OR_RETURN(const WriteOptions options,
+                       ToWriteOptions(flags & ~STRATA_OWN_REVISION));
+      StatusOr<WriteResult> written = store->db()->Write(operations, options);
+      if (written.ok() && written->unchanged &&
+          (flags & STRATA_OWN_REVISION) != 0)
+        written->revision = Revision();
+      return ReportRevision(written, revision);
     });
   });
 }

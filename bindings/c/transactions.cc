@@ -1,4 +1,5 @@
 // The exported functions for transactions that read, decide and write.
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -28,6 +29,7 @@ struct OpenTransaction : StoreUser {
 
   Mutex mutex;
   const std::unique_ptr<Transaction> txn PT_GUARDED_BY(mutex);
+  std::atomic<int64_t> written = 0;  // the revision that it has made
 };
 
 // `body` takes a Transaction* and returns a Status.
@@ -190,10 +192,13 @@ const strata_error* strata_transaction_commit(strata_transaction* txn,
                                               int64_t timeout_ms,
                                               strata_commit* commit) {
   if (commit != nullptr) *commit = {};
-  return WithTransaction(txn, [&](Transaction* found) -> Status {
+  using Open = std::shared_ptr<OpenTransaction>;
+  return With<OpenTransaction>(txn, [&](const Open& open) -> Status {
     if (commit == nullptr) return NullError("the output argument");
+    const MutexLock lock(&open->mutex);
     ASSIGN_OR_RETURN(const Transaction::Outcome outcome,
-                     found->Commit(ToTimeout(timeout_ms)));
+                     open->txn->Commit(ToTimeout(timeout_ms)));
+    if (!outcome.unchanged) open->written = outcome.revision.value();
     *commit = {
         .state = ToCommitState(outcome.kind),
         .revision = outcome.revision.value(),
@@ -201,6 +206,15 @@ const strata_error* strata_transaction_commit(strata_transaction* txn,
                         .count()};
     return Status::Ok();
   });
+}
+
+const strata_error* strata_transaction_revision(strata_transaction* txn,
+                                                int64_t* revision) {
+  return With<OpenTransaction>(
+      txn, revision,
+      [](const std::shared_ptr<OpenTransaction>& open) -> StatusOr<int64_t> {
+        return open->written.load();
+      });
 }
 
 const strata_error* strata_poller_arm_transaction(strata_poller* poller,

@@ -171,6 +171,11 @@ line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
   const StatusOr<RevertResult> done = db->By(arguments.by)->Revert(options);
   if (done.ok() && options.dry_run) reviewed = review(*done);
   if (!reviewed.status().ok()) return reviewed;
+  if (done.status().reason() == Reason::kFutureRevision) {
+    return done.status().WithMessage(
+        "that revision is in the future: the store is at revision " +
+        std::to_string(db->revision().value()));
+  }
   const Status error = ShowingHint(done.status());
   if (error.code() == Code::kAborted) return {error, kExitIncomplete};
   RETURN_IF_ERROR(error);
@@ -178,7 +183,8 @@ line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
     *screen.out << RevertJson(*done, arguments.patch) << "\n";
   } else if (done->revision != Revision()) {
     *screen.out << "Wrote revision " << done->revision
-                << ". To reverse this, revert it.\n";
+                << ". To reverse this, revert it"
+                << (arguments.prefix ? " with the same --prefix.\n" : ".\n");
   }
   if (done->complete || options.dry_run) return {};
   return {Status(Code::kAborted, "some revisions were skipped"),

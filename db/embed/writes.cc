@@ -14,6 +14,7 @@
 #include "engine/errors.h"
 #include "engine/keyspace/kept_state.h"
 #include "engine/store/pinned_reader.h"
+#include "engine/txn_writes.h"
 #include "server/node/quota_room.h"
 #include "server/state/convert.h"
 #include "server/state/count_guard.h"
@@ -350,7 +351,8 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
   if (call.refused()) return StoreClosedError();
   if (batch.empty() && !options.sync.value_or(false)) {
     RETURN_IF_ERROR(BeforeKeylessRead());
-    return WriteResult{.revision = node_->store()->revision()};
+    return WriteResult{.revision = node_->store()->revision(),
+                       .unchanged = true};
   }
   const api::TakenAuthor author;
   const TxnRequest txn = api::TxnOf(batch);
@@ -358,7 +360,7 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
           WriteNow(server::PlainWrite(txn, options_.max_txn_ops, author.name()),
                    options.sync)) {
     if (!written->ok()) return written->status();
-    return WriteResult{.revision = (*written)->revision};
+    return WriteResult{(*written)->revision, (*written)->deleted == 0};
   }
   ReusedRequest proposal(&txn_request_);
   // Most batches are valid transactions as they are. The check finds every
@@ -379,7 +381,8 @@ StatusOr<WriteResult> NodeDb::Write(const WriteBatch& batch,
     return NameLimit(applied.status(), *proposal.get(), options_);
   }
   proposal.Keep();
-  return WriteResult{.revision = std::get<TxnResult>(*applied).revision};
+  const auto& result = std::get<TxnResult>(*applied);
+  return WriteResult{result.revision, !engine::HasChanged(result)};
 }
 
 Status NodeDb::Compact(Revision revision) {

@@ -326,7 +326,7 @@ std::string RevertConflict::ToString() const {
 }
 
 StatusOr<RevertResult> Db::Revert(const RevertOptions& options) try {
-  ASSIGN_OR_RETURN(const auto revisions,
+  ASSIGN_OR_RETURN(auto revisions,
                    undo::ReadRevisions(this, options, Revision()));
   if (!options.dry_run && options.confirm == nullptr)
     return undo::CommitRevert(this, revisions, options, nullptr);
@@ -342,6 +342,10 @@ StatusOr<RevertResult> Db::Revert(const RevertOptions& options) try {
     return Status(Code::kCanceled,
                   "the revert was not confirmed; nothing was written");
   }
+  if (revisions.empty()) return plan;
+  // A value that was purged in the meantime must not come back.
+  const Revision newest = std::exchange(revisions, {}).front().revision;
+  ASSIGN_OR_RETURN(revisions, undo::ReadRevisions(this, options, newest));
   return undo::CommitRevert(this, revisions, options, &plan);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);

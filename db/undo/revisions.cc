@@ -147,7 +147,8 @@ class RevisionReader {
     return UnknownPast(
         unproven_,
         "it may also have changed keys that no rule has kept, or that were "
-        "purged; pass a prefix to revert only the part under it");
+        "purged, and Strata 1.2 does not record that; pass a prefix, even an "
+        "empty one, to revert the known part under it");
   }
 
   Db& db_;

@@ -47,6 +47,8 @@ class DbJob final : public Job {
     RETURN_IF_ERROR(CheckAtomic());
     if (options_.dry_run) return std::move(result_);
     RETURN_IF_ERROR(Confirm());
+    if (options_.confirm != nullptr) RETURN_IF_ERROR(FindPurged());
+    if (!result_.conflicts.empty()) return std::move(result_);
     if (result_.atomic) RETURN_IF_ERROR(WriteAtomically());
     if (!result_.atomic) RETURN_IF_ERROR(WriteByKey());
     return std::move(result_);
@@ -128,6 +130,21 @@ class DbJob final : public Job {
       return Status::Ok();
     return Status(Code::kCanceled,
                   "the undo was not confirmed; nothing was written");
+  }
+
+  Status FindPurged() {
+    PurgeCheck purges(&db_, result_.to, result_.from);
+    for (UndoChange& change : result_.changes) {
+      Status known =
+          IsPut(change.action) ? purges.Check(change.key) : Status::Ok();
+      if (known.ok()) continue;
+      if (known.code() != Code::kAborted) return known;
+      change.outcome = UndoOutcome::kConflict;
+      result_.conflicts = {change.key};
+      result_.complete = false;
+      break;
+    }
+    return Status::Ok();
   }
 
   Status CheckAtomic() {

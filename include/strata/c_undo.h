@@ -15,7 +15,10 @@ enum {
   STRATA_KEEP_NEW = 0x8000,
   STRATA_ATOMIC = 0x20000,  // UndoOptions::atomic is true
   STRATA_BY_KEY = 0x40000,  // it is false
-  STRATA_SKIP_CONFLICTS = 0x80000
+  STRATA_SKIP_CONFLICTS = 0x80000,
+  // For strata_write: if the batch changes nothing, `revision` is 0, and not an
+  // earlier writer's.
+  STRATA_OWN_REVISION = 0x100000
 };
 
 typedef struct strata_undo_change {
@@ -111,6 +114,9 @@ const strata_error* strata_revert(strata_db* db,
 const strata_error* strata_transaction_revert(
     strata_transaction* txn, const strata_revert_options* options,
     int* outdated, const strata_revert_result** result);
+// The revision that its commit has made, or 0 if it has changed nothing.
+const strata_error* strata_transaction_revision(strata_transaction* txn,
+                                                int64_t* revision);
 
 #ifdef __cplusplus
 }  // extern "C"

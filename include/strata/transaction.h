@@ -99,6 +99,7 @@ class Transaction {
     Revision revision{};
     // kWaiting: call again after this time, or when notified.
     Duration pause{};
+    bool unchanged = false;  // kCommitted: as in WriteResult
   };
   // Ends the attempt. `timeout` limits only the wait for a turn. After
   // kCommitted or an error, all calls fail.

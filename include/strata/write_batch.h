@@ -21,6 +21,9 @@ struct WriteOptions {
 
 struct WriteResult {
   Revision revision{};  // of the store after the write
+  // It has changed nothing, such as by deleting a missing key. `revision` is
+  // then an earlier writer's.
+  bool unchanged = false;
 };
 
 // Puts and deletes that Db::Write applies atomically, in one revision:

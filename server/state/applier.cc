@@ -6,6 +6,7 @@
 #include "engine/keep/policy.h"
 #include "engine/store/deadlines.h"
 #include "engine/store/lease_table.h"
+#include "engine/txn_writes.h"
 #include "server/state/command.h"
 #include "server/state/convert.h"
 #include "server/state/entry_stamp.h"
@@ -34,7 +35,8 @@ StatusOr<PlainWrite::Result> WriteTo(engine::Store* store,
   }
   store->Prefetch(write.batch_keys());
   ASSIGN_OR_RETURN(const TxnResult written, store->Txn(*write.batch()));
-  return PlainWrite::Result{.revision = written.revision};
+  return PlainWrite::Result{written.revision,
+                            engine::HasChanged(written) ? 1 : 0};
 }
 
 }  // namespace

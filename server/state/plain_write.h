@@ -19,7 +19,7 @@ class PlainWrite {
  public:
   struct Result {
     Revision revision = {};
-    int64_t deleted = 0;  // by a delete that is not in a batch
+    int64_t deleted = 0;  // of a batch, 1 if it has changed anything
   };
 
   explicit PlainWrite(const PutRequest& put, std::string_view by = {});

@@ -140,6 +140,27 @@ TEST_P(RevertTest, ACompactedRevisionMustBeWholeOrNeedsAPrefix) {
   CHECK_OK(db_->Compact(db_->revision()));
 }
 
+TEST_P(RevertTest, APurgeDuringTheConfirmationIsNotTakenBack) {
+  if (!HasOwnCalls() || GetParam() != Access::kDirect)
+    GTEST_SKIP() << "not applicable: one kind of purge suffices";
+  const auto purge = [&](auto&) { return db_->Purge({"a"}).ok(); };
+  Put("a", "secret");
+  EXPECT_FALSE(db_->Revert({.revision = Delete("a"), .confirm = purge}).ok());
+  for (const bool deleted : {true, false}) {
+    const Revision then = Put("a", "secret");
+    deleted ? Delete("a") : Put("a", "new");
+    EXPECT_FALSE(db_->Undo(then, {.confirm = purge}).value().complete);
+  }
+  EXPECT_EQ(All(), "a=new");
+  CHECK_OK(db_->Compact(db_->revision()));
+}
+
+TEST_P(RevertTest, AWriteSaysWhetherItHasARevisionOfItsOwn) {
+  EXPECT_FALSE(db_->Write(WriteBatch().Put("a", "")).value().unchanged);
+  for (const bool again : {false, true})
+    EXPECT_EQ(db_->Write(WriteBatch().Delete("a")).value().unchanged, again);
+}
+
 TEST_P(RevertTest, RefusesMoreThanOneWrite) {
   Fill(200, "");
   const Revision mistake =

@@ -54,6 +54,14 @@ class UndoTest(stores.Case):
         for arguments in {}, {"made_by": ""}, {"until": 3}, {"revision": 3, "made_by": "bob"}, {"revision": -1}:
             self.assertRaises(strata.InvalidArgumentError, db.revert, **arguments)
 
+    def test_a_write_that_changes_nothing_has_no_revision_to_revert(self) -> None:
+        db = self.enterContext(strata.open("", in_memory=True))
+        db.load({b"a": b"", b"b": b""})
+        for revisions in (3, 4), (None, None):
+            with db.batch() as batch:
+                batch.delete(b"a")
+            self.assertEqual((batch.revision, db.commit(lambda txn: txn.delete(b"b"))[1]), revisions)
+
     def test_an_unknown_past_ends_the_whole_transaction(self) -> None:
         db = self.enterContext(strata.open("", in_memory=True))
         db.compact(revision := db.put(b"a", b"").revision)

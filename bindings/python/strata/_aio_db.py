@@ -27,6 +27,7 @@ from ._operations import Compare, Operation, Range, Txn
 from ._results import Response, TxnResult
 from ._times import Moment
 from ._transaction import ATTEMPTS, put_edited, update_attempts
+from ._undo import void_if_canceled
 from ._units import Duration, Size
 
 P = ParamSpec("P")
@@ -203,8 +204,9 @@ class Db(_Reader):
     put = _coroutine(_db.Db.put, _WRITE)
     delete = _coroutine(_db.Db.delete, _WRITE)
     write = _coroutine(_db.Db.write, _WRITE)
+    _write_batch = _coroutine(_db.Db._write_batch, _WRITE)
     revert = _coroutine(_db.Db.revert, _WRITE)
-    undo = _coroutine(_db.Db.undo, _WRITE)
+    undo = void_if_canceled(_coroutine(_db.Db.undo, _WRITE))
     compact = _coroutine(_db.Db.compact, _WRITE)
     snapshot = _coroutine(_db.Db.snapshot, _MAINTAIN)
     shrink = _coroutine(_db.Db.shrink, _MAINTAIN)
@@ -257,7 +259,7 @@ class Db(_Reader):
         """A batch that is written at the end of the `async with` block, unless the block raises."""
         batch = Batch()
         yield batch
-        batch.revision = await self.write(batch, sync=sync)
+        batch.revision = await self._write_batch(batch, sync, lib.STRATA_OWN_REVISION) or None
 
     async def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Like strata.Db.load. `pairs` is read on the event loop, and may be asynchronous."""
@@ -290,8 +292,8 @@ class Db(_Reader):
             nonlocal last
             return function(last := txn)
 
-        result, revision = await transact(self, attempt, attempts)
-        return result, revision if last._blocking._has_written else None
+        result, _ = await transact(self, attempt, attempts)
+        return result, last._blocking._revision
 
     async def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None | Awaitable[Bytes | None]], *,
                      attempts: int = ATTEMPTS) -> int:

@@ -13,7 +13,7 @@ from ._keep import HistoryGap
 from ._native import Self
 from ._results import Record
 from ._times import Moment
-from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult
+from ._undo import ALL_KEYS, ANYONE, Confirm, RevertResult, UndoResult, void_if_canceled
 from ._units import Duration, Size
 
 if TYPE_CHECKING:
@@ -181,11 +181,15 @@ class Mapping(FrozenMapping):
     async def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                      after: int | Moment = 0, until: int | Moment = 0,
                      skip_conflicts: bool = False, dry_run: bool = False, max_bytes: Size = 0) -> RevertResult:
-        run = self._read if isinstance(self._blocking._source, _transaction.Transaction) else self._db._threads.write
-        return await run(lambda: self._blocking.revert(
-            revision, made_by=made_by, user=user, after=after, until=until,
-            skip_conflicts=skip_conflicts, dry_run=dry_run, max_bytes=max_bytes))
+        def call() -> RevertResult:
+            return self._blocking.revert(revision, made_by=made_by, user=user, after=after, until=until,
+                                         skip_conflicts=skip_conflicts, dry_run=dry_run, max_bytes=max_bytes)
 
+        if isinstance(self._blocking._source, _transaction.Transaction):
+            return await self._read(call)
+        return await self._db._threads.write(call)
+
+    @void_if_canceled
     async def undo(self, to: int | Moment, *, key: str = ALL_KEYS, dry_run: bool = False,
                    keep_new: bool = False, atomic: bool | None = None, confirm: Confirm | None = None) -> UndoResult:
         return await self._db._threads.write(lambda: self._blocking.undo(

@@ -7,7 +7,7 @@ from ._native import Bytes, Self, address, check, lib, owned
 class Batch(_core.Batch):
     """Puts and deletes that Db.write applies atomically. The last operation on a key wins."""
 
-    revision: int | None = None  # set at the end of `with db.batch()`
+    revision: int | None = None  # set at the end of `with db.batch()`, if that has changed anything
 
     def __init__(self) -> None:
         Batch.clear(self)

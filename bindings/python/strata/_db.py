@@ -190,9 +190,12 @@ class Db(_core.Db, Reader):
 
         `sync` overrides the option `durability`: whether this call waits for the disk. A cluster ignores it.
         """
+        return self._write_batch(batch, sync, 0)
+
+    def _write_batch(self, batch: Batch, sync: bool | None, flags: int) -> int:
         if not isinstance(batch, Batch):
             raise TypeError(f"batch must be a strata.Batch, not {type(batch).__name__}")
-        operations, flags = batch._handle, 0 if sync is None else to_flags(sync=sync, no_sync=not sync)
+        operations, flags = batch._handle, flags if sync is None else flags | to_flags(sync=sync, no_sync=not sync)
         return self._run(lambda: integer(lib.strata_write, self._handle, operations, flags))
 
     @contextlib.contextmanager
@@ -200,7 +203,7 @@ class Db(_core.Db, Reader):
         """A batch that is written at the end of the `with` block, unless the block raises. See Batch.revision."""
         batch = Batch()
         yield batch
-        batch.revision = self.write(batch, sync=sync)
+        batch.revision = self._write_batch(batch, sync, lib.STRATA_OWN_REVISION) or None
 
     def load(self, pairs: Pairs, *, batch_puts: int = 0, batch_bytes: Size = 0) -> int:
         """Puts a dict, pairs or an iterator's records in bounded memory, syncs once, and returns the revision.
@@ -238,9 +241,9 @@ class Db(_core.Db, Reader):
         return transact(self, function, attempts)[0]
 
     def commit(self, function: Callable[[Transaction], T], *, attempts: int = ATTEMPTS) -> tuple[T, int | None]:
-        """Like transact(), but returns the function's result and the revision of its writes; None if it only read."""
-        (result, txn), revision = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
-        return result, revision if txn._has_written else None
+        """Like transact(), but returns the function's result and its revision; None if it changed nothing."""
+        (result, txn), _ = transact(self, lambda txn: (refuse_coroutine(function(txn)), txn), attempts)
+        return result, txn._revision
 
     def update(self, key: Bytes, edit: Callable[[bytes | None], Bytes | None], *, attempts: int = ATTEMPTS) -> int:
         """Stores edit(current value), and starts again if another writer changed the key.

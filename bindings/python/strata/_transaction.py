@@ -49,7 +49,7 @@ class Transaction(Resource):
         self._outdated = False  # a compaction has overtaken this attempt
         self._mutex = threading.RLock()  # held for a whole call, such as a mapping's read and write
         self._attempt = 0
-        self._has_written = False  # in this attempt
+        self._revision: int | None = None  # that its commit has made
         self._past_attempts: set[int] = set()
 
     def get(self, key: Bytes) -> Record | None:
@@ -80,9 +80,7 @@ class Transaction(Resource):
         if not -2**63 <= to_int(by, "by") < 2**63:
             raise errors.InvalidArgumentError(f"by must fit into 64 bits, not {by}")
         arguments = c_bytes(key, "key"), by, ttl_milliseconds(ttl)
-        total = self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
-        self._has_written = True
-        return total
+        return self._read(lambda: integer(lib.strata_transaction_increment, self._handle, *arguments))
 
     def revert(self, revision: int | None = None, *, made_by: str = ANYONE, user: str = ANYONE,
                after: int | Moment = 0, until: int | Moment = 0, prefix: Bytes | None = None,
@@ -91,13 +89,10 @@ class Transaction(Resource):
         call = Revert(self._store, revision, made_by, user, after, until, prefix, skip_conflicts, dry_run, max_bytes)
         outdated = ffi.new("int*")
         try:
-            result = self._atomically(
+            return self._atomically(
                 lambda: self._run(lambda: call.run(lib.strata_transaction_revert, self._handle, outdated)))
         finally:
             self._outdated = self._outdated or bool(outdated[0])
-        if not dry_run and any(each.action in ("create", "change", "delete") for each in result.changes):
-            self._has_written = True
-        return result
 
     def require(self, condition: Compare | Fence) -> None:
         """Unless the compare holds, or the lock or election is still held, at the commit, nothing is written.
@@ -114,7 +109,6 @@ class Transaction(Resource):
     def _clear(self, prefix: bytes) -> None:
         keys = c_bytes(prefix, "prefix")
         self._read(lambda: check(lib.strata_transaction_clear(self._handle, keys)))
-        self._has_written = True
 
     def _atomically(self, call: Callable[[], T]) -> T:
         with self._mutex:
@@ -124,7 +118,6 @@ class Transaction(Resource):
 
     def _begin_attempt(self) -> int:
         self._attempt = output("uint64_t", lib.strata_transaction_attempt, self._handle)
-        self._has_written = False
         return self._attempt
 
     def _end_attempt(self) -> None:
@@ -155,12 +148,13 @@ class Transaction(Resource):
 
     def _buffer(self, write: Operation) -> None:
         self._atomically(lambda: check(lib.strata_transaction_execute(self._handle, write._to_c(), ffi.NULL)))
-        self._has_written = True
 
     def _commit(self, milliseconds: int = 0) -> Any:
         self._outdated = False
         commit = ffi.new("strata_commit*")
         check(lib.strata_transaction_commit(self._handle, milliseconds, commit))
+        if commit.state == lib.STRATA_COMMITTED:
+            self._revision = integer(lib.strata_transaction_revision, self._handle) or None
         return commit
 
     def _commit_in_turn(self, milliseconds: int) -> Any:

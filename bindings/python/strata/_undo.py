@@ -1,8 +1,9 @@
 """Db.undo, Db.revert and their results."""
 import dataclasses
+import functools
 import inspect
 from collections.abc import Callable
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from . import errors
 from ._keys import Scan
@@ -13,6 +14,8 @@ from ._units import Size, to_size
 
 if TYPE_CHECKING:
     from ._db import Db
+
+F = TypeVar("F", bound=Callable[..., Any])
 
 # The default of key=. It is not None, so that a missing value cannot undo the whole store.
 ALL_KEYS: Any = object()
@@ -129,11 +132,29 @@ def undo(db: "Db", to: int | Moment, keys: tuple[Bytes, Bytes | None, Bytes | No
 
     callback = ffi.NULL if confirm is None else ffi.callback("strata_undo_confirm", ask)
     try:
-        return _undo_result(db._run(lambda: owned(
-            "strata_undo_result", lib.strata_undo_confirmed, db._handle, scan.pointer, time, limit, callback, ffi.NULL)))
+        return _undo_result(db._run(lambda: owned("strata_undo_result", lib.strata_undo_confirmed, db._handle,
+                                                  scan.pointer, time, limit, callback, ffi.NULL)))
     except BaseException as error:
         raised.append(error)
     raise raised[0]
+
+
+def void_if_canceled(method: F) -> F:
+    """For an undo under asyncio: a confirmation that comes after the task was canceled does not count."""
+    @functools.wraps(method)
+    async def call(*arguments: Any, confirm: Confirm | None = None, **keywords: Any) -> Any:
+        ended = False
+
+        def ask(plan: UndoResult) -> object:
+            answer = confirm is not None and not ended and confirm(plan)
+            return not ended and answer
+
+        try:
+            return await method(*arguments, confirm=None if confirm is None else ask, **keywords)
+        finally:
+            ended = True
+
+    return cast(F, call)
 
 
 class Revert:

@@ -188,6 +188,23 @@ class Session {
     return Status::Ok();
   }
 
+  line::Outcome Ask() {
+    line::Outcome answer = Confirm(context_, "Apply these changes?");
+    const PlanHeader& header = plan_->header();
+    if (answer.exit_code() != 0 || options_.resume || !header.origin.empty())
+      return answer;
+    strata::undo::PurgeCheck purges(cluster_.db(), Revision(header.target),
+                                    Revision(header.revision));
+    for (ChangeReader reader = plan_->Remaining(); !reader.done();) {
+      ASSIGN_OR_RETURN(const Change change, reader.Next());
+      if (!strata::undo::IsPut(change.action)) continue;
+      const Status known = purges.Check(change.key);
+      if (known.code() == Code::kAborted) return {known, kExitNotWritten};
+      RETURN_IF_ERROR(known);
+    }
+    return {};
+  }
+
   line::Outcome ShowAndApply() {
     atomic_.emplace(&cluster_, plan_->header().by);
     RETURN_IF_ERROR(LoadPlan());
@@ -200,8 +217,7 @@ class Session {
     if (!may_replan) RETURN_IF_ERROR(Show());
     if (options_.dry_run) return {};
     line::Outcome outcome;
-    if (!options_.yes && counts_.writes > 0)
-      outcome = Confirm(context_, "Apply these changes?");
+    if (!options_.yes && counts_.writes > 0) outcome = Ask();
     if (outcome.exit_code() == 0 &&
         (counts_.writes + counts_.left_different > 0 || plan_->started())) {
       stage_ = Stage::kWriting;
