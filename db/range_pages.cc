@@ -77,7 +77,10 @@ class RangePageReader : public PageReader {
                                   .keys_only = keys_only_,
                                   .uncounted = true,
                                   .max_bytes = kPageBytes});
-      if (read.status().reason() == Reason::kResponseTooLarge && limit_ > 1)
+      // The page is too large for the client, or for the server's memory.
+      if (read.status().code() == Code::kResourceExhausted && limit_ > 1 &&
+          (read.status().reason() == Reason::kResponseTooLarge ||
+           read.status().reason() == Reason::kNone))
         continue;
       ASSIGN_OR_RETURN(result_, std::move(read));
       return Status::Ok();

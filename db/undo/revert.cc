@@ -52,6 +52,19 @@ class Reversal {
   Reversal(Db* db, Transaction* txn, const RevertOptions& options)
       : db_(*db), txn_(*txn), options_(options) {}
 
+  // Spares Plan its reads: the commit checks that the keys are still as
+  // `revision` has left them.
+  void Assume(const RevisionDiff& revision) {
+    assumes_ = true;
+    api::Attempt& attempt = api::AttemptOf(txn_);
+    attempt.NoteRevision(revision.revision);
+    for (const KeyDiff& diff : revision.keys) {
+      if (TouchesLock(diff)) continue;
+      keys_[diff.key()].now = diff.after;
+      attempt.NoteKey(diff.key(), diff.after ? revision.revision : Revision());
+    }
+  }
+
   // Reads the keys through the transaction.
   Status Plan(std::span<const RevisionDiff> revisions) {
     RETURN_IF_ERROR(ReadKeys(revisions));
@@ -123,7 +136,7 @@ class Reversal {
     }
     if (keys_.size() > limits::kMaxTxnOps) RETURN_IF_ERROR(CheckSize());
     for (auto& [name, key] : keys_) {
-      if (key.is_lock) continue;
+      if (key.is_lock || assumes_) continue;
       ASSIGN_OR_RETURN(key.now, txn_.Get(name));
       if (key.now && (*key.now)->mod_revision == Revision()) {
         KeyValue own = **key.now;  // to KeyRules, revision 0 is an absent key
@@ -239,6 +252,7 @@ class Reversal {
   const RevertOptions& options_;
   std::map<std::string_view, Key> keys_;  // the names are in the revisions
   std::map<std::pair<std::string_view, Revision>, RevertConflict> writers_;
+  bool assumes_ = false;
   std::vector<Change> changes_;
   RevertResult result_;
 };
@@ -264,6 +278,24 @@ bool IsSamePlan(const RevertResult& a, const RevertResult& b) {
          std::ranges::equal(a.changes, b.changes, same);
 }
 
+// The usual case, which needs no call for each key. Returns 0 unless it has
+// written.
+StatusOr<Revision> RevertIfUntouched(Db* db, const RevisionDiff& revision,
+                                     const RevertOptions& options,
+                                     RevertResult* result) {
+  ASSIGN_OR_RETURN(const auto txn, Transaction::Begin(db));
+  Reversal reversal(db, txn.get(), options);
+  reversal.Assume(revision);
+  const Status planned = reversal.Plan({&revision, 1});
+  if (planned.code() == Code::kAborted)
+    return Revision();  // reads may find another cause
+  RETURN_IF_ERROR(planned);
+  reversal.Buffer();
+  *result = reversal.TakeResult();
+  ASSIGN_OR_RETURN(const auto outcome, txn->Commit(Duration::max()));
+  return outcome.unchanged ? Revision() : outcome.revision;
+}
+
 // `confirmed` may be null.
 StatusOr<RevertResult> CommitRevert(Db* db,
                                     std::span<const RevisionDiff> revisions,
@@ -279,7 +311,10 @@ StatusOr<RevertResult> CommitRevert(Db* db,
                   "the revert's plan has changed since it was confirmed, and "
                   "nothing was written; try again");
   };
-  StatusOr<Revision> written = Transact(db, body);
+  StatusOr<Revision> written = Revision();
+  if (revisions.size() == 1 && confirmed == nullptr)
+    written = RevertIfUntouched(db, revisions.front(), options, &result);
+  if (written.ok() && *written == Revision()) written = Transact(db, body);
   // The lease has ended since the plan, which the next one sees.
   if (written.status().reason() == Reason::kLeaseNotFound)
     written = Transact(db, body);
