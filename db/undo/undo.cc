@@ -47,10 +47,10 @@ class DbJob final : public Job {
     RETURN_IF_ERROR(CheckAtomic());
     if (options_.dry_run) return std::move(result_);
     RETURN_IF_ERROR(Confirm());
-    if (options_.confirm != nullptr) RETURN_IF_ERROR(FindPurged());
     if (!result_.conflicts.empty()) return std::move(result_);
     if (result_.atomic) RETURN_IF_ERROR(WriteAtomically());
-    if (!result_.atomic) RETURN_IF_ERROR(WriteByKey());
+    if (!result_.atomic && result_.conflicts.empty())
+      RETURN_IF_ERROR(WriteByKey());
     return std::move(result_);
   }
 
@@ -125,9 +125,9 @@ class DbJob final : public Job {
     return write_.Prepare(std::move(plan));
   }
 
-  Status Confirm() const {
-    if (options_.confirm == nullptr || options_.confirm(result_))
-      return Status::Ok();
+  Status Confirm() {
+    if (options_.confirm == nullptr) return Status::Ok();
+    if (options_.confirm(result_)) return FindPurged();
     return Status(Code::kCanceled,
                   "the undo was not confirmed; nothing was written");
   }

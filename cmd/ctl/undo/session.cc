@@ -188,8 +188,8 @@ class Session {
     return Status::Ok();
   }
 
-  line::Outcome Ask() {
-    line::Outcome answer = Confirm(context_, "Apply these changes?");
+  line::Outcome Ask(std::string_view question) {
+    line::Outcome answer = Confirm(context_, question);
     const PlanHeader& header = plan_->header();
     if (answer.exit_code() != 0 || options_.resume || !header.origin.empty())
       return answer;
@@ -217,7 +217,8 @@ class Session {
     if (!may_replan) RETURN_IF_ERROR(Show());
     if (options_.dry_run) return {};
     line::Outcome outcome;
-    if (!options_.yes && counts_.writes > 0) outcome = Ask();
+    if (!options_.yes && counts_.writes > 0)
+      outcome = Ask("Apply these changes?");
     if (outcome.exit_code() == 0 &&
         (counts_.writes + counts_.left_different > 0 || plan_->started())) {
       stage_ = Stage::kWriting;
@@ -251,7 +252,7 @@ class Session {
       stage_ = Stage::kShowing;
       RETURN_IF_ERROR(CheckAtomic());
       if (!options_.yes) {
-        line::Outcome answer = Confirm(context_, "Apply them anyway?");
+        line::Outcome answer = Ask("Apply them anyway?");
         if (answer.exit_code() != 0) return answer;
       }
       stage_ = Stage::kWriting;
