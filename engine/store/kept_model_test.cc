@@ -235,7 +235,8 @@ class KeptTest : public ::testing::Test {
     const auto backwards =
         ReadPastRange(*reader, {.range = range,
                                 .revision = Revision(at),
-                                .sort_order = SortOrder::kDescend});
+                                .sort_order = SortOrder::kDescend,
+                                .uncounted = true});
     ASSERT_EQ(backwards.status(), forwards.status());
     if (forwards.ok()) {
       std::ranges::reverse(forwards->kvs);

@@ -178,6 +178,7 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
   if (listed_until_ < store.compact_revision()) return errors::Compacted();
   const bool lists =
       position_.reverse || (is_short && list.changes.size() > kScanChangesMax);
+  bool found = strays_ = false;
   for (const Change& stored : list.changes) {
     const Revision revision = stored.id.main;
     if (position_.HasPassed(revision, stored.id.sub + 1) ||
@@ -185,7 +186,10 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
       continue;
     PastChange change = {.is_delete = stored.tombstone, .stamp = stored.stamp};
     ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kv));
-    if (!keys_.Contains(change.kv.key)) continue;
+    const bool selected = keys_.Contains(change.kv.key);
+    found = found || selected;
+    strays_ = !found;
+    if (!selected) continue;
     if (lists) {
       List(stored.id, change.kv.key);
       continue;
@@ -219,7 +223,7 @@ Status PastChanges::SkipOtherWriters(const PinnedReader& pinned,
     pinned.keyspace()->damage->ReportBackend(found.status());
     return found;
   };
-  if (recent_.narrowed()) return Status::Ok();
+  if (recent_.narrowed() || strays_) return Status::Ok();
   ASSIGN_OR_RETURN(scan->from, find(scan->from, kSkippedRevisionsMax));
   Revision last = scan->from;
   while (std::cmp_less(last - scan->from + 1, scan->max_changes)) {

@@ -94,6 +94,9 @@ class PastChanges {
   ChangePosition position_;
   uint64_t to_skip_ = 0;  // to reach a start_ that has no sequence
   ChangeReader recent_;
+  // Its last scan found only other keys of the selected writer. Skipping then
+  // pauses, because it takes wasted scans to make recent_ try the index.
+  bool strays_ = false;
   std::optional<KeptChanges> kept_;
 
   // The unread changes of (listed_after_, listed_until_], oldest first.

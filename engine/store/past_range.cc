@@ -21,8 +21,10 @@ PastRange::PastRange(const RangeRequest& request, Charge charge)
   if (request_.max_bytes == 0) request_.max_bytes = UINT64_MAX;
 }
 
+// A read in reverse is slower, so it is only for a range that can end early.
 bool PastRange::sorts() const {
-  return request_.sort_target != SortTarget::kKey;
+  return request_.sort_target != SortTarget::kKey ||
+         (request_.sort_order == SortOrder::kDescend && !request_.uncounted);
 }
 
 StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
