@@ -39,6 +39,8 @@ class Attempt {
   Status Delete(const KeyRange& range);
   Status DeleteExceptLocks(const KeyRange& range);
   void Require(const Compare& condition);
+  // `txn` owns this attempt. It is defined with Db::Revert.
+  StatusOr<RevertResult> Revert(Transaction& txn, const RevertOptions& options);
 
   // For reads that the caller has made by itself, at one revision. `count` is
   // the number of keys in the range, or 0 if each is added with NoteKey.
@@ -47,8 +49,6 @@ class Attempt {
   void NoteKey(std::string_view key, Revision mod_revision) {
     read_keys_.emplace(key, mod_revision);
   }
-  // Its revision is too old for what it must read.
-  void Outdate() { outdated_ = true; }
 
   Revision revision() const { return revision_; }  // 0 before the first read
   bool outdated() const { return outdated_; }

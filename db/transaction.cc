@@ -15,7 +15,6 @@
 #include "db/outside_writes.h"
 #include "db/priority.h"
 #include "db/turn_queue.h"
-#include "db/undo/revert.h"
 
 namespace strata {
 namespace api {
@@ -86,7 +85,7 @@ class RetryingTransaction : public Transaction {
     return WhileOpen([&] { return attempt_->DeleteExceptLocks(range); });
   }
   StatusOr<RevertResult> Revert(const RevertOptions& options) override {
-    return WhileOpen([&] { return undo::RevertIn(db_, *this, options); });
+    return WhileOpen([&] { return attempt_->Revert(*this, options); });
   }
   void Require(const Compare& condition) override {
     Buffer([&] {

@@ -1,6 +1,4 @@
 // Db::Revert and Transaction::Revert.
-#include "db/undo/revert.h"
-
 #include <algorithm>
 #include <map>
 #include <new>
@@ -328,24 +326,22 @@ StatusOr<RevertResult> CommitRevert(Db* db,
 }
 
 }  // namespace
+}  // namespace undo
 
-StatusOr<RevertResult> RevertIn(Db* db, Transaction& txn,
-                                const RevertOptions& options) {
+StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
+                                            const RevertOptions& options) {
   if (options.confirm != nullptr)
     return InvalidArgumentError("a revert in a transaction takes no `confirm`");
-  api::Attempt& attempt = api::AttemptOf(txn);
   ASSIGN_OR_RETURN(const auto revisions,
-                   ReadRevisions(db, options, attempt.revision()));
-  if (attempt.revision() != Revision() && !revisions.empty() &&
-      revisions.front().revision > attempt.revision()) {
-    attempt.Outdate();
+                   undo::ReadRevisions(db_, options, revision_));
+  if (revision_ != Revision() && !revisions.empty() &&
+      revisions.front().revision > revision_) {
+    outdated_ = true;
     return errors::Compacted().WithMessage(
         "this attempt has read the store before the revision that it reverts");
   }
-  return Reverse(db, txn, revisions, options, !options.dry_run);
+  return undo::Reverse(db_, txn, revisions, options, !options.dry_run);
 }
-
-}  // namespace undo
 
 std::string RevertConflict::ToString() const {
   std::string text = "cannot revert revision " +

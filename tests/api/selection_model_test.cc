@@ -122,8 +122,9 @@ class SelectionModelTest : public ApiTest {
   // --- checks ---
 
   // Each page may come from another member or process, or from the emulation.
+  // On etcd every page does, and a token has a hash of the key as stored.
   ChangeIterator ReadPage(const ChangesOptions& options) {
-    if (random_.OneIn(4)) {
+    if (random_.OneIn(4) && !IsEtcd()) {
       const auto plain = [this](const ChangesOptions& all) {
         return db_->Changes(all);
       };
