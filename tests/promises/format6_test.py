@@ -122,6 +122,19 @@ class Format6Test(unittest.TestCase):
         self.assertEqual(ctl(member, "get", "conf/0", "--at", KEPT_REVISION), ctl(member, "get", "conf/0"))
         self.assertEqual("token\nrotated\n", ctl(member, "get", "token"))
 
+    def test_a_plan_that_would_take_one_lock_and_release_another(self) -> None:
+        """That release saved it after the same writes, to undo the last two."""
+        member = self.serve("plain")
+        ctl(member, "auth", "disable")
+        member.ask("lease/grant", {"ID": 0xabc, "TTL": 3600})
+        ctl(member, "put", "held/lock/abc", "", "--lease=abc")
+        ctl(member, "put", "held/data", "1")
+        ctl(member, "del", "held/", "--prefix")
+        ctl(member, "put", "held/vote/abc", "ann", "--lease=abc")
+        plan = shutil.copyfile(HERE / "testdata/format6-locks.plan", self.root / "locks.plan")
+        ctl(member, "undo", "--resume", plan, "--yes")
+        self.assertEqual("held/data\n1\nheld/vote/abc\nann\n", ctl(member, "get", "held/", "--prefix"))
+
     def test_postgres(self) -> None:
         shutil.rmtree(self.archive.directory)
         (self.root / "postgres-archive").rename(self.archive.directory)
