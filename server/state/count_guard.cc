@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "engine/key_value.h"
 #include "engine/own_compares.h"
 #include "server/errors.h"
 
@@ -76,7 +77,9 @@ StatusOr<bool> AddExistsCompares(const engine::Store& store,
                                   .keys_only = true,
                                   .uncounted = true,
                                   .max_bytes = kMaxGuardBytes}));
-    for (const KeyValue& kv : page) {
+    KeyValue kv;
+    for (const std::string_view stored : page.kvs) {
+      ASSIGN_OR_RETURN(kv, engine::DecodeKeyValue(stored));
       *bytes += kv.key.size() + kExistsCompareBytes;
       if (*bytes > kMaxGuardBytes) return errors::RequestTooLarge();
       if (txn == nullptr) continue;
@@ -87,7 +90,7 @@ StatusOr<bool> AddExistsCompares(const engine::Store& store,
     }
     left -= std::ssize(page);
     if (!page.more || page.empty()) return left == 0;
-    begin.assign(page[page.size() - 1].key) += '\0';
+    begin.assign(kv.key) += '\0';
   }
   return true;
 }
