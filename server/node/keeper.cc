@@ -222,6 +222,7 @@ bool Keeper::Look() {
     if (kept.policy().regions.empty()) return false;
     const bool leads = !proposals_->capabilities().shares_log ||
                        proposals_->leader() == member_->self;
+    if (!leads) ReleaseTrimmedPages();
     // Until then, the sizes include what has been trimmed.
     if (!leads || trimming_ || !kept.sweeps().empty()) return true;
     auto trims = DueTrims(*reader, kept);
@@ -237,12 +238,16 @@ bool Keeper::Look() {
   return true;
 }
 
+// Three quarters of the headroom at which DiskSpace calls the space low.
+uint64_t Keeper::DiskMargin() const {
+  return member_->options.wal_segment_bytes / 16 * 3;
+}
+
 // Kept history gives way while writes still have some space, unless it is too
 // small to help. Before each trim, the database returns its free pages to the
 // disk.
 bool Keeper::NeedsDiskSpace() {
-  // Three quarters of the headroom at which DiskSpace calls the space low.
-  const uint64_t margin = member_->options.wal_segment_bytes / 16 * 3;
+  const uint64_t margin = DiskMargin();
   const engine::BackendSizes sizes = store_->Sizes();
   const SpaceGate& gate = *member_->space->gate();
   // One full disk of a cluster refuses no writes: another member then leads.
@@ -254,7 +259,25 @@ bool Keeper::NeedsDiskSpace() {
   if (shrinking_) return false;
   const bool shrunk = shrunk_.exchange(false);
   if (!scarce || sizes.kept_bytes < margin / 4) return false;
-  if (shrunk) return true;
+  if (!shrunk) ReleasePages();
+  return shrunk;
+}
+
+// The leader trims until a majority has space. If followers left the freed
+// pages in their files, it would discard all history.
+void Keeper::ReleaseTrimmedPages() {
+  shrunk_ = false;
+  const uint64_t bytes = store_->Sizes().kept_bytes;
+  most_kept_bytes_ = std::max(most_kept_bytes_, bytes);
+  const int64_t headroom = member_->space->ScarceHeadroom().value_or(INT64_MAX);
+  if (shrinking_ || bytes == most_kept_bytes_ ||
+      std::cmp_greater_equal(headroom, DiskMargin()))
+    return;
+  most_kept_bytes_ = bytes;
+  ReleasePages();
+}
+
+void Keeper::ReleasePages() {
   shrinking_ = true;
   store_->ReleaseSpace([this](const StatusOr<ShrinkProgress>& end) {
     member_->space->Refresh();
@@ -262,7 +285,6 @@ bool Keeper::NeedsDiskSpace() {
     shrunk_ = end.ok();
     shrinking_ = false;
   });
-  return false;
 }
 
 void Keeper::WarnOfClockJump(const engine::keep::Trim& trim) {

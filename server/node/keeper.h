@@ -67,7 +67,10 @@ class Keeper {
   void PostLook(Duration delay);
   // Returns whether to look again.
   bool Look();
+  uint64_t DiskMargin() const;
   bool NeedsDiskSpace();
+  void ReleaseTrimmedPages();
+  void ReleasePages();
   void WarnOfClockJump(const engine::keep::Trim& trim);
   StatusOr<std::vector<engine::keep::Trim>> DueTrims(
       const engine::PinnedReader& reader, const engine::KeptState& kept);
@@ -87,6 +90,7 @@ class Keeper {
   std::atomic<bool> shrinking_ = false;  // for lack of disk space
   std::atomic<bool> shrunk_ = false;     // since the last look
   std::atomic<int64_t> next_aging_ = 0;  // by the wall clock
+  uint64_t most_kept_bytes_ = 0;  // since a follower's last release; for Look
 };
 
 }  // namespace strata::server

@@ -183,10 +183,10 @@ TEST(KeepSimTest, TheOldestGoesBeforeAFullDiskRefusesAWrite) {
           << round << " with " << members;
       bed.Compact();
       bed.Rest(2);
+      ASSERT_TRUE(round < 70 || bed.FirstRule().bytes > 3U << 20) << round;
     }
     const KeptPrefix kept = bed.FirstRule();
     EXPECT_TRUE(kept.cut_short && !kept.lost);
-    EXPECT_GT(kept.bytes, 1U << 20);
   }
 }
 
