@@ -127,9 +127,8 @@ class Program {
              line::FlagsHelp(root_);
     };
     root_.has_version_flag = true;
-    root_.notes = "\"" + root_.name() +
-                  " help <command>\" describes a command.\n\"" + root_.name() +
-                  " options\" lists the global options.";
+    root_.notes =
+        "\"" + root_.name() + " help <command>\" describes a command.";
   }
 
   line::Outcome RunLine(const std::vector<std::string>& words) {

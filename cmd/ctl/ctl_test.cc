@@ -80,7 +80,7 @@ TEST_F(CtlTest, EveryHelpFitsATerminal) {
     for (std::string line; std::getline(lines, line); ++count) {
       EXPECT_LE(line.size(), 80) << command << ": " << line;
     }
-    EXPECT_LE(count, *command == 0 ? 57 : 50) << command;
+    EXPECT_LE(count, *command == 0 ? 56 : 50) << command;
   }
   EXPECT_EQ(Call({"options"}), 0);
   EXPECT_NE(out_.find("--command-timeout duration"), std::string::npos);
