@@ -82,8 +82,10 @@ Status LeaderReader::Look() {
   Revision revision;
   ASSIGN_OR_RETURN(leader_, FirstOf(db_, name_, &revision));
   const LockQueue queue(name_);
+  // One revision early, for the reason in PlaceMonitor::Watch.
   ASSIGN_OR_RETURN(std::unique_ptr<WatchReader> reader,
-                   db_->Watch({.range = queue.range(), .start = revision + 1}));
+                   db_->Watch({.range = queue.range(), .start = revision}));
+  seen_ = revision;
   changes_ = {};
   next_ = 0;
   look_ = false;
@@ -95,6 +97,7 @@ Status LeaderReader::Look() {
 }
 
 void LeaderReader::Take(const WatchedChange& change) {
+  if (change.kv->mod_revision <= seen_) return;
   if (leader_.has_value() && change.kv->key != leader_->key) return;
   if (change.is_delete) {
     look_ = leader_.has_value();  // to find the successor

@@ -107,19 +107,22 @@ void PlaceMonitor::OnLooked(const StatusOr<TxnAnswer>& answer) {
   if (const std::optional<Record> before = answer->record(1)) {
     const Status valid = CheckIsContender(**before);
     if (!valid.ok()) return End(valid);
-    return Watch({key_, std::string((*before)->key)}, answer->revision + 1);
+    return Watch({key_, std::string((*before)->key)}, answer->revision);
   }
   was_first_ = true;
   State waiting = State::kWaiting;
   if (state_.compare_exchange_strong(waiting, State::kHolding)) {
     std::exchange(done_, nullptr)(Status::Ok());
   }
-  Watch({key_}, answer->revision + 1);
+  Watch({key_}, answer->revision);
 }
 
-void PlaceMonitor::Watch(const std::vector<std::string>& keys, Revision from) {
+// etcd 3.4 and early 3.5 accept a watch from the compacted revision, and omit
+// its deletes. From one revision earlier, they report the compaction.
+void PlaceMonitor::Watch(const std::vector<std::string>& keys, Revision seen) {
+  seen_ = seen;
   for (const std::string& key : keys) {
-    auto watch = core_->WatchDeletes(key, from);
+    auto watch = core_->WatchDeletes(key, seen);
     if (!watch.ok()) return Fail(watch.status());
     watches_.push_back(*std::move(watch));
   }
@@ -143,7 +146,9 @@ void PlaceMonitor::ReadWatches() {
   for (const auto& watch : watches_) {
     auto next = watch->Next(Duration());
     while (next.ok() && next->has_value()) {
-      if (!(*next)->changes.empty()) return Look();
+      const std::vector<WatchedChange>& changes = (*next)->changes;
+      if (!changes.empty() && changes.back().kv->mod_revision > seen_)
+        return Look();
       next = watch->Next(Duration());
     }
     // The compacted events may have included the deletion.

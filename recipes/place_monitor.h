@@ -47,7 +47,7 @@ class PlaceMonitor : public std::enable_shared_from_this<PlaceMonitor> {
   void Tick();
   void Look();
   void OnLooked(const StatusOr<TxnAnswer>& answer);
-  void Watch(const std::vector<std::string>& keys, Revision from);
+  void Watch(const std::vector<std::string>& keys, Revision seen);
   void ReadWatches();
   void Fail(const Status& error);
   void End(const Status& why);
@@ -62,6 +62,7 @@ class PlaceMonitor : public std::enable_shared_from_this<PlaceMonitor> {
   std::function<void(const Status&)> done_;
   // For deletes of the key and its predecessor.
   std::vector<std::unique_ptr<WatchReader>> watches_;
+  Revision seen_;         // of the read that they follow
   bool looking_ = false;  // a read is in flight
   bool notified_ = true;  // all watches can notify
 };

@@ -115,6 +115,8 @@ class LeaderReader {
   std::mutex mutex_;  // guards stopped_, and changes to reader_
   std::unique_ptr<WatchReader> reader_;
   bool stopped_ = false;
+
+  Revision seen_ = {};  // by the last Look
 };
 
 }  // namespace strata

@@ -8,6 +8,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "strata/election.h"
 #include "strata/transaction.h"
 #include "tests/api/stores.h"
 
@@ -51,6 +52,48 @@ TEST_P(LockEndTest, HoldersAndWaitersFollowTheirKeys) {
   EXPECT_TRUE(Eventually([&] { return !first.held(); }));
   EXPECT_EQ(third.Unlock(), Status::Ok());
   EXPECT_EQ(first.Lock(), Status::Ok());
+}
+
+// Deletes a key, and compacts at that revision, just before the first watch.
+class CompactsBeforeWatch : public MinimalDb {
+ public:
+  CompactsBeforeWatch(Db* db, std::string key)
+      : MinimalDb(db), inner_(db), key_(std::move(key)) {}
+
+  StatusOr<std::unique_ptr<WatchReader>> Watch(
+      const WatchRequest& request) override {
+    if (!std::exchange(deleted_, true)) {
+      const auto gone = inner_->DeleteRange({.range = {.key = key_}});
+      EXPECT_EQ(inner_->Compact(gone.value().revision), Status::Ok());
+      EXPECT_EQ(inner_->Shrink().status(), Status::Ok());
+    }
+    return inner_->Watch(request);
+  }
+
+ private:
+  Db* const inner_;
+  const std::string key_;
+  bool deleted_ = false;
+};
+
+TEST_P(LockEndTest, ACompactionAtTheHoldersEndHidesItFromNobody) {
+  const auto one = NewSession();
+  Election first(*one, "e");
+  ASSERT_EQ(first.Campaign("first"), Status::Ok());
+  CompactsBeforeWatch waiters(db_, first.key());
+  SessionKeeper keeper;
+  const auto two = Session::Open(&waiters, &keeper, {1000}).value();
+  Election second(*two, "e");
+  ASSERT_EQ(second.Campaign("second", std::chrono::seconds(30)), Status::Ok());
+
+  const LeaseId lease = db_->GrantLease(1000).value();
+  ASSERT_TRUE(db_->Put({.key = "e/3", .value = "third", .lease = lease}).ok());
+  CompactsBeforeWatch observers(db_, second.key());
+  const auto reader = LeaderReader::Open(&observers, "e").value();
+  EXPECT_TRUE(Eventually([&] {
+    const auto leader = reader->Next(std::chrono::milliseconds(10)).value();
+    return leader && leader->value == "third";
+  }));
 }
 
 TEST_P(LockEndTest, ADeleteKeepsALockThatIsTakenBeforeItsCommit) {
