@@ -106,7 +106,18 @@ StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
 
 void Cursor::SeekToFirst() { Start(nullptr); }
 
-void Cursor::Seek(std::string_view key) { Start(&key); }
+// Within its leaf, that saves the descent and the leaf's checksum.
+void Cursor::Seek(std::string_view key) {
+  if (valid_ && item_.key < key) {
+    Level& leaf = path_.back();
+    const int at = leaf.page.LowerBound(key);
+    if (at > leaf.at && at < leaf.page.count()) {
+      leaf.at = at;
+      return Settle();
+    }
+  }
+  Start(&key);
+}
 
 void Cursor::Next() {
   if (ahead_ != nullptr) PrefetchAhead();

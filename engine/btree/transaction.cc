@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "engine/backend.h"
 #include "engine/btree/page/checksum.h"
 
 namespace strata::engine::btree {
@@ -45,7 +46,8 @@ Status Transaction::Apply(std::string_view name,
   if (changes.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(Bucket bucket,
                    FindBucket(source_, PageId(meta_.root.root), name));
-  TreeMerge merge(&source_, this, buffers_, options_.fill);
+  TreeMerge merge(&source_, this, buffers_, options_.fill,
+                  /*dense=*/name == TableName(Table::kKept));
   std::optional<Node> root;
   if (!bucket.exists) {
     const bool puts = std::any_of(

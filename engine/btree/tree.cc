@@ -219,8 +219,8 @@ Status TreeMerge::AddNode(Node node, Children* children) {
   std::optional<Node>& open = children->open;
   if (node.count() == 0) {
     ++children->gone;
-  } else if (open &&
-             (FillTogether(*open, node) || TooSmall(*open) || TooSmall(node))) {
+  } else if (open && ((dense_ && node.leaf) || FillTogether(*open, node) ||
+                      TooSmall(*open) || TooSmall(node))) {
     ASSIGN_OR_RETURN(open, JoinNodes(std::move(*open), std::move(node)));
     ++children->gone;
   } else {
@@ -349,6 +349,7 @@ Status TreeMerge::WritePieces(const Node& node, std::vector<Item>* items) {
 }
 
 std::vector<Piece> TreeMerge::Pieces(const Node& node) const {
+  if (dense_ && node.leaf) return SplitDensely(node, source_->page_size());
   const bool middle = node.grown && !node.rightmost;
   return Split(node, source_->page_size(), middle ? kMiddleFill : fill_);
 }

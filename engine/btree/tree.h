@@ -46,10 +46,15 @@ class NodeSink {
 //                   -> the branch as a node, which its own parent writes
 class TreeMerge {
  public:
-  // `fill`: how full the pages of a split are, 0.1 to 1.
+  // `fill`: how full the pages of a split are, 0.1 to 1. With `dense`, leaves
+  // keep no space for inserts, because their rows are rewritten in bulk.
   TreeMerge(const PageSource* source, NodeSink* sink, PageBuffers* buffers,
-            double fill)
-      : source_(source), sink_(sink), buffers_(buffers), fill_(fill) {}
+            double fill, bool dense = false)
+      : source_(source),
+        sink_(sink),
+        buffers_(buffers),
+        fill_(fill),
+        dense_(dense) {}
 
   // The tree's new root as a node not yet written; nothing if no change made a
   // difference. REQUIRES: `changes` sorted by key, no key twice.
@@ -115,6 +120,7 @@ class TreeMerge {
   NodeSink* const sink_;
   PageBuffers* const buffers_;
   const double fill_;
+  const bool dense_;
 };
 
 }  // namespace strata::engine::btree

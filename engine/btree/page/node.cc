@@ -100,6 +100,26 @@ std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill) {
   return pieces;
 }
 
+std::vector<Piece> SplitDensely(const Node& leaf, uint32_t page_size) {
+  constexpr uint64_t kPagesMax = 3;
+  constexpr double kEnoughFill = 0.75;
+  std::vector<Piece> pieces = {{true, {}, kHeaderBytes}};
+  for (const Item& item : leaf.items) {
+    const Piece& last = pieces.back();
+    const uint64_t pages = PagesForBytes(last.bytes, page_size);
+    const uint64_t needed =
+        PagesForBytes(last.bytes + ItemBytes(item), page_size);
+    const bool filled = static_cast<double>(last.bytes) >=
+                        kEnoughFill * static_cast<double>(pages * page_size);
+    if (!last.items.empty() && needed > pages && (filled || needed > kPagesMax))
+      pieces.push_back({true, {}, kHeaderBytes});
+    Piece& open = pieces.back();
+    open.items = {&item - open.items.size(), &item + 1};
+    open.bytes += ItemBytes(item);
+  }
+  return pieces;
+}
+
 void EncodePiece(const Piece& piece, PageId id, uint32_t overflow, char* out) {
   CHECK_LE(piece.items.size(), kMaxElements);
   const PageHeader header = {id.value(), piece.leaf ? kLeafPage : kBranchPage,

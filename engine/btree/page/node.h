@@ -57,6 +57,9 @@ Piece WholeNode(const Node& node);
 // filled to `fill` of a page. A branch piece has at least two children, if the
 // node has.
 std::vector<Piece> Split(const Node& node, uint32_t page_size, double fill);
+// For a leaf whose items are a good part of a page, which Split would leave
+// half empty. A piece takes up to three pages if that fills them better.
+std::vector<Piece> SplitDensely(const Node& leaf, uint32_t page_size);
 
 // Writes a page without its checksum: overwrites piece.bytes bytes of `out`.
 // It gets links if those bytes have space for one per item.
