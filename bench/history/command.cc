@@ -32,6 +32,7 @@ struct HistoryEngine {
 constexpr HistoryEngine kHistoryEngines[] = {
     {"strata", "strata", OpenKeptVersions, "a rule and compactions"},
     {"uncompacted", "strata", OpenUncompactedVersions, "no rule or compaction"},
+    {"forgetful", "strata", OpenForgetfulVersions, "compactions, and no rule"},
     {"sqlite", "sqlite", OpenSqliteVersions, "an indexed table of changes"},
     {"rocksdb", "rocksdb", OpenRocksDbVersions, "timestamps and indexes"},
     {"lmdb", "lmdb", OpenLmdbVersions, "versioned keys and indexes"},

@@ -1,7 +1,10 @@
 #include "bench/history/round.h"
 
+#include <zstd.h>
+
 #include <algorithm>
 #include <chrono>
+#include <memory>
 #include <span>
 
 #include "bench/engines/engines.h"
@@ -107,12 +110,14 @@ class HistoryRunner {
 
   StatusOr<Measurement> Run() {
     RETURN_IF_ERROR(MeasureWrites());
+    if (!store_reads_) return result_;
     Random seeds(~round_.seed);
     for (const PastRow& row : kPastRows) {
       const uint64_t seed = seeds.Next();
       if (!Wants(row.name)) continue;
       RETURN_IF_ERROR(MeasureRead(row, seed).WithContext(row.name));
     }
+    if (Wants("zstd-floor")) RETURN_IF_ERROR(MeasureFloor());
     if (Wants("undo")) RETURN_IF_ERROR(MeasureUndo().WithContext("undo"));
     return result_;
   }
@@ -173,6 +178,7 @@ class HistoryRunner {
     const CostMeter whole;
     RETURN_IF_ERROR(Reopen());
     RETURN_IF_ERROR(Write(kFirstChange, last - fifth));
+    store_reads_ = store_->has_history();
     const CostMeter late;
     RETURN_IF_ERROR(Write(last - fifth + 1, last));
     RETURN_IF_ERROR(AwaitQuiet(directory, *round_.monitor).status());
@@ -256,6 +262,46 @@ class HistoryRunner {
     return Status::Ok();
   }
 
+  // The least that an uncached read costs where versions share their bytes:
+  // zstd alone, on one block.
+  Status MeasureFloor() {
+    constexpr size_t kBlocks = 100;
+    constexpr int64_t kBlockVersions = 32;
+    Random random(round_.seed);
+    std::vector<std::string> frames(kBlocks);
+    std::string plain;
+    for (std::string& frame : frames) {
+      std::string block;
+      int64_t left = kBlockVersions;
+      const auto add = [&](auto key, auto value, auto author) {
+        CopyRowsTo (&block)(key, value, author);
+        --left;
+      };
+      while (left > 0) {
+        const auto at = kFirstChange + random.Below(changes_);
+        RETURN_IF_ERROR(model_.Changes(
+            {ChangeQuery::kKey, model_.ChangeAt(at).key, left}, add));
+      }
+      frame.resize(ZSTD_compressBound(block.size()));
+      const size_t size =
+          ZSTD_compress(frame.data(), frame.size(), block.data(), block.size(),
+                        ZSTD_CLEVEL_DEFAULT);
+      if (ZSTD_isError(size) != 0)
+        return InternalError(ZSTD_getErrorName(size));
+      frame.resize(size);
+      plain.resize(std::max(plain.size(), block.size()));
+    }
+    const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> context(
+        ZSTD_createDCtx(), ZSTD_freeDCtx);
+    const CostMeter meter;
+    for (const std::string& frame : frames) {
+      ZSTD_decompressDCtx(context.get(), plain.data(), plain.size(),
+                          frame.data(), frame.size());
+    }
+    AddTime("zstd-floor", meter.Per(kBlocks).cpu_seconds);
+    return Status::Ok();
+  }
+
   // It comes last, because the model does not record its writes.
   Status MeasureUndo() {
     const int64_t to = kFirstChange + changes_ / 2;
@@ -299,6 +345,7 @@ class HistoryRunner {
   const int64_t changes_;
   HistoryModel model_;
   std::unique_ptr<VersionedStore> store_;
+  bool store_reads_ = true;
   uint64_t plain_bytes_ = 0;
   int64_t committed_micros_ = 0;
   Clock::time_point deadline_;  // of the current row
@@ -311,7 +358,7 @@ class HistoryRunner {
 }  // namespace
 
 std::vector<std::string> HistoryRowNames() {
-  std::vector<std::string> names = {"write", "undo"};
+  std::vector<std::string> names = {"write", "zstd-floor", "undo"};
   for (const PastRow& row : kPastRows) names.emplace_back(row.name);
   return names;
 }

@@ -12,17 +12,22 @@ namespace {
 
 class StrataVersions final : public VersionedStore {
  public:
-  static OpenedVersions Open(const StoreOptions& options, bool compacts) {
+  static OpenedVersions Open(const StoreOptions& options, bool compacts,
+                             bool has_history = true) {
     auto store = std::make_unique<StrataVersions>();
     ASSIGN_OR_RETURN(store->db_, OpenTunedDb(BackendKind::kBtree, options));
     store->compacts_ = compacts;
-    if (compacts && store->db_->revision() < Revision(kFirstChange)) {
+    store->has_history_ = has_history;
+    if (compacts && has_history &&
+        store->db_->revision() < Revision(kFirstChange)) {
       RETURN_IF_ERROR(store->db_->Keep({.prefix = std::string(kHistoryRoot),
                                         .age = std::chrono::days(365),
                                         .max_bytes = uint64_t{1} << 40}));
     }
     return store;
   }
+
+  bool has_history() const override { return has_history_; }
 
   Status Commit(const KeyVersion& change) override {
     Db* const db = By(change.author);
@@ -35,6 +40,11 @@ class StrataVersions final : public VersionedStore {
   Status Checkpoint(const HistoryCheckpoint& checkpoint) override {
     if (!compacts_ || checkpoint.compact_to < kFirstChange) return Status::Ok();
     RETURN_IF_ERROR(db_->Compact(Revision(checkpoint.compact_to)));
+    if (!has_history_) {
+      // Nothing shows the end of the work, which follows the next flush.
+      std::this_thread::sleep_for(std::chrono::milliseconds(100));
+      return Status::Ok();
+    }
     const Clock::time_point began = Clock::now();
     while (Clock::now() - began < std::chrono::minutes(2)) {
       std::this_thread::sleep_for(std::chrono::milliseconds(20));
@@ -121,6 +131,7 @@ class StrataVersions final : public VersionedStore {
   }
 
   bool compacts_ = false;
+  bool has_history_ = true;
   std::unique_ptr<Db> db_;
   std::map<std::string, std::unique_ptr<Db>> authors_;
 };
@@ -129,6 +140,11 @@ class StrataVersions final : public VersionedStore {
 
 OpenedVersions OpenKeptVersions(const StoreOptions& options) {
   return StrataVersions::Open(options, /*compacts=*/true);
+}
+
+OpenedVersions OpenForgetfulVersions(const StoreOptions& options) {
+  return StrataVersions::Open(options, /*compacts=*/true,
+                              /*has_history=*/false);
 }
 
 OpenedVersions OpenUncompactedVersions(const StoreOptions& options) {

@@ -91,6 +91,8 @@ struct HistoryCheckpoint {
 // closes it.
 class VersionedStore : public VersionedReader {
  public:
+  // Without, only its writes are measured.
+  virtual bool has_history() const { return true; }
   // One commit, without a sync. REQUIRES: it has the next revision
   virtual Status Commit(const KeyVersion& change) = 0;
   // A peer syncs; Strata compacts, and waits for the rule to save the versions.
@@ -105,6 +107,7 @@ class VersionedStore : public VersionedReader {
 // Each creates the store if it is missing.
 using OpenedVersions = StatusOr<std::unique_ptr<VersionedStore>>;
 OpenedVersions OpenKeptVersions(const StoreOptions& options);
+OpenedVersions OpenForgetfulVersions(const StoreOptions& options);
 OpenedVersions OpenUncompactedVersions(const StoreOptions& options);
 OpenedVersions OpenSqliteVersions(const StoreOptions& options);
 OpenedVersions OpenRocksDbVersions(const StoreOptions& options);

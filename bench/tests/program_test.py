@@ -97,9 +97,11 @@ class ProgramTest(unittest.TestCase):
     def test_history_has_the_rows_of_the_manual(self) -> None:
         table = MANUAL[MANUAL.index("| Row of `history` |"):].split("\n\n")[0]
         listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
-        reads = listed - {"write", "write-late", "plain", "written", "space", "undo"}
+        writes = {"write", "write-late", "plain", "written", "space"}
+        reads = listed - writes - {"zstd-floor", "undo"}
         line = "run history --operations 100 --keys 10 --rounds 1"
         rows = self.summary(f"{line} --rows deep") | self.summary(f"{line} --rows wide,jobs --engine strata")
+        self.assertEqual(set(rows.pop(("deep", "forgetful"))), writes)
         self.assertEqual(len(rows), 7)
         for name, metrics in rows.items():
             self.assertEqual(set(metrics), listed | {f"{read}-first" for read in reads}, name)
