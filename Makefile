@@ -135,6 +135,7 @@ test-all: setup ## Every test and check, and the storage code with sanitizers.
 
 test-upgrade: setup programs ## Upgrades from the real previous releases, and back: ARGS='-k OnRaft'
 	@releases=$$(BAZEL='$(BAZEL)' tools/previous_releases) && \
+	  /usr/bin/python3 -B tests/upgrade/kept_test.py bazel-bin/cmd $$releases && \
 	  /usr/bin/python3 -B tests/upgrade/upgrade_test.py bazel-bin/cmd $$releases $(ARGS)
 
 soak: setup ## Property tests, model tests and simulators on fresh seeds: MINUTES=30

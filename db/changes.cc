@@ -194,6 +194,7 @@ StatusOr<std::vector<WatchedChange>> api::SelectedChanges::Read() {
 StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAndAdvance() {
   engine::ChangePosition& at = rest_.position;
   if (after_ == Revision()) after_ = at.after;
+  until_ = std::max(until_, at.until);
   std::vector<WatchedChange> changes;
   if (rest_.limit > 0) {
     ASSIGN_OR_RETURN(changes, ReadSelected());
@@ -213,7 +214,8 @@ StatusOr<std::vector<WatchedChange>> api::SelectedChanges::ReadAndAdvance() {
     ASSIGN_OR_RETURN(gaps_,
                      Gaps({.begin = rest_.keys.begin,
                            .end = rest_.keys.end,
-                           .revision = stopped_short ? at.until - 1 : after_}));
+                           .revision = stopped_short ? at.until - 1 : after_,
+                           .until = until_}));
   }
   return changes;
 }

@@ -67,6 +67,7 @@ class SelectedChanges : public ChangeSource {
   ChangeQuery rest_;
   uint32_t repeated_hash_;
   Revision after_;  // of the first position
+  Revision until_;
   std::vector<HistoryGap> gaps_;
 };
 

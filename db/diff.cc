@@ -88,7 +88,7 @@ class PartialDiff : public DiffSource {
       if (!ended.ok()) RETURN_IF_ERROR(Split(*db, rest, ended));
     }
     if (skipped_) {
-      ASSIGN_OR_RETURN(gaps_, api::GapsAt(*db, older())(keys_));
+      ASSIGN_OR_RETURN(gaps_, api::GapsAt(*db, older(), newer())(keys_));
     }
     return std::vector<KeyDiff>();
   }
@@ -96,6 +96,7 @@ class PartialDiff : public DiffSource {
 
  private:
   Revision older() const { return std::min(form_.from, form_.to); }
+  Revision newer() const { return std::max(form_.from, form_.to); }
 
   void Advance(const Db& db) {
     if (diff_) return diff_->Next();
@@ -108,10 +109,11 @@ class PartialDiff : public DiffSource {
   Status Split(const Db& db, const api::KeyBounds& keys, const Status& error) {
     if (error.reason() != Reason::kCompacted) return error;
     // Changes only reads, although it is not const.
-    const auto changes = api::ChangesBetween(const_cast<Db*>(&db), older(),
-                                             std::max(form_.from, form_.to));
-    ASSIGN_OR_RETURN(const auto known,
-                     api::ListParts(api::GapsAt(db, older()), keys, changes));
+    const auto changes =
+        api::ChangesBetween(const_cast<Db*>(&db), older(), newer());
+    ASSIGN_OR_RETURN(
+        const auto known,
+        api::ListParts(api::GapsAt(db, older(), newer()), keys, changes));
     if (known == std::vector{keys}) return error;
     parts_.insert(parts_.begin(), known.begin(), known.end());
     skipped_ = true;

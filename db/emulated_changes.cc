@@ -39,7 +39,8 @@ struct KnownParts {
       found.floors.push_back(gap.oldest_revision);
       return Status::Ok();
     };
-    RETURN_IF_ERROR(ForEachPart(GapsAt(db, after), keys, add, add_gap));
+    RETURN_IF_ERROR(ForEachPart(GapsAt(db, after, Revision(INT64_MAX)), keys,
+                                add, add_gap));
     return found;
   }
 

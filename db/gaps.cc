@@ -54,10 +54,12 @@ ChangeLister ChangesBetween(Db* db, Revision after, Revision until) {
   };
 }
 
-GapSource GapsAt(const Db& db, Revision revision) {
-  return [&db, revision](const KeyBounds& keys) {
-    return db.Gaps(
-        {.begin = keys.begin, .end = keys.end, .revision = revision});
+GapSource GapsAt(const Db& db, Revision revision, Revision until) {
+  return [&db, revision, until](const KeyBounds& keys) {
+    return db.Gaps({.begin = keys.begin,
+                    .end = keys.end,
+                    .revision = revision,
+                    .until = until});
   };
 }
 

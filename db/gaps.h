@@ -19,8 +19,8 @@ namespace strata::api {
 // Db::Gaps at one revision.
 using GapSource =
     std::function<StatusOr<std::vector<HistoryGap>>(const KeyBounds&)>;
-// `db` outlives the result.
-GapSource GapsAt(const Db& db, Revision revision);
+// As in GapOptions. `db` outlives the result.
+GapSource GapsAt(const Db& db, Revision revision, Revision until = {});
 
 // Db::Changes between two revisions.
 using ChangeLister = std::function<ChangeIterator(const KeyBounds&)>;

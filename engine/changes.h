@@ -39,6 +39,7 @@ struct ChangeRequest {
   // The reader is the one that calls HoldChanges. A compaction that has to wait
   // for it does not refuse it.
   bool held = false;
+  bool unstamped = false;  // the caller needs no Change::stamp
 };
 
 struct ChangeList {

@@ -18,7 +18,7 @@
 
 namespace strata::engine {
 
-class CacheBudget;  // engine/keyspace/cache_budget.h
+class CacheBudget;  // engine/cache_budget.h
 class IndexFile;
 class IndexFileOpener;  // engine/store/index_files.h
 
@@ -94,10 +94,13 @@ struct StoreOptions {
   // loads and records no leases, and takes each one to exist. A revocation
   // deletes the keys that this holds at that time. Must outlive the Store.
   const std::vector<std::string>* revoked_keys = nullptr;
-  // The limit of the RowCache or PlaceList, which the library's reads fill.
+  // The limit of the caches that the library's reads fill.
   uint64_t cache_bytes = 0;
   // If set, the cache shares this with others instead. Must outlive the Store.
   CacheBudget* cache_budget = nullptr;
+  // Kept history of up to this size is rewritten for each save and each trim. A
+  // larger one collects that work.
+  int64_t kept_rewrite_bytes = 256 << 10;
 };
 
 }  // namespace strata::engine

@@ -220,7 +220,8 @@ StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
   ASSIGN_OR_RETURN(std::vector<HistoryGap> gaps,
                    db.Gaps({.begin = bounds.begin,
                             .end = bounds.end,
-                            .revision = options.revision}));
+                            .revision = options.revision,
+                            .until = options.until}));
   return WithoutPrefix(prefix, std::move(gaps));
 }
 

@@ -463,7 +463,8 @@ class RemoteDb : public Base {
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override {
     auto list = client::ListGaps(Reads(), api::KeyBounds::Of(options).range(),
-                                 options.revision, 0, options_.serializable);
+                                 options.revision, 0, options_.serializable,
+                                 options.until);
     if (list.status().code() == Code::kUnimplemented) return Db::Gaps(options);
     RETURN_IF_ERROR(list.status());
     return std::move(list->gaps);

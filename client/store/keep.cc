@@ -22,10 +22,11 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
 
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
                                 Revision revision, int64_t limit,
-                                bool serializable) {
+                                bool serializable, Revision until) {
   const rpc::HistoryCall request = {.key = range.key,
                                     .range_end = range.end,
                                     .after = revision,
+                                    .until = until,
                                     .limit = limit,
                                     .serializable = serializable};
   ASSIGN_OR_RETURN(const std::string response,

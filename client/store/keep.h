@@ -17,7 +17,7 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
 // Unimplemented if a member lacks the method. `limit`: 0 for kGapsMax.
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,
                                 Revision revision, int64_t limit,
-                                bool serializable);
+                                bool serializable, Revision until = {});
 
 // gRPC carries no hint. If `error` says that `revision` is compacted, this asks
 // why.

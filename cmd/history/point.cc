@@ -57,7 +57,8 @@ Status ExplainPoint(const Status& error, const Db& db, const Point& point,
                  : "revision " + std::to_string(point.revision.value());
   switch (error.reason()) {
     case Reason::kCompacted: {
-      ASSIGN_OR_RETURN(const auto gaps, GapsAt(db, Revision(1))(keys));
+      ASSIGN_OR_RETURN(const auto gaps,
+                       GapsAt(db, Revision(1), Revision(INT64_MAX))(keys));
       if (gaps.empty()) return error;
       return errors::Compacted().WithMessage(
           subject + " has been compacted: " + WhereHistoryBegins(db, gaps));

@@ -125,7 +125,7 @@ Status VisitOldestChanges(
 // Lists the keys that the output has left out, because they are unknown at
 // `revision`.
 Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
-                const Screen& screen) {
+                Revision until, const Screen& screen) {
   screen.out->flush();
   bool avoidable = false;
   const auto note = [&](const HistoryGap& gap) {
@@ -139,7 +139,8 @@ Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
     }
     return Status::Ok();
   };
-  RETURN_IF_ERROR(ForEachPart(GapsAt(db, revision), keys, nullptr, note));
+  RETURN_IF_ERROR(
+      ForEachPart(GapsAt(db, revision, until), keys, nullptr, note));
   if (avoidable) *screen.err << "Note: " << HowToKeepMore(db) << "\n";
   return Status::Ok();
 }
@@ -367,7 +368,8 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   const auto walk = [&]() -> Status {
     RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, selected, show)));
     if (!wants_more || !api::IsOneKey(keys)) return Status::Ok();
-    ASSIGN_OR_RETURN(const auto gaps, GapsAt(*db, span.after)(keys));
+    ASSIGN_OR_RETURN(const auto gaps,
+                     GapsAt(*db, span.after, span.until)(keys));
     if (gaps.empty()) return Status::Ok();
     return VisitOldestChanges(db, keys.begin,
                               std::min(rest, gaps[0].oldest_revision),
@@ -383,7 +385,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     filter.PrintNotes(screen.err);
   if (!wants_more) span.after = rest;
   NoteMissingWriters(db, span, arguments, shown > 0, lacks_time, screen.err);
-  return NoteGaps(*db, keys, span.after, screen);
+  return NoteGaps(*db, keys, span.after, span.until, screen);
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
@@ -402,7 +404,8 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   screen.out->flush();
   filter.PrintNotes(screen.err);
   if (api::IsOneKey(keys)) return Status::Ok();
-  return NoteGaps(*db, keys, std::min(from.revision(), to.revision()), screen);
+  return NoteGaps(*db, keys, std::min(from.revision(), to.revision()),
+                  std::max(from.revision(), to.revision()), screen);
 }
 
 void AddDeadlineFlags(CommonArguments* arguments, line::Flags* flags) {

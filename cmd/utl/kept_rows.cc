@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "base/text.h"
@@ -40,6 +41,19 @@ std::string KeptText(const keep::Progress& progress) {
          (progress.gap.revision > Revision()
               ? ", gap up to " + KeptText(progress.gap.revision)
               : "");
+}
+
+std::string KeptText(const keep::LayoutRow& row) {
+  std::string text = "bytes of the runs";
+  for (const keep::Run& run : row.layout.runs)
+    text += " " + std::to_string(run.bytes);
+  for (const keep::Loss& loss : row.layout.losses) {
+    text += "; lost from " + QuotedShort(loss.keys.begin) + ", " +
+            KeptText(loss.from) + " to " + KeptText(loss.until.revision);
+  }
+  return text + (row.gap.revision > Revision()
+                     ? "; gap up to " + KeptText(row.gap.revision)
+                     : "; a gap in the progress is only for Strata 1.2");
 }
 
 std::string KeptText(const keep::Sweep& sweep) {
@@ -82,6 +96,8 @@ const KeptRowKind* KindOfKeptRow(std::string_view key) {
       {keep::kPolicyRow, "rules", KeptRowText<keep::Policy>},
       {keep::kProgressRow, "progress", KeptRowText<keep::Progress>},
       {keep::kSweepRow, "sweep", KeptRowText<keep::Sweep>},
+      {keep::kLayoutRow, "layout", KeptRowText<keep::LayoutRow>},
+      {keep::kBufferedRow, "buffered versions", KeptRowText<keep::BlockRow>},
       {keep::kJournalRow, "journal", KeptRowText<keep::BlockRow>},
       {keep::kSummaryRow, "summary", KeptRowText<engine::TimeSpan>},
       {keep::kMarkRow, "purged key", KeptRowText<keep::Mark>},
@@ -97,38 +113,68 @@ const KeptRowKind* KindOfKeptRow(std::string_view key) {
 class BlocksOfKey {
  public:
   explicit BlocksOfKey(std::string_view key)
-      : key_(key), name_(keep::RowKeyOf(keep::kVersionsRow, key)) {}
+      : key_(key), name_(keep::RowKeyOf(keep::kVersionsRow, key).substr(1)) {}
 
-  const std::string& name() const { return name_; }
-  // Takes rows in order, until it returns false.
+  std::string NameIn(uint64_t run) const {
+    return keep::RunPrefix(run) + name_;
+  }
+  // Takes a run's rows in order, until it returns false.
   bool Add(std::string_view row, std::string_view value) {
-    if (row < name_) return true;
-    if (row.starts_with(keep::kVersionsRow)) rows_.emplace_front(row, value);
-    return row.starts_with(name_);
+    const uint64_t id = keep::RunOf(row);
+    if (!row.starts_with(keep::RunPrefix(id)) || row < NameIn(id)) return true;
+    auto& rows = runs_[id].rows;
+    if (rows.empty() || rows.front().first.starts_with(NameIn(id)))
+      rows.emplace_front(row, value);
+    return row.starts_with(NameIn(id));
   }
 
   // Skips the versions that have ended by `floor`, and damaged blocks.
   Status Visit(Revision floor, const VisitKeptChange& visit) {
-    Status damage;
-    keep::Block<keep::Version> block;
-    for (const auto& [row, value] : rows_) {
-      if (const Status read = block.Load(row, value); !read.ok()) damage = read;
-      for (auto at = block.items().rbegin(); at != block.items().rend(); ++at) {
-        if (at->kv.key != key_ || at->end.main <= floor) continue;
-        visit({at->begin, /*tombstone=*/false, at->kv});
-        if (at->deleted) visit({at->end, /*tombstone=*/true, {.key = key_}});
-        last_ = at->deleted ? at->end : at->begin;
+    for (;;) {
+      const keep::Version* oldest = nullptr;
+      for (auto& [id, run] : runs_) {
+        const keep::Version* const next = Next(floor, &run);
+        if (next != nullptr &&
+            (oldest == nullptr || next->begin < oldest->begin))
+          oldest = next;
       }
+      if (oldest == nullptr) return damage_;
+      visit({oldest->begin, /*tombstone=*/false, oldest->kv});
+      if (oldest->deleted)
+        visit({oldest->end, /*tombstone=*/true, {.key = key_}});
+      last_ = oldest->deleted ? oldest->end : oldest->begin;
     }
-    return damage;
   }
   engine::ChangeId last() const { return last_; }
 
  private:
+  struct RunRows {
+    std::deque<std::pair<std::string, std::string>> rows;
+    keep::Block<keep::Version> block;
+    size_t unread = 0;  // of the block's items
+  };
+
+  // The run's oldest version after `last_`, or null.
+  const keep::Version* Next(Revision floor, RunRows* run) {
+    for (;; run->rows.pop_front()) {
+      for (; run->unread > 0; --run->unread) {
+        const keep::Version& next = run->block.items()[run->unread - 1];
+        if (next.kv.key == key_ && next.end.main > floor && next.begin > last_)
+          return &next;
+      }
+      if (run->rows.empty()) return nullptr;
+      const auto& [row, value] = run->rows.front();
+      if (const Status read = run->block.Load(row, value); !read.ok())
+        damage_ = read;
+      run->unread = run->block.items().size();
+    }
+  }
+
   const std::string_view key_;
   const std::string name_;
-  std::deque<std::pair<std::string, std::string>> rows_;
+  std::map<uint64_t, RunRows> runs_;
   engine::ChangeId last_;
+  Status damage_;
 };
 
 }  // namespace
@@ -136,9 +182,10 @@ class BlocksOfKey {
 std::string DescribeKeptKey(std::string_view key) {
   const KeptRowKind* const kind = KindOfKeptRow(key);
   if (kind == nullptr) return QuotedShort(key);
-  if (kind->letter != keep::kVersionsRow) return kind->name;
-  key.remove_prefix(1);
-  return "versions up to " + QuotedShort(key.substr(0, key.find('\0')));
+  const std::string prefix = keep::RunPrefix(keep::RunOf(key));
+  if (!key.starts_with(prefix)) return kind->name;
+  return std::string(kind->name) + " up to " +
+         QuotedShort(keep::HeadOfName(key.substr(prefix.size())));
 }
 
 std::string DescribeKeptValue(std::string_view key, std::string_view value) {
@@ -149,9 +196,11 @@ std::string DescribeKeptValue(std::string_view key, std::string_view value) {
 engine::ChangeId ForEachKeptChange(DbReader* file, std::string_view key,
                                    const VisitKeptChange& visit) {
   BlocksOfKey blocks(key);
-  file->ForEach(
-      engine::TableName(engine::Table::kKept),
-      [&](const Record& row) { return blocks.Add(row.key, row.value); });
+  file->ForEach(engine::TableName(engine::Table::kKept),
+                [&](const Record& row) {
+                  return blocks.Add(row.key, row.value) ||
+                         !row.key.starts_with(keep::kVersionsRow);
+                });
   const Status damage = blocks.Visit(Revision(), visit);
   if (!damage.ok()) file->faults()->Add(damage);
   return blocks.last();
@@ -164,9 +213,12 @@ StatusOr<engine::ChangeId> ForEachKeptChange(const engine::Store& store,
   const engine::KeptState kept(*pinned->keyspace());
   if (!kept.used()) return engine::ChangeId();
   BlocksOfKey blocks(key);
-  RETURN_IF_ERROR(keep::ForEachRow(
-      kept.view(), blocks.name(),
-      [&](auto row, auto value) { return blocks.Add(row, value); }));
+  for (const keep::Run& run : kept.progress().readable_runs()) {
+    RETURN_IF_ERROR(keep::ForEachRow(
+        kept.view(), blocks.NameIn(run.id), [&](auto row, auto value) {
+          return keep::RunOf(row) == run.id && blocks.Add(row, value);
+        }));
+  }
   RETURN_IF_ERROR(
       blocks.Visit(std::max(kept.policy().FloorOf(key, kept.compacted()),
                             kept.PendingPurge(key)),

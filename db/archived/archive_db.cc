@@ -211,7 +211,7 @@ class ArchiveDb final : public Db {
       const GapOptions& options) const override {
     const Revision at = std::max(options.revision, Revision(1));
     ASSIGN_OR_RETURN(const auto store, cache_.Having(at));
-    return store->Gaps(api::KeyBounds::Of(options), at);
+    return store->Gaps(api::KeyBounds::Of(options), at, options.until);
   }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {

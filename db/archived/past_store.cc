@@ -102,11 +102,12 @@ StatusOr<ReadView> PastStore::NewView(Revision revision) const {
 }
 
 StatusOr<std::vector<HistoryGap>> PastStore::Gaps(const api::KeyBounds& keys,
-                                                  Revision revision) const {
+                                                  Revision revision,
+                                                  Revision until) const {
   const KeySpan span = {keys.begin, keys.end};
   ASSIGN_OR_RETURN(
       std::vector<HistoryGap> all,
-      engine::PastReader(*store().Pin()).Gaps(span, revision, kGapsMax));
+      engine::PastReader(*store().Pin()).Gaps(span, revision, kGapsMax, until));
   ASSIGN_OR_RETURN(const auto purged, PurgeGaps(span, revision));
   all.insert(all.end(), purged.begin(), purged.end());
   std::ranges::stable_sort(all, {}, &HistoryGap::begin);

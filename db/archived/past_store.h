@@ -35,7 +35,8 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
   StatusOr<Revision> RevisionAt(Timestamp time) const;
   StatusOr<ReadView> NewView(Revision revision) const;
   StatusOr<std::vector<HistoryGap>> Gaps(const api::KeyBounds& keys,
-                                         Revision revision) const;
+                                         Revision revision,
+                                         Revision until) const;
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) const;
   // Only as api::PlainChanges.

@@ -293,6 +293,8 @@ TEST(CostTest, NoCallCostsMoreInALargerStore) {
   EXPECT_GT(large.at("Range of a page, after the load, now"), 10);
 }
 
+int64_t Count(auto iterator) { return std::ranges::distance(iterator); }
+
 // Each key has 16 versions, and one author has 4 changes.
 std::map<std::string, int64_t> CostsOfThePast(int keys, bool kept) {
   FakeEnv env;
@@ -312,6 +314,7 @@ std::map<std::string, int64_t> CostsOfThePast(int keys, bool kept) {
   options.read_only = true;  // so that no commit replaces the view
   db = Db::Open("db", options).value();
   const Revision then(int64_t{8} * keys);
+  const std::string key = NumberedKey("k/", keys / 2);
   const Timestamp time = *db->Changes({.after = then})->time;
   const std::map<std::string, std::function<bool()>> calls = {
       {"RevisionAt", [&] { return db->RevisionAt(time).value() > then; }},
@@ -319,6 +322,33 @@ std::map<std::string, int64_t> CostsOfThePast(int keys, bool kept) {
        [&] {
          ChangeIterator changes = db->Changes({.reverse = true, .by = "rare"});
          return std::ranges::distance(changes) == 4;
+       }},
+      {"Get", [&] { return db->Get(key, then).value().has_value(); }},
+      {"History", [&] { return db->History(key).value().size() == 16; }},
+      {"the changes of one key",
+       [&] { return Count(db->Changes({.prefix = key})) == 16; }},
+      {"an author's changes of one key",
+       [&] { return Count(db->Changes({.prefix = key, .by = "ann"})) == 16; }},
+      {"a page",
+       [&] { return Count(db->Changes({.after = then, .limit = 20})) == 20; }},
+      {"a page in reverse",
+       [&] {
+         return Count(db->Changes(
+                    {.until = then, .reverse = true, .limit = 20})) == 20;
+       }},
+      {"a short Diff",
+       [&] { return Count(db->Diff({.from = then, .to = then + 9})) == 0; }},
+      {"a narrow Diff",
+       [&] {
+         return Count(db->Diff({.prefix = key, .from = Revision(1)})) == 1;
+       }},
+      {"the first keys",
+       [&] {
+         return db->NewView(then)
+                    ->Range(
+                        {.range = {"k/", "k0"}, .limit = 10, .uncounted = true})
+                    .value()
+                    .size() == 10;
        }},
       {"the last key", [&] {
          Iterator at = db->NewIterator({.revision = then});
@@ -342,6 +372,43 @@ TEST(CostTest, QuestionsAboutThePastCostNoMoreInALongerHistory) {
     for (const auto& [call, cost] : CostsOfThePast(kLargeStore, kept))
       EXPECT_LE(cost, 3 * small.at(call) + 32)
           << call << (kept ? ", kept" : "");
+  }
+  engine::read_probe = nullptr;
+}
+
+// Ten jobs exist at a time, and their names are scattered.
+int64_t CostOfListingJobs(int jobs, bool reverse) {
+  FakeEnv env;
+  DbOptions options;
+  options.env = &env;
+  options.btree.initial_mmap_bytes = 1 << 20;
+  options.durability.mode = DurabilityMode::kNone;
+  const auto db = Db::Open("db", options).value();
+  CHECK_OK(db->Keep({"", kTtlMax}));
+  const auto name = [jobs](int i) {
+    return NumberedKey("j/", i * 7919 % jobs);
+  };
+  for (int i = 0; i < jobs; ++i) {
+    CHECK_OK(db->Write(
+        WriteBatch().Put(name(i + 10), std::string(800, 'v')).Delete(name(i))));
+  }
+  CHECK_OK(db->Compact(db->revision()));
+  CHECK_OK(db->EraseCompacted());
+  records_read = 0;
+  int found = 0;
+  Iterator at = db->NewIterator({.revision = Revision(jobs / 2)});
+  for (reverse ? at.SeekToLast() : at.SeekToFirst(); at.Valid();
+       reverse ? at.Prev() : at.Next())
+    ++found;
+  EXPECT_EQ(found, 10);
+  return records_read;
+}
+
+TEST(CostTest, AKeptRangeSkipsTheKeysOfOtherTimes) {
+  engine::read_probe = CountUnlessBackground;
+  for (const bool reverse : {false, true}) {
+    EXPECT_LE(CostOfListingJobs(kLargeStore, reverse),
+              2 * CostOfListingJobs(kSmallStore, reverse));
   }
   engine::read_probe = nullptr;
 }

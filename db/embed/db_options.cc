@@ -12,7 +12,7 @@
 #include "base/memory.h"
 #include "base/utf8.h"
 #include "engine/backends/backend_dir.h"
-#include "engine/keyspace/cache_budget.h"
+#include "engine/cache_budget.h"
 #include "server/directory/data_dir.h"
 #include "server/replication/replicator.h"
 

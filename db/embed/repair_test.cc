@@ -17,6 +17,7 @@
 #include "engine/key_value.h"
 #include "strata/db.h"
 #include "strata/restore.h"
+#include "tests/harness/eventually.h"
 
 namespace strata {
 namespace {
@@ -571,6 +572,40 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
     }
     EXPECT_LT(lost, kVersions / 5) << "page " << page;
   }
+}
+
+TEST(RepairTest, BufferedVersionsComeBackWithoutTheirLayout) {
+  FakeEnv env;
+  Random random(1);
+  {
+    const auto db = OpenOn(&env, "/first").value();
+    CHECK_OK(db->Keep({"key", Duration::max()}));
+    for (uint64_t i = 2; i <= 220; ++i) {
+      std::string value = std::to_string(i);
+      while (value.size() < 2000) AppendBig64(&value, random.Next());
+      CHECK_OK(db->Put("key", value));
+      if (i != 200 && i != 220) continue;
+      CHECK_OK(db->Compact(db->revision()));
+      ASSERT_TRUE(Eventually(
+          [&] { return db->ListKeepRules().value().at(0).versions == i - 2; }));
+    }
+    CHECK_OK(db->Snapshot("/backup"));
+    CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+  }
+  const auto file = btree::Inspection::Open(&env, kDamagedDb).value();
+  std::vector<uint64_t> pages;
+  btree::MapPages(
+      file->TreeOf(file->metas().Newest()), [](const Status&) { return true; },
+      [&](const btree::Checker::Visit& visit) {
+        if (!visit.bucket.empty() && visit.bucket[0] == "strataKept")
+          pages.push_back(visit.id.value());
+      });
+  Patch(&env, kDamagedDb, pages.at(1) * kPage, std::string(64, 'x'));
+  EXPECT_FALSE(RepairStore("/old", "/new", {.env = &env}).value().complete);
+  const auto db = OpenOn(&env, "/new").value();
+  EXPECT_EQ(db->History("key").value().size(), 219U);
+  CHECK_OK(db->Shrink());
+  EXPECT_EQ(db->History("key").value().size(), 219U);
 }
 
 TEST(RepairTest, ARefusedOrFailedRepairLeavesNoStore) {

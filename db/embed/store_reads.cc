@@ -106,9 +106,9 @@ StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
   const Revision after = query.position.after;
   if (!options.skip_gaps && !options.reverse &&
       after < store->compact_revision()) {
-    RETURN_IF_ERROR(
-        engine::PastReader(*store->Pin())
-            .CheckFloors({query.keys.begin, query.keys.end}, after));
+    RETURN_IF_ERROR(engine::PastReader(*store->Pin())
+                        .CheckFloors({query.keys.begin, query.keys.end}, after,
+                                     query.position.until));
   }
   return std::make_unique<StoredChanges>(std::move(calls), store, query);
 }
@@ -164,7 +164,7 @@ StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
                                            const GapOptions& options) {
   const api::KeyBounds keys = api::KeyBounds::Of(options);
   return engine::PastReader(*store.Pin())
-      .Gaps({keys.begin, keys.end}, options.revision, kGapsMax);
+      .Gaps({keys.begin, keys.end}, options.revision, kGapsMax, options.until);
 }
 
 DbStats StatsOf(const engine::Store& store) {

@@ -5,9 +5,11 @@
 #include <utility>
 
 #include "db/embed/own_result.h"
+#include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/keyspace/range_cursor.h"
 #include "engine/store/past_range.h"
+#include "engine/store/past_reader.h"
 #include "server/errors.h"
 
 namespace strata::embed {
@@ -52,10 +54,60 @@ class CursorPageReader : public PageReader {
   std::unique_ptr<engine::RangeCursor> cursor_;  // reads only inside a Call
 };
 
+// The same for a kept revision, where a row costs more, so pages grow slowly.
+class KeptPageReader : public PageReader {
+ public:
+  KeptPageReader(CallGate* calls, const engine::PinnedReader* reader,
+                 Revision revision, bool keys_only)
+      : calls_(calls),
+        reader_(reader),
+        revision_(revision),
+        keys_only_(keys_only) {}
+
+  Status Read(const Request& request, Page* page) override {
+    constexpr size_t kFirstPageKeys = 10;
+    const CallGate::Call call(calls_);
+    if (call.refused()) return StoreClosedError();
+    if (!request.continues || keys_ == nullptr) {
+      keys_ = std::make_unique<engine::PastKeys>(
+          engine::keep::KeySpan{std::string(request.begin),
+                                std::string(request.end)},
+          revision_, request.reverse);
+      read_ = 0;
+    }
+    reader_->CountRanges(1);
+    bytes_.Clear();
+    const auto add = [&](KeyValue kv) {
+      kv.key = bytes_.Copy(kv.key);
+      kv.value = keys_only_ ? std::string_view() : bytes_.Copy(kv.value);
+      page->kvs.push_back(kv);
+      return true;
+    };
+    while (page->kvs.empty() && !keys_->done()) {
+      engine::PastReader past(*reader_);
+      RETURN_IF_ERROR(keys_->ReadSome(&past, kFirstPageKeys + read_ / 2, add));
+    }
+    read_ += page->kvs.size();
+    page->more = !keys_->done();
+    return Status::Ok();
+  }
+
+ private:
+  CallGate* const calls_;
+  const engine::PinnedReader* const reader_;  // valid only inside a Call
+  const Revision revision_;
+  const bool keys_only_;
+  std::unique_ptr<engine::PastKeys> keys_;
+  size_t read_ = 0;  // since the last seek
+  engine::Arena bytes_;
+};
+
 }  // namespace
 
 std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
-  if (is_kept_) return ViewSource::NewPageReader(keys_only);
+  if (is_kept_)
+    return std::make_unique<KeptPageReader>(calls_.get(), reader_, revision_,
+                                            keys_only);
   return std::make_unique<CursorPageReader>(calls_.get(), keyspace_, revision_,
                                             keys_only);
 }

@@ -16,6 +16,9 @@ class Layer;  // engine/index/layer.h
 
 // The bound that includes all changes of `revision`.
 inline ChangeId EndOf(Revision revision) { return {revision, UINT32_MAX}; }
+inline ChangeId ChangeBefore(ChangeId id) {
+  return id.sub > 0 ? ChangeId{id.main, id.sub - 1} : EndOf(id.main - 1);
+}
 
 // A key after one of its changes.
 struct KeyState {

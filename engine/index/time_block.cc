@@ -33,15 +33,22 @@ uint64_t NumberOfName(std::string_view name,
 // Most numbers of a block have one or two bytes.
 [[gnu::always_inline]] inline bool ConsumeShort(std::string_view* in,
                                                 uint64_t* number) {
-  if (in->size() < 2 || ((*in)[0] & (*in)[1] & 0x80) != 0) {
+  // A branch is predicted, whereas arithmetic would wait for each byte.
+  if (!in->empty() && ((*in)[0] & 0x80) == 0) {
+    *number = static_cast<uint8_t>((*in)[0]);
+    in->remove_prefix(1);
+    return true;
+  }
+  if (in->size() < 2 || ((*in)[1] & 0x80) != 0) {
     std::string_view rest = *in;  // so that `in` can stay in registers
-    const bool valid = ConsumeVarint64(&rest, number);
+    uint64_t large = 0;
+    const bool valid = ConsumeVarint64(&rest, &large);
+    *number = large;
     *in = rest;
     return valid;
   }
-  const uint64_t low = static_cast<uint8_t>((*in)[0]), more = low >> 7;
-  *number = (low & 0x7f) | more * static_cast<uint8_t>((*in)[1]) << 7;
-  in->remove_prefix(1 + more);
+  *number = ((*in)[0] & 0x7f) | (*in)[1] << 7;
+  in->remove_prefix(2);
   return true;
 }
 
@@ -52,10 +59,10 @@ bool ParseStamps(std::string_view in, const Visit& visit,
                  std::string_view* authors) {
   constexpr uint64_t kStamps = TimeBlock::kRevisions;
   uint64_t count = 0;
-  if (!ConsumeVarint64(&in, &count) || count > kStamps + 1) return false;
+  if (!ConsumeShort(&in, &count) || count > kStamps + 1) return false;
   std::vector<std::string_view> names(count + 1);
   for (uint64_t i = 1, size = 0; i <= count; ++i) {
-    if (!ConsumeVarint64(&in, &size) || size > in.size()) return false;
+    if (!ConsumeShort(&in, &size) || size > in.size()) return false;
     names[i] = in.substr(0, size);
     in.remove_prefix(size);
   }
@@ -64,7 +71,7 @@ bool ParseStamps(std::string_view in, const Visit& visit,
   for (uint64_t at = 0, head = 0; !in.empty(); ++at) {
     if (!ConsumeShort(&in, &head)) return false;
     if (uint64_t skipped = 0, user = 0; head % 2 != 0) {
-      if (!ConsumeVarint64(&in, &skipped) || !ConsumeVarint64(&in, &user) ||
+      if (!ConsumeShort(&in, &skipped) || !ConsumeShort(&in, &user) ||
           skipped >= kStamps || user > count) {
         return false;
       }
@@ -83,10 +90,12 @@ bool ParseStamps(std::string_view in, const Visit& visit,
 // Reads the author of each stamp in turn.
 class AuthorList {
  public:
-  explicit AuthorList(std::string_view in) : in_(in) {}
+  // Apart from this object, so that its other fields can stay in registers.
+  using Names = std::array<std::string_view, TimeBlock::kRevisions + 1>;
+  AuthorList(std::string_view in, Names* names) : in_(in), names_(*names) {}
 
   // At most TimeBlock::kRevisions calls.
-  bool Next(std::string_view* author) {
+  [[gnu::always_inline]] bool Next(std::string_view* author) {
     uint64_t number = 0;
     if (!ConsumeShort(&in_, &number) || number > known_) return false;
     if (uint64_t size = 0; number == known_) {
@@ -100,7 +109,7 @@ class AuthorList {
 
  private:
   std::string_view in_;
-  std::array<std::string_view, TimeBlock::kRevisions + 1> names_;
+  Names& names_;
   size_t known_ = 1;  // the first is empty
 };
 
@@ -163,10 +172,12 @@ bool TimeBlock::Parse(std::string_view in) {
   };
   if (!ParseStamps(in, store, &listed)) return false;
   if (listed.empty()) return true;
-  AuthorList authors(listed);
-  return std::ranges::all_of(stamps_, [&](Stamp& stamp) {
-    return !stamp.known() || authors.Next(&stamp.by);
-  });
+  AuthorList::Names names;
+  AuthorList authors(listed, &names);
+  for (Stamp& stamp : stamps_) {
+    if (stamp.known() && !authors.Next(&stamp.by)) return false;
+  }
+  return true;
 }
 
 Stamp TimeBlock::Find(std::string_view encoded, Revision revision) {
@@ -180,10 +191,22 @@ Stamp TimeBlock::Find(std::string_view encoded, Revision revision) {
   std::string_view listed;
   if (!ParseStamps(encoded, look, &listed) || !found.known()) return {};
   if (listed.empty()) return found;
-  for (AuthorList authors(listed); place > 0; --place) {
+  AuthorList::Names names;
+  for (AuthorList authors(listed, &names); place > 0; --place) {
     if (!authors.Next(&found.by)) return {};
   }
   return found;
+}
+
+std::array<int64_t, TimeBlock::kRevisions> TimeBlock::Times(
+    std::string_view encoded) {
+  std::array<int64_t, kRevisions> times = {};
+  const auto store = [&times](uint64_t at, const Stamp& stamp) {
+    times[at] = stamp.micros;
+  };
+  if (std::string_view authors; !ParseStamps(encoded, store, &authors))
+    times = {};
+  return times;
 }
 
 std::string TimeBlock::EncodeAuthors() const {

@@ -58,6 +58,8 @@ class TimeBlock {
   void Load(Revision base, std::string_view encoded);
   // One stamp of `encoded`, whose names it borrows. Quicker than Load.
   static Stamp Find(std::string_view encoded, Revision revision);
+  // Only the times of `encoded`; 0 where there is none.
+  static std::array<int64_t, kRevisions> Times(std::string_view encoded);
   std::string Encode() const;
   // Nothing if no revision has a stamp.
   std::optional<TimeSpan> Summary() const;

@@ -197,7 +197,7 @@ StatusOr<Revision> SealedRevision(const View& view) {
 StatusOr<std::string_view> SeekTimeBlock(Revision revision,
                                          View::Iterator* row) {
   const std::string key = TimeRowKey(kBlockRow, revision);
-  row->Seek(key);
+  if (!row->Valid() || row->key() != key) row->Seek(key);
   RETURN_IF_ERROR(row->status());
   return row->Valid() && row->key() == key ? row->value() : std::string_view();
 }

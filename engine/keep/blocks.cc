@@ -14,24 +14,6 @@
 #include "engine/index/read_probe.h"
 
 namespace strata::engine::keep {
-
-// What a block of the journal has after its frame; see format.md. 1.2 ignores
-// that, and drops it when it rewrites the block.
-struct ExtendedRow : BlockRow {
-  std::string_view ends = {};
-  std::vector<WriterHash> writers = {};
-  std::string_view places = {};
-};
-void Fields(FieldWriter& write, ExtendedRow& m) {
-  write(static_cast<BlockRow&>(m));
-  if (!m.ends.empty()) write(m.ends, m.writers, m.places);
-}
-void Fields(FieldReader& read, ExtendedRow& m) {
-  read(static_cast<BlockRow&>(m));
-  if (read.more()) read(m.ends);
-  if (read.more()) read(m.writers, m.places);
-}
-
 namespace {
 
 // The first level whose window spans a block of large values.
@@ -100,18 +82,66 @@ void WriteItems(std::span<const Item> items, std::string* plain) {
   }
 }
 
+// Flattened, so that the reader stays in registers.
+template <typename Item>
+[[gnu::flatten]] bool ReadItems(std::string_view plain, std::span<Item> items) {
+  FieldReader read(plain);
+  const Item none;
+  const Item* previous = &none;
+  for (Item& item : items)
+    ItemFields(read, item, *std::exchange(previous, &item));
+  return read.ok() && !read.more();
+}
+
 bool BeginsRevision(std::span<const JournalEntry> items, size_t i) {
   return i == 0 || items[i].id.main != items[i - 1].id.main;
 }
 
-void AddExtension(const ExtendedRow& row, std::span<JournalEntry> items) {
+constexpr size_t kWriterBytes = 4;
+constexpr size_t kWriterBitsBytes = 64;
+
+std::array<size_t, 2> BitsOf(size_t hash) {
+  return {hash % 256, 256 + hash / 256};
+}
+
+WriterHash WriterAt(std::string_view writers, size_t place) {
+  if (place >= writers.size() / kWriterBytes) return {};
+  const uint32_t both = LoadLittle32(&writers[place * kWriterBytes]);
+  return {static_cast<uint16_t>(both), static_cast<uint16_t>(both >> 16)};
+}
+
+// Adds `writer` if it is new.
+size_t PlaceOf(WriterHash writer, std::string* writers) {
+  size_t place = 0;
+  for (; place < writers->size() / kWriterBytes; ++place) {
+    if (WriterAt(*writers, place) == writer) return place;
+  }
+  writers->resize(writers->size() + kWriterBytes);
+  StoreLittle32(&(*writers)[place * kWriterBytes],
+                writer.by | uint32_t{writer.user} << 16);
+  return place;
+}
+
+std::string KeyHash(std::string_view key) {
+  const uint32_t hash = crc32c::Value(key);
+  return {static_cast<char>(hash), static_cast<char>(hash >> 8)};
+}
+
+void AddExtension(const JournalRow& row, std::span<JournalEntry> items) {
   for (size_t i = 0; i < std::min(items.size(), 8 * row.ends.size()); ++i)
     items[i].ends_revision = (row.ends[i / 8] >> i % 8 & 1) != 0;
-  FieldReader read(row.places);
+  FieldReader places(row.places);
   size_t place = 0;
   for (size_t i = 0; i < items.size(); ++i) {
-    if (BeginsRevision(items, i) && read.more()) read(place);
-    if (place < row.writers.size()) items[i].writer = row.writers[place];
+    if (BeginsRevision(items, i) && places.more()) places(place);
+    items[i].writer = WriterAt(row.writers, place);
+    if (row.born > Revision()) items[i].created = kNever;
+  }
+  for (FieldReader lives(row.lives); lives.more();) {
+    int64_t life = 0;
+    lives(place, life);
+    if (place < items.size() && life >= 0)
+      items[place].created = items[place].id.main - life;
   }
 }
 
@@ -140,15 +170,66 @@ void AppendChange(uint64_t main, uint32_t sub, std::string* row) {
 }  // namespace
 
 bool Precedes(const Version& a, const Version& b) {
-  if (a.kv.key == b.kv.key) return a.begin > b.begin;
-  if (HeadOf(a.kv.key) != HeadOf(b.kv.key)) return a.kv.key < b.kv.key;
+  const int order = a.kv.key.compare(b.kv.key);
+  if (order == 0) return a.begin > b.begin;
+  if (a.kv.key.size() <= kKeepPrefixBytesMax ||
+      HeadOf(a.kv.key) != HeadOf(b.kv.key))
+    return order < 0;
   return RowKeyOf(kVersionsRow, a.kv.key) < RowKeyOf(kVersionsRow, b.kv.key);
 }
 
-std::string VersionRowKey(std::string_view key, ChangeId begin) {
+std::string VersionRowKey(uint64_t run, std::string_view key, ChangeId begin) {
   std::string row = RowKeyOf(kVersionsRow, key);
-  AppendChange(~static_cast<uint64_t>(begin.main.value()), ~begin.sub, &row);
+  if (run != kBaseRun) row.replace(0, 1, RunPrefix(run));
+  AppendVersionId(begin, &row);
   return row;
+}
+
+std::string RunPrefix(uint64_t run) {
+  std::string prefix(1, run == kBaseRun ? kVersionsRow : kBufferedRow);
+  if (run != kBaseRun) AppendBig64(&prefix, run);
+  return prefix;
+}
+
+uint64_t RunOf(std::string_view row_key) {
+  return row_key.starts_with(kBufferedRow) && row_key.size() > sizeof(uint64_t)
+             ? LoadBig64(&row_key[1])
+             : kBaseRun;
+}
+
+void AppendVersionId(ChangeId begin, std::string* row_key) {
+  AppendChange(~static_cast<uint64_t>(begin.main.value()), ~begin.sub, row_key);
+}
+
+bool VersionsRow::MayHave(std::string_view key) const {
+  return hashes.empty() || hashes.find(KeyHash(key)) != std::string_view::npos;
+}
+
+bool JournalRow::MayHave(WriterHash writer) const {
+  for (size_t i = 0; i < writers.size() / kWriterBytes; ++i) {
+    if (writer.MayBe(WriterAt(writers, i))) return true;
+  }
+  return writers.empty();
+}
+
+void SummaryRow::Add(WriterHash writer) {
+  writer_bits.resize(kWriterBitsBytes);
+  for (const uint16_t hash : {writer.by, writer.user}) {
+    if (hash == 0) writer_bits.assign(kWriterBitsBytes, '\xff');
+    for (const size_t bit : BitsOf(hash))
+      writer_bits[bit / 8] =
+          static_cast<char>(writer_bits[bit / 8] | 1 << bit % 8);
+  }
+}
+
+bool SummaryRow::MayHave(WriterHash writer) const {
+  const auto has = [this](uint16_t hash) {
+    return hash == 0 || std::ranges::all_of(BitsOf(hash), [this](size_t bit) {
+             return (writer_bits[bit / 8] >> bit % 8 & 1) != 0;
+           });
+  };
+  return writer_bits.size() != kWriterBitsBytes ||
+         (has(writer.by) && has(writer.user));
 }
 
 std::string JournalRowKey(char kind, ChangeId id) {
@@ -162,23 +243,24 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
   ProbeRead();
   key_.clear();
   items_.clear();
-  ASSIGN_OR_RETURN(const auto row, DecodeRow<ExtendedRow>(key, value));
+  constexpr bool kIsJournal = std::is_same_v<Item, JournalEntry>;
+  using Row = std::conditional_t<kIsJournal, JournalRow, BlockRow>;
+  ASSIGN_OR_RETURN(const auto row, DecodeRow<Row>(key, value));
   if (row.plain_bytes > kMaxBackendValueBytes) return InvalidRow(key);
   plain_ = std::make_unique_for_overwrite<char[]>(row.plain_bytes);
   plain_bytes_ = Decompress(row.frame, plain_.get(), row.plain_bytes);
   if (ZSTD_getErrorCode(plain_bytes_) == ZSTD_error_memory_allocation)
     return OutOfMemoryError();
-  if (plain_bytes_ != row.plain_bytes) return InvalidRow(key);
-  FieldReader read({plain_.get(), plain_bytes_});
-  items_.reserve(std::clamp<int64_t>(row.count, 0, 4096));
-  for (Item previous; read.more(); previous = items_.back()) {
-    ItemFields(read, items_.emplace_back(), previous);
-  }
-  if (!read.ok() || items_.empty() || std::ssize(items_) != row.count) {
+  constexpr size_t kItemBytesMin = 4;
+  if (plain_bytes_ != row.plain_bytes || row.count <= 0 ||
+      std::cmp_greater(row.count, plain_bytes_ / kItemBytesMin))
+    return InvalidRow(key);
+  items_.resize(row.count);
+  if (!ReadItems<Item>({plain_.get(), plain_bytes_}, items_)) {
     items_.clear();
     return InvalidRow(key);
   }
-  if constexpr (std::is_same_v<Item, JournalEntry>) AddExtension(row, items_);
+  if constexpr (kIsJournal) AddExtension(row, items_);
   key_ = key;
   usage_ = {row.owner, std::ssize(key) + std::ssize(value), row.count};
   return Status::Ok();
@@ -191,33 +273,48 @@ BlockEncoder::~BlockEncoder() { ZSTD_freeCCtx(context_); }
 StatusOr<std::string> BlockEncoder::Encode(std::span<const Version> items,
                                            uint64_t owner) {
   WriteItems(items, &plain_);
-  return Compress(
-      {{.owner = owner,
-        .count = std::ssize(items),
-        .oldest =
-            std::ranges::min_element(items, {}, &Version::end)->end.main}});
+  VersionsRow row = {
+      {.owner = owner, .count = std::ssize(items), .oldest = kNever},
+      kNever,
+      Revision()};
+  std::string hashes;
+  std::string_view key;
+  for (const Version& version : items) {
+    row.oldest = std::min(row.oldest, version.end.main);
+    row.born = std::min(row.born, version.begin.main);
+    row.died = std::max(row.died, version.end.main);
+    if (std::exchange(key, version.kv.key) != version.kv.key)
+      hashes += KeyHash(key);
+  }
+  row.hashes = hashes;
+  return Compress(row);
 }
 
 StatusOr<std::string> BlockEncoder::Encode(
     std::span<const JournalEntry> items) {
   WriteItems(items, &plain_);
-  ExtendedRow row = {
+  JournalRow row = {
       {.count = std::ssize(items), .oldest = items.front().id.main}};
-  std::string ends((items.size() + 7) / 8, '\0'), places;
+  row.born = std::ranges::min(items, {}, &JournalEntry::created).created;
+  std::string ends((items.size() + 7) / 8, '\0'), writers, places, lives;
+  FieldWriter write_life(&lives);
   for (size_t i = 0; i < items.size(); ++i) {
     if (items[i].ends_revision)
       ends[i / 8] = static_cast<char>(ends[i / 8] | 1 << i % 8);
-    if (!BeginsRevision(items, i)) continue;
-    const auto known = std::ranges::find(row.writers, items[i].writer);
-    AppendVarint64(&places, known - row.writers.begin());
-    if (known == row.writers.end()) row.writers.push_back(items[i].writer);
+    if (row.born > Revision() && items[i].created != kNever)
+      write_life(i, items[i].id.main - items[i].created);
+    if (BeginsRevision(items, i))
+      AppendVarint64(&places, PlaceOf(items[i].writer, &writers));
   }
   row.ends = ends;
-  if (row.writers.size() > 1) row.places = places;
-  return Compress(std::move(row));
+  row.writers = writers;
+  if (writers.size() > kWriterBytes) row.places = places;
+  row.lives = lives;
+  return Compress(row);
 }
 
-StatusOr<std::string> BlockEncoder::Compress(ExtendedRow row) {
+template <typename Row>
+StatusOr<std::string> BlockEncoder::Compress(Row row) {
   if (context_ == nullptr) context_ = ZSTD_createCCtx();
   if (context_ == nullptr) return OutOfMemoryError();
   const size_t bound = ZSTD_compressBound(plain_.size());
@@ -228,116 +325,6 @@ StatusOr<std::string> BlockEncoder::Compress(ExtendedRow row) {
   row.plain_bytes = plain_.size();
   row.frame = {frame.get(), size};
   return EncodeRow(row);
-}
-
-Status VersionCursor::Seek(std::string_view key, ChangeId at) {
-  const Version wanted = {.kv = {.key = key}, .begin = at};
-  const std::vector<Version>& items = block_.items();
-  if (get() == nullptr || Precedes(wanted, items.front()) ||
-      Precedes(items.back(), wanted)) {
-    row_->Seek(VersionRowKey(key, at));
-    RETURN_IF_ERROR(Enter());
-    if (get() == nullptr) return Status::Ok();
-  }
-  at_ = std::ranges::lower_bound(items, wanted, Precedes) - items.begin();
-  return get() != nullptr ? Status::Ok() : InvalidRow(block_.key());
-}
-
-Status VersionCursor::Next() {
-  if (++at_ < block_.items().size()) return Status::Ok();
-  row_->Next();
-  return Enter();
-}
-
-Status VersionCursor::Enter() {
-  at_ = SIZE_MAX;
-  if (!row_->Valid() || !row_->key().starts_with(kVersionsRow))
-    return row_->status();
-  at_ = 0;
-  if (row_->key() == block_.key()) return Status::Ok();
-  ++blocks_read_;
-  RETURN_IF_ERROR(block_.Load(row_->key(), row_->value()));
-  bytes_read_ += block_.plain_bytes();
-  return Status::Ok();
-}
-
-// A view has no step back. So the greatest row is found byte by byte, each by
-// bisection.
-StatusOr<std::string> LastBlockHead(const View& view, const KeySpan& keys) {
-  const std::string end = keys.end.empty()
-                              ? std::string(1, kVersionsRow + 1)
-                              : RowKeyOf(kVersionsRow, HeadOf(keys.end));
-  const auto row = view.NewIterator(Table::kKept);
-  Status status;
-  std::string best;
-  const auto reaches = [&](const std::string& from) {
-    row->Seek(from);
-    if (status.ok()) status = row->status();
-    if (!status.ok() || !row->Valid() || row->key() >= end) return false;
-    best = row->key();
-    return true;
-  };
-  reaches(RowKeyOf(kVersionsRow, HeadOf(keys.begin)));
-  for (size_t i = 1; i < best.size() && reaches(best + '\0'); ++i) {
-    // The greatest row begins with best[0, i), and its next byte is below
-    // `high`.
-    for (int high = 256, step = 1; static_cast<uint8_t>(best[i]) + 1 < high;) {
-      const int tried = static_cast<uint8_t>(best[i]) + step;
-      if (!reaches(best.substr(0, i) + static_cast<char>(tried))) high = tried;
-      step = (high - static_cast<uint8_t>(best[i])) / 2;
-    }
-  }
-  RETURN_IF_ERROR(status);
-  std::string head;
-  for (size_t i = 1; i + 1 < best.size(); ++i) {  // undoes RowKeyOf
-    const char byte = best[i];
-    if (byte == '\0' && best[++i] != '\xff') break;
-    head += byte;
-  }
-  return std::max(head, keys.begin);
-}
-
-Status ForEachJournalEntry(
-    const View& view, Revision after,
-    const std::function<bool(const JournalEntry&)>& visit) {
-  Block<JournalEntry> block;
-  return ForEachRow(view, JournalRowKey(kJournalRow, EndOf(after)),
-                    [&](auto key, auto value) -> StatusOr<bool> {
-                      RETURN_IF_ERROR(block.Load(key, value));
-                      return std::ranges::all_of(
-                          block.items(), [&](const JournalEntry& entry) {
-                            return entry.id.main <= after || visit(entry);
-                          });
-                    });
-}
-
-StatusOr<Revision> ScanJournal(
-    const View& view, Revision after, Revision until, WriterHash writer,
-    const std::function<void(const JournalEntry&)>& visit, size_t* work) {
-  constexpr size_t kScanWork = 4096;
-  constexpr size_t kSkippedBlockWork = 32;
-  const size_t work_max = *work + kScanWork;
-  const auto matches = std::bind_front(&WriterHash::MayBe, writer);
-  Block<JournalEntry> block;
-  RETURN_IF_ERROR(ForEachRow(
-      view, JournalRowKey(kJournalRow, EndOf(after)),
-      [&](auto key, auto value) -> StatusOr<bool> {
-        ASSIGN_OR_RETURN(const auto row, DecodeRow<ExtendedRow>(key, value));
-        // The block's first revision may have begun in the one before.
-        if (*work >= work_max) until = std::min(until, row.oldest);
-        if (row.oldest > until) return false;
-        *work += kSkippedBlockWork;
-        if (!row.writers.empty() && std::ranges::none_of(row.writers, matches))
-          return true;
-        RETURN_IF_ERROR(block.Load(key, value));
-        *work += block.items().size();
-        for (const JournalEntry& entry : block.items()) {
-          if (entry.id.main > until) return false;
-          if (entry.id.main > after && matches(entry.writer)) visit(entry);
-        }
-        return true;
-      }));
-  return until;
 }
 
 }  // namespace strata::engine::keep

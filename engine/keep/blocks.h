@@ -12,7 +12,7 @@
 #include "base/status.h"
 #include "engine/backend.h"
 #include "engine/index/time_block.h"
-#include "engine/keep/table.h"
+#include "engine/keep/progress.h"
 #include "engine/keep/writer_hash.h"
 #include "engine/stamp.h"
 
@@ -35,7 +35,12 @@ struct Version {
 // The order of the table: by key, and the newest first.
 bool Precedes(const Version& a, const Version& b);
 // A block is stored under the row key of its last item.
-std::string VersionRowKey(std::string_view key, ChangeId begin);
+std::string VersionRowKey(uint64_t run, std::string_view key, ChangeId begin);
+// Its parts: the run's prefix, the key's name, and this many bytes.
+inline constexpr size_t kRowChangeBytes = 12;
+std::string RunPrefix(uint64_t run);
+uint64_t RunOf(std::string_view row_key);
+void AppendVersionId(ChangeId begin, std::string* row_key);
 
 struct JournalEntry {
   ChangeId id = {};
@@ -43,8 +48,10 @@ struct JournalEntry {
   std::string_view key = {};
   bool ends_revision = false;  // false if that is unknown
   WriterHash writer = {};
+  // When the key that it deletes was created. kNever for a put; 0: unknown.
+  Revision created = {};
 };
-// For kJournalRow, and for kSummaryRow, which has the block's TimeSpan.
+// For kJournalRow, and for kSummaryRow, which a block without times lacks.
 std::string JournalRowKey(char kind, ChangeId id);
 void Fields(auto& io, TimeSpan& m) {
   io(m.first, m.last, m.first_time, m.last_time, m.lowest_time, m.highest_time,
@@ -61,6 +68,45 @@ struct BlockRow {
 };
 void Fields(auto& io, BlockRow& m) {
   io(m.owner, m.count, m.oldest, m.plain_bytes, m.frame);
+}
+
+// These add what lets a reader skip the frame. Strata 1.2 ignores that, and
+// drops it when it rewrites the block. The defaults skip nothing.
+struct VersionsRow : BlockRow {
+  bool MayHave(std::string_view key) const;
+
+  Revision born = {};  // as in Run
+  Revision died = kNever;
+  std::string_view hashes = {};
+};
+void Fields(auto& io, VersionsRow& m) {
+  io(static_cast<BlockRow&>(m));
+  if (io.more()) io(m.born, m.died, m.hashes);
+}
+struct JournalRow : BlockRow {
+  bool MayHave(WriterHash writer) const;
+
+  std::string_view ends = {};
+  std::string_view writers = {};
+  std::string_view places = {};
+  Revision born = {};  // as in Epoch
+  std::string_view lives = {};
+};
+void Fields(auto& io, JournalRow& m) {
+  io(static_cast<BlockRow&>(m));
+  if (io.more()) io(m.ends, m.writers, m.places, m.born, m.lives);
+}
+
+// Summaries are small and adjacent, so a search for a writer reads them first.
+struct SummaryRow : TimeSpan {
+  void Add(WriterHash writer);
+  bool MayHave(WriterHash writer) const;
+
+  std::string writer_bits = {};
+};
+void Fields(auto& io, SummaryRow& m) {
+  io(static_cast<TimeSpan&>(m));
+  if (io.more()) io(m.writer_bits);
 }
 
 // A decompressed block. `Item` is Version or JournalEntry.
@@ -84,8 +130,6 @@ class Block {
   Usage usage_;
 };
 
-struct ExtendedRow;
-
 class BlockEncoder {
  public:
   BlockEncoder() = default;
@@ -98,60 +142,12 @@ class BlockEncoder {
   StatusOr<std::string> Encode(std::span<const JournalEntry> items);
 
  private:
-  StatusOr<std::string> Compress(ExtendedRow row);
+  template <typename Row>
+  StatusOr<std::string> Compress(Row row);
 
   ZSTD_CCtx_s* context_ = nullptr;
   std::string plain_;
 };
-
-// Walks the versions in the table's order. Not valid after its view.
-class VersionCursor {
- public:
-  explicit VersionCursor(const View& view)
-      : row_(view.NewIterator(Table::kKept)) {}
-
-  // To the newest version of `key` that began up to `at`, or else to the next
-  // key.
-  Status Seek(std::string_view key, ChangeId at);
-  Status Next();
-  // Null at the end. Valid until the cursor moves.
-  const Version* get() const {
-    return at_ < block_.items().size() ? &block_.items()[at_] : nullptr;
-  }
-  // About what that version takes of its block's row. REQUIRES: get()
-  double stored_bytes() const {
-    return static_cast<double>(block_.usage().bytes) *
-           static_cast<double>(get()->kv.key.size() + get()->kv.value.size()) /
-           static_cast<double>(block_.plain_bytes());
-  }
-  size_t blocks_read() const { return blocks_read_; }
-  size_t bytes_read() const { return bytes_read_; }  // decompressed
-
- private:
-  Status Enter();
-
-  const std::unique_ptr<View::Iterator> row_;
-  Block<Version> block_;
-  size_t at_ = 0;
-  size_t blocks_read_ = 0;
-  size_t bytes_read_ = 0;
-};
-
-// The head of the last key of `keys` with which a block of versions ends, or
-// else their beginning. It decompresses nothing.
-StatusOr<std::string> LastBlockHead(const View& view, const KeySpan& keys);
-
-// Visits the journal's entries after a revision, while `visit` returns true.
-Status ForEachJournalEntry(
-    const View& view, Revision after,
-    const std::function<bool(const JournalEntry&)>& visit);
-
-// Visits those of some whole revisions in (after, until] that `writer` may have
-// made, and returns the last of these revisions. Adds to `work` a unit for each
-// entry that it decompresses.
-StatusOr<Revision> ScanJournal(
-    const View& view, Revision after, Revision until, WriterHash writer,
-    const std::function<void(const JournalEntry&)>& visit, size_t* work);
 
 }  // namespace strata::engine::keep
 

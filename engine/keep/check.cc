@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 
 namespace strata::engine::keep {
 
@@ -9,10 +10,14 @@ Status TableChecker::Add(std::string_view key, std::string_view value) {
   switch (key.empty() ? '\0' : key.front()) {
     case kPolicyRow:
       return DecodeRow<Policy>(key, value).status();
-    case kProgressRow: {
-      ASSIGN_OR_RETURN(stored_, DecodeRow<Progress>(key, value));
+    case kProgressRow:
+      RETURN_IF_ERROR(DecodeRow<Progress>(key, value).status());
+      progress_row_ = value;
       return Status::Ok();
-    }
+    case kLayoutRow:
+      RETURN_IF_ERROR(DecodeRow<LayoutRow>(key, value).status());
+      layout_row_ = value;
+      return Status::Ok();
     case kSweepRow:
       return DecodeRow<Sweep>(key, value).status();
     case kJournalRow:
@@ -25,6 +30,7 @@ Status TableChecker::Add(std::string_view key, std::string_view value) {
       counted_.other_bytes += std::ssize(key) + std::ssize(value);
       return Status::Ok();
     }
+    case kBufferedRow:
     case kVersionsRow:
       return AddVersions(key, value);
     default:
@@ -39,14 +45,21 @@ Status TableChecker::AddVersions(std::string_view key, std::string_view value) {
   const auto conflict = [](const Version& a, const Version& b) {
     return !Precedes(a, b) || (a.kv.key == b.kv.key && b.end > a.begin);
   };
-  if (VersionRowKey(items.front().kv.key, items.front().begin) <=
+  ASSIGN_OR_RETURN(const auto row, DecodeRow<VersionsRow>(key, value));
+  const auto is_skipped = [&row](const Version& version) {
+    return version.begin.main < row.born || version.end.main > row.died ||
+           !row.MayHave(version.kv.key);
+  };
+  const uint64_t run = RunOf(key);
+  if (std::ranges::any_of(items, is_skipped) ||
+      VersionRowKey(run, items.front().kv.key, items.front().begin) <=
           last_versions_row_ ||
-      VersionRowKey(items.back().kv.key, items.back().begin) != key ||
+      VersionRowKey(run, items.back().kv.key, items.back().begin) != key ||
       std::ranges::adjacent_find(items, conflict) != items.end()) {
     return InvalidRow(key);
   }
   last_versions_row_ = key;
-  counted_.AddUsage(block.usage());
+  counted_.AddBlock(run, row, block.usage().bytes);
   return Status::Ok();
 }
 
@@ -65,13 +78,24 @@ Status TableChecker::AddJournal(std::string_view key, std::string_view value) {
   return Status::Ok();
 }
 
+bool TableChecker::BufferIsUnchecked() const {
+  bool foreign = false;
+  const auto stored = DecodeProgress(progress_row_, layout_row_, &foreign);
+  return !layout_row_.empty() && stored.ok() && stored->unchecked;
+}
+
 Status TableChecker::Finish() const {
   const auto text = [](const Usage& usage) {
     return std::to_string(usage.versions) + " versions in " +
            std::to_string(usage.bytes) + " bytes";
   };
   const Usage found = counted_.Total();
-  const Usage recorded = stored_.Total();
+  bool foreign = false;
+  ASSIGN_OR_RETURN(Progress stored,
+                   DecodeProgress(progress_row_, layout_row_, &foreign));
+  if (foreign)
+    std::ranges::copy(counted_.buffered, std::back_inserter(stored.usage));
+  const Usage recorded = stored.Total();
   if (found.versions == recorded.versions && found.bytes == recorded.bytes)
     return Status::Ok();
   return DataLossError("the table of kept history has " + text(found) +

@@ -21,12 +21,15 @@ class TableChecker {
 
   // The sizes of the valid rows.
   const Progress& counted() const { return counted_; }
+  // Whether the buffer is known to be Layout::unchecked.
+  bool BufferIsUnchecked() const;
 
  private:
   Status AddVersions(std::string_view key, std::string_view value);
   Status AddJournal(std::string_view key, std::string_view value);
 
-  Progress stored_;
+  std::string progress_row_;
+  std::string layout_row_;
   Progress counted_;
   std::string last_versions_row_;
 };

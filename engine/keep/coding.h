@@ -24,6 +24,9 @@ class FieldWriter {
   explicit FieldWriter(std::string* out) : out_(out) {}
   void operator()(const auto&... fields) { (Put(fields), ...); }
 
+  // Whether optional fields follow.
+  static bool more() { return true; }
+
  private:
   template <typename T>
   void Put(const T& field) {

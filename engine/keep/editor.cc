@@ -26,46 +26,88 @@ size_t WeightOf(std::span<const Version> versions) {
   return weight;
 }
 
-// The number of versions in the first block. It rather ends with a key, because
-// a full block that begins with a key's newest version is not written again.
-size_t FirstBlockSize(std::span<const Version> versions, size_t total) {
-  if (total <= kBlockWeight * 3 / 2) return versions.size();
-  const size_t even = total / ((total + kBlockWeight / 2) / kBlockWeight);
-  size_t size = 1;
-  for (size_t weight = WeightOf(versions[0]); size < versions.size();
-       weight += WeightOf(versions[size++])) {
-    const bool new_key = versions[size].kv.key != versions[size - 1].kv.key;
-    if (weight >= (new_key ? even * 2 / 3 : even)) break;
+// A row of this size is quick to read. A larger one is halved between two keys
+// if the halves take at most a tenth more: that is so for unrelated texts, but
+// not for pods that resemble each other.
+constexpr size_t kQuickRowBytes = 1500;
+constexpr size_t kHalvingTenths = 11;
+constexpr int kBlocksPerTrial = 128;
+
+// The first versions of one key, up to about that weight.
+std::span<const Version> FirstOfKey(std::span<const Version> versions,
+                                    size_t weight_max) {
+  size_t size = 0;
+  for (size_t weight = 0; size < versions.size() && weight < weight_max &&
+                          versions[size].kv.key == versions[0].kv.key;
+       ++size) {
+    weight += WeightOf(versions[size]);
   }
-  return size;
+  return versions.first(size);
 }
 
-constexpr size_t kJournalBlockEntries = 1024;
+size_t EvenShare(size_t total, size_t part) {
+  return total / std::max<size_t>((total + part / 2) / part, 1);
+}
+
+// The versions of the first block: some of a key that has many, or else all of
+// several keys, with about the weight `shared`. So a listing reads one block
+// for a key, and a full block of one key is not written again.
+std::span<const Version> FirstBlock(std::span<const Version> versions,
+                                    size_t shared) {
+  size_t size = 0;
+  for (size_t weight = 0; size < versions.size() && weight < shared;) {
+    const auto next = FirstOfKey(versions.subspan(size), 4 * kBlockWeight);
+    const size_t more = WeightOf(next);
+    if (more >= kBlockWeight / 2) {
+      if (size > 0) break;
+      return FirstOfKey(next, EvenShare(more, kBlockWeight));
+    }
+    if (size > 0 && weight + more / 2 > shared) break;
+    size += next.size();
+    weight += more;
+  }
+  return versions.first(size);
+}
+
+constexpr size_t kJournalBlockEntries = 256;
 constexpr size_t kJournalBlockKeyBytes = 64 << 10;
 // The work of an item, apart from its bytes.
 constexpr size_t kItemWork = 1024;
 
-std::optional<TimeSpan> SummaryOf(std::span<const JournalEntry> entries) {
-  std::optional<TimeSpan> summary;
+std::optional<SummaryRow> SummaryOf(std::span<const JournalEntry> entries) {
+  std::optional<SummaryRow> summary;
   for (const JournalEntry& entry : entries) {
     if (!Stamp{.micros = entry.micros}.known()) continue;
     const TimeSpan one = TimeSpan::Of(entry.id.main, entry.micros);
-    if (!summary) summary = one;
+    if (!summary) summary = {one};
     summary->Extend(one);
+    summary->Add(entry.writer);
   }
   return summary;
 }
 
-// Loads the first block from `from` on, if there is one.
+void AddEpochs(std::span<const JournalEntry> entries, Progress* progress) {
+  Epoch epoch = {.born = kNever};
+  for (const JournalEntry& entry : entries) {
+    if (std::cmp_greater_equal(epoch.changes, kJournalBlockEntries) &&
+        entry.id.main != epoch.until)
+      progress->AddEpoch(std::exchange(epoch, {.born = kNever}));
+    epoch = {entry.id.main, std::min(epoch.born, entry.created),
+             epoch.changes + 1};
+  }
+  progress->AddEpoch(epoch);
+}
+
+// Loads the first block from `from` on, if it is of the same run.
 template <typename Item>
 Status LoadFirst(const View& view, const std::string& from,
                  Block<Item>* block) {
   *block = {};
-  return ForEachRow(view, from,
-                    [block](auto key, auto value) -> StatusOr<bool> {
-                      RETURN_IF_ERROR(block->Load(key, value));
-                      return false;
-                    });
+  return ForEachRow(view, from, [&](auto key, auto value) -> StatusOr<bool> {
+    if (RunOf(key) != RunOf(from)) return false;
+    RETURN_IF_ERROR(block->Load(key, value));
+    return false;
+  });
 }
 
 }  // namespace
@@ -74,12 +116,13 @@ bool Editor::Accepts(std::string_view key) const {
   return added_.empty() || Precedes(added_.back(), {.kv = {.key = key}});
 }
 
-Status Editor::AddVersion(Version version) {
+Status Editor::AddVersion(uint64_t run, Version version) {
+  run_ = run;
   if (added_.empty() ||
       (!open_.items().empty() && Precedes(open_.items().back(), version))) {
     RETURN_IF_ERROR(MergeAdded());
-    RETURN_IF_ERROR(
-        LoadFirst(view_, VersionRowKey(version.kv.key, version.begin), &open_));
+    RETURN_IF_ERROR(LoadFirst(
+        view_, VersionRowKey(run, version.kv.key, version.begin), &open_));
     AddWork(open_.plain_bytes());
   }
   for (std::string_view* bytes :
@@ -97,12 +140,16 @@ Status Editor::AddVersion(Version version) {
 Status Editor::MergeAdded() {
   if (added_.empty()) return Status::Ok();
   const std::vector<Version>& old = open_.items();
-  if (old.empty() ||
-      (Precedes(added_.back(), old.front()) && WeightOf(old) >= kBlockWeight)) {
-    RETURN_IF_ERROR(PutVersions(added_));
+  if (old.empty() || (Precedes(added_.back(), old.front()) &&
+                      WeightOf(old) >= kBlockWeight * 3 / 4)) {
+    RETURN_IF_ERROR(PutVersions(run_, added_));
   } else {
     std::vector<Version> merged;
+    merged.reserve(added_.size() + old.size());
     std::ranges::set_union(added_, old, std::back_inserter(merged), Precedes);
+    std::erase_if(merged, [this](const Version& version) {
+      return version.end.main <= policy_.FloorOf(version.kv.key, compacted_);
+    });
     RETURN_IF_ERROR(Replace(open_, merged));
   }
   added_.clear();
@@ -112,13 +159,12 @@ Status Editor::MergeAdded() {
 
 Status Editor::Replace(const Block<Version>& block,
                        std::span<const Version> items) {
-  const Usage& usage = block.usage();
-  progress_->AddUsage({usage.owner, -usage.bytes, -usage.versions});
+  progress_->RemoveBlock(RunOf(block.key()), block.usage());
   batch_.Erase(Table::kKept, block.key());
-  return PutVersions(items);
+  return PutVersions(RunOf(block.key()), items);
 }
 
-Status Editor::PutVersions(std::span<const Version> items) {
+Status Editor::PutVersions(uint64_t run, std::span<const Version> items) {
   while (!items.empty()) {
     const uint64_t owner = policy_.RegionOf(items.front().kv.key).owner;
     std::span<const Version> owned(
@@ -127,14 +173,11 @@ Status Editor::PutVersions(std::span<const Version> items) {
         }));
     items = items.subspan(owned.size());
     for (size_t weight = WeightOf(owned); !owned.empty();) {
-      const auto block = owned.first(FirstBlockSize(owned, weight));
-      const std::string key =
-          VersionRowKey(block.back().kv.key, block.back().begin);
+      if (std::exchange(tried_owner_, owner) != owner) trusted_blocks_ = 0;
+      if (trusted_blocks_ == 0) shared_weight_ = kBlockWeight;
+      const auto block = FirstBlock(owned, EvenShare(weight, shared_weight_));
       ASSIGN_OR_RETURN(const std::string value, encoder_.Encode(block, owner));
-      batch_.Put(Table::kKept, key, value);
-      progress_->AddUsage(
-          {owner, std::ssize(key) + std::ssize(value), std::ssize(block)});
-      AddWork(4 * value.size());  // the bytes that compress badly are slow
+      RETURN_IF_ERROR(PutOrHalve(run, owner, block, value));
       weight -= WeightOf(block);
       owned = owned.subspan(block.size());
     }
@@ -142,13 +185,46 @@ Status Editor::PutVersions(std::span<const Version> items) {
   return Status::Ok();
 }
 
+Status Editor::PutOrHalve(uint64_t run, uint64_t owner,
+                          std::span<const Version> items,
+                          const std::string& value) {
+  AddWork(4 * value.size());  // the bytes that compress badly are slow
+  if (trusted_blocks_ > 0) {
+    --trusted_blocks_;
+  } else if (value.size() > kQuickRowBytes &&
+             items.front().kv.key != items.back().kv.key) {
+    const size_t half = WeightOf(items) / 2;
+    const auto front = FirstBlock(items, half);
+    const auto back = items.subspan(front.size());
+    ASSIGN_OR_RETURN(const std::string first, encoder_.Encode(front, owner));
+    ASSIGN_OR_RETURN(const std::string second, encoder_.Encode(back, owner));
+    const bool halves =
+        10 * (first.size() + second.size()) <= kHalvingTenths * value.size();
+    if (halves) {
+      shared_weight_ = half;
+      RETURN_IF_ERROR(PutOrHalve(run, owner, front, first));
+      RETURN_IF_ERROR(PutOrHalve(run, owner, back, second));
+    }
+    trusted_blocks_ = kBlocksPerTrial;
+    if (halves) return Status::Ok();
+  }
+  const std::string key =
+      VersionRowKey(run, items.back().kv.key, items.back().begin);
+  ASSIGN_OR_RETURN(const auto row, DecodeRow<VersionsRow>(key, value));
+  batch_.Put(Table::kKept, key, value);
+  progress_->AddBlock(run, row, std::ssize(key) + std::ssize(value));
+  return Status::Ok();
+}
+
 Status Editor::AppendToJournal(std::vector<JournalEntry> entries) {
   if (entries.empty()) return Status::Ok();
+  AddEpochs(entries, progress_);
   const std::string last = JournalRowKey(
       kJournalRow, std::exchange(progress_->journal_tail, entries.back().id));
   Block<JournalEntry> tail;
   RETURN_IF_ERROR(LoadFirst(view_, last, &tail));
-  if (tail.key() != last) return PutJournal(entries);
+  if (tail.key() != last || tail.items().size() >= kJournalBlockEntries)
+    return PutJournal(entries);
   entries.insert(entries.begin(), tail.items().begin(), tail.items().end());
   return Replace(tail, entries);
 }

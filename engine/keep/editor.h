@@ -17,14 +17,18 @@ namespace strata::engine::keep {
 // one thread; unusable after an error.
 class Editor {
  public:
-  // All outlive this object.
-  Editor(const View* view, const Policy* policy, Progress* progress)
-      : view_(*view), policy_(*policy), progress_(progress) {}
+  // `compacted` goes with `policy`. The pointers outlive this object.
+  Editor(const View* view, const Policy* policy, Revision compacted,
+         Progress* progress)
+      : view_(*view),
+        policy_(*policy),
+        compacted_(compacted),
+        progress_(progress) {}
 
   // Whether versions of `key` can follow those that were added.
   bool Accepts(std::string_view key) const;
-  // Copies `version`. REQUIRES: it follows the last one
-  Status AddVersion(Version version);
+  // Copies `version`. REQUIRES: it follows the last one, of the same run
+  Status AddVersion(uint64_t run, Version version);
   // REQUIRES: they follow all others; at most one call
   Status AppendToJournal(std::vector<JournalEntry> entries);
 
@@ -48,18 +52,29 @@ class Editor {
   static constexpr size_t kWorkMax = 16 << 20;
 
   Status MergeAdded();
-  Status PutVersions(std::span<const Version> items);
+  Status PutVersions(uint64_t run, std::span<const Version> items);
+  // `value` is their encoding. Stores smaller blocks if that costs little.
+  Status PutOrHalve(uint64_t run, uint64_t owner,
+                    std::span<const Version> items, const std::string& value);
   Status PutJournal(std::span<const JournalEntry> items);
 
   const View& view_;
   const Policy& policy_;
+  const Revision compacted_;
   Progress* const progress_;
   BlockEncoder encoder_;
   Batch batch_;
   size_t work_ = 0;
 
+  // What the last attempt to halve a block has shown: the weight of a block of
+  // several keys. It holds for this many more blocks of that owner.
+  size_t shared_weight_ = 0;
+  int trusted_blocks_ = 0;
+  uint64_t tried_owner_ = 0;
+
   // The versions that belong into `open_`, or after the last block if it is
   // empty.
+  uint64_t run_ = kBaseRun;
   std::vector<Version> added_;
   Arena added_bytes_;
   Block<Version> open_;

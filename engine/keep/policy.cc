@@ -17,9 +17,36 @@ const Region& NoRegion() {
   return none;
 }
 
+// If the nearest prefix does not match, a matching one is a prefix of both.
+// `is_key` is false if the result must cover all keys that begin with `key`.
+const Region& Enclosing(const Policy& policy, std::string_view key,
+                        bool is_key) {
+  for (;; is_key = false) {
+    const auto after =
+        std::ranges::upper_bound(policy.regions, key, {}, PrefixOf);
+    if (after == policy.regions.begin()) return NoRegion();
+    const Region& region = *std::prev(after);
+    const std::string_view prefix = PrefixOf(region);
+    if (!key.starts_with(prefix)) {
+      key = key.substr(0, std::ranges::mismatch(key, prefix).in1 - key.begin());
+    } else if (!region.is_one_key() || (is_key && key == prefix)) {
+      return region;
+    } else {
+      key = prefix.substr(0, prefix.size() - 1);
+    }
+  }
+}
+
 const Region& ParentOf(const Policy& policy, std::string_view prefix) {
   return prefix.empty() ? NoRegion()
-                        : policy.RegionOf(prefix.substr(0, prefix.size() - 1));
+                        : Enclosing(policy, prefix.substr(0, prefix.size() - 1),
+                                    /*is_key=*/false);
+}
+
+Region* InsertRegion(Region region, Policy* policy) {
+  const auto at =
+      std::ranges::lower_bound(policy->regions, PrefixOf(region), {}, PrefixOf);
+  return &*policy->regions.insert(at, std::move(region));
 }
 
 Region* FindRegion(std::string_view prefix, Policy* policy) {
@@ -38,7 +65,9 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
   std::vector<Region>& regions = policy->regions;
   Region* const old = FindRegion(rule.prefix, policy);
   if (old != nullptr && !old->removed && old->rule == rule) return Status::Ok();
-  if (old == nullptr && regions.size() >= kKeepRulesMax) {
+  const size_t cuts = std::ranges::count_if(regions, &Region::is_cut);
+  if ((old == nullptr || old->is_cut()) &&
+      regions.size() - cuts >= kKeepRulesMax) {
     return InvalidArgumentError("a store has at most " +
                                 std::to_string(kKeepRulesMax) +
                                 " rules that keep history, counting recently "
@@ -53,9 +82,7 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
   if (old != nullptr) {
     *old = std::move(region);
   } else {
-    regions.insert(std::ranges::lower_bound(
-                       regions, std::string_view(rule.prefix), {}, PrefixOf),
-                   std::move(region));
+    InsertRegion(std::move(region), policy);
   }
   return Status::Ok();
 }
@@ -67,6 +94,7 @@ Status RemoveRule(std::string_view prefix, const Floor& base, Policy* policy) {
                          '"');
   }
   region->removed = true;
+  region->cut_short = false;
   region->floor = LowerFloor(region->floor, base);
   return Status::Ok();
 }
@@ -102,6 +130,40 @@ void ApplyTrim(const Trim& trim, const Floor& base, Policy* policy,
   region->cut_short = trim.cut_short;
 }
 
+void ApplyCut(const Cut& cut, const Floor& base, Policy* policy,
+              std::vector<Sweep>* sweeps) {
+  const Region rule = policy->RuleOf(cut.prefix);
+  if (rule.owner == 0 || rule.rule != cut.trim.rule) return;
+  Region* own = FindRegion(cut.prefix, policy);
+  if (own == nullptr) {
+    own = InsertRegion(
+        {.rule = {cut.prefix, cut.is_one_key ? Region::kOneKeyAge : Duration()},
+         .removed = true,
+         .owner = rule.owner,
+         .floor = policy->RegionOf(cut.prefix).floor},
+        policy);
+  }
+  own->cut_short = true;
+  const Floor floor = LowerFloor(cut.trim.floor, base);
+  const KeySpan keys = own->keys();
+  for (Region& region : policy->regions) {
+    if (region.owner == rule.owner && keys.Contains(PrefixOf(region)) &&
+        region.floor.revision < floor.revision)
+      region.floor = floor;
+  }
+  sweeps->push_back({.keys = keys,
+                     .owner = rule.owner,
+                     .after = rule.floor.revision,
+                     .until = floor.revision});
+}
+
+// A cut must not keep a purged name. The purge hides more than its floor did.
+void ForgetCuts(const KeySpan& purged, Policy* policy) {
+  std::erase_if(policy->regions, [&](const Region& region) {
+    return region.is_cut() && region.keys().Within(purged) == region.keys();
+  });
+}
+
 }  // namespace
 
 KeySpan KeySpan::Of(const KeyRange& range) {
@@ -128,15 +190,8 @@ Status CheckRule(const KeepRule& rule) {
                               std::to_string(kKeepPrefixBytesMax) + " bytes");
 }
 
-// If the nearest prefix does not match, a matching one is a prefix of both.
 const Region& Policy::RegionOf(std::string_view key) const {
-  for (;;) {
-    const auto after = std::ranges::upper_bound(regions, key, {}, PrefixOf);
-    if (after == regions.begin()) return NoRegion();
-    const std::string_view prefix = PrefixOf(*std::prev(after));
-    if (key.starts_with(prefix)) return *std::prev(after);
-    key = key.substr(0, std::ranges::mismatch(key, prefix).in1 - key.begin());
-  }
+  return Enclosing(*this, key, /*is_key=*/true);
 }
 
 const Region& Policy::RuleOf(std::string_view key) const {
@@ -152,11 +207,12 @@ Revision Policy::LowestFloor(Revision compacted) const {
   return lowest;
 }
 
-std::vector<KeySpan> Policy::Split(const KeySpan& keys) const {
+std::vector<KeySpan> Policy::Split(const KeySpan& keys,
+                                   std::vector<KeySpan> more) const {
   if (keys.empty()) return {};
   std::set<std::string> bounds = {keys.begin};
-  for (const Region& region : regions) {
-    KeySpan span = KeySpan::OfPrefix(PrefixOf(region));
+  for (const Region& region : regions) more.push_back(region.keys());
+  for (KeySpan& span : more) {
     if (keys.Contains(span.begin)) bounds.insert(std::move(span.begin));
     if (!span.end.empty() && keys.Contains(span.end))
       bounds.insert(std::move(span.end));
@@ -185,6 +241,10 @@ StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
                       .until = compacted});
   }
   for (const Trim& trim : change.trims) ApplyTrim(trim, base, this, &sweeps);
+  for (const Cut& cut : change.cuts) {
+    // Otherwise it may name a key that has just been purged.
+    if (change.purges >= purges) ApplyCut(cut, base, this, &sweeps);
+  }
   if (change.purges > purges) {
     // Another program has served this copy during a purge, of any key.
     purges = change.purges;
@@ -198,6 +258,7 @@ StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
   }
   if (change.kind == kPurge) {
     ++purges;
+    ForgetCuts(change.purged, this);
     sweeps.push_back({.kind = Sweep::Kind::kPurge,
                       .keys = change.purged,
                       .until = compacted});

@@ -32,6 +32,10 @@ struct KeySpan {
   }
   bool empty() const { return !EndsAfter(begin); }
   KeySpan Within(const KeySpan& other) const;
+  // REQUIRES: `front` is the first part of this span
+  void RemoveFront(const KeySpan& front) {
+    *this = front.end == end ? KeySpan{begin, begin} : KeySpan{front.end, end};
+  }
 
   std::string begin = std::string(1, '\0');
   std::string end = {};  // empty: no bound
@@ -52,8 +56,18 @@ void Fields(auto& io, Floor& m) { io(m.revision, m.micros); }
 void Fields(auto& io, KeepRule& m) { io(m.prefix, m.age, m.max_bytes); }
 
 // The keys of a prefix, except those of longer regions. A removed rule leaves a
-// region behind for as long as its floor is higher than that around it.
+// region behind for as long as its floor is higher than that around it, and so
+// does a Cut.
 struct Region {
+  // Strata 1.2 takes such a region for a prefix, and so discards more.
+  static constexpr Duration kOneKeyAge{-1};
+  bool is_one_key() const { return rule.age == kOneKeyAge; }
+  bool is_cut() const { return removed && cut_short; }
+  KeySpan keys() const {
+    return is_one_key() ? KeySpan::OfKey(rule.prefix)
+                        : KeySpan::OfPrefix(rule.prefix);
+  }
+
   KeepRule rule = {};
   bool removed = false;
   uint64_t owner = 0;  // the ID of the rule that keeps its versions; 0: none
@@ -72,6 +86,16 @@ struct Trim {
 };
 void Fields(auto& io, Trim& m) { io(m.rule, m.floor, m.cut_short); }
 
+// Like a Trim, for the key or prefix that fills a rule's budget. If that has a
+// region, the region decides whether it is one key.
+struct Cut {
+  Trim trim = {};
+  std::string prefix = {};
+  bool is_one_key = false;
+};
+void Fields(auto& io, Cut& m) { io(m.trim, m.prefix, m.is_one_key); }
+inline constexpr size_t kCutsMax = 256;
+
 // The content of a log entry.
 struct KeepChange {
   enum class Kind { kTrim, kSet, kRemove, kPurge };
@@ -82,9 +106,11 @@ struct KeepChange {
   std::vector<Trim> trims = {};   // for any kind; they are applied last
   uint64_t purges = 0;            // the proposer's Policy::purges
   int64_t micros = kUnknownTime;  // when it was proposed
+  std::vector<Cut> cuts = {};     // Strata 1.2 ignores these
 };
 void Fields(auto& io, KeepChange& m) {
   io(m.kind, m.rule, m.purged, m.trims, m.purges, m.micros);
+  if (io.more()) io(m.cuts);
 }
 
 // Background work that removes what a change has made unreadable.
@@ -106,12 +132,16 @@ void Fields(auto& io, Sweep& m) {
   io(m.id, m.kind, m.keys, m.owner, m.after, m.until);
 }
 
+inline uint64_t BudgetOf(const KeepRule& rule) {
+  return rule.max_bytes != 0 ? rule.max_bytes : kKeepBytesDefault;
+}
+
 // InvalidArgument, naming the field.
 Status CheckRule(const KeepRule& rule);
 
-// Invariants: the floor of a key never falls, and that of a region with an
-// owner is at most the base. Throughout, `compacted` is the store's compacted
-// revision.
+// Invariants: the floor of a key falls only when it is purged, and that of a
+// region with an owner is at most the base. Throughout, `compacted` is the
+// store's compacted revision.
 struct Policy {
   // The floor of the keys without a rule.
   Revision Base(Revision compacted) const {
@@ -126,8 +156,9 @@ struct Policy {
     return std::min(Base(compacted), RegionOf(key).floor.revision);
   }
   Revision LowestFloor(Revision compacted) const;
-  // Splits `keys` where the region changes.
-  std::vector<KeySpan> Split(const KeySpan& keys) const;
+  // Splits `keys` where the region changes, and at the bounds of `more`.
+  std::vector<KeySpan> Split(const KeySpan& keys,
+                             std::vector<KeySpan> more = {}) const;
 
   // Both return the sweeps that must follow. `base` is Base() with its time,
   // and `compacted` includes the compaction of a purge. An error changes

@@ -22,51 +22,38 @@ StatusOr<std::vector<Record>> ReadRecords(const View& view, char kind) {
 }  // namespace
 
 std::string RowKeyOf(char kind, std::string_view key) {
-  std::string row(1, kind);
-  for (const char byte : HeadOf(key)) {
-    row += byte;
-    if (byte == '\0') row += '\xff';
+  constexpr size_t kUsualRest = 24;  // with what callers add
+  std::string_view head = HeadOf(key);
+  std::string row;
+  row.reserve(head.size() + kUsualRest);
+  row += kind;
+  for (size_t zero = 0; (zero = head.find('\0')) != std::string_view::npos;
+       head.remove_prefix(zero + 1)) {
+    row.append(head, 0, zero + 1) += '\xff';
   }
-  row += '\0';
-  if (HeadOf(key).size() == key.size()) return row + '\1';
+  row.append(head) += '\0';
+  if (HeadOf(key).size() == key.size()) return std::move(row) + '\1';
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash = {};
   SHA256(reinterpret_cast<const unsigned char*>(key.data()), key.size(),
          hash.data());
   return row + '\2' + std::string(hash.begin(), hash.end());
 }
 
+std::string HeadOfName(std::string_view name) {
+  std::string head;
+  for (;;) {
+    const size_t zero = std::min(name.find('\0'), name.size());
+    head.append(name, 0, zero);
+    if (zero + 1 >= name.size() || name[zero + 1] != '\xff') return head;
+    head += '\0';
+    name.remove_prefix(zero + 2);
+  }
+}
+
 std::string SweepRowKey(uint64_t id) {
   std::string row(1, kSweepRow);
   AppendBig64(&row, id);
   return row;
-}
-
-void Progress::AddUsage(const Usage& more) {
-  auto at = std::ranges::find(usage, more.owner, &Usage::owner);
-  if (at == usage.end()) at = usage.insert(at, {.owner = more.owner});
-  at->bytes += more.bytes;
-  at->versions += more.versions;
-  if (at->versions <= 0) usage.erase(at);
-}
-
-Usage Progress::UsageOf(uint64_t owner) const {
-  const auto at = std::ranges::find(usage, owner, &Usage::owner);
-  if (at == usage.end()) return {.owner = owner};
-  const double share =
-      static_cast<double>(at->versions) / static_cast<double>(Total().versions);
-  return {owner,
-          at->bytes +
-              static_cast<int64_t>(share * static_cast<double>(other_bytes)),
-          at->versions};
-}
-
-Usage Progress::Total() const {
-  Usage total = {.bytes = other_bytes};
-  for (const Usage& one : usage) {
-    total.bytes += one.bytes;
-    total.versions += one.versions;
-  }
-  return total;
 }
 
 StatusOr<std::optional<Plan>> ReadPlan(const View& view) {
@@ -76,10 +63,14 @@ StatusOr<std::optional<Plan>> ReadPlan(const View& view) {
   return std::optional(Plan{std::move(policy.front()), std::move(sweeps)});
 }
 
-StatusOr<Progress> ReadProgress(const View& view) {
-  ASSIGN_OR_RETURN(const auto stored,
-                   ReadRecords<Progress>(view, kProgressRow));
-  return stored.empty() ? Progress() : stored.front();
+StatusOr<Floor> ReadMark(const View& view, std::string_view key) {
+  const std::string name = RowKeyOf(kMarkRow, key);
+  const auto row = view.NewIterator(Table::kKept);
+  row->Seek(name);
+  RETURN_IF_ERROR(row->status());
+  if (!row->Valid() || row->key() != name) return Floor();
+  ASSIGN_OR_RETURN(const Mark mark, DecodeRow<Mark>(name, row->value()));
+  return mark.floor;
 }
 
 Status ForEachRow(const View& view, std::string_view from,

@@ -14,15 +14,17 @@
 #include "engine/keep/coding.h"
 #include "engine/keep/policy.h"
 
-// The rows of Table::kKept, other than blocks. See engine/keep/format.md. Any
-// thread. Errors are DataLoss, or those of the view.
+// The rows of Table::kKept, other than blocks and progress. See
+// engine/keep/format.md. Any thread. Errors are DataLoss, or those of the view.
 namespace strata::engine::keep {
 
 // The first byte of a row's key.
 inline constexpr char kPolicyRow = 'a';
 inline constexpr char kProgressRow = 'b';
 inline constexpr char kSweepRow = 'c';
+inline constexpr char kLayoutRow = 'd';
 inline constexpr char kJournalRow = 'j';
+inline constexpr char kBufferedRow = 'r';
 inline constexpr char kSummaryRow = 's';
 inline constexpr char kMarkRow = 'u';
 inline constexpr char kVersionsRow = 'v';
@@ -34,6 +36,8 @@ inline std::string_view HeadOf(std::string_view key) {
 }
 // `kind` and then `key`, in that order. No result is a prefix of another.
 std::string RowKeyOf(char kind, std::string_view key);
+// The head of the key whose name, as after that `kind`, begins `name`.
+std::string HeadOfName(std::string_view name);
 std::string SweepRowKey(uint64_t id);
 
 // A key that existed when it was purged is unknown before its record of then.
@@ -43,51 +47,6 @@ struct Mark {
 };
 void Fields(auto& io, Mark& m) { io(m.key, m.floor); }
 
-struct Usage {
-  uint64_t owner = 0;
-  int64_t bytes = 0;
-  int64_t versions = 0;
-};
-void Fields(auto& io, Usage& m) { io(m.owner, m.bytes, m.versions); }
-
-// Where a save or a sweep continues. It is committed with the work before it.
-struct Position {
-  enum class Phase { kVersions, kJournal, kOldMarks, kNewMarks };
-
-  Revision target = {};  // of a save
-  uint64_t sweep = 0;    // or the ID of a sweep
-  Phase phase = Phase::kVersions;
-  std::string key = {};
-  ChangeId change = {};  // the next one of `key` to save; 0: its newest
-  Revision journal_from = kNever;  // the next revision that a save lists
-};
-void Fields(auto& io, Position& m) {
-  io(m.target, m.sweep, m.phase, m.key, m.change, m.journal_from);
-}
-
-// How far one member's background work has come.
-struct Progress {
-  void AddUsage(const Usage& more);
-  // With the owner's share of `other_bytes`.
-  Usage UsageOf(uint64_t owner) const;
-  Usage Total() const;
-
-  // The table has the versions that have ended up to here, and the key table
-  // all later ones.
-  Revision saved = {};
-  Floor gap = {};      // versions that have ended up to here may be missing
-  uint64_t swept = 0;  // the ID of the last finished sweep
-  Position position = {};
-  ChangeId journal_tail = {};  // the last change of the journal
-  std::vector<Usage> usage = {};
-  int64_t other_bytes = 0;  // of the journal and the marks
-  int64_t page_bytes = 0;   // by how much the table has made the backend grow
-};
-void Fields(auto& io, Progress& m) {
-  io(m.saved, m.gap, m.swept, m.position, m.journal_tail, m.usage,
-     m.other_bytes, m.page_bytes);
-}
-
 // What the log has decided.
 struct Plan {
   Policy policy = {};
@@ -96,7 +55,8 @@ struct Plan {
 
 // Nothing if the store has never had a rule or a purge.
 StatusOr<std::optional<Plan>> ReadPlan(const View& view);
-StatusOr<Progress> ReadProgress(const View& view);
+// The revision is 0 if the key has no mark.
+StatusOr<Floor> ReadMark(const View& view, std::string_view key);
 
 // Visits the rows from `from` on that have its first byte, while `visit`
 // returns true. The bytes are valid during that call.

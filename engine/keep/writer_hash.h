@@ -30,7 +30,6 @@ struct WriterHash {
   uint16_t by = 0;
   uint16_t user = 0;
 };
-void Fields(auto& io, WriterHash& m) { io(m.by, m.user); }
 
 }  // namespace strata::engine::keep
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "engine/keep/blocks.h"
+#include "engine/keep/journal_reader.h"
 #include "engine/keyspace/stamps.h"
 
 namespace strata::engine {
@@ -23,6 +23,10 @@ KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
   progress_ = std::make_shared<keep::Progress>();
 }
 
+keep::JournalReader KeptState::NewJournalReader() const {
+  return {&view(), &keyspace_.kept_blocks};
+}
+
 std::span<const keep::Sweep> KeptState::sweeps() const {
   return {std::ranges::upper_bound(plan_->sweeps, progress_->swept, {},
                                    &keep::Sweep::id),
@@ -38,6 +42,29 @@ Revision KeptState::PendingPurge(std::string_view key) const {
   return last;
 }
 
+// If the journal lacks the revision, the next entry's time is late enough. But
+// what a purge holds lacks only purged changes, so there the state was reached
+// with the previous entry, and the times in between can be read too.
+StatusOr<int64_t> KeptState::JournalTime(Revision revision) const {
+  keep::JournalReader journal = NewJournalReader();
+  const keep::Floor& held = policy().held;
+  if (!policy().holds() || revision < held.revision || revision > intact() ||
+      progress_->gap.revision > held.revision || !progress_->losses.empty()) {
+    ASSIGN_OR_RETURN(const auto next, journal.From({revision, 0}));
+    return next.empty() ? 0 : next.front().micros;
+  }
+  std::optional<int64_t> last;
+  for (Revision after = revision; !last && after > held.revision;) {
+    after = std::max(after - (revision - after) - 1, held.revision);
+    RETURN_IF_ERROR(
+        journal.ForEach(after, [&](const keep::JournalEntry& entry) {
+          if (entry.id.main <= revision) last = entry.micros;
+          return entry.id.main < revision;
+        }));
+  }
+  return last.value_or(std::max<int64_t>(held.micros, 1));
+}
+
 // Damage leaves the time unknown. The reads that need those rows report it.
 keep::Floor KeptState::WithTime(Revision revision) const {
   if (revision <= Revision(1)) return {revision, 0};
@@ -46,12 +73,8 @@ keep::Floor KeptState::WithTime(Revision revision) const {
   const StatusOr<Stamp> stamp = stamps.At(revision);
   Stamp found = stamp.ok() ? *stamp : Stamp();
   if (!found.known() && used_) {
-    keep::ForEachJournalEntry(view(), revision - 1,
-                              [&](const keep::JournalEntry& entry) {
-                                found.micros = entry.micros;
-                                return false;
-                              })
-        .IgnoreError();
+    const StatusOr<int64_t> listed = JournalTime(revision);
+    if (listed.ok()) found.micros = *listed;
   }
   return {revision, found.known() ? found.micros : keep::kUnknownTime};
 }
@@ -63,8 +86,8 @@ HistoryGap KeptState::GapOf(std::string_view key) const {
                     .prefix = policy().RuleOf(key).rule.prefix};
   keep::Floor floor =
       region.owner != 0 ? region.floor : WithTime(policy().Base(compacted_));
-  if (progress_->gap.revision > floor.revision) {
-    floor = progress_->gap;
+  if (progress_->ReadersGap().revision > floor.revision) {
+    floor = progress_->ReadersGap();
     gap.cause = kLost;
   }
   gap.oldest_revision = floor.revision;
@@ -72,28 +95,46 @@ HistoryGap KeptState::GapOf(std::string_view key) const {
   return gap;
 }
 
+KeptPrefix KeptState::Describe(const keep::Region& rule) const {
+  const HistoryGap gap = GapOf(rule.rule.prefix);
+  KeptPrefix kept = {.rule = rule.rule,
+                     .oldest_revision = gap.oldest_revision,
+                     .oldest_time = gap.oldest_time,
+                     .cut_short = rule.cut_short,
+                     .lost = gap.cause == HistoryGap::Cause::kLost};
+  if (gap.oldest_revision == Revision(1))
+    kept.oldest_time = Stamp{.micros = WithTime(Revision(2)).micros}.time();
+  if (rule.owner == 0) return kept;
+  const keep::Usage usage = progress_->UsageOf(rule.owner);
+  kept.bytes = usage.bytes;
+  kept.versions = usage.versions;
+  const auto raise = [&kept](const keep::Floor& floor, bool* cause) {
+    if (floor.revision <= kept.oldest_revision) return;
+    kept.oldest_revision = floor.revision;
+    kept.oldest_time = Stamp{.micros = floor.micros}.time();
+    *cause = true;
+  };
+  const keep::KeySpan keys = rule.keys();
+  for (const keep::Loss& loss : progress_->losses) {
+    if (!loss.keys.Within(keys).empty()) raise(loss.until, &kept.lost);
+  }
+  for (const keep::Region& region : policy().regions) {
+    if (region.owner == rule.owner && region.is_cut())
+      raise(region.floor, &kept.cut_short);
+  }
+  return kept;
+}
+
 std::vector<KeptPrefix> KeptState::ListRules() const {
   std::vector<KeptPrefix> rules;
   for (const keep::Region& region : policy().regions) {
-    if (region.removed) continue;
-    HistoryGap gap = GapOf(region.rule.prefix);
-    if (gap.oldest_revision == Revision(1)) {
-      gap.oldest_time = Stamp{.micros = WithTime(Revision(2)).micros}.time();
-    }
-    const keep::Usage usage =
-        region.owner != 0 ? progress_->UsageOf(region.owner) : keep::Usage();
-    rules.push_back({.rule = region.rule,
-                     .oldest_revision = gap.oldest_revision,
-                     .oldest_time = gap.oldest_time,
-                     .bytes = static_cast<uint64_t>(usage.bytes),
-                     .versions = static_cast<uint64_t>(usage.versions),
-                     .cut_short = region.cut_short,
-                     .lost = gap.cause == HistoryGap::Cause::kLost});
+    if (!region.removed) rules.push_back(Describe(region));
   }
   return rules;
 }
 
-Status KeptState::AddJournalTimes(TimeSearch* search) const {
+Status KeptState::AddJournalTimes(keep::JournalReader* journal,
+                                  TimeSearch* search) const {
   const auto for_each = [this](Revision from, const TimeTree::Visit& visit) {
     return keep::ForEachRow(
         view(), keep::JournalRowKey(keep::kSummaryRow, {from, 0}),
@@ -104,20 +145,20 @@ Status KeptState::AddJournalTimes(TimeSearch* search) const {
         });
   };
   const auto add_each = [&](Revision first, Revision last) {
-    return keep::ForEachJournalEntry(
-        view(), first - 1, [&](const keep::JournalEntry& entry) {
-          if (entry.id.main <= last && Stamp{.micros = entry.micros}.known())
-            search->Add(TimeSpan::Of(entry.id.main, entry.micros));
-          return entry.id.main < last;
-        });
+    TimeSearch::Feeder feeder(search);
+    return journal->ForEach(first - 1, [&](const keep::JournalEntry& entry) {
+      if (entry.id.main <= last) feeder.Add(entry.id.main, entry.micros);
+      return entry.id.main < last;
+    });
   };
-  return keyspace_.kept_times.Search({state_->view, for_each, add_each},
+  return keyspace_.kept_times.Search({progress_, for_each, add_each},
                                      Revision(), intact() - 1, search);
 }
 
 // The journal lacks a key's changes up to its floor. So the result may reach a
 // floor only if the time has, and then it must.
-Status KeptState::Narrow(int64_t micros, TimeBounds* bounds) const {
+Status KeptState::Narrow(int64_t micros, keep::JournalReader* journal,
+                         TimeBounds* bounds) const {
   if (bounds->ambiguous) return Status::Ok();
   const auto reach = [&](const keep::Floor& floor) {
     if (floor.micros <= micros && floor.revision <= bounds->latest) {
@@ -126,11 +167,23 @@ Status KeptState::Narrow(int64_t micros, TimeBounds* bounds) const {
   };
   reach(policy().held);
   reach(progress_->gap);
+  for (const keep::Loss& loss : progress_->losses) {
+    reach(loss.until);
+    if (micros < loss.unlisted.micros &&
+        loss.unlisted.micros != keep::kUnknownTime)
+      bounds->latest = std::clamp(loss.unlisted.revision - 1, bounds->earliest,
+                                  bounds->latest);
+  }
   for (const keep::Region& region : policy().regions) reach(region.floor);
   if (bounds->earliest == bounds->latest) return Status::Ok();
-  bool changed = bounds->latest > intact();
-  RETURN_IF_ERROR(keep::ForEachJournalEntry(
-      view(), bounds->earliest, [&](const keep::JournalEntry& entry) {
+  const auto is_unlisted = [bounds](const keep::Loss& loss) {
+    return loss.unlisted.revision <= bounds->latest &&
+           bounds->earliest < loss.until.revision;
+  };
+  bool changed = bounds->latest > intact() ||
+                 std::ranges::any_of(progress_->losses, is_unlisted);
+  RETURN_IF_ERROR(
+      journal->ForEach(bounds->earliest, [&](const keep::JournalEntry& entry) {
         changed = changed || entry.id.main <= bounds->latest;
         return false;
       }));

@@ -7,13 +7,17 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keep/table.h"
+#include "engine/keep/progress.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/time_search.h"
 #include "engine/time_bounds.h"
 #include "strata/keep.h"
 
 namespace strata::engine {
+
+namespace keep {
+class JournalReader;  // engine/keep/journal_reader.h
+}  // namespace keep
 
 // Which history a store has at one moment:
 //
@@ -39,6 +43,9 @@ class KeptState {
   // At which any key can be read.
   Revision oldest() const { return policy().LowestFloor(compacted_); }
 
+  // Not valid after this object.
+  keep::JournalReader NewJournalReader() const;
+
   // The sweeps that have not finished.
   std::span<const keep::Sweep> sweeps() const;
   // The revision of the last purge of `key` among them, or 0.
@@ -51,12 +58,17 @@ class KeptState {
   std::vector<KeptPrefix> ListRules() const;
 
   // Adds the journal's times before the intact revision.
-  Status AddJournalTimes(TimeSearch* search) const;
+  Status AddJournalTimes(keep::JournalReader* journal,
+                         TimeSearch* search) const;
   // Makes the result of that search exact, if no kept key has changed within
   // it.
-  Status Narrow(int64_t micros, TimeBounds* bounds) const;
+  Status Narrow(int64_t micros, keep::JournalReader* journal,
+                TimeBounds* bounds) const;
 
  private:
+  StatusOr<int64_t> JournalTime(Revision revision) const;
+  KeptPrefix Describe(const keep::Region& rule) const;
+
   const Keyspace& keyspace_;
   bool used_ = false;
   std::shared_ptr<const keep::Plan> plan_;

@@ -2,7 +2,13 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cmath>
+#include <functional>
+#include <numbers>
+#include <span>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "engine/keep/blocks.h"
 #include "engine/keyspace/stamps.h"
@@ -12,29 +18,76 @@ namespace strata::engine {
 
 namespace {
 
-// Estimates what the versions take that some changes have ended. It weighs each
-// of the first, and then ever fewer, so a million take 400 reads.
-class EndedBytes {
- public:
-  explicit EndedBytes(const View& view) : versions_(view) {}
+// They place a tenth of the bytes to within about a hundredth.
+constexpr int64_t kSampledBytes = 1024;
 
-  // Returns the total. Damage is left to the sweep, which reads the same
-  // blocks.
-  double Add(const keep::JournalEntry& change) {
-    if (++changes_ - weighed_ <= weighed_ / 32) return bytes_;
-    const int64_t stands_for = changes_ - std::exchange(weighed_, changes_);
-    if (versions_.Seek(change.key, EndOf(change.id.main - 1)).ok() &&
-        versions_.get() != nullptr && versions_.get()->end == change.id)
-      bytes_ += versions_.stored_bytes() * static_cast<double>(stands_for);
-    return bytes_;
+// The version to which one stored byte belongs.
+struct SampledByte {
+  std::string head;
+  Revision end;
+};
+
+// Picks one byte from each equal part of a rule's blocks, and decompresses only
+// the blocks that it hits.
+class ByteSampler {
+ public:
+  ByteSampler(const keep::Usage& usage, std::vector<SampledByte>* samples)
+      : owner_(usage.owner),
+        part_(static_cast<double>(usage.bytes) / kSampledBytes),
+        samples_(*samples) {}
+
+  StatusOr<bool> Add(std::string_view key, std::string_view value) {
+    ASSIGN_OR_RETURN(const auto row,
+                     keep::DecodeRow<keep::BlockRow>(key, value));
+    if (row.owner != owner_) return true;
+    const auto bytes = static_cast<double>(key.size() + value.size());
+    double at = std::exchange(passed_, passed_ + bytes);
+    if (NextByte() >= passed_) return true;
+    keep::Block<keep::Version> block;
+    RETURN_IF_ERROR(block.Load(key, value));
+    double plain = 0;
+    for (const keep::Version& version : block.items()) plain += SizeOf(version);
+    for (const keep::Version& version : block.items()) {
+      for (at += bytes * SizeOf(version) / plain; NextByte() < at;) {
+        samples_.push_back(
+            {std::string(keep::HeadOf(version.kv.key)), version.end.main});
+      }
+    }
+    return true;
   }
 
  private:
-  keep::VersionCursor versions_;
-  int64_t changes_ = 0;
-  int64_t weighed_ = 0;
-  double bytes_ = 0;
+  static double SizeOf(const keep::Version& version) {
+    return static_cast<double>(version.kv.key.size() + version.kv.value.size());
+  }
+  // Even steps could hit the same version of each key.
+  double NextByte() const {
+    const auto count = static_cast<double>(samples_.size());
+    return part_ * (count + std::fmod(count * std::numbers::phi, 1));
+  }
+
+  const uint64_t owner_;
+  const double part_;
+  std::vector<SampledByte>& samples_;
+  double passed_ = 0;
 };
+
+// Narrows `cut` to the keys of most of the bytes. The journal's bytes have no
+// samples, so they count against any.
+void FindHeavyKeys(std::span<const SampledByte> sorted,
+                   const keep::Policy& policy, keep::Cut* cut) {
+  for (size_t i = 0; i + kSampledBytes / 2 < sorted.size(); ++i) {
+    const std::string& first = sorted[i].head;
+    const std::string& last = sorted[i + kSampledBytes / 2].head;
+    std::string shared(first.begin(), std::ranges::mismatch(first, last).in1);
+    if (first != last) shared.resize(shared.rfind('/') + 1);
+    if (shared.size() <= cut->prefix.size() ||
+        (first != last && policy.RegionOf(shared).is_one_key()))
+      continue;
+    cut->prefix = std::move(shared);
+    cut->is_one_key = first == last && first.size() < kKeepPrefixBytesMax;
+  }
+}
 
 }  // namespace
 
@@ -62,33 +115,46 @@ StatusOr<std::optional<keep::Trim>> TrimByAge(const Keyspace& keyspace,
   return trim;
 }
 
-// Versions differ in size, so a trim ends when it has its share of either them
-// or their bytes. The next one takes what is still too much.
-StatusOr<std::optional<keep::Trim>> TrimBySize(const KeptState& kept,
-                                               const keep::Region& region,
-                                               uint64_t max_bytes) {
-  std::optional<keep::Trim> trim;
+StatusOr<std::optional<keep::Cut>> CutBySize(const KeptState& kept,
+                                             const keep::Region& region,
+                                             uint64_t max_bytes) {
   const keep::Usage usage = kept.progress().UsageOf(region.owner);
-  if (std::cmp_less_equal(usage.bytes, max_bytes)) return trim;
+  // The removal of aged versions comes first.
+  if (std::cmp_less_equal(usage.bytes, max_bytes) ||
+      kept.progress().HasAged(region.owner))
+    return std::optional<keep::Cut>();
+  std::vector<SampledByte> samples;
+  ByteSampler sampler(usage, &samples);
+  for (const char kind : {keep::kBufferedRow, keep::kVersionsRow}) {
+    RETURN_IF_ERROR(keep::ForEachRow(
+        kept.view(), {&kind, 1}, std::bind_front(&ByteSampler::Add, &sampler)));
+  }
   const double share = std::min(0.5, 1 - 0.9 * static_cast<double>(max_bytes) /
                                              static_cast<double>(usage.bytes));
-  auto changes =
-      static_cast<int64_t>(share * static_cast<double>(usage.versions));
-  const double excess = share * static_cast<double>(usage.bytes);
-  EndedBytes ended(kept.view());
-  keep::Floor floor = kept.WithTime(kept.intact());
-  RETURN_IF_ERROR(keep::ForEachJournalEntry(
-      kept.view(), region.floor.revision, [&](const keep::JournalEntry& entry) {
-        if (kept.policy().RegionOf(entry.key).owner != region.owner ||
-            (changes-- > 0 && ended.Add(entry) < excess))
-          return true;
-        floor = {entry.id.main,
-                 entry.micros > 0 ? entry.micros : keep::kUnknownTime};
-        return false;
-      }));
-  if (floor.revision > region.floor.revision)
-    trim = {.rule = region.rule, .floor = floor, .cut_short = true};
-  return trim;
+  const auto excess =
+      static_cast<size_t>(share * static_cast<double>(samples.size()));
+  keep::Cut cut = {{.rule = region.rule, .cut_short = true},
+                   region.rule.prefix};
+  // What a purge holds stays until a user compacts.
+  const Revision base = kept.policy().Base(kept.compacted());
+  std::erase_if(samples, [&](const SampledByte& sample) {
+    return sample.end > base ||
+           sample.end <= kept.policy().FloorOf(sample.head, kept.compacted());
+  });
+  std::ranges::sort(samples, {}, &SampledByte::head);
+  if (std::cmp_less(
+          std::ranges::count_if(kept.policy().regions, &keep::Region::is_cut),
+          keep::kCutsMax))
+    FindHeavyKeys(samples, kept.policy(), &cut);
+  std::erase_if(samples, [&](const SampledByte& sample) {
+    return cut.is_one_key ? sample.head != cut.prefix
+                          : !sample.head.starts_with(cut.prefix);
+  });
+  std::ranges::sort(samples, {}, &SampledByte::end);
+  cut.trim.floor = kept.WithTime(
+      samples.empty() ? base
+                      : samples[std::min(excess, samples.size() - 1)].end);
+  return std::optional(std::move(cut));
 }
 
 }  // namespace strata::engine

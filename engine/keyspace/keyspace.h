@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/loop.h"
@@ -14,6 +15,7 @@
 #include "engine/index/key_index.h"
 #include "engine/index/layer_merge.h"
 #include "engine/index/memtable.h"
+#include "engine/keep/block_cache.h"
 #include "engine/keyspace/compaction_hash.h"
 #include "engine/keyspace/damage_recovery.h"
 #include "engine/keyspace/history_pins.h"
@@ -27,7 +29,7 @@ namespace strata::engine {
 
 namespace keep {
 struct Plan;      // engine/keep/table.h
-struct Progress;  // engine/keep/table.h
+struct Progress;  // engine/keep/progress.h
 }  // namespace keep
 
 // The readers' view of the store: the current and past keys, and where their
@@ -90,6 +92,8 @@ struct Keyspace {
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
   mutable HistoryPins pins;
+  std::optional<CacheBudget> own_budget;  // of the three caches
+  mutable keep::BlockCache kept_blocks;
   // A store uses one of these two, depending on whether it is compressed.
   mutable PlaceList places;
   mutable RowCache cache{[this] {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/thread_annotations.h"
-#include "engine/keyspace/cache_budget.h"
+#include "engine/cache_budget.h"
 #include "engine/keyspace/row_place.h"
 #include "engine/keyspace/rw_lock.h"
 

@@ -106,7 +106,7 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
         });
     ++list.next;
   }
-  RETURN_IF_ERROR(AddStamps(*state, &list));
+  if (!request.unstamped) RETURN_IF_ERROR(AddStamps(*state, &list));
   return list;
 }
 

@@ -205,7 +205,7 @@ void RowCache::GrowTable() {
 }
 
 uint64_t RowCache::segment_bytes() const {
-  return std::min(kMaxSegmentBytes, limit_ / (share_ ? 64 : 8));
+  return std::min(kMaxSegmentBytes, limit_ / segments_min_);
 }
 
 bool RowCache::BeginSegment() {

@@ -12,7 +12,7 @@
 #include "base/memory.h"
 #include "base/mutex.h"
 #include "base/thread_annotations.h"
-#include "engine/keyspace/cache_budget.h"
+#include "engine/cache_budget.h"
 #include "engine/keyspace/row_place.h"
 #include "engine/keyspace/rw_lock.h"
 
@@ -41,6 +41,7 @@ class RowCache {
   void set_limit(uint64_t bytes) { limit_ = bytes; }
   // Likewise, for a limit that other caches share. It must outlive this one.
   void ShareBudget(CacheBudget* budget) {
+    if (limit_ == 0) segments_min_ = 64;  // any number of stores may share it
     limit_ = budget->limit();
     share_.emplace(budget);
   }
@@ -86,6 +87,7 @@ class RowCache {
 
   const std::function<uint64_t()> count_rows_;
   uint64_t limit_ = 0;
+  uint64_t segments_min_ = 8;                // that would fit into it
   std::optional<CacheBudget::Share> share_;  // used under adding_
 
   Mutex adding_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "engine/index/time_table.h"
+#include "engine/keep/journal_reader.h"
 #include "engine/keyspace/kept_state.h"
 #include "engine/keyspace/time_search.h"
 
@@ -38,20 +39,19 @@ struct TimedRevisions {
   Revision last;
 };
 
-void AddToSearch(Revision revision, const Stamp& stamp, TimeSearch* search) {
-  if (stamp.known()) search->Add(TimeSpan::Of(revision, stamp.micros));
-}
-
 Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
   const View& view = *all.state->view;
   ASSIGN_OR_RETURN(Revision sealed, SealedRevision(view));
   // After a failed sync, the view may already have the oldest memtable.
   sealed = std::min(sealed, all.state->first_in_memtables() - 1);
   const auto add_each = [&](Revision first, Revision last) -> Status {
-    TimeBlock block;
-    RETURN_IF_ERROR(ReadTimeBlock(view, first, &block));
-    for (Revision at = first; at <= last && at < block.end(); ++at)
-      AddToSearch(at, block[at], search);
+    const auto row = view.NewIterator(Table::kTimes);
+    ASSIGN_OR_RETURN(const auto bytes, SeekTimeBlock(first, row.get()));
+    const auto times = TimeBlock::Times(bytes);
+    const Revision base = TimeBlock::BaseOf(first);
+    TimeSearch::Feeder feeder(search);
+    for (Revision at = first; at <= last && at - base < std::ssize(times); ++at)
+      feeder.Add(at, times[at - base]);
     return Status::Ok();
   };
   return all.tree->Search(
@@ -63,9 +63,10 @@ Status SearchTimeTable(const TimedRevisions& all, TimeSearch* search) {
 // Adds the times of `all`.
 Status SearchRecent(const TimedRevisions& all, TimeSearch* search) {
   RETURN_IF_ERROR(SearchTimeTable(all, search));
+  TimeSearch::Feeder feeder(search);
   for (Revision at = std::max(all.first, all.state->first_in_memtables());
        at <= all.last; ++at) {
-    AddToSearch(at, all.state->MemtableOf(at)->StampAt(at), search);
+    feeder.Add(at, all.state->MemtableOf(at)->StampAt(at).micros);
   }
   return Status::Ok();
 }
@@ -76,17 +77,23 @@ StatusOr<TimeBounds> SearchTimes(const Keyspace& keyspace, int64_t micros,
   TimedRevisions all(keyspace);
   TimeSearch recent(micros, now);
   RETURN_IF_ERROR(SearchRecent(all, &recent));
+  const std::optional<TimeSpan> whole = recent.AsOneSpan();
   TimeBounds bounds = recent.Finish(all.first - 1, all.last);
   bounds.compacted = all.compacted;
   if (bounds.earliest >= all.compacted || kept.oldest() >= kept.compacted())
     return bounds;
   TimeSearch search(micros, now);
-  RETURN_IF_ERROR(kept.AddJournalTimes(&search));
-  all.first = std::max(kept.intact(), Revision(2));
-  RETURN_IF_ERROR(SearchRecent(all, &search));
+  keep::JournalReader journal = kept.NewJournalReader();
+  RETURN_IF_ERROR(kept.AddJournalTimes(&journal, &search));
+  if (whole && all.first == kept.intact()) {
+    search.Add(*whole);
+  } else {
+    all.first = std::max(kept.intact(), Revision(2));
+    RETURN_IF_ERROR(SearchRecent(all, &search));
+  }
   bounds = search.Finish(Revision(1), all.last);
   bounds.compacted = kept.oldest();
-  RETURN_IF_ERROR(kept.Narrow(micros, &bounds));
+  RETURN_IF_ERROR(kept.Narrow(micros, &journal, &bounds));
   return bounds;
 }
 
@@ -110,17 +117,29 @@ StatusOr<Stamp> StampReader::At(Revision revision) {
   if (revision > *sealed_) return Stamp();
   const Revision base = TimeBlock::BaseOf(revision);
   if (block_ != nullptr && block_->base() == base) return (*block_)[revision];
-  const bool is_second = std::exchange(asked_, base) == base;
   ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(revision));
-  if (!is_second) return TimeBlock::Find(bytes, revision);
-  if (block_ == nullptr) block_ = std::make_unique<TimeBlock>();
-  block_->Load(base, bytes);
+  if (++asked_ < 3) return TimeBlock::Find(bytes, revision);
+  Parse();
   return (*block_)[revision];
 }
 
+void StampReader::Parse() {
+  if (block_ == nullptr) block_ = std::make_unique<TimeBlock>();
+  if (block_->base() != base_) block_->Load(base_, bytes_);
+}
+
 StatusOr<std::string_view> StampReader::BlockOf(Revision revision) {
+  const Revision base = TimeBlock::BaseOf(revision);
+  if (base == base_) return bytes_;
   if (row_ == nullptr) row_ = state_->view->NewIterator(Table::kTimes);
-  return SeekTimeBlock(revision, row_.get());
+  const bool is_next =
+      base == std::exchange(base_, Revision(-1)) + TimeBlock::kRevisions;
+  if (is_next && row_->Valid()) row_->Next();
+  ASSIGN_OR_RETURN(bytes_, SeekTimeBlock(revision, row_.get()));
+  // A reader that needed all of one block probably needs all of the next.
+  if (!is_next || asked_ < 3) asked_ = 0;
+  base_ = base;
+  return bytes_;
 }
 
 // A block has its names in plain text, so most need not be parsed.
@@ -135,8 +154,12 @@ StatusOr<Revision> StampReader::FindWriter(const ChangeSelection& writer,
           {end, stored_end, TimeBlock::BaseOf(from) + TimeBlock::kRevisions});
       ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(from));
       if (bytes.find(name) == std::string_view::npos) from = stop;
+      if (from < stop) Parse();
     }
     for (; from < stop; ++from) {
+      if (from < stored_end && !name.empty() &&
+          (writer.by ? (*block_)[from].by : (*block_)[from].user) != name)
+        continue;
       ASSIGN_OR_RETURN(const Stamp stamp, At(from));
       if (writer.Admits(/*is_delete=*/true, stamp)) return from;
     }

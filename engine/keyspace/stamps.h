@@ -38,14 +38,18 @@ class StampReader {
   StampReader(const ReadState* state, Revision last)
       : state_(state), last_(last) {}
   StatusOr<std::string_view> BlockOf(Revision revision);
+  void Parse();
 
   std::shared_ptr<const ReadState> owned_;
   const ReadState* state_ = nullptr;
   Revision last_;
   std::optional<Revision> sealed_;
   std::unique_ptr<View::Iterator> row_;
-  // A block is parsed whole only for its second revision in a row.
-  Revision asked_ = Revision(-1);
+  // The block at `row_`. It is parsed whole only for its third revision in a
+  // row.
+  Revision base_ = Revision(-1);
+  std::string_view bytes_;
+  int asked_ = 0;
   std::unique_ptr<TimeBlock> block_;
 };
 

@@ -45,6 +45,40 @@ class TimeSearch {
   // REQUIRES: TakesWhole(span)
   void Add(const TimeSpan& span);
 
+  // Adds single revisions. It joins those that Add can take as one span, and
+  // adds the last when it is destroyed.
+  class Feeder {
+   public:
+    explicit Feeder(TimeSearch* search) : search_(*search) {}
+    ~Feeder() { Flush(); }
+    Feeder(const Feeder&) = delete;
+    Feeder& operator=(const Feeder&) = delete;
+
+    void Add(Revision revision, int64_t micros) {
+      if (!Stamp{.micros = micros}.known()) return;
+      if (span_.first == Revision() || micros < span_.last_time ||
+          (micros > search_.time_) != search_.IsLate(span_)) {
+        Flush();
+        span_ = TimeSpan::Of(revision, micros);
+      }
+      span_.last = revision;
+      span_.last_time = span_.highest_time = micros;
+    }
+
+   private:
+    void Flush() {
+      if (span_.first != Revision()) search_.Add(span_);
+    }
+
+    TimeSearch& search_;
+    TimeSpan span_;
+  };
+  // All that was added, if another search for this time can take it whole.
+  std::optional<TimeSpan> AsOneSpan() const {
+    if (!run_ || run_->before || run_->all.steps_back) return std::nullopt;
+    return run_->all;
+  }
+
   // The search has covered the revisions in (after, last]. Call it once.
   TimeBounds Finish(Revision after, Revision last);
 

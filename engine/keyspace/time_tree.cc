@@ -21,7 +21,7 @@ void AddChild(size_t number, const TimeSpan& child,
 }  // namespace
 
 struct TimeTree::Levels {
-  std::weak_ptr<const View> view;            // a view would hold its pages
+  std::weak_ptr<const void> state;           // a view would hold its pages
   std::vector<std::vector<TimeSpan>> nodes;  // the leaves first
 };
 
@@ -85,12 +85,12 @@ StatusOr<std::shared_ptr<const TimeTree::Levels>> TimeTree::LevelsOf(
     const Source& source) {
   {
     const MutexLock lock(&mutex_);
-    if (levels_ != nullptr && !levels_->view.owner_before(source.view) &&
-        !source.view.owner_before(levels_->view))
+    if (levels_ != nullptr && !levels_->state.owner_before(source.state) &&
+        !source.state.owner_before(levels_->state))
       return levels_;
   }
   const auto built = std::make_shared<Levels>();
-  built->view = source.view;
+  built->state = source.state;
   built->nodes.emplace_back();
   size_t count = 0;
   RETURN_IF_ERROR(source.for_each(Revision(), [&](const TimeSpan& span) {

@@ -12,20 +12,19 @@ namespace strata::engine {
 
 struct TimeSpan;   // engine/index/time_block.h
 class TimeSearch;  // engine/keyspace/time_search.h
-class View;        // engine/backend.h
 
 // Summarizes the stored summaries of times, so that a search reads only those
 // around its time. A leaf has 8 of them, and a node 8 children: 2 million
 // revisions take 64 KiB. With good clocks, a search enters one node on each
 // level for its time, and one for each end of its revisions.
 //
-// A tree is of one view. The first search of another view builds it again, from
-// all summaries. Thread-safe.
+// A tree is of one state. The first search of another state builds it again,
+// from all summaries. Thread-safe.
 class TimeTree {
  public:
   using Visit = std::function<StatusOr<bool>(const TimeSpan& summary)>;
   struct Source {
-    std::shared_ptr<const View> view;
+    std::shared_ptr<const void> state;  // replaced when the summaries change
     // Visits the summaries in order, at least those that end from `from` on,
     // while `visit` returns true.
     std::function<Status(Revision from, const Visit& visit)> for_each;

@@ -17,6 +17,8 @@ namespace {
 // unless there are so few revisions that the scan will probably end at once.
 constexpr int64_t kFirstCredit = 1000;
 constexpr int64_t kFewRevisions = 100;
+constexpr int64_t kCreditPerRevision = 8;
+constexpr int64_t kStepsBack = 32;
 constexpr int64_t kSeekWork = 16;
 constexpr size_t kScannedBytesPerWork = 512;
 // A listed change costs a search of the key table, so the scan is as good if it
@@ -79,13 +81,25 @@ StatusOr<ChangeList> ChangeReader::Read(const Store& store,
       (request.from < listing_->from || request.from >= listing_->end)) {
     listing_.reset();
   }
+  // A reader in reverse gets a listing that serves its next steps back too.
+  if (request.from < std::exchange(last_from_, request.from) && !dense_ &&
+      request.end <= store.revision() + 1) {
+    const int64_t span = std::min(request.end - request.from, kFirstCredit);
+    credit_ = kCreditPerRevision * span;
+    if (!listing_)
+      listing_ = Listing{request.from - kStepsBack * span, request.end};
+  }
   std::optional<ChangeList> found;
   if (listed() || credit_ > 0) found = ReadByIndex(store, request);
   credit_ = std::min<int64_t>(credit_, 0);
   narrowed_ = found.has_value();
   if (narrowed_) return *std::move(found);
   StatusOr<ChangeList> scanned = store.ReadChanges(request);
-  if (scanned.ok() && scanned->next < request.end) credit_ += Wasted(*scanned);
+  if (!scanned.ok()) return scanned;
+  const bool more = scanned->next < request.end;
+  const int64_t wasted = more || request.unstamped ? Wasted(*scanned) : 0;
+  dense_ = wasted == 0;
+  if (more) credit_ += wasted;
   return scanned;
 }
 
@@ -190,7 +204,7 @@ StatusOr<ChangeList> ChangeReader::ReadListed(
       bytes += row.size();
     }
   }
-  RETURN_IF_ERROR(AddStamps(*pin->state, &list));
+  if (!request.unstamped) RETURN_IF_ERROR(AddStamps(*pin->state, &list));
   return list;
 }
 

@@ -79,6 +79,8 @@ class ChangeReader {
   bool started_ = false;
   int64_t credit_ = 0;  // the work that the listing may do, in index records
   bool narrowed_ = false;
+  Revision last_from_;
+  bool dense_ = false;  // the last scan is not known to have wasted work
 };
 
 }  // namespace strata::engine

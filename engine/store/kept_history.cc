@@ -6,7 +6,6 @@
 #include "base/shortage.h"
 #include "engine/keyspace/kept_state.h"
 #include "engine/meta.h"
-#include "engine/store/kept_step.h"
 #include "engine/work/compactor.h"
 #include "engine/work/write_pacer.h"
 
@@ -22,6 +21,7 @@ constexpr int kKeptCloseSteps = 64;
 constexpr int kSaveAttemptsMax = 7;
 // A leaf is at least a quarter full.
 constexpr int64_t kPageBytesPerByteMax = 4;
+constexpr Duration kUnbufferedPeriod = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -39,6 +39,12 @@ Status KeptHistory::Open(const Restored& restored) {
   if (unrecorded_gap_) {
     RecordGap(KeptState(*keyspace_).WithTime(restored.compacted()),
               "etcd or an older Strata has compacted this database", &progress);
+  }
+  if (progress.unchecked && progress.purges != plan->policy.purges) {
+    logger_->Warn(
+        "a purge by Strata 1.2 has not reached all of the kept history; those "
+        "versions are removed now, but their bytes may stay in the file",
+        {{"advice", "repeat the purge"}});
   }
   Publish(std::move(progress));
   {
@@ -80,7 +86,11 @@ Status KeptHistory::Apply(const keep::KeepChange& change, Revision compacted) {
   keep::Floor base = kept.WithTime(policy.Base(kept.compacted()));
   if (base.micros == keep::kUnknownTime) base.micros = change.micros;
   ASSIGN_OR_RETURN(auto sweeps, policy.Apply(change, base, compacted));
-  if (!kept.used()) Publish({.saved = base.revision});
+  if (!kept.used()) {
+    keep::Progress first;
+    first.saved = base.revision;
+    Publish(std::move(first));
+  }
   if (change.purges > kept.policy().purges) {
     logger_->Warn(
         "discarding kept history, because this database has missed a purge "
@@ -117,7 +127,8 @@ void KeptHistory::SetPlan(const KeptState& old, keep::Policy policy,
   for (keep::Sweep& sweep : added) {
     constexpr auto kTrim = keep::Sweep::Kind::kTrim;
     if (sweep.kind == kTrim && sweeps.size() > 1 &&
-        sweeps.back().kind == kTrim && sweeps.back().owner == sweep.owner) {
+        sweeps.back().kind == kTrim && sweeps.back().owner == sweep.owner &&
+        sweeps.back().keys == sweep.keys) {
       sweep.after = sweeps.back().after;
       state_->EraseRecord(Table::kKept, keep::SweepRowKey(sweeps.back().id));
       sweeps.pop_back();
@@ -133,6 +144,55 @@ void KeptHistory::SetPlan(const KeptState& old, keep::Policy policy,
   keyspace_->kept_plan = plan;
 }
 
+// --- tidying ---
+
+void KeptHistory::Tidy(bool drains, std::function<void()> next) {
+  Request request = {drains, std::move(next)};
+  const bool is_met = request.IsMetBy(KeptState(*keyspace_).progress());
+  {
+    const MutexLock lock(&mutex_);
+    if (drains) drained_at_ = worker_->loop()->Now();
+    if (!is_met && !closed_) {
+      requests_.push_back(std::move(request));
+      return worker_->Post(this, &KeptHistory::Wake);
+    }
+  }
+  request.next();
+}
+
+KeptStep::Options KeptHistory::StepOptions() const {
+  const MutexLock lock(&mutex_);
+  return {.rewrite_bytes = rewrite_bytes_,
+          .drains = std::ranges::any_of(requests_, &Request::drains) ||
+                    (drained_at_ &&
+                     worker_->loop()->Now() - *drained_at_ < kUnbufferedPeriod),
+          .removes_aged = !requests_.empty(),
+          .merges_first = saved_last_,
+          .lacks_space = no_space_ > 0};
+}
+
+void KeptHistory::AnswerRequests(bool all) {
+  const KeptState kept(*keyspace_);
+  std::vector<Request> answered;
+  {
+    const MutexLock lock(&mutex_);
+    for (Request& request : std::exchange(requests_, {})) {
+      if (request.drains) drained_at_ = worker_->loop()->Now();
+      (all || request.IsMetBy(kept.progress()) ? answered : requests_)
+          .push_back(std::move(request));
+    }
+  }
+  for (const Request& request : answered) request.next();
+}
+
+void KeptHistory::EndRequests() {
+  {
+    const MutexLock lock(&mutex_);
+    closed_ = true;
+  }
+  AnswerRequests(/*all=*/true);
+}
+
 // --- work ---
 
 void KeptHistory::Wake() {
@@ -143,13 +203,15 @@ void KeptHistory::Wake() {
   }
   const KeptState kept(*keyspace_);
   posted_ = unrecorded_gap_ || kept.intact() < kept.compacted() ||
-            !kept.sweeps().empty();
-  if (posted_) worker_->Post(this, &KeptHistory::Step);
+            !kept.sweeps().empty() || KeptStep::HasUpkeep(kept, StepOptions());
+  posted_ ? worker_->Post(this, &KeptHistory::Step)
+          : AnswerRequests(/*all=*/false);
 }
 
 void KeptHistory::Step() {
   const std::optional<Duration> pause = Advance();
   posted_ = pause.has_value();
+  AnswerRequests(/*all=*/no_space_ > 0 || !state_->flusher()->broken().ok());
   if (!pause) return on_idle_();
   worker_->Post(this, &KeptHistory::Step, *pause);
 }
@@ -172,13 +234,20 @@ std::optional<Duration> KeptHistory::Advance() {
   const Time began = worker_->loop()->Now();
   const StatusOr<bool> worked = RunStep();
   if (worked.ok()) {
-    if (!*worked) return std::nullopt;
+    if (!*worked) {
+      // The next flush tries a merge again.
+      AnswerRequests(/*all=*/std::exchange(no_space_, 0) > 0);
+      return std::nullopt;
+    }
     return yields_ ? (worker_->loop()->Now() - began) / 2 : Duration::zero();
   }
   if (IsDamage(worked.status()) && keyspace_->damage->NoteIndexDamage())
     return kRebuildPoll;
   if (!flusher->Survives(worked.status())) return std::nullopt;
-  if (!IsShortage(worked.status())) ++no_space_;
+  if (!IsShortage(worked.status())) {
+    ++no_space_;
+    if (saved_last_) ++failed_saves_;
+  }
   return flusher->NextRetry();
 }
 
@@ -189,16 +258,25 @@ StatusOr<bool> KeptHistory::RunStep() {
   if (!plan) return false;
   ASSIGN_OR_RETURN(const Revision compacted,
                    ReadCompaction(kept.view(), meta::kScheduledCompact));
-  KeptStep step(keyspace_, state_->deadlines(), &kept, &*plan, compacted);
+  KeptStep step(keyspace_, state_->deadlines(), &kept, &*plan, compacted,
+                StepOptions());
   StatusOr<Batch> batch = step.Run();
-  const bool erased = batch.status().reason() == Reason::kCompacted;
-  if (erased || (no_space_ >= kSaveAttemptsMax && step.target() > Revision())) {
+  saved_last_ = step.target() > Revision();
+  if (batch.status().reason() == Reason::kCompacted) {
     keep::Progress progress = kept.progress();
     RecordGap(kept.WithTime(compacted),
-              erased ? "another program has begun to compact this database"
-                     : "the disk is full",
-              &progress);
+              "another program has begun to compact this database", &progress);
     RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
+    return true;
+  }
+  if (failed_saves_ >= kSaveAttemptsMax && saved_last_) {
+    ASSIGN_OR_RETURN(keep::Progress progress, step.Lose());
+    RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
+    logger_->Warn(
+        "kept history has a gap; the versions that ended in it are lost",
+        {{"after-revision", kept.progress().saved.value()},
+         {"up-to-revision", step.target().value()},
+         {"cause", "the disk is full"}});
     return true;
   }
   RETURN_IF_ERROR(batch.status());
@@ -220,9 +298,15 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
         std::clamp(before.page_bytes + by, bytes, bytes * kPageBytesPerByteMax);
   };
   grow(2 * (bytes - before.Total().bytes));
-  batch.Put(Table::kKept, {&keep::kProgressRow, 1}, keep::EncodeRow(progress));
+  keep::PutProgress(progress, &batch);
   const uint64_t size = RowBytes(backend_->Sizes());
   RETURN_IF_ERROR(backend_->Write(batch));
+  // Readers may get the new view before the new progress. These runs cover
+  // both views, because a step only widens them.
+  keep::Progress between = before;
+  between.runs = progress.runs;
+  Publish(std::move(between));
+  progress.ForgetEmptyRuns();
   // If the view stayed behind, the next step would replace blocks that are
   // gone.
   if (const Status shown = state_->flusher()->ShowBackend(); !shown.ok()) {
@@ -232,7 +316,7 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
   Publish(std::move(progress));
   state_->flusher()->ResetRetry();
-  no_space_ = 0;
+  no_space_ = failed_saves_ = 0;
   unrecorded_gap_ = false;
   return Status::Ok();
 }

@@ -8,15 +8,15 @@
 #include <optional>
 #include <vector>
 
+#include "base/mutex.h"
 #include "engine/keep/policy.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/store/applied_state.h"
+#include "engine/store/kept_step.h"
 #include "engine/store/restore.h"
 #include "engine/work/worker.h"
 
 namespace strata::engine {
-
-class KeptState;  // engine/keyspace/kept_state.h
 
 // Owns a store's kept history (engine/keep/format.md). The apply thread changes
 // the plan, which readers obey immediately. Work carries it out, one KeptStep
@@ -29,12 +29,14 @@ class KeptHistory {
   // `yields`: WorkOptions::yields_disk. `on_idle` is called, as work, when all
   // is saved and swept. The pointers outlive this object.
   KeptHistory(Worker* worker, Backend* backend, AppliedState* state,
-              bool yields, std::function<void()> on_idle, Logger* logger)
+              bool yields, int64_t rewrite_bytes, std::function<void()> on_idle,
+              Logger* logger)
       : worker_(worker),
         backend_(backend),
         state_(state),
         keyspace_(state->keyspace()),
         yields_(yields),
+        rewrite_bytes_(rewrite_bytes),
         on_idle_(std::move(on_idle)),
         logger_(logger) {}
 
@@ -56,20 +58,39 @@ class KeptHistory {
     return page_bytes_.load(std::memory_order_relaxed);
   }
 
+  // Removes the aged versions, as far as the disk allows, and then calls
+  // `next`, perhaps as work. With `drains` it also empties the write buffer,
+  // and uses none for some minutes, so that Strata 1.2 can take over.
+  void Tidy(bool drains, std::function<void()> next);
+
   // --- work ---
 
   // After each flush.
   void Wake() REQUIRES(kWork);
   // Works briefly, so that programs that run for a moment make progress.
   void Close() REQUIRES(kWork);
+  // Lets no call of Tidy wait any more.
+  void EndRequests() REQUIRES(kWork);
 
  private:
+  struct Request {
+    bool IsMetBy(const keep::Progress& progress) const {
+      return progress.aged.empty() && !(drains && progress.has_buffer());
+    }
+
+    bool drains;
+    std::function<void()> next;
+  };
+
   void SetPlan(const KeptState& old, keep::Policy policy,
                std::vector<keep::Sweep> added);
   void Publish(keep::Progress progress);
   void RecordGap(const keep::Floor& gap, const char* cause,
                  keep::Progress* progress) const;
 
+  KeptStep::Options StepOptions() const REQUIRES(kWork);
+  // Those that are met, or with `all` any.
+  void AnswerRequests(bool all) REQUIRES(kWork);
   void FlushPlan() REQUIRES(kWork);
   void Step() REQUIRES(kWork);
   // Returns the pause before the next step, or nothing if none is needed.
@@ -84,13 +105,21 @@ class KeptHistory {
   AppliedState* const state_;
   Keyspace* const keyspace_;
   const bool yields_;
+  const int64_t rewrite_bytes_;
   const std::function<void()> on_idle_;
   Logger* const logger_;
   std::atomic<uint64_t> page_bytes_ = 0;
 
+  mutable Mutex mutex_;
+  std::vector<Request> requests_ GUARDED_BY(mutex_);
+  std::optional<Time> drained_at_ GUARDED_BY(mutex_);
+  bool closed_ GUARDED_BY(mutex_) = false;
+
+  bool saved_last_ GUARDED_BY(kWork) = false;  // saves and merges take turns
   bool posted_ GUARDED_BY(kWork) = false;
   bool unrecorded_gap_ GUARDED_BY(kWork) = false;
   int no_space_ GUARDED_BY(kWork) = 0;  // consecutive commits that did not fit
+  int failed_saves_ GUARDED_BY(kWork) = 0;  // among them
 };
 
 }  // namespace strata::engine

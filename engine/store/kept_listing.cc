@@ -10,6 +10,7 @@ namespace {
 // Reading a listed change takes about this much work, so a scan that takes no
 // more to find one has wasted nothing.
 constexpr size_t kKeptChangeWork = 128;
+constexpr size_t kWriterScanBias = 8;
 // These bound a call's time and memory.
 constexpr size_t kWalkWorkMax = 1 << 20;
 constexpr size_t kListedBytesMax = 4 << 20;
@@ -19,7 +20,7 @@ constexpr size_t kListedKeyOverhead = 64;
 
 Status KeptChanges::ListMore(PastReader* past, Revision limit,
                              const Visit& visit) {
-  if (wasted_ > 2 * tried_ && tried_ < kWalkWorkMax) {
+  if (wasted_ > 2 * tried_ + kKeptChangeWork && tried_ < kWalkWorkMax) {
     tried_ = wasted_;
     walk_ = Walk{keys_, limit, tried_};
   }
@@ -27,13 +28,17 @@ Status KeptChanges::ListMore(PastReader* past, Revision limit,
   const size_t before = past->work();
   size_t found = 0;
   const auto select = [&](ChangeId id, std::string_view key) {
-    if (!keys_.Contains(key)) return;
     ++found;
     visit(id, key);
   };
-  ASSIGN_OR_RETURN(until_, past->ScanChanges(until_, limit, select, writer_));
+  ASSIGN_OR_RETURN(
+      until_, past->ScanChanges(
+                  until_, limit,
+                  {keys_, writer_, keep::kNever - (deletes_ ? 1 : 0)}, select));
   const size_t work = past->work() - before;
-  wasted_ += work - std::min(work, found * kKeptChangeWork);
+  // A walk reads the values of all writers.
+  wasted_ += (work - std::min(work, found * kKeptChangeWork)) /
+             (writer_ == keep::WriterHash() ? 1 : kWriterScanBias);
   return Status::Ok();
 }
 
@@ -47,7 +52,8 @@ Status KeptChanges::WalkSome(PastReader* past, const Visit& visit) {
     walk.work_left = end - past->work();
     if (past->SliceIsOver()) return Status::Ok();
     if (walk.next.empty()) {
-      ASSIGN_OR_RETURN(walk.next, past->NextKeys(&walk.rest));
+      ASSIGN_OR_RETURN(walk.next,
+                       past->NextKeys(&walk.rest, until_, walk.limit));
       continue;
     }
     const std::string& key = *walk.next.begin();
@@ -71,20 +77,23 @@ Status KeptChanges::WalkSome(PastReader* past, const Visit& visit) {
 
 Status KeptDiffKeys::Search(PastReader* past) {
   RETURN_IF_ERROR(past->CheckFloors(rest_, after_));
+  RETURN_IF_ERROR(past->CheckFloors(rest_, until_));
   const size_t before = past->work();
-  if (credit_ <= 0 || changed_bytes_ > kListedBytesMax) {
-    ASSIGN_OR_RETURN(listed_, past->NextKeys(&rest_));
+  // The journal lacks the changes of a loss.
+  if (credit_ <= 0 || changed_bytes_ > kListedBytesMax ||
+      past->FindLoss(rest_, after_, until_) != nullptr) {
+    ASSIGN_OR_RETURN(listed_, past->NextKeys(&rest_, after_, until_));
     // Comparing the keys takes twice as much again.
     credit_ += 3 * static_cast<int64_t>(past->work() - before);
     return Status::Ok();
   }
   ASSIGN_OR_RETURN(
       scanned_,
-      past->ScanChanges(
-          scanned_, until_, [this](ChangeId /*id*/, std::string_view key) {
-            if (rest_.Contains(key) && changed_.emplace(key).second)
-              changed_bytes_ += kListedKeyOverhead + key.size();
-          }));
+      past->ScanChanges(scanned_, until_, {rest_},
+                        [this](ChangeId /*id*/, std::string_view key) {
+                          if (changed_.emplace(key).second)
+                            changed_bytes_ += kListedKeyOverhead + key.size();
+                        }));
   credit_ -= static_cast<int64_t>(past->work() - before);
   if (scanned_ < until_) return Status::Ok();
   // The scan does not show a purged key, whose comparison must fail.

@@ -30,8 +30,12 @@ class KeptChanges {
     std::string key;
   };
 
-  KeptChanges(keep::KeySpan keys, Revision after, keep::WriterHash writer)
-      : keys_(std::move(keys)), writer_(writer), until_(after) {}
+  KeptChanges(keep::KeySpan keys, Revision after, keep::WriterHash writer,
+              bool deletes)
+      : keys_(std::move(keys)),
+        writer_(writer),
+        deletes_(deletes),
+        until_(after) {}
 
   // Visits the changes of further revisions, if any, and perhaps purged ones
   // and those of other writers.
@@ -54,6 +58,7 @@ class KeptChanges {
 
   const keep::KeySpan keys_;
   const keep::WriterHash writer_;
+  const bool deletes_;  // puts may be left out
   std::optional<Walk> walk_;
   Revision until_;
   size_t wasted_ = 0;  // by the scan
@@ -88,7 +93,7 @@ class KeptDiffKeys {
   Revision scanned_;
   std::set<std::string> changed_;
   size_t changed_bytes_ = 0;
-  int64_t credit_ = 0;
+  int64_t credit_ = until_ - after_ <= 1000 ? 1 : 0;  // a short one goes first
 };
 
 }  // namespace strata::engine

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -34,10 +35,11 @@ class KeptTest : public ::testing::Test {
  protected:
   static Stamp StampAt(int64_t revision) {
     return {1'000'000 + 1000 * revision, revision % 3 == 0 ? "ann" : "bob",
-            revision % 97 == 0  ? "ed"
-            : revision % 5 < 2  ? ""
-            : revision % 2 == 0 ? "cy"
-                                : "di"};
+            revision % 700 == 0  ? "flo"
+            : revision % 97 == 0 ? "ed"
+            : revision % 5 < 2   ? ""
+            : revision % 2 == 0  ? "cy"
+                                 : "di"};
   }
   static KeepRule RuleFor(const std::string& prefix, bool keeps = true) {
     return {prefix, std::chrono::hours(keeps ? 1 : 0)};
@@ -49,6 +51,9 @@ class KeptTest : public ::testing::Test {
     env_.emplace();
     random_ = Random(seed);
     model_ = {};
+    options_ = testing::index_bed::MakeOptions(&*env_, /*index_files=*/true);
+    if (seed % 5 != 0) options_.kept_rewrite_bytes = 0;
+    if (seed % 3 == 0) options_.cache_bytes = 1 << 20;
     for (const std::string prefix : kKeptPrefixes) {
       for (const std::string& rest :
            {std::string(), std::string(1, '\0'), std::string("x")})
@@ -62,12 +67,15 @@ class KeptTest : public ::testing::Test {
     Open();
   }
   void Open() {
-    bed_.emplace(&*env_, /*index_files=*/true);
+    bed_.emplace(&*env_, options_);
     CHECK(bed_->open());
     model_ = by_entry_.at(store()->applied().value());
   }
   Store* store() { return bed_->store(); }
   int64_t now() { return store()->revision().value(); }
+  keep::Progress progress() {
+    return KeptState(*store()->Pin()->keyspace()).progress();
+  }
   void EndEntry() {
     bed_->EndEntry();
     model_.RaiseFloors();
@@ -89,19 +97,21 @@ class KeptTest : public ::testing::Test {
 
   // --- changes ---
 
-  void Put(const std::string& key, size_t bytes = 0) {
+  void Put(const std::string& key, size_t bytes = 0, size_t noise = 0) {
     const std::string value = std::to_string(now() + 1);
     store()->SetStamp(StampAt(now() + 1));
-    CHECK_OK(
-        store()->Put({.key = key, .value = value + std::string(bytes, ' ')}));
+    std::string padding(noise > 0 ? 1 : bytes, ' ');
+    while (padding.size() < noise) AppendBig64(&padding, random_.Next());
+    CHECK_OK(store()->Put({.key = key, .value = value + padding}));
     model_.keys[key].changes.push_back({now(), value});
   }
   void Delete(const KeyRange& range) {
     store()->SetStamp(StampAt(now() + 1));
     CHECK_OK(store()->DeleteRange({.range = range}));
-    for (auto& [name, key] : model_.keys) {
-      if (range.Contains(name) && !KeptModel::ValueAt(key, now()).empty())
-        key.changes.push_back({now()});
+    for (auto at = model_.keys.lower_bound(std::string(range.key));
+         at != model_.keys.end() && range.Contains(at->first); ++at) {
+      if (!KeptModel::ValueAt(at->second, now()).empty())
+        at->second.changes.push_back({now()});
     }
   }
   void Set(const std::string& prefix, bool keeps = true) {
@@ -134,8 +144,57 @@ class KeptTest : public ::testing::Test {
     }
     EndEntry();
   }
-  void LosePower() {
-    env_->PowerOffAt(random_.Between(1, 40));
+  void Cut(const std::string& prefix, bool is_one_key, int64_t to) {
+    std::string ruled = prefix;
+    while (!ruled.empty() && !model_.rules.contains(ruled)) ruled.pop_back();
+    if (ruled == prefix) return;
+    const uint64_t purges =
+        KeptState(*store()->Pin()->keyspace()).policy().purges;
+    const keep::Trim trim = {RuleFor(ruled),
+                             {Revision(to), StampAt(to).micros}};
+    CHECK_OK(store()->ChangeKept(
+        {.purges = purges, .cuts = {{trim, prefix, is_one_key}}}, {}, nullptr));
+    for (auto& [name, key] : model_.keys) {
+      if ((is_one_key ? name == prefix : name.starts_with(prefix)) &&
+          model_.RuleOf(name) == model_.RuleOf(prefix))
+        key.floor = std::max(key.floor, std::min(to, model_.base));
+    }
+    EndEntry();
+  }
+  // With a large base, saves stay in the buffer.
+  void BeginLarge(uint64_t seed) {
+    Begin(seed);
+    Set("a");
+    Set("c");
+    for (int i = 0; i < 1500; ++i) Put(AnyKey(), 0, /*noise=*/64);
+    Save();
+  }
+  void Save() {
+    Put("d");
+    Compact(now());
+    bed_->Work(std::chrono::seconds(1));
+  }
+  // As 1.2 would while the store is closed: it knows no row of the buffer.
+  void WithoutTheBuffer(const std::function<void()>& work) {
+    std::map<std::string, std::string> hidden;
+    WhileClosed([&](const View& view, Batch* batch) {
+      for (const char kind : {keep::kLayoutRow, keep::kBufferedRow}) {
+        CHECK_OK(keep::ForEachRow(view, {&kind, 1}, [&](auto key, auto value) {
+          batch->Erase(Table::kKept, key);
+          return hidden.emplace(key, value).second;
+        }));
+      }
+      options_.kept_rewrite_bytes = INT64_MAX;
+    });
+    work();
+    WhileClosed([&](const View&, Batch* batch) {
+      for (const auto& [key, value] : hidden)
+        batch->Put(Table::kKept, key, value);
+      options_.kept_rewrite_bytes = 0;
+    });
+  }
+  void LosePower(int operations = 0) {
+    env_->PowerOffAt(operations > 0 ? operations : random_.Between(1, 40));
     Settle();
     bed_.reset();
     env_->Crash(PowerLoss::Random(random_.Next()));
@@ -257,10 +316,8 @@ class KeptTest : public ::testing::Test {
         RevisionAt(*reader->keyspace(), *StampAt(at).time(), INT64_MAX);
     const std::string by_time =
         then.ok() ? Read(range, then->value()) : OrError(then.status(), "");
-    // A purge may have taken the time of a floor, which then counts as the next
-    // one.
-    if (by_time != "unknown" ||
-        Expected(range, std::max<int64_t>(at - 50, 1)) != "unknown") {
+    // Before its floor, a key has at most one version, and no times.
+    if (by_time != "unknown" || Expected(range, at) != "unknown") {
       EXPECT_EQ(by_time, expected) << "at the time of " << at;
     }
   }
@@ -287,6 +344,7 @@ class KeptTest : public ::testing::Test {
                                  .deleted = random_.OneIn(4),
                                  .skip_gaps = random_.OneIn(2)};
     if (random_.OneIn(3)) selection.by = StampAt(AnyRevision()).by;
+    if (now() > 1400 && random_.OneIn(4)) selection.by = "flo";
     if (random_.OneIn(4)) selection.user = StampAt(AnyRevision()).user;
     const bool reverse = random_.OneIn(2);
     std::map<int64_t, std::string> lines;
@@ -368,9 +426,13 @@ class KeptTest : public ::testing::Test {
       RETURN_IF_ERROR(checker.Add(key, value));
     return checker.Finish();
   }
-  // The table has exactly the versions that can be read.
+  // After a shrink, the table has exactly the versions that can be read.
   void CheckTable() {
     Settle();
+    EXPECT_EQ(CheckRows(), Status::Ok());
+    store()->Shrink(nullptr, [](const auto&) {});
+    Settle();
+    EXPECT_FALSE(progress().has_buffer());
     EXPECT_EQ(CheckRows(), Status::Ok());
     int64_t versions = 0;
     for (const auto& [name, key] : model_.keys) {
@@ -381,9 +443,7 @@ class KeptTest : public ::testing::Test {
           ++versions;
       }
     }
-    EXPECT_EQ(
-        KeptState(*store()->Pin()->keyspace()).progress().Total().versions,
-        versions);
+    EXPECT_EQ(progress().Total().versions, versions);
   }
   void WhileClosed(const std::function<void(const View&, Batch*)>& fill) {
     CHECK_OK(store()->Close());
@@ -399,6 +459,7 @@ class KeptTest : public ::testing::Test {
 
   Random random_{0};
   std::optional<FakeEnv> env_;
+  StoreOptions options_;
   std::optional<testing::index_bed::Bed> bed_;
   KeptModel model_;
   std::map<uint64_t, KeptModel> by_entry_;
@@ -415,6 +476,131 @@ TEST_F(KeptTest, FollowsTheModel) {
       if (step % 50 == 49) CheckTable();
     }
   }
+}
+
+TEST_F(KeptTest, FollowsTheModelWithABuffer) {
+  for (const uint64_t seed : {4, 9, 12}) {
+    BeginLarge(seed);
+    size_t most_runs = 0;
+    bool has_aged = false;
+    for (int step = 0; step < 60 && !HasFailure(); ++step) {
+      SCOPED_TRACE("seed " + std::to_string(seed) + ", step " +
+                   std::to_string(step));
+      WriteSome();
+      Save();
+      if (step % 7 == 3) Trim("a", 10 * step);
+      if (step % 9 == 4) LosePower();
+      if (step % 11 == 10 && step < 40) Purge(keep::KeySpan::OfKey(AnyKey()));
+      if (step == 42) Cut("a/b", /*is_one_key=*/true, AnyRevision());
+      if (step == 48) Cut("a/b/", /*is_one_key=*/false, AnyRevision());
+      if (step == 54) Cut("a/", /*is_one_key=*/false, AnyRevision());
+      CheckSomething();
+      most_runs = std::max(most_runs, progress().runs.size());
+      has_aged = has_aged || !progress().aged.empty();
+    }
+    EXPECT_GE(most_runs, 6U);
+    EXPECT_LE(most_runs, 16U);
+    EXPECT_TRUE(has_aged);
+    CheckTable();
+  }
+}
+
+TEST_F(KeptTest, ASmallSaveOrTrimRewritesNoOldBlock) {
+  BeginLarge(4);
+  const auto base = [this] {
+    std::string rows;
+    CHECK_OK(keep::ForEachRow(
+        KeptState(*store()->Pin()->keyspace()).view(), {&keep::kVersionsRow, 1},
+        [&](auto, auto value) { return rows += value, true; }));
+    return rows;
+  };
+  const std::string before = base();
+  for (int round = 1; round <= 10; ++round) {
+    for (int i = 0; i < 20; ++i) Put(AnyKey());
+    Trim("a", 10 * round);
+    Save();
+  }
+  EXPECT_TRUE(base() == before);
+  Trim("a", 500);  // more than an eighth
+  Settle();
+  EXPECT_LT(base().size(), before.size() * 7 / 8);
+}
+
+TEST_F(KeptTest, TheCacheStaysWithinItsLimit) {
+  BeginLarge(12);
+  for (int i = 0; i < 10; ++i) CheckRange({"a", "b"}, AnyRevision());
+  const uint64_t bytes = store()->Pin()->keyspace()->kept_blocks.bytes();
+  EXPECT_GT(bytes, options_.cache_bytes / 8);
+  EXPECT_LE(bytes, options_.cache_bytes / 4);
+}
+
+TEST_F(KeptTest, APurgeByAnOlderReleaseReachesTheBuffer) {
+  BeginLarge(2);
+  for (const char* key : {"a", "a", "ax", "ax", "c", "c"}) Put(key);
+  Delete({"ax"});
+  Save();
+  const int64_t buffered = now() - 3;
+  WithoutTheBuffer([&] {
+    EXPECT_EQ(Read({"c"}, buffered), "unknown");
+    EXPECT_EQ(Read({"c", "d"}, buffered), "unknown");
+    Put("c");
+    for (const char* key : {"a", "ax"}) Purge(keep::KeySpan::OfKey(key));
+    Settle();
+  });
+  ASSERT_TRUE(progress().unchecked);
+  EXPECT_EQ(Read({"ax"}, buffered), "unknown");
+  LosePower();
+  Settle();
+  for (const char* key : {"a", "ax", "c"}) CheckHistory(key);
+  for (int i = 0; i < 20; ++i) CheckSomething();
+  CheckTable();
+}
+
+TEST_F(KeptTest, AFloorAtAPurgedRevisionCanBeReadByItsTime) {
+  for (const char* key : {"a", "a", "c", "c", "a", "c"}) Put(key);
+  Purge(keep::KeySpan::OfKey("c"));
+  Settle();
+  for (const int64_t floor : {4, 5}) {
+    Compact(floor);
+    Settle();
+    for (int64_t at = floor; at <= now(); ++at) CheckRange({"a", "b"}, at);
+  }
+}
+
+TEST_F(KeptTest, AnOlderReleaseMayHaveCutTheKeysThatBeginWithACutOne) {
+  BeginLarge(2);
+  Cut("a/b", /*is_one_key=*/true, 1000);
+  CheckTable();
+  CheckRange({"a/b/", "a/b0"}, 900);
+  WithoutTheBuffer([&] { Save(); });
+  EXPECT_EQ(Read({"a/b/", "a/b0"}, 900), "unknown");
+  CheckRange({"a/x"}, 900);
+}
+
+TEST_F(KeptTest, APurgeLeavesNoCutWithItsKey) {
+  BeginLarge(2);
+  Cut("a/x", /*is_one_key=*/true, 1000);
+  Delete({"a/x"});
+  Purge(keep::KeySpan::OfKey("a/x"));
+  EXPECT_EQ(KeptState(*store()->Pin()->keyspace()).policy().regions.size(), 2U);
+  CheckTable();
+}
+
+TEST_F(KeptTest, ShortLivedKeysAreListedFromTheJournal) {
+  Begin(3);
+  Set("a");
+  std::deque<std::string> alive;
+  for (int i = 0; i < 2500; ++i) {
+    Put(alive.emplace_back("a/" + std::to_string(random_.Below(4000))), 0, 200);
+    if (i % 500 == 0) Put("a/b/" + std::to_string(i));
+    if (i == 1800) Delete({"a/b/0"});
+    if (i % 200 == 199) Save();
+    if (alive.size() < 5) continue;
+    Delete({alive.front()});
+    alive.pop_front();
+  }
+  EndEntry();
+  for (int i = 0; i < 15; ++i) CheckRange({"a", "b"}, AnyRevision());
 }
 
 TEST_F(KeptTest, TheModelCatchesInjectedBugs) {
@@ -450,6 +636,24 @@ TEST_F(KeptTest, WorkOfManyCommitsSurvivesPowerLosses) {
     }
     CheckTable();
   }
+}
+
+TEST_F(KeptTest, AMergeOfManyCommitsSurvivesPowerLosses) {
+  BeginLarge(4);
+  for (int i = 0; i < 400; ++i) Put("a/" + std::to_string(i % 9), 60'000, 0);
+  Compact(now());
+  CHECK_OK(store()->Hash());  // flushes
+  Settle();
+  ASSERT_TRUE(progress().has_buffer());
+  bool interrupted = false;
+  for (int loss = 1; progress().has_buffer() && loss < 100; ++loss) {
+    store()->Shrink(nullptr, [](const auto&) {});
+    LosePower(/*operations=*/2 * loss);
+    interrupted = interrupted || progress().runs.back().merging;
+    CheckRange({"a/", "a0"}, now() - 200);
+  }
+  EXPECT_TRUE(interrupted);
+  CheckTable();
 }
 
 TEST_F(KeptTest, AnotherProgramsCompactionIsAGapAndNeverAnAbsence) {
@@ -499,7 +703,8 @@ TEST_F(KeptTest, ADamagedOrMissingBlockIsNoticed) {
     Compact(4);
     CheckTable();
     WhileClosed([missing](const View& view, Batch* batch) {
-      const std::string key = keep::VersionRowKey("a", {Revision(2)});
+      const std::string key =
+          keep::VersionRowKey(keep::kBaseRun, "a", {Revision(2)});
       std::string value(*view.Get(Table::kKept, key).value());
       value.back() ^= 1;
       missing ? batch->Erase(Table::kKept, key)

@@ -5,22 +5,26 @@
 #include <vector>
 
 #include "engine/errors.h"
+#include "engine/keep/runs.h"
 #include "engine/keyspace/read_changes.h"
 
 namespace strata::engine {
 namespace {
 
 constexpr size_t kWalkedKeys = 128;  // under one hold of the lock
-// In keep::Editor's units.
-constexpr size_t kLookupWork = 512;
-constexpr size_t kRowWork = 128;
 
-bool IsPurge(const keep::Sweep& sweep) {
-  return sweep.kind == keep::Sweep::Kind::kPurge;
-}
-
-bool Purges(const keep::Sweep& sweep, std::string_view key, Revision revision) {
-  return IsPurge(sweep) && revision <= sweep.until && sweep.keys.Contains(key);
+// The first rule whose aged versions cannot wait, because they count toward its
+// budget; or the end.
+size_t DueAged(const keep::Policy& policy, const keep::Progress& progress,
+               bool all) {
+  const auto is_due = [&](const keep::Aged& aged) {
+    const auto rule =
+        std::ranges::find(policy.regions, aged.owner, &keep::Region::owner);
+    return all || rule == policy.regions.end() ||
+           std::cmp_greater(progress.UsageOf(aged.owner).bytes,
+                            keep::BudgetOf(rule->rule));
+  };
+  return std::ranges::find_if(progress.aged, is_due) - progress.aged.begin();
 }
 
 // Whether `next` can be the change after `previous`. A repair puts a delete in
@@ -35,47 +39,74 @@ bool Continues(const std::optional<KeyState>& previous, const KeyState& next) {
 
 KeptStep::KeptStep(const Keyspace* keyspace, const Deadlines* deadlines,
                    const KeptState* kept, const keep::Plan* plan,
-                   Revision compacted)
+                   Revision compacted, const Options& options)
     : keyspace_(*keyspace),
       kept_(*kept),
       plan_(*plan),
       compacted_(compacted),
+      options_(options),
       rows_(keyspace, deadlines, kept),
+      journal_(kept->NewJournalReader()),
       progress_(kept->progress()),
-      editor_(&kept->view(), &plan->policy, &progress_) {}
+      editor_(&kept->view(), &plan->policy, compacted, &progress_) {}
 
+bool KeptStep::HasUpkeep(const KeptState& kept, const Options& options) {
+  const keep::Progress& progress = kept.progress();
+  return progress.unchecked || !progress.resume.empty() ||
+         DueAged(kept.policy(), progress, options.removes_aged) <
+             progress.aged.size() ||
+         keep::MergeIsDue(progress, options.drains);
+}
+
+// A merge could move a version behind the position of a sweep, of the check or
+// of a removal. So those come first, and each finishes before another begins.
 StatusOr<Batch> KeptStep::Run() {
-  progress_.saved =
-      std::max(progress_.saved, plan_.policy.LowestFloor(compacted_));
+  const Revision lowest = plan_.policy.LowestFloor(compacted_);
+  progress_.saved = std::max(progress_.saved, lowest);
+  std::erase_if(progress_.epochs,
+                [&](const auto& epoch) { return epoch.until <= lowest; });
+  std::erase_if(progress_.losses, [&](const auto& loss) {
+    return loss.until.revision <= lowest;
+  });
   const keep::Sweep* const sweep =
       plan_.sweeps.empty() ? nullptr : &plan_.sweeps.front();
-  const bool is_saving = at_.target > progress_.saved;
-  if (!is_saving && sweep != nullptr &&
-      (!IsPurge(*sweep) || sweep->until <= progress_.saved)) {
-    worked_ = true;
-    if (at_.sweep != sweep->id) at_ = {.sweep = sweep->id};
-    ASSIGN_OR_RETURN(const bool done, Sweep(*sweep));
-    ASSIGN_OR_RETURN(Batch batch, editor_.Finish());
-    if (done) {
-      batch.Erase(Table::kKept, keep::SweepRowKey(sweep->id));
-      progress_.swept = sweep->id;
-      at_ = {};
-    }
-    return batch;
-  }
-  if (progress_.saved >= compacted_) return Batch();
+  const bool unsaved = progress_.saved < compacted_;
+  const bool upkeeps =
+      !options_.lacks_space &&
+      (!unsaved || options_.merges_first || keep::BufferIsFull(progress_));
+  const size_t due = DueAged(plan_.policy, progress_, options_.removes_aged);
   worked_ = true;
-  if (!is_saving)
-    at_ = {.target = sweep != nullptr ? sweep->until : compacted_};
-  target_ = at_.target;
-  ASSIGN_OR_RETURN(const bool done, Save());
-  if (done) progress_.saved = std::exchange(at_, {}).target;
+  if (!progress_.unchecked) {
+    progress_.purges =
+        plan_.policy.purges - std::ranges::count_if(plan_.sweeps, IsPurge);
+  }
+  // The compaction that waits for the save may be what frees the disk.
+  const bool hurries = options_.lacks_space && unsaved;
+  if (hurries) progress_.resume.clear();
+  if (progress_.unchecked && !hurries) {
+    RETURN_IF_ERROR(CheckBuffer());
+  } else if (!progress_.resume.empty()) {
+    RETURN_IF_ERROR(RemoveAged());
+  } else if (sweep != nullptr && at_.target <= progress_.saved &&
+             (!IsPurge(*sweep) || sweep->until <= progress_.saved)) {
+    return RunSweep(*sweep);
+  } else if (due < progress_.aged.size() && (upkeeps || !unsaved)) {
+    std::swap(progress_.aged.front(), progress_.aged[due]);
+    RETURN_IF_ERROR(RemoveAged());
+  } else if (upkeeps && keep::MergeIsDue(progress_, options_.drains)) {
+    RETURN_IF_ERROR(
+        keep::MergeSome(kept_.view(), options_.drains, &editor_, &progress_));
+  } else if (unsaved) {
+    return RunSave(sweep != nullptr ? sweep->until : compacted_);
+  } else {
+    worked_ = false;
+  }
   return editor_.Finish();
 }
 
-template <typename Visit>
-StatusOr<bool> KeptStep::WalkKeys(keep::KeySpan span, Revision since,
-                                  const Visit& visit) {
+StatusOr<bool> KeptStep::WalkKeys(
+    keep::KeySpan span, Revision since,
+    const std::function<StatusOr<bool>(std::string_view key)>& visit) {
   for (;;) {
     span.begin = std::max(span.begin, at_.key);
     ASSIGN_OR_RETURN(const auto keys, rows_.Keys(span, since, kWalkedKeys));
@@ -94,6 +125,19 @@ StatusOr<bool> KeptStep::WalkKeys(keep::KeySpan span, Revision since,
 }
 
 // --- saving ---
+
+StatusOr<Batch> KeptStep::RunSave(Revision target) {
+  if (at_.target <= progress_.saved) {
+    at_ = {.target = target};
+    progress_.saving_into =
+        options_.drains ? keep::kBaseRun
+                        : keep::ChooseRun(options_.rewrite_bytes, &progress_);
+  }
+  target_ = at_.target;
+  ASSIGN_OR_RETURN(const bool done, Save());
+  if (done) progress_.saved = std::exchange(at_, {}).target;
+  return editor_.Finish();
+}
 
 StatusOr<bool> KeptStep::Save() {
   if (at_.phase != Phase::kVersions) return SaveJournal();
@@ -143,7 +187,7 @@ Status KeptStep::SaveVersion(std::string_view key, const KeyState& put,
   ASSIGN_OR_RETURN(version.stamp, rows_.StampOf(put.id.main));
   ASSIGN_OR_RETURN(version.kv, rows_.Value(put));
   ASSIGN_OR_RETURN(version.deadline_millis, rows_.DeadlineAt(key, put.id.main));
-  return editor_.AddVersion(version);
+  return editor_.AddVersion(progress_.saving_into, version);
 }
 
 StatusOr<bool> KeptStep::SaveJournal() {
@@ -164,7 +208,12 @@ StatusOr<bool> KeptStep::SaveJournal() {
                           (&change + 1)->id.main != change.id.main;
         entries.push_back(
             {change.id, change.stamp.micros, keys.Copy(key), ends,
-             keep::WriterHash::Of(change.stamp.by, change.stamp.user)});
+             keep::WriterHash::Of(change.stamp.by, change.stamp.user),
+             keep::kNever});
+        if (!change.tombstone) continue;
+        ASSIGN_OR_RETURN(const auto put,
+                         rows_.Last(key, ChangeBefore(change.id)));
+        entries.back().created = put ? put->create_revision : Revision();
       }
     }
     at_.journal_from = list.next;
@@ -173,127 +222,41 @@ StatusOr<bool> KeptStep::SaveJournal() {
   return at_.journal_from > at_.target;
 }
 
-// --- sweeping ---
+// --- giving up ---
 
-StatusOr<bool> KeptStep::Sweep(const keep::Sweep& sweep) {
-  for (;;) {
-    ASSIGN_OR_RETURN(const bool done, SweepPhase(sweep));
-    if (!done || at_.phase >= Phase::kNewMarks) return done;
-    at_.phase = static_cast<Phase>(static_cast<int>(at_.phase) + 1);
-    at_.key.clear();
-  }
-}
-
-StatusOr<bool> KeptStep::SweepPhase(const keep::Sweep& sweep) {
-  const std::string_view head = keep::HeadOf(sweep.keys.begin);
-  switch (at_.phase) {
-    case Phase::kVersions:
-      return WalkRows(keep::RowKeyOf(keep::kVersionsRow, head),
-                      [&](auto key, auto value) {
-                        return SweepVersions(sweep, key, value);
-                      });
-    case Phase::kJournal:
-      return WalkRows(
-          keep::JournalRowKey(keep::kJournalRow, EndOf(sweep.after)),
-          [&](auto key, auto value) {
-            return SweepJournal(sweep, key, value);
-          });
-    case Phase::kOldMarks:
-      return WalkRows(
-          keep::RowKeyOf(keep::kMarkRow, head),
-          [&](auto key, auto value) { return SweepMark(sweep, key, value); });
-    case Phase::kNewMarks:
-      break;
-  }
-  // A save passes a purge only if a floor or a gap has, which hides as much.
-  if (!IsPurge(sweep) || progress_.saved > sweep.until) return true;
-  return WalkKeys(sweep.keys, Revision(), [&](std::string_view key) {
-    return AddMark(key, sweep.until);
-  });
-}
-
-StatusOr<bool> KeptStep::WalkRows(const std::string& first,
-                                  const keep::VisitRow& visit) {
-  bool done = true;
-  RETURN_IF_ERROR(keep::ForEachRow(kept_.view(), std::max(first, at_.key),
-                                   [&](auto key, auto value) -> StatusOr<bool> {
-                                     if (editor_.full()) {
-                                       at_.key = key;
-                                       return done = false;
-                                     }
-                                     editor_.AddWork(kRowWork + value.size());
-                                     return visit(key, value);
-                                   }));
-  return done;
-}
-
-StatusOr<bool> KeptStep::SweepVersions(const keep::Sweep& sweep,
-                                       std::string_view key,
-                                       std::string_view value) {
-  ASSIGN_OR_RETURN(const auto row, keep::DecodeRow<keep::BlockRow>(key, value));
-  if (sweep.kind != keep::Sweep::Kind::kTrim ||
-      (row.owner == sweep.owner && row.oldest <= sweep.until)) {
-    keep::Block<keep::Version> block;
-    RETURN_IF_ERROR(block.Load(key, value));
-    editor_.AddWork(block.plain_bytes());
-    std::vector<keep::Version> left;
-    bool moves = false;
-    for (const keep::Version& version : block.items()) {
-      const std::string_view name = version.kv.key;
-      moves = moves || plan_.policy.RegionOf(name).owner != row.owner;
-      if (version.end.main > FloorOf(name) &&
-          !Purges(sweep, name, version.end.main))
-        left.push_back(version);
+StatusOr<keep::Progress> KeptStep::Lose() {
+  keep::Progress progress = kept_.progress();
+  const Revision after =
+      std::max(progress.saved, plan_.policy.LowestFloor(compacted_));
+  keep::Loss loss = {.from = after + 1,
+                     .unlisted = kept_.WithTime(after + 1),
+                     .until = kept_.WithTime(target_)};
+  for (keep::KeySpan& rest : plan_.policy.Split({})) {
+    for (bool more = FloorOf(rest.begin) < target_; more;) {
+      ASSIGN_OR_RETURN(const auto keys,
+                       rows_.Keys(rest, after + 1, kWalkedKeys));
+      for (const std::string& key : keys)
+        RETURN_IF_ERROR(LoseKey(key, loss, &progress.losses));
+      more = !keys.empty();
+      if (more) rest.begin = keys.back() + '\0';
     }
-    if (moves || left.size() < block.items().size())
-      RETURN_IF_ERROR(editor_.Replace(block, left));
   }
-  if (sweep.keys.end.empty()) return true;
-  std::string end =
-      keep::RowKeyOf(keep::kVersionsRow, keep::HeadOf(sweep.keys.end));
-  end.back() = '\3';  // after the longer keys with that head
-  return key < end;
+  progress.saved = target_;
+  progress.position = {};
+  return progress;
 }
 
-StatusOr<bool> KeptStep::SweepJournal(const keep::Sweep& sweep,
-                                      std::string_view key,
-                                      std::string_view value) {
-  keep::Block<keep::JournalEntry> block;
-  RETURN_IF_ERROR(block.Load(key, value));
-  editor_.AddWork(4 * block.plain_bytes());
-  std::vector<keep::JournalEntry> left;
-  for (const keep::JournalEntry& entry : block.items()) {
-    if (entry.id.main <= FloorOf(entry.key)) continue;
-    if (Purges(sweep, entry.key, entry.id.main)) {
-      editor_.AddWork(kLookupWork);
-      ASSIGN_OR_RETURN(const auto record,
-                       rows_.RecordAt(entry.key, sweep.until));
-      if (!record || record->id != entry.id) continue;
-    }
-    left.push_back(entry);
-  }
-  if (left.size() < block.items().size())
-    RETURN_IF_ERROR(editor_.Replace(block, left));
-  return block.items().back().id.main <= sweep.until;
-}
-
-StatusOr<bool> KeptStep::SweepMark(const keep::Sweep& sweep,
-                                   std::string_view key,
-                                   std::string_view value) {
-  ASSIGN_OR_RETURN(const auto mark, keep::DecodeRow<keep::Mark>(key, value));
-  if (mark.floor.revision <= FloorOf(mark.key) ||
-      Purges(sweep, mark.key, mark.floor.revision)) {
-    editor_.EraseMark(key, value);
-  }
-  return sweep.keys.EndsAfter(keep::HeadOf(mark.key));
-}
-
-StatusOr<bool> KeptStep::AddMark(std::string_view key, Revision purged) {
-  ASSIGN_OR_RETURN(const auto record, rows_.RecordAt(key, purged));
-  if (!record || record->id.main <= FloorOf(key)) return true;
-  ASSIGN_OR_RETURN(const Stamp stamp, rows_.StampOf(record->id.main));
-  editor_.PutMark({key, {record->id.main, stamp.micros}});
-  return true;
+// The first version that is lost may have begun long before.
+Status KeptStep::LoseKey(std::string_view key, keep::Loss loss,
+                         std::vector<keep::Loss>* losses) {
+  ASSIGN_OR_RETURN(const auto last, rows_.Last(key, EndOf(target_)));
+  if (!last || last->id.main < loss.unlisted.revision) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto first,
+                   rows_.RecordAt(key, loss.unlisted.revision - 1));
+  if (first) loss.from = std::min(loss.from, first->id.main);
+  loss.keys = keep::LostKeys(key);
+  keep::AddLoss(loss, losses);
+  return Status::Ok();
 }
 
 }  // namespace strata::engine

@@ -19,8 +19,12 @@ constexpr int64_t kWindowGrowth = 4;
 constexpr uint64_t kScanChangesMax = 1000;
 constexpr uint64_t kScanChangesWithPrevMax = 16;
 constexpr int64_t kSkippedRevisionsMax = 32 << 10;
-// Reading this many revisions of other writers costs less than another scan.
-constexpr int64_t kScannedGapMax = 32;
+constexpr int64_t kIndexRevisionsMin = 4096;
+constexpr size_t kWriterChangesMax = 64;
+// A window should have this many changes, or a part of those read so far. A
+// page then lists few that it does not need.
+constexpr int64_t kWindowChangesMin = 16;
+constexpr int64_t kWindowsPerRead = 4;
 
 // REQUIRES: `reader` can read the revision before a delete
 Status AddDeadline(const PinnedReader& reader, PastChange* change) {
@@ -36,7 +40,8 @@ Status CheckHistoryAt(PastReader* past, std::string_view key, Revision at) {
   const KeptState& kept = past->kept();
   if (at >= kept.compacted() && at <= kept.revision()) return Status::Ok();
   // Before a gap, the versions that remain are still listed.
-  if (at < kept.progress().gap.revision &&
+  if ((at < kept.progress().ReadersGap().revision ||
+       past->FindLoss(keep::KeySpan::OfKey(key), at, at) != nullptr) &&
       at >= kept.policy().FloorOf(key, kept.compacted()))
     return Status::Ok();
   Status known = past->Find(key, at).status();
@@ -86,6 +91,9 @@ Revision PastChanges::Floor(const PastReader& past) const {
     for (const keep::KeySpan& part : past.kept().policy().Split(keys_))
       floors.push_back(past.FloorOf(part.begin));
   }
+  if (const auto* loss = past.FindLoss(keys_, position_.after, position_.until);
+      loss != nullptr && !selection_.skip_gaps)
+    floors.push_back(loss->until.revision);
   if (floors.empty()) return position_.after;
   return std::clamp(selection_.skip_gaps ? std::ranges::min(floors)
                                          : std::ranges::max(floors),
@@ -103,7 +111,8 @@ Status PastChanges::ReadSome(const Store& store, const TakeChange& take) {
   const bool reverse = position_.reverse;
   if (reverse && position_.done()) return Status::Ok();
   if (!selection_.skip_gaps)
-    RETURN_IF_ERROR(past.CheckFloors(keys_, position_.next() - 1));
+    RETURN_IF_ERROR(
+        past.CheckFloors(keys_, position_.next() - 1, position_.until));
   const Revision floor = keys_.empty() ? position_.until : Floor(past);
   if (!reverse) {
     MoveTo(floor + 1);
@@ -144,6 +153,7 @@ bool PastChanges::Offer(ChangeId id, PastChange* change,
       return false;
     }
     ++position_.taken;
+    ++found_in_window_;
   }
   position_.sequence = id.sub + 1;
   return true;
@@ -154,7 +164,8 @@ bool PastChanges::Offer(ChangeId id, PastChange* change,
 Status PastChanges::ListKept(PastReader* past) {
   if (!kept_ || kept_->until() != listed_until_)
     kept_.emplace(keys_, listed_until_,
-                  keep::WriterHash::Of(selection_.by, selection_.user));
+                  keep::WriterHash::Of(selection_.by, selection_.user),
+                  selection_.deleted);
   RETURN_IF_ERROR(
       kept_->ListMore(past, std::min(position_.until, past->kept().compacted()),
                       std::bind_front(&PastChanges::List, this)));
@@ -166,13 +177,20 @@ Status PastChanges::ListKept(PastReader* past) {
 // previous values of a large revision take several calls, so that is listed.
 Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
                                const TakeChange& take) {
+  // For a few keys, the index is quicker than the stamps. A short scan tries
+  // it.
+  const bool by_writer =
+      selection_.names_writer() && !recent_.narrowed() && !strays_;
+  if (by_writer && (position_.until - listed_until_ < kIndexRevisionsMin ||
+                    std::exchange(tried_index_, true)))
+    return ListWriter(store, pinned);
   const bool is_short = selection_.prev_kv && !position_.reverse;
-  ChangeRequest scan = {
+  const ChangeRequest scan = {
       .from = listed_until_ + 1,
       .end = position_.until + 1,
-      .max_changes = is_short ? kScanChangesWithPrevMax : kScanChangesMax};
-  if (selection_.names_writer())
-    RETURN_IF_ERROR(SkipOtherWriters(pinned, &scan));
+      .max_changes =
+          is_short || by_writer ? kScanChangesWithPrevMax : kScanChangesMax,
+      .unstamped = position_.reverse && !selection_.names_writer()};
   ASSIGN_OR_RETURN(const ChangeList list, recent_.Read(store, scan));
   // The store also accepts the compacted revision, whose deletes may be gone.
   if (listed_until_ < store.compact_revision()) return errors::Compacted();
@@ -212,27 +230,33 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
   return Status::Ok();
 }
 
-// Narrows a scan to the writer's next revisions, which their stamps show. It
-// leaves at least one revision. For a few keys, the index is quicker still.
-Status PastChanges::SkipOtherWriters(const PinnedReader& pinned,
-                                     ChangeRequest* scan) const {
+// The stamps show the writer's revisions, so only those are read.
+Status PastChanges::ListWriter(const Store& store, const PinnedReader& pinned) {
   StampReader stamps(*pinned.keyspace());
-  const auto find = [&](Revision from, int64_t count) {
-    auto found = stamps.FindWriter(selection_, from,
-                                   std::min(from + count, scan->end - 1));
-    pinned.keyspace()->damage->ReportBackend(found.status());
-    return found;
-  };
-  if (recent_.narrowed() || strays_) return Status::Ok();
-  ASSIGN_OR_RETURN(scan->from, find(scan->from, kSkippedRevisionsMax));
-  Revision last = scan->from;
-  while (std::cmp_less(last - scan->from + 1, scan->max_changes)) {
-    ASSIGN_OR_RETURN(const Revision next, find(last + 1, kScannedGapMax));
-    if (next <= last || next > last + kScannedGapMax) break;
-    last = next;
+  const Revision end =
+      std::min(position_.until, listed_until_ + kSkippedRevisionsMax) + 1;
+  size_t read = 0, selected = 0;
+  while (listed_until_ + 1 < end && read < kWriterChangesMax) {
+    const auto next = stamps.FindWriter(selection_, listed_until_ + 1, end);
+    pinned.keyspace()->damage->ReportBackend(next.status());
+    RETURN_IF_ERROR(next.status());
+    ChangeList list = {.changes = {}, .next = end, .pin = nullptr};
+    if (*next < end) {
+      ASSIGN_OR_RETURN(
+          list, store.ReadChanges(
+                    {.from = *next, .end = *next + 1, .unstamped = true}));
+    }
+    if (listed_until_ < store.compact_revision()) return errors::Compacted();
+    for (const Change& change : list.changes) {
+      std::string_view key;
+      if (!DecodeKey(change.kv, &key) || !keys_.Contains(key)) continue;
+      ++selected;
+      if (change.tombstone || !selection_.deleted) List(change.id, key);
+    }
+    read += list.changes.size();
+    listed_until_ = list.next - 1;
   }
-  scan->max_changes =
-      std::min<uint64_t>(scan->max_changes, last - scan->from + 1);
+  strays_ = selected == 0 && read >= kWriterChangesMax;
   return Status::Ok();
 }
 
@@ -284,7 +308,12 @@ Status PastChanges::ReadListed(PastReader* past, Revision floor,
     window_ = listed_until_ - position_.until + 1;
   } else if (reverse) {
     MoveTo(listed_after_);
-    window_ = std::min(window_, INT64_MAX / kWindowGrowth) * kWindowGrowth;
+    const int64_t found = std::exchange(found_in_window_, 0);
+    found_ += found;
+    const int64_t wanted =
+        std::max(kWindowChangesMin, found_ / kWindowsPerRead);
+    window_ = std::min(window_, INT64_MAX / kWindowGrowth) *
+              std::clamp<int64_t>(wanted / (found + 1), 1, kWindowGrowth);
   } else {
     MoveTo(listed_until_ + 1);
   }
@@ -296,14 +325,11 @@ Status PastChanges::ReadListed(PastReader* past, Revision floor,
 StatusOr<bool> PastChanges::OfferListed(PastReader* past, const Listed& listed,
                                         const TakeChange& take) {
   std::optional<PastChange> change;  // valid until the next read of `past`
-  const auto find = [&] {
-    return past->ForEachChange(
-        listed.key, listed.id, [&](ChangeId id, const PastChange& found) {
-          if (id == listed.id &&
-              selection_.Admits(found.is_delete, found.stamp))
-            change = found;
-          return false;
-        });
+  const auto find = [&]() -> Status {
+    ASSIGN_OR_RETURN(change, past->FindChange(listed.key, listed.id));
+    if (change && !selection_.Admits(change->is_delete, change->stamp))
+      change.reset();
+    return Status::Ok();
   };
   if (listed.id.main <= past->FloorOf(listed.key))
     return Offer(listed.id, nullptr, take);
@@ -319,7 +345,6 @@ StatusOr<bool> PastChanges::OfferListed(PastReader* past, const Listed& listed,
     if (found.status().reason() != Reason::kCompacted)
       RETURN_IF_ERROR(found.status());
     if (found.ok() && found->has_value()) before = EncodeKeyValue((*found)->kv);
-    change.reset();
     RETURN_IF_ERROR(find());
     if (change && !before.empty()) change->prev = *DecodeKeyValue(before);
   }

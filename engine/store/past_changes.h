@@ -46,9 +46,9 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
 //
 // A store finds changes only forwards. So a read in reverse lists the names of
 // those in a window of revisions, and then reads them from the last. For
-// (0, 1000], the windows are (936, 1000], (680, 936] and (0, 680]. If a list
-// outgrows its memory, it keeps its newest part, and the next window begins
-// where that ends.
+// (0, 1000] and few changes, the windows are (936, 1000], (680, 936] and (0,
+// 680]. If a list outgrows its memory, it keeps its newest part, and the next
+// window begins where that ends.
 class PastChanges {
  public:
   // Whether the list of one large revision may grow to this size. Null: no.
@@ -78,8 +78,7 @@ class PastChanges {
   Status ListKept(PastReader* past);
   Status ScanRecent(const Store& store, const PinnedReader& pinned,
                     const TakeChange& take);
-  Status SkipOtherWriters(const PinnedReader& pinned,
-                          ChangeRequest* scan) const;
+  Status ListWriter(const Store& store, const PinnedReader& pinned);
   void List(ChangeId id, std::string_view key);
   void Unlist(bool newest);
 
@@ -97,6 +96,7 @@ class PastChanges {
   // Its last scan found only other keys of the selected writer. Skipping then
   // pauses, because it takes wasted scans to make recent_ try the index.
   bool strays_ = false;
+  bool tried_index_ = false;
   std::optional<KeptChanges> kept_;
 
   // The unread changes of (listed_after_, listed_until_], oldest first.
@@ -107,6 +107,8 @@ class PastChanges {
   Revision listed_until_;   // 0: there is no window
   bool truncated_ = false;  // those to be read last did not fit
   int64_t window_ = 64;     // revisions
+  int64_t found_in_window_ = 0;
+  int64_t found_ = 0;  // in the earlier ones
 };
 
 }  // namespace strata::engine

@@ -13,9 +13,10 @@ namespace strata::engine {
 
 PastRange::PastRange(const RangeRequest& request, Charge charge)
     : request_(request),
-      single_(request.range.single()),
+      single_(request.range.single() ? request.range.key : ""),
       charge_(std::move(charge)),
-      rest_(keep::KeySpan::Of(request.range)) {
+      keys_(keep::KeySpan::Of(request.range), request.revision,
+            !sorts() && request.sort_order == SortOrder::kDescend) {
   request_.range = {};
   if (request_.limit <= 0) request_.limit = INT64_MAX;
   if (request_.max_bytes == 0) request_.max_bytes = UINT64_MAX;
@@ -30,30 +31,22 @@ bool PastRange::sorts() const {
 StatusOr<bool> PastRange::Step(const PinnedReader& reader) {
   PastReader past(reader);
   result_.revision = past.kept().revision();
-  const bool reverse = !sorts() && request_.sort_order == SortOrder::kDescend;
-  if (single_) {
-    listed_ = {rest_.begin};
-  } else if (listed_.empty()) {
-    RETURN_IF_ERROR(past.CheckFloors(rest_, request_.revision));
-    // One more than the limit shows that there are more. Keys may be absent.
-    const size_t wanted =
-        request_.uncounted && !sorts()
-            ? static_cast<size_t>(request_.limit) - rows_.size() + 1 + absent_
-            : SIZE_MAX;
-    ASSIGN_OR_RETURN(listed_, reverse ? past.LastKeys(&rest_, wanted)
-                                      : past.NextKeys(&rest_, wanted));
-  }
-  while (!listed_.empty()) {
-    if (past.SliceIsOver()) return false;
-    const auto key = reverse ? std::prev(listed_.end()) : listed_.begin();
-    ASSIGN_OR_RETURN(const auto found, past.Find(*key, request_.revision));
-    const size_t rows = rows_.size();
+  if (!single_.empty()) {
+    ASSIGN_OR_RETURN(const auto found, past.Find(single_, request_.revision));
     if (found) RETURN_IF_ERROR(Add(found->kv));
-    if (rows_.size() == rows) ++absent_;
-    listed_.erase(key);
-    if (result_.more && request_.uncounted && !sorts()) return true;
+    return true;
   }
-  return single_ || rest_.empty();
+  const bool ends_early = request_.uncounted && !sorts();
+  const auto add = [&](const KeyValue& kv) -> StatusOr<bool> {
+    const size_t rows = rows_.size();
+    RETURN_IF_ERROR(Add(kv));
+    if (rows_.size() == rows) ++filtered_;
+    return !(ends_early && result_.more);
+  };
+  // One more than the limit shows that there are more.
+  const size_t left = ends_early ? request_.limit - rows_.size() : INT64_MAX;
+  RETURN_IF_ERROR(keys_.ReadSome(&past, left + 1 + filtered_, add));
+  return keys_.done();
 }
 
 Status PastRange::Add(KeyValue kv) {

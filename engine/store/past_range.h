@@ -4,15 +4,14 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/status.h"
-#include "engine/keep/policy.h"
 #include "engine/requests.h"
+#include "engine/store/past_keys.h"
 
 // Gets, ranges and views at revisions that may be compacted, but kept.
 namespace strata::engine {
@@ -42,12 +41,11 @@ class PastRange {
   void SortAndCut(bool is_final);
 
   RangeRequest request_;
-  const bool single_;
+  const std::string single_;  // the key, unless it is a range
   const Charge charge_;
-  std::set<std::string> listed_;  // the next keys to read
-  keep::KeySpan rest_;            // after those
+  PastKeys keys_;
   std::vector<std::string> rows_;
-  size_t absent_ = 0;  // the keys that were read, and gave no row
+  size_t filtered_ = 0;  // the records that gave no row
   uint64_t bytes_ = 0;
   RangeResult result_;
 };

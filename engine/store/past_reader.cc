@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <iterator>
 #include <utility>
 
 #include "engine/history_gap.h"
@@ -12,12 +11,10 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kPastPageKeys = 64;
-constexpr size_t kBlockWork = 128;
+constexpr size_t kWalkPatience = 1024;
 constexpr size_t kFindWork = 8;
-constexpr size_t kEntriesPerWork = 4;
 // Each slice decompresses its first block again, so it must read several.
 constexpr size_t kPastSliceWork = 4096;
-constexpr size_t kPastSliceBytes = 4 << 20;
 
 std::optional<Timestamp> DeadlineFromMillis(int64_t millis) {
   if (millis <= 0 || millis > kMaxStampMicros / 1000) return std::nullopt;
@@ -37,44 +34,26 @@ PastChange DeleteOf(const keep::Version& version) {
           .deadline = DeadlineFromMillis(version.deadline_millis)};
 }
 
-// Collects the smallest keys of a span, from sources in the order of
-// keep::HeadOf.
-struct SmallestKeys {
-  // Whether this key, or a later one of its source, may be among them.
-  bool Wants(std::string_view key) const {
-    const std::string_view head = keep::HeadOf(key);
-    return span.EndsAfter(head) && (keys.size() < max || head < *keys.rbegin());
-  }
-  void Add(std::string_view key) {
-    if (span.Contains(key)) keys.emplace(key);
-    if (keys.size() > max) keys.erase(std::prev(keys.end()));
-  }
-
-  keep::KeySpan span;
-  size_t max;
-  std::set<std::string> keys = {};
-};
-
 }  // namespace
 
-keep::VersionCursor& PastReader::versions() {
-  return versions_ ? *versions_ : versions_.emplace(kept_.view());
+keep::VersionReader& PastReader::versions() {
+  if (versions_) return *versions_;
+  return versions_.emplace(&kept_.view(), kept_.progress().readable_runs(),
+                           &keyspace_.kept_blocks);
 }
 
 size_t PastReader::work() const {
-  return work_ + (versions_ ? versions_->blocks_read() * kBlockWork : 0);
+  return work_ + journal_.work() + (versions_ ? versions_->work() : 0);
 }
 
-bool PastReader::SliceIsOver() const {
-  return work() > kPastSliceWork ||
-         (versions_ && versions_->bytes_read() > kPastSliceBytes);
-}
+bool PastReader::SliceIsOver() const { return work() > kPastSliceWork; }
 
 // --- coverage ---
 
 Revision PastReader::FloorOf(std::string_view key) const {
-  return std::max(kept_.policy().FloorOf(key, kept_.compacted()),
-                  std::min(kept_.progress().gap.revision, kept_.compacted()));
+  return std::max(
+      kept_.policy().FloorOf(key, kept_.compacted()),
+      std::min(kept_.progress().ReadersGap().revision, kept_.compacted()));
 }
 
 Status PastReader::Refusal(const keep::KeySpan& keys) const {
@@ -84,12 +63,38 @@ Status PastReader::Refusal(const keep::KeySpan& keys) const {
   return errors::NotKept(gap);
 }
 
-Status PastReader::CheckFloors(const keep::KeySpan& keys, Revision at) const {
+const keep::Loss* PastReader::FindLoss(const keep::KeySpan& keys, Revision at,
+                                       Revision until) const {
+  const keep::Loss* last = nullptr;
+  for (const keep::Loss& loss : kept_.progress().losses) {
+    if (loss.Hides(at, std::max(at, until)) &&
+        !loss.keys.Within(keys).empty() &&
+        (last == nullptr || loss.until.revision > last->until.revision))
+      last = &loss;
+  }
+  return last;
+}
+
+HistoryGap PastReader::LostGap(const keep::Loss& loss,
+                               const keep::KeySpan& keys) const {
+  const keep::KeySpan lost = loss.keys.Within(keys);
+  return {.begin = lost.begin,
+          .end = lost.end,
+          .cause = HistoryGap::Cause::kLost,
+          .prefix = kept_.policy().RuleOf(lost.begin).rule.prefix,
+          .oldest_revision = loss.until.revision,
+          .oldest_time = Stamp{.micros = loss.until.micros}.time()};
+}
+
+Status PastReader::CheckFloors(const keep::KeySpan& keys, Revision at,
+                               Revision until) const {
   if (at > kept_.revision()) return errors::FutureRevision();
   if (at >= kept_.compacted()) return Status::Ok();
   for (const keep::KeySpan& part : kept_.policy().Split(keys)) {
     if (at < FloorOf(part.begin)) return Refusal(part);
   }
+  if (const keep::Loss* const loss = FindLoss(keys, at, until))
+    return errors::NotKept(LostGap(*loss, keys));
   return at < kept_.oldest() ? errors::Compacted() : Status::Ok();
 }
 
@@ -103,14 +108,7 @@ StatusOr<std::optional<HistoryGap>> PastReader::PurgeGap(std::string_view key,
     if (record && at < purged && at < record->id.main)
       floor = kept_.WithTime(record->id.main);
   } else if (at < kept_.intact()) {
-    const std::string row = keep::RowKeyOf(keep::kMarkRow, key);
-    ASSIGN_OR_RETURN(const auto value,
-                     kept_.state()->Record(Table::kKept, row));
-    if (value) {
-      ASSIGN_OR_RETURN(const auto mark,
-                       keep::DecodeRow<keep::Mark>(row, *value));
-      floor = mark.floor;
-    }
+    ASSIGN_OR_RETURN(floor, keep::ReadMark(kept_.view(), key));
   }
   if (floor.revision <= at) return std::optional<HistoryGap>();
   return std::optional(
@@ -122,19 +120,24 @@ StatusOr<std::optional<HistoryGap>> PastReader::PurgeGap(std::string_view key,
                  .oldest_time = Stamp{.micros = floor.micros}.time()});
 }
 
-Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
-                                size_t max, std::vector<HistoryGap>* gaps) {
-  SmallestKeys purged = {keys, max};
-  RETURN_IF_ERROR(keep::ForEachRow(
-      kept_.view(), keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(keys.begin)),
+Status PastReader::ListMarks(Revision at, keep::KeyPage* page) {
+  return keep::ForEachRow(
+      kept_.view(),
+      keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(page->span.begin)),
       [&](auto key, auto value) -> StatusOr<bool> {
         ASSIGN_OR_RETURN(const auto mark,
                          keep::DecodeRow<keep::Mark>(key, value));
         if (mark.floor.revision > at &&
             kept_.PendingPurge(mark.key) == Revision())
-          purged.Add(mark.key);
-        return purged.Wants(mark.key);
-      }));
+          page->Add(mark.key);
+        return page->Wants(mark.key);
+      });
+}
+
+Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
+                                size_t max, std::vector<HistoryGap>* gaps) {
+  keep::KeyPage purged = {keys, max};
+  RETURN_IF_ERROR(ListMarks(at, &purged));
   for (const keep::Sweep& sweep : kept_.sweeps()) {
     if (sweep.kind != keep::Sweep::Kind::kPurge) continue;
     for (keep::KeySpan rest = keys.Within(sweep.keys);
@@ -149,7 +152,7 @@ Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
       rest.begin = page.back() + '\0';
     }
   }
-  for (const std::string& key : purged.keys) {
+  for (const auto& [key, version] : purged.keys) {
     ASSIGN_OR_RETURN(auto gap, PurgeGap(key, at));
     if (gap) gaps->push_back(*std::move(gap));
   }
@@ -157,14 +160,23 @@ Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
 }
 
 StatusOr<std::vector<HistoryGap>> PastReader::Gaps(const keep::KeySpan& keys,
-                                                   Revision at, size_t max) {
+                                                   Revision at, size_t max,
+                                                   Revision until) {
   if (at > kept_.revision()) return errors::FutureRevision();
+  if (at <= Revision()) until = keep::kNever;
   at = std::max(at, Revision(1));
+  std::vector<keep::KeySpan> lost;
+  for (const keep::Loss& loss : kept_.progress().losses) {
+    if (loss.Hides(at, std::max(at, until))) lost.push_back(loss.keys);
+  }
   return Recover([&]() -> StatusOr<std::vector<HistoryGap>> {
     std::vector<HistoryGap> gaps;
-    for (keep::KeySpan& part : kept_.policy().Split(keys)) {
+    for (keep::KeySpan& part : kept_.policy().Split(keys, lost)) {
       if (at >= kept_.compacted() || gaps.size() >= max) break;
       HistoryGap gap = kept_.GapOf(part.begin);
+      if (const keep::Loss* const loss = FindLoss(part, at, until);
+          loss != nullptr && loss->until.revision > gap.oldest_revision)
+        gap = LostGap(*loss, part);
       if (at >= gap.oldest_revision) {
         RETURN_IF_ERROR(AddPurgeGaps(part, at, max - gaps.size(), &gaps));
         continue;
@@ -200,7 +212,8 @@ StatusOr<PastChange> PastReader::ReadRecent(std::string_view key,
 }
 
 StatusOr<std::optional<PastChange>> PastReader::FindStored(std::string_view key,
-                                                           Revision at) {
+                                                           Revision at,
+                                                           bool may_be_kept) {
   const Revision purged = kept_.PendingPurge(key);
   ASSIGN_OR_RETURN(const auto record,
                    rows_.RecordAt(key, std::max(at, purged)));
@@ -209,18 +222,18 @@ StatusOr<std::optional<PastChange>> PastReader::FindStored(std::string_view key,
                      ReadRecent(key, *record, /*with_stamp=*/false));
     return std::optional(put);
   }
-  if (at >= purged && at < kept_.intact()) {
-    RETURN_IF_ERROR(versions().Seek(key, EndOf(at)));
-    const keep::Version* const version = versions().get();
-    if (version != nullptr && version->kv.key == key) {
-      if (version->end.main > at) return std::optional(PutOf(*version));
-      // History lists this delete, even if a loss follows it.
-      if (version->deleted && version->end.main == at)
-        return std::optional<PastChange>();
-    }
+  if (may_be_kept && at >= purged && at < kept_.intact()) {
+    ASSIGN_OR_RETURN(const auto* const version,
+                     versions().Find(key, EndOf(at)));
+    // History lists a delete at this revision, even if a loss follows it.
+    if (version != nullptr)
+      return version->end.main > at ? std::optional(PutOf(*version))
+                                    : std::nullopt;
   }
-  if (at < kept_.progress().gap.revision)
-    return Refusal(keep::KeySpan::OfKey(key));
+  const keep::KeySpan keys = keep::KeySpan::OfKey(key);
+  if (at < kept_.progress().ReadersGap().revision) return Refusal(keys);
+  if (const keep::Loss* const loss = FindLoss(keys, at, at))
+    return errors::NotKept(LostGap(*loss, keys));
   ASSIGN_OR_RETURN(const auto gap, PurgeGap(key, at));
   if (gap) return errors::NotKept(*gap);
   return std::optional<PastChange>();
@@ -231,10 +244,42 @@ StatusOr<std::optional<PastChange>> PastReader::Find(std::string_view key,
   work_ += kFindWork;
   if (at > kept_.revision()) return errors::FutureRevision();
   const Revision floor = kept_.policy().FloorOf(key, kept_.compacted());
-  auto found = Recover([&] { return FindStored(key, std::max(at, floor)); });
+  auto found = Recover([&] {
+    return FindStored(key, std::max(at, floor), /*may_be_kept=*/true);
+  });
   if (at >= floor || !found.ok() || (*found && (*found)->kv.mod_revision <= at))
     return found;
   return Refusal(keep::KeySpan::OfKey(key));
+}
+
+StatusOr<std::optional<PastChange>> PastReader::FindListed(
+    std::string_view key, Revision at, const keep::Version* listed) {
+  work_ += kFindWork;
+  if (listed != nullptr && at >= kept_.PendingPurge(key))
+    return std::optional(PutOf(*listed));
+  return Recover([&] { return FindStored(key, at, /*may_be_kept=*/false); });
+}
+
+StatusOr<std::optional<PastChange>> PastReader::FindChange(std::string_view key,
+                                                           ChangeId id) {
+  work_ += kFindWork;
+  const Revision purged = kept_.PendingPurge(key);
+  const Revision boundary = std::max(purged, kept_.intact());
+  return Recover([&]() -> StatusOr<std::optional<PastChange>> {
+    std::optional<PastChange> change;
+    ASSIGN_OR_RETURN(const auto state,
+                     rows_.Last(key, std::max(id, EndOf(boundary))));
+    if (state && state->id == id &&
+        (id.main > boundary || !state->tombstone())) {
+      ASSIGN_OR_RETURN(change, ReadRecent(key, *state, /*with_stamp=*/true));
+    } else if (id.main <= kept_.intact()) {
+      ASSIGN_OR_RETURN(const auto* const version, versions().Find(key, id));
+      if (version == nullptr || version->end.main <= purged) return change;
+      if (version->begin == id) change = PutOf(*version);
+      if (version->end == id) change = DeleteOf(*version);
+    }
+    return change;
+  });
 }
 
 Status PastReader::ForEachChange(std::string_view key, ChangeId from,
@@ -264,101 +309,83 @@ Status PastReader::ForEachChange(std::string_view key, ChangeId from,
 
 Status PastReader::ForEachKeptChange(std::string_view key, ChangeId from,
                                      Revision floor, const Visit& visit) {
-  RETURN_IF_ERROR(versions().Seek(key, from));
-  while (const keep::Version* const version = versions().get()) {
-    if (version->kv.key != key || version->end.main <= floor) break;
-    ++work_;
+  return versions().ForEach(key, from, [&](const keep::Version& version) {
+    if (version.end.main <= floor) return false;
     // An unfinished save may have copied a version that the index has too.
-    if (version->end.main <= kept_.intact()) {
-      if (version->deleted && version->end <= from &&
-          !visit(version->end, DeleteOf(*version)))
-        break;
-      if (!visit(version->begin, PutOf(*version))) break;
-    }
-    RETURN_IF_ERROR(versions().Next());
-  }
-  return Status::Ok();
+    if (version.end.main > kept_.intact()) return true;
+    return (!version.deleted || version.end > from ||
+            visit(version.end, DeleteOf(version))) &&
+           visit(version.begin, PutOf(version));
+  });
 }
 
 // --- listing ---
 
-StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest,
-                                                     size_t max) {
-  SmallestKeys page = {*rest, std::min(max, kPastPageKeys)};
-  RETURN_IF_ERROR(Recover([&]() -> Status {
-    ASSIGN_OR_RETURN(const auto recent,
-                     rows_.Keys(*rest, Revision(), page.max));
-    page.keys.insert(recent.begin(), recent.end());
-    const size_t bytes_max = versions().bytes_read() + kPastSliceBytes;
-    RETURN_IF_ERROR(
-        versions().Seek(keep::HeadOf(rest->begin), EndOf(keep::kNever)));
-    while (versions().get() != nullptr &&
-           page.Wants(versions().get()->kv.key)) {
-      const std::string key(versions().get()->kv.key);
-      page.Add(key);
-      // Large values end the page early. Long keys are not stored in order.
-      if (versions().bytes_read() > bytes_max && key == keep::HeadOf(key) &&
-          page.keys.contains(key)) {
-        page.keys.erase(page.keys.upper_bound(key), page.keys.end());
-        page.max = page.keys.size();
-        break;
-      }
-      RETURN_IF_ERROR(versions().Seek(key, ChangeId()));
-    }
-    return Status::Ok();
-  }));
-  work_ += kFindWork + page.keys.size();
-  if (page.keys.size() < page.max) {
-    rest->end = rest->begin;
-  } else {
-    rest->begin = *page.keys.rbegin() + '\0';
-  }
-  return std::move(page.keys);
+Status PastReader::ListRecent(Revision since, keep::KeyPage* page) {
+  ASSIGN_OR_RETURN(const auto keys, rows_.Keys(page->span, since, page->max));
+  for (const std::string& key : keys) page->Add(key);
+  work_ += kFindWork + keys.size();
+  return Status::Ok();
 }
 
-// Blocks are read only forwards. So this finds a key from which on both sources
-// have few, and lists those.
-StatusOr<std::set<std::string>> PastReader::LastKeys(keep::KeySpan* rest,
-                                                     size_t max) {
-  keep::KeySpan tail = *rest;
-  const auto find_begin = [&]() -> Status {
-    ASSIGN_OR_RETURN(tail.begin,
-                     rows_.KeyFromEnd(*rest, std::min(max, kPastPageKeys)));
-    ASSIGN_OR_RETURN(tail.begin, keep::LastBlockHead(kept_.view(), tail));
-    return Status::Ok();
-  };
-  RETURN_IF_ERROR(Recover(find_begin));
-  rest->end = tail.begin;
+StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest,
+                                                     Revision low,
+                                                     Revision high) {
+  keep::KeyPage page = {*rest, kPastPageKeys, kWalkPatience};
+  RETURN_IF_ERROR(Recover([&]() -> Status {
+    RETURN_IF_ERROR(ListRecent(low + 1, &page));
+    RETURN_IF_ERROR(versions().List(low, high, &page));
+    return ListMarks(low, &page);
+  }));
+  rest->RemoveFront(page.span);
   std::set<std::string> keys;
-  while (!tail.empty()) {
-    ASSIGN_OR_RETURN(std::set<std::string> more, NextKeys(&tail));
-    keys.merge(more);
-  }
+  for (const auto& [key, version] : page.keys) keys.insert(keys.end(), key);
   return keys;
 }
 
-StatusOr<Revision> PastReader::ScanChanges(Revision after, Revision until,
-                                           const VisitKey& visit,
-                                           keep::WriterHash writer) {
+Status PastReader::ListAt(Revision at, bool walks, keep::KeyPage* page) {
+  return Recover([&]() -> Status {
+    ASSIGN_OR_RETURN(const size_t seen,
+                     rows_.ListAt(at, walks ? page->max : SIZE_MAX, page));
+    work_ += kFindWork + seen;
+    // Until a purge has written its marks, any later key may need one.
+    if (std::ranges::count(kept_.sweeps(), keep::Sweep::Kind::kPurge,
+                           &keep::Sweep::kind) > 0)
+      RETURN_IF_ERROR(ListRecent(at + 1, page));
+    if (walks && at < kept_.intact())
+      RETURN_IF_ERROR(versions().List(at, at, page));
+    return ListMarks(at, page);
+  });
+}
+
+StatusOr<std::string> PastReader::KeyFromEnd(Revision at, keep::KeySpan keys,
+                                             size_t count, bool walks) {
+  return Recover([&]() -> StatusOr<std::string> {
+    ASSIGN_OR_RETURN(keys.begin, rows_.KeyFromEnd(at, keys, count));
+    return walks ? versions().LastBlockHead(keys) : keys.begin;
+  });
+}
+
+StatusOr<Revision> PastReader::ScanChanges(
+    Revision after, Revision until, const keep::JournalReader::Filter& filter,
+    const keep::JournalReader::VisitKey& visit) {
   if (after >= kept_.intact()) {
     ASSIGN_OR_RETURN(const ChangeList list, Recover([&] {
-                       return ReadChanges(
-                           keyspace_,
-                           {.from = after + 1, .end = until + 1, .held = true});
+                       return ReadChanges(keyspace_, {.from = after + 1,
+                                                      .end = until + 1,
+                                                      .held = true,
+                                                      .unstamped = true});
                      }));
     for (const Change& change : list.changes) {
       work_ += 1 + change.kv.size() / RangeScan::kBytesPerWork;
-      if (std::string_view key; DecodeKey(change.kv, &key))
+      if (std::string_view key;
+          DecodeKey(change.kv, &key) && filter.keys.Contains(key))
         visit(change.id, key);
     }
     return list.next - 1;
   }
-  size_t entries = 0;
-  StatusOr<Revision> reached = keep::ScanJournal(
-      kept_.view(), after, std::min(until, kept_.intact()), writer,
-      [&](const keep::JournalEntry& entry) { visit(entry.id, entry.key); },
-      &entries);
-  work_ += kBlockWork + entries / kEntriesPerWork;
+  StatusOr<Revision> reached =
+      journal_.Scan(after, std::min(until, kept_.intact()), filter, visit);
   keyspace_.damage->ReportBackend(reached.status());
   return reached;
 }
@@ -368,25 +395,14 @@ StatusOr<bool> PastReader::EndsRevision(ChangeId id) {
   if (id.main > kept_.intact()) {  // it is not in the journal yet
     if (unsaved_end_.main != id.main) {
       const auto note = [this](ChangeId each, auto) { unsaved_end_ = each; };
-      RETURN_IF_ERROR(ScanChanges(id.main - 1, id.main, note).status());
+      RETURN_IF_ERROR(ScanChanges(id.main - 1, id.main, {}, note).status());
     }
     return unsaved_end_ == id;
   }
-  const std::vector<keep::JournalEntry>& entries = journal_.items();
-  if (entries.empty() || id < entries.front().id || entries.back().id < id) {
-    work_ += kBlockWork;
-    const Status read = keep::ForEachRow(
-        kept_.view(), keep::JournalRowKey(keep::kJournalRow, id),
-        [this](auto key, auto value) -> StatusOr<bool> {
-          RETURN_IF_ERROR(journal_.Load(key, value));
-          return false;
-        });
-    keyspace_.damage->ReportBackend(read);
-    RETURN_IF_ERROR(read);
-  }
-  const auto at =
-      std::ranges::lower_bound(entries, id, {}, &keep::JournalEntry::id);
-  return at != entries.end() && at->id == id && at->ends_revision;
+  const auto entry = journal_.Find(id);
+  keyspace_.damage->ReportBackend(entry.status());
+  RETURN_IF_ERROR(entry.status());
+  return *entry != nullptr && (*entry)->ends_revision;
 }
 
 }  // namespace strata::engine

@@ -8,7 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keep/blocks.h"
+#include "engine/keep/journal_reader.h"
+#include "engine/keep/version_reader.h"
 #include "engine/store/past_changes.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/recent_rows.h"
@@ -25,41 +26,57 @@ class PastReader {
   explicit PastReader(const PinnedReader& pinned)
       : keyspace_(*pinned.keyspace()),
         kept_(keyspace_),
-        rows_(&keyspace_, pinned.deadlines(), &kept_) {}
+        rows_(&keyspace_, pinned.deadlines(), &kept_),
+        journal_(kept_.NewJournalReader()) {}
 
   const KeptState& kept() const { return kept_; }
 
-  // Every change of `key` after this revision is known, or was purged.
+  // Every change of `key` after this revision is known, purged or in a loss.
   Revision FloorOf(std::string_view key) const;
   // OK if `at` is not in the future, and no key's floor is above it. Find
-  // reports the purged keys.
-  Status CheckFloors(const keep::KeySpan& keys, Revision at) const;
+  // reports the purged keys. No loss may hide them from `at` up to `until`.
+  Status CheckFloors(const keep::KeySpan& keys, Revision at,
+                     Revision until = {}) const;
+  // The last loss that hides any of them in that span, or null.
+  const keep::Loss* FindLoss(const keep::KeySpan& keys, Revision at,
+                             Revision until) const;
   // As Db::Gaps.
   StatusOr<std::vector<HistoryGap>> Gaps(const keep::KeySpan& keys, Revision at,
-                                         size_t max);
+                                         size_t max, Revision until = {});
 
   // The record at a revision, without its stamp. Valid until the next call. The
   // record that a key has at its floor is known for all of its lifetime.
   StatusOr<std::optional<PastChange>> Find(std::string_view key, Revision at);
+  // The same, if a walk has shown that the key's only kept version then is
+  // `listed`, which may be null. REQUIRES: CheckFloors has passed
+  StatusOr<std::optional<PastChange>> FindListed(std::string_view key,
+                                                 Revision at,
+                                                 const keep::Version* listed);
+  // One change after the key's floor, unless it is purged or lost. Likewise.
+  StatusOr<std::optional<PastChange>> FindChange(std::string_view key,
+                                                 ChangeId id);
 
   // Visits the changes of `key` up to `from`, the newest first, while `visit`
   // returns true. The last one is its record at its floor, if any.
   using Visit = std::function<bool(ChangeId id, const PastChange& change)>;
   Status ForEachChange(std::string_view key, ChangeId from, const Visit& visit);
 
-  // Returns the next few keys that may ever have existed, and removes them from
-  // `rest`, which is empty after the last.
-  StatusOr<std::set<std::string>> NextKeys(keep::KeySpan* rest,
-                                           size_t max = SIZE_MAX);
-  // The same for the last keys. It may also return those of a block or two.
-  StatusOr<std::set<std::string>> LastKeys(keep::KeySpan* rest, size_t max);
-  // Visits the keys of some whole revisions in (after, until], and returns the
-  // last of those. Keys that are not kept, or that are of other writers, may
-  // be missing.
-  using VisitKey = std::function<void(ChangeId id, std::string_view key)>;
+  // Returns the next few keys that may have changed in (low, high], and
+  // removes them from `rest`, which is empty after the last.
+  StatusOr<std::set<std::string>> NextKeys(keep::KeySpan* rest, Revision low,
+                                           Revision high);
+  // Adds the keys that may have existed at `at`. Without `walks`, it lacks
+  // those that a kept change has deleted.
+  Status ListAt(Revision at, bool walks, keep::KeyPage* page);
+  // A key from which on the index has `count` of `keys` and, with `walks`, the
+  // kept versions have few blocks; or else their beginning.
+  StatusOr<std::string> KeyFromEnd(Revision at, keep::KeySpan keys,
+                                   size_t count, bool walks);
+  // As JournalReader::Scan, also for recent changes, which only the filter's
+  // keys select. Changes that are not kept may be missing.
   StatusOr<Revision> ScanChanges(Revision after, Revision until,
-                                 const VisitKey& visit,
-                                 keep::WriterHash writer = {});
+                                 const keep::JournalReader::Filter& filter,
+                                 const keep::JournalReader::VisitKey& visit);
   // As WatchedChange::ends_revision. It is quick for neighboring changes.
   StatusOr<bool> EndsRevision(ChangeId id);
 
@@ -73,14 +90,17 @@ class PastReader {
   auto Recover(const Read& read) {
     return keyspace_.damage->Run(read);
   }
-  keep::VersionCursor& versions();
+  keep::VersionReader& versions();
+  HistoryGap LostGap(const keep::Loss& loss, const keep::KeySpan& keys) const;
+  Status ListMarks(Revision at, keep::KeyPage* page);
+  Status ListRecent(Revision since, keep::KeyPage* page);
   Status Refusal(const keep::KeySpan& keys) const;
   StatusOr<std::optional<HistoryGap>> PurgeGap(std::string_view key,
                                                Revision at);
   Status AddPurgeGaps(const keep::KeySpan& keys, Revision at, size_t max,
                       std::vector<HistoryGap>* gaps);
   StatusOr<std::optional<PastChange>> FindStored(std::string_view key,
-                                                 Revision at);
+                                                 Revision at, bool may_be_kept);
   StatusOr<PastChange> ReadRecent(std::string_view key, const KeyState& state,
                                   bool with_stamp);
   Status ForEachKeptChange(std::string_view key, ChangeId from, Revision floor,
@@ -89,10 +109,9 @@ class PastReader {
   const Keyspace& keyspace_;
   const KeptState kept_;
   RecentRows rows_;
-  std::optional<keep::VersionCursor> versions_;
-  // What EndsRevision has read last.
-  keep::Block<keep::JournalEntry> journal_;
-  ChangeId unsaved_end_;
+  keep::JournalReader journal_;
+  std::optional<keep::VersionReader> versions_;
+  ChangeId unsaved_end_;  // what EndsRevision has read last
   size_t work_ = 0;
 };
 

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "base/limits.h"
 #include "engine/errors.h"
+#include "engine/index/key_cursor.h"
 #include "engine/index/merge_cursor.h"
 #include "engine/keyspace/selection.h"
 #include "engine/store/deadlines.h"
@@ -24,11 +26,33 @@ StatusOr<std::vector<std::string>> RecentRows::Keys(const keep::KeySpan& span,
   return keys;
 }
 
-StatusOr<std::string> RecentRows::KeyFromEnd(const keep::KeySpan& span,
+StatusOr<size_t> RecentRows::ListAt(Revision at, size_t live_max,
+                                    keep::KeyPage* page) const {
+  const ReaderLock lock(&keyspace_.lock);
+  KeyCursor cursor(keyspace_.index, EndOf(std::max(at, kept_.intact())));
+  RETURN_IF_ERROR(cursor.Seek(page->span.begin));
+  size_t seen = 0, live = 0;
+  for (; cursor.Valid() && page->span.EndsAfter(cursor.key()); ++seen) {
+    if (seen == std::max(limits::kRangeChunkKeys, page->max) ||
+        live > live_max) {
+      page->EndAt(cursor.key());
+      break;
+    }
+    if (const KeyRecord* const record = cursor.record()) {
+      ++live;
+      if (record->newest.create_revision <= at) page->Add(cursor.key());
+    }
+    RETURN_IF_ERROR(cursor.Next());
+  }
+  return seen;
+}
+
+StatusOr<std::string> RecentRows::KeyFromEnd(Revision at,
+                                             const keep::KeySpan& span,
                                              size_t count) const {
   const ReaderLock lock(&keyspace_.lock);
-  MergeCursor cursor(keyspace_.index.LayersBetween({}, kept_.revision()),
-                     /*reverse=*/true, Recency::Changed({}));
+  KeyCursor cursor(keyspace_.index, EndOf(std::max(at, kept_.intact())),
+                   /*reverse=*/true);
   RETURN_IF_ERROR(cursor.Seek(span.end));
   while (cursor.Valid() && cursor.key() >= span.begin) {
     if (--count == 0) return std::string(cursor.key());

@@ -7,17 +7,13 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keep/policy.h"
+#include "engine/keep/version_reader.h"
 #include "engine/keyspace/kept_state.h"
 #include "engine/keyspace/stamps.h"
 
 namespace strata::engine {
 
 class Deadlines;  // engine/store/deadlines.h
-
-inline ChangeId ChangeBefore(ChangeId id) {
-  return id.sub > 0 ? ChangeId{id.main, id.sub - 1} : EndOf(id.main - 1);
-}
 
 // Reads single changes of the index and the key table, from KeptState::intact
 // on, whether or not they are compacted. It leaves damage to its caller, so
@@ -31,8 +27,13 @@ class RecentRows {
   // The first `max` keys that may have a change from `since` on.
   StatusOr<std::vector<std::string>> Keys(const keep::KeySpan& span,
                                           Revision since, size_t max) const;
-  // The key from which on the span has `count` keys, or else its beginning.
-  StatusOr<std::string> KeyFromEnd(const keep::KeySpan& span,
+  // Adds the keys that were created up to `at`, and exist then or at the intact
+  // revision, whichever is later. It ends the page after about `live_max`
+  // keys, counting younger ones. Returns how many it has looked at.
+  StatusOr<size_t> ListAt(Revision at, size_t live_max,
+                          keep::KeyPage* page) const;
+  // The key from which on that looks at about `count` keys, or else the first.
+  StatusOr<std::string> KeyFromEnd(Revision at, const keep::KeySpan& span,
                                    size_t count) const;
   // The last change up to `at`, which may be a delete.
   StatusOr<std::optional<KeyState>> Last(std::string_view key,

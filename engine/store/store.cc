@@ -99,6 +99,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
       kept_(
           &worker_, backend_.get(), &state_, work.yields_disk,
+          options.kept_rewrite_bytes,
           [this]() REQUIRES(kWork) { compactor_.Resume(); }, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
@@ -112,11 +113,15 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
       hash_revision_(kHashBounds),
       snapshot_(kSnapshotBounds) {
   CHECK(options.flusher != nullptr);
-  keyspace().places.set_limit(options.cache_bytes);
-  keyspace().cache.set_limit(options.cache_bytes);
-  if (options.cache_budget != nullptr) {
-    keyspace().places.ShareBudget(options.cache_budget);
-    keyspace().cache.ShareBudget(options.cache_budget);
+  CacheBudget* budget = options.cache_budget;
+  if (budget == nullptr && options.cache_bytes > 0) {
+    keyspace().cache.set_limit(options.cache_bytes);
+    budget = &state_.keyspace()->own_budget.emplace(options.cache_bytes);
+  }
+  if (budget != nullptr) {
+    keyspace().places.ShareBudget(budget);
+    keyspace().cache.ShareBudget(budget);
+    keyspace().kept_blocks.ShareBudget(budget);
   }
   if (work.yields_disk) return;
   compactor_.StopYielding();
@@ -349,6 +354,7 @@ Status StoreImpl::Close() {
     if (status.ok()) index_keeper_.Close();
     worker_.StopAfter();
     state_.flusher()->Close(status);
+    kept_.EndRequests();
     shrinker_.Close();
     purger_.Close();
   }
@@ -363,6 +369,7 @@ void StoreImpl::Abandon() {
   const WorkScope work(&worker_);
   worker_.StopAfter();
   state_.flusher()->Close(UnavailableError("the store was replaced"));
+  kept_.EndRequests();
   shrinker_.Close();
   purger_.Close();
 }

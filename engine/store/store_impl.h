@@ -137,10 +137,15 @@ class StoreImpl final : public Store {
   Status WriteSnapshot(const Backend::Sink& sink) override;
   StatusOr<std::shared_ptr<const StoreImage>> Image() const override;
   void Shrink(ShrinkWatch progress, ShrinkDone done) override {
-    shrinker_.Shrink(std::move(progress), std::move(done));
+    kept_.Tidy(/*drains=*/true,
+               [this, progress = std::move(progress), done = std::move(done)] {
+                 shrinker_.Shrink(progress, done);
+               });
   }
   void ReleaseSpace(ShrinkDone done) override {
-    shrinker_.ReleaseSpace(std::move(done));
+    kept_.Tidy(/*drains=*/false, [this, done = std::move(done)] {
+      shrinker_.ReleaseSpace(done);
+    });
   }
   void AfterCompactions(const std::function<void(Status)>& done) override {
     purger_.AfterCompactions(done);

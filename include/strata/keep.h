@@ -25,7 +25,8 @@ struct KeepRule {
   // How long a version is kept after it was replaced or deleted. Zero keeps
   // nothing, and Duration::max() has no limit.
   Duration age = {};
-  // Beyond this compressed size the oldest versions go. 0: kKeepBytesDefault.
+  // Beyond this compressed size the oldest versions go, first those of a key or
+  // prefix that takes most of it. 0: kKeepBytesDefault.
   uint64_t max_bytes = 0;
 };
 
@@ -51,6 +52,8 @@ struct GapOptions {
   std::string_view begin = {};
   std::string_view end = {};
   Revision revision = {};  // 0: revision 1, so that every gap is listed
+  // Also lists the keys that are unknown at a later revision, up to this one.
+  Revision until = {};
 };
 inline constexpr size_t kGapsMax = 4096;
 
@@ -62,6 +65,7 @@ struct HistoryGap {
     kPurged,  // it is one key, which existed when it was purged
     // etcd or an older Strata has compacted, a compaction found the disk full,
     // or a repair has lost data. Get and History still find what was kept.
+    // After a full disk, the revisions before the lost versions can be read.
     kLost,
   };
   // Names the keys, the cause and the oldest time.

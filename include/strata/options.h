@@ -198,9 +198,9 @@ struct DbOptions {
   std::vector<std::string> given_options = {};
 
   // The most memory for what gets and iterators remember: where they found
-  // values in the file and, with compression, the decompressed values. It is
-  // taken as they read. Negative: none. All stores of a process that leave it
-  // at 0 share an eighth of the memory.
+  // values in the file and, with compression or kept history, the decompressed
+  // values. It is taken as they read. Negative: none. All stores of a process
+  // that leave it at 0 share an eighth of the memory.
   int64_t cache_bytes = 0;
 };
 

@@ -58,9 +58,9 @@ class ChangeListStep {
     for (auto& [place, change] : changes_)
       json["changes"].push_back(std::move(change.second));
     const auto keys = engine::keep::KeySpan::Of({request_.key, request_.end});
-    ASSIGN_OR_RETURN(
-        const auto gaps,
-        engine::PastReader(*store_.Pin()).Gaps(keys, since, kStepGaps));
+    ASSIGN_OR_RETURN(const auto gaps,
+                     engine::PastReader(*store_.Pin())
+                         .Gaps(keys, since, kStepGaps, engine::keep::kNever));
     for (const HistoryGap& gap : gaps) json["gaps"].push_back(DescribeGap(gap));
     if (until <= since) return json;
     json["next"] = {{"since", std::to_string(since.value())},

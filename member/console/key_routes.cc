@@ -163,9 +163,9 @@ StatusOr<Json> ReadHistory(const engine::Store& store, const KeyQuery& query) {
   Json json = {{"compacted", Text(store.compact_revision())},
                {"changes", std::move(list)},
                {"more", rest.ok() && *rest > Revision()}};
-  ASSIGN_OR_RETURN(const auto gaps, engine::PastReader(*store.Pin())
-                                        .Gaps(engine::keep::KeySpan::OfKey(key),
-                                              Revision(1), 1));
+  ASSIGN_OR_RETURN(const auto gaps,
+                   engine::PastReader(*store.Pin())
+                       .Gaps(engine::keep::KeySpan::OfKey(key), Revision(), 1));
   if (!gaps.empty()) json["gap"] = DescribeGap(gaps.front());
   return json;
 }

@@ -99,7 +99,7 @@ class HistoryRead {
     ASSIGN_OR_RETURN(
         list.gaps,
         past.Gaps(engine::keep::KeySpan::Of({call_.key, call_.range_end}),
-                  call_.after, max));
+                  call_.after, max, call_.until));
     response_ = list.Encode();
     return Status::Ok();
   }

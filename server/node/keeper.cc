@@ -87,7 +87,9 @@ void Keeper::Admit(const Done& done, const std::function<void()>& next) {
 
 // etcd applies the entry as a compaction, or as a query.
 void Keeper::Propose(KeepChange change, Revision purge_at, const Done& done) {
-  change.purges = engine::KeptState(*store_->Pin()->keyspace()).policy().purges;
+  if (change.cuts.empty())
+    change.purges =
+        engine::KeptState(*store_->Pin()->keyspace()).policy().purges;
   change.micros = engine::Stamp::MicrosOf(member_->wall.WallNow());
   const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
   if (change.kind == KeepChange::Kind::kPurge) {
@@ -225,10 +227,10 @@ bool Keeper::Look() {
     if (!leads) ReleaseTrimmedPages();
     // Until then, the sizes include what has been trimmed.
     if (!leads || trimming_ || !kept.sweeps().empty()) return true;
-    auto trims = DueTrims(*reader, kept);
-    reader->keyspace()->damage->ReportBackend(trims.status());
-    if (!trims.ok() || trims->empty()) return true;
-    change.trims = *std::move(trims);
+    const Status read = AddDueTrims(*reader, kept, &change);
+    reader->keyspace()->damage->ReportBackend(read);
+    if (!read.ok() || (change.trims.empty() && change.cuts.empty()))
+      return true;
   }
   trimming_ = true;
   Propose(std::move(change), Revision(), [this](const Status& status) {
@@ -252,15 +254,45 @@ bool Keeper::NeedsDiskSpace() {
   const SpaceGate& gate = *member_->space->gate();
   // One full disk of a cluster refuses no writes: another member then leads.
   const bool alone = member_->cluster.conf_state().voters.size() <= 1;
-  const bool scarce =
-      std::cmp_less(alone ? member_->space->ScarceHeadroom().value_or(INT64_MAX)
-                          : gate.quorum_headroom(),
-                    margin);
+  const int64_t headroom =
+      alone ? member_->space->ScarceHeadroom().value_or(INT64_MAX)
+            : gate.quorum_headroom();
+  const bool scarce = std::cmp_less(headroom, margin);
+  if (!scarce && disk_trims_.stopped) disk_trims_ = {};
   if (shrinking_) return false;
   const bool shrunk = shrunk_.exchange(false);
   if (!scarce || sizes.kept_bytes < margin / 4) return false;
-  if (!shrunk) ReleasePages();
-  return shrunk;
+  if (!shrunk) {
+    ReleasePages();
+    return false;
+  }
+  // Of other disks only the headroom is known, which is far less exact.
+  const DiskReserve& reserve = *member_->space->reserve();
+  const int64_t unused =
+      alone ? reserve.FreeBytes() + reserve.held() : headroom;
+  return FreedSpaceStays(unused + static_cast<int64_t>(sizes.file_bytes),
+                         alone ? margin : member_->options.wal_segment_bytes);
+}
+
+// A runaway log would take each tenth that is freed, until no history is left.
+// Call before each trim, which may follow only if this returns true.
+bool Keeper::FreedSpaceStays(int64_t space, uint64_t tolerance) {
+  const int64_t gone = disk_trims_.space - space;
+  if (2 * gone <= disk_trims_.freed) {
+    disk_trims_ = {.space = space};
+  } else if (disk_trims_.count >= 2 && std::cmp_greater(gone, tolerance)) {
+    if (!std::exchange(disk_trims_.stopped, true)) {
+      logger_->Warn(
+          "discarding no more kept history for the full disk, because another "
+          "program takes the space that this frees",
+          {{"taken-bytes", gone},
+           {"advice", "stop that program, and free some space"}});
+    }
+    return false;
+  }
+  disk_trims_.freed += static_cast<int64_t>(store_->Sizes().kept_bytes / 10);
+  ++disk_trims_.count;
+  return true;
 }
 
 // The leader trims until a majority has space. If followers left the freed
@@ -299,16 +331,14 @@ void Keeper::WarnOfClockJump(const engine::keep::Trim& trim) {
        {"advice", "if the clock is wrong, correct it and restore a backup"}});
 }
 
-StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(
-    const engine::PinnedReader& reader, const engine::KeptState& kept) {
+Status Keeper::AddDueTrims(const engine::PinnedReader& reader,
+                           const engine::KeptState& kept, KeepChange* change) {
   const std::optional<int64_t> now = clocks_->CheckedWallNow();
   const bool ages = now && (*now >= next_aging_ ||
                             *now < next_aging_ - kAgingPeriodMax.count());
   if (ages) jumps_->Observe(*now, *member_->world.background);
   const bool disk_full = NeedsDiskSpace();
-  const uint64_t total = kept.progress().Total().bytes;
   Duration period = kAgingPeriodMax;
-  std::vector<engine::keep::Trim> trims;
   for (const engine::keep::Region& region : kept.policy().regions) {
     if (region.removed ||
         region.floor.revision >= kept.policy().Base(kept.compacted()))
@@ -319,32 +349,47 @@ StatusOr<std::vector<engine::keep::Trim>> Keeper::DueTrims(
       ASSIGN_OR_RETURN(trim, engine::TrimByAge(*reader.keyspace(), region.rule,
                                                region.floor, *now));
     }
-    uint64_t budget =
-        region.rule.max_bytes != 0 ? region.rule.max_bytes : kKeepBytesDefault;
-    // A small rule would lose its history, and free nothing.
-    const uint64_t bytes = kept.progress().UsageOf(region.owner).bytes;
-    if (disk_full && 2 * bytes * kept.progress().usage.size() >= total)
-      budget = std::min(budget, bytes - 1);
-    if (trim && bytes > 0) WarnOfClockJump(*trim);
     if (!trim) {
-      ASSIGN_OR_RETURN(trim, engine::TrimBySize(kept, region, budget));
+      RETURN_IF_ERROR(AddCut(kept, region, disk_full, change));
+      continue;
     }
-    if (!trim) continue;
-    if (trim->cut_short && (!region.cut_short || disk_full)) {
-      logger_->Warn(
-          disk_full ? "discarding the oldest kept history, because the disk is "
-                      "nearly full"
-                    : "discarding kept history before its age, because its "
-                      "rule is over budget",
-          {{"prefix", Printable(region.rule.prefix, 256)},
-           {"bytes", bytes},
-           {"advice",
-            disk_full ? "free some space" : "raise the rule's max-bytes"}});
-    }
-    trims.push_back(*std::move(trim));
+    if (kept.progress().UsageOf(region.owner).bytes > 0) WarnOfClockJump(*trim);
+    change->trims.push_back(*std::move(trim));
   }
   if (ages) next_aging_ = *now + period.count();
-  return trims;
+  return Status::Ok();
+}
+
+Status Keeper::AddCut(const engine::KeptState& kept,
+                      const engine::keep::Region& region, bool disk_full,
+                      KeepChange* change) {
+  uint64_t budget = engine::keep::BudgetOf(region.rule);
+  // A small rule would lose its history, and free nothing.
+  const uint64_t total = kept.progress().Total().bytes;
+  const uint64_t bytes = kept.progress().UsageOf(region.owner).bytes;
+  if (disk_full && 2 * bytes * kept.progress().usage.size() >= total)
+    budget = std::min(budget, bytes - 1);
+  ASSIGN_OR_RETURN(auto cut, engine::CutBySize(kept, region, budget));
+  if (!cut) return Status::Ok();
+  if (disk_full || !kept.policy().RegionOf(cut->prefix).cut_short) {
+    logger_->Warn(
+        disk_full ? "discarding the oldest kept history, because the disk is "
+                    "nearly full"
+                  : "discarding kept history before its age, because its "
+                    "rule is over budget",
+        {{"prefix", Printable(region.rule.prefix, 256)},
+         {"bytes", bytes},
+         {"mostly-of", Printable(cut->prefix, 256)},
+         {"advice",
+          disk_full ? "free some space" : "raise the rule's max-bytes"}});
+  }
+  if (cut->prefix == region.rule.prefix) {
+    change->trims.push_back(std::move(cut->trim));
+  } else {
+    change->purges = kept.policy().purges;  // those before its choice
+    change->cuts.push_back(*std::move(cut));
+  }
+  return Status::Ok();
 }
 
 }  // namespace strata::server

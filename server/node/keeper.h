@@ -69,11 +69,15 @@ class Keeper {
   bool Look();
   uint64_t DiskMargin() const;
   bool NeedsDiskSpace();
+  bool FreedSpaceStays(int64_t space, uint64_t tolerance);
   void ReleaseTrimmedPages();
   void ReleasePages();
   void WarnOfClockJump(const engine::keep::Trim& trim);
-  StatusOr<std::vector<engine::keep::Trim>> DueTrims(
-      const engine::PinnedReader& reader, const engine::KeptState& kept);
+  Status AddDueTrims(const engine::PinnedReader& reader,
+                     const engine::KeptState& kept, KeepChange* change);
+  Status AddCut(const engine::KeptState& kept,
+                const engine::keep::Region& region, bool disk_full,
+                KeepChange* change);
 
   MemberContext* const member_;
   engine::Store* const store_;
@@ -91,6 +95,15 @@ class Keeper {
   std::atomic<bool> shrunk_ = false;     // since the last look
   std::atomic<int64_t> next_aging_ = 0;  // by the wall clock
   uint64_t most_kept_bytes_ = 0;  // since a follower's last release; for Look
+
+  // The trims for a full disk; for Look. The space is that of the database and
+  // the free space together, so the store's own writes hardly change it.
+  struct DiskTrims {
+    int64_t space = 0;  // before the first of those whose space has gone
+    int64_t freed = 0;  // by them, about
+    int count = 0;
+    bool stopped = false;
+  } disk_trims_;
 };
 
 }  // namespace strata::server

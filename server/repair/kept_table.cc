@@ -1,6 +1,7 @@
 #include "server/repair/kept_table.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "engine/keep/check.h"
 #include "engine/meta.h"
@@ -67,6 +68,7 @@ Status ReconcileKeptHistory(Revision last, Attempt* attempt) {
   progress.saved = std::clamp(std::max(scheduled, progress.journal_tail.main),
                               Revision(1), last);
   progress.gap.revision = progress.saved;
+  progress.unchecked = checker.BufferIsUnchecked();
   progress.page_bytes = progress.Total().bytes;
   if (!plan) KeepEverything(progress.saved, attempt);
   findings.Warn("kept history has a gap up to revision " +
@@ -78,8 +80,8 @@ Status ReconcileKeptHistory(Revision last, Attempt* attempt) {
         Table::kMeta, engine::meta::kScheduledCompact,
         RevisionKey({progress.saved, 0}, /*tombstone=*/false).view());
   }
-  return draft.Put(Table::kKept, {&keep::kProgressRow, 1},
-                   keep::EncodeRow(progress));
+  keep::PutProgress(std::move(progress), draft.batch());
+  return Status::Ok();
 }
 
 }  // namespace strata::server::repair

@@ -75,7 +75,8 @@ void ClassifyPage(btree::PageId id, const btree::Page& page,
 std::optional<Table> RecognizeRow(const btree::Item& row) {
   if (engine::IsTimeBlockKey(row.key)) return Table::kTimes;
   // A kept version never changes, so even an outdated block is true.
-  if (row.key.starts_with(engine::keep::kVersionsRow) &&
+  if ((row.key.starts_with(engine::keep::kVersionsRow) ||
+       row.key.starts_with(engine::keep::kBufferedRow)) &&
       engine::keep::DecodeRow<engine::keep::BlockRow>(row.key, row.value)
           .ok()) {
     return Table::kKept;

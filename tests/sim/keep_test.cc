@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/random.h"
+#include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
 #include "server/node/keeper.h"
 #include "server/testing/requests.h"
@@ -170,6 +171,102 @@ TEST(KeepSimTest, ABudgetDiscardsLittleMoreThanItsExcess) {
   bed.Rest();
   EXPECT_TRUE(bed.FirstRule().cut_short);
   EXPECT_GT(bed.FirstRule().bytes, 850'000U);
+}
+
+TEST(KeepSimTest, ABudgetTakesFirstFromTheKeyOrFolderThatFillsIt) {
+  for (const int noisy_keys : {1, 10}) {
+    KeepBed bed(3);
+    CHECK_OK(bed.Keep({"a/", Duration::max(), 500'000}));
+    const std::string quiet = noisy_keys == 1 ? "a/noisy/00" : "a/quiet";
+    CHECK_OK(bed.Write(quiet, 3, 100));
+    for (int i = 0; i < 60; ++i) {
+      CHECK_OK(
+          bed.Write("a/noisy/" + std::to_string(i % noisy_keys), 1, 20'000));
+      if (i % 10 != 9) continue;
+      bed.Compact();
+      bed.Rest();
+    }
+    EXPECT_EQ(bed.Lines(quiet), 3);
+    const KeptPrefix kept = bed.FirstRule();
+    EXPECT_TRUE(kept.cut_short && kept.oldest_revision > Revision(20));
+    EXPECT_TRUE(kept.bytes > 400'000U && kept.bytes <= 500'000U) << kept.bytes;
+    EXPECT_EQ(KeepBed::PastOf(bed.cluster.Follower(), "a/noisy/0"),
+              KeepBed::PastOf(bed.leader(), "a/noisy/0"));
+  }
+}
+
+TEST(KeepSimTest, AnotherProgramDoesNotGetTheSpaceOfAllHistory) {
+  KeepBed bed(1);
+  FakeEnv* const env = bed.leader()->env();
+  env->SetCapacity(8 << 20);
+  CHECK_OK(bed.Keep({"a", Duration::max()}));
+  for (int round = 0; round < 20; ++round) {
+    CHECK_OK(bed.Write("a", 40, 5000));
+    bed.Compact();
+    bed.Rest(2);
+  }
+  const auto log = env->Open("runaway", OpenMode::kCreate).value();
+  for (int second = 0; second < 120; ++second) {
+    while (log->WriteAt(log->Size().value(), std::string(4096, 'x')).ok()) {
+    }
+    bed.Write("b", 1, 8).IgnoreError();
+    bed.Rest(1);
+  }
+  EXPECT_TRUE(bed.FirstRule().cut_short);
+  EXPECT_GT(bed.FirstRule().bytes, 2'800'000U);
+}
+
+TEST(KeepSimTest, AFullDiskHidesOnlyTheVersionsThatItHasLost) {
+  using engine::keep::KeySpan;
+  KeepBed bed(1);
+  bed.leader()->env()->SetCapacity(6 << 20);
+  CHECK_OK(bed.Keep({"a/", Duration::max()}));
+  CHECK_OK(bed.Write("a/quiet", 2, 8));
+  CHECK_OK(bed.Write("a/busy", 3, 8));  // the last is revision 6
+  bed.Compact();
+  bed.Rest();
+  CHECK_OK(bed.Write("a/new", 2, 8));
+  const Timestamp during = engine::TimestampOf(
+      bed.leader()->node()->store()->Pin()->keyspace()->clock->WallNow());
+  bed.Rest();
+  ASSERT_EQ(bed.Write("a/busy", 1000, 20'000).reason(), Reason::kDiskFull);
+  bed.Compact();
+  bed.Rest(60);
+  ASSERT_TRUE(bed.FirstRule().lost);
+  const engine::Store& store = *bed.leader()->node()->store();
+  const auto read = [&](const KeyRange& range, Revision at) {
+    const auto found =
+        engine::ReadPastRange(*store.Pin(), {.range = range, .revision = at});
+    return found.status().reason() == Reason::kCompacted ? -1
+                                                         : found.value().count;
+  };
+  const auto gaps = [&](int64_t at, int64_t until) {
+    std::string keys;
+    for (const HistoryGap& gap :
+         engine::PastReader(*store.Pin())
+             .Gaps(KeySpan::OfPrefix("a/"), Revision(at), 9, Revision(until))
+             .value())
+      keys += gap.begin + " ";
+    return keys;
+  };
+  EXPECT_EQ(read({"a/", "a0"}, Revision(5)), 2);
+  EXPECT_EQ(read({"a/", "a0"}, Revision(6)), -1);
+  EXPECT_EQ(read({"a/p", "a0"}, Revision(20)), 1);
+  EXPECT_FALSE(engine::RevisionAt(*store.Pin()->keyspace(), during).ok());
+  EXPECT_EQ(gaps(5, 5), "");
+  EXPECT_EQ(gaps(5, 6), "a/busy ");
+  EXPECT_EQ(gaps(0, 0), "a/busy a/new ");
+  for (const bool reverse : {false, true}) {
+    for (const int64_t until : {5, 6, 30}) {
+      engine::PastChanges changes({"a/", "a0"}, {},
+                                  {Revision(1), Revision(until), reverse});
+      EXPECT_EQ(changes.ReadSome(store, [](auto&) { return true; }).ok(),
+                until == 5);
+    }
+  }
+  CHECK_OK(bed.Purge("a/busy"));
+  bed.Rest();
+  EXPECT_EQ(gaps(0, 0).find("busy"), std::string::npos);
 }
 
 TEST(KeepSimTest, TheOldestGoesBeforeAFullDiskRefusesAWrite) {

@@ -1,5 +1,5 @@
-#ifndef STRATA_ENGINE_KEYSPACE_CACHE_BUDGET_H_
-#define STRATA_ENGINE_KEYSPACE_CACHE_BUDGET_H_
+#ifndef STRATA_ENGINE_CACHE_BUDGET_H_
+#define STRATA_ENGINE_CACHE_BUDGET_H_
 
 #include <atomic>
 #include <cstdint>
@@ -64,4 +64,4 @@ class CacheBudget {
 
 }  // namespace strata::engine
 
-#endif  // STRATA_ENGINE_KEYSPACE_CACHE_BUDGET_H_
+#endif  // STRATA_ENGINE_CACHE_BUDGET_H_

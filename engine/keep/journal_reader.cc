@@ -1,0 +1,108 @@
+#include "engine/keep/journal_reader.h"
+
+#include <algorithm>
+
+namespace strata::engine::keep {
+namespace {
+
+constexpr size_t kJournalLoadWork = 16;
+constexpr size_t kEntriesPerWork = 4;
+constexpr size_t kSkippedJournalWork = 2;
+constexpr size_t kJournalScanWork = 512;
+
+std::span<const JournalEntry> EntriesFrom(const Block<JournalEntry>& block,
+                                          ChangeId from) {
+  return {std::ranges::lower_bound(block.items(), from, {}, &JournalEntry::id),
+          block.items().end()};
+}
+
+}  // namespace
+
+Status JournalReader::Load(std::string_view key, std::string_view value) {
+  ASSIGN_OR_RETURN(block_, cache_.Load<JournalEntry>(key, value));
+  work_ += kJournalLoadWork + block_->items().size() / kEntriesPerWork;
+  return Status::Ok();
+}
+
+StatusOr<std::span<const JournalEntry>> JournalReader::From(ChangeId from) {
+  if (block_ == nullptr || from < block_->items().front().id ||
+      block_->items().back().id < from) {
+    block_ = nullptr;
+    RETURN_IF_ERROR(ForEachRow(view_, JournalRowKey(kJournalRow, from),
+                               [this](auto key, auto value) -> StatusOr<bool> {
+                                 RETURN_IF_ERROR(Load(key, value));
+                                 return false;
+                               }));
+  }
+  if (block_ == nullptr) return std::span<const JournalEntry>();
+  return EntriesFrom(*block_, from);
+}
+
+StatusOr<const JournalEntry*> JournalReader::Find(ChangeId id) {
+  ASSIGN_OR_RETURN(const auto entries, From(id));
+  return !entries.empty() && entries[0].id == id ? entries.data() : nullptr;
+}
+
+StatusOr<Revision> JournalReader::SkipOthers(Revision after, Revision until,
+                                             WriterHash writer) {
+  const size_t work_max = work_ + kJournalScanWork;
+  Revision skipped = until;
+  RETURN_IF_ERROR(ForEachRow(
+      view_, JournalRowKey(kSummaryRow, {after + 1, 0}),
+      [&](auto key, auto value) -> StatusOr<bool> {
+        ASSIGN_OR_RETURN(const auto row, DecodeRow<SummaryRow>(key, value));
+        if (row.first <= until && ++work_ < work_max && !row.MayHave(writer))
+          return true;
+        skipped = std::clamp(row.first - 1, after, until);
+        return false;
+      }));
+  return skipped;
+}
+
+StatusOr<Revision> JournalReader::Scan(Revision after, Revision until,
+                                       const Filter& filter,
+                                       const VisitKey& visit) {
+  // A change without a time has no writer, and is in no summary.
+  const bool skips = !filter.writer.MayBe(WriterHash::Of("", ""));
+  if (skips) {
+    ASSIGN_OR_RETURN(after, SkipOthers(after, until, filter.writer));
+    if (after == until) return until;
+  }
+  const ChangeId from = {after + 1, 0};
+  // One byte that all of the keys share rejects most others.
+  const std::string& begin = filter.keys.begin;
+  const size_t shared =
+      std::ranges::mismatch(begin, filter.keys.end).in1 - begin.begin();
+  const auto selects = [&](std::string_view key) {
+    return key.size() >= shared &&
+           (shared == 0 || key[shared - 1] == begin[shared - 1]) &&
+           filter.keys.Contains(key);
+  };
+  const size_t work_max = ++work_ + kJournalScanWork;
+  RETURN_IF_ERROR(ForEachRow(
+      view_, JournalRowKey(kJournalRow, from),
+      [&](auto key, auto value) -> StatusOr<bool> {
+        ASSIGN_OR_RETURN(const auto row, DecodeRow<JournalRow>(key, value));
+        // The block's first revision may have begun in the one before.
+        if (work_ >= work_max) until = std::min(until, row.oldest);
+        if (row.oldest > until) return false;
+        work_ += kSkippedJournalWork;
+        if (!row.MayHave(filter.writer)) {
+          // The next call goes back to the summaries.
+          if (skips && row.oldest > from.main) until = row.oldest - 1;
+          return row.oldest <= until;
+        }
+        if (row.born > filter.created) return true;
+        RETURN_IF_ERROR(Load(key, value));
+        for (const JournalEntry& entry : EntriesFrom(*block_, from)) {
+          if (entry.id.main > until) return false;
+          if (entry.created <= filter.created &&
+              filter.writer.MayBe(entry.writer) && selects(entry.key))
+            visit(entry.id, entry.key);
+        }
+        return true;
+      }));
+  return until;
+}
+
+}  // namespace strata::engine::keep

@@ -1,0 +1,77 @@
+#include "engine/keep/losses.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace strata::engine::keep {
+namespace {
+
+constexpr size_t kLossesMax = 64;
+constexpr size_t kLostKeyBytesMax = 128;
+
+using LossAt = std::vector<Loss>::iterator;
+
+void AbsorbNext(LossAt loss, std::vector<Loss>* losses) {
+  const Loss& next = loss[1];
+  if (!loss->keys.end.empty() && next.keys.EndsAfter(loss->keys.end))
+    loss->keys.end = next.keys.end;
+  loss->from = std::min(loss->from, next.from);
+  loss->unlisted =
+      std::ranges::min(loss->unlisted, next.unlisted, {}, &Floor::revision);
+  loss->until = std::ranges::max(loss->until, next.until, {}, &Floor::revision);
+  losses->erase(loss + 1);
+}
+
+// Neighbors that share a long prefix have few other keys between them.
+auto SharedWithNext(LossAt loss) {
+  const std::string& key = loss->keys.begin;
+  return std::ranges::mismatch(key, loss[1].keys.begin).in1 - key.begin();
+}
+
+// Apart from its last byte, a bound is a key, or the beginning of a long one.
+bool Shows(std::string_view bound, const KeySpan& purged) {
+  const std::string_view stem = bound.substr(0, bound.size() - 1);
+  return purged.Contains(bound) || purged.Contains(stem) ||
+         (bound.size() == kLostKeyBytesMax && purged.begin.starts_with(stem));
+}
+
+}  // namespace
+
+KeySpan LostKeys(std::string_view key) {
+  return key.size() <= kLostKeyBytesMax
+             ? KeySpan::OfKey(key)
+             : KeySpan::OfPrefix(key.substr(0, kLostKeyBytesMax));
+}
+
+void AddLoss(const Loss& loss, std::vector<Loss>* losses) {
+  auto at = losses->insert(
+      std::ranges::partition_point(
+          *losses,
+          [&](const Loss& old) { return old.keys.begin <= loss.keys.begin; }),
+      loss);
+  if (at != losses->begin() && at[-1].keys.EndsAfter(loss.keys.begin)) --at;
+  while (at + 1 != losses->end() && at->keys.EndsAfter(at[1].keys.begin))
+    AbsorbNext(at, losses);
+  if (losses->size() <= kLossesMax) return;
+  auto closest = losses->begin();
+  for (at = closest; at + 1 != losses->end(); ++at) {
+    if (SharedWithNext(at) > SharedWithNext(closest)) closest = at;
+  }
+  AbsorbNext(closest, losses);
+}
+
+void ForgetNames(const KeySpan& purged, const Policy& policy,
+                 std::vector<Loss>* losses) {
+  const auto ruled = [&](std::string_view key) {
+    return KeySpan::OfPrefix(policy.RuleOf(key).rule.prefix);
+  };
+  for (Loss& loss : std::exchange(*losses, {})) {
+    KeySpan& keys = loss.keys;
+    if (Shows(keys.begin, purged)) keys.begin = ruled(keys.begin).begin;
+    if (Shows(keys.end, purged) && keys.end != ruled(keys.begin).end)
+      keys.end = ruled(keys.end).end;
+    AddLoss(loss, losses);
+  }
+}
+
+}  // namespace strata::engine::keep

@@ -1,0 +1,119 @@
+"""One directory with a large kept history goes back and forth: kept_test.py PROGRAMS RELEASE...
+
+The arguments are those of upgrade_test.py. Only 1.2.0 is used: it keeps history, but knows no write buffer.
+"""
+import json
+import os
+import pathlib
+import random
+import subprocess
+import sys
+import unittest
+
+sys.path[:0] = [str(pathlib.Path(os.path.abspath(__file__)).parents[1] / "harness")]
+
+import cluster
+import server
+from gateway import encoded
+
+NEW, *RELEASES = (pathlib.Path(path).absolute() for path in sys.argv[1:])
+OLD = next(release for release in RELEASES if release.name == "1.2.0")
+KEYS = [f"kept/{number:03}" for number in range(100)]
+
+
+def run(*command):
+    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                          env=server.clean_environment(), check=False, timeout=90)
+
+
+class KeptHistory(unittest.TestCase):
+    def setUp(self):
+        self.random = random.Random(1)
+        self.states = {1: {}}
+        self.member = self.enterContext(server.Server(OLD / "stratad", level=None))
+        self.must("keep", "set", "kept/", "--age=1d")
+        for _ in range(6):
+            self.edit(KEYS)
+        self.switch(NEW)
+        self.assertEqual(set(), self.unknown())
+        for first in range(0, 24, 3):
+            self.edit(KEYS[first:first + 5])
+        self.assertEqual(set(), self.unknown())
+
+    def ctl(self, *arguments):
+        return run(NEW / "stratactl", f"--endpoints={self.member.endpoint}", "--command-timeout=30s", *arguments)
+
+    def must(self, *arguments):
+        done = self.ctl(*arguments)
+        self.assertEqual(0, done.returncode, done.stderr)
+
+    def utl(self, programs, *arguments):
+        done = run(programs / "stratautl", *arguments)
+        self.assertEqual(0, done.returncode, done.stdout + done.stderr)
+        return done.stdout
+
+    def edit(self, keys):
+        values = {encoded(key): encoded(self.random.randbytes(1000).hex()) for key in keys}
+        puts = [{"request_put": {"key": key, "value": value}} for key, value in values.items()]
+        revision = int(self.member.ask("kv/txn", {"success": puts})["header"]["revision"])
+        self.states[revision] = self.states[max(self.states)] | values
+        self.must("compaction", str(revision), "--physical")
+
+    def switch(self, programs):
+        self.member.stop()
+        for checker in OLD, NEW:
+            self.utl(checker, "db", "check", f"--data-dir={self.member.data_dir}")
+        self.member.binary = str(programs / "stratad")
+        self.member.start()
+
+    def unknown(self):
+        """The revisions that the server refuses. Whatever it returns is right."""
+        refused = set()
+        for revision, state in self.states.items():
+            done = self.ctl("get", "--prefix", "kept/", f"--at={revision}", "-w", "json")
+            found = {kv["key"]: kv["value"] for kv in json.loads(done.stdout or "{}").get("kvs", [])}
+            self.assertTrue(found.items() <= state.items() if done.returncode else found == state, revision)
+            if done.returncode:
+                refused.add(revision)
+        return refused
+
+    def test_after_a_defrag_the_old_release_reads_all(self):
+        self.must("defrag")
+        self.edit(KEYS[:3])
+        self.switch(OLD)
+        self.assertEqual(set(), self.unknown())
+
+    def test_without_one_it_has_a_gap_which_the_next_upgrade_closes(self):
+        self.switch(OLD)
+        self.assertEqual(set(self.states) - {max(self.states)}, self.unknown())
+        self.edit(KEYS[:9])
+        self.switch(NEW)
+        self.assertEqual(set(), self.unknown())
+
+    def test_its_purge_reaches_the_buffer(self):
+        self.switch(OLD)
+        self.must("del", KEYS[3])
+        self.must("purge", KEYS[3], "--yes")
+        for state in self.states.values():
+            state.pop(encoded(KEYS[3]), None)
+        self.switch(NEW)
+        cluster.wait("the check of the buffer", lambda: not self.unknown(), 60, self.member.log_tail)
+        self.switch(NEW)
+
+    def test_a_snapshot_has_the_buffer_whichever_release_restores_it(self):
+        folder = pathlib.Path(server.scratch("restored"))
+        self.must("snapshot", "save", folder / "backup")
+        for programs in OLD, NEW:
+            self.utl(programs, "snapshot", "restore", folder / "backup", f"--data-dir={folder / programs.name}")
+            self.member = self.enterContext(server.Server(NEW / "stratad", folder / programs.name, level=None))
+            self.assertEqual(set(), self.unknown())
+
+    def test_readers_of_the_files_find_the_buffer(self):
+        self.member.stop()
+        history = self.utl(NEW, "db", "history", f"--data-dir={self.member.data_dir}", KEYS[3], "-w", "json")
+        for value in {state[encoded(KEYS[3])] for state in self.states.values() if state}:
+            self.assertTrue(value in history)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1], verbosity=2)
