@@ -32,6 +32,14 @@ size_t WeightOf(std::span<const Version> versions) {
 constexpr size_t kQuickRowBytes = 1500;
 constexpr size_t kHalvingTenths = 11;
 constexpr int kBlocksPerTrial = 128;
+constexpr size_t kLargeRowBytes = 32 << 10;
+
+size_t BytesOf(std::span<const Version> versions) {
+  size_t bytes = 0;
+  for (const Version& version : versions)
+    bytes += version.kv.key.size() + version.kv.value.size();
+  return bytes;
+}
 
 // The first versions of one key, up to about that weight.
 std::span<const Version> FirstOfKey(std::span<const Version> versions,
@@ -208,8 +216,36 @@ Status Editor::PutOrHalve(uint64_t run, uint64_t owner,
     trusted_blocks_ = kBlocksPerTrial;
     if (halves) return Status::Ok();
   }
-  const std::string key =
-      VersionRowKey(run, items.back().kv.key, items.back().begin);
+  ASSIGN_OR_RETURN(const size_t count, VersionsPerRow(items, value.size()));
+  if (count == items.size()) return PutRow(run, items.back(), value);
+  while (!items.empty()) {
+    const auto part = items.first(std::min(count, items.size()));
+    ASSIGN_OR_RETURN(const std::string row, encoder_.Encode(part, owner));
+    RETURN_IF_ERROR(PutRow(run, part.back(), row));
+    items = items.subspan(part.size());
+  }
+  return Status::Ok();
+}
+
+// A row needs adjacent free pages, which a full disk may not have. Versions
+// that share little lose nothing in small rows, and a trim erases those whole.
+StatusOr<size_t> Editor::VersionsPerRow(std::span<const Version> items,
+                                        size_t encoded_bytes) {
+  for (size_t count =
+           std::max<size_t>(items.size() * kLargeRowBytes / encoded_bytes, 1);
+       2 * count <= items.size(); count *= 2) {
+    const auto part = items.first(count);
+    ASSIGN_OR_RETURN(const std::string row, encoder_.Encode(part, /*owner=*/0));
+    if (10 * row.size() * BytesOf(items) <=
+        kHalvingTenths * encoded_bytes * BytesOf(part))
+      return count;
+  }
+  return items.size();
+}
+
+Status Editor::PutRow(uint64_t run, const Version& last,
+                      const std::string& value) {
+  const std::string key = VersionRowKey(run, last.kv.key, last.begin);
   ASSIGN_OR_RETURN(const auto row, DecodeRow<VersionsRow>(key, value));
   batch_.Put(Table::kKept, key, value);
   progress_->AddBlock(run, row, std::ssize(key) + std::ssize(value));

@@ -43,6 +43,8 @@ class Editor {
 
   // Work is counted in bytes that are read or compressed.
   void AddWork(size_t bytes) { work_ += bytes; }
+  // Makes this commit a small one, for a disk that is full.
+  void Shorten() { AddWork(kWorkMax - kWorkMax / 64); }
   // Whether the commit has taken long enough.
   bool full() const { return work_ >= kWorkMax; }
   // The last call. The batch lacks `progress`.
@@ -56,6 +58,10 @@ class Editor {
   // `value` is their encoding. Stores smaller blocks if that costs little.
   Status PutOrHalve(uint64_t run, uint64_t owner,
                     std::span<const Version> items, const std::string& value);
+  // How many of them to store in each row, so that no row is needlessly large.
+  StatusOr<size_t> VersionsPerRow(std::span<const Version> items,
+                                  size_t encoded_bytes);
+  Status PutRow(uint64_t run, const Version& last, const std::string& value);
   Status PutJournal(std::span<const JournalEntry> items);
 
   const View& view_;

@@ -526,6 +526,20 @@ TEST_F(KeptTest, ASmallSaveOrTrimRewritesNoOldBlock) {
   EXPECT_LT(base().size(), before.size() * 7 / 8);
 }
 
+TEST_F(KeptTest, LargeVersionsShareARowOnlyIfTheyShareBytes) {
+  Set("a");
+  for (int i = 0; i <= 40; ++i) {
+    Put("a", 20'000);
+    Put("ax", 0, /*noise=*/20'000);
+  }
+  Save();
+  int rows = 0;
+  CHECK_OK(keep::ForEachRow(KeptState(*store()->Pin()->keyspace()).view(),
+                            {&keep::kVersionsRow, 1},
+                            [&](auto, auto) { return ++rows, true; }));
+  EXPECT_EQ(rows, 1 + 40);
+}
+
 TEST_F(KeptTest, TheCacheStaysWithinItsLimit) {
   BeginLarge(12);
   for (int i = 0; i < 10; ++i) CheckRange({"a", "b"}, AnyRevision());

@@ -75,6 +75,10 @@ StatusOr<Batch> KeptStep::Run() {
       !options_.lacks_space &&
       (!unsaved || options_.merges_first || keep::BufferIsFull(progress_));
   const size_t due = DueAged(plan_.policy, progress_, options_.removes_aged);
+  // Not a save: it would use up the reserve piece by piece.
+  if (options_.lacks_space &&
+      (!unsaved || (sweep != nullptr && at_.target <= progress_.saved)))
+    editor_.Shorten();
   worked_ = true;
   if (!progress_.unchecked) {
     progress_.purges =
