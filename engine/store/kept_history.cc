@@ -168,7 +168,9 @@ KeptStep::Options KeptHistory::StepOptions() const {
                      worker_->loop()->Now() - *drained_at_ < kUnbufferedPeriod),
           .removes_aged = !requests_.empty(),
           .merges_first = saved_last_,
-          .lacks_space = no_space_ > 0};
+          .lacks_space = no_space_ > 0,
+          .since_full =
+              full_at_ ? worker_->loop()->Now() - *full_at_ : Duration::max()};
 }
 
 void KeptHistory::AnswerRequests(bool all) {
@@ -235,7 +237,7 @@ std::optional<Duration> KeptHistory::Advance() {
   const StatusOr<bool> worked = RunStep();
   if (worked.ok()) {
     if (!*worked) {
-      // The next flush tries a merge again.
+      // A later flush tries a merge again.
       AnswerRequests(/*all=*/std::exchange(no_space_, 0) > 0);
       return std::nullopt;
     }
@@ -246,6 +248,7 @@ std::optional<Duration> KeptHistory::Advance() {
   if (!flusher->Survives(worked.status())) return std::nullopt;
   if (!IsShortage(worked.status())) {
     ++no_space_;
+    full_at_ = worker_->loop()->Now();
     if (saved_last_) ++failed_saves_;
   }
   return flusher->NextRetry();

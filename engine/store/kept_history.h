@@ -116,6 +116,7 @@ class KeptHistory {
   bool closed_ GUARDED_BY(mutex_) = false;
 
   bool saved_last_ GUARDED_BY(kWork) = false;  // saves and merges take turns
+  std::optional<Time> full_at_ GUARDED_BY(kWork);  // a commit did not fit
   bool posted_ GUARDED_BY(kWork) = false;
   bool unrecorded_gap_ GUARDED_BY(kWork) = false;
   int no_space_ GUARDED_BY(kWork) = 0;  // consecutive commits that did not fit

@@ -1,6 +1,7 @@
 #include "engine/store/kept_step.h"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 #include <vector>
 
@@ -12,6 +13,19 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kWalkedKeys = 128;  // under one hold of the lock
+
+// A commit that does not fit takes all free space for a moment, so the snapshot
+// that would release the log fails. Merges then pause, and go on in small
+// steps.
+constexpr Duration kMergePause = std::chrono::minutes(1);
+constexpr Duration kSmallMergesPeriod = std::chrono::hours(24);
+
+bool WantsMerge(const keep::Progress& progress,
+                const KeptStep::Options& options) {
+  const bool is_awaited = options.drains && options.removes_aged;
+  return (is_awaited || options.since_full >= kMergePause) &&
+         keep::MergeIsDue(progress, options.drains);
+}
 
 // The first rule whose aged versions cannot wait, because they count toward its
 // budget; or the end.
@@ -55,7 +69,7 @@ bool KeptStep::HasUpkeep(const KeptState& kept, const Options& options) {
   return progress.unchecked || !progress.resume.empty() ||
          DueAged(kept.policy(), progress, options.removes_aged) <
              progress.aged.size() ||
-         keep::MergeIsDue(progress, options.drains);
+         WantsMerge(progress, options);
 }
 
 // A merge could move a version behind the position of a sweep, of the check or
@@ -97,7 +111,8 @@ StatusOr<Batch> KeptStep::Run() {
   } else if (due < progress_.aged.size() && (upkeeps || !unsaved)) {
     std::swap(progress_.aged.front(), progress_.aged[due]);
     RETURN_IF_ERROR(RemoveAged());
-  } else if (upkeeps && keep::MergeIsDue(progress_, options_.drains)) {
+  } else if (upkeeps && WantsMerge(progress_, options_)) {
+    if (options_.since_full < kSmallMergesPeriod) editor_.Shorten();
     RETURN_IF_ERROR(
         keep::MergeSome(kept_.view(), options_.drains, &editor_, &progress_));
   } else if (unsaved) {

@@ -24,11 +24,12 @@ namespace strata::engine {
 class KeptStep {
  public:
   struct Options {
-    int64_t rewrite_bytes = 0;  // StoreOptions::kept_rewrite_bytes
-    bool drains = false;        // it leaves no buffer
-    bool removes_aged = false;  // however few they are
-    bool merges_first = false;  // otherwise saves come first
-    bool lacks_space = false;   // it does nothing that can wait
+    int64_t rewrite_bytes = 0;              // StoreOptions::kept_rewrite_bytes
+    bool drains = false;                    // it leaves no buffer
+    bool removes_aged = false;              // however few they are
+    bool merges_first = false;              // otherwise saves come first
+    bool lacks_space = false;               // it does nothing that can wait
+    Duration since_full = Duration::max();  // since a commit did not fit
   };
   // Whether there is work apart from saves and sweeps.
   static bool HasUpkeep(const KeptState& kept, const Options& options);

@@ -9,6 +9,7 @@
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "server/auth/auth.h"
+#include "server/directory/data_dir.h"
 #include "server/errors.h"
 #include "server/node/clock_poller.h"
 #include "server/node/proposals.h"
@@ -33,6 +34,26 @@ StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
     return change.tombstone && engine::DecodeKey(change.kv, &key) &&
            keys.Contains(key);
   });
+}
+
+// On the database's disk. A file that cannot be read has just been removed.
+int64_t LogAndIndexBytes(const MemberContext& member) {
+  Env* const env = member.world.env;
+  const DataPaths paths(member.options);
+  std::vector<std::string> folders = {paths.index};
+  if (member.options.wal_dir.empty()) folders.push_back(paths.wal);
+  int64_t bytes = 0;
+  for (const std::string& folder : folders) {
+    const auto names = env->List(folder);
+    if (!names.ok()) continue;
+    for (const std::string& name : *names) {
+      const auto file = env->Open(JoinPath(folder, name), OpenMode::kReadOnly);
+      const StatusOr<uint64_t> size =
+          file.ok() ? (*file)->Size() : file.status();
+      if (size.ok()) bytes += static_cast<int64_t>(*size);
+    }
+  }
+  return bytes;
 }
 
 }  // namespace
@@ -268,9 +289,10 @@ bool Keeper::NeedsDiskSpace() {
   }
   // Of other disks only the headroom is known, which is far less exact.
   const DiskReserve& reserve = *member_->space->reserve();
-  const int64_t unused =
-      alone ? reserve.FreeBytes() + reserve.held() : headroom;
-  return FreedSpaceStays(unused + static_cast<int64_t>(sizes.file_bytes),
+  const int64_t rest =
+      alone ? reserve.FreeBytes() + reserve.held() + LogAndIndexBytes(*member_)
+            : headroom;
+  return FreedSpaceStays(rest + static_cast<int64_t>(sizes.file_bytes),
                          alone ? margin : member_->options.wal_segment_bytes);
 }
 
