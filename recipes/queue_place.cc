@@ -158,7 +158,7 @@ Status QueuePlace::AwaitTurn() {
     const std::optional<Record> before = answer.record(1);
     if (!before) return Status::Ok();
     Status changed =
-        core_->AwaitChange(&waiter_, (*before)->key, answer.revision + 1);
+        core_->AwaitChange(&waiter_, (*before)->key, answer.revision);
     if (changed.ok()) continue;
     if (!IsOutage(changed)) return changed;
     RETURN_IF_ERROR(core_->Pause(waiter_));

@@ -102,17 +102,19 @@ void SessionCore::Txn(const TxnRequest& request, Duration timeout,
 }
 
 Status SessionCore::AwaitChange(Waiter* waiter, std::string_view key,
-                                Revision revision) {
+                                Revision seen) {
   if (!Enter()) return Lost();
-  auto watch = WatchDeletes(key, revision);
+  // One revision early, for the reason in PlaceMonitor::Watch.
+  auto watch = WatchDeletes(key, seen);
   Status ended = watch.status();
-  if (watch.ok()) ended = AwaitNext(waiter, watch->get());
+  if (watch.ok()) ended = AwaitNext(waiter, watch->get(), seen);
   if (watch.ok()) watch->reset();  // before the store may be closed
   Leave();
   return ended;
 }
 
-Status SessionCore::AwaitNext(Waiter* waiter, WatchReader* reader) {
+Status SessionCore::AwaitNext(Waiter* waiter, WatchReader* reader,
+                              Revision seen) {
   MutexLock lock(&mutex_);
   Status ended = WhyEnded(*waiter);
   readers_.insert(reader);
@@ -126,7 +128,9 @@ Status SessionCore::AwaitNext(Waiter* waiter, WatchReader* reader) {
     // The compacted events may have included the deletion.
     if (next.status().code() == Code::kOutOfRange) break;
     ended = next.ok() ? WhyEnded(*waiter) : next.status();
-    if (next.ok() && next->has_value() && !(*next)->changes.empty()) break;
+    if (next.ok() && next->has_value() && !(*next)->changes.empty() &&
+        (*next)->changes.back().kv->mod_revision > seen)
+      break;
   }
   waiter->reader = nullptr;
   readers_.erase(reader);

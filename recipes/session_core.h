@@ -57,8 +57,8 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   // as in TxnAtOnce.
   void Txn(const TxnRequest& request, Duration timeout,
            Answered<TxnResult> done);
-  // Waits until `key` may have been deleted, at `revision` or later.
-  Status AwaitChange(Waiter* waiter, std::string_view key, Revision revision);
+  // Waits until `key` may have been deleted after the revision `seen`.
+  Status AwaitChange(Waiter* waiter, std::string_view key, Revision seen);
 
   // Waits until `done`, which is called with the mutex held, returns true.
   // Fails with DeadlineExceeded, Canceled after Stop, or FailedPrecondition if
@@ -92,7 +92,7 @@ class SessionCore : public std::enable_shared_from_this<SessionCore> {
   bool LostNow() const REQUIRES(mutex_);
   Status WhyEnded(const Waiter& waiter) const REQUIRES(mutex_);
   void EndWaits() REQUIRES(mutex_);
-  Status AwaitNext(Waiter* waiter, WatchReader* reader);
+  Status AwaitNext(Waiter* waiter, WatchReader* reader, Revision seen);
 
   // Records that the TTL was reset no earlier than `sent`.
   void Extend(Time sent, int64_t ttl_seconds) REQUIRES(mutex_);
