@@ -430,6 +430,7 @@ class KeptTest : public ::testing::Test {
   void CheckTable() {
     Settle();
     EXPECT_EQ(CheckRows(), Status::Ok());
+    const keep::Progress before = progress();
     store()->Shrink(nullptr, [](const auto&) {});
     Settle();
     EXPECT_FALSE(progress().has_buffer());
@@ -444,6 +445,8 @@ class KeptTest : public ::testing::Test {
       }
     }
     EXPECT_EQ(progress().Total().versions, versions);
+    // Only deferred ageing may have left anything for the shrink.
+    EXPECT_TRUE(!before.aged.empty() || before.Total().versions == versions);
   }
   void WhileClosed(const std::function<void(const View&, Batch*)>& fill) {
     CHECK_OK(store()->Close());
