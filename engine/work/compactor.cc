@@ -82,6 +82,21 @@ std::optional<KeyIndex> FrozenUpTo(const Keyspace& keyspace, Revision at) {
   return frozen;
 }
 
+// The revision before the first change after `after`. A restore skips billions,
+// which need no stages. Damage is left for the stage to report.
+Revision SkipUnused(const Keyspace& keyspace, Revision after) {
+  const auto state = keyspace.CurrentState();
+  const auto row = state->view->NewIterator(Table::kKey);
+  row->Seek(RevisionKey({after + 1, 0}, /*tombstone=*/false).view());
+  ChangeId next = {state->first_in_memtables(), 0};
+  bool tombstone = false;
+  const bool known = row->Valid()
+                         ? ParseRevisionKey(row->key(), &next, &tombstone)
+                         : row->status().ok();
+  // The first write is at revision 2.
+  return known && next.main - after > 2 ? next.main - 1 : after;
+}
+
 }  // namespace
 
 std::string Compactor::Progress::Encode() const {
@@ -372,8 +387,8 @@ void Compactor::BeginStage(const Compaction& job) {
   // Each stage may walk the whole index, so it must be worth it.
   const auto span = static_cast<int64_t>(std::max(stage_min_, keys / 2));
   // Avoid a short stage at the end.
-  const Revision swept = progress_.swept;
-  progress_.stage = job.at - swept <= span + span / 2 ? job.at : swept + span;
+  const Revision from = SkipUnused(*keyspace_, progress_.swept);
+  progress_.stage = job.at - from <= span + span / 2 ? job.at : from + span;
 }
 
 // One step through the index.
