@@ -86,8 +86,9 @@ StatusOr<Revision> ResolveSince(Db* db, const Point& since,
       ResolvePoint(*db, since, api::KeyBounds::Of(selected));
   const Reason reason = after.status().reason();
   if (reason == Reason::kCompacted) return Revision();
-  // The revision that a restore skips to has no time, so an earlier time has no
-  // known revision. None is needed if no change has to be left out.
+  // A restore by etcd or Strata 1.2 skips to a revision without a time, so an
+  // earlier time has no known revision. None is needed if no change has to be
+  // left out.
   if (reason == Reason::kTimeNotRecorded && since.time) {
     ASSIGN_OR_RETURN(const bool all, AreAllLater(db, selected, *since.time));
     if (all) return Revision();

@@ -58,12 +58,17 @@ uint64_t SealChecksum(std::string_view row) {
   return row.size() > kMaxSealedRowBytes ? 0 : uint64_t{1} + crc32c::Value(row);
 }
 
+std::string SealOf(ChangeId id, bool tombstone, std::string_view row) {
+  std::string seal;
+  AppendVarint64(&seal, SealChecksum(row));
+  seal += RevisionKey(id, tombstone).view();
+  return seal;
+}
+
 std::string EncodeSeal(const Memtable& memtable) {
   std::string seal;
   memtable.ForEachAt(memtable.end() - 1, [&](const Memtable::Entry& entry) {
-    if (!seal.empty()) return;
-    AppendVarint64(&seal, SealChecksum(entry.value));
-    seal += RevisionKey(entry.id, entry.tombstone).view();
+    if (seal.empty()) seal = SealOf(entry.id, entry.tombstone, entry.value);
   });
   return seal;
 }
@@ -279,6 +284,31 @@ Status DropTimesBefore(const View& view, Revision revision, Batch* batch) {
   RETURN_IF_ERROR(row->status());
   return first ? ThinAgain(view, *first, 2 * remaining + 8, batch)
                : Status::Ok();
+}
+
+Status StampSkippedTo(const View& view, Revision revision, Batch* batch) {
+  ASSIGN_OR_RETURN(const Revision sealed, SealedRevision(view));
+  ASSIGN_OR_RETURN(const Revision compacted,
+                   CompactionIn(view, meta::kScheduledCompact));
+  const auto later = view.NewIterator(Table::kKey);
+  later->Seek(RevisionKey({sealed + 1, 0}, /*tombstone=*/false).view());
+  if (sealed == Revision() || compacted > sealed || later->Valid() ||
+      !later->status().ok() ||
+      revision > Revision(INT64_MAX - 2 * TimeBlock::kRevisions))
+    return later->status();
+  TimeBlock block;
+  RETURN_IF_ERROR(ReadTimeBlock(view, sealed, &block));
+  if (!block[sealed].known()) return Status::Ok();
+  const Stamp stamp = {.micros = block[sealed].micros + 1};
+  RETURN_IF_ERROR(ReadTimeBlock(view, revision, &block));
+  block[revision] = stamp;
+  batch->Put(Table::kTimes, TimeRowKey(kBlockRow, revision), block.Encode());
+  ASSIGN_OR_RETURN(const Revision finished,
+                   CompactionIn(view, meta::kFinishedCompact));
+  WriteSummary(finished, &block, batch);
+  batch->Put(Table::kTimes, kSealRow,
+             SealOf({revision, 0}, /*tombstone=*/false, ""));
+  return Status::Ok();
 }
 
 StatusOr<Revision> UncheckedSeal(const View& view) {

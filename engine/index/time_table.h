@@ -48,6 +48,10 @@ Status FlushTimes(const View& view, const Memtable& memtable, Batch* batch);
 // Adds the changes that drop most stamps before `revision`, but none of a row
 // that `view` has. Their number is bounded; later flushes drop what is left.
 Status DropTimesBefore(const View& view, Revision revision, Batch* batch);
+// For a restore that skips to `revision`, whose row is empty. That changes no
+// key, so the revision gets the time just after the last write's, if that has
+// one. Every member that restores the same data thus stores the same time.
+Status StampSkippedTo(const View& view, Revision revision, Batch* batch);
 
 // For a repair, whose key table may lack the sealed row.
 

@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "engine/backends/btree_backend.h"
 #include "engine/btree/zstd/image_writer.h"
+#include "engine/index/time_table.h"
 #include "engine/keep/table.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
@@ -335,9 +336,10 @@ Status BumpRevision(engine::Backend* database, Revision revision,
   const engine::RevisionKey key({.main = revision}, /*tombstone=*/false);
   batch->Put(engine::Table::kKey, key.view(), "");
   batch->Put(engine::Table::kMeta, engine::meta::kScheduledCompact, key.view());
+  ASSIGN_OR_RETURN(const auto view, database->NewView());
+  RETURN_IF_ERROR(engine::StampSkippedTo(*view, revision, batch));
   // Like any compaction, it ends the history that a purge has saved.
   namespace keep = engine::keep;
-  ASSIGN_OR_RETURN(const auto view, database->NewView());
   ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
   if (!plan || !plan->policy.holds()) return Status::Ok();
   for (const keep::Sweep& sweep : plan->policy.Release({revision}, revision)) {
