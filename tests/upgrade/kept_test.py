@@ -77,6 +77,10 @@ class KeptHistory(unittest.TestCase):
                 refused.add(revision)
         return refused
 
+    def check_copy(self, data_dir):
+        self.member = self.enterContext(server.Server(NEW / "stratad", data_dir, level=None))
+        self.assertEqual(set(), self.unknown())
+
     def test_after_a_defrag_the_old_release_reads_all(self):
         self.must("defrag")
         self.edit(KEYS[:3])
@@ -101,18 +105,39 @@ class KeptHistory(unittest.TestCase):
         self.switch(NEW)
 
     def test_a_snapshot_has_the_buffer_whichever_release_restores_it(self):
-        folder = pathlib.Path(server.scratch("restored"))
+        folder = self.member.root
         self.must("snapshot", "save", folder / "backup")
         for programs in OLD, NEW:
             self.utl(programs, "snapshot", "restore", folder / "backup", f"--data-dir={folder / programs.name}")
-            self.member = self.enterContext(server.Server(NEW / "stratad", folder / programs.name, level=None))
-            self.assertEqual(set(), self.unknown())
+            self.check_copy(folder / programs.name)
+
+    def test_an_archive_of_the_old_release_has_all(self):
+        archive, copy = (self.member.root / "archive").as_uri(), self.member.root / "copy"
+        (self.member.root / "archive").mkdir()
+        self.member.flags += [f"--archive-url={archive}", "--archive-interval=100ms"]
+        self.switch(OLD)
+        self.edit(KEYS[:9])
+        restore = [NEW / "stratautl", "archive", "restore", archive, f"--to-revision={max(self.states)}"]
+        cluster.wait("the archive", lambda: run(*restore, f"--data-dir={copy}").returncode == 0, 60,
+                     self.member.log_tail)
+        self.check_copy(copy)
+
+    def test_readers_of_the_files_find_what_the_old_release_has_added(self):
+        self.switch(OLD)
+        self.edit(KEYS[:9])
+        self.check_files()
 
     def test_readers_of_the_files_find_the_buffer(self):
+        self.check_files()
+
+    def check_files(self):
         self.member.stop()
         history = self.utl(NEW, "db", "history", f"--data-dir={self.member.data_dir}", KEYS[3], "-w", "json")
         for value in {state[encoded(KEYS[3])] for state in self.states.values() if state}:
             self.assertTrue(value in history)
+        repaired = self.member.root / "repaired"
+        self.utl(NEW, "db", "repair", f"--data-dir={self.member.data_dir}", f"--to={repaired}")
+        self.check_copy(repaired)
 
 
 if __name__ == "__main__":
