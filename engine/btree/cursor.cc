@@ -8,6 +8,8 @@
 namespace strata::engine::btree {
 namespace {
 
+constexpr size_t kUsualDepth = 5;
+
 // The item on a leaf, if it has the key.
 StatusOr<std::optional<Item>> FindOnLeaf(const PageSource& source, PageId id,
                                          const Page& leaf,
@@ -106,9 +108,10 @@ StatusOr<Bucket> FindBucket(const PageSource& source, PageId root,
 
 void Cursor::SeekToFirst() { Start(nullptr); }
 
-// Within its leaf, that saves the descent and the leaf's checksum.
+// As in Next, the pages that stay on the path are not verified again.
 void Cursor::Seek(std::string_view key) {
-  if (valid_ && item_.key < key) {
+  if (!valid_) return Start(&key);
+  if (item_.key < key) {
     Level& leaf = path_.back();
     const int at = leaf.page.LowerBound(key);
     if (at > leaf.at && at < leaf.page.count()) {
@@ -116,7 +119,13 @@ void Cursor::Seek(std::string_view key) {
       return Settle();
     }
   }
-  Start(&key);
+  auto fork = path_.begin();
+  while (!fork->page.is_leaf() && fork->page.ChildFor(key) == fork->at) ++fork;
+  const Level level = *fork;
+  path_.erase(fork, path_.end());
+  ahead_ = nullptr;
+  Descend(level.ref, level.page, &key);
+  if (status_.ok()) Settle();
 }
 
 void Cursor::Next() {
@@ -140,6 +149,7 @@ void Cursor::Start(const std::string_view* key) {
   valid_ = false;
   status_ = Status::Ok();
   if (!bucket_->exists) return;
+  path_.reserve(kUsualDepth);
   const StatusOr<Page> page = Follow(*source_, bucket_->top());
   if (!page.ok()) return Fail(page.status());
   Descend(bucket_->top(), bucket_->root == 0 ? bucket_->leaf : *page, key);

@@ -69,6 +69,11 @@ class TimeBlock {
   // A name that Load has set is valid until the next Load.
   // REQUIRES: base() <= revision < end()
   Stamp& operator[](Revision revision) { return stamps_[revision - base_]; }
+  const Stamp& operator[](Revision revision) const {
+    return stamps_[revision - base_];
+  }
+  // What Load was given.
+  std::string_view loaded() const { return encoded_; }
 
  private:
   bool Parse(std::string_view in);

@@ -15,6 +15,11 @@ constexpr uint64_t kSeenMax = 1 << 16;
 constexpr uint64_t kBudgetPerSeen = 16 << 10;
 constexpr uint64_t kEntryOverhead = 384;
 
+// A tag has the entry's type above a checksum.
+template <typename Kind>
+constexpr uint64_t kTag = uint64_t{std::is_same_v<Kind, Version>} << 32 |
+                          uint64_t{std::is_same_v<Kind, TimeBlock>} << 33;
+
 template <typename Item>
 struct CachedBlock : Block<Item> {
   std::string row;
@@ -26,7 +31,7 @@ template <typename Item>
 StatusOr<std::shared_ptr<const Block<Item>>> BlockCache::Load(
     std::string_view key, std::string_view value) {
   using Result = std::shared_ptr<const Block<Item>>;
-  uint64_t tag = uint64_t{std::is_same_v<Item, Version>} << 32;
+  uint64_t tag = kTag<Item>;
   bool admits = false;
   if (budget_ != nullptr && value.size() >= sizeof(uint32_t)) {
     tag |= LoadLittle32(value.data());  // the row's checksum
@@ -40,7 +45,7 @@ StatusOr<std::shared_ptr<const Block<Item>>> BlockCache::Load(
   if (admits) {
     block->row = value;
     Add(tag, {block, kEntryOverhead + key.size() + value.size() +
-                         block->plain_bytes() +
+                         block->plain_bytes() + block->key_words().bytes() +
                          block->items().size() * sizeof(Item)});
   }
   return Result(std::move(block));
@@ -49,6 +54,23 @@ template StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::Load(
     std::string_view, std::string_view);
 template StatusOr<std::shared_ptr<const Block<JournalEntry>>> BlockCache::Load(
     std::string_view, std::string_view);
+
+std::shared_ptr<const TimeBlock> BlockCache::FindTimes(Revision base,
+                                                       std::string_view value) {
+  if (budget_ == nullptr) return nullptr;
+  const uint64_t tag =
+      kTag<TimeBlock> |
+      crc32c::Extend(static_cast<uint32_t>(base.value()), value);
+  bool admits = false;
+  auto found = std::static_pointer_cast<const TimeBlock>(Find(tag, &admits));
+  if (found != nullptr && found->base() == base && found->loaded() == value)
+    return found;
+  if (!admits) return nullptr;
+  auto block = std::make_shared<TimeBlock>();
+  block->Load(base, value);
+  Add(tag, {block, kEntryOverhead + sizeof(TimeBlock) + value.size()});
+  return block;
+}
 
 std::shared_ptr<const void> BlockCache::Find(uint64_t tag, bool* admits) {
   const MutexLock lock(&mutex_);

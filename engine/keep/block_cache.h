@@ -12,15 +12,16 @@
 #include "base/mutex.h"
 #include "base/status.h"
 #include "engine/cache_budget.h"
+#include "engine/index/time_block.h"
 
 namespace strata::engine::keep {
 
 template <typename Item>
 class Block;  // engine/keep/blocks.h
 
-// Saves repeated reads of kept history the decompression. It finds a block by
-// the bytes of its row, so nothing invalidates an entry. A block enters at its
-// second read, and the oldest leaves first. Thread-safe.
+// Saves repeated reads of history the decompression and the parsing. It finds a
+// block by the bytes of its row, so nothing invalidates an entry. A block
+// enters at its second read, and the oldest leaves first. Thread-safe.
 class BlockCache {
  public:
   // Call before Load, or nothing is cached. It takes up to a quarter of
@@ -32,6 +33,10 @@ class BlockCache {
   template <typename Item>
   StatusOr<std::shared_ptr<const Block<Item>>> Load(std::string_view key,
                                                     std::string_view value);
+  // A row of the time table. Null at its first read, when TimeBlock::Find is
+  // quicker.
+  std::shared_ptr<const TimeBlock> FindTimes(Revision base,
+                                             std::string_view value);
   uint64_t bytes() const;
 
  private:

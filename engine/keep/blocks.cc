@@ -242,6 +242,7 @@ template <typename Item>
 Status Block<Item>::Load(std::string_view key, std::string_view value) {
   ProbeRead();
   key_.clear();
+  key_words_ = {};
   items_.clear();
   constexpr bool kIsJournal = std::is_same_v<Item, JournalEntry>;
   using Row = std::conditional_t<kIsJournal, JournalRow, BlockRow>;
@@ -260,7 +261,10 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
     items_.clear();
     return InvalidRow(key);
   }
-  if constexpr (kIsJournal) AddExtension(row, items_);
+  if constexpr (kIsJournal) {
+    AddExtension(row, items_);
+    key_words_.Assign(items_);
+  }
   key_ = key;
   usage_ = {row.owner, std::ssize(key) + std::ssize(value), row.count};
   return Status::Ok();

@@ -12,6 +12,7 @@
 #include "base/status.h"
 #include "engine/backend.h"
 #include "engine/index/time_block.h"
+#include "engine/keep/key_words.h"
 #include "engine/keep/progress.h"
 #include "engine/keep/writer_hash.h"
 #include "engine/stamp.h"
@@ -119,6 +120,8 @@ class Block {
   const std::string& key() const { return key_; }
   // Valid until the next Load.
   const std::vector<Item>& items() const { return items_; }
+  // Only a block of the journal has any.
+  const KeyWords& key_words() const { return key_words_; }
   const Usage& usage() const { return usage_; }
   size_t plain_bytes() const { return plain_bytes_; }
 
@@ -127,6 +130,7 @@ class Block {
   std::unique_ptr<char[]> plain_;
   size_t plain_bytes_ = 0;
   std::vector<Item> items_;
+  KeyWords key_words_;
   Usage usage_;
 };
 

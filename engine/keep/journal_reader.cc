@@ -24,11 +24,16 @@ Status JournalReader::Load(std::string_view key, std::string_view value) {
   return Status::Ok();
 }
 
+View::Iterator* JournalReader::row() {
+  if (row_ == nullptr) row_ = view_.NewIterator(Table::kKept);
+  return row_.get();
+}
+
 StatusOr<std::span<const JournalEntry>> JournalReader::From(ChangeId from) {
   if (block_ == nullptr || from < block_->items().front().id ||
       block_->items().back().id < from) {
     block_ = nullptr;
-    RETURN_IF_ERROR(ForEachRow(view_, JournalRowKey(kJournalRow, from),
+    RETURN_IF_ERROR(ForEachRow(row(), JournalRowKey(kJournalRow, from),
                                [this](auto key, auto value) -> StatusOr<bool> {
                                  RETURN_IF_ERROR(Load(key, value));
                                  return false;
@@ -48,7 +53,7 @@ StatusOr<Revision> JournalReader::SkipOthers(Revision after, Revision until,
   const size_t work_max = work_ + kJournalScanWork;
   Revision skipped = until;
   RETURN_IF_ERROR(ForEachRow(
-      view_, JournalRowKey(kSummaryRow, {after + 1, 0}),
+      row(), JournalRowKey(kSummaryRow, {after + 1, 0}),
       [&](auto key, auto value) -> StatusOr<bool> {
         ASSIGN_OR_RETURN(const auto row, DecodeRow<SummaryRow>(key, value));
         if (row.first <= until && ++work_ < work_max && !row.MayHave(writer))
@@ -69,18 +74,9 @@ StatusOr<Revision> JournalReader::Scan(Revision after, Revision until,
     if (after == until) return until;
   }
   const ChangeId from = {after + 1, 0};
-  // One byte that all of the keys share rejects most others.
-  const std::string& begin = filter.keys.begin;
-  const size_t shared =
-      std::ranges::mismatch(begin, filter.keys.end).in1 - begin.begin();
-  const auto selects = [&](std::string_view key) {
-    return key.size() >= shared &&
-           (shared == 0 || key[shared - 1] == begin[shared - 1]) &&
-           filter.keys.Contains(key);
-  };
   const size_t work_max = ++work_ + kJournalScanWork;
   RETURN_IF_ERROR(ForEachRow(
-      view_, JournalRowKey(kJournalRow, from),
+      row(), JournalRowKey(kJournalRow, from),
       [&](auto key, auto value) -> StatusOr<bool> {
         ASSIGN_OR_RETURN(const auto row, DecodeRow<JournalRow>(key, value));
         // The block's first revision may have begun in the one before.
@@ -94,13 +90,15 @@ StatusOr<Revision> JournalReader::Scan(Revision after, Revision until,
         }
         if (row.born > filter.created) return true;
         RETURN_IF_ERROR(Load(key, value));
-        for (const JournalEntry& entry : EntriesFrom(*block_, from)) {
-          if (entry.id.main > until) return false;
-          if (entry.created <= filter.created &&
-              filter.writer.MayBe(entry.writer) && selects(entry.key))
+        const std::vector<JournalEntry>& entries = block_->items();
+        block_->key_words().ForEachCandidate(filter.keys, [&](size_t i) {
+          const JournalEntry& entry = entries[i];
+          if (filter.writer.MayBe(entry.writer) && from <= entry.id &&
+              entry.id.main <= until && entry.created <= filter.created &&
+              filter.keys.Contains(entry.key))
             visit(entry.id, entry.key);
-        }
-        return true;
+        });
+        return entries.back().id.main <= until;
       }));
   return until;
 }

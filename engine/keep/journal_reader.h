@@ -41,6 +41,7 @@ class JournalReader {
     Revision created = kNever;  // deletes of the keys created up to here
   };
   // Scans some whole revisions in (after, until], and returns the last of them.
+  // `visit` must not use this reader.
   using VisitKey = std::function<void(ChangeId id, std::string_view key)>;
   StatusOr<Revision> Scan(Revision after, Revision until, const Filter& filter,
                           const VisitKey& visit);
@@ -53,9 +54,11 @@ class JournalReader {
   StatusOr<Revision> SkipOthers(Revision after, Revision until,
                                 WriterHash writer);
   Status Load(std::string_view key, std::string_view value);
+  View::Iterator* row();
 
   const View& view_;
   BlockCache& cache_;
+  std::unique_ptr<View::Iterator> row_;  // created when it is first needed
   std::shared_ptr<const Block<JournalEntry>> block_;
   size_t work_ = 0;
 };

@@ -75,8 +75,12 @@ StatusOr<Floor> ReadMark(const View& view, std::string_view key) {
 
 Status ForEachRow(const View& view, std::string_view from,
                   const VisitRow& visit) {
+  return ForEachRow(view.NewIterator(Table::kKept).get(), from, visit);
+}
+
+Status ForEachRow(View::Iterator* row, std::string_view from,
+                  const VisitRow& visit) {
   const char kind = from.front();
-  const auto row = view.NewIterator(Table::kKept);
   for (row->Seek(from); row->Valid() && row->key().starts_with(kind);
        row->Next()) {
     ASSIGN_OR_RETURN(const bool more, visit(row->key(), row->value()));

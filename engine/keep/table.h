@@ -64,6 +64,9 @@ using VisitRow =
     std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
 Status ForEachRow(const View& view, std::string_view from,
                   const VisitRow& visit);
+// With an iterator of the table, which seeks faster than a new one.
+Status ForEachRow(View::Iterator* row, std::string_view from,
+                  const VisitRow& visit);
 
 }  // namespace strata::engine::keep
 

@@ -24,7 +24,7 @@ KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
 }
 
 keep::JournalReader KeptState::NewJournalReader() const {
-  return {&view(), &keyspace_.kept_blocks};
+  return {&view(), &keyspace_.history_blocks};
 }
 
 std::span<const keep::Sweep> KeptState::sweeps() const {

@@ -93,7 +93,7 @@ struct Keyspace {
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);
   mutable HistoryPins pins;
   std::optional<CacheBudget> own_budget;  // of the three caches
-  mutable keep::BlockCache kept_blocks;
+  mutable keep::BlockCache history_blocks;
   // A store uses one of these two, depending on whether it is compressed.
   mutable PlaceList places;
   mutable RowCache cache{[this] {

@@ -29,7 +29,6 @@ namespace strata::engine {
 class PlaceList {
  public:
   // As for RowCache.
-  void set_limit(uint64_t bytes) { limit_ = bytes; }
   void ShareBudget(CacheBudget* budget) {
     limit_ = budget->limit();
     budget_ = budget;

@@ -163,8 +163,9 @@ TEST(PlaceListTest, StaysWithinItsLimit) {
 }
 
 TEST(PlaceListTest, AnotherRowAtThePositionRarelyGetsItsPlace) {
+  CacheBudget budget(1 << 20);
   PlaceList list;
-  list.set_limit(1 << 20);
+  list.ShareBudget(&budget);
   ASSERT_EQ(ListAndFind(&list, 0, 1), 1);
   int found = 0;
   for (uint32_t other = 1; other < 1000; ++other) {
@@ -176,8 +177,9 @@ TEST(PlaceListTest, AnotherRowAtThePositionRarelyGetsItsPlace) {
 }
 
 TEST(PlaceListTest, ThreadsFindWhileOthersAdd) {
+  CacheBudget budget(1 << 20);
   PlaceList list;
-  list.set_limit(1 << 20);
+  list.ShareBudget(&budget);
   const auto walk = [&list] { EXPECT_EQ(ListAndFind(&list, 0, 5000), 5000); };
   const std::jthread other(walk);
   walk();

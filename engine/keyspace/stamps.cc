@@ -99,7 +99,8 @@ StatusOr<TimeBounds> SearchTimes(const Keyspace& keyspace, int64_t micros,
 
 }  // namespace
 
-StampReader::StampReader(const Keyspace& keyspace) {
+StampReader::StampReader(const Keyspace& keyspace, keep::BlockCache* cache)
+    : cache_(cache) {
   TimedRevisions all(keyspace);
   owned_ = std::move(all.state);
   state_ = owned_.get();
@@ -118,14 +119,21 @@ StatusOr<Stamp> StampReader::At(Revision revision) {
   const Revision base = TimeBlock::BaseOf(revision);
   if (block_ != nullptr && block_->base() == base) return (*block_)[revision];
   ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(revision));
+  if (asked_ == 0 && TakeCached()) return (*block_)[revision];
   if (++asked_ < 3) return TimeBlock::Find(bytes, revision);
   Parse();
   return (*block_)[revision];
 }
 
+bool StampReader::TakeCached() {
+  block_ = cache_ != nullptr ? cache_->FindTimes(base_, bytes_) : nullptr;
+  return block_ != nullptr;
+}
+
 void StampReader::Parse() {
-  if (block_ == nullptr) block_ = std::make_unique<TimeBlock>();
-  if (block_->base() != base_) block_->Load(base_, bytes_);
+  if (parsed_ == nullptr) parsed_ = std::make_shared<TimeBlock>();
+  parsed_->Load(base_, bytes_);
+  block_ = parsed_;
 }
 
 StatusOr<std::string_view> StampReader::BlockOf(Revision revision) {
@@ -153,8 +161,10 @@ StatusOr<Revision> StampReader::FindWriter(const ChangeSelection& writer,
       stop = std::min(
           {end, stored_end, TimeBlock::BaseOf(from) + TimeBlock::kRevisions});
       ASSIGN_OR_RETURN(const std::string_view bytes, BlockOf(from));
-      if (bytes.find(name) == std::string_view::npos) from = stop;
-      if (from < stop) Parse();
+      if (block_ == nullptr || block_->base() != base_) {
+        if (bytes.find(name) == std::string_view::npos) from = stop;
+        if (from < stop && !TakeCached()) Parse();
+      }
     }
     for (; from < stop; ++from) {
       if (from < stored_end && !name.empty() &&

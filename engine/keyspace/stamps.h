@@ -22,7 +22,9 @@ namespace strata::engine {
 class StampReader {
  public:
   // Knows the revisions that are readable now, or have a row in the key table.
-  explicit StampReader(const Keyspace& keyspace);
+  // Background work passes no `cache`, because it would fill it.
+  explicit StampReader(const Keyspace& keyspace,
+                       keep::BlockCache* cache = nullptr);
 
   // May be unknown for any other revision. The name is valid until the next
   // call.
@@ -38,19 +40,22 @@ class StampReader {
   StampReader(const ReadState* state, Revision last)
       : state_(state), last_(last) {}
   StatusOr<std::string_view> BlockOf(Revision revision);
+  bool TakeCached();
   void Parse();
 
   std::shared_ptr<const ReadState> owned_;
   const ReadState* state_ = nullptr;
+  keep::BlockCache* cache_ = nullptr;
   Revision last_;
   std::optional<Revision> sealed_;
   std::unique_ptr<View::Iterator> row_;
-  // The block at `row_`. It is parsed whole only for its third revision in a
-  // row.
+  // The block at `row_`. Unless it is cached, it is parsed whole only for its
+  // third revision in a row.
   Revision base_ = Revision(-1);
   std::string_view bytes_;
   int asked_ = 0;
-  std::unique_ptr<TimeBlock> block_;
+  std::shared_ptr<const TimeBlock> block_;  // the cache's, or `parsed_`
+  std::shared_ptr<TimeBlock> parsed_;
 };
 
 // Fills Change::stamp. REQUIRES: `list` was read from `state`, and pins it

@@ -546,7 +546,7 @@ TEST_F(KeptTest, LargeVersionsShareARowOnlyIfTheyShareBytes) {
 TEST_F(KeptTest, TheCacheStaysWithinItsLimit) {
   BeginLarge(12);
   for (int i = 0; i < 10; ++i) CheckRange({"a", "b"}, AnyRevision());
-  const uint64_t bytes = store()->Pin()->keyspace()->kept_blocks.bytes();
+  const uint64_t bytes = store()->Pin()->keyspace()->history_blocks.bytes();
   EXPECT_GT(bytes, options_.cache_bytes / 8);
   EXPECT_LE(bytes, options_.cache_bytes / 4);
 }
@@ -582,6 +582,23 @@ TEST_F(KeptTest, AFloorAtAPurgedRevisionCanBeReadByItsTime) {
     Settle();
     for (int64_t at = floor; at <= now(); ++at) CheckRange({"a", "b"}, at);
   }
+}
+
+// No loop over that many revisions would end.
+TEST_F(KeptTest, TheRevisionsThatARestoreSkipsTakeNoWork) {
+  Set("a");
+  for (const char* key : {"a", "a", "c", "c"}) Put(key);
+  EndEntry();
+  const RevisionKey far({Revision(int64_t{1} << 60), 0}, /*tombstone=*/false);
+  WhileClosed([&](const View&, Batch* batch) {
+    batch->Put(Table::kKey, far.view(), "");
+    batch->Put(Table::kMeta, meta::kScheduledCompact, far.view());
+    batch->Erase(Table::kMeta, meta::kIndexFile);
+  });
+  Settle();
+  const KeptState kept(*store()->Pin()->keyspace());
+  EXPECT_EQ(*kept.view().Get(Table::kMeta, meta::kFinishedCompact), far.view());
+  EXPECT_EQ(progress().Total().versions, 1);
 }
 
 TEST_F(KeptTest, AnOlderReleaseMayHaveCutTheKeysThatBeginWithACutOne) {

@@ -84,7 +84,7 @@ StatusOr<bool> KeptStep::Defers(const keep::Sweep& sweep) {
   const int64_t wait = std::max(rule.rule.age / kAgedShare, kAgedWaitMin) /
                        std::chrono::microseconds(1);
   bool defers = false;
-  EndedVersions ended(kept_, &keyspace_.kept_blocks, usage.versions);
+  EndedVersions ended(kept_, &keyspace_.history_blocks, usage.versions);
   int64_t entries = 0;  // beyond some number, the rewrite is the lesser work
   RETURN_IF_ERROR(
       journal_.ForEach(sweep.after, [&](const keep::JournalEntry& entry) {

@@ -232,7 +232,7 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
 
 // The stamps show the writer's revisions, so only those are read.
 Status PastChanges::ListWriter(const Store& store, const PinnedReader& pinned) {
-  StampReader stamps(*pinned.keyspace());
+  StampReader stamps(*pinned.keyspace(), &pinned.keyspace()->history_blocks);
   const Revision end =
       std::min(position_.until, listed_until_ + kSkippedRevisionsMax) + 1;
   size_t read = 0, selected = 0;

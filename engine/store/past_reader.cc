@@ -39,7 +39,7 @@ PastChange DeleteOf(const keep::Version& version) {
 keep::VersionReader& PastReader::versions() {
   if (versions_) return *versions_;
   return versions_.emplace(&kept_.view(), kept_.progress().readable_runs(),
-                           &keyspace_.kept_blocks);
+                           &keyspace_.history_blocks);
 }
 
 size_t PastReader::work() const {

@@ -26,7 +26,8 @@ class PastReader {
   explicit PastReader(const PinnedReader& pinned)
       : keyspace_(*pinned.keyspace()),
         kept_(keyspace_),
-        rows_(&keyspace_, pinned.deadlines(), &kept_),
+        rows_(&keyspace_, pinned.deadlines(), &kept_,
+              &keyspace_.history_blocks),
         journal_(kept_.NewJournalReader()) {}
 
   const KeptState& kept() const { return kept_; }

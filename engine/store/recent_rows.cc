@@ -90,7 +90,7 @@ StatusOr<KeyValue> RecentRows::Value(const KeyState& put) {
 }
 
 StatusOr<Stamp> RecentRows::StampOf(Revision revision) {
-  if (!stamps_) stamps_.emplace(keyspace_);
+  if (!stamps_) stamps_.emplace(keyspace_, cache_);
   return stamps_->At(revision);
 }
 

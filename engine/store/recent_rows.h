@@ -20,9 +20,13 @@ class Deadlines;  // engine/store/deadlines.h
 // background work can use it too. Used by one thread; the arguments outlive it.
 class RecentRows {
  public:
+  // `cache` is as for StampReader.
   RecentRows(const Keyspace* keyspace, const Deadlines* deadlines,
-             const KeptState* kept)
-      : keyspace_(*keyspace), deadlines_(*deadlines), kept_(*kept) {}
+             const KeptState* kept, keep::BlockCache* cache = nullptr)
+      : keyspace_(*keyspace),
+        deadlines_(*deadlines),
+        kept_(*kept),
+        cache_(cache) {}
 
   // The first `max` keys that may have a change from `since` on.
   StatusOr<std::vector<std::string>> Keys(const keep::KeySpan& span,
@@ -53,6 +57,7 @@ class RecentRows {
   const Keyspace& keyspace_;
   const Deadlines& deadlines_;
   const KeptState& kept_;
+  keep::BlockCache* const cache_;
   std::shared_ptr<const ReadState> value_owner_;
   std::optional<StampReader> stamps_;
 };

@@ -121,7 +121,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
   if (budget != nullptr) {
     keyspace().places.ShareBudget(budget);
     keyspace().cache.ShareBudget(budget);
-    keyspace().kept_blocks.ShareBudget(budget);
+    keyspace().history_blocks.ShareBudget(budget);
   }
   if (work.yields_disk) return;
   compactor_.StopYielding();

@@ -177,6 +177,13 @@ TEST_P(BackendSuite, SeekFindsTheNextKey) {
     ASSERT_TRUE(it->Valid()) << i;
     EXPECT_EQ(it->key(), KeyOfRevision((i + 1) / 2 * 2));
   }
+  // In both directions, from one position to the next.
+  for (int i = 0; i < 1999; ++i) {
+    const int wanted = i * i % 1999;
+    it->Seek(KeyOfRevision(wanted));
+    ASSERT_TRUE(it->Valid()) << wanted;
+    EXPECT_EQ(it->key(), KeyOfRevision((wanted + 1) / 2 * 2));
+  }
   it->Seek(KeyOfRevision(1999));
   EXPECT_FALSE(it->Valid());
 }

@@ -96,8 +96,9 @@ class Keeper {
   std::atomic<int64_t> next_aging_ = 0;  // by the wall clock
   uint64_t most_kept_bytes_ = 0;  // since a follower's last release; for Look
 
-  // The trims for a full disk; for Look. The space is that of the database and
-  // the free space together, so the store's own writes hardly change it.
+  // The trims for a full disk; for Look. The space is that of the database, the
+  // free space and, for a single member, its log and index. So the store's own
+  // writes hardly change it.
   struct DiskTrims {
     int64_t space = 0;  // before the first of those whose space has gone
     int64_t freed = 0;  // by them, about
