@@ -166,7 +166,8 @@ Status VersionReader::ListRun(size_t run, Revision low, Revision high,
     if (next <= key)
       next.replace(next.size() - kRowChangeBytes, kRowChangeBytes,
                    kRowChangeBytes + 1, '\xff');
-    row_->Next();
+    // After a block of one key, the next row is rarely the wanted one.
+    if (row.hashes.size() != sizeof(uint16_t)) row_->Next();
     if (row_->Valid() && row_->key() < next) row_->Seek(next);
   }
   return row_->status();
