@@ -30,8 +30,8 @@ ARCHITECTURES = {62: "amd64", 183: "arm64"}
 ETCD_NAMES = {"etcd": "stratad", "etcdctl": "stratactl", "etcdutl": "stratautl"}
 # The release that each level reports. etcd-operator uses the tag vX.Y.Z, and kubeadm X.Y.Z-0.
 RELEASES = ["3.4.45", "3.5.33", "3.6.14", "3.7.1"]
-# What kubeadm 1.34.3 chooses for Kubernetes 1.33 and 1.34.
-KUBEADM_TAGS = ["3.5.24-0", "3.6.5-0"]
+# What kubeadm chooses for Kubernetes 1.33 to 1.37.
+KUBEADM_TAGS = ["3.5.24-0", "3.6.5-0", "3.6.6-0", "3.6.8-0", "3.7.0-0"]
 # Not the bundle in /etc/ssl, which also has the private CAs of this machine.
 PUBLIC_CAS = pathlib.Path("/usr/share/ca-certificates/mozilla")
 # The user of the Helm chart and the Compose file. A new volume inherits its directory's owner.

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "rpc/members/members_json.h"
 #include "rpc/peer/identity.h"
+#include "server/directory/member_level.h"
 #include "server/state/cluster.h"
 
 namespace strata::rpc::peer {
@@ -165,13 +166,13 @@ StatusOr<JoinedCluster> JoinCluster(HttpClient* client, Names* names,
   ASSIGN_OR_RETURN(joined.cluster,
                    FetchCluster(client, request, kJoinTimeout, logger));
   RETURN_IF_ERROR(Match(request, names, &joined.cluster));
-  ASSIGN_OR_RETURN(joined.level, FindLevel(client, joined.cluster, logger));
-  if (request.level.value_or(joined.level) != joined.level) {
-    return FailedPreconditionError(
-        "incompatible with current running cluster: its version is " +
-        joined.level.ToString() + ", but --etcd-level is " +
-        request.level->ToString());
-  }
+  ASSIGN_OR_RETURN(const Level found,
+                   FindLevel(client, joined.cluster, logger));
+  const auto level = server::MemberLevel(found, request.level, /*alone=*/false);
+  if (!level.ok())
+    return level.status().WithContext(
+        "incompatible with current running cluster");
+  joined.level = *level;
   logger->Info("joining a cluster",
                {{"cluster-id", HexId(joined.cluster.id.value())},
                 {"member-id", HexId(joined.cluster.self.value())},

@@ -26,7 +26,7 @@ struct JoinRequest {
 
 struct JoinedCluster {
   server::ExistingCluster cluster = {};
-  Level level = Level::V3_5();  // the cluster's; the new member adopts it
+  Level level = Level::V3_5();  // of the new member
 };
 
 // Blocks. Fetches the members of an existing cluster. They must match those of

@@ -118,13 +118,16 @@ TEST_F(JoinTest, RefusalsAreEtcds) {
             std::string::npos);
 }
 
-TEST_F(JoinTest, ANewMemberTakesTheClustersLevel) {
+TEST_F(JoinTest, ANewMemberTakesTheClustersLevelOrTheNext) {
   request_.level = Level::V3_4();
   EXPECT_TRUE(Join().ok());
   request_.level = Level::V3_5();
+  EXPECT_EQ(Join()->level, Level::V3_5());
+  request_.level = Level::V3_6();
   EXPECT_EQ(Join().status().message(),
-            "incompatible with current running cluster: its version is 3.4, "
-            "but --etcd-level is 3.5");
+            "incompatible with current running cluster: --etcd-level 3.6 is "
+            "more than one release above the cluster version 3.4.0: upgrade "
+            "all members to 3.5 first");
 }
 
 // A cluster has version 3.0.0 while one of its members has never started.

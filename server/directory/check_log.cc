@@ -6,6 +6,7 @@
 
 #include "server/directory/first_log.h"
 #include "server/directory/identity.h"
+#include "server/directory/member_level.h"
 #include "server/directory/stored_cluster.h"
 #include "server/state/cluster.h"
 #include "server/state/command.h"
@@ -17,26 +18,6 @@ namespace {
 // Members agree on the least version while some of them have never started.
 bool IsDecided(const std::string& version) {
   return !version.empty() && version != kLeastVersion;
-}
-
-// A single member may skip releases. A member with peers may not: they would
-// get entries that they cannot read.
-StatusOr<Level> LevelOf(const std::string& version, std::optional<Level> wanted,
-                        bool alone) {
-  ASSIGN_OR_RETURN(const Level found, Level::OfClusterVersion(version));
-  if (!wanted) return found;
-  if (*wanted < found) {
-    return FailedPreconditionError(
-        "cluster cannot be downgraded: --etcd-level " + wanted->ToString() +
-        " is lower than its cluster version " + version);
-  }
-  if (!alone && *wanted > found.Next()) {
-    return FailedPreconditionError(
-        "--etcd-level " + wanted->ToString() +
-        " is more than one release above the cluster version " + version +
-        ": upgrade all members to " + found.Next().ToString() + " first");
-  }
-  return *wanted;
 }
 
 // Sets dir->alone to whether this is the only member. With several members,
@@ -219,7 +200,9 @@ Status CheckLog(const NodeOptions& options, const NodeDeps& world,
   ASSIGN_OR_RETURN(const std::string logged,
                    CheckEntries(options, world, log, dir, departure));
   if (IsDecided(logged)) {
-    ASSIGN_OR_RETURN(dir->level, LevelOf(logged, options.level, dir->alone));
+    ASSIGN_OR_RETURN(const Level cluster, Level::OfClusterVersion(logged));
+    ASSIGN_OR_RETURN(dir->level,
+                     MemberLevel(cluster, options.level, dir->alone));
     return Status::Ok();
   }
   ASSIGN_OR_RETURN(const std::string stored, VersionInDatabase(*dir));

@@ -56,10 +56,6 @@ Opening::Opening(const NodeOptions& options, const DataDir& dir,
       self->second.client_urls != options.advertise_client_urls) {
     Add(SelfAttributesRequest(dir.level, dir.member, options), ids->Next());
   }
-  if (membership.cluster_version != dir.level.ClusterVersion()) {
-    Add(ClusterVersionRequest(dir.level, dir.level.ClusterVersion()),
-        ids->Next());
-  }
 }
 
 void Opening::Add(etcdserverpb::InternalRaftRequest request, uint64_t id) {

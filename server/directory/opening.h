@@ -25,8 +25,7 @@ etcdserverpb::InternalRaftRequest ClusterVersionRequest(
 
 // The records that a single member writes into its log each time it starts, as
 // a raft leader would: a new term with its own vote, the empty entry that opens
-// it, and, where they changed, its name and client URLs and the cluster's
-// version.
+// it, and, if they changed, its name and client URLs.
 class Opening {
  public:
   Opening(const NodeOptions& options, const DataDir& dir,
@@ -39,6 +38,8 @@ class Opening {
   // Puts `mark` into the entry that opens the term. Call it first.
   void SetMark(std::string mark) { entries_.front().data = std::move(mark); }
 
+  void Add(etcdserverpb::InternalRaftRequest request, uint64_t id);
+
   // If the opening would record only the new term, leaves that to the member's
   // first write: it becomes empty, and WriteTo writes nothing.
   void Defer();
@@ -48,8 +49,6 @@ class Opening {
   Status WriteTo(Wal* wal, Logger* logger);
 
  private:
-  void Add(etcdserverpb::InternalRaftRequest request, uint64_t id);
-
   const Term last_term_;  // of the log; 0 if it cannot be continued
   Term term_;
   raft::HardState hard_state_;

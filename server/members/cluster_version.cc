@@ -27,6 +27,13 @@ bool SomeHaveNoVersion(const Releases& others) {
   });
 }
 
+etcdserverpb::InternalRaftRequest DowngradeRequest(const Downgrade& downgrade) {
+  etcdserverpb::InternalRaftRequest request;
+  request.mutable_downgrade_info_set()->set_enabled(downgrade.enabled);
+  request.mutable_downgrade_info_set()->set_ver(downgrade.target);
+  return request;
+}
+
 }  // namespace
 
 void ClusterVersion::WarnIfBelowCluster() {
@@ -71,34 +78,48 @@ void ClusterVersion::Decide(const Releases& others) {
     if (now.empty()) DecideFirst();
     return;
   }
+  for (auto& request : Changes(releases, SomeHaveNoVersion(others), others))
+    Propose(std::move(request));
+}
+
+ClusterVersion::Requests ClusterVersion::DecideAlone() {
+  return Changes({*ParseRelease(member_->level.ClusterVersion())},
+                 /*restored=*/true, {});
+}
+
+ClusterVersion::Requests ClusterVersion::Changes(
+    const std::vector<Release>& releases, bool restored,
+    const Releases& others) {
   const auto [lowest, highest] = std::ranges::minmax(releases);
+  const std::string now = member_->cluster.membership().cluster_version;
   const std::optional<Release> current = ParseRelease(now);
   const Downgrade downgrade = member_->cluster.downgrade();
-  if (!downgrade.enabled) {
-    if (!current || *current < lowest ||
-        (lowest < *current && SomeHaveNoVersion(others))) {
-      ProposeVersion(ToVersion(lowest));
-    }
-    return;
-  }
-  const std::optional<Release> target = ParseRelease(downgrade.target);
-  if (!target || !current) return;
-  if (*target < *current) {
-    if (!EndsAMember(others)) ProposeVersion(ToVersion(*target));
-    return;
-  }
+  const std::optional<Release> target =
+      downgrade.enabled ? ParseRelease(downgrade.target) : std::nullopt;
+  const auto set = [this](const Release& release) {
+    return ClusterVersionRequest(member_->level, ToVersion(release));
+  };
+  if (!current || now == kLeastVersion || (lowest < *current && restored) ||
+      (!target && *current < lowest))
+    return {set(lowest)};
+  if (!target) return {};
+  // A single member of Strata 1.2 never ended a downgrade, and may have been
+  // upgraded several times since.
+  if (lowest[1] > (*target)[1] + 1) return {DowngradeRequest({}), set(lowest)};
+  if (*target < *current)
+    return EndsAMember(others) ? Requests() : Requests{set(*target)};
   // Members of 3.4 do not know the request that ends a downgrade: there a
   // client sends it when they have been replaced.
-  if (lowest == *target && highest == *target &&
-      member_->level >= Level::V3_5()) {
-    member_->world.logger->Info("the cluster has been downgraded",
-                                {{"cluster-version", now}});
-    ProposeDowngrade({}, [](const Status&) {});
-  }
+  if (lowest != *target || highest != *target || member_->level < Level::V3_5())
+    return {};
+  member_->world.logger->Info("the cluster has been downgraded",
+                              {{"cluster-version", now}});
+  return {DowngradeRequest({})};
 }
 
 void ClusterVersion::DecideFirst() {
-  if (++first_looks_ > kFirstLooks) return ProposeVersion(kLeastVersion);
+  if (++first_looks_ > kFirstLooks)
+    return Propose(ClusterVersionRequest(member_->level, kLeastVersion));
   member_->timers.After(kFirstPeriod, [this] { Look(); });
 }
 
@@ -121,12 +142,16 @@ bool ClusterVersion::EndsAMember(const Releases& others) {
   return id != MemberId();
 }
 
-void ClusterVersion::ProposeVersion(const std::string& version) {
-  member_->world.logger->Info("setting the cluster version",
-                              {{"version", version}});
-  consensus_->ProposeOwn(std::make_shared<etcdserverpb::InternalRaftRequest>(
-                             ClusterVersionRequest(member_->level, version)),
-                         member_->EstablishedTerm(), [](const Status&) {});
+void ClusterVersion::Propose(etcdserverpb::InternalRaftRequest request) {
+  if (!request.has_downgrade_info_set()) {
+    member_->world.logger->Info(
+        "setting the cluster version",
+        {{"version", request.has_v2() ? request.v2().val()
+                                      : request.cluster_version_set().ver()}});
+  }
+  consensus_->ProposeOwn(
+      std::make_shared<etcdserverpb::InternalRaftRequest>(std::move(request)),
+      member_->EstablishedTerm(), [](const Status&) {});
 }
 
 // --- downgrades ---
@@ -157,16 +182,12 @@ void ClusterVersion::ValidateDowngrade(
 
 void ClusterVersion::EnableDowngrade(const std::string& target,
                                      std::function<void(const Status&)> done) {
-  ValidateDowngrade(
-      target, [this, target, done = std::move(done)](const Status& valid) {
-        if (!valid.ok()) return done(valid);
-        ProposeDowngrade(
-            {.enabled = true, .target = ToVersion(*ParseRelease(target))},
-            [this, done](const Status& enabled) {
-              if (enabled.ok()) Look();
-              done(enabled);
-            });
-      });
+  ValidateDowngrade(target, [this, target,
+                             done = std::move(done)](const Status& valid) {
+    if (!valid.ok()) return done(valid);
+    ProposeDowngrade(
+        {.enabled = true, .target = ToVersion(*ParseRelease(target))}, done);
+  });
 }
 
 void ClusterVersion::CancelDowngrade(std::function<void(const Status&)> done) {
@@ -181,11 +202,13 @@ void ClusterVersion::CancelDowngrade(std::function<void(const Status&)> done) {
 
 void ClusterVersion::ProposeDowngrade(const Downgrade& downgrade,
                                       std::function<void(const Status&)> done) {
-  auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
-  auto* const set = request->mutable_downgrade_info_set();
-  set->set_enabled(downgrade.enabled);
-  set->set_ver(downgrade.target);
-  consensus_->ProposeOwn(request, Term(), std::move(done));
+  consensus_->ProposeOwn(std::make_shared<etcdserverpb::InternalRaftRequest>(
+                             DowngradeRequest(downgrade)),
+                         Term(),
+                         [this, done = std::move(done)](const Status& logged) {
+                           if (logged.ok()) Look();
+                           done(logged);
+                         });
 }
 
 }  // namespace strata::server

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -19,6 +20,8 @@ namespace strata::server {
 // release.
 class ClusterVersion {
  public:
+  using Requests = std::vector<etcdserverpb::InternalRaftRequest>;
+
   // Both outlive this object.
   ClusterVersion(MemberContext* member, Consensus* consensus)
       : member_(member), consensus_(consensus) {}
@@ -28,6 +31,8 @@ class ClusterVersion {
   void Watch();
   // Checks the members' releases now. On the member's loop.
   void Look();
+  // What a single member logs when it starts, in place of watching.
+  Requests DecideAlone();
   // The other members' responses to the last Look(); empty if this member has
   // never led. On the member's loop.
   const Releases& others() const { return others_; }
@@ -42,11 +47,15 @@ class ClusterVersion {
  private:
   void WarnIfBelowCluster();
   void Decide(const Releases& others);
+  // What to log if the members have these releases. With `restored`, the
+  // version may fall without a downgrade.
+  Requests Changes(const std::vector<Release>& releases, bool restored,
+                   const Releases& others);
   // Some member has not responded, and there is no version yet.
   void DecideFirst();
   bool EndsAMember(const Releases& others);
   Status CheckDowngrade(const std::string& target) const;
-  void ProposeVersion(const std::string& version);
+  void Propose(etcdserverpb::InternalRaftRequest request);
   void ProposeDowngrade(const Downgrade& downgrade,
                         std::function<void(const Status&)> done);
 

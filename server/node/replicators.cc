@@ -145,6 +145,8 @@ Status Replicators::StartAlone(DataDir* dir) {
   opening.SetMark(member_->history.NewMark(opening.term(), dir->last_index + 1,
                                            ForkOf(member_->options, *dir),
                                            member_->world.loop->WallNow()));
+  for (auto& request : parts_.version->DecideAlone())
+    opening.Add(std::move(request), parts_.proposals->ids()->Next());
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   if (member_->options.force_new_cluster && opening.entries().empty()) {

@@ -6,6 +6,7 @@
 #include "base/shortage.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/first_log.h"
+#include "server/directory/member_level.h"
 #include "server/layout.h"
 #include "server/rejoin/admissions.h"
 #include "server/rejoin/applicant.h"
@@ -271,7 +272,12 @@ StatusOr<NodeOptions> Rejoin::Finish() {
   NodeOptions options = context_.options;
   if (record.joining()) options.join = record.admission.cluster;
   if (record.admission.level && (is_new || record.joining())) {
-    options.level = record.admission.level;
+    // A lower flag gives way, because the member has been admitted already.
+    ASSIGN_OR_RETURN(
+        options.level,
+        MemberLevel(*record.admission.level,
+                    std::max(options.level, record.admission.level),
+                    /*alone=*/false));
   }
   if (!record.initial_cluster.empty()) {
     options.initial_cluster = record.initial_cluster;

@@ -1,0 +1,36 @@
+#ifndef STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_
+#define STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_
+
+#include <optional>
+
+#include "base/status.h"
+#include "strata/level.h"
+
+namespace strata::server {
+
+// The level of a member that restarts in, joins or rejoins a cluster of the
+// version `cluster`. `wanted` is its --etcd-level.
+//
+// A single member may skip releases. A member with peers may be only one above
+// them, or they would get entries that they cannot read.
+inline StatusOr<Level> MemberLevel(Level cluster, std::optional<Level> wanted,
+                                   bool alone) {
+  const Level level = wanted.value_or(cluster);
+  if (level < cluster) {
+    return FailedPreconditionError(
+        "cluster cannot be downgraded: --etcd-level " + level.ToString() +
+        " is lower than its cluster version " + cluster.ClusterVersion());
+  }
+  if (!alone && level > cluster.Next()) {
+    return FailedPreconditionError(
+        "--etcd-level " + level.ToString() +
+        " is more than one release above the cluster version " +
+        cluster.ClusterVersion() + ": upgrade all members to " +
+        cluster.Next().ToString() + " first");
+  }
+  return level;
+}
+
+}  // namespace strata::server
+
+#endif  // STRATA_SERVER_DIRECTORY_MEMBER_LEVEL_H_
