@@ -14,6 +14,7 @@ constexpr uint64_t kBudgetShares = 4;
 constexpr uint64_t kSeenMax = 1 << 16;
 constexpr uint64_t kBudgetPerSeen = 16 << 10;
 constexpr uint64_t kEntryOverhead = 384;
+constexpr int kRefusalsPerEviction = 16;
 
 // A tag has the entry's type above a checksum.
 template <typename Kind>
@@ -84,6 +85,10 @@ std::shared_ptr<const void> BlockCache::Find(uint64_t tag, bool* admits) {
   }
   const auto bits = static_cast<uint16_t>(tag >> 16);
   *admits = std::exchange(seen_[tag % seen_.size()], bits) == bits;
+  if (*admits && to_refuse_ > 0) {
+    --to_refuse_;
+    *admits = false;
+  }
   return nullptr;
 }
 
@@ -102,6 +107,7 @@ void BlockCache::Add(uint64_t tag, Entry entry) {
       entries_.contains(tag))
     return;
   while (!TryTake(entry.bytes)) {
+    to_refuse_ = kRefusalsPerEviction;
     if (order_.empty()) return;
     if (const auto oldest = entries_.extract(order_.front());
         oldest && share_) {

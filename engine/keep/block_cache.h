@@ -21,7 +21,9 @@ class Block;  // engine/keep/blocks.h
 
 // Saves repeated reads of history the decompression and the parsing. It finds a
 // block by the bytes of its row, so nothing invalidates an entry. A block
-// enters at its second read, and the oldest leaves first. Thread-safe.
+// enters at its second read, and the oldest leaves first. A full cache admits
+// few, or reads that exceed it would replace all of it without a hit.
+// Thread-safe.
 class BlockCache {
  public:
   // Call before Load, or nothing is cached. It takes up to a quarter of
@@ -55,6 +57,7 @@ class BlockCache {
   mutable Mutex mutex_;
   std::optional<CacheBudget::Share> share_ GUARDED_BY(mutex_);
   uint64_t bytes_ GUARDED_BY(mutex_) = 0;
+  int to_refuse_ GUARDED_BY(mutex_) = 0;
   std::vector<uint16_t> seen_ GUARDED_BY(mutex_);  // bits of recent tags
   std::unordered_map<uint64_t, Entry> entries_ GUARDED_BY(mutex_);
   std::deque<uint64_t> order_ GUARDED_BY(mutex_);

@@ -49,6 +49,24 @@ TEST(BlockCacheTest, ThreadsReadTimesWhileOthersEvictThem) {
   read();
 }
 
+TEST(BlockCacheTest, ReadsThatExceedItStillHitSome) {
+  CacheBudget budget(16 << 20);
+  BlockCache cache;
+  cache.ShareBudget(&budget);
+  std::vector<std::weak_ptr<const TimeBlock>> blocks(budget.limit() / 2 /
+                                                     sizeof(TimeBlock));
+  size_t hits = 0;
+  for (int pass = 0; pass < 2; ++pass) {
+    for (size_t i = 0; i < blocks.size(); ++i) {
+      hits += blocks[i].expired() ? 0 : 1;
+      const std::string row = TimeRowBy(std::to_string(i));
+      cache.FindTimes(Revision(), row);
+      blocks[i] = cache.FindTimes(Revision(), row);
+    }
+  }
+  EXPECT_GT(hits, blocks.size() / 4);
+}
+
 struct ListedKey {
   std::string key;
 };

@@ -122,7 +122,14 @@ Status VersionReader::List(Revision low, Revision high, KeyPage* page) {
 size_t VersionReader::ListBlock(size_t run, Revision low, Revision high,
                                 KeyPage* page) {
   size_t added = 0;
-  for (const Version& version : blocks_[run]->items()) {
+  std::span<const Version> items = blocks_[run]->items();
+  // Of one key, only the newest version up to `high` can matter.
+  if (items.front().kv.key == items.back().kv.key) {
+    const auto at = std::ranges::partition_point(
+        items, [high](const Version& each) { return each.begin.main > high; });
+    items = {at, at == items.end() ? at : at + 1};
+  }
+  for (const Version& version : items) {
     if (version.begin.main > high || version.end.main <= low) continue;
     if (!page->Wants(version.kv.key)) break;
     page->Add(version.kv.key, {blocks_[run], &version});

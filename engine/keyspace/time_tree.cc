@@ -11,6 +11,7 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kTimeFanout = 8;
+constexpr size_t kSingleLeavesMax = 4096;
 
 void AddChild(size_t number, const TimeSpan& child,
               std::vector<TimeSpan>* nodes) {
@@ -23,6 +24,7 @@ void AddChild(size_t number, const TimeSpan& child,
 struct TimeTree::Levels {
   std::weak_ptr<const void> state;           // a view would hold its pages
   std::vector<std::vector<TimeSpan>> nodes;  // the leaves first
+  bool single = false;                       // each leaf is one summary
 };
 
 // A revision may be in several summaries of the journal, so `next_` skips what
@@ -59,18 +61,20 @@ class TimeTree::Walk {
     return true;
   }
 
+  Status AddEach(const TimeSpan& summary) {
+    const Revision from =
+        std::max(summary.first, std::exchange(next_, summary.last + 1));
+    return source_.add_each(from, std::min(summary.last, last_));
+  }
+
   Status AddLeaf(const TimeSpan& leaf) {
-    return source_.for_each(
-        std::max(leaf.first, next_),
-        [&](const TimeSpan& span) -> StatusOr<bool> {
-          ProbeRead();
-          if (!Passes(span)) {
-            const Revision from =
-                std::max(span.first, std::exchange(next_, span.last + 1));
-            RETURN_IF_ERROR(source_.add_each(from, std::min(span.last, last_)));
-          }
-          return span.last < leaf.last;
-        });
+    if (levels_.single) return AddEach(leaf);
+    return source_.for_each(std::max(leaf.first, next_),
+                            [&](const TimeSpan& span) -> StatusOr<bool> {
+                              ProbeRead();
+                              if (!Passes(span)) RETURN_IF_ERROR(AddEach(span));
+                              return span.last < leaf.last;
+                            });
   }
 
   const Source& source_;
@@ -93,11 +97,15 @@ StatusOr<std::shared_ptr<const TimeTree::Levels>> TimeTree::LevelsOf(
   built->state = source.state;
   built->nodes.emplace_back();
   size_t count = 0;
+  std::vector<TimeSpan> summaries;
   RETURN_IF_ERROR(source.for_each(Revision(), [&](const TimeSpan& span) {
     ProbeRead();
     AddChild(count++, span, &built->nodes.back());
+    if (count <= kSingleLeavesMax) summaries.push_back(span);
     return true;
   }));
+  built->single = count <= kSingleLeavesMax;
+  if (built->single) built->nodes.back() = std::move(summaries);
   while (built->nodes.back().size() > kTimeFanout) {
     std::vector<TimeSpan> parents;
     count = 0;
