@@ -201,6 +201,9 @@ class ForwardingDb : public KeylessForwardingDb<Wrapper, Base> {
   StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override {
     return this->ForwardRead([](Db& db) { return db.ListKeepRules(); });
   }
+  StatusOr<Revision> PurgedRevision() const override {
+    return this->ForwardRead([](Db& db) { return db.PurgedRevision(); });
+  }
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override {
     return this->ForwardRead([&](Db& db) { return db.Gaps(options); });

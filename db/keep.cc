@@ -49,14 +49,36 @@ StatusOr<std::vector<HistoryGap>> Db::Gaps(const GapOptions& options) const {
                                 .oldest_revision = oldest}};
 }
 
-StatusOr<EraseResult> api::EraseAfterPurge(Db* db, const EraseWatch& progress) {
-  StatusOr<EraseResult> erased = db->EraseCompacted(progress);
+StatusOr<Revision> Db::PurgedRevision() const { return KeepsNothing(); }
+
+StatusOr<EraseResult> api::EraseAfterPurge(
+    Db* db, StatusOr<EraseResult> purged, const EraseWatch& progress,
+    const std::function<bool()>& waits_for_caller) {
+  RETURN_IF_ERROR(purged.status());
+  bool gave_up = false;
+  StatusOr<EraseResult> erased =
+      db->EraseCompacted([&](const EraseProgress& now) {
+        if (progress != nullptr && !progress(now)) return false;
+        gave_up = waits_for_caller != nullptr &&
+                  (now.step == EraseStep::kCompaction || now.blocked) &&
+                  waits_for_caller();
+        return !gave_up;
+      });
+  if (gave_up && erased.status().code() == Code::kCanceled) {
+    purged->remnants.push_back(
+        {.kind = Remnant::Kind::kReader,
+         .description =
+             "the store's files keep it, because this program has an open "
+             "view, iterator or transaction; close that, and purge again"});
+    return purged;
+  }
   if (!erased.ok()) {
     return erased.status().WithHint(
         "the purged versions can no longer be read, but may still be in the "
         "files; purge again");
   }
-  erased->keeps_deleted_keys = false;
+  erased->keeps_deleted_keys = purged->keeps_deleted_keys;
+  erased->purged = std::move(purged->purged);
   std::erase_if(erased->remnants, [](const Remnant& remnant) {
     return remnant.kind == Remnant::Kind::kKept;
   });

@@ -152,7 +152,8 @@ std::vector<rpc::UnaryMethod> ClientPorts::Methods(
   if (parts_.extension != nullptr) {
     parts_.extension->Extend(parts_.node, &methods);
   }
-  methods.push_back(EraseMethod(parts_.node, options.archive, options.audit));
+  methods.push_back(
+      EraseMethod(parts_.node, parts_.archive, options.archive, options.audit));
   AddTenantMethods(parts_.node, &methods);
   for (rpc::UnaryMethod& method : parts_.services->OwnMethods()) {
     methods.push_back(std::move(method));

@@ -16,8 +16,12 @@ namespace {
 // The erasures of clients, by ticket. Thread-safe.
 class ClientErasures {
  public:
-  ClientErasures(server::Node* node, ArchiveOptions archive, AuditOptions audit)
-      : node_(node), archive_(std::move(archive)), audit_(std::move(audit)) {}
+  ClientErasures(server::Node* node, archive::Service* archiver,
+                 ArchiveOptions archive, AuditOptions audit)
+      : node_(node),
+        archiver_(archiver),
+        archive_(std::move(archive)),
+        audit_(std::move(audit)) {}
 
   StatusOr<std::string> Serve(const server::Credentials& credentials,
                               std::string_view request) {
@@ -50,6 +54,8 @@ class ClientErasures {
   uint64_t Begin() REQUIRES(mutex_) {
     if (running_.size() == kMaxRunning) running_.erase(running_.begin());
     running_[++last_ticket_] = node_->NewErasure();
+    if (archiver_ != nullptr)
+      running_[last_ticket_]->SetArchive(archiver_->NewUpload());
     return last_ticket_;
   }
 
@@ -66,6 +72,7 @@ class ClientErasures {
   }
 
   server::Node* const node_;
+  archive::Service* const archiver_;
   const ArchiveOptions archive_;
   const AuditOptions audit_;
 
@@ -77,10 +84,12 @@ class ClientErasures {
 
 }  // namespace
 
-rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive,
+rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
+                             const ArchiveOptions& archive,
                              const AuditOptions& audit) {
   // Shared, because the transports copy their methods.
-  const auto erasures = std::make_shared<ClientErasures>(node, archive, audit);
+  const auto erasures =
+      std::make_shared<ClientErasures>(node, archiver, archive, audit);
   const auto call = [erasures](const server::Credentials& credentials,
                                std::string_view request,
                                google::protobuf::Arena*,

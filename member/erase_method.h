@@ -1,6 +1,7 @@
 #ifndef STRATA_MEMBER_ERASE_METHOD_H_
 #define STRATA_MEMBER_ERASE_METHOD_H_
 
+#include "archive/writer/service.h"
 #include "rpc/api/unary.h"
 #include "server/node/node.h"
 #include "strata/archive_options.h"
@@ -8,8 +9,10 @@
 
 namespace strata::member {
 
-// The method of rpc/api/erase_call.h. `node` must outlive its calls.
-rpc::UnaryMethod EraseMethod(server::Node* node, const ArchiveOptions& archive,
+// The method of rpc/api/erase_call.h. `node` and `archiver`, which may be null,
+// must outlive its calls.
+rpc::UnaryMethod EraseMethod(server::Node* node, archive::Service* archiver,
+                             const ArchiveOptions& archive,
                              const AuditOptions& audit);
 
 }  // namespace strata::member

@@ -1,5 +1,6 @@
 #include "member/tenant_methods.h"
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include "rpc/auth/await_token.h"
 #include "server/callers/ledger.h"
+#include "server/node/quota_room.h"
 #include "server/tenants/stored_limits.h"
 #include "server/tenants/tenants.h"
 
@@ -90,6 +92,9 @@ void ServeGetUsage(server::Node* node, const server::Access& access,
     if (!report.ok()) return reply(report.status());
     report->member = node->member_id();
     report->callers = node->callers()->Usage(kReportedCallers);
+    report->quota_bytes = std::max<int64_t>(node->stats().quota_bytes, 0);
+    report->quota_used_bytes = server::QuotaRoom::Used(*node->store());
+    report->kept_bytes = node->store()->Sizes().kept_bytes;
     reply(report->Encode());
   };
   if (bytes == server::UsageReport::kQuickRequest)

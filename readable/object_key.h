@@ -1,6 +1,7 @@
 #ifndef STRATA_READABLE_OBJECT_KEY_H_
 #define STRATA_READABLE_OBJECT_KEY_H_
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -11,6 +12,10 @@ inline constexpr char kDefaultEtcdPrefix[] = "/registry";
 
 // The prefix of all keys of a Kubernetes API server with this --etcd-prefix.
 std::string RootOf(std::string etcd_prefix);
+
+// Where API servers announce themselves. These keys have no namespace.
+inline constexpr std::array kServerLeaseKinds = {"masterleases/",
+                                                 "peerserverleases/"};
 
 // The parts of ROOT[group/]resource/[namespace/]name. They point into the key.
 struct ObjectKey {

@@ -8,6 +8,7 @@
 #include "base/status.h"
 #include "db/forwarding_db.h"
 #include "db/key_bounds.h"
+#include "engine/keep_requests.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
 #include "recipes/prefixed_reads.h"
@@ -148,10 +149,16 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   }
   StatusOr<EraseResult> Purge(const PurgeRequest& request,
                               const EraseWatch& progress) override {
-    if (request.key.empty() && !request.prefix)
-      return db_->Purge(request);  // refused
-    return db_->Purge({prefix_ + std::string(request.key), request.prefix},
-                      progress);
+    ASSIGN_OR_RETURN(auto names, engine::NamesOf(request));
+    for (engine::PurgedName& each : names) each.name.insert(0, prefix_);
+    ASSIGN_OR_RETURN(EraseResult result,
+                     db_->Purge(engine::RequestFor(names), progress));
+    for (std::string& name : result.purged.unmatched)
+      name.erase(0, prefix_.size());
+    return result;
+  }
+  StatusOr<Revision> PurgedRevision() const override {
+    return db_->PurgedRevision();
   }
 
   void KeepLeaseAliveAtOnce(LeaseId id, Answered<int64_t> done) override {

@@ -80,8 +80,8 @@ std::vector<UnaryMethod> Services::OwnMethods() {
       ThroughLog(MakeUnary(kTxnWithTtlMethod, &kv_, &KvService::Txn)));
   methods.push_back(
       MakeUnary(kGetWithDeadlineMethod, &kv_, &KvService::GetWithDeadline));
-  for (const char* method :
-       {kRevisionAtMethod, kKeyHistoryMethod, kChangesMethod, kGapsMethod}) {
+  for (const char* method : {kRevisionAtMethod, kKeyHistoryMethod,
+                             kChangesMethod, kGapsMethod, kPurgedMethod}) {
     methods.push_back(kv_.History(method));
   }
   methods.push_back(MakeUnary(kKeptRangeMethod, &kv_, &KvService::KeptRange));

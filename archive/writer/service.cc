@@ -184,6 +184,20 @@ Status Service::Wait(Revision revision, Duration timeout,
   }
 }
 
+// An error counts only after an attempt of its own, as the outage may be over.
+std::function<StatusOr<bool>(LogIndex)> Service::NewUpload() {
+  return
+      [this, attempt = uint64_t{0}](LogIndex index) mutable -> StatusOr<bool> {
+        const Archiver::Progress progress = archiver_->progress();
+        if (progress.restorable >= index) return true;
+        if (progress.served < attempt) return false;
+        if (attempt > 0 && progress.uploads_fail)
+          RETURN_IF_ERROR(progress.stats.error);
+        attempt = archiver_->Hurry();
+        return false;
+      };
+}
+
 void Service::RunAndWait(Loop* loop, Connection* connection,
                          const std::function<void()>& function) {
   const auto done = std::make_shared<std::promise<void>>();

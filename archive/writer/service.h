@@ -36,8 +36,8 @@ StatusOr<std::unique_ptr<ObjectStore>> OpenStoreByDriver(const std::string& url,
 //
 //   New, Node::Open with observer(), Start, ..., Drain, Node::Stop, Stop
 //
-// Stats, NewestRevision, RequestBase and Wait are thread-safe, and may be
-// called from Start on.
+// Stats, NewestRevision, RequestBase, Wait and NewUpload are thread-safe, and
+// may be called from Start on.
 class Service {
  public:
   // Returns null without a URL. Checks the options, reads the key file, and
@@ -67,6 +67,8 @@ class Service {
   // Db::WaitArchived. Returns Canceled soon after `give_up` returns true.
   Status Wait(Revision revision, Duration timeout,
               const std::function<bool()>& give_up);
+  // For server::Erasure::SetArchive.
+  std::function<StatusOr<bool>(LogIndex)> NewUpload();
   bool InLoop() const { return loop_->InLoop() || worker_->InLoop(); }
 
  private:

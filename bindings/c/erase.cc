@@ -11,14 +11,13 @@
 namespace strata::c {
 namespace {
 
-// In the order of EraseStep and of Remnant::Kind.
+// In the order of EraseStep.
 constexpr std::array kEraseSteps = {"compaction", "index", "database", "log"};
-constexpr std::array kRemnantKinds = {"member",  "reader",      "files", "log",
-                                      "archive", "replication", "kept"};
 
 struct EraseReport : Object {
   EraseResult erased;
   std::vector<strata_remnant> remnants;
+  std::vector<strata_bytes> unmatched;
   strata_erase_result result = {};
 };
 
@@ -39,18 +38,37 @@ EraseResultOr ReportErasure(StatusOr<EraseResult> erased) {
   const auto report = std::make_shared<EraseReport>();
   ASSIGN_OR_RETURN(report->erased, std::move(erased));
   for (const Remnant& remnant : report->erased.remnants) {
-    report->remnants.push_back(
-        {.kind = kRemnantKinds.at(static_cast<size_t>(remnant.kind)),
-         .member = remnant.member.c_str(),
-         .description = remnant.description.c_str(),
-         .until = remnant.until});
+    report->remnants.push_back({.kind = RemnantKindName(remnant.kind),
+                                .member = remnant.member.c_str(),
+                                .description = remnant.description.c_str(),
+                                .until = remnant.until});
   }
+  const PurgeCounts& counts = report->erased.purged;
+  for (const std::string& name : counts.unmatched)
+    report->unmatched.push_back({name.data(), name.size()});
   report->result = {
       .revision = report->erased.revision.value(),
       .keeps_deleted_keys = report->erased.keeps_deleted_keys ? 1 : 0,
       .remnants = report->remnants.data(),
-      .count = report->remnants.size()};
+      .count = report->remnants.size(),
+      .keys = counts.keys,
+      .versions = counts.versions,
+      .unmatched = report->unmatched.data(),
+      .unmatched_count = report->unmatched.size(),
+      .exact = counts.exact ? 1 : 0};
   return Publish(&report->result, report);
+}
+
+// One too many is enough for the refusal.
+StatusOr<std::vector<std::string>> ToPurgedNames(const strata_bytes* list,
+                                                 size_t count,
+                                                 const char* what) {
+  if (list == nullptr && count > 0) return NullError(what);
+  std::vector<std::string> names;
+  for (size_t i = 0; i < count && i <= kPurgeNamesMax; ++i) {
+    ASSIGN_OR_RETURN(names.emplace_back(), ToView(list[i], what));
+  }
+  return names;
 }
 
 }  // namespace
@@ -71,6 +89,20 @@ extern "C" const strata_error* strata_purge(
     RETURN_IF_ERROR(CheckFlags(flags, STRATA_PREFIX));
     PurgeRequest request = {.prefix = flags == STRATA_PREFIX};
     ASSIGN_OR_RETURN(request.key, ToView(key, "key"));
+    return ReportErasure(
+        store->db()->Purge(request, ToEraseWatch(watch, context)));
+  });
+}
+
+extern "C" const strata_error* strata_purge_many(
+    strata_db* db, const strata_bytes* keys, size_t key_count,
+    const strata_bytes* prefixes, size_t prefix_count, strata_erase_watch watch,
+    void* context, const strata_erase_result** result) {
+  return With<Store>(db, result, [&](const StorePtr& store) -> EraseResultOr {
+    PurgeRequest request;
+    ASSIGN_OR_RETURN(request.keys, ToPurgedNames(keys, key_count, "keys"));
+    ASSIGN_OR_RETURN(request.prefixes,
+                     ToPurgedNames(prefixes, prefix_count, "prefixes"));
     return ReportErasure(
         store->db()->Purge(request, ToEraseWatch(watch, context)));
   });

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/time_text.h"
 #include "bindings/c/requests.h"
 #include "bindings/c/store.h"
 #include "bindings/c/times.h"
@@ -121,6 +122,32 @@ const strata_error* strata_gaps(strata_db* db, const strata_scan* scan,
     return PublishGaps(
         store->db()->Gaps({keys.prefix, keys.begin, keys.end, keys.revision}));
   });
+}
+
+const strata_error* strata_purged_revision(strata_db* db, int64_t* revision) {
+  if (revision != nullptr) *revision = 0;
+  return With<Store>(db, [&](const StorePtr& store) -> Status {
+    if (revision == nullptr) return NullError("the output argument");
+    ASSIGN_OR_RETURN(const Revision purged, store->db()->PurgedRevision());
+    *revision = purged.value();
+    return Status::Ok();
+  });
+}
+
+const strata_error* strata_parse_age(const char* text, int64_t* age_ms) {
+  std::optional<int64_t> nanos;
+  const strata_error* error = Guard([&]() -> Status {
+    if (age_ms == nullptr) return NullError("the output argument");
+    *age_ms = 0;
+    if (text == nullptr) return NullError("text");
+    nanos = text == std::string_view("forever") ? INT64_MAX : ParseAge(text);
+    return RefuseCapitalM(text);
+  });
+  if (error == nullptr && !nanos)
+    error = strata_parse_duration("age", text, &nanos.emplace());
+  if (error == nullptr)
+    *age_ms = ToAgeMilliseconds(Duration(nanos.value_or(0)));
+  return error;
 }
 
 }  // extern "C"

@@ -23,11 +23,13 @@
 #include "db/reads.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
+#include "engine/keep_requests.h"
 #include "engine/key_value.h"
 #include "engine/stamp.h"
 #include "engine/ttl.h"
 #include "engine/txn_writes.h"
 #include "rpc/api/deadline_call.h"
+#include "rpc/api/history_call.h"
 #include "snapshot/db_snapshot.h"
 #include "strata/client.h"
 
@@ -449,6 +451,7 @@ class RemoteDb : public Base {
   }
 
   Status Keep(const KeepRule& rule) override {
+    RETURN_IF_ERROR(engine::RefuseBudgetWithoutAge(rule));
     return ChangeKept(rpc::kSetKeepRuleMethod, rpc::EncodeKeepRule(rule));
   }
   Status RemoveKeepRule(std::string_view prefix) override {
@@ -471,9 +474,16 @@ class RemoteDb : public Base {
   }
   StatusOr<EraseResult> Purge(const PurgeRequest& request,
                               const EraseWatch& progress) override {
-    RETURN_IF_ERROR(
-        ChangeKept(rpc::kPurgeMethod, rpc::EncodePurgeRequest(request)));
-    return api::EraseAfterPurge(this, progress);
+    return api::EraseAfterPurge(this, client::CallPurge(Writes(), request),
+                                progress);
+  }
+  StatusOr<Revision> PurgedRevision() const override {
+    ASSIGN_OR_RETURN(
+        const std::string response,
+        Wait(rpc::kPurgedMethod,
+             rpc::HistoryCall{.serializable = options_.serializable}.Encode(),
+             /*is_read=*/true));
+    return Revision(NumberIn(response, 1));
   }
 
   StatusOr<DbStats> GetStats() const override {
@@ -512,11 +522,13 @@ class RemoteDb : public Base {
     if (answer.ok()) return answer;
     return ExplainError(method, answer.status());
   }
-  Status ChangeKept(std::string_view method, const std::string& request) {
-    const auto write = [this](std::string_view path, std::string bytes) {
+  client::ReadCall Writes() {
+    return [this](std::string_view path, std::string bytes) {
       return Wait(path, std::move(bytes), /*is_read=*/false);
     };
-    return client::CallKeep(write, method, request).status();
+  }
+  Status ChangeKept(std::string_view method, const std::string& request) {
+    return client::CallKeep(Writes(), method, request).status();
   }
   // May outlive this object.
   client::ReadCall Reads() const {

@@ -6,6 +6,7 @@
 #include "base/wire.h"
 #include "client/store/codec.h"
 #include "engine/history_gap.h"
+#include "engine/keep_requests.h"
 #include "rpc/api/history_call.h"
 
 namespace strata::client {
@@ -18,6 +19,21 @@ StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
              "the server has no rules or purges: it is etcd, a proxy, or a "
              "Strata before 1.2")
       .WithReason(Reason::kKeepUnsupported);
+}
+
+StatusOr<EraseResult> CallPurge(const ReadCall& call,
+                                const PurgeRequest& request) {
+  ASSIGN_OR_RETURN(const auto names, engine::NamesOf(request));
+  const auto send = [&call](const PurgeRequest& part) {
+    return CallKeep(call, rpc::kPurgeMethod, rpc::EncodePurgeRequest(part));
+  };
+  const StatusOr<std::string> response = send(engine::RequestFor(names));
+  if (response.ok()) return rpc::DecodePurgeResult(*response);
+  if (response.status().reason() != Reason::kEmptyKey) return response.status();
+  // Strata 1.2 takes one name at a time.
+  for (const engine::PurgedName& each : names)
+    RETURN_IF_ERROR(send({each.name, each.is_prefix}).status());
+  return EraseResult();
 }
 
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,

@@ -13,6 +13,9 @@ namespace strata::client {
 // Calls a method of strata.Keep, and explains the error of a server without it.
 StatusOr<std::string> CallKeep(const ReadCall& call, std::string_view method,
                                std::string request);
+// The first half of Db::Purge.
+StatusOr<EraseResult> CallPurge(const ReadCall& call,
+                                const PurgeRequest& request);
 
 // Unimplemented if a member lacks the method. `limit`: 0 for kGapsMax.
 StatusOr<rpc::GapList> ListGaps(const ReadCall& call, const KeyRange& range,

@@ -29,6 +29,7 @@ void AddAlarm(Command* root);
 void AddCluster(Command* root);
 void AddDefrag(Command* root);
 void AddErase(Command* root);  // and purge
+void AddPurge(Command* root);
 void AddKeep(Command* root);
 void AddDowngrade(Command* root);
 void AddEndpoint(Command* root);

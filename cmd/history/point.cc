@@ -50,6 +50,22 @@ Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
   return errors::Compacted();
 }
 
+// The version with which a key's history begins is known for all of its life,
+// although the times of the revisions in between are gone. Returns its revision
+// if it had been written by `time`, and otherwise 0.
+Revision OldestVersionAt(const Db& db, const api::KeyBounds& key,
+                         Timestamp time) {
+  const auto gaps = GapsAt(db, Revision(1), Revision(INT64_MAX))(key);
+  if (!gaps.ok() || gaps->empty()) return {};
+  // History only reads, but a released signature cannot become const.
+  const auto oldest = const_cast<Db&>(db).History(
+      key.begin, {1, gaps->front().oldest_revision});
+  if (!oldest.ok() || oldest->empty()) return {};
+  const WatchedChange& put = oldest->front();
+  return !put.is_delete && put.time && *put.time <= time ? put.kv->mod_revision
+                                                         : Revision();
+}
+
 Status ExplainPoint(const Status& error, const Db& db, const Point& point,
                     const api::KeyBounds& keys) {
   const std::string subject =
@@ -128,6 +144,11 @@ StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
   const Status status =
       revision.ok() ? CheckAnyKnown(db, keys, *revision) : revision.status();
   if (status.ok()) return revision;
+  if (status.reason() == Reason::kCompacted && point.time &&
+      api::IsOneKey(keys)) {
+    const Revision oldest = OldestVersionAt(db, keys, *point.time);
+    if (oldest > Revision()) return oldest;
+  }
   return ExplainPoint(status, db, point, keys);
 }
 

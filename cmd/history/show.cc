@@ -9,6 +9,7 @@
 #include "cmd/history/key_filter.h"
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
+#include "cmd/history/value_search.h"
 #include "db/key_bounds.h"
 #include "db/key_intervals.h"
 #include "readable/object_change.h"
@@ -75,6 +76,19 @@ StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
         return all;
       }));
   return all;
+}
+
+// A search needs everybody's changes, for the values that they have replaced.
+ChangesOptions SelectionOf(ChangesOptions span, const LogArguments& arguments,
+                           bool managers, bool searches) {
+  span.prev_kv = arguments.patch || managers || searches;
+  span.keys_only = !span.prev_kv;
+  if (searches) return span;
+  span.by = arguments.by;
+  span.user = arguments.user;
+  if (!arguments.space)
+    span.limit = std::min<uint64_t>(arguments.limit, INT64_MAX);
+  return span;
 }
 
 // The revision after which the log begins. What is left of a compacted history
@@ -294,6 +308,13 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
                "Only changes up to this time or revision", flags, Tense::kAny);
   flags->Add("limit,n", &arguments->limit, "Maximum number of changes");
   flags->AddCustom(
+      "contains", "", "Only the versions whose value has this text",
+      line::Store(&arguments->contains, std::identity()), line::Kind::kText);
+  flags->AddCustom("contains-file", "",
+                   "The same for the text in a file; - is standard input",
+                   line::Store(&arguments->contains_file, std::identity()),
+                   line::Kind::kText);
+  flags->AddCustom(
       "by", "", "Only the changes whose program has claimed this author",
       [arguments](const std::string& name) {
         arguments->by = name;
@@ -342,13 +363,9 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   if (span.after > span.until) {
     return InvalidArgumentError("--since is later than --until");
   }
-  ChangesOptions selected = span;
-  selected.prev_kv = arguments.patch || managers;
-  selected.keys_only = !selected.prev_kv;
-  selected.by = arguments.by;
-  selected.user = arguments.user;
-  if (!arguments.space)
-    selected.limit = std::min<uint64_t>(arguments.limit, INT64_MAX);
+  ASSIGN_OR_RETURN(ValueSearch search, ValueSearch::Of(arguments, screen));
+  const ChangesOptions selected =
+      SelectionOf(span, arguments, managers, search.active());
   const auto printer = NewPrinter(screen, arguments, arguments.patch);
   Status printed;
   uint64_t shown = 0;
@@ -358,6 +375,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   const auto show = [&](const WatchedChange& change) {
     rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
+    if (!search.Matches(change)) return true;
     if (arguments.user && change.user != *arguments.user) return true;
     if (arguments.by && change.by != *arguments.by) return true;
     if (!filter.Admit(change.kv->key, RecordsOf(change))) return true;
@@ -367,6 +385,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
     return wants_more;
   };
   const auto walk = [&]() -> Status {
+    RETURN_IF_ERROR(search.Begin(*db, keys, span.until));
     RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, selected, show)));
     if (!wants_more || !api::IsOneKey(keys)) return Status::Ok();
     ASSIGN_OR_RETURN(const auto gaps,
@@ -376,7 +395,8 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
                               std::min(rest, gaps[0].oldest_revision),
                               arguments.since, show);
   };
-  const Status walked = walk();
+  Status walked = walk();
+  if (walked.ok() && wants_more) walked = search.VisitRest(db, show);
   printer->Flush();
   screen.out->flush();
   RETURN_IF_ERROR(walked);
@@ -384,6 +404,9 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   // The filter has not seen the changes of other authors.
   if (shown > 0 || !(arguments.user || arguments.by))
     filter.PrintNotes(screen.err);
+  if (shown == 0 && search.active())
+    *screen.err << "Note: no version has that text; encoded or encrypted "
+                   "copies are not found\n";
   if (!wants_more) span.after = rest;
   NoteMissingWriters(db, span, arguments, shown > 0, lacks_time, screen.err);
   return NoteGaps(*db, keys, span.after, span.until, screen);

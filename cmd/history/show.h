@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <istream>
 #include <map>
 #include <optional>
 #include <ostream>
@@ -30,6 +31,7 @@ struct Screen {
   const std::map<std::string, std::string>* variables = nullptr;
   // Null if a signal ends the process by itself.
   const std::atomic<bool>* interrupted = nullptr;
+  std::istream* in = nullptr;
 };
 
 // The flags that the commands share.
@@ -49,6 +51,8 @@ struct LogArguments : CommonArguments {
   Point until = {};
   std::optional<std::string> user = std::nullopt;
   std::optional<std::string> by = std::nullopt;
+  std::optional<std::string> contains = std::nullopt;
+  std::optional<std::string> contains_file = std::nullopt;
   uint64_t limit = 0;
   bool patch = false;
 };

@@ -1,6 +1,9 @@
 #include "cmd/text/strings.h"
 
 #include <algorithm>
+#include <array>
+#include <cmath>
+#include <cstdio>
 #include <numeric>
 #include <utility>
 
@@ -38,6 +41,21 @@ std::string Upper(std::string text) {
   for (char& c : text) {
     if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
   }
+  return text;
+}
+
+std::string HumanBytes(uint64_t bytes) {
+  constexpr std::array<const char*, 7> kUnits = {"B",  "kB", "MB", "GB",
+                                                 "TB", "PB", "EB"};
+  if (bytes < 10) return std::to_string(bytes) + " B";
+  const auto size = static_cast<double>(bytes);
+  // Uses logarithms, like etcdctl, so 10^9 is printed as "1000 MB".
+  const double unit = std::floor(std::log(size) / std::log(1000.0));
+  const double value =
+      std::floor(size / std::pow(1000.0, unit) * 10 + 0.5) / 10;
+  char text[32];
+  std::snprintf(text, sizeof text, value < 10 ? "%.1f %s" : "%.0f %s", value,
+                kUnits[static_cast<size_t>(unit)]);
   return text;
 }
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_TEXT_STRINGS_H_
 #define STRATA_CMD_TEXT_STRINGS_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,13 @@ std::string Joined(const Strings& strings, std::string_view between) {
     text += one;
   }
   return text;
+}
+
+// "25 kB"
+std::string HumanBytes(uint64_t bytes);
+// "1 key", "2 keys"
+inline std::string Counted(size_t count, const std::string& noun) {
+  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
 }
 
 std::string Upper(std::string text);  // ASCII only

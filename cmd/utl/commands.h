@@ -17,6 +17,8 @@ void AddDbWrite(Command* db);    // put and del
 void AddDbStatus(Command* db);   // and hash
 void AddDbRevert(Command* db);
 void AddDbUndo(Command* db);
+void AddDbKeep(Command* db);
+void AddDbPurge(Command* db);
 void AddDbExport(Command* db);
 void AddDbImport(Command* db);
 void AddDbDump(Command* db);

@@ -114,7 +114,8 @@ history::Screen ScreenOf(const Context& context) {
           .format = context.format == Format::kJson ? history::Format::kJson
                                                     : history::Format::kText,
           .is_terminal = context.out_is_terminal,
-          .variables = &context.variables};
+          .variables = &context.variables,
+          .in = context.in};
 }
 
 void AddDbHistory(Command* db) {

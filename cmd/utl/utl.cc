@@ -46,6 +46,8 @@ void AddCommands(Command* root) {
   AddDbWrite(db);
   AddDbRevert(db);
   AddDbUndo(db);
+  AddDbKeep(db);
+  AddDbPurge(db);
   AddDbExport(db);
   AddDbImport(db);
   AddDbStatus(db);

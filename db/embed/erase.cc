@@ -2,6 +2,7 @@
 #include <chrono>
 #include <memory>
 
+#include "archive/writer/service.h"
 #include "db/embed/node_db.h"
 #include "server/node/erasure.h"
 
@@ -13,6 +14,7 @@ StatusOr<EraseResult> NodeDb::EraseCompacted(const EraseWatch& progress) {
   if (call.refused()) return StoreClosedError();
   if (InCallback()) return WouldDeadlock("EraseCompacted");
   const std::unique_ptr<server::Erasure> erasure = node_->NewErasure();
+  if (archive_ != nullptr) erasure->SetArchive(archive_->NewUpload());
   Reply<bool> never;
   for (;; never.WaitFor(kPoll)) {
     if (calls_->closed()) return StoreClosedError();

@@ -27,22 +27,30 @@ Status NodeDb::RemoveKeepRule(std::string_view prefix) {
   });
 }
 
-Status NodeDb::Forget(const PurgeRequest& request) {
+StatusOr<EraseResult> NodeDb::Forget(const PurgeRequest& request) {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  if (InCallback()) return WouldDeadlock("Purge");
   // keep_bytes cannot measure history after the purge has compacted it.
-  if (const Call call(calls_.get()); !call.refused() && !InCallback() &&
-                                     !loop_->InLoop() &&
-                                     options_.auto_compaction.keep_bytes > 0) {
+  if (!loop_->InLoop() && options_.auto_compaction.keep_bytes > 0) {
     auto_compaction_->CheckGrowth(/*waits=*/true);
   }
-  return AskKeeper("Purge", [&](const auto& reply) {
+  return Await<StatusOr<EraseResult>>("Purge", [&](const auto& reply) {
     node_->keeper()->Purge(request, reply);
   });
 }
 
 StatusOr<EraseResult> NodeDb::Purge(const PurgeRequest& request,
                                     const EraseWatch& progress) {
-  RETURN_IF_ERROR(Forget(request));
-  return api::EraseAfterPurge(this, progress);
+  const auto waits = pins_->WatchForIdle();
+  return api::EraseAfterPurge(this, Forget(request), progress, waits);
+}
+
+StatusOr<Revision> NodeDb::PurgedRevision() const {
+  const Call call(calls_.get());
+  if (call.refused()) return StoreClosedError();
+  RETURN_IF_ERROR(BeforeKeylessRead());
+  return ReadPurgedRevision(*node_->store());
 }
 
 StatusOr<std::vector<KeptPrefix>> NodeDb::ListKeepRules() const {

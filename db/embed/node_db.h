@@ -109,12 +109,13 @@ class NodeDb : public Db {
   Status Keep(const KeepRule& rule) override;
   Status RemoveKeepRule(std::string_view prefix) override;
   StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override;
+  StatusOr<Revision> PurgedRevision() const override;
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override;
   StatusOr<EraseResult> Purge(const PurgeRequest& request,
                               const EraseWatch& progress) override;
   // Purge without the erasure.
-  Status Forget(const PurgeRequest& request);
+  StatusOr<EraseResult> Forget(const PurgeRequest& request);
   Revision revision() const override;
   bool closed() const override { return calls_->closed(); }
   StatusOr<ArchiveStatus> GetArchiveStatus() const override;

@@ -123,6 +123,8 @@ class ReadOnlyDb final : public Db {
         current_(std::move(current)) {}
   ~ReadOnlyDb() override { Close().IgnoreError(); }
 
+  ViewPins* pins() const { return pins_.get(); }
+
   Status Refresh() override;
   StatusOr<std::optional<Record>> Get(std::string_view key,
                                       Revision revision) override;
@@ -137,6 +139,7 @@ class ReadOnlyDb final : public Db {
   ChangeIterator Changes(const ChangesOptions& options) override;
   DiffIterator Diff(const DiffOptions& options) const override;
   StatusOr<std::vector<KeptPrefix>> ListKeepRules() const override;
+  StatusOr<Revision> PurgedRevision() const override;
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override;
   StatusOr<DbStats> GetStats() const override;
@@ -339,6 +342,12 @@ StatusOr<std::vector<HistoryGap>> ReadOnlyDb::Gaps(
   });
 }
 
+StatusOr<Revision> ReadOnlyDb::PurgedRevision() const {
+  return Read<Revision>([](const CurrentStore::Pointer& state) {
+    return ReadPurgedRevision(state->store());
+  });
+}
+
 StatusOr<DbStats> ReadOnlyDb::GetStats() const {
   return Read<DbStats>([](const CurrentStore::Pointer& state) {
     return StatsOf(state->store());
@@ -427,9 +436,12 @@ Status ReadOnlyDb::Close() {
 
 std::unique_ptr<Db> NewReadOnlyDb(server::ReadOnlyOptions options,
                                   uint64_t max_txn_ops,
-                                  std::shared_ptr<CurrentStore> current) {
-  return std::make_unique<ReadOnlyDb>(std::move(options), max_txn_ops,
-                                      std::move(current));
+                                  std::shared_ptr<CurrentStore> current,
+                                  ViewPins** pins) {
+  auto db = std::make_unique<ReadOnlyDb>(std::move(options), max_txn_ops,
+                                         std::move(current));
+  if (pins != nullptr) *pins = db->pins();
+  return db;
 }
 
 StatusOr<std::unique_ptr<Db>> OpenReadOnly(const std::string& directory,

@@ -160,6 +160,10 @@ std::vector<KeptPrefix> ReadKeepRules(const engine::Store& store) {
   return engine::KeptState(*store.Pin()->keyspace()).ListRules();
 }
 
+Revision ReadPurgedRevision(const engine::Store& store) {
+  return engine::KeptState(*store.Pin()->keyspace()).purged();
+}
+
 StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
                                            const GapOptions& options) {
   const api::KeyBounds keys = api::KeyBounds::Of(options);

@@ -36,6 +36,7 @@ StatusOr<std::optional<RecordWithDeadline>> ReadWithDeadline(
     const engine::Store& store, std::string_view key, Revision revision);
 
 std::vector<KeptPrefix> ReadKeepRules(const engine::Store& store);
+Revision ReadPurgedRevision(const engine::Store& store);
 StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
                                            const GapOptions& options);
 

@@ -40,6 +40,7 @@ class StoredDiff : public DiffSource {
     constexpr size_t kStepWork = 1024;
     const CallGate::Call call(calls_.get());
     if (call.refused()) return StoreClosedError();
+    hold_.Touch();
     Status stepped = diff_->Step(kStepWork).status();
     if (check_ != nullptr) RETURN_IF_ERROR(check_());
     return stepped;

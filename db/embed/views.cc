@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/host/threads.h"
 #include "db/embed/own_result.h"
 #include "engine/arena.h"
 #include "engine/errors.h"
@@ -19,9 +20,11 @@ namespace {
 // Close does not wait for an iterator.
 class CursorPageReader : public PageReader {
  public:
-  CursorPageReader(CallGate* calls, const engine::Keyspace* keyspace,
-                   Revision revision, bool keys_only)
+  CursorPageReader(CallGate* calls, ViewPins::Hold* hold,
+                   const engine::Keyspace* keyspace, Revision revision,
+                   bool keys_only)
       : calls_(calls),
+        hold_(hold),
         keyspace_(keyspace),
         revision_(revision),
         keys_only_(keys_only) {}
@@ -35,6 +38,7 @@ class CursorPageReader : public PageReader {
     constexpr std::string_view kNoEnd("\0", 1);
     const CallGate::Call call(calls_);
     if (call.refused()) return StoreClosedError();
+    hold_->Touch();
     if (cursor_ == nullptr) {
       cursor_ = keyspace_->cursors.Take(revision_, keys_only_);
     }
@@ -48,6 +52,7 @@ class CursorPageReader : public PageReader {
 
  private:
   CallGate* const calls_;
+  ViewPins::Hold* const hold_;
   const engine::Keyspace* const keyspace_;  // valid only inside a Call
   const Revision revision_;
   const bool keys_only_;
@@ -57,9 +62,11 @@ class CursorPageReader : public PageReader {
 // The same for a kept revision, where a row costs more, so pages grow slowly.
 class KeptPageReader : public PageReader {
  public:
-  KeptPageReader(CallGate* calls, const engine::PinnedReader* reader,
-                 Revision revision, bool keys_only)
+  KeptPageReader(CallGate* calls, ViewPins::Hold* hold,
+                 const engine::PinnedReader* reader, Revision revision,
+                 bool keys_only)
       : calls_(calls),
+        hold_(hold),
         reader_(reader),
         revision_(revision),
         keys_only_(keys_only) {}
@@ -68,6 +75,7 @@ class KeptPageReader : public PageReader {
     constexpr size_t kFirstPageKeys = 10;
     const CallGate::Call call(calls_);
     if (call.refused()) return StoreClosedError();
+    hold_->Touch();
     if (!request.continues || keys_ == nullptr) {
       keys_ = std::make_unique<engine::PastKeys>(
           engine::keep::KeySpan{std::string(request.begin),
@@ -94,6 +102,7 @@ class KeptPageReader : public PageReader {
 
  private:
   CallGate* const calls_;
+  ViewPins::Hold* const hold_;
   const engine::PinnedReader* const reader_;  // valid only inside a Call
   const Revision revision_;
   const bool keys_only_;
@@ -106,10 +115,10 @@ class KeptPageReader : public PageReader {
 
 std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
   if (is_kept_)
-    return std::make_unique<KeptPageReader>(calls_.get(), reader_, revision_,
-                                            keys_only);
-  return std::make_unique<CursorPageReader>(calls_.get(), keyspace_, revision_,
-                                            keys_only);
+    return std::make_unique<KeptPageReader>(calls_.get(), &hold_, reader_,
+                                            revision_, keys_only);
+  return std::make_unique<CursorPageReader>(calls_.get(), &hold_, keyspace_,
+                                            revision_, keys_only);
 }
 
 ViewPins::Hold::Hold(std::shared_ptr<ViewPins> pins,
@@ -135,6 +144,25 @@ bool ViewPins::empty() const {
   return first_ == nullptr;
 }
 
+std::function<bool()> ViewPins::WatchForIdle() {
+  constexpr Duration kIdleTime = std::chrono::seconds(1);
+  {
+    const MutexLock lock(&mutex_);
+    for (Hold* hold = first_; hold != nullptr; hold = hold->next_)
+      hold->idle_since_ = hold->idle_since_.value_or(MonotonicNow());
+  }
+  return [this, kIdleTime] {
+    const Time now = MonotonicNow();
+    const MutexLock lock(&mutex_);
+    for (Hold* hold = first_; hold != nullptr; hold = hold->next_) {
+      if (hold->idle_since_ && hold->used_.exchange(false))
+        hold->idle_since_ = now;
+      if (now - hold->idle_since_.value_or(now) >= kIdleTime) return true;
+    }
+    return false;
+  };
+}
+
 void ViewPins::Close() {
   const MutexLock lock(&mutex_);
   for (; first_ != nullptr; first_ = first_->next_) first_->reader_.reset();
@@ -152,6 +180,7 @@ Status CheckRangeRequest(const RangeRequest& request) {
 }
 
 StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
+  Touch();
   RETURN_IF_ERROR(CheckRangeRequest(request));
   const CallGate::Call call(calls_.get());
   if (call.refused()) return StoreClosedError();

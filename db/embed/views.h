@@ -1,9 +1,13 @@
 #ifndef STRATA_DB_EMBED_VIEWS_H_
 #define STRATA_DB_EMBED_VIEWS_H_
 
+#include <atomic>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "base/loop.h"
 #include "base/mutex.h"
 #include "base/status.h"
 #include "db/embed/call_gate.h"
@@ -25,17 +29,30 @@ class ViewPins {
     Hold(const Hold&) = delete;
     Hold& operator=(const Hold&) = delete;
 
+    // Call for each read. Threads that share a view rarely write here.
+    void Touch() {
+      if (!used_.load(std::memory_order_relaxed))
+        used_.store(true, std::memory_order_relaxed);
+    }
+
    private:
     friend class ViewPins;
+    std::atomic<bool> used_ = true;
     // Shared with the Db, which may be destroyed first. Its mutex guards the
     // rest.
     const std::shared_ptr<ViewPins> pins_;
     std::shared_ptr<engine::PinnedReader> reader_;  // null: not in the list
     Hold* next_ = nullptr;
-    Hold** link_ = nullptr;  // the pointer to this one
+    Hold** link_ = nullptr;           // the pointer to this one
+    std::optional<Time> idle_since_;  // set once it is watched
   };
 
   bool empty() const;
+  // The result tells whether one of the views that are open now has not been
+  // read for a second. Its owner is then probably the caller, who is waiting.
+  // Threads would not tell that, because bindings move calls between them. This
+  // object must outlive the result.
+  std::function<bool()> WatchForIdle();
   // Call when no call is in progress any more, before the store is destroyed.
   void Close();
 
@@ -62,6 +79,7 @@ class LocalView : public ViewSource {
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
   StatusOr<Deadlines> ReadDeadlines(
       std::span<const std::string_view> keys) const override;
+  void Touch() const { hold_.Touch(); }
 
  private:
   const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first

@@ -79,6 +79,8 @@ Status CatchUp(strata::Db* db, strata::Revision last_seen) {
     std::cout << change.kv->key << "\n";
   }
   STRATA_RETURN_IF_ERROR(changes.status());
+  STRATA_ASSIGN_OR_RETURN(strata::Revision purged, db->PurgedRevision());
+  if (purged > last_seen) return strata::OutOfRangeError("changes were purged");
   last_seen = changes.until();
   return db->Put("last seen", std::to_string(last_seen.value())).status();
 }

@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/strings.h"
+#include "engine/keep/coding.h"
 
 namespace strata::engine::keep {
 namespace {
@@ -65,14 +66,15 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
   std::vector<Region>& regions = policy->regions;
   Region* const old = FindRegion(rule.prefix, policy);
   if (old != nullptr && !old->removed && old->rule == rule) return Status::Ok();
-  const size_t cuts = std::ranges::count_if(regions, &Region::is_cut);
-  if ((old == nullptr || old->is_cut()) &&
-      regions.size() - cuts >= kKeepRulesMax) {
-    return InvalidArgumentError("a store has at most " +
-                                std::to_string(kKeepRulesMax) +
-                                " rules that keep history, counting recently "
-                                "removed ones; use shorter prefixes");
+  if ((old == nullptr || old->removed) &&
+      std::cmp_greater_equal(
+          std::ranges::count(regions, false, &Region::removed),
+          kKeepRulesMax)) {
+    return InvalidArgumentError(
+        "a store has at most " + std::to_string(kKeepRulesMax) +
+        " rules that keep history; use shorter prefixes");
   }
+  policy->had_rules = true;
   Region region = {.rule = rule};
   if (rule.age > Duration::zero()) {
     const bool has_id = old != nullptr && !old->removed && old->owner != 0;
@@ -100,12 +102,13 @@ Status RemoveRule(std::string_view prefix, const Floor& base, Policy* policy) {
 }
 
 // Makes removed regions follow the rules around them. A parent comes first.
+// They keep their floors: that of a new rule is its birth, and not its age.
 void FollowParents(Policy* policy) {
   for (auto at = policy->regions.begin(); at != policy->regions.end();) {
     if (at->removed) {
       const Region& rule = policy->RuleOf(PrefixOf(*at));
       at->owner = rule.owner;
-      if (rule.floor.revision > at->floor.revision) at->floor = rule.floor;
+      if (rule.owner == 0) at->floor = rule.floor;
     }
     const bool needless =
         at->removed &&
@@ -114,19 +117,29 @@ void FollowParents(Policy* policy) {
   }
 }
 
+Sweep RaiseFloors(const Region& rule, const KeySpan& keys, const Floor& floor,
+                  Policy* policy) {
+  const Revision oldest = policy->OldestOf(rule).revision;
+  for (Region& region : policy->regions) {
+    if (region.owner == rule.owner && region.floor.revision < floor.revision &&
+        keys.Contains(region.keys().begin))
+      region.floor = floor;
+  }
+  return {.keys = keys,
+          .owner = rule.owner,
+          .after = oldest,
+          .until = floor.revision};
+}
+
 void ApplyTrim(const Trim& trim, const Floor& base, Policy* policy,
                std::vector<Sweep>* sweeps) {
   Region* const region = FindRegion(trim.rule.prefix, policy);
   const Floor floor = LowerFloor(trim.floor, base);
   if (region == nullptr || region->removed || region->rule != trim.rule ||
-      floor.revision <= region->floor.revision) {
+      floor.revision <= policy->OldestOf(*region).revision) {
     return;
   }
-  sweeps->push_back({.keys = KeySpan::OfPrefix(trim.rule.prefix),
-                     .owner = region->owner,
-                     .after = region->floor.revision,
-                     .until = floor.revision});
-  region->floor = floor;
+  sweeps->push_back(RaiseFloors(*region, region->keys(), floor, policy));
   region->cut_short = trim.cut_short;
 }
 
@@ -144,24 +157,78 @@ void ApplyCut(const Cut& cut, const Floor& base, Policy* policy,
         policy);
   }
   own->cut_short = true;
-  const Floor floor = LowerFloor(cut.trim.floor, base);
-  const KeySpan keys = own->keys();
-  for (Region& region : policy->regions) {
-    if (region.owner == rule.owner && keys.Contains(PrefixOf(region)) &&
-        region.floor.revision < floor.revision)
-      region.floor = floor;
-  }
-  sweeps->push_back({.keys = keys,
-                     .owner = rule.owner,
-                     .after = rule.floor.revision,
-                     .until = floor.revision});
+  sweeps->push_back(
+      RaiseFloors(rule, own->keys(), LowerFloor(cut.trim.floor, base), policy));
 }
 
-// A cut must not keep a purged name. The purge hides more than its floor did.
-void ForgetCuts(const KeySpan& purged, Policy* policy) {
+// The caller must follow the parents.
+Status Adopt(const std::vector<Trim>& rules, const Floor& base,
+             Policy* policy) {
+  std::set<std::string_view> prefixes;
+  for (const Trim& each : rules) prefixes.insert(each.rule.prefix);
+  for (const Trim& own : policy->ListRules()) {
+    if (!prefixes.contains(own.rule.prefix))
+      RETURN_IF_ERROR(RemoveRule(own.rule.prefix, base, policy));
+  }
+  for (const Trim& each : rules) {
+    RETURN_IF_ERROR(SetRule(each.rule, base, policy));
+    const Revision floor = policy->RegionOf(each.rule.prefix).floor.revision;
+    if (each.floor.revision < floor)
+      policy->missed = std::max(policy->missed, floor);
+  }
+  return Status::Ok();
+}
+
+// Returns whether any keys have another owner.
+StatusOr<bool> ChangeRules(const KeepChange& change, const Floor& base,
+                           Policy* policy) {
+  using enum KeepChange::Kind;
+  const std::string& prefix = change.rule.prefix;
+  const uint64_t owner = policy->RegionOf(prefix).owner;
+  const size_t most = std::max(policy->regions.size(), kRegionsMax);
+  const bool adopts =
+      change.kind == kAdopt &&
+      (policy->had_rules ? policy->ToDigest() == change.adoption.stale
+                         : !change.adoption.rules.empty());
+  if (change.kind == kSet) RETURN_IF_ERROR(SetRule(change.rule, base, policy));
+  if (change.kind == kRemove) RETURN_IF_ERROR(RemoveRule(prefix, base, policy));
+  if (adopts) RETURN_IF_ERROR(Adopt(change.adoption.rules, base, policy));
+  FollowParents(policy);
+  if (adopts || policy->regions.size() <= most)
+    return adopts || policy->RegionOf(prefix).owner != owner;
+  return InvalidArgumentError(
+      "the store remembers where the history of " +
+      std::to_string(kRegionsMax) +
+      " present and removed rules begins, which is its limit; replace many of "
+      "them by one rule with the age 0 for their common prefix");
+}
+
+// Another program has served this copy during a purge, of any key.
+Sweep MissPurge(const KeepChange& change, Revision compacted, Policy* policy) {
+  policy->purges = change.purges;
+  policy->held = {};
+  policy->purged = policy->missed = policy->Base(compacted);
+  for (Region& region : policy->regions) {
+    if (region.owner != 0) region.floor = {policy->missed, change.micros};
+  }
+  return {.kind = Sweep::Kind::kAssign, .until = compacted};
+}
+
+Sweep ApplyPurge(const KeepChange& change, Revision compacted, Policy* policy) {
+  ++policy->purges;
+  Revision& purged = policy->purged;
+  purged = std::max(
+      purged, change.counted_at == compacted ? change.last_removed : compacted);
+  // A cut must not keep a purged name. The purge hides more than its floor did.
   std::erase_if(policy->regions, [&](const Region& region) {
-    return region.is_cut() && region.keys().Within(purged) == region.keys();
+    if (!region.is_cut() ||
+        region.keys().Within(change.purged) != region.keys())
+      return false;
+    purged = std::max(purged, region.floor.revision);
+    return true;
   });
+  return {
+      .kind = Sweep::Kind::kPurge, .keys = change.purged, .until = compacted};
 }
 
 }  // namespace
@@ -207,11 +274,47 @@ Revision Policy::LowestFloor(Revision compacted) const {
   return lowest;
 }
 
+const Floor& Policy::OldestOf(const Region& rule) const {
+  const Floor* oldest = &rule.floor;
+  for (auto at =
+           std::ranges::upper_bound(regions, PrefixOf(rule), {}, PrefixOf);
+       at != regions.end() && PrefixOf(*at).starts_with(PrefixOf(rule)); ++at) {
+    if (at->owner == rule.owner && at->floor.revision < oldest->revision)
+      oldest = &at->floor;
+  }
+  return *oldest;
+}
+
+Digest Policy::ToDigest() const {
+  Digest digest = {
+      .had_rules = had_rules, .last_id = last_id, .purges = purges};
+  std::string rules;
+  FieldWriter write(&rules);
+  for (const Region& region : regions) {
+    if (!region.removed) write(region.rule);
+    if (region.floor.revision == missed) digest.has_gap = true;
+  }
+  digest.rules = crc32c::Value(rules);
+  return digest;
+}
+
+std::vector<Trim> Policy::ListRules() const {
+  std::vector<Trim> rules;
+  for (const Region& region : regions) {
+    if (!region.removed) rules.push_back({region.rule, region.floor});
+  }
+  return rules;
+}
+
 std::vector<KeySpan> Policy::Split(const KeySpan& keys,
                                    std::vector<KeySpan> more) const {
   if (keys.empty()) return {};
   std::set<std::string> bounds = {keys.begin};
-  for (const Region& region : regions) more.push_back(region.keys());
+  for (const Region& region : regions) {
+    if (keys.Contains(PrefixOf(region)) ||
+        keys.begin.starts_with(PrefixOf(region)))
+      more.push_back(region.keys());
+  }
   for (KeySpan& span : more) {
     if (keys.Contains(span.begin)) bounds.insert(std::move(span.begin));
     if (!span.end.empty() && keys.Contains(span.end))
@@ -228,16 +331,12 @@ std::vector<KeySpan> Policy::Split(const KeySpan& keys,
 StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
                                            const Floor& base,
                                            Revision compacted) {
-  using enum KeepChange::Kind;
-  const std::string& prefix = change.rule.prefix;
-  const uint64_t owner = RegionOf(prefix).owner;
-  if (change.kind == kSet) RETURN_IF_ERROR(SetRule(change.rule, base, this));
-  if (change.kind == kRemove) RETURN_IF_ERROR(RemoveRule(prefix, base, this));
-  FollowParents(this);
+  ASSIGN_OR_RETURN(const bool reassigns, ChangeRules(change, base, this));
+  purged = Purged(compacted);
   std::vector<Sweep> sweeps;
-  if (RegionOf(prefix).owner != owner) {
+  if (reassigns) {
     sweeps.push_back({.kind = Sweep::Kind::kAssign,
-                      .keys = KeySpan::OfPrefix(prefix),
+                      .keys = KeySpan::OfPrefix(change.rule.prefix),
                       .until = compacted});
   }
   for (const Trim& trim : change.trims) ApplyTrim(trim, base, this, &sweeps);
@@ -246,23 +345,12 @@ StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
     if (change.purges >= purges) ApplyCut(cut, base, this, &sweeps);
   }
   if (change.purges > purges) {
-    // Another program has served this copy during a purge, of any key.
-    purges = change.purges;
-    held = {};
-    for (Region& region : regions) {
-      if (region.owner != 0) region.floor = {Base(compacted), change.micros};
-    }
-    sweeps.push_back({.kind = Sweep::Kind::kAssign, .until = compacted});
+    sweeps.push_back(MissPurge(change, compacted, this));
   } else if (base.revision < compacted) {
     held = base;
   }
-  if (change.kind == kPurge) {
-    ++purges;
-    ForgetCuts(change.purged, this);
-    sweeps.push_back({.kind = Sweep::Kind::kPurge,
-                      .keys = change.purged,
-                      .until = compacted});
-  }
+  if (change.kind == KeepChange::Kind::kPurge)
+    sweeps.push_back(ApplyPurge(change, compacted, this));
   FollowParents(this);
   for (Sweep& sweep : sweeps) sweep.id = ++last_id;
   return sweeps;

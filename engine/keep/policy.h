@@ -56,7 +56,7 @@ void Fields(auto& io, Floor& m) { io(m.revision, m.micros); }
 void Fields(auto& io, KeepRule& m) { io(m.prefix, m.age, m.max_bytes); }
 
 // The keys of a prefix, except those of longer regions. A removed rule leaves a
-// region behind for as long as its floor is higher than that around it, and so
+// region behind for as long as its floor differs from that around it, and so
 // does a Cut.
 struct Region {
   // Strata 1.2 takes such a region for a prefix, and so discards more.
@@ -78,7 +78,7 @@ void Fields(auto& io, Region& m) {
   io(m.rule, m.removed, m.owner, m.floor, m.cut_short);
 }
 
-// Raises the floor of a rule, unless the rule has changed since.
+// Raises the floors of a rule's regions, unless the rule has changed since.
 struct Trim {
   KeepRule rule = {};
   Floor floor = {};
@@ -95,10 +95,35 @@ struct Cut {
 };
 void Fields(auto& io, Cut& m) { io(m.trim, m.prefix, m.is_one_key); }
 inline constexpr size_t kCutsMax = 256;
+inline constexpr size_t kRegionsMax = 16384;
+
+// What members compare, to find one that has missed a change of rules or a
+// purge. It names no key.
+struct Digest {
+  friend bool operator==(const Digest&, const Digest&) = default;
+
+  bool had_rules = false;
+  uint32_t rules = 0;  // their checksum
+  uint64_t last_id = 0;
+  uint64_t purges = 0;
+  bool has_gap = false;  // a rule's floor is Policy::missed
+};
+void Fields(auto& io, Digest& m) {
+  io(m.had_rules, m.rules, m.last_id, m.purges, m.has_gap);
+}
+
+// Replaces the rules of the copies that have the digest `stale`, and of those
+// that have never had a rule.
+struct Adoption {
+  Digest stale = {};
+  std::vector<Trim> rules = {};  // with the proposer's floors
+};
+void Fields(auto& io, Adoption& m) { io(m.stale, m.rules); }
 
 // The content of a log entry.
 struct KeepChange {
-  enum class Kind { kTrim, kSet, kRemove, kPurge };
+  // Strata 1.2 applies kAdopt as kTrim.
+  enum class Kind { kTrim, kSet, kRemove, kPurge, kAdopt };
 
   Kind kind = Kind::kTrim;
   KeepRule rule = {};
@@ -106,11 +131,17 @@ struct KeepChange {
   std::vector<Trim> trims = {};   // for any kind; they are applied last
   uint64_t purges = 0;            // the proposer's Policy::purges
   int64_t micros = kUnknownTime;  // when it was proposed
-  std::vector<Cut> cuts = {};     // Strata 1.2 ignores these
+  // Strata 1.2 ignores the rest.
+  std::vector<Cut> cuts = {};
+  // A purge at the first revision removes no change after the second.
+  Revision counted_at = {};
+  Revision last_removed = {};
+  Adoption adoption = {};
 };
 void Fields(auto& io, KeepChange& m) {
   io(m.kind, m.rule, m.purged, m.trims, m.purges, m.micros);
   if (io.more()) io(m.cuts);
+  if (io.more()) io(m.counted_at, m.last_removed, m.adoption);
 }
 
 // Background work that removes what a change has made unreadable.
@@ -156,13 +187,22 @@ struct Policy {
     return std::min(Base(compacted), RegionOf(key).floor.revision);
   }
   Revision LowestFloor(Revision compacted) const;
+  // The lowest floor of the keys that follow `rule`. It is below the rule's own
+  // if that has taken over from an older one.
+  const Floor& OldestOf(const Region& rule) const;
+  // As Db::PurgedRevision.
+  Revision Purged(Revision compacted) const {
+    return std::min(purged, compacted);
+  }
+  Digest ToDigest() const;
+  std::vector<Trim> ListRules() const;  // for an Adoption
   // Splits `keys` where the region changes, and at the bounds of `more`.
   std::vector<KeySpan> Split(const KeySpan& keys,
                              std::vector<KeySpan> more = {}) const;
 
   // Both return the sweeps that must follow. `base` is Base() with its time,
-  // and `compacted` includes the compaction of a purge. An error changes
-  // nothing.
+  // and `compacted` includes the compaction of a purge. After an error,
+  // discard this object.
   StatusOr<std::vector<Sweep>> Apply(const KeepChange& change,
                                      const Floor& base, Revision compacted);
   // A user has compacted up to `to`. REQUIRES: holds()
@@ -173,8 +213,18 @@ struct Policy {
   Floor held = {};
   uint64_t last_id = 0;  // of a rule or a sweep
   uint64_t purges = 0;   // so far
+  // Strata 1.2 drops the rest.
+  Revision purged = {};  // kNever: unknown
+  // Rules have this floor only because this copy has missed a change.
+  Revision missed = {};
+  bool had_rules = false;
 };
-void Fields(auto& io, Policy& m) { io(m.regions, m.held, m.last_id, m.purges); }
+void Fields(auto& io, Policy& m) {
+  io(m.regions, m.held, m.last_id, m.purges);
+  if (io.more()) return io(m.purged, m.missed, m.had_rules);
+  if (m.purges > 0) m.purged = kNever;
+  m.had_rules = m.last_id > 0 || !m.regions.empty();
+}
 
 }  // namespace strata::engine::keep
 

@@ -86,6 +86,7 @@ HistoryGap KeptState::GapOf(std::string_view key) const {
                     .prefix = policy().RuleOf(key).rule.prefix};
   keep::Floor floor =
       region.owner != 0 ? region.floor : WithTime(policy().Base(compacted_));
+  if (region.floor.revision == policy().missed) gap.cause = kLost;
   if (progress_->ReadersGap().revision > floor.revision) {
     floor = progress_->ReadersGap();
     gap.cause = kLost;

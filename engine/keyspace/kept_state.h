@@ -42,6 +42,10 @@ class KeptState {
   Revision revision() const { return revision_; }
   // At which any key can be read.
   Revision oldest() const { return policy().LowestFloor(compacted_); }
+  // As Db::PurgedRevision.
+  Revision purged() const {
+    return std::max(policy().Purged(compacted_), Revision());
+  }
 
   // Not valid after this object.
   keep::JournalReader NewJournalReader() const;

@@ -185,7 +185,7 @@ Status AppliedState::Write(std::string_view key, std::string_view value,
   leases_.Attach(key, lease);
   if (observer_ != nullptr) {
     using Kind = RowObserver::Kind;
-    observer_->OnRow(key, value.size(),
+    observer_->OnRow(key, value.size() + stamp_.by.size(),
                      kv.version == 1 ? Kind::kCreate : Kind::kOverwrite,
                      id.main);
   }
@@ -242,7 +242,8 @@ StatusOr<bool> AppliedState::WriteTombstone(std::string_view key) {
   AddToChecksum(Table::kKey, key, /*erased=*/true);
   leases_.Attach(key, LeaseId(0));
   if (observer_ != nullptr) {
-    observer_->OnRow(key, 0, RowObserver::Kind::kDelete, id.main);
+    observer_->OnRow(key, stamp_.by.size(), RowObserver::Kind::kDelete,
+                     id.main);
   }
   return true;
 }

@@ -23,6 +23,27 @@ constexpr int kSaveAttemptsMax = 7;
 constexpr int64_t kPageBytesPerByteMax = 4;
 constexpr Duration kUnbufferedPeriod = std::chrono::minutes(10);
 
+void LogAdoption(const keep::Adoption& adoption, const keep::Policy& before,
+                 const keep::Policy& after, Logger* logger) {
+  const auto agrees = [&](const keep::Policy& policy) {
+    return std::ranges::equal(policy.ListRules(), adoption.rules, {},
+                              &keep::Trim::rule, &keep::Trim::rule);
+  };
+  if (agrees(before)) return;
+  if (agrees(after)) {
+    return logger->Warn(
+        "adopted the other members' rules, which changed while etcd or an "
+        "older Strata served this database",
+        {{"advice",
+          "if `keep list` shows a gap, replace this member to get the others' "
+          "kept history"}});
+  }
+  logger->Warn(
+      "another member has different rules for kept history",
+      {{"advice",
+        "compare their `keep list`, and replace the member that is wrong"}});
+}
+
 }  // namespace
 
 Status KeptHistory::Open(const Restored& restored) {
@@ -51,6 +72,7 @@ Status KeptHistory::Open(const Restored& restored) {
     const WriterLock lock(&keyspace_->lock);
     keyspace_->kept_plan = std::make_shared<keep::Plan>(*std::move(plan));
   }
+  CountHeld();
   Wake();
   return Status::Ok();
 }
@@ -68,10 +90,24 @@ void KeptHistory::RecordGap(const keep::Floor& gap, const char* cause,
   progress->position = {};
 }
 
-// What a purge holds counts for the quota, because a compaction frees it.
+// What a purge holds counts for the quota, because a compaction frees it. But
+// it must not count twice while its originals wait to be erased.
+void KeptHistory::ExemptFromQuota(const keep::Progress& progress) {
+  held_bytes_ = std::min(held_bytes_.load(), progress.UsageOf(0).bytes);
+  page_bytes_ = std::max<int64_t>(progress.page_bytes - held_bytes_, 0);
+}
+
+void KeptHistory::CountHeld() {
+  const KeptState kept(*keyspace_);
+  const int64_t held = kept.progress().UsageOf(0).bytes;
+  if (held > held_bytes_) {
+    const auto finished = ReadCompaction(kept.view(), meta::kFinishedCompact);
+    if (finished.ok() && *finished >= kept.compacted()) held_bytes_ = held;
+  }
+  ExemptFromQuota(kept.progress());
+}
+
 void KeptHistory::Publish(keep::Progress progress) {
-  page_bytes_ =
-      std::max<int64_t>(progress.page_bytes - progress.UsageOf(0).bytes, 0);
   auto shared = std::make_shared<const keep::Progress>(std::move(progress));
   const WriterLock lock(&keyspace_->lock);
   keyspace_->saved = shared->saved;
@@ -94,8 +130,11 @@ Status KeptHistory::Apply(const keep::KeepChange& change, Revision compacted) {
   if (change.purges > kept.policy().purges) {
     logger_->Warn(
         "discarding kept history, because this database has missed a purge "
-        "while etcd or an older Strata served it");
+        "while etcd or an older Strata served it",
+        {{"advice", "repeat the purge, to erase this member's files"}});
   }
+  if (change.kind == keep::KeepChange::Kind::kAdopt)
+    LogAdoption(change.adoption, kept.policy(), policy, logger_);
   SetPlan(kept, std::move(policy), std::move(sweeps));
   if (change.kind == keep::KeepChange::Kind::kPurge)
     worker_->Post(this, &KeptHistory::FlushPlan);
@@ -303,7 +342,13 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   grow(2 * (bytes - before.Total().bytes));
   keep::PutProgress(progress, &batch);
   const uint64_t size = RowBytes(backend_->Sizes());
-  RETURN_IF_ERROR(backend_->Write(batch));
+  // The backend's size grows before the commit's pages can be measured.
+  page_bytes_ +=
+      kPageBytesPerByteMax * std::max<int64_t>(bytes - before.Total().bytes, 0);
+  if (Status written = backend_->Write(batch); !written.ok()) {
+    ExemptFromQuota(before);
+    return written;
+  }
   // Readers may get the new view before the new progress. These runs cover
   // both views, because a step only widens them.
   keep::Progress between = before;
@@ -318,6 +363,7 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   }
   grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
   Publish(std::move(progress));
+  CountHeld();
   state_->flusher()->ResetRetry();
   no_space_ = failed_saves_ = 0;
   unrecorded_gap_ = false;

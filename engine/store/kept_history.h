@@ -67,6 +67,8 @@ class KeptHistory {
 
   // After each flush.
   void Wake() REQUIRES(kWork);
+  // When a compaction has erased its rows.
+  void CountHeld() REQUIRES(kWork);
   // Works briefly, so that programs that run for a moment make progress.
   void Close() REQUIRES(kWork);
   // Lets no call of Tidy wait any more.
@@ -85,6 +87,7 @@ class KeptHistory {
   void SetPlan(const KeptState& old, keep::Policy policy,
                std::vector<keep::Sweep> added);
   void Publish(keep::Progress progress);
+  void ExemptFromQuota(const keep::Progress& progress);
   void RecordGap(const keep::Floor& gap, const char* cause,
                  keep::Progress* progress) const;
 
@@ -109,6 +112,8 @@ class KeptHistory {
   const std::function<void()> on_idle_;
   Logger* const logger_;
   std::atomic<uint64_t> page_bytes_ = 0;
+  // What purges held when the key table last had no second copy of it.
+  std::atomic<int64_t> held_bytes_ = 0;
 
   mutable Mutex mutex_;
   std::vector<Request> requests_ GUARDED_BY(mutex_);

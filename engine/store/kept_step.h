@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_STORE_KEPT_STEP_H_
 
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -64,6 +65,8 @@ class KeptStep {
   }
   StatusOr<Batch> RunSave(Revision target);
   StatusOr<Batch> RunSweep(const keep::Sweep& sweep);
+  std::span<const keep::Sweep> NextSweeps() const;
+  bool Purges(std::string_view key, Revision revision) const;
   Status CheckBuffer();
   Status RemoveAged();
 
@@ -73,7 +76,9 @@ class KeptStep {
   StatusOr<bool> SaveJournal();
   StatusOr<bool> Sweep(const keep::Sweep& sweep);
   StatusOr<bool> SweepPhase(const keep::Sweep& sweep);
-  StatusOr<bool> SweepRuns(const keep::Sweep& sweep, std::string* position);
+  StatusOr<bool> SweepRuns(std::span<const keep::Sweep> sweeps,
+                           std::string* position);
+  StatusOr<bool> SweepMarks(const keep::Sweep& sweep);
   StatusOr<bool> WalkKeys(
       keep::KeySpan span, Revision since,
       const std::function<StatusOr<bool>(std::string_view key)>& visit);
@@ -108,6 +113,7 @@ class KeptStep {
   keep::Progress progress_;
   keep::Position& at_ = progress_.position;
   keep::Editor editor_;
+  std::span<const keep::Sweep> sweeps_;  // that this step works on
   bool worked_ = false;
   Revision target_;
 };

@@ -16,11 +16,6 @@ namespace {
 constexpr int64_t kAgedShare = 8;
 constexpr Duration kAgedWaitMin = std::chrono::hours(1);
 
-bool Purges(const keep::Sweep& sweep, std::string_view key, Revision revision) {
-  return sweep.kind == keep::Sweep::Kind::kPurge && revision <= sweep.until &&
-         sweep.keys.Contains(key);
-}
-
 // A change that creates its key ends no version, which the journal does not
 // show. So this looks up a sample, about a thousand for all versions.
 class EndedVersions {
@@ -48,20 +43,42 @@ class EndedVersions {
 
 }  // namespace
 
+// The purges of one request have the same revision, and are in key order. They
+// share their passes over the table. The position has the last one's ID, so
+// Strata 1.2 would begin again with the first.
+std::span<const keep::Sweep> KeptStep::NextSweeps() const {
+  const auto last = std::ranges::adjacent_find(
+      plan_.sweeps, [this](const auto& one, const auto& next) {
+        return one.id == at_.sweep || !IsPurge(one) || !IsPurge(next) ||
+               one.until != next.until || one.keys.EndsAfter(next.keys.begin);
+      });
+  return {plan_.sweeps.begin(), last == plan_.sweeps.end() ? last : last + 1};
+}
+
+bool KeptStep::Purges(std::string_view key, Revision revision) const {
+  const auto sweep = std::ranges::partition_point(
+      sweeps_, [key](const auto& each) { return !each.keys.EndsAfter(key); });
+  return sweep != sweeps_.end() && IsPurge(*sweep) &&
+         revision <= sweep->until && sweep->keys.Contains(key);
+}
+
 StatusOr<Batch> KeptStep::RunSweep(const keep::Sweep& sweep) {
-  if (at_.sweep != sweep.id) {
+  sweeps_ = NextSweeps();
+  if (at_.sweep != sweeps_.back().id) {
     ASSIGN_OR_RETURN(const bool defers, Defers(sweep));
-    at_ = {.sweep = sweep.id,
+    at_ = {.sweep = sweeps_.back().id,
            .phase = defers ? Phase::kJournal : Phase::kVersions};
-    if (IsPurge(sweep))
-      keep::ForgetNames(sweep.keys, plan_.policy, &progress_.losses);
+    for (const keep::Sweep& each : sweeps_) {
+      if (IsPurge(each))
+        keep::ForgetNames(each.keys, plan_.policy, &progress_.losses);
+    }
   }
   ASSIGN_OR_RETURN(const bool done, Sweep(sweep));
   ASSIGN_OR_RETURN(Batch batch, editor_.Finish());
   if (done) {
-    batch.Erase(Table::kKept, keep::SweepRowKey(sweep.id));
-    progress_.swept = sweep.id;
-    at_ = {};
+    for (const keep::Sweep& each : sweeps_)
+      batch.Erase(Table::kKept, keep::SweepRowKey(each.id));
+    progress_.swept = std::exchange(at_, {}).sweep;
   }
   return batch;
 }
@@ -108,10 +125,10 @@ Status KeptStep::RemoveAged() {
   const auto rule = std::ranges::find(regions, progress_.aged.front().owner,
                                       &keep::Region::owner);
   if (rule != regions.end()) {
-    ASSIGN_OR_RETURN(const bool done, SweepRuns({.keys = rule->keys(),
-                                                 .owner = rule->owner,
-                                                 .until = rule->floor.revision},
-                                                &progress_.resume));
+    const keep::Sweep trim = {.keys = rule->keys(),
+                              .owner = rule->owner,
+                              .until = rule->floor.revision};
+    ASSIGN_OR_RETURN(const bool done, SweepRuns({&trim, 1}, &progress_.resume));
     if (!done) return Status::Ok();
   }
   progress_.resume.clear();
@@ -160,23 +177,29 @@ StatusOr<bool> KeptStep::Sweep(const keep::Sweep& sweep) {
 }
 
 StatusOr<bool> KeptStep::SweepPhase(const keep::Sweep& sweep) {
-  const std::string_view head = keep::HeadOf(sweep.keys.begin);
-  switch (at_.phase) {
-    case Phase::kVersions:
-      return SweepRuns(sweep, &at_.key);
-    case Phase::kJournal:
-      return WalkRows(
-          keep::JournalRowKey(keep::kJournalRow, EndOf(sweep.after)), &at_.key,
-          [&](auto key, auto value) {
-            return SweepJournal(sweep, key, value);
-          });
-    case Phase::kOldMarks:
-      return WalkRows(
-          keep::RowKeyOf(keep::kMarkRow, head), &at_.key,
-          [&](auto key, auto value) { return SweepMark(sweep, key, value); });
-    case Phase::kNewMarks:
-      break;
+  if (at_.phase == Phase::kVersions) return SweepRuns(sweeps_, &at_.key);
+  if (at_.phase == Phase::kJournal) {
+    return WalkRows(
+        keep::JournalRowKey(keep::kJournalRow, EndOf(sweep.after)), &at_.key,
+        [&](auto key, auto value) { return SweepJournal(sweep, key, value); });
   }
+  for (const keep::Sweep& each : sweeps_) {
+    ASSIGN_OR_RETURN(const bool done, SweepMarks(each));
+    if (!done) return false;
+  }
+  return true;
+}
+
+StatusOr<bool> KeptStep::SweepMarks(const keep::Sweep& sweep) {
+  if (at_.phase == Phase::kOldMarks) {
+    return WalkRows(
+        keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(sweep.keys.begin)),
+        &at_.key, [&](auto key, auto value) {
+          at_.key.assign(key).push_back('\0');
+          return SweepMark(sweep, key, value);
+        });
+  }
+  if (!sweep.keys.EndsAfter(at_.key)) return true;
   // A save passes a purge only if a floor or a gap has, which hides as much.
   if (!IsPurge(sweep) || progress_.saved > sweep.until) return true;
   return WalkKeys(sweep.keys, Revision(), [&](std::string_view key) {
@@ -188,7 +211,8 @@ StatusOr<bool> KeptStep::WalkRows(const std::string& first,
                                   std::string* position,
                                   const keep::VisitRow& visit) {
   bool done = true;
-  RETURN_IF_ERROR(keep::ForEachRow(kept_.view(), std::max(first, *position),
+  const std::string from = std::max(first, *position);
+  RETURN_IF_ERROR(keep::ForEachRow(kept_.view(), from,
                                    [&](auto key, auto value) -> StatusOr<bool> {
                                      if (editor_.full()) {
                                        *position = key;
@@ -200,30 +224,36 @@ StatusOr<bool> KeptStep::WalkRows(const std::string& first,
   return done;
 }
 
-// In the order of their rows, so that one row's key is the position.
-StatusOr<bool> KeptStep::SweepRuns(const keep::Sweep& sweep,
+// In the order of their rows, so that one row's key is the position. It
+// also keeps two sweeps from replacing the same block.
+StatusOr<bool> KeptStep::SweepRuns(std::span<const keep::Sweep> sweeps,
                                    std::string* position) {
   std::set<std::string> prefixes;
   for (const keep::Run& run : progress_.runs)
     prefixes.insert(keep::RunPrefix(run.id));
   const auto purged = [&](const keep::Version& version) {
-    return Purges(sweep, version.kv.key, version.end.main);
+    return Purges(version.kv.key, version.end.main);
   };
   for (const std::string& prefix : prefixes) {
-    const auto visit = [&](auto key, auto value) -> StatusOr<bool> {
-      if (!key.starts_with(prefix)) return false;
-      ASSIGN_OR_RETURN(const auto row,
-                       keep::DecodeRow<keep::BlockRow>(key, value));
-      if (sweep.kind != keep::Sweep::Kind::kTrim ||
-          (row.owner == sweep.owner && row.oldest <= sweep.until))
-        RETURN_IF_ERROR(SweepVersions(key, value, purged));
-      return sweep.keys.EndsAfter(keep::HeadOfName(key.substr(prefix.size())));
-    };
-    const std::string first =
-        keep::VersionRowKey(keep::RunOf(prefix), keep::HeadOf(sweep.keys.begin),
-                            EndOf(keep::kNever));
-    ASSIGN_OR_RETURN(const bool done, WalkRows(first, position, visit));
-    if (!done) return false;
+    if (*position > prefix && !position->starts_with(prefix)) continue;
+    for (const keep::Sweep& sweep : sweeps) {
+      const auto visit = [&](auto key, auto value) -> StatusOr<bool> {
+        if (!key.starts_with(prefix)) return false;
+        position->assign(key).push_back('\0');
+        ASSIGN_OR_RETURN(const auto row,
+                         keep::DecodeRow<keep::BlockRow>(key, value));
+        if (sweep.kind != keep::Sweep::Kind::kTrim ||
+            (row.owner == sweep.owner && row.oldest <= sweep.until))
+          RETURN_IF_ERROR(SweepVersions(key, value, purged));
+        return sweep.keys.EndsAfter(
+            keep::HeadOfName(key.substr(prefix.size())));
+      };
+      const std::string first = keep::VersionRowKey(
+          keep::RunOf(prefix), keep::HeadOf(sweep.keys.begin),
+          EndOf(keep::kNever));
+      ASSIGN_OR_RETURN(const bool done, WalkRows(first, position, visit));
+      if (!done) return false;
+    }
   }
   return true;
 }
@@ -256,7 +286,7 @@ StatusOr<bool> KeptStep::SweepJournal(const keep::Sweep& sweep,
   std::vector<keep::JournalEntry> left;
   for (const keep::JournalEntry& entry : block.items()) {
     if (entry.id.main <= FloorOf(entry.key)) continue;
-    if (Purges(sweep, entry.key, entry.id.main)) {
+    if (Purges(entry.key, entry.id.main)) {
       editor_.AddWork(kLookupWork);
       ASSIGN_OR_RETURN(const auto record,
                        rows_.RecordAt(entry.key, sweep.until));
@@ -274,7 +304,7 @@ StatusOr<bool> KeptStep::SweepMark(const keep::Sweep& sweep,
                                    std::string_view value) {
   ASSIGN_OR_RETURN(const auto mark, keep::DecodeRow<keep::Mark>(key, value));
   if (mark.floor.revision <= FloorOf(mark.key) ||
-      Purges(sweep, mark.key, mark.floor.revision)) {
+      Purges(mark.key, mark.floor.revision)) {
     editor_.EraseMark(key, value);
   }
   return sweep.keys.EndsAfter(keep::HeadOf(mark.key));

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "engine/errors.h"
+#include "engine/keep_requests.h"
 #include "engine/key_value.h"
 #include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
@@ -143,7 +144,7 @@ Status PastChanges::ReadSome(const Store& store, const TakeChange& take) {
 bool PastChanges::Offer(ChangeId id, PastChange* change,
                         const TakeChange& take) {
   MoveTo(id.main);
-  if (change != nullptr) {
+  if (change != nullptr && change->kv.key != kPurgeKey) {
     change->sequence = id.sub + 1;
     if (selection_.keys_only) change->kv.value = {};
     if (selection_.keys_only && change->prev) change->prev->value = {};

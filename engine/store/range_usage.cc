@@ -6,6 +6,7 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/selection.h"
+#include "engine/keyspace/stamps.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -75,7 +76,7 @@ StatusOr<bool> UsageScan::ListKey(const MergeCursor& key,
   return true;
 }
 
-void UsageScan::Add(const KeyRecord& record, const Row& row, Listing* listing) {
+void UsageScan::Add(const KeyRecord& record, Row row, Listing* listing) {
   RangeUsage& usage = listing->usage;
   ++usage.rows;
   if (row.live) ++usage.keys;
@@ -89,17 +90,24 @@ void UsageScan::Add(const KeyRecord& record, const Row& row, Listing* listing) {
   }
   (row.live ? usage.live_bytes : usage.history_bytes) +=
       static_cast<int64_t>(bytes);
+  row.measured = true;
+  listing->unread.push_back(row);
 }
 
 Status UsageScan::ReadRows(int64_t* work) {
   std::vector<Row>& rows = listing_.unread;
   const Keyspace& keyspace = *reader_->keyspace();
   const auto state = ForOneRange(keyspace.CurrentState());
+  StampReader stamps(keyspace);
   for (; !rows.empty() && *work > 0; rows.pop_back()) {
-    ASSIGN_OR_RETURN(const std::string_view row,
-                     keyspace.Value(*state, rows.back().change));
-    ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
-    const auto bytes = static_cast<int64_t>(kv.key.size() + kv.value.size());
+    ASSIGN_OR_RETURN(const Stamp stamp, stamps.At(rows.back().change.id.main));
+    int64_t bytes = std::ssize(stamp.by);
+    if (!rows.back().measured) {
+      ASSIGN_OR_RETURN(const std::string_view row,
+                       keyspace.Value(*state, rows.back().change));
+      ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
+      bytes += std::ssize(kv.key) + std::ssize(kv.value);
+    }
     (rows.back().live ? usage_.live_bytes : usage_.history_bytes) += bytes;
     *work -= bytes / kBytesPerWork;
   }

@@ -20,8 +20,8 @@ class PinnedReader;  // engine/store/pinned_reader.h
 
 // The rows of the key table that some keys hold: the current value of each, and
 // the history that is not compacted. It does not depend on how far a compaction
-// has erased its rows, so all members agree. Bytes are those of keys and
-// values. Also used for differences.
+// has erased its rows, so all members agree. Bytes are those of keys, values
+// and authors. Also used for differences.
 struct RangeUsage {
   int64_t keys = 0;
   int64_t rows = 0;  // one for each key, older value and deletion
@@ -47,7 +47,7 @@ class RowObserver {
 
   virtual ~RowObserver() = default;
 
-  // Called before reads can see `revision`.
+  // Called before reads can see `revision`. `value_bytes` includes the author.
   virtual void OnRow(std::string_view key, size_t value_bytes, Kind kind,
                      Revision revision) = 0;
   // The store's compacted revision has advanced.
@@ -72,10 +72,11 @@ class UsageScan {
   struct Row {
     KeyState change;
     bool live = false;
+    bool measured = false;  // apart from its author
   };
   // What one hold of the index's lock has found, and where to continue.
   struct Listing {
-    RangeUsage usage = {};  // without the bytes of `unread`
+    RangeUsage usage = {};  // without the bytes that `unread` adds
     std::vector<Row> unread = {};
     int64_t work = 0;
     bool is_last = false;
@@ -87,7 +88,7 @@ class UsageScan {
   StatusOr<Listing> List() const;
   // False if the listing is full before the key is done.
   StatusOr<bool> ListKey(const MergeCursor& key, Listing* listing) const;
-  static void Add(const KeyRecord& record, const Row& row, Listing* listing);
+  static void Add(const KeyRecord& record, Row row, Listing* listing);
   Status ReadRows(int64_t* work);
 
   const std::shared_ptr<const PinnedReader> reader_;

@@ -96,7 +96,11 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           &shrinker_, &pacer_,
           [this](Revision at)
               REQUIRES(kWork) { return index_keeper_.MayCompact(at); },
-          [this]() REQUIRES(kWork) { index_keeper_.Wake(); }, options, logger),
+          [this]() REQUIRES(kWork) {
+            index_keeper_.Wake();
+            kept_.CountHeld();
+          },
+          options, logger),
       kept_(
           &worker_, backend_.get(), &state_, work.yields_disk,
           options.kept_rewrite_bytes,
@@ -216,9 +220,11 @@ StatusOr<HashResult> StoreImpl::Hash() {
 }
 
 BackendSizes StoreImpl::Sizes() const {
+  // Read twice, because a concurrent commit may raise or lower both sizes.
+  const uint64_t kept = kept_.page_bytes();
   BackendSizes sizes = backend_->Sizes();
-  sizes.kept_bytes =
-      std::min(kept_.page_bytes(), sizes.in_use_bytes - sizes.pending_bytes);
+  sizes.kept_bytes = std::min(std::max(kept, kept_.page_bytes()),
+                              sizes.in_use_bytes - sizes.pending_bytes);
   return sizes;
 }
 

@@ -23,7 +23,6 @@ struct KeptModel {
   };
   struct Rule {
     bool keeps = false;
-    int64_t floor = 1;
   };
 
   // Null if there is none.
@@ -38,16 +37,33 @@ struct KeptModel {
   void RaiseFloors() {
     for (auto& [name, key] : keys) {
       const Rule* const rule = RuleOf(name);
-      key.floor = std::max(key.floor,
-                           rule != nullptr && rule->keeps ? rule->floor : base);
+      if (rule == nullptr || !rule->keeps)
+        key.floor = std::max(key.floor, base);
     }
   }
-  void Purge(Key* key) const {
+  void Trim(const std::string& prefix, int64_t to) {
+    for (auto& [name, key] : keys) {
+      if (rules.contains(prefix) && RuleOf(name) == RuleOf(prefix))
+        key.floor = std::max(key.floor, std::min(to, base));
+    }
+  }
+  // Returns how many readable versions it has removed.
+  uint64_t Purge(Key* key) {
+    uint64_t versions = 0;
+    for (size_t i = 1; i < key->changes.size(); ++i) {
+      const Change& put = key->changes[i - 1];
+      const Change& end = key->changes[i];
+      if (put.value.empty() || end.revision <= key->floor) continue;
+      ++versions;
+      purged =
+          std::max(purged, end.value.empty() ? end.revision : put.revision);
+    }
     const bool exists =
         !key->changes.empty() && !key->changes.back().value.empty();
     key->changes.erase(key->changes.begin(),
                        key->changes.end() - (exists ? 1 : 0));
     key->purged = exists ? key->changes.back().revision : 0;
+    return versions;
   }
   static bool Knows(const Key& key, int64_t at) {
     return at >= std::max(key.floor, key.purged);
@@ -61,6 +77,7 @@ struct KeptModel {
   std::map<std::string, Key> keys;
   std::map<std::string, Rule> rules;  // their prefixes have at most 8 bytes
   int64_t base = 1;                   // of the last compaction
+  int64_t purged = 0;  // the last change that a purge has removed
 };
 
 }  // namespace strata::testing

@@ -732,6 +732,12 @@ typedef struct strata_erase_result {
   int keeps_deleted_keys;
   const strata_remnant* remnants;
   size_t count;
+  // From 1.3 on, of a purge: the fields of strata::PurgeCounts.
+  uint64_t keys;
+  uint64_t versions;
+  const strata_bytes* unmatched;
+  size_t unmatched_count;
+  int exact;
 } strata_erase_result;
 
 // Returns 0 to cancel the call. It runs on the calling thread, and `progress`

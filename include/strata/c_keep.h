@@ -63,6 +63,18 @@ const strata_error* strata_purge(strata_db* db, strata_bytes key,
                                  unsigned flags, strata_erase_watch watch,
                                  void* context,
                                  const strata_erase_result** result);
+// The same for up to 1,000 keys and prefixes, with one erasure.
+const strata_error* strata_purge_many(strata_db* db, const strata_bytes* keys,
+                                      size_t key_count,
+                                      const strata_bytes* prefixes,
+                                      size_t prefix_count,
+                                      strata_erase_watch watch, void* context,
+                                      const strata_erase_result** result);
+// As Db::PurgedRevision.
+const strata_error* strata_purged_revision(strata_db* db, int64_t* revision);
+// Reads the `age_ms` of strata_keep from "30d", "90y", "forever" or seconds.
+// Refuses "6M", which may mean months or minutes.
+const strata_error* strata_parse_age(const char* text, int64_t* age_ms);
 
 #ifdef __cplusplus
 }  // extern "C"

@@ -91,7 +91,9 @@ struct LeaseStatus {
 // While writes are in progress, the fields may be from different moments.
 struct DbStats {
   Revision revision{};
-  Revision oldest_revision{};  // the oldest that is readable; 1 or more
+  // The oldest that Range can read; 1 or more. Rules and purges keep older
+  // ones.
+  Revision oldest_revision{};
   int64_t keys = 0;
   int64_t leases = 0;
   // The size of the database file, and the part of it that is in use. Neither
@@ -346,15 +348,16 @@ class Db {
   // revision. For a kept time, RevisionAt returns a revision at which the kept
   // keys had the same state.
   //
-  // On a Client all but Gaps need root. Keep, RemoveKeepRule and Purge fail
-  // with Reason::kKeepUnsupported while a member is etcd or a Strata
-  // before 1.2.
+  // On a Client all but Gaps and PurgedRevision need root. Keep, RemoveKeepRule
+  // and Purge fail with Reason::kKeepUnsupported while a member is etcd or a
+  // Strata before 1.2.
 
   // Adds or replaces the rule of a prefix. It is stored with the data, and
   // covers all history that is still readable. A shorter rule discards
   // immediately.
   virtual Status Keep(const KeepRule& rule);
-  // Its keys then follow the next shorter prefix. NotFound if there is no rule.
+  // Its keys then follow the next shorter prefix, and keep the history that its
+  // rule covers. NotFound if there is no rule.
   virtual Status RemoveKeepRule(std::string_view prefix);
   // In the order of the prefixes.
   virtual StatusOr<std::vector<KeptPrefix>> ListKeepRules() const;
@@ -371,8 +374,17 @@ class Db {
   // read that of the other keys until Compact takes it. ResourceExhausted,
   // without any effect, if the disk has no space to save it. After an error,
   // call it again.
+  //
+  // An open view or iterator of this Db keeps the bytes in the files. If one is
+  // not read for a second, the result lists it, and the erasure is left undone.
   virtual StatusOr<EraseResult> Purge(const PurgeRequest& request,
                                       const EraseWatch& progress = nullptr);
+  // No purge has removed a change after this revision, of any key; 0 if none
+  // has removed any. A program that copies keys with Changes or Diff calls it
+  // after each read. If it is later than the revision at which that read began,
+  // the copy may still have a purged key. Unimplemented if the server is etcd
+  // or Strata 1.2.
+  virtual StatusOr<Revision> PurgedRevision() const;
 
   // --- Authors, revert and undo ---
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_INCLUDE_STRATA_ERASE_H_
 #define STRATA_INCLUDE_STRATA_ERASE_H_
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -35,7 +36,7 @@ struct Remnant {
     kMember,       // a member that was not erased
     kReader,       // data that a long read or a read-only Db still uses
     kFiles,        // files that were set aside, or that Strata did not create
-    kLog,          // the log of the backend "mem", which is its only storage
+    kLog,          // a log that the backend "mem" or the archive still needs
     kArchive,      // the continuous backup
     kReplication,  // the storage of a plug-in, such as PostgreSQL's tables
     kKept,         // kept history, which only Db::Purge removes
@@ -48,15 +49,37 @@ struct Remnant {
   int64_t until = 0;
 };
 
+// As in C, Python and the commands' JSON.
+inline const char* RemnantKindName(Remnant::Kind kind) {
+  constexpr std::array kNames = {"member",  "reader",      "files", "log",
+                                 "archive", "replication", "kept"};
+  const auto at = static_cast<size_t>(kind);
+  return at < kNames.size() ? kNames[at] : "unknown";
+}
+
+// What could be read before a purge, and no longer can.
+struct PurgeCounts {
+  uint64_t keys = 0;
+  uint64_t versions = 0;  // replaced or deleted values
+  // The request's keys and prefixes that had none, apart from those within
+  // another. Unless the purge is a repetition, they may be mistyped.
+  std::vector<std::string> unmatched = {};
+  // Otherwise there may be more of each: counting stops after two seconds, and
+  // a server of Strata 1.2 does not count.
+  bool exact = false;
+};
+
 struct EraseResult {
   // The compacted revision; 0 if nothing has been compacted.
   Revision revision = {};
   // That revision itself deleted keys. Those deletes are still part of the
   // history, so the keys remain, without their values. To erase them too,
-  // write to any key, and compact again.
+  // write to any key, and compact or purge again. A purge makes that write
+  // itself, unless the store refuses puts for lack of space.
   bool keeps_deleted_keys = false;
   // Empty if the compacted data is gone from every place that Strata knows.
   std::vector<Remnant> remnants = {};
+  PurgeCounts purged = {};  // only Db::Purge sets it
 };
 
 }  // namespace strata

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "strata/types.h"
 
@@ -15,6 +16,7 @@ namespace strata {
 inline constexpr uint64_t kKeepBytesDefault = uint64_t{1} << 30;
 inline constexpr size_t kKeepRulesMax = 1024;
 inline constexpr size_t kKeepPrefixBytesMax = 1024;
+inline constexpr size_t kPurgeNamesMax = 1000;
 
 // What the keys of a prefix remember past a compaction. A key follows the rule
 // with the longest prefix.
@@ -26,7 +28,7 @@ struct KeepRule {
   // nothing, and Duration::max() has no limit.
   Duration age = {};
   // Beyond this compressed size the oldest versions go, first those of a key or
-  // prefix that takes most of it. 0: kKeepBytesDefault.
+  // prefix that takes most of it. 0: kKeepBytesDefault. It needs an `age`.
   uint64_t max_bytes = 0;
 };
 
@@ -82,6 +84,10 @@ struct HistoryGap {
 struct PurgeRequest {
   std::string_view key = {};
   bool prefix = false;  // all keys that begin with `key`, which may be empty
+  // In addition, or instead; none may be empty. Up to kPurgeNamesMax in all
+  // share one erasure, which is most of the cost.
+  std::vector<std::string> keys = {};
+  std::vector<std::string> prefixes = {};
 };
 
 }  // namespace strata

@@ -8,6 +8,7 @@
 
 #include "base/posix/process_stats.h"
 #include "rpc/monitor/peer_metrics.h"
+#include "server/node/quota_room.h"
 #include "server/stats/request_times.h"
 
 namespace strata::console {
@@ -105,7 +106,7 @@ PlotReading ReadPlotted(Time now, server::Node* node,
   gauge("file", sizes.file_bytes);
   gauge("quota",
         stats.quota_bytes > 0
-            ? static_cast<double>(sizes.in_use_bytes + sizes.saved_bytes) /
+            ? static_cast<double>(server::QuotaRoom::Used(*node->store())) /
                   stats.quota_bytes
             : kUnknown);
   gauge("keys", stats.store.keys);

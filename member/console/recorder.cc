@@ -10,6 +10,7 @@
 #include "member/console/timeline.h"
 #include "rpc/http/text.h"
 #include "server/callers/ledger.h"
+#include "server/node/quota_room.h"
 #include "server/stats/status_extension.h"
 #include "strata/version.h"
 
@@ -154,6 +155,7 @@ void Recorder::DescribeStatus(const rpc::HttpReply& reply) {
       {"keys", stats.store.keys},
       {"in_use", store.Sizes().in_use_bytes},
       {"saved", store.Sizes().saved_bytes},
+      {"quota_used", server::QuotaRoom::Used(store)},
       {"quota", stats.quota_bytes},
       {"watchers", node->watch_hub()->counters().watcher_total},
       {"disk_full", server::IsLocalDiskFull(node->CheckDiskSpace())},

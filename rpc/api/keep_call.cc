@@ -116,6 +116,9 @@ std::string EncodePurgeRequest(const PurgeRequest& request) {
   std::string bytes;
   wire::AppendNonEmpty(&bytes, 1, request.key);
   wire::AppendNonZero(&bytes, 2, request.prefix ? 1 : 0);
+  for (const auto& key : request.keys) wire::AppendBytes(&bytes, 3, key);
+  for (const auto& prefix : request.prefixes)
+    wire::AppendBytes(&bytes, 4, prefix);
   return bytes;
 }
 
@@ -125,6 +128,37 @@ StatusOr<PurgeRequest> DecodePurgeRequest(std::string_view bytes) {
       [](PurgeRequest* request, const wire::Field& field, int64_t value) {
         if (field.number == 1) request->key = field.bytes;
         if (field.number == 2) request->prefix = value != 0;
+        // One too many is enough for the refusal.
+        auto& names = field.number == 3 ? request->keys : request->prefixes;
+        if ((field.number == 3 || field.number == 4) &&
+            names.size() <= kPurgeNamesMax)
+          names.emplace_back(field.bytes);
+        return Status::Ok();
+      });
+}
+
+std::string EncodePurgeResult(const EraseResult& result) {
+  const PurgeCounts& counts = result.purged;
+  std::string bytes;
+  wire::AppendNonZero(&bytes, 1, result.revision.value());
+  wire::AppendNonZero(&bytes, 2, result.keeps_deleted_keys ? 1 : 0);
+  wire::AppendNonZero(&bytes, 3, static_cast<int64_t>(counts.keys));
+  wire::AppendNonZero(&bytes, 4, static_cast<int64_t>(counts.versions));
+  for (const auto& name : counts.unmatched) wire::AppendBytes(&bytes, 5, name);
+  wire::AppendNonZero(&bytes, 6, counts.exact ? 1 : 0);
+  return bytes;
+}
+
+StatusOr<EraseResult> DecodePurgeResult(std::string_view bytes) {
+  return DecodeWith<EraseResult>(
+      bytes, [](EraseResult* result, const wire::Field& field, int64_t value) {
+        PurgeCounts& counts = result->purged;
+        if (field.number == 1) result->revision = Revision(value);
+        if (field.number == 2) result->keeps_deleted_keys = value != 0;
+        if (field.number == 3) counts.keys = field.varint;
+        if (field.number == 4) counts.versions = field.varint;
+        if (field.number == 5) counts.unmatched.emplace_back(field.bytes);
+        if (field.number == 6) counts.exact = value != 0;
         return Status::Ok();
       });
 }

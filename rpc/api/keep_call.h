@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "strata/erase.h"
 #include "strata/keep.h"
 
 // The gRPC methods for kept history; see proto/strata.proto. A decoder refuses
@@ -20,6 +21,7 @@ inline constexpr char kListKeepRulesMethod[] = "/strata.Keep/ListRules";
 inline constexpr char kPurgeMethod[] = "/strata.Keep/Purge";
 // Takes a HistoryCall, whose `after` is the revision.
 inline constexpr char kGapsMethod[] = "/strata.History/Gaps";
+inline constexpr char kPurgedMethod[] = "/strata.History/PurgedRevision";
 // Its messages are etcd's, and the request may have these fields of
 // RangeRequest.
 inline constexpr char kKeptRangeMethod[] = "/strata.History/Range";
@@ -35,6 +37,9 @@ StatusOr<std::vector<KeptPrefix>> DecodeKeptPrefixes(std::string_view bytes);
 std::string EncodePurgeRequest(const PurgeRequest& request);
 // Borrows from `bytes`.
 StatusOr<PurgeRequest> DecodePurgeRequest(std::string_view bytes);
+// Without the remnants.
+std::string EncodePurgeResult(const EraseResult& result);
+StatusOr<EraseResult> DecodePurgeResult(std::string_view bytes);
 
 struct GapList {
   std::string Encode() const;

@@ -26,7 +26,11 @@ Status ServeKeep(server::Node* node, std::string_view method,
     });
   } else if (method == kPurgeMethod) {
     ASSIGN_OR_RETURN(const PurgeRequest request, DecodePurgeRequest(bytes));
-    node->keeper()->Purge(request, done);
+    node->keeper()->Purge(request,
+                          [reply](const StatusOr<EraseResult>& result) {
+                            result.ok() ? reply(EncodePurgeResult(*result))
+                                        : reply(result.status());
+                          });
   } else {
     ASSIGN_OR_RETURN(const KeepRule rule, DecodeKeepRule(bytes));
     method == kSetKeepRuleMethod ? node->keeper()->Set(rule, done)

@@ -72,6 +72,12 @@ class HistoryRead {
   // Does a bounded amount of work. Returns true when the response is complete.
   StatusOr<bool> Step() {
     if (method_ == kChangesMethod) return ReadChanges();
+    if (method_ == kPurgedMethod) {
+      wire::AppendNonZero(
+          &response_, 1,
+          engine::KeptState(*store_->Pin()->keyspace()).purged().value());
+      return true;
+    }
     RETURN_IF_ERROR(method_ == kKeyHistoryMethod ? ReadKey()
                     : method_ == kGapsMethod     ? ReadGaps()
                                                  : ReadTime());
@@ -297,7 +303,7 @@ StatusOr<server::Access> AccessToHistory(server::Node* node,
                                          std::string_view method,
                                          const HistoryCall& call) {
   ASSIGN_OR_RETURN(server::Access access, node->auth()->AccessOf(credentials));
-  if (method == kRevisionAtMethod) return access;
+  if (method == kRevisionAtMethod || method == kPurgedMethod) return access;
   if (call.key.empty()) return errors::EmptyKey();
   RETURN_IF_ERROR(access.CheckRead(
       {call.key, method == kKeyHistoryMethod ? "" : call.range_end}));

@@ -76,6 +76,7 @@ constexpr MethodRule kRules[] = {
     {"/strata.History/RevisionAt", Rule::kUser},
     {"/strata.History/KeyHistory", Rule::kCheckedLater},
     {"/strata.History/Changes", Rule::kCheckedLater},
+    {"/strata.History/PurgedRevision", Rule::kUser},
     {"/strata.History/Gaps", Rule::kCheckedLater},
     {"/strata.History/Range", Rule::kCheckedLater},
     {"/strata.Keep/SetRule", Rule::kRoot},

@@ -20,6 +20,8 @@ std::span<const AuditedField> AuditedFields() {
       {"KV.GetWithDeadline", 9021, "keys", kText, /*repeated=*/true},
       {"Keep.Purge", 1, "key", kText},
       {"Keep.Purge", 2, "prefix", kBool},
+      {"Keep.Purge", 3, "keys", kText, /*repeated=*/true},
+      {"Keep.Purge", 4, "prefixes", kText, /*repeated=*/true},
       {"Keep.RemoveRule", 1, "prefix", kText},
       {"Keep.RemoveRule", 2, "age_nanos", kNumber},
       {"Keep.RemoveRule", 3, "max_bytes", kNumber},

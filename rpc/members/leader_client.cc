@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/etcd_errors.h"
 #include "base/time_text.h"
@@ -254,6 +255,12 @@ void HttpLeaderClient::Release(
         if (!response.ok()) return reply(response.status());
         const auto versions = DecodeVersionsJson(response->body);
         if (!versions.ok()) return reply(versions.status());
+        std::string kept;
+        for (const auto& [name, value] : response->headers) {
+          if (name != kKeptDigestHeader) continue;
+          if (auto bytes = DecodeBase64(value); bytes.ok())
+            kept = *std::move(bytes);
+        }
         reply(server::MemberRelease{
             .version = versions->server,
             .knows_new_voters =
@@ -262,7 +269,8 @@ void HttpLeaderClient::Release(
             .keeps_deadlines =
                 std::ranges::count(response->headers, KeepsDeadlines()) > 0,
             .keeps_history =
-                std::ranges::count(response->headers, KeepsHistory()) > 0});
+                std::ranges::count(response->headers, KeepsHistory()) > 0,
+            .kept = std::move(kept)});
       });
 }
 

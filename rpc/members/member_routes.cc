@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/numbers.h"
 #include "base/wire.h"
@@ -11,6 +12,7 @@
 #include "rpc/http/text.h"
 #include "rpc/members/members_json.h"
 #include "server/errors.h"
+#include "server/node/keeper.h"
 
 namespace strata::rpc::peer {
 namespace {
@@ -284,6 +286,9 @@ std::vector<HttpRoute> MemberRoutes(server::Node* node, Loop* worker) {
                          versions.headers.push_back(KnowsNewVoters());
                          versions.headers.push_back(KeepsDeadlines());
                          versions.headers.push_back(KeepsHistory());
+                         versions.headers.emplace_back(
+                             kKeptDigestHeader,
+                             EncodeBase64(node->keeper()->EncodedDigest()));
                          return versions;
                        }),
       BodilessGetRoute(

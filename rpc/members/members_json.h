@@ -34,6 +34,8 @@ inline HttpRequest::Header KeepsDeadlines() {
 inline HttpRequest::Header KeepsHistory() {
   return {"X-Strata-Keeps-History", "rules"};
 }
+// Its value is MemberRelease::kept in Base64.
+inline constexpr char kKeptDigestHeader[] = "X-Strata-Kept";
 std::string EncodeVersionsJson(const Versions& versions);
 StatusOr<Versions> DecodeVersionsJson(std::string_view json);
 

@@ -16,6 +16,7 @@
 #include "rpc/monitor/certificate_monitor.h"
 #include "rpc/monitor/metric_families.h"
 #include "rpc/monitor/peer_metrics.h"
+#include "server/node/quota_room.h"
 #include "server/stats/request_times.h"
 
 namespace strata::rpc {
@@ -392,6 +393,8 @@ void AddOurOwn(const server::NodeStats& stats, server::Node* node,
   out->Gauge("strata_backend_pending_bytes",
              "Free space in bytes that readers of older states still pin.",
              node->store()->Sizes().pending_bytes);
+  out->Gauge("strata_quota_used_bytes", "Bytes that count toward the quota.",
+             server::QuotaRoom::Used(*node->store()));
   out->Gauge("strata_backend_compression_saved_bytes",
              "Bytes that compression saves; they count toward the quota.",
              node->store()->Sizes().saved_bytes);

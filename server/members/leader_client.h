@@ -23,6 +23,7 @@ struct MemberRelease {
   bool has_cluster_version = true;
   bool keeps_deadlines = false;  // Strata 1.1 or later
   bool keeps_history = false;    // 1.2 or later
+  std::string kept = {};         // its engine::keep::Digest, from 1.3 on
 };
 
 // A lease as its leader knows it.

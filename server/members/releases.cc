@@ -44,12 +44,13 @@ void AskReleases(MemberContext* member,
   std::vector<MemberId> others;
   for (const auto& [id, unknown] : *releases) others.push_back(id);
   for (const MemberId id : others) {
-    client->Release(id, [=](StatusOr<MemberRelease> release) {
-      member->world.loop->Post([=, release = std::move(release)] {
-        releases->at(id) = release;
-        if (--*waiting == 0) done(*releases);
-      });
-    });
+    client->Release(
+        id, [=, loop = member->world.loop](StatusOr<MemberRelease> release) {
+          loop->Post([=, release = std::move(release)] {
+            releases->at(id) = release;
+            if (--*waiting == 0) done(*releases);
+          });
+        });
   }
 }
 

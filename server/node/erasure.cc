@@ -17,6 +17,15 @@ namespace {
 // The entry may be lost, or the snapshotter may be busy or fail.
 constexpr Duration kLogPushInterval = std::chrono::seconds(1);
 constexpr Duration kLogPatience = std::chrono::minutes(1);
+constexpr Duration kUploadPatience = std::chrono::seconds(30);
+constexpr Duration kUploadPoll = std::chrono::milliseconds(100);
+
+Remnant UnarchivedRemnant(const Status& cause) {
+  return {.kind = Remnant::Kind::kLog,
+          .description =
+              "the log keeps it, because the archive still needs the log (" +
+              cause.message() + "); repeat this once archiving works"};
+}
 
 // The archive deletes a base, and the changes after it, once the next base is
 // older than the retention.
@@ -101,9 +110,18 @@ Status Erasure::Advance(const Status& status, const ArchiveOptions& archive) {
     case Stage::kDatabase:
       RETURN_IF_ERROR(NoteReader(status));
       if (!ReplacesLog()) return Finish(archive);
-      log_request_ = deps_.wal->Forget();
-      log_deadline_ = now + kLogPatience;
-      PushLog();
+      stage_ = Stage::kArchive;
+      log_deadline_ = now + kUploadPatience;
+      [[fallthrough]];
+    case Stage::kArchive:
+      if (const StatusOr<bool> may = MayDropLog(now); !may.ok()) {
+        result_.remnants.push_back(UnarchivedRemnant(may.status()));
+        return Finish(archive);
+      } else if (*may) {
+        log_request_ = deps_.wal->Forget();
+        log_deadline_ = now + kLogPatience;
+        PushLog();
+      }
       break;
     case Stage::kLog:
       if (deps_.wal->HasForgotten(log_request_)) return Finish(archive);
@@ -158,6 +176,19 @@ void Erasure::ShrinkDatabase() {
 bool Erasure::ReplacesLog() const {
   return deps_.wal != nullptr && deps_.snapshotter != nullptr &&
          deps_.member->options.keep_log;
+}
+
+// An archive that lacks the entry of a purge cannot tell which keys to hide,
+// and refuses all earlier points. After a crash, only the log has that entry.
+StatusOr<bool> Erasure::MayDropLog(Time now) {
+  if (upload_ == nullptr ||
+      engine::KeptState(*deps_.store->Pin()->keyspace()).policy().purges == 0)
+    return true;
+  if (now < next_push_) return false;
+  next_push_ = now + kUploadPoll;
+  ASSIGN_OR_RETURN(const bool uploaded, upload_(applied_));
+  if (uploaded || now < log_deadline_) return uploaded;
+  return UnavailableError("it has not caught up within 30 s");
 }
 
 void Erasure::PushLog() {

@@ -44,6 +44,12 @@ class Erasure {
   Erasure(const Erasure&) = delete;
   Erasure& operator=(const Erasure&) = delete;
 
+  // Hurries the upload of the entries up to an index, and returns whether the
+  // archive has them, or why it cannot get them. It does not block.
+  using Upload = std::function<StatusOr<bool>(LogIndex)>;
+  // Call before the first Poll, if the member has an archive.
+  void SetArchive(Upload upload) { upload_ = std::move(upload); }
+
   // Returns true once result() is complete. An error is final. `archive` has
   // the member's options. REQUIRES: the node is not destroyed
   StatusOr<bool> Poll(const ArchiveOptions& archive);
@@ -60,6 +66,7 @@ class Erasure {
     kCompaction,
     kIndex,
     kDatabase,
+    kArchive,
     kLog,
     kDone
   };
@@ -73,11 +80,13 @@ class Erasure {
   void ReadRevision();
   void ShrinkDatabase();
   bool ReplacesLog() const;
+  StatusOr<bool> MayDropLog(Time now);
   // Has an entry logged in the new segment, and a snapshot taken there.
   void PushLog();
   Status Finish(const ArchiveOptions& archive);
 
   const Deps deps_;
+  Upload upload_;
   Stage stage_ = Stage::kNothing;
   std::shared_ptr<Outcome> outcome_;
   Status failure_;

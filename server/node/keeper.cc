@@ -5,12 +5,11 @@
 #include <utility>
 
 #include "base/text.h"
+#include "engine/keep_requests.h"
 #include "engine/keyspace/kept_trims.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
-#include "server/auth/auth.h"
 #include "server/directory/data_dir.h"
-#include "server/errors.h"
 #include "server/node/clock_poller.h"
 #include "server/node/proposals.h"
 #include "server/space/disk_space.h"
@@ -22,19 +21,6 @@ namespace {
 constexpr Duration kKeeperPeriod = std::chrono::seconds(1);
 constexpr Duration kAgingPeriodMax = std::chrono::minutes(10);
 constexpr Duration kLowDiskPeriod = std::chrono::milliseconds(100);
-constexpr std::string_view kPurgeKey("\0strata-purge", 13);
-
-StatusOr<bool> DeletesAny(const engine::Store& store, Revision revision,
-                          const engine::keep::KeySpan& keys) {
-  ASSIGN_OR_RETURN(
-      const engine::ChangeList list,
-      store.ReadChanges({.from = revision, .end = revision + 1, .held = true}));
-  return std::ranges::any_of(list.changes, [&](const engine::Change& change) {
-    std::string_view key;
-    return change.tombstone && engine::DecodeKey(change.kv, &key) &&
-           keys.Contains(key);
-  });
-}
 
 // On the database's disk. A file that cannot be read has just been removed.
 int64_t LogAndIndexBytes(const MemberContext& member) {
@@ -60,17 +46,19 @@ int64_t LogAndIndexBytes(const MemberContext& member) {
 
 Keeper::Keeper(MemberContext* member, engine::Store* store,
                Proposals* proposals, const Auth* auth,
-               const ClockPoller* clocks)
+               const ClockPoller* clocks, Expirer* expirer)
     : member_(member),
       store_(store),
       proposals_(proposals),
       auth_(auth),
       clocks_(clocks),
+      expirer_(expirer),
       logger_(member->world.discard_logger != nullptr
                   ? member->world.discard_logger
                   : member->world.logger),
       jumps_(std::make_unique<ClockJumpWatch>()),
-      support_(member, Feature::kKeptHistory) {
+      support_(member, Feature::kKeptHistory),
+      agreement_(member->self, member->world.logger) {
   const MutexLock lock(&anchor_->mutex);
   anchor_->keeper = this;
 }
@@ -89,8 +77,18 @@ void Keeper::Stop() {
 
 void Keeper::StopLooking() {
   running_ = false;
+  anchor_->stopped = true;
   const MutexLock lock(&anchor_->mutex);
   anchor_->keeper = nullptr;
+}
+
+void Keeper::Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
+                  std::function<void(Keeper*)> step) {
+  if (anchor->stopped) return step(nullptr);
+  loop->Post([anchor, step = std::move(step)] {
+    const MutexLock lock(&anchor->mutex);
+    step(anchor->keeper);
+  });
 }
 
 // --- users' requests ---
@@ -123,101 +121,99 @@ void Keeper::Propose(KeepChange change, Revision purge_at, const Done& done) {
 }
 
 void Keeper::Set(const KeepRule& rule, const Done& done) {
-  if (const Status valid = engine::keep::CheckRule(rule); !valid.ok())
-    return done(valid);
+  Status valid = engine::keep::CheckRule(rule);
+  if (valid.ok()) valid = engine::RefuseBudgetWithoutAge(rule);
+  if (!valid.ok()) return done(valid);
   Admit(done, [this, rule, done] {
-    KeepChange change = {.kind = KeepChange::Kind::kSet, .rule = rule};
-    if (const std::optional<int64_t> now = clocks_->CheckedWallNow()) {
-      const auto trim = engine::TrimByAge(*store_->Pin()->keyspace(), rule,
-                                          {Revision(1)}, *now);
-      if (!trim.ok()) return done(trim.status());
-      if (trim->has_value()) change.trims.push_back(**trim);
-    }
-    Propose(std::move(change), Revision(), [this, done](const Status& status) {
-      Notice();
-      done(status);
-    });
+    ChangeRule({KeepChange::Kind::kSet, rule}, done);
   });
 }
 
 void Keeper::Remove(std::string_view prefix, const Done& done) {
-  const KeepChange change = {.kind = KeepChange::Kind::kRemove,
-                             .rule = {.prefix = std::string(prefix)}};
-  Admit(done, [this, change, done] { Propose(change, Revision(), done); });
+  Admit(done, [this, rule = KeepRule{std::string(prefix)}, done] {
+    ChangeRule({KeepChange::Kind::kRemove, rule}, done);
+  });
 }
 
-void Keeper::Purge(const PurgeRequest& request, const Done& done) {
-  using engine::keep::KeySpan;
-  if (request.key.empty() && !request.prefix) return done(errors::EmptyKey());
-  const KeepChange change = {.kind = KeepChange::Kind::kPurge,
-                             .purged = request.prefix
-                                           ? KeySpan::OfPrefix(request.key)
-                                           : KeySpan::OfKey(request.key)};
-  Admit(done, [this, change, done] { PurgeNow(change, done); });
-}
-
-// Assumes that old versions have the average size, and do not compress.
-Status Keeper::CheckSpaceToSave() const {
-  const auto reader = store_->Pin();
-  const engine::Keyspace& keyspace = *reader->keyspace();
-  double old_share = 0;
-  {
-    const engine::ReaderLock lock(&keyspace.lock);
-    const engine::KeyIndex& index = keyspace.index;
-    const uint64_t changes =
-        Total(index.frozen()).changes + index.delta().summary().changes;
-    const uint64_t rows = std::max(
-        changes - std::min(changes, index.swept().garbage), index.live());
-    old_share = static_cast<double>(rows - index.live()) /
-                static_cast<double>(rows + 1);
+// The same entry discards what is too old for the rule that the keys then
+// follow.
+void Keeper::ChangeRule(KeepChange change, const Done& done) {
+  KeepRule next = change.rule;
+  if (change.kind == KeepChange::Kind::kRemove && !next.prefix.empty()) {
+    next.prefix.pop_back();
+    next = engine::KeptState(*store_->Pin()->keyspace())
+               .policy()
+               .RuleOf(next.prefix)
+               .rule;
   }
-  const engine::BackendSizes sizes = store_->Sizes();
-  const auto needed = static_cast<int64_t>(
-      old_share * static_cast<double>(sizes.in_use_bytes - sizes.kept_bytes +
-                                      store_->memtable_bytes()));
-  const SpaceGate& gate = *member_->space->gate();
-  const auto reusable = static_cast<int64_t>(
-      sizes.file_bytes - std::min(sizes.file_bytes, sizes.in_use_bytes));
-  if (needed == 0 ||
-      (gate.Check().ok() && needed <= gate.local_headroom() + reusable))
-    return Status::Ok();
-  return ResourceExhaustedError(
-             "cannot purge: saving the history of the other keys may take " +
-             std::to_string(needed) +
-             " bytes, which the disk lacks; free some space, or compact first")
-      .WithReason(Reason::kDiskFull);
+  if (const std::optional<int64_t> now = clocks_->CheckedWallNow()) {
+    const auto trim = engine::TrimByAge(*store_->Pin()->keyspace(), next,
+                                        {Revision(1)}, *now);
+    if (!trim.ok()) return done(trim.status());
+    if (trim->has_value()) change.trims.push_back(**trim);
+  }
+  Propose(std::move(change), Revision(), done);
 }
 
-// A compaction leaves the deletes of its own revision, with their keys. So if
-// the last write has deleted a purged key, another revision must follow.
-void Keeper::PurgeNow(const KeepChange& change, const Done& done) {
-  if (const Status space = CheckSpaceToSave(); !space.ok()) return done(space);
-  const Revision last = store_->revision();
-  const StatusOr<bool> named = DeletesAny(*store_, last, change.purged);
-  if (!named.ok()) return done(named.status());
-  if (!*named) return Propose(change, last, done);
-  const auto request = std::make_shared<etcdserverpb::InternalRaftRequest>();
-  etcdserverpb::TxnRequest* const txn = request->mutable_txn();
-  etcdserverpb::PutRequest* const put =
-      txn->add_success()->mutable_request_put();
-  put->set_key(std::string(kPurgeKey));
-  put->set_value("0");  // a watcher that decodes every value can take this one
-  txn->add_success()->mutable_request_delete_range()->set_key(put->key());
-  auth_->NameRoot(request.get());
-  proposals_->ProposeOwn(
-      request, Term(), [this, change, last, done](const Status& written) {
-        if (!written.ok())
-          return done(written.WithContext(
-              "cannot purge: a write must follow the key's deletion"));
-        Propose(change, last + 1, done);
+// --- other members ---
+
+std::string Keeper::EncodedDigest() const {
+  return engine::keep::EncodeRow(
+      engine::KeptState(*store_->Pin()->keyspace()).policy().ToDigest());
+}
+
+// Instances on a shared log cannot call each other, so each logs its rules
+// after any of them has started.
+void Keeper::CompareMembers() {
+  const bool has_peers = proposals_->capabilities().changes_members &&
+                         !member_->OtherMembers().empty();
+  if ((!has_peers && told_starts_ == proposals_->replicator()->CountStarts()) ||
+      comparing_.exchange(true))
+    return;
+  const auto own =
+      engine::KeptState(*store_->Pin()->keyspace()).policy().ToDigest();
+  if (!has_peers) return Reconcile(own, {});
+  AskReleases(member_,
+              [own, anchor = anchor_,
+               loop = member_->world.background](const Releases& others) {
+                Post(anchor, loop, [own, others](Keeper* keeper) {
+                  if (keeper != nullptr) keeper->Reconcile(own, others);
+                });
+              });
+}
+
+// A member that differs may just be ahead. Then catching up changes `own`.
+void Keeper::Reconcile(const engine::keep::Digest& own,
+                       const Releases& others) {
+  const uint64_t starts = proposals_->replicator()->CountStarts();
+  const std::optional<engine::keep::Digest> stale =
+      starts != told_starts_
+          ? engine::keep::Digest()
+          : agreement_.FindStale(own, others, member_->cluster.conf_state(),
+                                 member_->world.background->Now());
+  comparing_ = stale.has_value();
+  if (!stale) return;
+  proposals_->ReadIndex(
+      [this, own, starts, stale = *stale](const Status& read) {
+        const engine::keep::Policy policy =
+            engine::KeptState(*store_->Pin()->keyspace()).policy();
+        if (!read.ok() || policy.ToDigest().rules != own.rules) {
+          comparing_ = false;
+          return;
+        }
+        Propose({.kind = KeepChange::Kind::kAdopt,
+                 .adoption = {stale, policy.ListRules()}},
+                Revision(), [this, starts](const Status& logged) {
+                  if (logged.ok()) told_starts_ = starts;
+                  comparing_ = false;
+                });
       });
 }
 
 // --- floors ---
 
 void Keeper::Notice() {
-  if (!running_ ||
-      engine::KeptState(*store_->Pin()->keyspace()).policy().regions.empty())
+  if (!running_ || !engine::KeptState(*store_->Pin()->keyspace()).used())
     return;
   next_aging_ = 0;
   PostLook(Duration::zero());
@@ -238,13 +234,18 @@ void Keeper::PostLook(Duration delay) {
 }
 
 bool Keeper::Look() {
+  CompareMembers();
   KeepChange change;
   {
     const auto reader = store_->Pin();
     const engine::KeptState kept(*reader->keyspace());
-    if (kept.policy().regions.empty()) return false;
+    if (kept.policy().regions.empty())
+      return proposals_->capabilities().shares_log ||
+             member_->world.transport != nullptr;
+    // A leader with a gap cannot tell what is due in the others' history.
     const bool leads = !proposals_->capabilities().shares_log ||
-                       proposals_->leader() == member_->self;
+                       proposals_->leader() == member_->self ||
+                       agreement_.HasGap(proposals_->leader());
     if (!leads) ReleaseTrimmedPages();
     // Until then, the sizes include what has been trimmed.
     if (!leads || trimming_ || !kept.sweeps().empty()) return true;
@@ -362,14 +363,14 @@ Status Keeper::AddDueTrims(const engine::PinnedReader& reader,
   const bool disk_full = NeedsDiskSpace();
   Duration period = kAgingPeriodMax;
   for (const engine::keep::Region& region : kept.policy().regions) {
-    if (region.removed ||
-        region.floor.revision >= kept.policy().Base(kept.compacted()))
-      continue;
+    if (region.removed) continue;
+    const engine::keep::Floor& oldest = kept.policy().OldestOf(region);
+    if (oldest.revision >= kept.policy().Base(kept.compacted())) continue;
     period = std::min(period, engine::TrimInterval(region.rule));
     std::optional<engine::keep::Trim> trim;
     if (ages) {
       ASSIGN_OR_RETURN(trim, engine::TrimByAge(*reader.keyspace(), region.rule,
-                                               region.floor, *now));
+                                               oldest, *now));
     }
     if (!trim) {
       RETURN_IF_ERROR(AddCut(kept, region, disk_full, change));

@@ -4,12 +4,15 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/mutex.h"
 #include "engine/keep/policy.h"
 #include "server/members/feature_support.h"
+#include "server/node/rule_agreement.h"
+#include "strata/erase.h"
 
 namespace strata::engine {
 class KeptState;     // engine/keyspace/kept_state.h
@@ -22,32 +25,38 @@ namespace strata::server {
 class Auth;            // server/auth/auth.h
 class ClockJumpWatch;  // server/state/history_age.h
 class ClockPoller;     // server/node/clock_poller.h
+class Expirer;         // server/node/expirer.h
 class Proposals;       // server/node/proposals.h
 
 // Proposes a member's changes of kept history: users' rules and purges and,
 // while it leads, the floors that ages, budgets and a full disk call for.
-// Thread-safe.
+// It also repairs the rules of other members; see RuleAgreement. Thread-safe.
 class Keeper {
  public:
   using Done = std::function<void(const Status&)>;
+  using Purged = std::function<void(StatusOr<EraseResult>)>;
 
   // All outlive this object.
   Keeper(MemberContext* member, engine::Store* store, Proposals* proposals,
-         const Auth* auth, const ClockPoller* clocks);
+         const Auth* auth, const ClockPoller* clocks, Expirer* expirer);
   ~Keeper();
 
   // Call once the replicator has started, and before it stops.
   void Start();
   void Stop();
-  // A compaction has finished, or a snapshot has replaced the store.
+  // A compaction has finished, a rule has changed, or a snapshot has replaced
+  // the store.
   void Notice();
 
   // As in Db, for a caller that may do so. `done` is called once, on any
   // thread.
   void Set(const KeepRule& rule, const Done& done);
   void Remove(std::string_view prefix, const Done& done);
-  // Does not erase.
-  void Purge(const PurgeRequest& request, const Done& done);
+  // Does not erase, so the result has no remnants.
+  void Purge(const PurgeRequest& request, const Purged& done);
+
+  // For MemberRelease::kept.
+  std::string EncodedDigest() const;
 
  private:
   using KeepChange = engine::keep::KeepChange;
@@ -55,13 +64,29 @@ class Keeper {
   struct Anchor {
     Mutex mutex;
     Keeper* keeper GUARDED_BY(mutex) = nullptr;
+    std::atomic<bool> stopped = false;  // the background loop may be gone
   };
 
   // Runs `next` once all members support it, and this one has caught up.
   void Admit(const Done& done, const std::function<void()>& next);
   void Propose(KeepChange change, Revision purge_at, const Done& done);
+  void ChangeRule(KeepChange change, const Done& done);
+  // Calls `step` on the background loop, with null once this has stopped.
+  static void Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
+                   std::function<void(Keeper*)> step);
+
+  // The steps of a purge, in keeper_purge.cc.
+  struct PurgeJob;
+  using Job = std::shared_ptr<PurgeJob>;
   Status CheckSpaceToSave() const;
-  void PurgeNow(const KeepChange& change, const Done& done);
+  void ChooseRevision(const Job& job);
+  void PostCount(const Job& job);
+  void Count(const Job& job);
+  void ProposePurges(const Job& job, Revision last_removed);
+
+  // On the background loop.
+  void CompareMembers();
+  void Reconcile(const engine::keep::Digest& own, const Releases& others);
 
   void StopLooking();
   void PostLook(Duration delay);
@@ -84,9 +109,14 @@ class Keeper {
   Proposals* const proposals_;
   const Auth* const auth_;
   const ClockPoller* const clocks_;
+  Expirer* const expirer_;
   Logger* const logger_;
   const std::unique_ptr<ClockJumpWatch> jumps_;  // only Look uses it
   FeatureSupport support_;
+  RuleAgreement agreement_;  // bound to the background loop
+  std::atomic<bool> comparing_ = false;
+  // Replicator::CountStarts when the rules were last logged.
+  std::atomic<uint64_t> told_starts_ = 0;
   const std::shared_ptr<Anchor> anchor_ = std::make_shared<Anchor>();
   std::atomic<bool> running_ = false;
   std::atomic<bool> timer_set_ = false;

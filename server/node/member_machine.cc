@@ -90,7 +90,9 @@ MemberMachine::MemberMachine(MemberContext* member, const Parts& parts)
                          .persist_lease_checkpoints =
                              member->options.persist_lease_checkpoints,
                          .hook = member->world.apply_hook,
-                         .tenants = parts.tenants},
+                         .tenants = parts.tenants,
+                         .rules_changed =
+                             [keeper = parts.keeper] { keeper->Notice(); }},
                [compactions = parts.compactions, keeper = parts.keeper,
                 logger = member->world.logger](Revision revision) {
                  logger->Info("finished scheduled compaction",

@@ -204,8 +204,8 @@ class NodeImpl final : public Node {
   const std::unique_ptr<engine::WatchHub> watch_hub_;
   OwnRequests own_requests_;
   Expiry expiry_{member_.get(), store_.store.get(), &proposals_, auth_.get()};
-  Keeper keeper_{member_.get(), store_.store.get(), &proposals_, auth_.get(),
-                 expiry_.clocks()};
+  Keeper keeper_{member_.get(), store_.store.get(), &proposals_,
+                 auth_.get(),   expiry_.clocks(),   expiry_.expirer()};
   Publisher publisher_;
   Lessor lessor_;
   LeaseRequests lease_requests_;

@@ -40,7 +40,7 @@ Proposals::Proposals(MemberContext* member, const Alarms* alarms,
 
 void Proposals::Propose(Term required_term,
                         etcdserverpb::InternalRaftRequest* request, Reply reply,
-                        std::optional<bool> sync) {
+                        std::optional<bool> sync, bool past_quota) {
   if (member_->damage.halted()) return reply(ReplyWhenHalted(*request));
   const uint64_t id = ids_.Next();
   if (request->has_v2()) {
@@ -76,7 +76,7 @@ void Proposals::Propose(Term required_term,
              !alarm.ok()) {
     proposal->reply(std::move(alarm));
   } else if (const uint64_t cost = QuotaCost(*request);
-             cost > 0 && cost >= quota_.Left(memtable_bytes)) {
+             cost > 0 && !past_quota && cost >= quota_.Left(memtable_bytes)) {
     RaiseNoSpace([reply = std::move(proposal->reply)](const Status&) {
       reply(errors::NoSpace());
     });
@@ -219,6 +219,16 @@ void Proposals::ProposeOwn(const Request& request, Term required_term,
   Propose(required_term, request.get(),
           [request, done = std::move(done)](
               const StatusOr<ApplyResult>& result) { done(result.status()); });
+}
+
+void Proposals::ProposePastQuota(const Request& request,
+                                 std::function<void(Status)> done) {
+  Propose(
+      Term(), request.get(),
+      [request, done = std::move(done)](const StatusOr<ApplyResult>& result) {
+        done(result.status());
+      },
+      std::nullopt, /*past_quota=*/true);
 }
 
 void Proposals::ProposeChange(raft::ConfChange change,

@@ -50,7 +50,11 @@ class Proposals final : public Consensus {
 
   // Node::Propose. `required_term`: as for ProposeOwn; 0 for client requests.
   void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
-               Reply reply, std::optional<bool> sync = std::nullopt);
+               Reply reply, std::optional<bool> sync = std::nullopt,
+               bool past_quota = false);
+  // Like ProposeOwn, for a small write that must not raise NOSPACE.
+  void ProposePastQuota(const Request& request,
+                        std::function<void(Status)> done);
   // If no limit would make Propose refuse or delay `write`, encodes it into
   // `data` and returns its disk space. Also nullopt if `data` cannot grow.
   std::optional<SpaceClaim> TryAdmit(const PlainWrite& write,

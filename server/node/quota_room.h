@@ -32,6 +32,11 @@ class QuotaRoom {
            sizes.kept_bytes + memtable_bytes;
   }
 
+  // The figure of the metrics, the alerts and the console too.
+  static uint64_t Used(const engine::Store& store) {
+    return Used(store, store.memtable_bytes());
+  }
+
   // How many bytes may be added.
   uint64_t Left(uint64_t memtable_bytes) const {
     if (bytes_ < 0) return UINT64_MAX;

@@ -189,6 +189,8 @@ class Replicator {
   virtual Status CheckSupport(Feature /*feature*/) const {
     return Status::Ok();
   }
+  // How many starts of LiveMembers it has seen, including its own. Any thread.
+  virtual uint64_t CountStarts() const { return 0; }
   // Reads the log's own clock, in nanoseconds since 1970; 0 if it has none. On
   // the loop, one call at a time. After Stop, `done` may never be called.
   virtual void ReadClock(

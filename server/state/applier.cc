@@ -139,6 +139,9 @@ StatusOr<ApplyResult> Applier::Compact(
     if (!change.ok())
       return InvalidArgumentError("cannot decode the change of kept history");
     RETURN_IF_ERROR(store_->ChangeKept(*change, revision, done));
+    if (rules_changed_ != nullptr && !request.has_compaction() &&
+        change->kind != engine::keep::KeepChange::Kind::kTrim)
+      rules_changed_();
   } else {
     RETURN_IF_ERROR(store_->Compact(revision, std::move(done)));
   }

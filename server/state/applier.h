@@ -31,8 +31,9 @@ struct AppliedTo {
   // Stores a lease's checkpointed remaining time in the lease table, even at
   // levels that otherwise do not.
   bool persist_lease_checkpoints = false;
-  ApplyHook* hook = nullptr;   // may be null
-  Tenants* tenants = nullptr;  // may be null
+  ApplyHook* hook = nullptr;                      // may be null
+  Tenants* tenants = nullptr;                     // may be null
+  std::function<void()> rules_changed = nullptr;  // of kept history
 };
 
 // Turns log entries into changes of the store and the cluster: one switch, the
@@ -52,6 +53,7 @@ class Applier {
         persist_lease_checkpoints_(to.persist_lease_checkpoints),
         hook_(to.hook),
         tenants_(to.tenants),
+        rules_changed_(to.rules_changed),
         compacted_(std::move(compacted)) {}
 
   // Returns the request's result, or the error with which it is rejected.
@@ -113,6 +115,7 @@ class Applier {
   const bool persist_lease_checkpoints_;
   ApplyHook* const hook_;
   Tenants* const tenants_;
+  const std::function<void()> rules_changed_;
   const std::function<void(Revision)> compacted_;
   Status damage_;
 };

@@ -10,8 +10,13 @@
 namespace strata::server {
 namespace {
 
-int64_t RowBytesOf(const etcdserverpb::PutRequest& put) {
-  return static_cast<int64_t>(put.key().size() + put.value().size()) +
+size_t AuthorBytesOf(const etcdserverpb::InternalRaftRequest& request) {
+  return request.put().strata_by().size() + request.txn().strata_by().size();
+}
+
+int64_t RowBytesOf(const etcdserverpb::PutRequest& put, size_t author_bytes) {
+  return static_cast<int64_t>(put.key().size() + put.value().size() +
+                              author_bytes) +
          kRowOverheadBytes;
 }
 
@@ -68,9 +73,10 @@ void AppendCharges(PrefixCharges more, PrefixCharges* charges) {
 StatusOr<PrefixCharges> PrefixGate::Reserve(
     const etcdserverpb::InternalRaftRequest& request) const {
   if (TakeAmpleRoom(request) || !IsPermitted(request)) return PrefixCharges();
-  PrefixCharges charges = request.has_put()
-                              ? ChargesOf(request.put(), Compares())
-                              : ChargesOf(request.txn());
+  PrefixCharges charges =
+      request.has_put()
+          ? ChargesOf(request.put(), Compares(), AuthorBytesOf(request))
+          : ChargesOf(request.txn(), AuthorBytesOf(request));
   for (const PrefixLedger::Charge& charge : charges) counter_->Settle(charge);
   RETURN_IF_ERROR(ledger_->Reserve(charges, request.header().username()));
   return charges;
@@ -81,7 +87,8 @@ bool PrefixGate::TakeAmpleRoom(
   bool ample = true;
   VisitPuts(request, [&](const etcdserverpb::PutRequest& put) {
     ample = ample && !put.ignore_value() &&
-            ledger_->TakeAmpleRoom(put.key(), RowBytesOf(put));
+            ledger_->TakeAmpleRoom(put.key(),
+                                   RowBytesOf(put, AuthorBytesOf(request)));
   });
   return ample;
 }
@@ -103,7 +110,8 @@ bool PrefixGate::IsPermitted(
 }
 
 PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put,
-                                    const Compares& holding) const {
+                                    const Compares& holding,
+                                    size_t author_bytes) const {
   PrefixCharges charges = ledger_->AccountsOf(put.key());
   if (charges.empty()) return charges;
   const bool updates = std::ranges::any_of(holding, [&](const auto& compare) {
@@ -121,7 +129,8 @@ PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put,
                 })
         .IgnoreError();
   }
-  const int64_t bytes = RowBytesOf(put) + (put.ignore_value() ? old_bytes : 0);
+  const int64_t bytes =
+      RowBytesOf(put, author_bytes) + (put.ignore_value() ? old_bytes : 0);
   bool creates = false;
   if (!updates &&
       std::ranges::any_of(charges, &PrefixLedger::Charge::limits_keys)) {
@@ -137,21 +146,23 @@ PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::PutRequest& put,
   return charges;
 }
 
-PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::TxnRequest& txn) const {
-  PrefixCharges charges = ChargesOf(txn.success(), txn.compare());
-  AppendCharges(ChargesOf(txn.failure(), Compares()), &charges);
+PrefixCharges PrefixGate::ChargesOf(const etcdserverpb::TxnRequest& txn,
+                                    size_t author_bytes) const {
+  PrefixCharges charges = ChargesOf(txn.success(), txn.compare(), author_bytes);
+  AppendCharges(ChargesOf(txn.failure(), Compares(), author_bytes), &charges);
   return Combined(std::move(charges),
                   [](int64_t a, int64_t b) { return std::max(a, b); });
 }
 
-PrefixCharges PrefixGate::ChargesOf(const Ops& branch,
-                                    const Compares& holding) const {
+PrefixCharges PrefixGate::ChargesOf(const Ops& branch, const Compares& holding,
+                                    size_t author_bytes) const {
   PrefixCharges charges;
   for (const etcdserverpb::RequestOp& op : branch) {
     if (op.has_request_put())
-      AppendCharges(ChargesOf(op.request_put(), holding), &charges);
+      AppendCharges(ChargesOf(op.request_put(), holding, author_bytes),
+                    &charges);
     if (op.has_request_txn())
-      AppendCharges(ChargesOf(op.request_txn()), &charges);
+      AppendCharges(ChargesOf(op.request_txn(), author_bytes), &charges);
   }
   return Combined(std::move(charges), std::plus<>());
 }

@@ -48,9 +48,11 @@ class PrefixGate {
   bool IsPermitted(const etcdserverpb::InternalRaftRequest& request) const;
   // `holding` are the compares that are true if the put or branch is applied.
   PrefixCharges ChargesOf(const etcdserverpb::PutRequest& put,
-                          const Compares& holding) const;
-  PrefixCharges ChargesOf(const etcdserverpb::TxnRequest& txn) const;
-  PrefixCharges ChargesOf(const Ops& branch, const Compares& holding) const;
+                          const Compares& holding, size_t author_bytes) const;
+  PrefixCharges ChargesOf(const etcdserverpb::TxnRequest& txn,
+                          size_t author_bytes) const;
+  PrefixCharges ChargesOf(const Ops& branch, const Compares& holding,
+                          size_t author_bytes) const;
 
   PrefixLedger* const ledger_;
   PrefixCounter* const counter_;

@@ -36,18 +36,24 @@ void PrefixSurvey::Stop() {
 
 void PrefixSurvey::Step() {
   if (!live_) live_.emplace(store_, PrefixScanOptions());
-  const StatusOr<bool> finished = history_ ? history_->Step() : live_->Step();
+  const StatusOr<bool> finished = kept_      ? kept_->Step()
+                                  : history_ ? history_->Step()
+                                             : live_->Step();
   if (!finished.ok()) return Finish(finished.status());
-  if (*finished && history_) return Finish(Merge());
-  if (*finished) history_.emplace(store_);
+  if (*finished && kept_) return Finish(Merge());
+  if (*finished && history_) kept_.emplace(store_);
+  if (*finished && !history_) history_.emplace(store_);
   tasks_.Post([this] { Step(); });
 }
 
 PrefixSurvey::Result PrefixSurvey::Merge() const {
-  CHECK(live_ && history_);
+  CHECK(live_ && history_ && kept_);
   std::vector<PrefixSize> sizes = live_->result();
-  for (const std::string& prefix :
-       history_->Largest(PrefixScanOptions().max_prefixes)) {
+  const size_t max = PrefixScanOptions().max_prefixes;
+  std::vector<std::string> more = history_->Largest(max);
+  std::map<std::string, double> kept = kept_->Largest(max);
+  for (const auto& [prefix, bytes] : kept) more.push_back(prefix);
+  for (const std::string& prefix : more) {
     if (std::ranges::count(sizes, prefix, &PrefixSize::prefix) > 0) continue;
     ASSIGN_OR_RETURN(PrefixSize size, MeasurePrefix(*store_, prefix));
     sizes.push_back(std::move(size));
@@ -65,7 +71,8 @@ PrefixSurvey::Result PrefixSurvey::Merge() const {
                     .live_bytes = whole(size.bytes),
                     .history_bytes = whole(history.bytes),
                     .estimated = size.estimated ||
-                                 (history.rows > 0 && history_->estimated())});
+                                 (history.rows > 0 && history_->estimated()),
+                    .kept_bytes = whole(kept[size.prefix])});
   }
   return list;
 }
@@ -73,6 +80,7 @@ PrefixSurvey::Result PrefixSurvey::Merge() const {
 void PrefixSurvey::Finish(const Result& result) {
   live_.reset();
   history_.reset();
+  kept_.reset();
   std::vector<Done> waiting;
   {
     const MutexLock lock(&mutex_);

@@ -11,14 +11,15 @@
 #include "engine/store/store.h"
 #include "server/tasks.h"
 #include "server/tenants/history_sample.h"
+#include "server/tenants/kept_sample.h"
 #include "server/tenants/prefix_scan.h"
 #include "server/tenants/usage.h"
 
 namespace strata::server {
 
 // Finds the prefixes with the most keys, live bytes and history, whether they
-// have a limit or not. It runs a PrefixScan and a HistorySample in slices on a
-// loop, and concurrent requests share them. Thread-safe.
+// have a limit or not. It runs a PrefixScan, a HistorySample and a KeptSample
+// in slices on a loop, and concurrent requests share them. Thread-safe.
 class PrefixSurvey {
  public:
   // In key order, so the whole store comes first.
@@ -48,9 +49,10 @@ class PrefixSurvey {
   std::vector<PrefixUsage> last_ GUARDED_BY(mutex_);
   bool stopped_ GUARDED_BY(mutex_) = false;
 
-  // Bound to the loop. The history is sampled when the scan has finished.
+  // Bound to the loop. Each begins when the one before has finished.
   std::optional<PrefixScan> live_;
   std::optional<HistorySample> history_;
+  std::optional<KeptSample> kept_;
 
   Tasks tasks_;
 };

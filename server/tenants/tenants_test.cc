@@ -150,6 +150,20 @@ class TenantsTest : public testing::Test {
   UsageModel model_;
 };
 
+TEST_F(TenantsTest, AuthorsCountTowardALimit) {
+  Limit("/a/", {.bytes = 1150});
+  Measure();
+  Request put = Sized("/a/k", 100);
+  put.mutable_put()->set_strata_by(std::string(200, 'n'));
+  for (int i = 0; i < 4; ++i) EXPECT_EQ(Fits(put), i < 3);
+  Restart();
+  EXPECT_EQ(Measure().limited.at(0).used_bytes(), 900U);
+  CompactAll();
+  node_.RunFor(std::chrono::seconds(5));
+  Restart();
+  EXPECT_EQ(Measure().limited.at(0).used_bytes(), 300U);
+}
+
 TEST_F(TenantsTest, UsageIsExactThroughCompactionsAndRestarts) {
   Random random(7);
   const std::vector<std::string> prefixes = {"/a/", "/a/b/", "/a", "/c/",

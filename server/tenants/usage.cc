@@ -11,8 +11,13 @@ namespace {
 
 constexpr uint32_t kFirstUsageNumber = 4;
 constexpr std::array kPrefixCounts = {
-    &PrefixUsage::keys, &PrefixUsage::rows, &PrefixUsage::live_bytes,
-    &PrefixUsage::history_bytes, &PrefixUsage::exceeded};
+    &PrefixUsage::keys,       &PrefixUsage::rows,
+    &PrefixUsage::live_bytes, &PrefixUsage::history_bytes,
+    &PrefixUsage::exceeded,   &PrefixUsage::kept_bytes};
+constexpr uint32_t kFirstSpaceNumber = 6;
+constexpr std::array kSpaceCounts = {&UsageReport::quota_bytes,
+                                     &UsageReport::quota_used_bytes,
+                                     &UsageReport::kept_bytes};
 constexpr std::array kCallerCounts = {
     &CallerUsage::requests,      &CallerUsage::received_bytes,
     &CallerUsage::written_bytes, &CallerUsage::sent_bytes,
@@ -84,6 +89,7 @@ std::string UsageReport::Encode() const {
     wire::AppendBytes(&bytes, 4, EncodeUsage(each));
   for (const auto& each : largest)
     wire::AppendBytes(&bytes, 5, EncodeUsage(each));
+  AppendNumberFields(&bytes, kFirstSpaceNumber, *this, kSpaceCounts);
   return bytes;
 }
 
@@ -103,6 +109,7 @@ StatusOr<UsageReport> UsageReport::Decode(std::string_view bytes) {
     } else if (field.number == 5) {
       valid = DecodeUsage(field.bytes, &report.largest.emplace_back());
     }
+    SetNumberField(field, kFirstSpaceNumber, kSpaceCounts, &report);
   }
   if (valid && reader.ok()) return report;
   return InvalidArgumentError("cannot decode the report of usage");

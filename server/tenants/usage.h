@@ -37,6 +37,8 @@ struct PrefixUsage {
   uint64_t exceeded = 0;
   // With a limit: it is being counted, or was written during its last count.
   bool estimated = false;
+  // In a survey: about how much of the prefix's rule it takes.
+  uint64_t kept_bytes = 0;
 };
 
 // A member's response to GetUsage.
@@ -54,6 +56,10 @@ struct UsageReport {
   // Both in key order.
   std::vector<PrefixUsage> limited = {};
   std::vector<PrefixUsage> largest = {};
+  // Of the member; only for root.
+  uint64_t quota_bytes = 0;  // 0: no limit
+  uint64_t quota_used_bytes = 0;
+  uint64_t kept_bytes = 0;  // outside the quota
 };
 
 }  // namespace strata::server

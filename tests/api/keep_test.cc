@@ -107,6 +107,39 @@ TEST_P(KeepTest, AShorterRuleDiscardsImmediately) {
   EXPECT_GT(db_->ListKeepRules().value().at(0).oldest_revision, then);
 }
 
+TEST_P(KeepTest, ABudgetWithoutAnAgeIsRefused) {
+  EXPECT_EQ(db_->Keep({.prefix = "conf/", .max_bytes = 5}).code(),
+            Code::kInvalidArgument);
+  EXPECT_EQ(db_->ListKeepRules().value().at(0).rule.age, kKeptYear);
+}
+
+TEST_P(KeepTest, APurgeOfManyKeysIsCountedAndAFollowerCanTell) {
+  for (const char* key : {"conf/m/a", "conf/m/a", "conf/m/a", "conf/m/b/1",
+                          "conf/m/b/2", "conf/m/c", "conf/m/c"})
+    Put(key, "v");
+  const Revision deleted = Delete("conf/m/b/1");
+  EXPECT_LT(db_->PurgedRevision().value(), deleted - 1);
+  const auto part = Prefixed(db_, "conf/m/");
+  EXPECT_EQ(part->Purge({.prefixes = {""}}).status().reason(),
+            Reason::kEmptyKey);
+  EXPECT_EQ(
+      part->Purge({.keys = std::vector<std::string>(kPurgeNamesMax + 1, "c")})
+          .status()
+          .code(),
+      Code::kInvalidArgument);
+  const PurgeCounts counts =
+      part->Purge({.keys = {"typo", "a", "b/1", "a"}, .prefixes = {"b/"}})
+          .value()
+          .purged;
+  EXPECT_TRUE(counts.exact);
+  EXPECT_EQ(counts.keys, 2U);
+  EXPECT_EQ(counts.versions, 3U);
+  EXPECT_THAT(counts.unmatched, testing::ElementsAre("typo"));
+  EXPECT_EQ(part->History("c").value().size(), 2U);
+  EXPECT_EQ(store_.other()->PurgedRevision().value(), deleted);
+  EXPECT_FALSE(db_->Changes({.after = deleted - 1}).Valid());
+}
+
 TEST_P(KeepTest, APurgeForgetsItsKeysAlone) {
   const Revision first = Put("other", "1");
   Put("conf/ann/gone", "secret");

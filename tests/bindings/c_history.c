@@ -135,8 +135,20 @@ static void kept_history(strata_db* db) {
 
   INVALID(strata_purge(db, B("a"), STRATA_SYNC, NULL, NULL, &erased));
   OK(strata_purge(db, B("a"), STRATA_PREFIX, NULL, NULL, &erased));
-  EXPECT(erased->count == 0);
+  EXPECT(erased->count == 0 && erased->exact && erased->versions == 1);
   strata_free(erased);
+  const strata_bytes name = B("ab");
+  INVALID(strata_purge_many(db, NULL, 1, NULL, 0, NULL, NULL, &erased));
+  OK(strata_purge_many(db, &name, 1, NULL, 0, NULL, NULL, &erased));
+  EXPECT(erased->unmatched_count == 1 && erased->unmatched[0].size == 2);
+  strata_free(erased);
+  int64_t number = 0;
+  OK(strata_purged_revision(db, &number));
+  EXPECT(number == 2);
+  INVALID(strata_purged_revision(db, NULL));
+  INVALID(strata_parse_age("6M", &number));
+  OK(strata_parse_age("forever", &number));
+  EXPECT(number == INT64_MAX);
   OK(strata_gaps(db, &scan, &gaps));
   OK(strata_keep_rules(db, &rules));
   OK(strata_remove_keep_rule(db, B("a")));

@@ -4,6 +4,7 @@ import datetime
 import math
 import subprocess
 import sys
+import time
 from collections.abc import Callable
 
 import stores  # sets sys.path
@@ -119,6 +120,27 @@ class KeepTests:
         self.assertRaisesRegex(strata.CompactedError, "purged", db.get, b"key", revision=old)
         self.assertEqual([(b"key", "purged")], [(gap.begin, gap.cause) for gap in db.gaps(old)])
 
+    def test_purge_of_several(self) -> None:
+        self.db.load({b"a": b"", b"b/1": b"", b"c": b""})
+        self.db.delete(prefix=b"")
+        deleted = self.db.revision()
+        self.assertEqual((0, 0), (self.db.purge(keys=[]).versions, self.reader().purged_revision()))
+        self.assertRaises(TypeError, self.db.purge, prefixes=b"abc")
+        done = self.db.purge(keys=iter([b"a", b"x"]), prefixes=[b"b/"])
+        self.assertEqual((2, 2, [b"x"], True), (done.keys, done.versions, done.unmatched, done.exact))
+        self.assertEqual(deleted, self.reader().purged_revision())
+
+    def test_a_purge_does_not_wait_for_its_own_loop(self) -> None:
+        if isinstance(self, ClientTest):
+            self.skipTest("not applicable: a client's iterator holds nothing")
+        self.db.load({b"a": b"", b"b": b""})
+        with self.db.iterator() as records:
+            for record in records:
+                self.db.delete(record.key)
+                with self.assertWarnsRegex(RuntimeWarning, "still on the disk.*this program has an open view"):
+                    self.assertEqual(1, self.db.purge(record.key).versions)
+        self.assertEqual([], self.db.purge(keys=[b"a", b"b"]).remnants)
+
 
 class EmbeddedTest(KeepTests, stores.Case):
 
@@ -128,11 +150,38 @@ class EmbeddedTest(KeepTests, stores.Case):
     def test_wrong_arguments_change_nothing(self) -> None:
         for arguments in {"age": -1e-12}, {"age": math.nan}, {"age": "soon"}, {"age": 1, "max_bytes": -1}:
             self.assertRaises(strata.InvalidArgumentError, self.db.keep, b"k", **arguments)
+        self.assertRaisesRegex(strata.InvalidArgumentError, "ambiguous", self.db.keep, b"k", age="6M")
+        self.assertRaisesRegex(strata.InvalidArgumentError, "no budget", self.db.keep, b"k", age=0, max_bytes=1)
         self.assertRaises(TypeError, self.db.keep, b"k", age=None)
         self.assertRaises(TypeError, self.db.purge)
         self.assertRaises(TypeError, self.db.purge, b"k", prefix=b"")
         self.assertRaises(strata.InvalidArgumentError, self.db.purge, b"")
         self.assertEqual([], self.db.keep_rules())
+
+    def test_ages_as_text(self) -> None:
+        for text, age in ("90y", 90 * YEAR), ("86400", datetime.timedelta(days=1)):
+            self.db.keep(b"k", age=text)
+            self.assertEqual(age, self.db.keep_rules()[0].age)
+
+    def test_a_purge_waits_for_a_view_that_is_in_use(self) -> None:
+        self.db.put(b"k", b"")
+        views = [self.db.view()] * 150  # progress is reported every 10 ms
+
+        def read(_: strata.EraseProgress) -> None:
+            if views:
+                (view := views.pop()).get(b"k")
+                if not views:
+                    view.close()
+
+        self.db.delete(b"k")
+        self.assertEqual([], self.db.purge(b"k", progress=read).remnants)
+
+    def test_a_purge_takes_what_has_expired_while_the_store_was_closed(self) -> None:
+        self.db.put(b"session", SECRET, ttl=1)
+        self.db.close()
+        time.sleep(2)
+        with self.new_db() as db:
+            self.assertEqual((1, []), (db.purge(b"session").versions, db.history(b"session")))
 
     def test_an_interrupted_purge_can_be_repeated(self) -> None:
         def is_stored() -> bool:

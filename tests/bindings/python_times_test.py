@@ -1,4 +1,4 @@
-"""Outside its gaps, the past can be read by time as by revision, also after purges, and in a copy of the store.
+"""The past can be read by time as by revision, also after purges, and in a copy of the store.
 
 STRATA_SEED chooses other calls.
 """
@@ -66,6 +66,14 @@ class TimesTest(stores.Case):
         for revision, time, values in self.states:
             gaps = db.gaps(revision)
             known = [key for key in KEYS if not any(gap.begin <= key < (gap.end or b"~") for gap in gaps)]
+            for key in set(KEYS) - set(known):  # a get also finds the oldest version
+                with contextlib.suppress(strata.CompactedError):
+                    self.assertEqual(values.get(key), db.get(key, at=time).value)
+                try:
+                    record = db.get(key, revision=revision)
+                except strata.CompactedError:
+                    continue
+                self.assertEqual(record, db.get(key, at=time))
             if not known:
                 continue
             with self.subTest(revision=revision), db.view(revision) as by_revision, db.view(at=time) as by_time:

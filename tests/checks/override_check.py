@@ -23,7 +23,8 @@ DEFAULTS = {
     "ClientImpl": {"Write", "NewLocalView", "Refresh", "GetArchiveStatus", "WaitArchived"},
     # Only the commands of cmd/history/ read it.
     "ArchiveDb": {"Diff", "EraseCompacted", "Get", "GetStats", "GetWithDeadline", "Keep", "ListKeepRules", "ListLeases",
-                  "NewLocalView", "Purge", "Refresh", "RemoveKeepRule", "WaitArchived", "Write", "closed"},
+                  "NewLocalView", "Purge", "PurgedRevision", "Refresh", "RemoveKeepRule", "WaitArchived", "Write",
+                  "closed"},
 }
 
 _CLASS = re.compile(r"\bclass (\w+)(?:\s+final)?\s*(:[^{;]*)?\{")

@@ -163,6 +163,37 @@ class Rules(Case):
         self.ctl("keep remove conf/ --yes")
         self.assertEqual((self.rules(), self.log("conf/ --prefix")), ({}, []))
 
+    def test_it_says_how_much_goes_and_a_wider_rule_loses_nothing(self) -> None:
+        self.serve()
+        self.write_story()
+        for line, amount in (("set conf/a --age 0", "(now 1 version)"), ("set conf/ --age 1d", "(now 0 versions)"),
+                             ("set conf/ --age 1ms", "(now 2 versions)"),
+                             ("set conf/ --age 1y --max-bytes 10", "(now up to about")):
+            self.assertIn(amount, self.ctl("keep " + line, status=5))
+        self.ctl("keep set --all --age 2y")
+        self.assertNotIn("discards", self.ctl("keep remove conf/ --yes"))
+        self.check_story()
+
+    def test_usage_shows_what_fills_a_rule(self) -> None:
+        self.serve()
+        self.ctl("keep set app/ --age 1y --max-bytes 1MB")
+        for seed in range(42):
+            self.member.put("app/logs/last" if seed < 31 else "app/conf", random.Random(seed).randbytes(10_500))
+        self.compact()
+        self.assertRegex(self.ctl("usage"),
+                         r"(?s)\napp/ +app/logs/ +~3\d\d kB +3\d%.*\napp/ +app/conf +~1\d\d kB +1\d%")
+
+    def test_the_oldest_version_can_be_read_by_its_time(self) -> None:
+        self.serve()
+        self.write_story()
+        self.ctl("keep remove conf/ -y")
+        self.member.put("steady", "v")
+        then = f"@{time.time():.6f}"
+        self.member.put("count", "3")
+        self.compact()
+        self.assertEqual(self.ctl(f"get steady --at {then}"), "steady\nv\n")
+        self.assertIn("compacted", self.ctl(f"get steady --at {self.then}", 1))
+
     def test_bad_arguments(self) -> None:
         self.serve()
         for line, status, error in (("keep set a", 1, '"age" not set'), ("keep set a --age 6M", 1, "ambiguous"),
@@ -171,7 +202,10 @@ class Rules(Case):
                                     ("keep set a --kubernetes --age 1d", 128, "name one prefix"),
                                     ("keep set a --etcd-prefix /k --age 1d", 128, "needs --kubernetes"),
                                     ("keep remove a", 1, "there is no rule"),
-                                    ("purge '' --prefix --yes", 128, "not empty"), ("purge a b", 128, "one key")):
+                                    ("purge '' --prefix --yes", 128, "not empty"), ("purge a ''", 128, "not empty"),
+                                    ("keep set a --age 0 --max-bytes 1MB", 128, "no budget"),
+                                    ("history --contains ''", 1, "is empty"),
+                                    ("history --contains-file /", 1, "Is a directory")):
             self.assertIn(error, self.ctl(line, status))
 
     def test_the_preset_takes_another_prefix(self) -> None:
@@ -318,6 +352,73 @@ class Purge(Case):
         self.member.stop()
         self.assertFalse(has_secret(self.member))
 
+    def test_it_counts_and_suggests_what_may_be_meant(self) -> None:
+        self.serve()
+        for key in "/registry/configmaps/shop/app", "/registry/configmaps/shop/app", "users/17/mail", "fresh":
+            self.member.put(key, "v")
+        self.ctl("del users/17/mail")
+        for words, hint in (("/registry/configmap/shop/app", 'mean "/registry/configmaps/shop/app"'),
+                            ("shop/app", 'mean "/registry/configmaps/shop/app"'), ("users/17/", "mean --prefix"),
+                            ("user/17/ --prefix", 'mean "users/17/"'), ("fresh", "overwrite it first")):
+            self.assertRegex(self.ctl(f"purge {words} -y"), f"(?s)^Found nothing.*Warning: .*no past versions.*{hint}")
+        self.assertIn("Removed 2 versions of 2 keys.", self.ctl("purge --prefix /registry/ users/ -y"))
+
+    def test_a_search_finds_the_other_copies(self) -> None:
+        self.serve()
+        for key in "unchanged", "replaced", "count":
+            self.member.put(key, f"url={SECRET};" * (key != "count"))
+        self.compact()
+        self.ctl("del replaced")
+        self.leak()
+        self.assertEqual(self.log(f"--contains {SECRET}"),
+                         [(6, "added", "conf/token"), (3, "added", "replaced"), (2, "added", "unchanged")])
+        self.assertEqual(self.log(f"replaced --contains {SECRET}"), [(3, "added", "replaced")])
+        self.assertEqual(self.ctl("history --contains-file -", answer=f"\ufeff{SECRET}\r\n"),
+                         self.ctl(f"history --contains {SECRET}"))
+
+    def test_at_the_quota(self) -> None:
+        self.serve("--quota-backend-bytes=200000")
+        self.member.put(SECRET, "v" * 150_000)
+        self.ctl(f"put more {'v' * 100_000}", 1)
+        self.ctl(f"del {SECRET}")
+        self.assertRegex(self.ctl(f"purge {SECRET} -y", 1), "(?s)Removed 1 version.*names of the last deleted keys")
+        self.ctl("alarm disarm")
+        self.ctl(f"purge {SECRET} -y")
+        self.member.stop()
+        self.assertFalse(has_secret(self.member))
+
+    def test_the_archive_stays_readable_after_an_outage_and_a_crash(self) -> None:
+        for outage in False, True:
+            archive = self.enterContext(harness.Destination())
+            self.serve(*archive.flags())
+            self.write_story(compact=False)
+            self.leak()
+            harness.wait_archived(self.member)
+            if outage:
+                archive.go_away()
+            result = json.loads(self.ctl("purge conf/token -y -w json", 1).splitlines()[0])
+            self.member.kill()
+            self.assertEqual([each["kind"] for each in result["remnants"]], ["log"] * outage + ["archive"])
+            if outage:
+                archive.come_back()
+            self.member.start()
+            self.member.put("count", "3")
+            harness.wait_archived(self.member)
+            self.assertEqual(self.ctl(f"get conf/a --at 4 --archive {archive.url}"), "conf/a\nold\n")
+            self.assertIn("its past was purged", self.ctl(f"get conf/token --at 8 --archive {archive.url}", 1))
+
+    def test_on_a_directory(self) -> None:
+        directory = self.serve().data_dir
+        self.leak()
+        self.member.stop()
+        self.utl(f"db keep set conf/ --age 1y {directory}")
+        self.assertRegex(self.utl(f"db keep list {directory}"), "conf/ +365d")
+        self.utl(f"db purge conf/token {directory}", 5)
+        self.assertIn("Removed 1 version", self.utl(f"db purge conf/token other -y --data-dir {directory}"))
+        self.assertFalse(has_secret(self.member))
+        self.utl(f"db keep remove conf/ -y {directory}")
+        self.assertEqual(self.utl(f"db keep list -w json {directory}"), "[]\n")
+
     def test_a_second_purge_does_not_wait_for_the_batch_interval(self) -> None:
         self.serve("--backend-batch-interval=1h")
         for line in ("put a 1", "put b 1", "put b 2", "purge a -y", "purge b -y"):
@@ -409,6 +510,34 @@ class WithEtcd(Case):
             for line in ("keep set conf/ --age 1y", "purge a -y"):
                 self.assertIn(error, self.ctl(line, 1))
         self.assertEqual(self.rules(), {})
+
+    def test_a_member_that_was_etcd_adopts_the_rules(self) -> None:
+        members = self.enterContext(cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5"))
+        self.member, _, old = members.members
+        old.stop()
+        members.leader()
+        self.write_story()
+        old.start()
+        self.member.put("count", "3")
+        members.check_equal()
+        old.become(STRATAD)
+        self.member = old
+        self.assertTrue(old.wait("the rule", self.rules)["conf/"]["gap"])
+        self.assertIn("adopted the other members' rules", old.log())
+
+    def test_the_way_back_does_not_end_in_nospace(self) -> None:
+        quota = "--quota-backend-bytes=2000000"
+        directory = self.serve(quota).data_dir
+        self.ctl("keep set --all --age 1y")
+        for seed in range(12):
+            self.member.put("large", random.Random(seed).randbytes(200_000))
+            self.compact()
+        self.assertLess(harness.metrics(self.member)["strata_quota_used_bytes"], 500_000)
+        self.assertIn("of this quota", self.ctl("keep list"))
+        for line in "keep remove --all -y", "erase":  # the steps of docs/keep.md
+            self.ctl(line)
+        self.member.stop()
+        self.serve(quota, data_dir=directory, binary=server.ETCD_3_5).put("large", "v" * 500_000)
 
     def test_a_listed_version_can_be_restored(self) -> None:
         self.serve(binary=server.ETCD_3_5)

@@ -120,6 +120,18 @@ tests:
           - exp_labels: {severity: warning, job: strata, instance: c}
             exp_annotations: {summary: c of strata has used 90% of its quota.}
 
+  - name: kept history does not count
+    interval: 1m
+    input_series:
+      - {series: 'strata_tail_bytes{job="strata", instance="a"}', values: '0x120'}
+      - {series: 'etcd_server_quota_backend_bytes{job="strata", instance="a"}', values: '100x120'}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="strata", instance="a"}', values: '144+1x120'}
+      - {series: 'strata_backend_compression_saved_bytes{job="strata", instance="a"}', values: '0x120'}
+      - {series: 'strata_quota_used_bytes{job="strata", instance="a"}', values: '2x120'}
+    alert_rule_test:
+      - {eval_time: 100m, alertname: StrataQuotaNearlyUsed, exp_alerts: []}
+      - {eval_time: 100m, alertname: StrataQuotaFullSoon, exp_alerts: []}
+
   - name: compressed data counts with its plain size
     interval: 1m
     input_series:

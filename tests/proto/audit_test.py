@@ -30,6 +30,7 @@ NEVER_REFUSED = {"Health.Check", "Health.Watch"}
 NOT_ADMINISTRATION = NEVER_REFUSED | set("""
     KV.Range KV.RangeStream KV.Put KV.DeleteRange KV.Txn KV.GetWithDeadline KV.Diff Watch.Watch
     History.RevisionAt History.KeyHistory History.Changes History.Gaps History.Range Keep.ListRules
+    History.PurgedRevision
     Lease.LeaseGrant Lease.LeaseRevoke Lease.LeaseKeepAlive Lease.LeaseTimeToLive Lease.LeaseLeases
     Lock.Lock Lock.Unlock Election.Campaign Election.Proclaim Election.Leader Election.Observe Election.Resign
     Auth.AuthStatus Auth.UserGet Auth.UserList Auth.RoleGet Auth.RoleList Cluster.MemberList

@@ -157,6 +157,15 @@ TEST_F(ProtoCodecsTest, KeptHistory) {
   EXPECT_EQ(rpc::EncodePurgeRequest({.key = "k", .prefix = true}), purge);
   EXPECT_EQ(rpc::EncodePurgeRequest(rpc::DecodePurgeRequest(purge).value()),
             purge);
+  const std::string many = Bytes("PurgeRequest", R"(keys: "k" prefixes: "p")");
+  EXPECT_EQ(rpc::EncodePurgeRequest({.keys = {"k"}, .prefixes = {"p"}}), many);
+  const std::string counts = Bytes("PurgeResponse", R"(revision: 7 keys: 1
+      keeps_deleted_keys: true versions: 2 unmatched: "k" exact: true)");
+  EXPECT_EQ(
+      rpc::EncodePurgeResult({Revision(7), true, {}, {1, 2, {"k"}, true}}),
+      counts);
+  EXPECT_EQ(rpc::EncodePurgeResult(rpc::DecodePurgeResult(counts).value()),
+            counts);
 
   using enum HistoryGap::Cause;
   ExpectSame(rpc::GapList{.gaps = {{.begin = "a",

@@ -8,6 +8,7 @@
 #include "engine/store/past_range.h"
 #include "engine/store/past_reader.h"
 #include "server/node/keeper.h"
+#include "server/node/quota_room.h"
 #include "server/testing/requests.h"
 #include "tests/sim/cluster.h"
 
@@ -30,8 +31,32 @@ class KeepBed {
   }
   Status Purge(const std::string& key) {
     return cluster.Wait([&](const auto& done) {
-      leader()->node()->keeper()->Purge({key}, done);
+      leader()->node()->keeper()->Purge(
+          {key}, [done](const auto& result) { done(result.status()); });
     });
+  }
+  // As a log entry that `stale` has ignored, because it ran etcd.
+  void ChangeWithout(const Member* stale,
+                     const engine::keep::KeepChange& change) {
+    for (size_t i = 0; i < cluster.size(); ++i) {
+      Member& member = cluster.member(i);
+      engine::Store* const store = member->store();
+      if (&member != stale) {
+        CHECK_OK(store->ChangeKept(change, store->revision(), nullptr));
+      } else if (change.kind == engine::keep::KeepChange::Kind::kPurge) {
+        CHECK_OK(store->Compact(store->revision(), nullptr));
+      }
+      store->EndEntry(store->applied(), member->replication().term);
+      member->keeper()->Notice();
+    }
+  }
+  static std::string RulesOf(Member* member) {
+    std::string text;
+    for (const KeptPrefix& kept :
+         engine::KeptState(*member->node()->store()->Pin()->keyspace())
+             .ListRules())
+      text += kept.rule.prefix + (kept.lost ? "(gap) " : " ");
+    return text;
   }
   // The values do not compress.
   Status Write(const std::string& key, int count, size_t bytes) {
@@ -130,6 +155,87 @@ TEST(KeepSimTest, IsRefusedWhileAMemberIsEtcd) {
   EXPECT_EQ(bed.Purge("a").reason(), Reason::kKeepUnsupported);
   bed.cluster.network().PassForEtcd(etcd, false);
   EXPECT_EQ(bed.Purge("a"), Status::Ok());
+}
+
+using ChangeKind = engine::keep::KeepChange::Kind;
+
+TEST(KeepSimTest, AMemberThatHasMissedChangesAdoptsThemEvenIfItLeads) {
+  for (uint64_t seed = 0; seed < 4; ++seed) {
+    KeepBed bed(3, seed + 1);
+    Member* const stale = seed % 2 == 0 ? bed.leader() : bed.cluster.Follower();
+    Member* const other = seed % 2 == 0 ? bed.cluster.Follower() : bed.leader();
+    if (seed >= 2) CHECK_OK(bed.Keep({"old", Duration::max()}));
+    bed.cluster.network().PassForEtcd(stale->id(), true);
+    bed.Rest();
+    if (seed >= 2) bed.ChangeWithout(stale, {ChangeKind::kRemove, {"old"}});
+    bed.ChangeWithout(stale,
+                      {ChangeKind::kSet, {"a", std::chrono::minutes(1)}});
+    CHECK_OK(bed.Write("a", 3, 8));
+    bed.Compact();
+    bed.Rest();
+    bed.cluster.network().PassForEtcd(stale->id(), false);
+    bed.Rest();
+    EXPECT_EQ(KeepBed::RulesOf(stale), "a(gap) ");
+    EXPECT_EQ(KeepBed::RulesOf(other), "a ");
+    const LogIndex agreed = other->node()->store()->applied();
+    bed.Rest(20);
+    EXPECT_EQ(other->node()->store()->applied(), agreed);
+    bed.Rest(60);  // the others' history still ages
+    EXPECT_EQ(std::ranges::count(KeepBed::PastOf(other, "a"), '\n'), 2);
+  }
+}
+
+TEST(KeepSimTest, AMemberThatHasMissedAPurgeForgetsItsKey) {
+  KeepBed bed(3);
+  CHECK_OK(bed.Keep({"a", Duration::max()}));
+  CHECK_OK(bed.Write("a", 5, 8));
+  bed.Rest();
+  bed.ChangeWithout(bed.leader(),
+                    {.kind = ChangeKind::kPurge,
+                     .purged = engine::keep::KeySpan::OfKey("a")});
+  EXPECT_EQ(bed.Lines("a"), 5);
+  bed.Rest();
+  EXPECT_EQ(bed.Lines("a"), 2);
+  EXPECT_EQ(KeepBed::RulesOf(bed.leader()), "a(gap) ");
+}
+
+TEST(KeepSimTest, OnlyAMajorityTakesARuleAway) {
+  KeepBed bed(2);
+  CHECK_OK(bed.Keep({"a", Duration::max()}));
+  bed.Rest();
+  bed.ChangeWithout(bed.cluster.Follower(), {ChangeKind::kRemove, {"a"}});
+  bed.Rest(20);
+  EXPECT_EQ(KeepBed::RulesOf(bed.leader()), "");
+  EXPECT_EQ(KeepBed::RulesOf(bed.cluster.Follower()), "a ");
+}
+
+TEST(KeepSimTest, APurgeNeverTakesMoreOfTheQuota) {
+  KeepBed bed(1);
+  for (const char* key : {"a", "b", "c"}) CHECK_OK(bed.Write(key, 100, 20'000));
+  bed.Rest();
+  const engine::Store& store = *bed.leader()->node()->store();
+  const uint64_t before = server::QuotaRoom::Used(store);
+  uint64_t most = 0;
+  bed.leader()->node()->keeper()->Purge({"a"}, [](const auto&) {});
+  bed.cluster.RunUntil(
+      [&] {
+        most = std::max(most, server::QuotaRoom::Used(store));
+        return false;
+      },
+      std::chrono::seconds(20));
+  EXPECT_LE(most, before + before / 200);
+  // The other keys' history counts until a user compacts it.
+  EXPECT_NEAR(server::QuotaRoom::Used(store), before * 2 / 3.0, before / 10.0);
+}
+
+TEST(KeepSimTest, APurgeWorksWhileNoSpaceIsRaised) {
+  KeepBed bed(3, 1, /*quota=*/1 << 20);
+  EXPECT_EQ(bed.Write("a", 100, 20'000).reason(), Reason::kNoSpace);
+  etcdserverpb::InternalRaftRequest remove;
+  remove.mutable_delete_range()->set_key("a");
+  CHECK_OK(bed.cluster.Propose(bed.leader(), remove));
+  EXPECT_EQ(bed.Purge("a"), Status::Ok());
+  EXPECT_EQ(bed.Lines("a"), 0);
 }
 
 TEST(KeepSimTest, AVersionsAgeCountsFromItsEnd) {

@@ -4,6 +4,7 @@
 
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
+#include "server/node/keeper.h"
 
 namespace strata::sim {
 namespace {
@@ -101,7 +102,10 @@ class SimLeaderClient final : public server::LeaderClient {
               .version = node->level().ServerVersion(),
               .knows_new_voters = !network->etcds_.contains(member),
               .keeps_deadlines = !network->etcds_.contains(member),
-              .keeps_history = !network->etcds_.contains(member)});
+              .keeps_history = !network->etcds_.contains(member),
+              .kept = network->etcds_.contains(member)
+                          ? ""
+                          : node->keeper()->EncodedDigest()});
         });
   }
   void ReadClock(

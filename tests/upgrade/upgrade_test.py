@@ -161,11 +161,13 @@ class Upgrade:
         self.kept.insert(0, encoded(str(len(self.kept))))
         ctl(writer, "put", "kept/a", str(len(self.kept) - 1), "--by=ann")
         ctl(writer, "put", "kept/a", "mistake", "--by=bob")
-        ctl(writer, "put", "kept/secret", "hunter2", "--by=ann")
-        ctl(writer, "del", "kept/secret")
+        secrets = "kept/secret", "kept/token"
+        for key in secrets:
+            ctl(writer, "put", key, "hunter2", "--by=ann")
+            ctl(writer, "del", key)
         # It exits with 1, because the archive remains.
         subprocess.run([NEW / "stratactl", f"--endpoints={writer.endpoint}", "--command-timeout=30s", "purge",
-                        "kept/secret", "--yes"], capture_output=True, check=False, timeout=PATIENCE_S)
+                        *secrets, "--yes"], capture_output=True, check=False, timeout=PATIENCE_S)
         for member in self.members:
             lines = ctl(member, "history", "kept/", "--prefix", "--by=ann", "-p", "-w", "json").splitlines()
             self.assertEqual(self.kept, [json.loads(line)["after"]["value"] for line in lines])

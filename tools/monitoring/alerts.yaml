@@ -47,10 +47,12 @@ groups:
         annotations:
           summary: 'The {{ $labels.alarm_type }} alarm is active on {{ $labels.job }}.'
 
-      # The quota counts uncompressed live data in Strata, and the file in etcd.
+      # The later terms are for Strata before 1.3, and for etcd, which counts its file.
       - alert: StrataQuotaNearlyUsed
         expr: |
           (
+            strata_quota_used_bytes{job=~".*(strata|etcd).*"}
+            or
             etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}
               + strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}
             or
@@ -68,6 +70,8 @@ groups:
       - alert: StrataQuotaFullSoon
         expr: |
           (
+            predict_linear(strata_quota_used_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
+            or
             predict_linear(etcd_mvcc_db_total_size_in_use_in_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
               + predict_linear(strata_backend_compression_saved_bytes{job=~".*(strata|etcd).*"}[1h], 4 * 3600)
             or

@@ -216,6 +216,7 @@ class Db(_Reader):
     keep_rules = _coroutine(_db.Db.keep_rules, _READ)
     gaps = _coroutine(_db.Db.gaps, _READ)
     purge = _coroutine(_db.Db.purge, _MAINTAIN)
+    purged_revision = _coroutine(_db.Db.purged_revision, _READ)
 
     def view(self, revision: int | Moment = 0, *, at: Moment | None = None, skip_gaps: bool = False) -> Opening[View]:
         """Returns the store at one revision, or `at` a time as in revision_at(), for several reads that must agree."""

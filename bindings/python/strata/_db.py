@@ -11,7 +11,7 @@ from typing import Any, cast
 from . import _core, _lock, errors
 from ._batch import Batch
 from ._blocking import Runner, T, interruptibly
-from ._erase import EraseProgress, EraseResult, erase
+from ._erase import EraseProgress, EraseResult, erase, purge
 from ._identity import Identity
 from ._iterators import Changes, Diff, Watch
 from ._keep import HistoryGap, KeepRule, list_gaps, list_rules, rule_limits
@@ -24,7 +24,7 @@ from ._native import (Bytes, Path, Timeout, c_bytes, c_string, check, ffi, from_
 from ._operations import Compare, Delete, Operation, Put, Txn, to_flags
 from ._responses import to_changes, to_record_with_deadline
 from ._results import ArchiveStatus, Change, DeleteResult, Record, RecordWithDeadline, Response, Stats, TxnResult
-from ._times import Moment, is_moment, past_microseconds, refuse_empty_span, to_microseconds
+from ._times import Moment, from_microseconds, is_moment, past_microseconds, refuse_empty_span, to_microseconds
 from ._transaction import ATTEMPTS, Transaction, put_edited, refuse_coroutine, transact, update_attempts
 from ._undo import ALL_KEYS, ANYONE, Confirm, Revert, RevertResult, UndoResult, undo
 from ._units import Duration, Size, lease_seconds, to_size
@@ -61,8 +61,18 @@ class Db(_core.Db, Reader):
     # Reads; get() and iterator() are in _core.
 
     def _get_at(self, key: bytes, revision: int | Moment, at: Moment | None = None) -> Record | None:
-        with self.view(revision, at=at) as view:
-            return view.get(key)
+        try:
+            with self.view(revision, at=at) as view:
+                return view.get(key)
+        except errors.CompactedError:
+            # The version with which the key's history begins is known for all of its life.
+            moment = revision if is_moment(revision) else at
+            gaps = self.gaps(begin=key, end=key + b"\0")
+            time = None if moment is None else from_microseconds(past_microseconds(moment, "at"))
+            for put in self.history(key, revision=gaps[0].oldest_revision, limit=1) if gaps else ():
+                if time and put.time and put.time <= time and not put.deleted:
+                    return None if put.deadline and put.deadline <= time else self.get(key, revision=put.revision)
+            raise
 
     def _read_range(self, operation: Operation, revision: int) -> Response:
         # etcd's Range takes one request, but only a view reads kept history.
@@ -374,7 +384,7 @@ class Db(_core.Db, Reader):
         self._run(lambda: check(lib.strata_keep(self._handle, *arguments)))
 
     def remove_keep_rule(self, prefix: Bytes) -> None:
-        """Discards what only this rule has kept. Raises NotFoundError if the prefix has no rule."""
+        """Discards what no other rule covers. Raises NotFoundError if the prefix has no rule."""
         name = c_bytes(prefix, "prefix")
         self._run(lambda: check(lib.strata_remove_keep_rule(self._handle, name)))
 
@@ -391,17 +401,19 @@ class Db(_core.Db, Reader):
             at = 0
         return self._run(lambda: list_gaps(lib.strata_gaps, self._handle, at, prefix, begin, end))
 
-    def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None,
+    def purge(self, key: Bytes | None = None, *, prefix: Bytes | None = None, keys: Iterable[Bytes] | None = None,
+              prefixes: Iterable[Bytes] | None = None,
               progress: Callable[[EraseProgress], object] | None = None) -> EraseResult:
-        """Forgets the past versions of a key or a prefix, and then works like erase_compacted().
+        """Forgets the past versions of a key, a prefix, or up to 1,000 of them, and then works like erase_compacted().
 
         Current values and the history of other keys stay, but watches see a compaction. After an error, call it again.
+        Warns if bytes remain in the store's files, as they do while one of its iterators is open.
         """
-        if key is not None and prefix is None:
-            return erase(progress, lib.strata_purge, self._handle, c_bytes(key, "key"), 0)
-        if prefix is not None and key is None:
-            return erase(progress, lib.strata_purge, self._handle, c_bytes(prefix, "prefix"), lib.STRATA_PREFIX)
-        raise TypeError("pass either a key or prefix=; prefix=b'' selects all keys")
+        return purge(self._handle, key, prefix, keys, prefixes, progress)
+
+    def purged_revision(self) -> int:
+        """No purge has removed a later change. If changes() or diff() began before it, they may lack a delete."""
+        return self._run(lambda: integer(lib.strata_purged_revision, self._handle))
 
     # Maintenance
 

@@ -1,11 +1,12 @@
 """Db.erase_compacted and Db.purge: their progress and their result."""
 import dataclasses
 import datetime
-from collections.abc import Callable
+import warnings
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._blocking import interruptibly
-from ._native import ffi, owned
+from ._native import Bytes, c_bytes, ffi, from_c_bytes, lib, owned
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -31,6 +32,11 @@ class EraseResult:
     revision: int  # the compacted revision; 0 if nothing has been compacted
     keeps_deleted_keys: bool  # that revision itself deleted keys, which remain without their values
     remnants: list[Remnant]
+    # What a purge has removed, and the keys and prefixes that had no past. Unless `exact`, there may be more of each.
+    keys: int = dataclasses.field(default=0, compare=False)
+    versions: int = dataclasses.field(default=0, compare=False)
+    unmatched: list[bytes] = dataclasses.field(default_factory=list, compare=False)
+    exact: bool = dataclasses.field(default=False, compare=False)
 
 
 def _text(pointer: Any) -> str:
@@ -63,4 +69,33 @@ def erase(progress: Callable[[EraseProgress], object] | None, function: Any, *ar
         raised.append(error)
     if raised:
         raise raised[0]
-    return EraseResult(c.revision, bool(c.keeps_deleted_keys), [_remnant(c.remnants[i]) for i in range(c.count)])
+    return EraseResult(c.revision, bool(c.keeps_deleted_keys), [_remnant(c.remnants[i]) for i in range(c.count)],
+                       c.keys, c.versions, [from_c_bytes(c.unmatched[i]) for i in range(c.unmatched_count)],
+                       bool(c.exact))
+
+
+def _names(names: Iterable[Bytes] | None, argument: str) -> list[Any]:
+    if isinstance(names, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"{argument} must be a list of bytes, not {type(names).__name__}")
+    return [] if names is None else [c_bytes(name, argument) for name in names]
+
+
+def purge(handle: Any, key: Bytes | None, prefix: Bytes | None, keys: Iterable[Bytes] | None,
+          prefixes: Iterable[Bytes] | None, progress: Callable[[EraseProgress], object] | None) -> EraseResult:
+    if (key is not None) + (prefix is not None) + (keys is not None or prefixes is not None) != 1:
+        raise TypeError("pass either a key, or prefix=, or keys= and prefixes=; prefix=b'' selects all keys")
+    exact, starts = _names(keys, "keys"), _names(prefixes, "prefixes")
+    if key is not None:
+        result = erase(progress, lib.strata_purge, handle, c_bytes(key, "key"), 0)
+    elif prefix is not None:
+        result = erase(progress, lib.strata_purge, handle, c_bytes(prefix, "prefix"), lib.STRATA_PREFIX)
+    elif exact or starts:
+        result = erase(progress, lib.strata_purge_many, handle, exact, len(exact), starts, len(starts))
+    else:
+        return EraseResult(0, False, [], exact=True)
+    places = [each.description for each in result.remnants if each.kind not in ("archive", "replication")]
+    if result.keeps_deleted_keys:
+        places.append("the names of the last deleted keys stay while the store is full; free space, and purge again")
+    if places:
+        warnings.warn("purged data is still on the disk: " + "; ".join(places), RuntimeWarning, stacklevel=3)
+    return result

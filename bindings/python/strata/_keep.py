@@ -7,7 +7,7 @@ from typing import Any
 
 from . import errors
 from ._keys import Scan
-from ._native import Bytes, ffi, from_c_bytes, lib, owned
+from ._native import Bytes, c_string, ffi, from_c_bytes, integer, lib, owned
 from ._times import from_microseconds
 from ._units import Duration, Size, seconds, to_size
 
@@ -44,11 +44,11 @@ class HistoryGap:
 
 def rule_limits(age: Duration, max_bytes: Size) -> tuple[int, int]:
     """The last two arguments of strata_keep."""
-    span = math.inf if age == "forever" else seconds(age, "age")
+    millis = integer(lib.strata_parse_age, c_string(age, "age")) if isinstance(age, str) else 1000 * seconds(age, "age")
     size = to_size(max_bytes, "max_bytes")
-    if span < 0 or size < 0:
-        raise errors.InvalidArgumentError(f"{'age' if span < 0 else 'max_bytes'} must not be negative")
-    return math.ceil(min(round(1000 * span, 6), _UNLIMITED)), size
+    if millis < 0 or size < 0:
+        raise errors.InvalidArgumentError(f"{'age' if millis < 0 else 'max_bytes'} must not be negative")
+    return math.ceil(min(round(millis, 6), _UNLIMITED)), size
 
 
 def _rule(c: Any) -> KeepRule:

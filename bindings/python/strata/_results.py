@@ -116,7 +116,7 @@ class LeaseInfo:
 @dataclasses.dataclass(frozen=True, slots=True)
 class Stats:
     revision: int
-    oldest_revision: int  # the oldest that is readable
+    oldest_revision: int  # of the last compaction or purge; see gaps() for the history before it
     keys: int
     leases: int
     file_bytes: int  # of the database file; of one member, in a cluster

@@ -1,291 +1,82 @@
-#include "strata/keep.h"
-
+// `keep` and `purge` on a cluster.
 #include <algorithm>
-#include <chrono>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
-#include "base/base64.h"
-#include "base/text.h"
-#include "base/time_text.h"
 #include "cmd/ctl/cluster/tenant_output.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"
-#include "cmd/ctl/undo/kubernetes.h"
-#include "cmd/text/point_in_time.h"
-#include "strata/db.h"
+#include "cmd/history/purge.h"
+#include "cmd/history/rules.h"
+#include "server/tenants/usage.h"
 
 namespace strata::ctl {
 namespace {
 
-using KeptPrefixes = std::vector<KeptPrefix>;
+using history::KeepFlags;
 
-struct KeepFlags {
-  KeepRule rule;  // without its prefix
-  bool all = false;
-  bool kubernetes = false;
-  std::string etcd_prefix = "/registry";
-  bool yes = false;
-};
-
-StatusOr<Duration> ParseKeepAge(const std::string& word) {
-  if (word == "forever") return Duration::max();
-  if (word == "0") return Duration::zero();
-  RETURN_IF_ERROR(RefuseCapitalM(word));
-  if (const auto nanos = ParseAge(word)) return Duration(*nanos);
-  return InvalidArgumentError(
-      "expected an age such as 30d or 1y, 0 or forever");
-}
-
-std::string KeepAgeText(Duration age) {
-  constexpr Duration kDay = std::chrono::hours(24);
-  if (age == Duration::max()) return "forever";
-  if (age == Duration::zero()) return "0";
-  return age % kDay == Duration::zero() ? std::to_string(age / kDay) + "d"
-                                        : DurationText(age);
-}
-
-bool KeepsAny(const KeepRule& rule) { return rule.age > Duration::zero(); }
-
-uint64_t BudgetOf(const KeepRule& rule) {
-  return rule.max_bytes != 0 ? rule.max_bytes : kKeepBytesDefault;
-}
-
-std::string RuleName(const std::string& prefix) {
-  return prefix.empty() ? "all keys" : QuotedShort(prefix, SIZE_MAX);
-}
-
-std::string RuleText(const KeepRule& rule) {
-  if (!KeepsAny(rule)) return "keep nothing past a compaction";
-  return "keep " + KeepAgeText(rule.age) + ", at most " +
-         HumanBytes(BudgetOf(rule));
-}
-
-std::string OldestText(const KeptPrefix& kept) {
-  const std::string revision =
-      "revision " + std::to_string(kept.oldest_revision.value());
-  return kept.oldest_time
-             ? text::LocalTimeText(*kept.oldest_time) + " (" + revision + ")"
-             : revision;
-}
-
-// The rule that `key` follows; without one, a rule that keeps nothing.
-KeptPrefix FollowedRule(const KeptPrefixes& rules, const std::string& key) {
-  const auto longest =
-      std::find_if(rules.rbegin(), rules.rend(), [&](const KeptPrefix& kept) {
-        return key.starts_with(kept.rule.prefix);
-      });
-  return longest == rules.rend() ? KeptPrefix() : *longest;
-}
-
-// What the keys of `prefix` lose if they follow `next` instead of `old`; empty
-// if nothing.
-std::string DiscardText(const std::string& prefix, const KeptPrefix& old,
-                        const KeepRule& next) {
-  const bool shorter = next.age < old.rule.age;
-  const bool smaller = BudgetOf(next) < BudgetOf(old.rule);
-  if (!KeepsAny(old.rule) || !(shorter || smaller)) return "";
-  std::string what = "all kept versions";
-  if (KeepsAny(next)) {
-    what = shorter ? "the versions that were replaced or deleted more than " +
-                         KeepAgeText(next.age) + " ago"
-                   : "";
-    if (shorter && smaller) what += ", and ";
-    if (smaller)
-      what += "the oldest versions beyond " + HumanBytes(BudgetOf(next));
-  }
-  return "For " + RuleName(prefix) + ", this discards " + what +
-         ".\nThe rule for " + RuleName(old.rule.prefix) + " now has " +
-         std::to_string(old.versions) +
-         (old.versions == 1 ? " version in " : " versions in ") +
-         HumanBytes(old.bytes) + ", back to " + OldestText(old) + ".\n";
-}
-
-// The rules that the command line names. Exclusions come first, so that no
-// compaction between two calls keeps a Secret.
-StatusOr<std::vector<KeepRule>> NamedRules(const Context& context,
-                                           const KeepFlags& flags) {
-  const std::vector<std::string>& words = context.arguments;
-  if (std::ssize(words) + int{flags.all} + int{flags.kubernetes} != 1) {
-    return InvalidArgumentError("name one prefix, or --all, or --kubernetes");
-  }
-  // It may come from an unset shell variable.
-  if (!words.empty() && words[0].empty()) {
-    return InvalidArgumentError("the prefix is empty; --all selects all keys");
-  }
-  if (!flags.kubernetes && context.command->flags.Given("etcd-prefix")) {
-    return InvalidArgumentError("--etcd-prefix needs --kubernetes");
-  }
-  std::vector<KeepRule> rules;
-  KeepRule rule = flags.rule;
-  if (!words.empty()) rule.prefix = words[0];
-  if (flags.kubernetes) {
-    rule.prefix = undo::RootOf(flags.etcd_prefix);
-    for (const char* const kind : {"events/", "leases/", "secrets/"})
-      rules.push_back({.prefix = rule.prefix + kind});
-    for (const char* const kind : undo::kServerLeaseKinds)
-      rules.push_back({.prefix = rule.prefix + kind});
-  }
-  rules.push_back(rule);
-  return rules;
-}
-
-StatusOr<KeptPrefixes> FetchRules(Context& context) {
-  ASSIGN_OR_RETURN(const Db* const db, context.db());
-  StatusOr<KeptPrefixes> rules = db->ListKeepRules();
-  RETURN_IF_ERROR(AsEtcdctl(rules.status()));
-  return rules;
-}
-
-line::Outcome ConfirmEffects(Context& context, const KeepFlags& flags,
-                             const std::string& effects) {
-  *context.err << effects;
-  if (effects.empty() || flags.yes) return {};
-  return Confirm(context, "Continue?");
-}
-
-line::Outcome SetKeepRules(Context& context, const KeepFlags& flags) {
-  const auto named = NamedRules(context, flags);
-  if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
-  ASSIGN_OR_RETURN(const KeptPrefixes before, FetchRules(context));
-  std::string effects;
-  for (const KeepRule& rule : *named)
-    effects +=
-        DiscardText(rule.prefix, FollowedRule(before, rule.prefix), rule);
-  line::Outcome confirmed = ConfirmEffects(context, flags, effects);
-  if (confirmed.exit_code() != 0) return confirmed;
+template <typename Values>
+line::Outcome RunInSession(Context& context,
+                           line::Outcome (*run)(const history::Session&,
+                                                const Values&),
+                           const Values& values) {
   ASSIGN_OR_RETURN(Db* const db, context.db());
-  for (const KeepRule& rule : *named) {
-    RETURN_IF_ERROR(AsEtcdctl(db->Keep(rule)));
-    context.output->Say("Rule for " + RuleName(rule.prefix) + ": " +
-                        RuleText(rule));
-  }
-  return {};
+  line::Outcome outcome =
+      run({.db = db,
+           .words = context.arguments,
+           .program = context.program,
+           .in = context.in,
+           .out = context.out,
+           .err = context.err,
+           .say = [&](const std::string& line) { context.output->Say(line); }},
+          values);
+  if (outcome.status().ok()) return outcome;
+  return SuggestUser({AsEtcdctl(outcome.status()),
+                      static_cast<line::Exit>(outcome.exit_code())});
 }
 
-line::Outcome RemoveKeepRules(Context& context, const KeepFlags& flags) {
-  const auto named = NamedRules(context, flags);
-  if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
-  ASSIGN_OR_RETURN(const KeptPrefixes before, FetchRules(context));
-  KeptPrefixes removed, rest;  // by prefix, so exclusions are removed last
-  for (const KeptPrefix& kept : before) {
-    const bool is_named =
-        std::ranges::count(*named, kept.rule.prefix, &KeepRule::prefix) != 0;
-    (is_named ? removed : rest).push_back(kept);
-  }
-  if (removed.empty()) {
-    return NotFoundError("there is no rule for " +
-                         RuleName(named->back().prefix) + "; see `" +
-                         context.program + " keep list`");
-  }
-  std::string effects;
-  for (const KeptPrefix& kept : removed) {
-    const KeepRule next = FollowedRule(rest, kept.rule.prefix).rule;
-    effects += DiscardText(kept.rule.prefix, kept, next);
-    if (!KeepsAny(next)) continue;
-    effects += RuleName(kept.rule.prefix) + " will follow the rule for " +
-               RuleName(next.prefix) + ": " + RuleText(next) + ".\n";
-  }
-  line::Outcome confirmed = ConfirmEffects(context, flags, effects);
-  if (confirmed.exit_code() != 0) return confirmed;
-  ASSIGN_OR_RETURN(Db* const db, context.db());
-  for (const KeptPrefix& kept : removed) {
-    RETURN_IF_ERROR(AsEtcdctl(db->RemoveKeepRule(kept.rule.prefix)));
-    context.output->Say("Removed the rule for " + RuleName(kept.rule.prefix));
-  }
-  return {};
-}
-
-void AddRuleJson(const KeptPrefix& kept, JsonWriter* json) {
-  json->Begin('{');
-  json->Name("prefix").Add(EncodeBase64(kept.rule.prefix));
-  json->Name("text").Add(TenantName(kept.rule.prefix));
-  json->Name("age_seconds");
-  if (kept.rule.age == Duration::max()) {
-    json->AddNull();
-  } else {
-    json->Add(std::chrono::ceil<std::chrono::seconds>(kept.rule.age).count());
-  }
-  json->Name("max_bytes").Add(BudgetOf(kept.rule));
-  json->Name("bytes").Add(kept.bytes);
-  json->Name("versions").Add(kept.versions);
-  json->Name("oldest_revision").Add(kept.oldest_revision.value());
-  json->Name("oldest_time");
-  if (kept.oldest_time) {
-    json->Add(text::UtcTimeText(*kept.oldest_time));
-  } else {
-    json->AddNull();
-  }
-  json->Name("cut_short").Add(kept.cut_short);
-  json->Name("gap").Add(kept.lost);
-  json->End('}');
-}
-
-Row RuleRow(const KeptPrefix& kept) {
-  const std::string name =
-      kept.rule.prefix.empty() ? "(all keys)" : TenantName(kept.rule.prefix);
-  if (!KeepsAny(kept.rule)) return {name, "0", "-", "-", "-", "-", "not kept"};
-  const char* const whole = kept.lost ? "gap" : "ok";
-  const char* const cut = kept.lost ? "cut short, gap" : "cut short";
-  return {name,
-          KeepAgeText(kept.rule.age),
-          HumanBytes(kept.bytes),
-          HumanBytes(BudgetOf(kept.rule)),
-          std::to_string(kept.versions),
-          OldestText(kept),
-          kept.cut_short ? cut : whole};
+void NoteQuotaOfOlderServers(Context& context) {
+  const auto bytes = CallTenants(
+      context, server::kGetUsageMethod,
+      std::string(server::UsageReport::kQuickRequest), {.is_read = true});
+  const auto report = server::UsageReport::Decode(bytes.ok() ? *bytes : "");
+  if (!report.ok() || report->quota_bytes == 0 || report->kept_bytes == 0)
+    return;
+  const uint64_t all = report->quota_used_bytes + report->kept_bytes;
+  if (all < report->quota_bytes / 5 * 4) return;
+  *context.err
+      << "Note: etcd and Strata before 1.2 count kept history, and would use "
+      << HumanBytes(all) << " of this quota of "
+      << HumanBytes(report->quota_bytes)
+      << "; raise it, or remove the rules, before going back to them\n";
 }
 
 line::Outcome ShowKeepRules(Context& context) {
   if (!context.arguments.empty())
     return line::Outcome::BadArguments("keep list takes no arguments");
   ASSIGN_OR_RETURN(const bool as_json, IsJsonFormat(context));
-  ASSIGN_OR_RETURN(const KeptPrefixes rules, FetchRules(context));
+  ASSIGN_OR_RETURN(const Db* const db, context.db());
+  const StatusOr<history::KeptPrefixes> rules = db->ListKeepRules();
+  RETURN_IF_ERROR(AsEtcdctl(rules.status()));
   if (as_json) {
-    JsonWriter json(JsonWriter::Escape::kNeeded);
-    json.Begin('[');
-    for (const KeptPrefix& kept : rules) AddRuleJson(kept, &json);
-    json.End(']');
-    *context.out << json.Take() << "\n";
+    *context.out << history::RulesJson(*rules) << "\n";
     return {};
   }
-  std::vector<Row> rows(rules.size());
-  std::ranges::transform(rules, rows.begin(), RuleRow);
-  PrintColumns(
-      context,
-      {"PREFIX", "AGE", "BYTES", "MAX BYTES", "VERSIONS", "OLDEST", "STATE"},
-      rows);
+  std::vector<Row> rows(rules->size());
+  std::ranges::transform(*rules, rows.begin(), history::RuleRow);
+  PrintColumns(context, history::RuleColumns(), rows);
+  context.out->flush();
+  NoteQuotaOfOlderServers(context);
   return {};
-}
-
-void AddRuleNames(KeepFlags* values, Flags* flags) {
-  flags->Add("all", &values->all, "The rule for all keys");
-  flags->Add("kubernetes", &values->kubernetes,
-             "The rules for Kubernetes' objects, which leave out leases, "
-             "events and Secrets");
-  flags->Add("etcd-prefix", &values->etcd_prefix,
-             "The Kubernetes API server's --etcd-prefix");
-  flags->Add("yes,y", &values->yes, "Do not ask for confirmation");
 }
 
 void AddKeepSet(Command* group) {
   const auto values = std::make_shared<KeepFlags>();
   Command* const set =
       group->Add("set [prefix]", "Sets or replaces the rule of a prefix");
-  set->flags
-      .AddCustom("age", "",
-                 "How long a replaced or deleted version is kept: 30d, 1y, "
-                 "forever, or 0",
-                 line::Store(&values->rule.age, ParseKeepAge),
-                 line::Kind::kText)
-      ->required = true;
-  set->flags.AddSize(
-      "max-bytes", &values->rule.max_bytes,
-      "The oldest versions go beyond this compressed size; by default 1GiB");
-  AddRuleNames(values.get(), &set->flags);
+  AddRuleFlags(values.get(), &set->flags);
   set->notes =
       "A key follows the rule with the longest prefix. Asks before it keeps "
       "less\n"
@@ -294,11 +85,28 @@ void AddKeepSet(Command* group) {
       "  keep set conf/tokens/ --age 0\n"
       "  keep set --kubernetes --age 30d";
   set->run = [values](Context& context) {
-    return SuggestUser(SetKeepRules(context, *values));
+    return RunInSession(context, history::SetKeepRules, *values);
   };
 }
 
 }  // namespace
+
+void AddPurge(Command* root) {
+  const auto flags = std::make_shared<history::PurgeFlags>();
+  Command* const purge = root->Add(
+      "purge <key>...", "Removes a key's past from the history and all files",
+      Group::kCluster);
+  purge->yields_abbreviations = true;
+  AddPurgeFlags(flags.get(), &purge->flags);
+  purge->notes = std::string(history::kPurgeNotes) +
+                 " Examples\n"
+                 "  purge conf/password\n"
+                 "  purge users/17/ users/42/ --prefix --yes";
+  purge->run = [flags](Context& context) {
+    flags->json = context.output->options().format == Format::kJson;
+    return RunInSession(context, history::RunPurge, *flags);
+  };
+}
 
 void AddKeep(Command* root) {
   Command* const group =
@@ -315,7 +123,7 @@ void AddKeep(Command* root) {
       "Its keys then follow the next shorter prefix. Example\n"
       "  keep remove conf/";
   remove->run = [names](Context& context) {
-    return SuggestUser(RemoveKeepRules(context, *names));
+    return RunInSession(context, history::RemoveKeepRules, *names);
   };
 
   Command* const list = group->Add("list", "Lists the rules and their sizes");

@@ -10,11 +10,6 @@
 namespace strata::ctl {
 namespace {
 
-// "1 key", "2 keys"
-std::string CountText(uint64_t count, const std::string& noun) {
-  return std::to_string(count) + " " + noun + (count == 1 ? "" : "s");
-}
-
 struct LimitPart {
   uint64_t max;
   std::string text;
@@ -78,20 +73,20 @@ void PrintColumns(const Context& context, const Row& headers,
 
 std::string LimitText(const server::PrefixLimit& limit) {
   return JoinLimitParts({{limit.bytes, HumanBytes(limit.bytes)},
-                         {limit.keys, CountText(limit.keys, "key")}},
+                         {limit.keys, text::Counted(limit.keys, "key")}},
                         limit.report_only);
 }
 
 std::string LimitText(const server::CallerLimits& limit) {
   return JoinLimitParts(
       {{limit.requests_per_second,
-        CountText(limit.requests_per_second, "request") + "/s"},
+        text::Counted(limit.requests_per_second, "request") + "/s"},
        {limit.written_bytes_per_second,
         HumanBytes(limit.written_bytes_per_second) + "/s written"},
        {limit.read_bytes_per_second,
         HumanBytes(limit.read_bytes_per_second) + "/s read"},
-       {limit.watchers, CountText(limit.watchers, "watcher")},
-       {limit.leases, CountText(limit.leases, "lease")}},
+       {limit.watchers, text::Counted(limit.watchers, "watcher")},
+       {limit.leases, text::Counted(limit.leases, "lease")}},
       limit.report_only);
 }
 

@@ -18,6 +18,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/output/text.h"
+#include "cmd/history/rules.h"
 #include "server/callers/ledger.h"
 
 namespace strata::ctl {
@@ -153,6 +154,32 @@ void PrintPrefixes(const Context& context, const UsageReport& report,
                rows);
 }
 
+// Each rule, and below it the prefixes that take most of it.
+void PrintKept(const Context& context, const UsageReport& report,
+               const history::KeptPrefixes& rules, uint64_t top) {
+  std::vector<PrefixUsage> largest = report.largest;
+  std::ranges::stable_sort(largest, std::greater<>(), &PrefixUsage::kept_bytes);
+  const auto name = [](const std::string& prefix) {
+    return prefix.empty() ? "(all keys)" : TenantName(prefix);
+  };
+  std::vector<Row> rows;
+  for (const KeptPrefix& kept : rules) {
+    uint64_t shown = 0;
+    for (const PrefixUsage& usage : largest) {
+      if (usage.kept_bytes == 0 ||
+          &history::FollowedRule(rules, usage.prefix) != &kept || shown++ > top)
+        continue;
+      rows.push_back({name(kept.rule.prefix), name(usage.prefix),
+                      "~" + HumanBytes(usage.kept_bytes),
+                      std::to_string(100 * usage.kept_bytes /
+                                     history::BudgetOf(kept.rule)) +
+                          "%"});
+    }
+  }
+  if (!rows.empty()) *context.out << "\n";
+  PrintColumns(context, {"RULE", "PREFIX", "KEPT", "OF BUDGET"}, rows);
+}
+
 void AddCallerJson(const CallerUsage& usage, JsonWriter* json) {
   json->Begin('{');
   json->Name("caller").Add(TenantName(usage.caller));
@@ -199,6 +226,15 @@ std::string UsageJson(const UsageReport& report) {
     json.End('}');
   }
   json.End(']');
+  json.Name("kept").Begin('[');
+  for (const PrefixUsage& usage : report.largest) {
+    if (usage.kept_bytes == 0) continue;
+    json.Begin('{');
+    json.Name("prefix").Add(TenantName(usage.prefix));
+    json.Name("bytes").Add(usage.kept_bytes);
+    json.End('}');
+  }
+  json.End(']');
   json.End('}');
   return json.Take();
 }
@@ -214,6 +250,11 @@ line::Outcome ShowUsage(Context& context, const UsageFlags& flags) {
   }
   PrintCallers(context, report, flags.top);
   PrintPrefixes(context, report, flags.top);
+  if (report.kept_bytes == 0) return {};
+  ASSIGN_OR_RETURN(const Db* const db, context.db());
+  // Without a quorum the rest is still of use.
+  if (const auto rules = db->ListKeepRules(); rules.ok())
+    PrintKept(context, report, *rules, flags.top);
   return {};
 }
 

@@ -20,7 +20,8 @@ line::Outcome ShowFrom(Context& context, const PastSource& source,
   history::Screen screen = {.out = context.out,
                             .err = context.err,
                             .is_terminal = context.out_is_terminal,
-                            .variables = &context.variables};
+                            .variables = &context.variables,
+                            .in = context.in};
   const Format format = context.output->options().format;
   if (format == Format::kJson) {
     screen.format = history::Format::kJson;
@@ -95,6 +96,7 @@ void AddHistoryCommand(Command* root) {
       "  history /app/ --prefix --since 2h --user alice\n"
       "  history /app/config --since 3d --archive s3://backups/prod\n"
       "  history --namespace shop deployment/web -p\n"
+      "  history --contains-file leaked.txt\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
   command->run = [arguments, source](Context& context) {
     return RunHistory(context, *source, arguments.get());

@@ -15,8 +15,7 @@ namespace strata::ctl {
 std::string LeaseText(int64_t lease);
 std::string PaddedId(uint64_t id);
 
-// "25 kB"
-std::string HumanBytes(uint64_t bytes);
+using text::HumanBytes;
 
 // Formats a range of strings as "[a b]".
 template <typename Strings>

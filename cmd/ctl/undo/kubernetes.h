@@ -1,7 +1,6 @@
 #ifndef STRATA_CMD_CTL_UNDO_KUBERNETES_H_
 #define STRATA_CMD_CTL_UNDO_KUBERNETES_H_
 
-#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,10 +11,7 @@
 // How the Kubernetes API server names and encodes its objects.
 namespace strata::ctl::undo {
 
-// Where API servers announce themselves. These keys have no namespace.
-inline constexpr std::array kServerLeaseKinds = {"masterleases/",
-                                                 "peerserverleases/"};
-
+using readable::kServerLeaseKinds;
 using readable::ObjectKey;
 using readable::ParseObjectKey;
 using readable::RootOf;

@@ -19,6 +19,7 @@ namespace {
 
 constexpr HistoryMethod kHistoryMethods[] = {
     {rpc::kRevisionAtMethod, HistoryMethod::Response::kNoKeys},
+    {rpc::kPurgedMethod, HistoryMethod::Response::kNoKeys},
     {rpc::kKeyHistoryMethod, HistoryMethod::Response::kEvents},
     {rpc::kChangesMethod, HistoryMethod::Response::kEvents},
     {rpc::kKeptRangeMethod, HistoryMethod::Response::kRange},

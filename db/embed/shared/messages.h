@@ -36,7 +36,8 @@ enum class Method {
   // std::monostate.
   kKeep,            // a KeepRule
   kRemoveKeepRule,  // a KeepRule
-  kForget,          // a PurgeRequest
+  kForget,          // from Strata 1.2: a key, and whether it is a prefix
+  kPurge,           // a PurgeRequest, but the reply is a PurgeReply
 };
 
 struct Request {
@@ -48,6 +49,10 @@ struct Request {
 
 using WriteReply = std::variant<std::monostate, PutResult, DeleteRangeResult,
                                 TxnResult, LeaseId>;
+
+struct PurgeReply {
+  EraseResult result;
+};
 
 // Each lists the fields of a message, for both encoding and decoding.
 void Fields(auto& io, Request& m) {
@@ -78,12 +83,18 @@ void Fields(auto& io, ShrinkProgress& m) {
   io(m.done, m.file_bytes, m.live_bytes, m.written_bytes);
 }
 void Fields(auto& io, KeepRule& m) { io(m.prefix, m.age, m.max_bytes); }
-void Fields(auto& io, PurgeRequest& m) { io(m.key, m.prefix); }
+void Fields(auto& io, PurgeRequest& m) {
+  io(m.key, m.prefix, m.keys, m.prefixes);
+}
 void Fields(auto& io, Remnant& m) {
   io(m.kind, m.member, m.description, m.until);
 }
 void Fields(auto& io, EraseResult& m) {
   io(m.revision, m.keeps_deleted_keys, m.remnants);
+}
+void Fields(auto& io, PurgeReply& m) {
+  PurgeCounts& counts = m.result.purged;
+  io(m.result, counts.keys, counts.versions, counts.unmatched, counts.exact);
 }
 
 class Encoder {

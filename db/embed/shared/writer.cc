@@ -38,13 +38,21 @@ StatusOr<WriteReply> ToReply(StatusOr<server::ApplyResult>* applied) {
       **applied);
 }
 
+StatusOr<PurgeReply> PurgeFor(const Request& request, NodeDb* db) {
+  Decoder decoder{std::string(request.write)};
+  PurgeRequest purge;
+  request.method == Method::kForget ? decoder(purge.key, purge.prefix)
+                                    : decoder(purge);
+  RETURN_IF_ERROR(decoder.Finish());
+  ASSIGN_OR_RETURN(EraseResult result, db->Forget(purge));
+  return PurgeReply{std::move(result)};
+}
+
 Status ChangeKept(const Request& request, NodeDb* db) {
   Decoder decoder{std::string(request.write)};
   KeepRule rule;
-  PurgeRequest purge;
-  request.method == Method::kForget ? decoder(purge) : decoder(rule);
+  decoder(rule);
   RETURN_IF_ERROR(decoder.Finish());
-  if (request.method == Method::kForget) return db->Forget(purge);
   return request.method == Method::kKeep ? db->Keep(rule)
                                          : db->RemoveKeepRule(rule.prefix);
 }
@@ -270,8 +278,11 @@ std::string Writer::Query(const Request& request) {
       return EncodeReply(IsArchived(Revision(request.argument)));
     case Method::kKeep:
     case Method::kRemoveKeepRule:
-    case Method::kForget:
       return Encode(ChangeKept(request, &db_));
+    case Method::kForget:
+      return Encode(PurgeFor(request, &db_).status());
+    case Method::kPurge:
+      return EncodeReply(PurgeFor(request, &db_));
     default:
       return Encode(InternalError("another process has sent an unknown call"));
   }

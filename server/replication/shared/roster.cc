@@ -196,7 +196,10 @@ void Roster::Applied(const Envelope& header) {
   if (!listed_ && !has_just_stopped) return;
   const Time now = context_->loop->Now();
   Heard({std::move(record), now, flags});
-  if ((flags & kInstanceStarts) != 0) next_announcement_ = now;
+  if ((flags & kInstanceStarts) != 0) {
+    next_announcement_ = now;
+    ++starts_;
+  }
   Tick();
 }
 

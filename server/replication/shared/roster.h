@@ -53,6 +53,7 @@ class Roster {
   // Any thread.
   std::vector<snapshot::MemberRecord> List() const;
   Status CheckSupport(Feature feature) const;
+  uint64_t starts() const { return starts_; }
   void Describe(ReplicatorStatus* status) const;  // its leader and trouble
 
  private:
@@ -101,6 +102,7 @@ class Roster {
 
   std::atomic<bool> listed_ = false;
   std::atomic<uint64_t> leader_ = 0;
+  std::atomic<uint64_t> starts_ = 1;
   mutable Mutex mutex_;
   CondVar published_;
   std::map<MemberId, Instance> instances_ GUARDED_BY(mutex_);

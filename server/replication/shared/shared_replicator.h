@@ -83,6 +83,9 @@ class SharedReplicator final : public Replicator {
   void Stop() override;
   LeaseKeeper* lease_keeper() override { return &leases_; }
   std::vector<snapshot::MemberRecord> LiveMembers() const override;
+  uint64_t CountStarts() const override {
+    return roster_ ? roster_->starts() : 0;
+  }
   Status CheckSupport(Feature feature) const override {
     return roster_ ? roster_->CheckSupport(feature) : Status::Ok();
   }

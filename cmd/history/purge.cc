@@ -1,0 +1,230 @@
+#include "cmd/history/purge.h"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <ctime>
+#include <iomanip>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/text.h"
+#include "cmd/history/coverage.h"
+#include "cmd/history/undo_printer.h"
+#include "cmd/line/confirm.h"
+#include "cmd/text/strings.h"
+#include "engine/keep_requests.h"
+
+namespace strata::history {
+namespace {
+
+// Suggestions come from this many neighbors on each side, and recent changes.
+constexpr int64_t kSuggestionKeys = 2000;
+constexpr size_t kSuggestionsMax = 5;
+constexpr size_t kSuggestedBytesMax = 512;
+
+// Prints a line for each step, and more while a step lasts.
+class ErasePrinter {
+ public:
+  explicit ErasePrinter(std::ostream* err) : err_(err) {}
+
+  bool operator()(const EraseProgress& now) {
+    constexpr auto kInterval = std::chrono::seconds(5);
+    static constexpr std::array<std::string_view, 4> kSteps = {
+        "waiting for the compaction", "rewriting the index",
+        "clearing the database file", "replacing the log"};
+    const auto time = std::chrono::steady_clock::now();
+    const bool same = now.member == last_.member && now.step == last_.step;
+    if (same && time - printed_at_ < kInterval) return true;
+    last_ = now;
+    printed_at_ = time;
+    *err_ << now.member << (now.member.empty() ? "" : ": ")
+          << kSteps.at(static_cast<size_t>(now.step));
+    if (same && now.step == EraseStep::kDatabase) {
+      *err_ << ", " << (now.written_bytes >> 20) << " MiB written";
+    }
+    *err_ << (same && now.blocked ? ", waiting for a reader" : "") << std::endl;
+    return true;
+  }
+
+ private:
+  std::ostream* const err_;
+  EraseProgress last_;
+  std::chrono::steady_clock::time_point printed_at_;
+};
+
+void PrintRemnant(const Remnant& remnant, std::ostream& out) {
+  out << "Not reached: ";
+  if (!remnant.member.empty()) out << remnant.member << ": ";
+  out << remnant.description;
+  const std::time_t until = remnant.until;
+  if (std::tm utc = {}; until != 0 && gmtime_r(&until, &utc) != nullptr) {
+    out << ", until about " << std::put_time(&utc, "%FT%TZ");
+  }
+  out << "\n";
+}
+
+std::string PurgedText(const std::vector<std::string>& names, bool prefix) {
+  if (names.size() == 1)
+    return (prefix ? "the prefix " : "the key ") +
+           QuotedShort(names[0], SIZE_MAX);
+  return std::to_string(names.size()) + (prefix ? " prefixes" : " keys");
+}
+
+// An error only leaves fewer to choose from.
+std::set<std::string> KeysAround(Db* db, const std::string& name) {
+  std::set<std::string> keys;
+  Iterator after = db->NewIterator({.begin = name, .keys_only = true});
+  Iterator before = db->NewIterator({.end = name, .keys_only = true});
+  after.SeekToFirst();
+  before.SeekToLast();
+  for (int64_t i = 0; i < kSuggestionKeys; ++i, after.Next(), before.Prev()) {
+    for (const Iterator* side : {&after, &before}) {
+      if (side->Valid())
+        keys.emplace(side->key().substr(0, kSuggestedBytesMax));
+    }
+  }
+  for (const std::string_view prefix : {std::string_view(name), {}}) {
+    for (const WatchedChange& change : db->Changes({.prefix = prefix,
+                                       .reverse = true,
+                                       .limit = kSuggestionKeys,
+                                       .keys_only = true,
+                                       .skip_gaps = true}))
+      keys.emplace(change.kv->key.substr(0, kSuggestedBytesMax));
+  }
+  return keys;
+}
+
+// Why `name` may have had no past; empty if nothing tells.
+std::string SuggestFor(Db* db, const std::string& name, bool prefix) {
+  if (name.size() >= kSuggestedBytesMax) return "";
+  const std::set<std::string> keys = KeysAround(db, name);
+  const auto first = keys.lower_bound(name);
+  if (first != keys.end() && first->starts_with(name)) {
+    if (prefix || *first == name)
+      return " A current value stays: delete or overwrite it first.";
+    return " Did you mean --prefix, for keys such as " + Quoted(*first) + "?";
+  }
+  // The name may lack its first folders, so each key is compared in as many
+  // as the name has.
+  const auto folders = std::ranges::count(name, '/');
+  std::map<std::string, std::string> meant;
+  for (const std::string& key : keys) {
+    std::vector<size_t> starts = {0};
+    for (size_t i = 0; i < key.size(); ++i) {
+      if (key[i] == '/') starts.push_back(i + 1);
+    }
+    const bool is_deep = std::ssize(starts) > folders;
+    const std::string whole =
+        prefix ? key.substr(0, is_deep && name.ends_with('/') ? starts[folders]
+                                                              : name.size())
+               : key;
+    meant[whole] = whole;
+    if (!prefix && is_deep)
+      meant.emplace(key.substr(starts.rbegin()[folders]), key);
+  }
+  std::vector<std::string> names;
+  names.reserve(meant.size());
+  for (const auto& [part, whole] : meant) names.push_back(part);
+  const std::string nearest = text::Nearest(name, names);
+  return nearest.empty() ? "" : " Did you mean " + Quoted(meant[nearest]) + "?";
+}
+
+std::string PurgeJson(const EraseResult& result) {
+  using Json = nlohmann::ordered_json;
+  Json remnants = Json::array();
+  for (const Remnant& remnant : result.remnants) {
+    remnants.push_back({{"kind", RemnantKindName(remnant.kind)},
+                        {"member", ToUtf8(remnant.member)},
+                        {"description", ToUtf8(remnant.description)},
+                        {"until", remnant.until}});
+  }
+  const PurgeCounts& counts = result.purged;
+  return Json{{"keys", counts.keys},
+              {"versions", counts.versions},
+              {"exact", counts.exact},
+              {"unmatched", KeysJson(counts.unmatched)},
+              {"keeps_deleted_keys", result.keeps_deleted_keys},
+              {"remnants", remnants}}
+      .dump();
+}
+
+void PrintPurged(const EraseResult& result, const std::string& names,
+                 std::string_view places, std::ostream& out) {
+  const PurgeCounts& counts = result.purged;
+  if (counts.versions > 0) {
+    out << "Removed " << (counts.exact ? "" : "at least ")
+        << text::Counted(counts.versions, "version") << " of "
+        << text::Counted(counts.keys, "key") << ".\n";
+  }
+  out << (counts.exact && counts.versions == 0
+              ? "Found nothing to purge. Erased what was compacted or purged "
+                "before"
+              : "Purged the past of " + names);
+  PrintRemnants(result, places, out);
+  if (result.keeps_deleted_keys) {
+    out << "The names of the last deleted keys remain in the files, because "
+           "the store refuses puts. Free some space, disarm the alarm, and "
+           "purge again.\n";
+  }
+}
+
+}  // namespace
+
+EraseWatch NewErasePrinter(std::ostream* err) { return ErasePrinter(err); }
+
+void PrintRemnants(const EraseResult& erased, std::string_view places,
+                   std::ostream& out) {
+  out << (erased.remnants.empty() ? " from " + std::string(places)
+                                  : ", except as follows")
+      << ".\n";
+  for (const Remnant& remnant : erased.remnants) PrintRemnant(remnant, out);
+}
+
+void AddPurgeFlags(PurgeFlags* values, line::Flags* flags) {
+  flags->Add("prefix", &values->prefix, "All keys that begin with a key");
+  flags->Add("yes,y", &values->yes, "Do not ask for confirmation");
+}
+
+line::Outcome RunPurge(const Session& session, const PurgeFlags& flags) {
+  // An empty key may come from an unset shell variable.
+  if (session.words.empty() || std::ranges::count(session.words, "") > 0)
+    return line::Outcome::BadArguments("purge needs keys that are not empty");
+  PurgeRequest request;
+  (flags.prefix ? request.prefixes : request.keys) = session.words;
+  RETURN_IF_ERROR(engine::NamesOf(request).status());
+  // Fails before the prompt if the user is not root, or the server is etcd.
+  RETURN_IF_ERROR(session.db->ListKeepRules().status());
+  const std::string names = PurgedText(session.words, flags.prefix);
+  *session.err << "This permanently removes the past of " << names
+               << ". A current value stays.\nOther keys keep their history, "
+                  "but etcd's clients see a compaction.\n";
+  if (!flags.yes) {
+    line::Outcome confirmed = line::Confirm(session.in, session.err, "Purge?");
+    if (confirmed.exit_code() != 0) return confirmed;
+  }
+  const auto result = session.db->Purge(request, ErasePrinter(session.err));
+  RETURN_IF_ERROR(ShowingHint(result.status()));
+  if (flags.json) {
+    *session.out << PurgeJson(*result) << "\n";
+  } else {
+    PrintPurged(*result, names, flags.places, *session.out);
+  }
+  session.out->flush();
+  size_t warned = 0;
+  for (const std::string& name : result->purged.unmatched) {
+    *session.err << "Warning: " << PurgedText({name}, flags.prefix)
+                 << " had no past versions."
+                 << (++warned <= kSuggestionsMax
+                         ? SuggestFor(session.db, name, flags.prefix)
+                         : "")
+                 << "\n";
+  }
+  const bool whole = result->remnants.empty() && !result->keeps_deleted_keys;
+  return line::Outcome::Silently(
+      static_cast<int>(whole ? line::Exit::kOk : line::Exit::kError));
+}
+
+}  // namespace strata::history

@@ -1,0 +1,297 @@
+#include "cmd/history/rules.h"
+
+#include <algorithm>
+#include <chrono>
+#include <nlohmann/json.hpp>
+#include <optional>
+#include <utility>
+
+#include "base/base64.h"
+#include "base/bytes.h"
+#include "base/text.h"
+#include "base/time_text.h"
+#include "cmd/line/confirm.h"
+#include "cmd/text/point_in_time.h"
+#include "cmd/text/strings.h"
+#include "engine/keep_requests.h"
+#include "readable/object_key.h"
+
+namespace strata::history {
+namespace {
+
+using text::HumanBytes;
+
+// About a second's worth.
+constexpr uint64_t kPreviewChangesMax = 200'000;
+
+StatusOr<Duration> ParseKeepAge(const std::string& word) {
+  if (word == "forever") return Duration::max();
+  if (word == "0") return Duration::zero();
+  RETURN_IF_ERROR(RefuseCapitalM(word));
+  if (const auto nanos = ParseAge(word)) return Duration(*nanos);
+  return InvalidArgumentError(
+      "expected an age such as 30d or 1y, 0 or forever");
+}
+
+std::string KeepAgeText(Duration age) {
+  constexpr Duration kDay = std::chrono::hours(24);
+  if (age == Duration::max()) return "forever";
+  if (age == Duration::zero()) return "0";
+  return age % kDay == Duration::zero() ? std::to_string(age / kDay) + "d"
+                                        : DurationText(age);
+}
+
+bool KeepsAny(const KeepRule& rule) { return rule.age > Duration::zero(); }
+
+std::string RuleName(const std::string& prefix) {
+  return prefix.empty() ? "all keys" : QuotedShort(prefix, SIZE_MAX);
+}
+
+std::string RuleText(const KeepRule& rule) {
+  if (!KeepsAny(rule)) return "keep nothing past a compaction";
+  return "keep " + KeepAgeText(rule.age) + ", at most " +
+         HumanBytes(BudgetOf(rule));
+}
+
+std::string OldestText(const KeptPrefix& kept) {
+  const std::string revision =
+      "revision " + std::to_string(kept.oldest_revision.value());
+  return kept.oldest_time
+             ? text::LocalTimeText(*kept.oldest_time) + " (" + revision + ")"
+             : revision;
+}
+
+// Counts the versions that are too old for `next`, of the keys in `prefix` that
+// follow `old`. Those that are not compacted yet go with their compaction.
+StatusOr<std::string> CountTooOld(Db* db, const KeptPrefixes& rules,
+                                  const std::string& prefix,
+                                  const KeepRule& next) {
+  const KeptPrefix* const old = &FollowedRule(rules, prefix);
+  const Duration cutoff = Duration(text::SystemNanos()) - next.age;
+  uint64_t seen = 0, versions = 0;
+  ChangeIterator changes =
+      db->Changes({.prefix = prefix, .keys_only = true, .skip_gaps = true});
+  for (const WatchedChange& change : changes) {
+    if (KeepsAny(next) && change.time &&
+        change.time->time_since_epoch() > cutoff)
+      break;
+    if (++seen > kPreviewChangesMax)
+      return "at least " + text::Counted(versions, "version");
+    if ((change.is_delete || change.kv->version > 1) &&
+        &FollowedRule(rules, change.kv->key) == old)
+      ++versions;
+  }
+  RETURN_IF_ERROR(changes.status());
+  return text::Counted(versions, "version");
+}
+
+// What the keys of `prefix` lose if they follow `next`, which has `other_bytes`
+// of other keys; empty if nothing.
+StatusOr<std::string> DiscardText(Db* db, const KeptPrefixes& rules,
+                                  const std::string& prefix,
+                                  const KeepRule& next, uint64_t other_bytes) {
+  const KeptPrefix& old = FollowedRule(rules, prefix);
+  const uint64_t bytes = old.bytes + other_bytes;
+  const uint64_t excess = bytes - std::min(bytes, BudgetOf(next));
+  const bool shorter = next.age < old.rule.age;
+  const bool smaller = KeepsAny(next) && (BudgetOf(next) < BudgetOf(old.rule) ||
+                                          (other_bytes > 0 && excess > 0));
+  if (!KeepsAny(old.rule) || !(shorter || smaller)) return std::string();
+  std::string what;
+  if (shorter) {
+    ASSIGN_OR_RETURN(const std::string count,
+                     CountTooOld(db, rules, prefix, next));
+    what = KeepsAny(next)
+               ? "the versions that were replaced or deleted more than " +
+                     KeepAgeText(next.age) + " ago"
+               : "all kept versions";
+    what += " (now " + count + (smaller ? "), and " : ")");
+  }
+  if (smaller) {
+    // A rule over its budget goes down to nine tenths of it.
+    what += "the oldest versions beyond " + HumanBytes(BudgetOf(next)) +
+            (excess == 0 ? " (now none)"
+                         : " (now up to about " +
+                               HumanBytes(excess + BudgetOf(next) / 10) + ")");
+  }
+  return "For " + RuleName(prefix) + ", this discards " + what +
+         ".\nThe rule for " + RuleName(old.rule.prefix) + " now has " +
+         text::Counted(old.versions, "version") + " in " +
+         HumanBytes(old.bytes) + ", back to " + OldestText(old) + ".\n";
+}
+
+// The rules that the command line names. Exclusions come first, so that no
+// compaction between two calls keeps a Secret.
+StatusOr<std::vector<KeepRule>> NamedRules(
+    const std::vector<std::string>& words, const KeepFlags& flags) {
+  RETURN_IF_ERROR(engine::RefuseBudgetWithoutAge(flags.rule));
+  if (std::ssize(words) + int{flags.all} + int{flags.kubernetes} != 1) {
+    return InvalidArgumentError("name one prefix, or --all, or --kubernetes");
+  }
+  // It may come from an unset shell variable.
+  if (!words.empty() && words[0].empty()) {
+    return InvalidArgumentError("the prefix is empty; --all selects all keys");
+  }
+  if (!flags.kubernetes && flags.parsed->Given("etcd-prefix")) {
+    return InvalidArgumentError("--etcd-prefix needs --kubernetes");
+  }
+  std::vector<KeepRule> rules;
+  KeepRule rule = flags.rule;
+  if (!words.empty()) rule.prefix = words[0];
+  if (flags.kubernetes) {
+    rule.prefix = readable::RootOf(flags.etcd_prefix);
+    for (const char* const kind : {"events/", "leases/", "secrets/"})
+      rules.push_back({.prefix = rule.prefix + kind});
+    for (const char* const kind : readable::kServerLeaseKinds)
+      rules.push_back({.prefix = rule.prefix + kind});
+  }
+  rules.push_back(rule);
+  return rules;
+}
+
+line::Outcome ConfirmEffects(const Session& session, const KeepFlags& flags,
+                             const std::string& effects) {
+  *session.err << effects;
+  if (effects.empty() || flags.yes) return {};
+  return line::Confirm(session.in, session.err, "Continue?");
+}
+
+}  // namespace
+
+const KeptPrefix& FollowedRule(const KeptPrefixes& rules,
+                               std::string_view key) {
+  static const KeptPrefix none;
+  const auto longest =
+      std::find_if(rules.rbegin(), rules.rend(), [&](const KeptPrefix& kept) {
+        return key.starts_with(kept.rule.prefix);
+      });
+  return longest == rules.rend() ? none : *longest;
+}
+
+uint64_t BudgetOf(const KeepRule& rule) {
+  return rule.max_bytes != 0 ? rule.max_bytes : kKeepBytesDefault;
+}
+
+line::Outcome SetKeepRules(const Session& session, const KeepFlags& flags) {
+  const auto named = NamedRules(session.words, flags);
+  if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
+  ASSIGN_OR_RETURN(const KeptPrefixes before, session.db->ListKeepRules());
+  std::string effects;
+  for (const KeepRule& rule : *named) {
+    ASSIGN_OR_RETURN(const std::string lost,
+                     DiscardText(session.db, before, rule.prefix, rule, 0));
+    effects += lost;
+  }
+  line::Outcome confirmed = ConfirmEffects(session, flags, effects);
+  if (confirmed.exit_code() != 0) return confirmed;
+  for (const KeepRule& rule : *named) {
+    RETURN_IF_ERROR(session.db->Keep(rule));
+    session.say("Rule for " + RuleName(rule.prefix) + ": " + RuleText(rule));
+  }
+  return {};
+}
+
+line::Outcome RemoveKeepRules(const Session& session, const KeepFlags& flags) {
+  const auto named = NamedRules(session.words, flags);
+  if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
+  ASSIGN_OR_RETURN(const KeptPrefixes before, session.db->ListKeepRules());
+  KeptPrefixes removed, rest;  // by prefix, so exclusions are removed last
+  for (const KeptPrefix& kept : before) {
+    const bool is_named =
+        std::ranges::count(*named, kept.rule.prefix, &KeepRule::prefix) != 0;
+    (is_named ? removed : rest).push_back(kept);
+  }
+  if (removed.empty()) {
+    return NotFoundError("there is no rule for " +
+                         RuleName(named->back().prefix) + "; see `" +
+                         session.program + " keep list`");
+  }
+  std::string effects;
+  for (const KeptPrefix& kept : removed) {
+    const KeptPrefix& parent = FollowedRule(rest, kept.rule.prefix);
+    const KeepRule& next = parent.rule;
+    ASSIGN_OR_RETURN(
+        const std::string lost,
+        DiscardText(session.db, before, kept.rule.prefix, next, parent.bytes));
+    effects += lost;
+    if (!KeepsAny(next)) continue;
+    effects += RuleName(kept.rule.prefix) + " will follow the rule for " +
+               RuleName(next.prefix) + ": " + RuleText(next) + ".\n";
+  }
+  line::Outcome confirmed = ConfirmEffects(session, flags, effects);
+  if (confirmed.exit_code() != 0) return confirmed;
+  for (const KeptPrefix& kept : removed) {
+    RETURN_IF_ERROR(session.db->RemoveKeepRule(kept.rule.prefix));
+    session.say("Removed the rule for " + RuleName(kept.rule.prefix));
+  }
+  return {};
+}
+
+std::string RulesJson(const KeptPrefixes& rules) {
+  using Json = nlohmann::ordered_json;
+  Json list = Json::array();
+  for (const KeptPrefix& kept : rules) {
+    Json age, oldest;
+    if (kept.rule.age != Duration::max())
+      age = std::chrono::ceil<std::chrono::seconds>(kept.rule.age).count();
+    if (kept.oldest_time) oldest = text::UtcTimeText(*kept.oldest_time);
+    list.push_back({{"prefix", EncodeBase64(kept.rule.prefix)},
+                    {"text", Printable(kept.rule.prefix, SIZE_MAX)},
+                    {"age_seconds", age},
+                    {"max_bytes", BudgetOf(kept.rule)},
+                    {"bytes", kept.bytes},
+                    {"versions", kept.versions},
+                    {"oldest_revision", kept.oldest_revision.value()},
+                    {"oldest_time", oldest},
+                    {"cut_short", kept.cut_short},
+                    {"gap", kept.lost}});
+  }
+  return list.dump();
+}
+
+std::vector<std::string> RuleColumns() {
+  return {"PREFIX", "AGE", "BYTES", "MAX BYTES", "VERSIONS", "OLDEST", "STATE"};
+}
+
+std::vector<std::string> RuleRow(const KeptPrefix& kept) {
+  const std::string name = kept.rule.prefix.empty()
+                               ? "(all keys)"
+                               : Printable(kept.rule.prefix, SIZE_MAX);
+  if (!KeepsAny(kept.rule)) return {name, "0", "-", "-", "-", "-", "not kept"};
+  const char* const whole = kept.lost ? "gap" : "ok";
+  const char* const cut = kept.lost ? "cut short, gap" : "cut short";
+  return {name,
+          KeepAgeText(kept.rule.age),
+          HumanBytes(kept.bytes),
+          HumanBytes(BudgetOf(kept.rule)),
+          std::to_string(kept.versions),
+          OldestText(kept),
+          kept.cut_short ? cut : whole};
+}
+
+void AddRuleNames(KeepFlags* values, line::Flags* flags) {
+  values->parsed = flags;
+  flags->Add("all", &values->all, "The rule for all keys");
+  flags->Add("kubernetes", &values->kubernetes,
+             "The rules for Kubernetes' objects, which leave out leases, "
+             "events and Secrets");
+  flags->Add("etcd-prefix", &values->etcd_prefix,
+             "The Kubernetes API server's --etcd-prefix");
+  flags->Add("yes,y", &values->yes, "Do not ask for confirmation");
+}
+
+void AddRuleFlags(KeepFlags* values, line::Flags* flags) {
+  flags
+      ->AddCustom("age", "",
+                  "How long a replaced or deleted version is kept: 30d, 1y, "
+                  "forever, or 0",
+                  line::Store(&values->rule.age, ParseKeepAge),
+                  line::Kind::kText)
+      ->required = true;
+  flags->AddSize(
+      "max-bytes", &values->rule.max_bytes,
+      "The oldest versions go beyond this compressed size; by default 1GiB");
+  AddRuleNames(values, flags);
+}
+
+}  // namespace strata::history

@@ -1,0 +1,45 @@
+#ifndef STRATA_CMD_HISTORY_RULES_H_
+#define STRATA_CMD_HISTORY_RULES_H_
+
+#include <string>
+#include <vector>
+
+#include "cmd/history/session.h"
+#include "cmd/line/flags.h"
+#include "cmd/line/outcome.h"
+#include "strata/keep.h"
+
+// `keep`, for stratactl and stratautl.
+namespace strata::history {
+
+using KeptPrefixes = std::vector<KeptPrefix>;
+
+struct KeepFlags {
+  KeepRule rule;  // without its prefix
+  bool all = false;
+  bool kubernetes = false;
+  std::string etcd_prefix = "/registry";
+  bool yes = false;
+  const line::Flags* parsed = nullptr;
+};
+
+// For `keep remove`, and for `keep set`. `values` outlives the flags.
+void AddRuleNames(KeepFlags* values, line::Flags* flags);
+void AddRuleFlags(KeepFlags* values, line::Flags* flags);
+
+// Both ask before they discard anything.
+line::Outcome SetKeepRules(const Session& session, const KeepFlags& flags);
+line::Outcome RemoveKeepRules(const Session& session, const KeepFlags& flags);
+
+// For `keep list`.
+std::string RulesJson(const KeptPrefixes& rules);
+std::vector<std::string> RuleColumns();
+std::vector<std::string> RuleRow(const KeptPrefix& kept);
+
+// The rule that `key` follows; without one, a rule that keeps nothing.
+const KeptPrefix& FollowedRule(const KeptPrefixes& rules, std::string_view key);
+uint64_t BudgetOf(const KeepRule& rule);
+
+}  // namespace strata::history
+
+#endif  // STRATA_CMD_HISTORY_RULES_H_

@@ -1,0 +1,78 @@
+#ifndef STRATA_ENGINE_KEEP_REQUESTS_H_
+#define STRATA_ENGINE_KEEP_REQUESTS_H_
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/etcd_errors.h"
+#include "base/status.h"
+#include "strata/keep.h"
+
+// What the servers, clients and commands of rules and purges share.
+namespace strata::engine {
+
+// A purge that needs a new revision puts and deletes this key.
+inline constexpr std::string_view kPurgeKey("\0strata-purge", 13);
+
+// Such a rule would discard everything, although its author wants a budget.
+// Logs of Strata 1.2 may have one, so only new requests are refused.
+inline Status RefuseBudgetWithoutAge(const KeepRule& rule) {
+  if (rule.max_bytes == 0 || rule.age != Duration::zero()) return Status::Ok();
+  return InvalidArgumentError(
+      "a rule with the age 0 keeps nothing, so it takes no budget; to change a "
+      "rule's budget, repeat its age");
+}
+
+struct PurgedName {
+  std::string name;
+  bool is_prefix = false;
+};
+
+// In key order, without those that another one covers.
+inline StatusOr<std::vector<PurgedName>> NamesOf(const PurgeRequest& request) {
+  std::vector<PurgedName> all;
+  if (request.prefix || !request.key.empty())
+    all.push_back({std::string(request.key), request.prefix});
+  if (all.size() + request.keys.size() + request.prefixes.size() >
+      kPurgeNamesMax) {
+    return InvalidArgumentError("a purge takes at most " +
+                                std::to_string(kPurgeNamesMax) +
+                                " keys and prefixes; split the list");
+  }
+  for (const bool is_prefix : {false, true}) {
+    for (const std::string& name :
+         is_prefix ? request.prefixes : request.keys) {
+      if (name.empty()) return EtcdError(Reason::kEmptyKey);
+      all.push_back({name, is_prefix});
+    }
+  }
+  if (all.empty()) return EtcdError(Reason::kEmptyKey);
+  std::ranges::sort(all, {}, [](const PurgedName& each) {
+    return std::pair(std::string_view(each.name), !each.is_prefix);
+  });
+  std::vector<PurgedName> names;
+  for (PurgedName& next : all) {
+    if (names.empty() ||
+        (names.back().is_prefix ? !next.name.starts_with(names.back().name)
+                                : next.name != names.back().name))
+      names.push_back(std::move(next));
+  }
+  return names;
+}
+
+// The inverse, which borrows. Strata 1.2 applies the request of one name, and
+// refuses any other as Reason::kEmptyKey.
+inline PurgeRequest RequestFor(const std::vector<PurgedName>& names) {
+  if (names.size() == 1) return {names[0].name, names[0].is_prefix};
+  PurgeRequest request;
+  for (const PurgedName& each : names)
+    (each.is_prefix ? request.prefixes : request.keys).push_back(each.name);
+  return request;
+}
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEEP_REQUESTS_H_
