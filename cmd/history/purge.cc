@@ -70,7 +70,8 @@ std::string PurgedText(const std::vector<std::string>& names, bool prefix) {
   if (names.size() == 1)
     return (prefix ? "the prefix " : "the key ") +
            QuotedShort(names[0], SIZE_MAX);
-  return std::to_string(names.size()) + (prefix ? " prefixes" : " keys");
+  return "the " + std::to_string(names.size()) +
+         (prefix ? " given prefixes" : " given keys");
 }
 
 // An error only leaves fewer to choose from.
@@ -104,7 +105,8 @@ std::string SuggestFor(Db* db, const std::string& name, bool prefix) {
   const auto first = keys.lower_bound(name);
   if (first != keys.end() && first->starts_with(name)) {
     if (prefix || *first == name)
-      return " A current value stays: delete or overwrite it first.";
+      return " Only a current value is there; to remove that too, delete or "
+             "overwrite it first.";
     return " Did you mean --prefix, for keys such as " + Quoted(*first) + "?";
   }
   // The name may lack its first folders, so each key is compared in as many
@@ -158,6 +160,9 @@ void PrintPurged(const EraseResult& result, const std::string& names,
     out << "Removed " << (counts.exact ? "" : "at least ")
         << text::Counted(counts.versions, "version") << " of "
         << text::Counted(counts.keys, "key") << ".\n";
+  } else if (!counts.exact) {
+    out << "The server has not counted the versions, so check for a mistyped "
+           "key yourself.\n";
   }
   out << (counts.exact && counts.versions == 0
               ? "Found nothing to purge. Erased what was compacted or purged "

@@ -115,9 +115,12 @@ StatusOr<std::string> DiscardText(Db* db, const KeptPrefixes& rules,
                                HumanBytes(excess + BudgetOf(next) / 10) + ")");
   }
   return "For " + RuleName(prefix) + ", this discards " + what +
-         ".\nThe rule for " + RuleName(old.rule.prefix) + " now has " +
+         ".\nVersions that no compaction has reached yet go with their "
+         "compaction.\nThe rule for " +
+         RuleName(old.rule.prefix) + " now has " +
          text::Counted(old.versions, "version") + " in " +
-         HumanBytes(old.bytes) + ", back to " + OldestText(old) + ".\n";
+         HumanBytes(old.bytes) + ", and is complete from " + OldestText(old) +
+         ".\n";
 }
 
 // The rules that the command line names. Exclusions come first, so that no

@@ -1,16 +1,18 @@
 #include "cmd/history/value_search.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <sstream>
+
+#include "base/strings.h"
 
 namespace strata::history {
 namespace {
 
 constexpr size_t kSearchedBytesMax = 1 << 20;
 
-// Editors and `echo` add bytes that the leaked value does not have. Without
-// them the search can only find more.
 StatusOr<std::string> ReadSearchedText(const std::string& path,
                                        std::istream* standard_input) {
   std::ifstream file;
@@ -28,9 +30,7 @@ StatusOr<std::string> ReadSearchedText(const std::string& path,
   if (bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff"))
     return InvalidArgumentError(path + " is in UTF-16; save it as UTF-8");
   if (bytes.starts_with("\xef\xbb\xbf")) bytes.erase(0, 3);
-  constexpr char kBlanks[] = " \t\r\n";
-  bytes.erase(bytes.find_last_not_of(kBlanks) + 1);
-  return bytes.erase(0, bytes.find_first_not_of(kBlanks));
+  return bytes;
 }
 
 }  // namespace
@@ -44,9 +44,25 @@ StatusOr<ValueSearch> ValueSearch::Of(const LogArguments& arguments,
     ASSIGN_OR_RETURN(text,
                      ReadSearchedText(*arguments.contains_file, screen.in));
   }
-  if (text == "")
-    return InvalidArgumentError("the text to search for is empty");
-  return ValueSearch(text.value_or(""));
+  ValueSearch search;
+  if (!text) return search;
+  std::ranges::replace(*text, '\r', '\n');
+  std::istringstream lines(*text);
+  for (std::string line; std::getline(lines, line);) {
+    if (!Trimmed(line).empty()) search.lines_.emplace_back(Trimmed(line));
+  }
+  if (search.active()) return search;
+  return InvalidArgumentError("the text to search for is empty");
+}
+
+bool ValueSearch::Has(const KeyValue& kv) const {
+  size_t at = 0;
+  for (const std::string& line : lines_) {
+    at = kv.value.find(line, at);
+    if (at == std::string_view::npos) return false;
+    at += line.size();
+  }
+  return true;
 }
 
 Status ValueSearch::Begin(const Db& db, const api::KeyBounds& keys,

@@ -5,6 +5,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/status.h"
 #include "cmd/history/show.h"
@@ -20,7 +21,7 @@ class ValueSearch {
   // Without the flags, every change matches.
   static StatusOr<ValueSearch> Of(const LogArguments& arguments,
                                   const Screen& screen);
-  bool active() const { return !text_.empty(); }
+  bool active() const { return !lines_.empty(); }
 
   // Call these in order. Reads the state at the log's end.
   Status Begin(const Db& db, const api::KeyBounds& keys, Revision until);
@@ -31,12 +32,10 @@ class ValueSearch {
                    const std::function<bool(const WatchedChange&)>& visit);
 
  private:
-  explicit ValueSearch(std::string text) : text_(std::move(text)) {}
-  bool Has(const KeyValue& kv) const {
-    return kv.value.find(text_) != std::string_view::npos;
-  }
+  bool Has(const KeyValue& kv) const;
 
-  std::string text_;
+  // A value must have these, in order. So line ends and indentation may differ.
+  std::vector<std::string> lines_;
   // The matching versions whose puts have not been seen, the newest first.
   std::set<std::pair<Revision, std::string>, std::greater<>> unseen_;
 };

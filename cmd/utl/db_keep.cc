@@ -1,6 +1,7 @@
 // db keep and db purge, on a data directory.
 #include <memory>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "cmd/history/purge.h"
@@ -9,12 +10,26 @@
 #include "cmd/utl/db_history.h"
 #include "cmd/utl/db_write.h"
 #include "cmd/utl/output.h"
+#include "server/layout.h"
 
 namespace strata::utl {
 namespace {
 
 constexpr char kClosedOrShared[] =
     "The store must be closed, or open as shared. Example:\n\n";
+
+// Only the store's own program knows how to reach its archive.
+Status RefuseAbsentArchive(Env* env, const Target& target, const Db& store) {
+  const std::string bookmark = server::layout::InMember(
+      target.data_dir.empty() ? target.file : target.data_dir,
+      server::layout::kArchiveBookmark);
+  if (!env->Exists(bookmark) || store.GetArchiveStatus().ok())
+    return Status::Ok();
+  return FailedPreconditionError(
+      "this store has an archive, which would miss the purge, and then refuse "
+      "all earlier points; purge in the store's program, or remove " +
+      bookmark + " if the archive is no longer used");
+}
 
 // The last argument is DIR, unless --data-dir is given.
 template <typename Values>
@@ -29,9 +44,11 @@ void RunOnStore(Command* command, const std::shared_ptr<Values>& values,
       target->file = words.back();
       words.pop_back();
     }
-    if constexpr (requires { values->json; })
-      values->json = context.format == Format::kJson;
     ASSIGN_OR_RETURN(const auto store, OpenToWrite(context.env, *target));
+    if constexpr (std::is_same_v<Values, history::PurgeFlags>) {
+      values->json = context.format == Format::kJson;
+      RETURN_IF_ERROR(RefuseAbsentArchive(context.env, *target, *store));
+    }
     line::Outcome outcome = run(
         {.db = store.get(),
          .words = words,

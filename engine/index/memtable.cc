@@ -89,9 +89,12 @@ size_t Memtable::CountAt(Revision main) const {
 
 void Memtable::PutRecord(Table table, std::string_view key,
                          std::string_view value) {
-  CountChange(key.size() + value.size());
   const MutexLock lock(&records_mutex_);
-  records_[RecordKey(table, key)] = std::string(value);
+  const auto old =
+      std::exchange(records_[RecordKey(table, key)], std::string(value));
+  // These bytes count for the quota, and a purge may put one row 1,000 times.
+  CountChange(key.size() + value.size() -
+              std::min(value.size(), old ? old->size() : 0));
 }
 
 void Memtable::EraseRecord(Table table, std::string_view key) {

@@ -74,12 +74,16 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
         "a store has at most " + std::to_string(kKeepRulesMax) +
         " rules that keep history; use shorter prefixes");
   }
-  policy->had_rules = true;
   Region region = {.rule = rule};
   if (rule.age > Duration::zero()) {
     const bool has_id = old != nullptr && !old->removed && old->owner != 0;
     region.owner = has_id ? old->owner : ++policy->last_id;
-    region.floor = LowerFloor(policy->RegionOf(rule.prefix).floor, base);
+    // They differ if the prefix is a key with a cut.
+    const Floor& of_key = policy->RegionOf(rule.prefix).floor;
+    const Floor& of_rest =
+        Enclosing(*policy, rule.prefix, /*is_key=*/false).floor;
+    region.floor = LowerFloor(
+        std::ranges::max(of_key, of_rest, {}, &Floor::revision), base);
   }
   if (old != nullptr) {
     *old = std::move(region);
@@ -188,11 +192,13 @@ StatusOr<bool> ChangeRules(const KeepChange& change, const Floor& base,
   const size_t most = std::max(policy->regions.size(), kRegionsMax);
   const bool adopts =
       change.kind == kAdopt &&
-      (policy->had_rules ? policy->ToDigest() == change.adoption.stale
-                         : !change.adoption.rules.empty());
+      (policy->changes > 0 ? policy->ToDigest() == change.adoption.stale
+                           : !change.adoption.rules.empty());
   if (change.kind == kSet) RETURN_IF_ERROR(SetRule(change.rule, base, policy));
   if (change.kind == kRemove) RETURN_IF_ERROR(RemoveRule(prefix, base, policy));
   if (adopts) RETURN_IF_ERROR(Adopt(change.adoption.rules, base, policy));
+  if (adopts) policy->changes = change.adoption.changes;
+  if (change.kind == kSet || change.kind == kRemove) ++policy->changes;
   FollowParents(policy);
   if (adopts || policy->regions.size() <= most)
     return adopts || policy->RegionOf(prefix).owner != owner;
@@ -286,8 +292,7 @@ const Floor& Policy::OldestOf(const Region& rule) const {
 }
 
 Digest Policy::ToDigest() const {
-  Digest digest = {
-      .had_rules = had_rules, .last_id = last_id, .purges = purges};
+  Digest digest = {.changes = changes, .purges = purges};
   std::string rules;
   FieldWriter write(&rules);
   for (const Region& region : regions) {

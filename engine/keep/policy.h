@@ -102,14 +102,13 @@ inline constexpr size_t kRegionsMax = 16384;
 struct Digest {
   friend bool operator==(const Digest&, const Digest&) = default;
 
-  bool had_rules = false;
   uint32_t rules = 0;  // their checksum
-  uint64_t last_id = 0;
+  uint64_t changes = 0;
   uint64_t purges = 0;
   bool has_gap = false;  // a rule's floor is Policy::missed
 };
 void Fields(auto& io, Digest& m) {
-  io(m.had_rules, m.rules, m.last_id, m.purges, m.has_gap);
+  io(m.rules, m.changes, m.purges, m.has_gap);
 }
 
 // Replaces the rules of the copies that have the digest `stale`, and of those
@@ -117,8 +116,9 @@ void Fields(auto& io, Digest& m) {
 struct Adoption {
   Digest stale = {};
   std::vector<Trim> rules = {};  // with the proposer's floors
+  uint64_t changes = 0;          // the proposer's
 };
-void Fields(auto& io, Adoption& m) { io(m.stale, m.rules); }
+void Fields(auto& io, Adoption& m) { io(m.stale, m.rules, m.changes); }
 
 // The content of a log entry.
 struct KeepChange {
@@ -217,13 +217,13 @@ struct Policy {
   Revision purged = {};  // kNever: unknown
   // Rules have this floor only because this copy has missed a change.
   Revision missed = {};
-  bool had_rules = false;
+  uint64_t changes = 0;  // of rules, at least; 0: it has never had one
 };
 void Fields(auto& io, Policy& m) {
   io(m.regions, m.held, m.last_id, m.purges);
-  if (io.more()) return io(m.purged, m.missed, m.had_rules);
+  if (io.more()) return io(m.purged, m.missed, m.changes);
   if (m.purges > 0) m.purged = kNever;
-  m.had_rules = m.last_id > 0 || !m.regions.empty();
+  if (m.last_id > 0 || !m.regions.empty()) m.changes = 1;
 }
 
 }  // namespace strata::engine::keep

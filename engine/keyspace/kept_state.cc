@@ -6,6 +6,17 @@
 #include "engine/keyspace/stamps.h"
 
 namespace strata::engine {
+namespace {
+
+// The time of a revision before which all changes have been purged.
+constexpr int64_t kEarliestMicros = 1;
+
+std::optional<Timestamp> ShownTime(const keep::Floor& floor) {
+  return floor.micros > kEarliestMicros ? Stamp{.micros = floor.micros}.time()
+                                        : std::nullopt;
+}
+
+}  // namespace
 
 KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
   {
@@ -62,7 +73,7 @@ StatusOr<int64_t> KeptState::JournalTime(Revision revision) const {
           return entry.id.main < revision;
         }));
   }
-  return last.value_or(std::max<int64_t>(held.micros, 1));
+  return last.value_or(std::max(held.micros, kEarliestMicros));
 }
 
 // Damage leaves the time unknown. The reads that need those rows report it.
@@ -92,7 +103,7 @@ HistoryGap KeptState::GapOf(std::string_view key) const {
     gap.cause = kLost;
   }
   gap.oldest_revision = floor.revision;
-  gap.oldest_time = Stamp{.micros = floor.micros}.time();
+  gap.oldest_time = ShownTime(floor);
   return gap;
 }
 
@@ -104,7 +115,7 @@ KeptPrefix KeptState::Describe(const keep::Region& rule) const {
                      .cut_short = rule.cut_short,
                      .lost = gap.cause == HistoryGap::Cause::kLost};
   if (gap.oldest_revision == Revision(1))
-    kept.oldest_time = Stamp{.micros = WithTime(Revision(2)).micros}.time();
+    kept.oldest_time = ShownTime(WithTime(Revision(2)));
   if (rule.owner == 0) return kept;
   const keep::Usage usage = progress_->UsageOf(rule.owner);
   kept.bytes = usage.bytes;
@@ -112,7 +123,7 @@ KeptPrefix KeptState::Describe(const keep::Region& rule) const {
   const auto raise = [&kept](const keep::Floor& floor, bool* cause) {
     if (floor.revision <= kept.oldest_revision) return;
     kept.oldest_revision = floor.revision;
-    kept.oldest_time = Stamp{.micros = floor.micros}.time();
+    kept.oldest_time = ShownTime(floor);
     *cause = true;
   };
   const keep::KeySpan keys = rule.keys();

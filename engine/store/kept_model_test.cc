@@ -207,6 +207,16 @@ TEST_F(KeptTest, AnOlderReleaseMayHaveCutTheKeysThatBeginWithACutOne) {
   CheckRange({"a/x"}, 900);
 }
 
+TEST_F(KeptTest, ARuleForACutKeyLowersNoFloor) {
+  BeginLarge(2);
+  Cut("a/b", /*is_one_key=*/true, 1000);
+  Cut("a/b/", /*is_one_key=*/true, 500);
+  Set("a/b");
+  Settle();
+  Set("a/b/");
+  EXPECT_EQ(Read({"a/b/x"}, 700), "unknown");
+}
+
 TEST_F(KeptTest, APurgeLeavesNoCutWithItsKey) {
   BeginLarge(2);
   Cut("a/x", /*is_one_key=*/true, 1000);

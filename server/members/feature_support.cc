@@ -97,6 +97,8 @@ void FeatureSupport::Heard(MemberId id,
                             "member " + HexId(id.value()) + " runs " +
                                 (release->knows_new_voters ? "an older Strata"
                                                            : "etcd"));
+    } else if (feature_ == Feature::kKeptHistory) {
+      peer.refusal = Status::Ok();  // it catches up after its upgrade
     }
   }
   Decide(false);

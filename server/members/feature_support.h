@@ -24,7 +24,7 @@ namespace strata::server {
 // Only evidence refuses a request: a member counts as what it last said, and
 // one that has never responded is trusted, because it may never return. If it
 // turns out to be etcd, it ignores Strata's part of the entry, and applies the
-// rest.
+// rest. For kept history, so is any member that is down.
 //
 // Thread-safe.
 class FeatureSupport {

@@ -73,21 +73,36 @@ void Keeper::Start() {
 void Keeper::Stop() {
   StopLooking();
   support_.Stop();
+  MutexLock lock(&anchor_->steps_mutex);
+  const auto steps = std::exchange(anchor_->steps, {});
+  lock.Unlock();
+  for (const auto& step : steps) step(nullptr);
 }
 
 void Keeper::StopLooking() {
   running_ = false;
-  anchor_->stopped = true;
   const MutexLock lock(&anchor_->mutex);
   anchor_->keeper = nullptr;
+  const MutexLock steps_lock(&anchor_->steps_mutex);
+  anchor_->stopped = true;
 }
 
 void Keeper::Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
                   std::function<void(Keeper*)> step) {
-  if (anchor->stopped) return step(nullptr);
-  loop->Post([anchor, step = std::move(step)] {
+  MutexLock posting(&anchor->steps_mutex);
+  if (anchor->stopped) {
+    posting.Unlock();
+    return step(nullptr);
+  }
+  anchor->steps.push_back(std::move(step));
+  loop->Post([anchor] {
     const MutexLock lock(&anchor->mutex);
-    step(anchor->keeper);
+    if (anchor->keeper == nullptr) return;
+    MutexLock taking(&anchor->steps_mutex);
+    const auto next = std::move(anchor->steps.front());
+    anchor->steps.pop_front();
+    taking.Unlock();
+    next(anchor->keeper);
   });
 }
 
@@ -197,12 +212,12 @@ void Keeper::Reconcile(const engine::keep::Digest& own,
       [this, own, starts, stale = *stale](const Status& read) {
         const engine::keep::Policy policy =
             engine::KeptState(*store_->Pin()->keyspace()).policy();
-        if (!read.ok() || policy.ToDigest().rules != own.rules) {
+        if (!read.ok() || policy.ToDigest() != own) {
           comparing_ = false;
           return;
         }
         Propose({.kind = KeepChange::Kind::kAdopt,
-                 .adoption = {stale, policy.ListRules()}},
+                 .adoption = {stale, policy.ListRules(), policy.changes}},
                 Revision(), [this, starts](const Status& logged) {
                   if (logged.ok()) told_starts_ = starts;
                   comparing_ = false;

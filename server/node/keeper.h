@@ -2,6 +2,7 @@
 #define STRATA_SERVER_NODE_KEEPER_H_
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -64,14 +65,17 @@ class Keeper {
   struct Anchor {
     Mutex mutex;
     Keeper* keeper GUARDED_BY(mutex) = nullptr;
-    std::atomic<bool> stopped = false;  // the background loop may be gone
+
+    Mutex steps_mutex;  // taken after the other
+    std::deque<std::function<void(Keeper*)>> steps GUARDED_BY(steps_mutex);
+    bool stopped GUARDED_BY(steps_mutex) = false;  // the loop may be gone
   };
 
   // Runs `next` once all members support it, and this one has caught up.
   void Admit(const Done& done, const std::function<void()>& next);
   void Propose(KeepChange change, Revision purge_at, const Done& done);
   void ChangeRule(KeepChange change, const Done& done);
-  // Calls `step` on the background loop, with null once this has stopped.
+  // Calls `step` on the background loop, or with null: in Stop, or after it.
   static void Post(const std::shared_ptr<Anchor>& anchor, Loop* loop,
                    std::function<void(Keeper*)> step);
 

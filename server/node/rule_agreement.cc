@@ -40,12 +40,12 @@ std::optional<RuleAgreement::Digest> RuleAgreement::FindStale(
 
   const auto votes = std::ranges::count_if(members.voters, [&](MemberId id) {
     const auto peer = peers_.find(id);
-    return id == self_ || (peer != peers_.end() && peer->second.had_rules &&
+    return id == self_ || (peer != peers_.end() && peer->second.changes > 0 &&
                            peer->second.rules == own.rules);
   });
   for (const auto& [id, peer] : peers_) {
-    if (own.had_rules && peer.rules != own.rules &&
-        (!peer.had_rules || 2 * votes > std::ssize(members.voters)))
+    if (own.changes >= peer.changes && peer.rules != own.rules &&
+        (peer.changes == 0 || 2 * votes > std::ssize(members.voters)))
       return peer;
     if (peer.purges < own.purges) return Digest();
   }

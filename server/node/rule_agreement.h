@@ -15,8 +15,9 @@ namespace strata::server {
 // the others' digests, so the stale one may even lead.
 //
 // Taking a rule away discards history, so only a majority overrules a member,
-// unless that has never had a rule. Of two counts of purges, the higher is
-// right. Used by one thread.
+// unless that has never had a rule. A member that has seen more changes is not
+// overruled: a stale leader's snapshots may have made the majority. Of two
+// counts of purges, the higher is right. Used by one thread.
 class RuleAgreement {
  public:
   using Digest = engine::keep::Digest;

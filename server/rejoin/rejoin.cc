@@ -272,12 +272,16 @@ StatusOr<NodeOptions> Rejoin::Finish() {
   NodeOptions options = context_.options;
   if (record.joining()) options.join = record.admission.cluster;
   if (record.admission.level && (is_new || record.joining())) {
-    // A lower flag gives way, because the member has been admitted already.
-    ASSIGN_OR_RETURN(
-        options.level,
-        MemberLevel(*record.admission.level,
-                    std::max(options.level, record.admission.level),
-                    /*alone=*/false));
+    // A refusal would leave the cluster with a member that never starts.
+    const auto level =
+        MemberLevel(*record.admission.level, options.level, /*alone=*/false);
+    options.level = level.ok() ? *level : record.admission.level;
+    if (!level.ok()) {
+      context_.deps.logger->Warn(
+          "joining at the cluster's level; correct the flag before the next "
+          "start",
+          {{"error", level.status()}});
+    }
   }
   if (!record.initial_cluster.empty()) {
     options.initial_cluster = record.initial_cluster;

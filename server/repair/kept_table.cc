@@ -22,7 +22,8 @@ void KeepEverything(Revision compacted, Attempt* attempt) {
       .regions = {{.rule = {.age = Duration::max(), .max_bytes = INT64_MAX},
                    .owner = kAboveLostIds,
                    .floor = {Revision(1), 0}}},
-      .last_id = sweep.id};
+      .last_id = sweep.id,
+      .changes = 1};
   engine::Batch* const batch = attempt->draft.batch();
   batch->Put(Table::kKept, {&keep::kPolicyRow, 1}, keep::EncodeRow(policy));
   batch->Put(Table::kKept, keep::SweepRowKey(sweep.id), keep::EncodeRow(sweep));

@@ -375,6 +375,8 @@ class Purge(Case):
         self.assertEqual(self.log(f"replaced --contains {SECRET}"), [(3, "added", "replaced")])
         self.assertEqual(self.ctl("history --contains-file -", answer=f"\ufeff{SECRET}\r\n"),
                          self.ctl(f"history --contains {SECRET}"))
+        self.member.put("pem", "key: |\n  BEGIN\n  END\n")
+        self.assertIn("pem", self.ctl("history --contains-file -", answer="BEGIN\r\nEND\r\n"))
 
     def test_at_the_quota(self) -> None:
         self.serve("--quota-backend-bytes=200000")
@@ -406,6 +408,8 @@ class Purge(Case):
             harness.wait_archived(self.member)
             self.assertEqual(self.ctl(f"get conf/a --at 4 --archive {archive.url}"), "conf/a\nold\n")
             self.assertIn("its past was purged", self.ctl(f"get conf/token --at 8 --archive {archive.url}", 1))
+        self.member.stop()
+        self.assertIn("has an archive", self.utl(f"db purge count -y {self.member.data_dir}", 1))
 
     def test_on_a_directory(self) -> None:
         directory = self.serve().data_dir
@@ -416,6 +420,7 @@ class Purge(Case):
         self.utl(f"db purge conf/token {directory}", 5)
         self.assertIn("Removed 1 version", self.utl(f"db purge conf/token other -y --data-dir {directory}"))
         self.assertFalse(has_secret(self.member))
+        self.assertNotIn("1970", self.utl(f"db keep list {directory}"))
         self.utl(f"db keep remove conf/ -y {directory}")
         self.assertEqual(self.utl(f"db keep list -w json {directory}"), "[]\n")
 
@@ -514,6 +519,7 @@ class WithEtcd(Case):
     def test_a_member_that_was_etcd_adopts_the_rules(self) -> None:
         members = self.enterContext(cluster.Cluster([STRATAD, STRATAD, server.ETCD_3_5], level="3.5"))
         self.member, _, old = members.members
+        self.ctl("keep set conf/ --age 1y", 1)
         old.stop()
         members.leader()
         self.write_story()
@@ -522,7 +528,7 @@ class WithEtcd(Case):
         members.check_equal()
         old.become(STRATAD)
         self.member = old
-        self.assertTrue(old.wait("the rule", self.rules)["conf/"]["gap"])
+        self.assertTrue(cluster.wait("the rule", self.rules)["conf/"]["gap"])
         self.assertIn("adopted the other members' rules", old.log())
 
     def test_the_way_back_does_not_end_in_nospace(self) -> None:
@@ -534,8 +540,12 @@ class WithEtcd(Case):
             self.compact()
         self.assertLess(harness.metrics(self.member)["strata_quota_used_bytes"], 500_000)
         self.assertIn("of this quota", self.ctl("keep list"))
-        for line in "keep remove --all -y", "erase":  # the steps of docs/keep.md
-            self.ctl(line)
+        self.leak()
+        self.member.put("large", "small")
+        self.ctl("purge conf/token -y")
+        self.ctl("keep remove --all -y")  # the steps of docs/keep.md
+        self.compact()
+        self.ctl("erase")
         self.member.stop()
         self.serve(quota, data_dir=directory, binary=server.ETCD_3_5).put("large", "v" * 500_000)
 

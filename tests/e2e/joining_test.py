@@ -135,7 +135,8 @@ def level(stratad: str) -> None:
         member.level = "3.6"
         member.launch()
         member.wait("its end", lambda: member.process.poll() is not None)
-        check("its version is 3.4, but --etcd-level is 3.6" in member.log(), member.log_tail())
+        check("--etcd-level 3.6 is more than one release above the cluster version 3.4" in member.log(),
+              member.log_tail())
         member.level = None
         member.start()
         wait_for_votes(some)

@@ -209,6 +209,19 @@ TEST(KeepSimTest, OnlyAMajorityTakesARuleAway) {
   EXPECT_EQ(KeepBed::RulesOf(bed.cluster.Follower()), "a ");
 }
 
+TEST(KeepSimTest, AStaleMajorityDoesNotOverruleTheOnlyCopy) {
+  KeepBed bed(3);
+  CHECK_OK(bed.Keep({"a", Duration::max()}));
+  bed.Rest();
+  Member& right = *bed.cluster.Follower();
+  engine::Store* const store = right->store();
+  CHECK_OK(store->ChangeKept({ChangeKind::kSet, {"b", Duration::max()}}, {},
+                             nullptr));
+  store->EndEntry(store->applied(), right->replication().term);
+  bed.Rest(20);
+  EXPECT_EQ(KeepBed::RulesOf(&right), "a b ");
+}
+
 TEST(KeepSimTest, APurgeNeverTakesMoreOfTheQuota) {
   KeepBed bed(1);
   for (const char* key : {"a", "b", "c"}) CHECK_OK(bed.Write(key, 100, 20'000));

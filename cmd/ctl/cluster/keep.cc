@@ -50,7 +50,8 @@ void NoteQuotaOfOlderServers(Context& context) {
       << "Note: etcd and Strata before 1.2 count kept history, and would use "
       << HumanBytes(all) << " of this quota of "
       << HumanBytes(report->quota_bytes)
-      << "; raise it, or remove the rules, before going back to them\n";
+      << "; before going back to them, raise it, or remove the rules, compact "
+         "and erase\n";
 }
 
 line::Outcome ShowKeepRules(Context& context) {

@@ -36,7 +36,7 @@ enum class Method {
   // std::monostate.
   kKeep,            // a KeepRule
   kRemoveKeepRule,  // a KeepRule
-  kForget,          // from Strata 1.2: a key, and whether it is a prefix
+  kForget,          // for Strata 1.2: a key, and whether it is a prefix
   kPurge,           // a PurgeRequest, but the reply is a PurgeReply
 };
 
