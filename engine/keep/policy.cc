@@ -61,6 +61,17 @@ Floor LowerFloor(const Floor& a, const Floor& b) {
   return a.revision <= b.revision ? a : b;
 }
 
+// A rule for a key with a cut takes the cut's place and floor. The longer keys
+// keep their floor in a region for each next byte, until the rule has aged it.
+void SpareLongerKeys(const std::string& key, const Floor& floor,
+                     Policy* policy) {
+  for (int byte = 0; byte <= UINT8_MAX; ++byte) {
+    const std::string prefix = key + static_cast<char>(byte);
+    if (FindRegion(prefix, policy) == nullptr)
+      InsertRegion({.rule = {prefix}, .removed = true, .floor = floor}, policy);
+  }
+}
+
 Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
   RETURN_IF_ERROR(CheckRule(rule));
   std::vector<Region>& regions = policy->regions;
@@ -74,14 +85,12 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
         "a store has at most " + std::to_string(kKeepRulesMax) +
         " rules that keep history; use shorter prefixes");
   }
+  const Floor of_key = policy->RegionOf(rule.prefix).floor;
+  const Floor of_rest = Enclosing(*policy, rule.prefix, /*is_key=*/false).floor;
   Region region = {.rule = rule};
   if (rule.age > Duration::zero()) {
     const bool has_id = old != nullptr && !old->removed && old->owner != 0;
     region.owner = has_id ? old->owner : ++policy->last_id;
-    // They differ if the prefix is a key with a cut.
-    const Floor& of_key = policy->RegionOf(rule.prefix).floor;
-    const Floor& of_rest =
-        Enclosing(*policy, rule.prefix, /*is_key=*/false).floor;
     region.floor = LowerFloor(
         std::ranges::max(of_key, of_rest, {}, &Floor::revision), base);
   }
@@ -90,6 +99,8 @@ Status SetRule(const KeepRule& rule, const Floor& base, Policy* policy) {
   } else {
     InsertRegion(std::move(region), policy);
   }
+  if (of_rest.revision < of_key.revision)
+    SpareLongerKeys(rule.prefix, of_rest, policy);
   return Status::Ok();
 }
 

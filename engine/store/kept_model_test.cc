@@ -207,6 +207,18 @@ TEST_F(KeptTest, AnOlderReleaseMayHaveCutTheKeysThatBeginWithACutOne) {
   CheckRange({"a/x"}, 900);
 }
 
+TEST_F(KeptTest, ARuleForACutKeySparesTheKeysThatBeginWithIt) {
+  BeginLarge(2);
+  Trim("a", 100);
+  Cut("a/b", /*is_one_key=*/true, 1000);
+  Set("a/b");
+  CheckTable();
+  for (const char* key : {"a/b", "a/bx", "a/b/x"}) CheckHistory(key);
+  EXPECT_EQ(
+      PastReader(*store()->Pin()).Gaps({"a/b", "a/c"}, {}, kGapsMax)->size(),
+      2U);
+}
+
 TEST_F(KeptTest, ARuleForACutKeyLowersNoFloor) {
   BeginLarge(2);
   Cut("a/b", /*is_one_key=*/true, 1000);

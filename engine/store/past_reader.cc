@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "engine/history_gap.h"
@@ -32,6 +33,19 @@ PastChange DeleteOf(const keep::Version& version) {
           .kv = {.key = version.kv.key, .mod_revision = version.end.main},
           .stamp = version.delete_stamp,
           .deadline = DeadlineFromMillis(version.deadline_millis)};
+}
+
+// Neighboring regions of one rule may have the same floor.
+void AppendGap(HistoryGap gap, std::vector<HistoryGap>* gaps) {
+  const auto reason = [](const HistoryGap& each) {
+    return std::tie(each.cause, each.prefix, each.oldest_revision);
+  };
+  if (!gaps->empty() && gaps->back().end == gap.begin &&
+      reason(gaps->back()) == reason(gap)) {
+    gaps->back().end = std::move(gap.end);
+  } else {
+    gaps->push_back(std::move(gap));
+  }
 }
 
 }  // namespace
@@ -183,7 +197,7 @@ StatusOr<std::vector<HistoryGap>> PastReader::Gaps(const keep::KeySpan& keys,
       }
       gap.begin = std::move(part.begin);
       gap.end = std::move(part.end);
-      gaps.push_back(std::move(gap));
+      AppendGap(std::move(gap), &gaps);
     }
     return gaps;
   });
