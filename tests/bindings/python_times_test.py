@@ -68,7 +68,8 @@ class TimesTest(stores.Case):
             known = [key for key in KEYS if not any(gap.begin <= key < (gap.end or b"~") for gap in gaps)]
             for key in set(KEYS) - set(known):  # a get also finds the oldest version
                 with contextlib.suppress(strata.CompactedError):
-                    self.assertEqual(values.get(key), db.get(key, at=time).value)
+                    found = db.get(key, at=time)
+                    self.assertEqual(values.get(key), None if found is None else found.value)
                 try:
                     record = db.get(key, revision=revision)
                 except strata.CompactedError:

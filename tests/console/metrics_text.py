@@ -63,7 +63,7 @@ def charts(before: Sample, now: Sample, seconds: float) -> dict[str, list[float 
         "log": both("etcd_disk_wal_fsync_duration_seconds"),
         "commits": both("etcd_disk_backend_commit_duration_seconds"),
         "size": gauges(in_use, "etcd_mvcc_db_total_size_in_bytes"),
-        "quota": [total(now, in_use) / total(now, "etcd_server_quota_backend_bytes")],
+        "quota": [total(now, "strata_quota_used_bytes") / total(now, "etcd_server_quota_backend_bytes")],
         "keys": gauges("etcd_debugging_mvcc_keys_total"),
         "watches": gauges("etcd_debugging_mvcc_watcher_total", "etcd_debugging_mvcc_slow_watcher_total"),
         "traffic": [rate("etcd_network_client_grpc_received_bytes_total"),
