@@ -9,6 +9,15 @@
 namespace strata::readable {
 namespace {
 
+enum CborMajor { kUnsigned, kNegative, kBytes, kText, kArray, kMap, kTag };
+
+// A head is encoded like an unsigned number, apart from its first three bits.
+void AppendCborHead(CborMajor major, size_t size, std::string* out) {
+  const size_t first = out->size();
+  Tree::to_cbor(size, *out);
+  (*out)[first] = static_cast<char>((*out)[first] | major << 5);
+}
+
 double HalfFloat(uint64_t bits) {
   const int exponent = static_cast<int>(bits >> 10 & 31);
   const auto fraction = static_cast<double>(bits & 1023);
@@ -50,7 +59,6 @@ class CborDecoder {
   }
 
  private:
-  enum Major { kUnsigned, kNegative, kBytes, kText, kArray, kMap, kTag };
   enum Info { kFalse = 20, kTrue, kNull, kHalf = 25, kFloat, kDouble };
 
   Tree Fail() {
@@ -110,6 +118,20 @@ std::optional<Tree> DecodeCbor(std::string_view bytes) {
   Tree tree = decoder.Item(0);
   if (!decoder.complete()) return std::nullopt;
   return std::make_optional(std::move(tree));
+}
+
+void AppendCbor(const Tree& tree, std::string* out) {
+  if (const auto* text = tree.get_ptr<const std::string*>()) {
+    AppendCborHead(kBytes, text->size(), out);
+    out->append(*text);
+    return;
+  }
+  if (!tree.is_structured()) return Tree::to_cbor(tree, *out);
+  AppendCborHead(tree.is_object() ? kMap : kArray, tree.size(), out);
+  for (auto item = tree.begin(); item != tree.end(); ++item) {
+    if (tree.is_object()) AppendCbor(item.key(), out);
+    AppendCbor(*item, out);
+  }
 }
 
 }  // namespace strata::readable

@@ -2,6 +2,7 @@
 #define STRATA_READABLE_CBOR_H_
 
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "readable/tree.h"
@@ -12,6 +13,7 @@ namespace strata::readable {
 // lengths, and with text in byte strings, which Tree::from_cbor refuses as
 // names. Nullopt if it is malformed or too large.
 std::optional<Tree> DecodeCbor(std::string_view bytes);
+void AppendCbor(const Tree& tree, std::string* out);  // likewise
 
 }  // namespace strata::readable
 

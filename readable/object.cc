@@ -53,15 +53,83 @@ void HideMembers(const Tree& previous, Tree* values) {
 
 }  // namespace
 
-std::optional<Tree> DecodeObject(std::string_view value, const Schema& schema) {
+Tree DecodeStored(std::string_view value, const Schema& schema) {
   std::optional<Tree> tree = DecodeTree(value, schema);
   size_t bytes_left = MaxIndentedBytes(value);
   if (!tree || TextOf(*tree, "apiVersion").empty() ||
-      TextOf(*tree, "kind").empty() ||
       !MemberOf(*tree, "metadata").is_object() ||
       !FitsIndented(*tree, 0, &bytes_left))
-    return std::nullopt;
-  return tree;
+    return nullptr;
+  return *std::move(tree);
+}
+
+std::optional<Tree> DecodeObject(std::string_view value, const Schema& schema) {
+  Tree tree = DecodeStored(value, schema);
+  if (TextOf(tree, "kind").empty()) return std::nullopt;
+  return std::make_optional(std::move(tree));
+}
+
+std::optional<std::string> EncodeObject(const Tree& object,
+                                        std::vector<Original> originals) {
+  for (const auto& [bytes, tree] : originals) {
+    if (*tree == object) return std::string(bytes);
+  }
+  const bool is_protobuf = IsProtobuf(originals.front().bytes);
+  for (Original& original : originals) {
+    if (IsProtobuf(original.bytes) != is_protobuf) return std::nullopt;
+    if (is_protobuf) original.bytes.remove_prefix(kEnvelopeMagic.size());
+  }
+  std::string value;
+  if (is_protobuf) {
+    value.append(kEnvelopeMagic).append(SpliceEnvelope(object, originals));
+  } else if (originals.front().bytes.starts_with(kCborMagic)) {
+    AppendCbor(object, &value.append(kCborMagic));
+  } else {
+    value = object.dump(-1, ' ', false, Tree::error_handler_t::replace) + "\n";
+  }
+  if (DecodeStored(value) != object) return std::nullopt;
+  return value;
+}
+
+bool IsProtobuf(std::string_view value) {
+  return value.starts_with(kEnvelopeMagic);
+}
+
+bool LacksDescriptor(std::string_view value) {
+  const Schema& schema = Schema::BuiltIn();
+  return IsProtobuf(value) &&
+         &MessageOf(value.substr(kEnvelopeMagic.size()), schema) ==
+             schema.Find(Schema::kAnyKind);
+}
+
+std::string EncryptionKeyOf(std::string_view value) {
+  constexpr uint32_t kKeyIdField = 2;  // of KMS v2's EncryptedObject
+  if (!IsEncrypted(value)) return "";
+  value.remove_prefix(std::string_view("k8s:enc:").size());
+  size_t end = 0;
+  for (int part = 0; part < 3 && end != std::string_view::npos; ++part)
+    end = value.find(':', end + 1);
+  if (end == std::string_view::npos) return "unnamed";
+  std::string name(value.substr(0, end));
+  if (name.starts_with("kms:v2:"))
+    name.append(":").append(FieldOf(value.substr(end + 1), kKeyIdField).bytes);
+  return name;
+}
+
+std::string BuiltInKind(const Tree& object) {
+  const std::string version = TextOf(object, "apiVersion");
+  const std::string group = version.substr(0, version.find('/'));
+  return group.find('.') == std::string::npos || group.ends_with(".k8s.io")
+             ? TextOf(object, "kind")
+             : "";
+}
+
+const Tree& ControllerOf(const Tree& object) {
+  static const Tree kNone;
+  for (const Tree& owner : OwnersOf(object)) {
+    if (MemberOf(owner, "controller") == true) return owner;
+  }
+  return kNone;
 }
 
 bool IsSecret(const Tree& object) { return TextOf(object, "kind") == "Secret"; }

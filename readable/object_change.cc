@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "readable/intent.h"
 #include "readable/object.h"
 
 namespace strata::readable {
@@ -74,18 +75,44 @@ Tree WithoutStatus(Tree object) {
   return object;
 }
 
+// `before` or `after` may be null.
+bool IsControllersWork(const Tree& before, const Tree& after) {
+  if (before.is_null()) return IsControlled(after) || IsSystemMade(after);
+  if (IsControlled(before)) return true;
+  // It matters when a claim or a Node goes, whoever has made it.
+  const std::string kind = BuiltInKind(before);
+  if (after.is_null())
+    return IsSystemMade(before) &&
+           (kind == "ConfigMap" || kind == "ServiceAccount");
+  return UidOf(before) == UidOf(after) &&
+         IsTerminating(before) == IsTerminating(after) &&
+         HasSameIntent(before, after);
+}
+
 }  // namespace
 
 ObjectChange CompareObjects(OptionalValue before, OptionalValue after) {
-  std::optional<Tree> now = DecodeObject(after.value_or(""));
-  if (!now) return {};
-  if (!before) return {.manager = ManagerOf(Tree(), *now)};
-  std::optional<Tree> old = DecodeObject(*before);
-  if (!old) return {};
-  ObjectChange change = {.manager = ManagerOf(*old, *now)};
+  Tree old = DecodeObject(before.value_or("")).value_or(Tree());
+  Tree now = DecodeObject(after.value_or("")).value_or(Tree());
+  if ((before && old.is_null()) || (after && now.is_null()))
+    return {.encrypted = IsEncrypted(after ? *after : *before)};
+  ObjectChange change = {.manager = ManagerOf(old, now)};
+  change.by_controller =
+      !change.manager.starts_with("kubectl") && IsControllersWork(old, now);
   change.status_only =
-      WithoutStatus(*std::move(old)) == WithoutStatus(*std::move(now));
+      before && after &&
+      WithoutStatus(std::move(old)) == WithoutStatus(std::move(now));
   return change;
+}
+
+bool IsFolded(const ObjectSelector& objects, std::string_view key,
+              const ObjectChange& change) {
+  const std::optional<ObjectKey> parts = ParseObjectKey(objects.root(), key);
+  if (change.status_only || objects.has_kind() || !parts)
+    return change.status_only;
+  return change.by_controller || parts->IsAny(kTransientKinds) ||
+         parts->is_helm_record() ||
+         (change.encrypted && parts->IsAny(kChurnKinds));
 }
 
 }  // namespace strata::readable

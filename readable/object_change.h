@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "readable/object_selector.h"
 #include "readable/value.h"
 
 namespace strata::readable {
@@ -14,11 +15,20 @@ struct ObjectChange {
   std::string manager = {};
   // Only the status changed, or a Lease was renewed.
   bool status_only = false;
+  // The intent has not changed, or a controller has made the object.
+  bool by_controller = false;
+  bool encrypted = false;  // so nothing else is known
 };
 
 // The default for values that are not objects. `before` is nullopt only if the
 // write created the key.
 ObjectChange CompareObjects(OptionalValue before, OptionalValue after);
+
+// Whether a list of what people did leaves the change out. If they have asked
+// for a kind, it leaves out only changes of status.
+// REQUIRES: objects.Contains(key)
+bool IsFolded(const ObjectSelector& objects, std::string_view key,
+              const ObjectChange& change);
 
 }  // namespace strata::readable
 

@@ -1,11 +1,21 @@
 #include "readable/object_key.h"
 
+#include <algorithm>
+
 namespace strata::readable {
 
 std::string RootOf(std::string etcd_prefix) {
   if (!etcd_prefix.starts_with('/')) etcd_prefix.insert(0, 1, '/');
   if (!etcd_prefix.ends_with('/')) etcd_prefix += '/';
   return etcd_prefix;
+}
+
+bool ObjectKey::IsAny(std::span<const char* const> kinds) const {
+  return group.empty() &&
+         std::ranges::any_of(kinds, [this](std::string_view kind) {
+           if (kind.ends_with('/')) kind.remove_suffix(1);
+           return kind == resource;
+         });
 }
 
 std::optional<ObjectKey> ParseObjectKey(std::string_view root,

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -17,8 +18,32 @@ std::string RootOf(std::string etcd_prefix);
 inline constexpr std::array kServerLeaseKinds = {"masterleases/",
                                                  "peerserverleases/"};
 
+// The state of running programs and allocators, which nobody writes by hand,
+// and whose past is of no use to them.
+inline constexpr std::array kTransientKinds = {
+    "csinodes/",         "csistoragecapacities/",
+    "events/",           "ipaddresses/",
+    "leases/",           "masterleases/",
+    "peerserverleases/", "ranges/",
+    "volumeattachments/"};
+// Controllers write these all the time, and people rarely.
+inline constexpr std::array kChurnKinds = {"endpointslices/", "minions/",
+                                           "pods/", "replicasets/",
+                                           "services/endpoints/"};
+
+// Helm's record of a release is a Secret named like this, followed by NAME.vN.
+inline constexpr char kHelmRecord[] = "sh.helm.release.v1.";
+
 // The parts of ROOT[group/]resource/[namespace/]name. They point into the key.
 struct ObjectKey {
+  // Whether it has one of these built-in kinds, with or without a final slash.
+  bool IsAny(std::span<const char* const> kinds) const;
+  bool Is(const auto*... kinds) const { return IsAny(std::array{kinds...}); }
+  bool is_helm_record() const {
+    return Is("secrets", "configmaps") && name.starts_with(kHelmRecord);
+  }
+  bool is_definition() const { return group == "apiextensions.k8s.io"; }
+
   std::string_view kind_prefix = {};  // up to the namespace or name
   std::string_view group = {};        // empty for most built-in kinds
   std::string_view resource = {};     // "pods", "services/specs"

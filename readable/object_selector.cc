@@ -1,5 +1,7 @@
 #include "readable/object_selector.h"
 
+#include <algorithm>
+
 #include "base/strings.h"
 #include "base/text.h"
 #include "readable/object_key.h"
@@ -39,6 +41,18 @@ constexpr CommonKind kCommonKinds[] = {
     {"serviceaccounts", "sa"},
     {"services", "svc", "", "services/specs"},
     {"statefulsets", "sts", "apps"},
+    {"apiservices", "", "apiregistration.k8s.io",
+     "apiregistration.k8s.io/apiservices", kClusterScoped},
+    {"clusterrolebindings", "", "rbac.authorization.k8s.io", "",
+     kClusterScoped},
+    {"clusterroles", "", "rbac.authorization.k8s.io", "", kClusterScoped},
+    {"csidrivers", "", "storage.k8s.io", "", kClusterScoped},
+    {"ingressclasses", "", "networking.k8s.io", "", kClusterScoped},
+    {"mutatingwebhookconfigurations", "", "admissionregistration.k8s.io", "",
+     kClusterScoped},
+    {"priorityclasses", "pc", "scheduling.k8s.io", "", kClusterScoped},
+    {"validatingwebhookconfigurations", "", "admissionregistration.k8s.io", "",
+     kClusterScoped},
     {"customresourcedefinitions", "crd", "apiextensions.k8s.io",
      "apiextensions.k8s.io/customresourcedefinitions", kClusterScoped},
     {"namespaces", "ns", "", "", kClusterScoped},
@@ -55,23 +69,23 @@ bool NamesResource(const std::string& kind, std::string_view plural) {
 
 }  // namespace
 
-StatusOr<ObjectSelector> ObjectSelector::Parse(const std::string& etcd_prefix,
-                                               const std::string& space,
-                                               std::string_view object) {
+StatusOr<ObjectSelector> ObjectSelector::Parse(
+    const std::string& etcd_prefix, const std::optional<std::string>& space,
+    std::string_view object) {
   constexpr size_t kNone = std::string_view::npos;
-  if (space.empty() || space.find('/') != kNone)
-    return InvalidArgumentError(Quoted(space) +
+  if (space && (space->empty() || space->find('/') != kNone))
+    return InvalidArgumentError(Quoted(*space) +
                                 " is not a valid namespace name");
   const size_t slash = object.find('/');
   if (object.find_first_of("/.") == 0 || object.ends_with('/') ||
       slash != object.rfind('/')) {
     return InvalidArgumentError(Quoted(object) +
-                                " does not name objects of a namespace; write "
+                                " does not name objects; write "
                                 "KIND or KIND/NAME, such as deployment/web");
   }
   ObjectSelector selector;
   selector.prefix_ = selector.root_ = RootOf(etcd_prefix);
-  selector.space_ = space;
+  selector.space_ = space.value_or("");
   if (object.empty()) return selector;
   const std::string kind = Lower(object.substr(0, slash));
   const size_t dot = kind.find('.');
@@ -85,7 +99,12 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(const std::string& etcd_prefix,
       continue;
     selector.prefix_.append(common.path.empty() ? common.plural : common.path)
         .append("/");
-    if (!common.cluster_scoped) selector.prefix_.append(space).append("/");
+    if (!common.cluster_scoped && space) {
+      selector.prefix_.append(*space).append("/");
+    } else if (!common.cluster_scoped && slash != kNone) {
+      return InvalidArgumentError(Quoted(object) +
+                                  " is in a namespace; pass --namespace");
+    }
     selector.prefix_ += selector.name_;
     selector.is_one_key_ = slash != kNone;
     break;
@@ -93,24 +112,82 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(const std::string& etcd_prefix,
   return selector;
 }
 
+std::string_view ObjectSelector::component() const {
+  if (prefix_ != root_) return {};
+  return has_kind() ? name_ : space_;
+}
+
+std::vector<std::string> ObjectSelector::skip_prefixes() const {
+  std::vector<std::string> skipped;
+  if (prefix_ != root_) return skipped;
+  const auto add = [&](const char* kind) {
+    const std::string prefix = root_ + kind;
+    if (KeysOfKind(*ParseObjectKey(root_, prefix)).empty())
+      skipped.emplace_back(kind);
+  };
+  std::ranges::for_each(kChurnKinds, add);
+  std::ranges::for_each(kTransientKinds, add);
+  return skipped;
+}
+
+std::vector<std::string> ObjectSelector::KeysOfKind(
+    const ObjectKey& kind) const {
+  const std::string all(kind.kind_prefix);
+  if (prefix_ != root_)
+    return prefix_.starts_with(all) ? std::vector{prefix_}
+                                    : std::vector<std::string>();
+  if (has_kind() && !MatchesKind(kind)) return {};
+  if (space_.empty() || (has_kind() && !has_name())) return {all + name_};
+  if (has_name()) return {all + name_, all + space_ + "/" + name_};
+  if (kind.Is("namespaces")) return {all + space_};
+  if (kind.IsAny(kServerLeaseKinds) ||
+      kind.Is("minions", "csinodes", "volumeattachments"))
+    return {};
+  return {all + space_ + "/"};
+}
+
+// The keys of built-in kinds leave out the group.
+bool ObjectSelector::MatchesKind(const ObjectKey& key) const {
+  const bool in_group =
+      group_.empty() || key.group == group_ ||
+      (key.group.empty() && (group_ == "apps" || group_.ends_with(".k8s.io")));
+  return in_group && NamesResource(kind_, key.resource);
+}
+
 bool ObjectSelector::Contains(std::string_view key) const {
   if (prefix_ != root_)
     return is_one_key_ ? key == prefix_ : key.starts_with(prefix_);
   const std::optional<ObjectKey> parts = ParseObjectKey(root_, key);
   if (!parts) return false;
-  if (kind_.empty())
+  if (space_.empty() && !has_name()) return !has_kind() || MatchesKind(*parts);
+  if (!has_kind())
     return parts->space == space_ || key == root_ + "namespaces/" + space_;
-  // The keys of built-in kinds leave out the group.
-  const bool in_group = group_.empty() || parts->group == group_ ||
-                        (parts->group.empty() &&
-                         (group_ == "apps" || group_.ends_with(".k8s.io")));
-  return in_group && NamesResource(kind_, parts->resource) &&
+  return MatchesKind(*parts) &&
          (parts->space.empty() || parts->space == space_) &&
          (name_.empty() || parts->name == name_);
 }
 
 bool ObjectSelector::IsIncidentalEvent(std::string_view key) const {
   return kind_.empty() && key.starts_with(root_ + "events/");
+}
+
+std::string KubectlName(const ObjectKey& key) {
+  std::string name(key.resource);
+  for (const CommonKind& common : kCommonKinds) {
+    if (key.group.empty() && common.path == key.resource) name = common.plural;
+  }
+  if (!key.group.empty()) name.append(".").append(key.group);
+  return name.append("/").append(key.name);
+}
+
+std::vector<std::string> ClusterScopedKinds() {
+  std::vector<std::string> kinds;
+  for (const CommonKind& common : kCommonKinds) {
+    if (common.cluster_scoped)
+      kinds.emplace_back(common.path.empty() ? common.plural : common.path) +=
+          '/';
+  }
+  return kinds;
 }
 
 }  // namespace strata::readable

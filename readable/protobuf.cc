@@ -12,16 +12,6 @@
 namespace strata::readable {
 namespace {
 
-// As in protobuf, the last occurrence counts.
-wire::Field FieldOf(std::string_view message, uint32_t number) {
-  wire::Field found = {.type = wire::Type::kBytes};
-  wire::Reader reader(message);
-  for (wire::Field field; reader.Next(&field);) {
-    if (field.number == number) found = field;
-  }
-  return found;
-}
-
 bool IsMessage(std::string_view bytes) {
   wire::Reader reader(bytes);
   for (wire::Field field; reader.Next(&field);) continue;
@@ -180,19 +170,35 @@ class MessageDecoder {
 
 }  // namespace
 
+wire::Field FieldOf(std::string_view message, uint32_t number) {
+  wire::Field found = {.type = wire::Type::kBytes};
+  wire::Reader reader(message);
+  for (wire::Field field; reader.Next(&field);) {
+    if (field.number == number) found = field;
+  }
+  return found;
+}
+
+const MessageSchema& MessageOf(std::string_view envelope,
+                               const Schema& schema) {
+  const std::string_view type = FieldOf(envelope, 1).bytes;
+  const MessageSchema* const message =
+      schema.Find(std::string(FieldOf(type, 1).bytes)
+                      .append(".")
+                      .append(FieldOf(type, 2).bytes));
+  return message != nullptr ? *message : *schema.Find(Schema::kAnyKind);
+}
+
 std::optional<Tree> DecodeEnvelope(std::string_view envelope,
                                    const Schema& schema) {
   if (!IsMessage(envelope)) return std::nullopt;
   const std::string_view type = FieldOf(envelope, 1).bytes;
-  const std::string version(FieldOf(type, 1).bytes);
-  const std::string kind(FieldOf(type, 2).bytes);
-  const MessageSchema* message = schema.Find(version + "." + kind);
-  if (message == nullptr) message = schema.Find(Schema::kAnyKind);
   MessageDecoder decoder(schema);
-  Tree object = decoder.Decode(*message, FieldOf(envelope, 2).bytes, 0);
+  Tree object = decoder.Decode(MessageOf(envelope, schema),
+                               FieldOf(envelope, 2).bytes, 0);
   if (!decoder.ok()) return std::nullopt;
-  object["apiVersion"] = version;
-  object["kind"] = kind;
+  object["apiVersion"] = FieldOf(type, 1).bytes;
+  object["kind"] = FieldOf(type, 2).bytes;
   return std::make_optional(std::move(object));
 }
 

@@ -8,14 +8,21 @@
 namespace strata::readable {
 namespace {
 
-// What it takes to name an object and its manager, and to hide what is hidden.
+// What it takes to name an object, its owners and its manager, and to hide what
+// is hidden.
 constexpr std::string_view kMinimalSchema = R"(Object
 1 metadata optional shown meta.k8s.io/v1.ObjectMeta
 meta.k8s.io/v1.ObjectMeta
 1 name optional omitted string
 3 namespace optional omitted string
+5 uid optional omitted string
 7 generation optional omitted int64
+9 deletionTimestamp optional shown Time
+10 deletionGracePeriodSeconds optional shown int64
+11 labels map shown string
 12 annotations map shown string
+13 ownerReferences repeated shown meta.k8s.io/v1.OwnerReference
+14 finalizers repeated shown string
 17 managedFields repeated shown meta.k8s.io/v1.ManagedFieldsEntry
 meta.k8s.io/v1.ManagedFieldsEntry
 1 manager optional omitted string
@@ -23,6 +30,11 @@ meta.k8s.io/v1.ManagedFieldsEntry
 4 time optional shown Time
 7 fieldsV1 optional shown FieldsV1
 8 subresource optional omitted string
+meta.k8s.io/v1.OwnerReference
+1 kind optional shown string
+3 name optional shown string
+4 uid optional shown string
+6 controller optional shown bool
 )";
 
 std::string_view TakeUpTo(char separator, std::string_view* text) {

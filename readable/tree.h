@@ -27,10 +27,22 @@ inline const Tree& MemberOf(const Tree& tree, std::string_view name) {
   return found == tree.end() ? kAbsent : *found;
 }
 
+// The same through several levels: MemberOf(pod, "spec", "nodeName").
+inline const Tree& MemberOf(const Tree& tree, std::string_view name,
+                            std::string_view next, const auto&... rest) {
+  return MemberOf(MemberOf(tree, name), next, rest...);
+}
+
 // Empty unless that member is a string.
-inline std::string TextOf(const Tree& tree, std::string_view name) {
-  const Tree& member = MemberOf(tree, name);
+inline std::string TextOf(const Tree& tree, const auto&... names) {
+  const Tree& member = MemberOf(tree, names...);
   return member.is_string() ? member.get<std::string>() : "";
+}
+
+// Whether it is the name of a protobuf field that has no descriptor.
+inline bool IsNumbered(std::string_view name) {
+  return !name.empty() &&
+         name.find_first_not_of("0123456789.") == std::string_view::npos;
 }
 
 }  // namespace strata::readable

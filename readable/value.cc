@@ -12,7 +12,6 @@ namespace strata::readable {
 namespace {
 
 constexpr std::string_view kJsonSpace = " \t\r\n";
-constexpr std::string_view kEncryptedMagic = "k8s:enc:";
 
 std::string SizeText(std::string_view value) {
   return std::to_string(value.size()) +
@@ -74,7 +73,7 @@ Rendered Render(std::string_view value, Reveal reveal,
       HideSecretValues(DecodeObject(previous).value_or(Tree()), &*object);
     return {Form::kObject, YamlText(*object)};
   }
-  if (value.starts_with(kEncryptedMagic))
+  if (IsEncrypted(value))
     return {Form::kEncrypted, OpaqueText(Form::kEncrypted, {}, value)};
   if (value.find('\0') != std::string_view::npos || !IsUtf8(value))
     return {Form::kBinary, OpaqueText(Form::kBinary, {}, value)};

@@ -1,0 +1,24 @@
+#ifndef STRATA_READABLE_MANIFEST_H_
+#define STRATA_READABLE_MANIFEST_H_
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+
+namespace strata::readable {
+
+struct Manifest {
+  std::string yaml = {};
+  // The fields that have a value but no descriptor, such as "spec.41".
+  std::vector<std::string> omitted = {};
+};
+
+// A stored object as `kubectl apply` takes it, whether or not it still exists.
+// It hides nothing. FailedPrecondition if the value cannot be decoded.
+StatusOr<Manifest> ManifestOf(std::string_view value);
+
+}  // namespace strata::readable
+
+#endif  // STRATA_READABLE_MANIFEST_H_
