@@ -160,9 +160,12 @@ StatusOr<api::ChangeQuery> api::ChangeQuery::Of(const ChangesOptions& options) {
                     .deleted = options.deleted,
                     .skip_gaps = options.skip_gaps,
                     .by = std::optional<std::string>(options.by),
-                    .user = std::optional<std::string>(options.user)},
+                    .user = std::optional<std::string>(options.user),
+                    .component = std::string(options.component),
+                    .skip_prefixes = options.skip_prefixes},
       .position = {options.after, options.until, options.reverse},
       .limit = options.limit > 0 ? options.limit : INT64_MAX};
+  RETURN_IF_ERROR(query.selection.CheckLimits());
   RETURN_IF_ERROR(query.position.ResumeAt(options.page_token));
   if (query.position.key_hash != 0 && query.position.taken > 0) {
     query.repeated_hash = std::exchange(query.position.key_hash, 0);

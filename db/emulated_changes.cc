@@ -198,12 +198,15 @@ class EmulatedChanges final : public SelectedChanges {
 
   NextChange NextSelected(ForwardChanges* changes) {
     const engine::ChangeSelection& selection = rest().selection;
+    const size_t stem = engine::StemSize(rest().keys.begin, rest().keys.end);
     for (;;) {
       ASSIGN_OR_RETURN(std::optional<WatchedChange> change, changes->Next());
       if (!change) return change;
       if (!change->time && selection.names_writer())
         RETURN_IF_ERROR(CheckRecordsWriters());
-      if (!selection.Admits(change->is_delete, *change)) continue;
+      if (!selection.Admits(change->is_delete, *change) ||
+          !selection.AdmitsKey(change->kv->key.substr(stem)))
+        continue;
       if (selection.keys_only || start_.reverse) {
         Detach(selection.keys_only, &change->kv);
         if (change->prev) Detach(selection.keys_only, &*change->prev);

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "engine/change_selection.h"
+
 namespace strata::api {
 namespace {
 
@@ -39,11 +41,8 @@ std::string_view CommonPrefix(std::string_view a, std::string_view b) {
 }
 
 std::string_view StemOf(const KeyBounds& keys) {
-  const std::string_view begin = keys.begin;
-  const size_t size = CommonPrefix(begin, keys.end).size();
-  const bool ends_prefix = size < begin.size() && keys.end.size() == size + 1 &&
-                           keys.end[size] == static_cast<char>(begin[size] + 1);
-  return begin.substr(0, ends_prefix ? size + 1 : size);
+  return std::string_view(keys.begin)
+      .substr(0, engine::StemSize(keys.begin, keys.end));
 }
 
 std::vector<KeyBounds> KeyIntervals::Add(KeyBounds keys) {

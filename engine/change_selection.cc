@@ -9,6 +9,34 @@
 
 namespace strata::engine {
 
+size_t StemSize(std::string_view begin, std::string_view end) {
+  const size_t size = std::ranges::mismatch(begin, end).in1 - begin.begin();
+  const bool ends_prefix = size < begin.size() && end.size() == size + 1 &&
+                           end[size] == static_cast<char>(begin[size] + 1);
+  if (!ends_prefix && !end.empty()) return size;
+  return std::min(begin.size(), begin.find_first_not_of('\xff', end.size()));
+}
+
+Status ChangeSelection::CheckLimits() const {
+  constexpr size_t kSkippedPrefixesMax = 64;
+  if (skip_prefixes.size() <= kSkippedPrefixesMax) return Status::Ok();
+  return InvalidArgumentError(
+      "ChangesOptions::skip_prefixes takes at most 64 prefixes");
+}
+
+bool ChangeSelection::AdmitsKey(std::string_view rest) const {
+  for (const std::string& prefix : skip_prefixes) {
+    if (rest.starts_with(prefix)) return false;
+  }
+  if (component.empty()) return true;
+  for (size_t slash = rest.find('/'); slash != std::string_view::npos;) {
+    rest.remove_prefix(slash + 1);
+    slash = rest.find('/');
+    if (rest.substr(0, slash) == component) return true;
+  }
+  return false;
+}
+
 // A protobuf message in base64url. Field 6 is the CRC-32C of those before it.
 std::string ChangePosition::Token() const {
   std::string bytes;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "base/types.h"
@@ -13,10 +14,20 @@
 // client alike.
 namespace strata::engine {
 
+// The size of the prefix that all keys in [begin, end) share. An empty `end` is
+// no bound.
+size_t StemSize(std::string_view begin, std::string_view end);
+
 // The fields are those of ChangesOptions.
 struct ChangeSelection {
   bool names_writer() const { return by.has_value() || user.has_value(); }
-  bool filters() const { return deleted || names_writer(); }
+  bool names_keys() const {
+    return !component.empty() || !skip_prefixes.empty();
+  }
+  bool filters() const { return deleted || names_writer() || names_keys(); }
+  Status CheckLimits() const;
+  // `rest` is the key after the StemSize of the range.
+  bool AdmitsKey(std::string_view rest) const;
   // `Writer` is a Stamp or a WatchedChange.
   template <typename Writer>
   bool Admits(bool is_delete, const Writer& writer) const {
@@ -30,6 +41,8 @@ struct ChangeSelection {
   bool skip_gaps = false;
   std::optional<std::string> by = std::nullopt;
   std::optional<std::string> user = std::nullopt;
+  std::string component = {};
+  std::vector<std::string> skip_prefixes = {};
 };
 
 // What a read has left: the revisions in (after, until], without the first

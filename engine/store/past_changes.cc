@@ -208,7 +208,7 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
     const bool selected = keys_.Contains(change.kv.key);
     found = found || selected;
     strays_ = !found;
-    if (!selected) continue;
+    if (!selected || !AdmitsKey(change.kv.key)) continue;
     if (lists) {
       List(stored.id, change.kv.key);
       continue;
@@ -262,7 +262,7 @@ Status PastChanges::ListWriter(const Store& store, const PinnedReader& pinned) {
 }
 
 void PastChanges::List(ChangeId id, std::string_view key) {
-  if (position_.HasPassed(id.main, id.sub + 1)) return;
+  if (position_.HasPassed(id.main, id.sub + 1) || !AdmitsKey(key)) return;
   if (truncated_ && !position_.reverse) return;
   listed_.push_back({id, std::string(key)});
   listed_bytes_ += sizeof(Listed) + key.size();

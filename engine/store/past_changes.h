@@ -70,6 +70,10 @@ class PastChanges {
 
   // The revision after which all keys are known, or with `skip_gaps` any.
   Revision Floor(const PastReader& past) const;
+  // REQUIRES: `key` is in keys_
+  bool AdmitsKey(std::string_view key) const {
+    return !selection_.names_keys() || selection_.AdmitsKey(key.substr(stem_));
+  }
   void MoveTo(Revision revision);
   // Passes a change; null if it is not selected. False if `take` refuses it.
   bool Offer(ChangeId id, PastChange* change, const TakeChange& take);
@@ -87,6 +91,7 @@ class PastChanges {
                              const TakeChange& take);
 
   const keep::KeySpan keys_;
+  const size_t stem_ = StemSize(keys_.begin, keys_.end);
   const ChangeSelection selection_;
   MayHold may_hold_;
   const ChangePosition start_;

@@ -49,6 +49,15 @@ struct ChangesOptions {
   // ChangeIterator::next_page_token of a read with the same selection and
   // order. It replaces `after` and `until`. InvalidArgument if it is damaged.
   std::string_view page_token = {};
+
+  // These two look at the part of a key after what all selected keys share,
+  // which is `prefix` if `begin` and `end` are empty.
+  //
+  // Only the keys that have this name after a slash, and before another or the
+  // end: "shop" selects pods/shop/web and namespaces/shop. Empty: all.
+  std::string_view component = {};
+  // Not the keys whose part begins with one of these; at most 64.
+  std::vector<std::string> skip_prefixes = {};
 };
 
 // Reads past changes in the order in which they were applied, or in reverse.

@@ -45,6 +45,9 @@ std::string HistoryCall::Encode() const {
   wire::AppendNonZero(&bytes, 14, selection.keys_only ? 1 : 0);
   wire::AppendNonZero(&bytes, 15, selection.skip_gaps ? 1 : 0);
   wire::AppendNonEmpty(&bytes, 16, page_token);
+  wire::AppendNonEmpty(&bytes, 17, selection.component);
+  for (const std::string& prefix : selection.skip_prefixes)
+    wire::AppendBytes(&bytes, 18, prefix);
   return bytes;
 }
 
@@ -69,6 +72,11 @@ StatusOr<HistoryCall> HistoryCall::Decode(std::string_view bytes) {
     if (field.number == 14) call.selection.keys_only = number != 0;
     if (field.number == 15) call.selection.skip_gaps = number != 0;
     if (field.number == 16) call.page_token = field.bytes;
+    if (field.number == 17) call.selection.component = field.bytes;
+    if (field.number == 18) {
+      call.selection.skip_prefixes.emplace_back(field.bytes);
+      RETURN_IF_ERROR(call.selection.CheckLimits());
+    }
   }
   if (reader.ok()) return call;
   return InvalidArgumentError("cannot decode the request of strata.History");

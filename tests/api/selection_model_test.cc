@@ -78,6 +78,12 @@ class SelectionModelTest : public ApiTest {
           options.by.value_or(row.by) != row.by ||
           !options.user.value_or("").empty())
         continue;
+      const std::string rest = row.key.substr(options.prefix.size()) + "/";
+      const std::string part = std::string("/").append(options.component) + "/";
+      if ((part != "//" && rest.find(part) == std::string::npos) ||
+          (!options.skip_prefixes.empty() &&
+           rest.starts_with(options.skip_prefixes[0])))
+        continue;
       if (options.keys_only) row.value.clear();
       const bool with_previous = options.prev_kv && !options.keys_only;
       lines.push_back(
@@ -160,6 +166,8 @@ class SelectionModelTest : public ApiTest {
     options.until = random_.OneIn(2) ? now_ : AnyFrom(options.after);
     if (!IsEtcd() && random_.OneIn(3)) options.by = OneOf({"", "ann", "eve"});
     if (!IsEtcd() && random_.OneIn(8)) options.user = OneOf({"", "ann"});
+    if (random_.OneIn(4)) options.component = OneOf({"n", "m", "b3"});
+    if (random_.OneIn(4)) options.skip_prefixes = {OneOf({"a", "b1", "2"})};
     const Lines expected = Expected(options);
     if (options.until == now_) options.until = {};
     Lines read;
@@ -261,7 +269,8 @@ class SelectionModelTest : public ApiTest {
     }
   }
 
-  const Lines keys_ = {"a1", "a2", "a3", "b1", "b2", "b3", "c1", "c2", "c3"};
+  const Lines keys_ = {"a1/n", "a2/n/m", "a3/nm", "b1/m", "b2/n",
+                       "b3",   "c1/m/n", "c2",    "c3"};
   const bool keeps_ = db_->Keep({"b", Duration::max()}).ok();
   const Revision start_ = db_->revision();
   const std::shared_ptr<const void> alive_ = std::make_shared<char>();
@@ -288,8 +297,8 @@ TEST_P(SelectionModelTest, AllReadsAgreeWithAListOfChanges) {
       compacted_ = AnyFrom(compacted_ + 1);
       ASSERT_EQ(db_->Compact(compacted_), Status::Ok());
     } else if (round > 0 && keeps_) {
-      Purge(OneOf({"b1", "b2", "b3"}));
-      Purge(OneOf({"a1", "c2"}));
+      Purge(OneOf({"b1/m", "b2/n", "b3"}));
+      Purge(OneOf({"a1/n", "c2"}));
     }
     if (IsLocal() && GetParam() == Access::kDirect)
       read_only_ = store_.OpenReadOnly();

@@ -91,6 +91,9 @@ TEST_F(ProtoCodecsTest, HistoryRequests) {
              "HistoryRequest", R"(deleted: true user: "ann")");
   ExpectSame(rpc::HistoryCall{.selection = {.skip_gaps = true}},
              "HistoryRequest", "skip_gaps: true");
+  ExpectSame(rpc::HistoryCall{.selection = {.component = "c",
+                                            .skip_prefixes = {"a", ""}}},
+             "HistoryRequest", R"(component: "c" skip_prefixes: ["a", ""])");
 }
 
 TEST_F(ProtoCodecsTest, HistoryResponses) {
