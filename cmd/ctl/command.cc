@@ -86,24 +86,6 @@ Status AsEtcdctl(const Status& status) {
       " desc = " + message);
 }
 
-std::string ShellWord(std::string_view word) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("/._-:=,+@").find(c) != std::string_view::npos;
-  };
-  if (!word.empty() && std::ranges::all_of(word, is_plain)) {
-    return std::string(word);
-  }
-  const std::string printable = Printable(word, SIZE_MAX);
-  if (printable == word && word.find('\'') == std::string_view::npos) {
-    return "'" + printable + "'";
-  }
-  std::string quoted = "$'";
-  for (const char c : printable)
-    quoted += c == '\'' ? "\\'" : std::string(1, c);
-  return quoted + "'";
-}
-
 line::Outcome Confirm(const World& world, std::string_view question) {
   return line::Confirm(world.in, world.err, question);
 }

@@ -19,6 +19,7 @@
 #include "cmd/ctl/line.h"
 #include "cmd/ctl/output/output.h"
 #include "cmd/line/outcome.h"
+#include "cmd/text/strings.h"
 #include "strata/client_options.h"
 
 namespace strata {
@@ -104,8 +105,7 @@ class Context : public World {
 // already does this.
 Status AsEtcdctl(const Status& status);
 
-// `word` as one argument in a shell, with only printable characters.
-std::string ShellWord(std::string_view word);
+using text::ShellWord;
 
 // Asks on standard error. Fails with Exit::kInterrupted unless the user agrees.
 line::Outcome Confirm(const World& world, std::string_view question);

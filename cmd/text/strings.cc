@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cmath>
 #include <cstdio>
 #include <numeric>
 #include <utility>
+
+#include "base/bytes.h"
 
 namespace strata::text {
 namespace {
@@ -87,6 +90,24 @@ std::optional<bool> YamlBoolean(std::string_view scalar) {
     if (word == no) return false;
   }
   return std::nullopt;
+}
+
+std::string ShellWord(std::string_view word) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("/._-:=,+@").find(c) != std::string_view::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, is_plain)) {
+    return std::string(word);
+  }
+  const std::string printable = Printable(word, SIZE_MAX);
+  if (printable == word && word.find('\'') == std::string_view::npos) {
+    return "'" + printable + "'";
+  }
+  std::string quoted = "$'";
+  for (const char c : printable)
+    quoted += c == '\'' ? "\\'" : std::string(1, c);
+  return quoted + "'";
 }
 
 }  // namespace strata::text

@@ -32,6 +32,8 @@ inline std::string Counted(size_t count, const std::string& noun) {
 }
 
 std::string Upper(std::string text);  // ASCII only
+// `word` as one argument in a shell, with only printable characters.
+std::string ShellWord(std::string_view word);
 
 // The one of `names` with the fewest edits from `name`; empty if none is near.
 std::string Nearest(std::string_view name,

@@ -119,6 +119,7 @@ class Applier {
       RETURN_IF_ERROR(CheckHistory(batch));
       in_doubt_ = false;
     }
+    if (options_.deletes_depend) HoldBackDeletes(batch);
     const TxnRequest request = GuardedTxn(batch, WallTime());
     if (request.success.empty()) return Commit(batch);
     if (std::exchange(batch.front().change.pause, false)) {
@@ -168,8 +169,20 @@ class Applier {
     for (Write& write : batch) {
       if (!write.pending()) continue;
       ASSIGN_OR_RETURN(write.fate, CurrentFate(&db_, write.change));
+      if (write.fate != Fate::kConflict) continue;
+      ASSIGN_OR_RETURN(write.fate, job_.Reconsider(&write.change));
     }
     return Status::Ok();
+  }
+
+  void HoldBackDeletes(Batch batch) const {
+    Checkpoint counts = checkpoint_;
+    for (const Write& write : batch) counts.Count(write.change, write.fate);
+    if (counts.conflicts + counts.too_large == 0) return;
+    for (Write& write : batch) {
+      if (write.pending() && write.change.action == Action::kDelete)
+        write.fate = Fate::kHeldBack;
+    }
   }
 
   Status CheckLeases(Batch batch) {

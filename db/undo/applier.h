@@ -27,6 +27,11 @@ class Job {
   virtual uint64_t position() const = 0;
   virtual void Report(const Change& change, Fate fate) = 0;
   virtual Status Save(const Checkpoint& checkpoint) = 0;
+  // Gets a change that is in conflict. It may fit the change to the key's new
+  // state, and return kPending.
+  virtual StatusOr<Fate> Reconsider(Change* /*change*/) {
+    return Fate::kConflict;
+  }
 };
 
 struct ApplyOptions {
@@ -35,6 +40,8 @@ struct ApplyOptions {
   size_t max_bytes = 0;
   size_t max_change_bytes = SIZE_MAX;  // a larger one is Fate::kTooLarge
   Checkpoint checkpoint = {};
+  // After a key was not written, none is deleted: that key may refer to it.
+  bool deletes_depend = false;
 
   // The rest is for a plan that outlasts errors and crashes.
   bool resumed = false;  // the first transaction may have been applied already

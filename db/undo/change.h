@@ -16,16 +16,17 @@ namespace strata::undo {
 
 // stratactl's plans store the numbers.
 using Action = UndoAction;
-inline constexpr size_t kActions = 8;
+inline constexpr size_t kActions = 10;
 
 inline bool IsWrite(Action action) { return action <= Action::kDelete; }
+inline bool HasReason(Action action) { return action >= Action::kLeave; }
 inline bool IsPut(Action action) { return action <= Action::kChange; }
 
 // One step of a plan.
 struct Change {
   Action action = Action::kCreate;
   std::string key = {};
-  std::string value = {};  // of kUnknown, a description of the gap
+  std::string value = {};  // or the gap of kUnknown, or the reason
   int64_t lease = 0;
   int64_t deadline = 0;  // nanoseconds since 1970; 0: none
   // The key's mod_revision in the state that was shown; 0: it was absent.
@@ -37,6 +38,8 @@ struct Change {
   // For stratactl's WriteOrder: hashes of the object and its owners.
   uint64_t identity = 0;
   std::vector<uint64_t> owners = {};
+  // Of a Kubernetes object: a hash of `current` without what controllers write.
+  uint64_t intent = 0;
 };
 
 // The fields of a Change that decide its write. Borrows its bytes.
@@ -68,6 +71,8 @@ inline UndoChange Listed(Change change) {
                        .before = std::move(change.current)};
   if (change.action == Action::kUnknown) {
     listed.gap = std::move(change.value);
+  } else if (HasReason(change.action)) {
+    listed.reason = std::move(change.value);
   } else if (IsPut(change.action)) {
     listed.after = std::move(change.value);
   }
@@ -84,7 +89,8 @@ enum class Fate : uint8_t {
   kUnknown,
   kTooLarge,  // for the server or the client, even in a transaction of its own
   kLeaseGone,
-  kExpired,  // the past version's deadline has passed
+  kExpired,   // the past version's deadline has passed
+  kHeldBack,  // see ApplyOptions::deletes_depend; counts as a conflict
 };
 
 // Whether the past version cannot be restored, and the key has another value,

@@ -1,4 +1,6 @@
 // Db::Revert and Transaction::Revert.
+#include "db/undo/revert.h"
+
 #include <algorithm>
 #include <map>
 #include <new>
@@ -47,8 +49,9 @@ Status WithSizeRemedy(const Status& error) {
 class Reversal {
  public:
   // The arguments outlive this object.
-  Reversal(Db* db, Transaction* txn, const RevertOptions& options)
-      : db_(*db), txn_(*txn), options_(options) {}
+  Reversal(Db* db, Transaction* txn, const RevertOptions& options,
+           const ValueRules& rules)
+      : db_(*db), txn_(*txn), options_(options), rules_(rules) {}
 
   // Spares Plan its reads: the commit checks that the keys are still as
   // `revision` has left them.
@@ -74,7 +77,8 @@ class Reversal {
           again = keys_.at(change.key).expired = true;
       }
     }
-    return Status::Ok();
+    if (result_.reverted.empty()) return Status::Ok();
+    return rules_.Review(result_.reverted.back() - 1, read_at(), &changes_);
   }
 
   // Refuses what the commit would refuse.
@@ -122,6 +126,7 @@ class Reversal {
     std::optional<Record> wanted;
     Revision as_of;        // at which it had `wanted`; 0: that is still `now`
     bool expired = false;  // as in RevertConflict
+    std::optional<Record> earlier = std::nullopt;  // the next `wanted`
   };
 
   Status ReadKeys(std::span<const RevisionDiff> revisions) {
@@ -172,8 +177,9 @@ class Reversal {
 
   Status TakeBack(const RevisionDiff& revision) {
     for (const KeyDiff& diff : revision.keys) {
-      const Key& key = keys_.at(diff.key());
-      const bool same = SameValue(key.wanted, diff.after);
+      Key& key = keys_.at(diff.key());
+      key.earlier = key.wanted;
+      const bool same = rules_.TakeBack(diff, &key.earlier);
       if (key.is_lock || (same && !key.expired)) continue;
       RevertConflict conflict = same ? RevertConflict{.expired = true}
                                      : Describe(revision.revision, diff.key());
@@ -186,7 +192,7 @@ class Reversal {
     for (const KeyDiff& diff : revision.keys) {
       Key& key = keys_.at(diff.key());
       if (key.is_lock) continue;
-      key.wanted = diff.before;
+      key.wanted = std::move(key.earlier);
       key.as_of = revision.revision - 1;
     }
     result_.reverted.push_back(revision.revision);
@@ -248,6 +254,7 @@ class Reversal {
   Db& db_;
   Transaction& txn_;
   const RevertOptions& options_;
+  const ValueRules& rules_;
   std::map<std::string_view, Key> keys_;  // the names are in the revisions
   std::map<std::pair<std::string_view, Revision>, RevertConflict> writers_;
   bool assumes_ = false;
@@ -257,8 +264,9 @@ class Reversal {
 
 StatusOr<RevertResult> Reverse(Db* db, Transaction& txn,
                                std::span<const RevisionDiff> revisions,
-                               const RevertOptions& options, bool writes) {
-  Reversal reversal(db, &txn, options);
+                               const RevertOptions& options,
+                               const ValueRules& rules, bool writes) {
+  Reversal reversal(db, &txn, options, rules);
   RETURN_IF_ERROR(reversal.Plan(revisions));
   if (writes) {
     reversal.Buffer();
@@ -280,9 +288,10 @@ bool IsSamePlan(const RevertResult& a, const RevertResult& b) {
 // written.
 StatusOr<Revision> RevertIfUntouched(Db* db, const RevisionDiff& revision,
                                      const RevertOptions& options,
+                                     const ValueRules& rules,
                                      RevertResult* result) {
   ASSIGN_OR_RETURN(const auto txn, Transaction::Begin(db));
-  Reversal reversal(db, txn.get(), options);
+  Reversal reversal(db, txn.get(), options, rules);
   reversal.Assume(revision);
   const Status planned = reversal.Plan({&revision, 1});
   if (planned.code() == Code::kAborted)
@@ -298,11 +307,12 @@ StatusOr<Revision> RevertIfUntouched(Db* db, const RevisionDiff& revision,
 StatusOr<RevertResult> CommitRevert(Db* db,
                                     std::span<const RevisionDiff> revisions,
                                     const RevertOptions& options,
+                                    const ValueRules& rules,
                                     const RevertResult* confirmed) {
   RevertResult result;
   const auto body = [&](Transaction& txn) -> Status {
-    ASSIGN_OR_RETURN(result,
-                     Reverse(db, txn, revisions, options, /*writes=*/true));
+    ASSIGN_OR_RETURN(
+        result, Reverse(db, txn, revisions, options, rules, /*writes=*/true));
     if (confirmed == nullptr || IsSamePlan(*confirmed, result))
       return Status::Ok();
     return Status(Code::kAborted,
@@ -311,7 +321,7 @@ StatusOr<RevertResult> CommitRevert(Db* db,
   };
   StatusOr<Revision> written = Revision();
   if (revisions.size() == 1 && confirmed == nullptr)
-    written = RevertIfUntouched(db, revisions.front(), options, &result);
+    written = RevertIfUntouched(db, revisions.front(), options, rules, &result);
   if (written.ok() && *written == Revision()) written = Transact(db, body);
   // The lease has ended since the plan, which the next one sees.
   if (written.status().reason() == Reason::kLeaseNotFound)
@@ -326,6 +336,40 @@ StatusOr<RevertResult> CommitRevert(Db* db,
 }
 
 }  // namespace
+
+bool ValueRules::TakeBack(const KeyDiff& diff,
+                          std::optional<Record>* state) const {
+  if (!SameValue(*state, diff.after)) return false;
+  *state = diff.before;
+  return true;
+}
+
+StatusOr<RevertResult> Revert(Db* db, const RevertOptions& options,
+                              const ValueRules& rules) {
+  ASSIGN_OR_RETURN(auto revisions, ReadRevisions(db, options, Revision()));
+  RETURN_IF_ERROR(rules.Select(&revisions));
+  if (!options.dry_run && options.confirm == nullptr)
+    return CommitRevert(db, revisions, options, rules, nullptr);
+  RevertResult plan;
+  const auto look = [&](Transaction& txn) -> Status {
+    ASSIGN_OR_RETURN(
+        plan, Reverse(db, txn, revisions, options, rules, /*writes=*/false));
+    return Status::Ok();
+  };
+  RETURN_IF_ERROR(Transact(db, look).status());
+  if (options.dry_run) return plan;
+  if (!options.confirm(plan)) {
+    return Status(Code::kCanceled,
+                  "the revert was not confirmed; nothing was written");
+  }
+  if (revisions.empty()) return plan;
+  // A value that was purged in the meantime must not come back.
+  const Revision newest = std::exchange(revisions, {}).front().revision;
+  ASSIGN_OR_RETURN(revisions, ReadRevisions(db, options, newest));
+  RETURN_IF_ERROR(rules.Select(&revisions));
+  return CommitRevert(db, revisions, options, rules, &plan);
+}
+
 }  // namespace undo
 
 StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
@@ -340,7 +384,8 @@ StatusOr<RevertResult> api::Attempt::Revert(Transaction& txn,
     return errors::Compacted().WithMessage(
         "this attempt has read the store before the revision that it reverts");
   }
-  return undo::Reverse(db_, txn, revisions, options, !options.dry_run);
+  return undo::Reverse(db_, txn, revisions, options, undo::ValueRules(),
+                       !options.dry_run);
 }
 
 std::string RevertConflict::ToString() const {
@@ -357,27 +402,7 @@ std::string RevertConflict::ToString() const {
 }
 
 StatusOr<RevertResult> Db::Revert(const RevertOptions& options) try {
-  ASSIGN_OR_RETURN(auto revisions,
-                   undo::ReadRevisions(this, options, Revision()));
-  if (!options.dry_run && options.confirm == nullptr)
-    return undo::CommitRevert(this, revisions, options, nullptr);
-  RevertResult plan;
-  const auto look = [&](Transaction& txn) -> Status {
-    ASSIGN_OR_RETURN(
-        plan, undo::Reverse(this, txn, revisions, options, /*writes=*/false));
-    return Status::Ok();
-  };
-  RETURN_IF_ERROR(Transact(this, look).status());
-  if (options.dry_run) return plan;
-  if (!options.confirm(plan)) {
-    return Status(Code::kCanceled,
-                  "the revert was not confirmed; nothing was written");
-  }
-  if (revisions.empty()) return plan;
-  // A value that was purged in the meantime must not come back.
-  const Revision newest = std::exchange(revisions, {}).front().revision;
-  ASSIGN_OR_RETURN(revisions, undo::ReadRevisions(this, options, newest));
-  return undo::CommitRevert(this, revisions, options, &plan);
+  return undo::Revert(this, options, undo::ValueRules());
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError(Code::kUnavailable);
 }

@@ -219,8 +219,8 @@ class DbJob final : public Job {
 
 const char* UndoActionName(UndoAction action) {
   constexpr std::array<const char*, undo::kActions> kNames = {
-      "create",     "change",  "delete",  "keep",
-      "lease_gone", "expired", "unknown", "lock"};
+      "create",  "change",  "delete", "keep",  "lease_gone",
+      "expired", "unknown", "lock",   "leave", "controlled"};
   const auto index = static_cast<size_t>(action);
   return index < kNames.size() ? kNames[index] : "";
 }

@@ -113,7 +113,8 @@ KeptPrefix KeptState::Describe(const keep::Region& rule) const {
                      .oldest_revision = gap.oldest_revision,
                      .oldest_time = gap.oldest_time,
                      .cut_short = rule.cut_short,
-                     .lost = gap.cause == HistoryGap::Cause::kLost};
+                     .lost = gap.cause == HistoryGap::Cause::kLost,
+                     .counted = sweeps().empty()};
   if (gap.oldest_revision == Revision(1))
     kept.oldest_time = ShownTime(WithTime(Revision(2)));
   if (rule.owner == 0) return kept;

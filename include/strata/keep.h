@@ -46,6 +46,9 @@ struct KeptPrefix {
   bool cut_short = false;
   // A loss has set it: see HistoryGap::Cause::kLost.
   bool lost = false;
+  // False while the sizes lag behind a new rule or a discard. Unset if the
+  // server is Strata 1.2.
+  std::optional<bool> counted = std::nullopt;
 };
 
 // Keys are selected as in IteratorOptions.

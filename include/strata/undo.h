@@ -23,6 +23,9 @@ enum class UndoAction : uint8_t {
   kExpired = 5,    // the past version's deadline has passed
   kUnknown = 6,    // a gap in the history begins at the key
   kLock = 7,       // only in the plans of stratactl; see UndoResult::locks
+  // Only the commands have these, for Kubernetes' objects.
+  kLeave = 8,       // a write may do harm
+  kControlled = 9,  // it is left to its controller
 };
 
 enum class UndoOutcome : uint8_t {
@@ -46,7 +49,8 @@ struct UndoChange {
   std::optional<std::string> before = std::nullopt;
   // The value that kCreate or kChange writes.
   std::optional<std::string> after = std::nullopt;
-  std::string gap = {};  // of kUnknown: HistoryGap::ToString
+  std::string gap = {};     // of kUnknown: HistoryGap::ToString
+  std::string reason = {};  // of kLeave and kControlled
 };
 
 struct UndoResult {

@@ -42,6 +42,7 @@ StatusOr<KeptPrefix> DecodeKeptPrefix(std::string_view bytes) {
         if (field.number == 5) kept->versions = field.varint;
         if (field.number == 6) kept->cut_short = value != 0;
         if (field.number == 7) kept->lost = value != 0;
+        if (field.number == 8) kept->counted = value == 1;
         return Status::Ok();
       });
 }
@@ -95,6 +96,7 @@ std::string EncodeKeptPrefixes(const std::vector<KeptPrefix>& rules) {
     wire::AppendNonZero(&fields, 5, static_cast<int64_t>(kept.versions));
     wire::AppendNonZero(&fields, 6, kept.cut_short ? 1 : 0);
     wire::AppendNonZero(&fields, 7, kept.lost ? 1 : 0);
+    if (kept.counted) wire::AppendUint(&fields, 8, *kept.counted ? 1 : 2);
     wire::AppendBytes(&bytes, 1, fields);
   }
   return bytes;
