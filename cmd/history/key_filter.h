@@ -1,43 +1,67 @@
 #ifndef STRATA_CMD_HISTORY_KEY_FILTER_H_
 #define STRATA_CMD_HISTORY_KEY_FILTER_H_
 
-#include <cstdint>
+#include <functional>
 #include <optional>
 #include <ostream>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "base/status.h"
 #include "cmd/history/show.h"
 #include "db/key_bounds.h"
-#include "readable/object_selector.h"
+#include "readable/object_change.h"
 
 namespace strata::history {
 
-// Selects a command's keys. With --namespace it also leaves out changes of
-// status, and counts them. Used by one thread.
+// Selects a command's keys. Of Kubernetes' objects it also leaves out what
+// controllers did, and counts that. Used by one thread.
 class KeyFilter {
  public:
-  // `arguments` outlives the result.
-  static StatusOr<KeyFilter> Of(const CommonArguments& arguments);
+  // `arguments` outlives the result. `complete` is for scripts and searches: it
+  // leaves out only Events and changes of status.
+  static StatusOr<KeyFilter> Of(const CommonArguments& arguments,
+                                bool complete);
 
-  // The range to read.
   const api::KeyBounds& keys() const { return keys_; }
+  // The parts of keys() that a diff must read.
+  StatusOr<std::vector<api::KeyBounds>> Ranges(Db* db, Revision from,
+                                               Revision to) const;
+  // VisitNewestFirst, with the keys selected by the server.
+  Status VisitChanges(Db* db, ChangesOptions options,
+                      const std::function<bool(const WatchedChange&)>& visit);
 
   // Whether to show a difference of a key in that range.
-  bool Admit(std::string_view key, const KeyDiff& records);
-  // Says what was left out, or why nothing may have matched.
-  void PrintNotes(std::ostream* err) const;
+  bool Admit(std::string_view key, const readable::ObjectChange& change);
+  bool Admit(const KeyDiff& records);
+  // Whether it may hide something that would be shown.
+  bool Concerns(const HistoryGap& gap) const;
+  bool has_objects() const { return objects_.has_value(); }
+  // Says what was left out, or why nothing may have matched. `saw_all`: Admit
+  // got the changes of all writers.
+  void PrintNotes(std::ostream* err, bool saw_all) const;
 
  private:
-  explicit KeyFilter(const CommonArguments* arguments)
-      : arguments_(arguments) {}
+  KeyFilter(const CommonArguments* arguments, bool complete)
+      : arguments_(arguments), complete_(complete) {}
+
+  bool folds_controllers() const {
+    return objects_ && !objects_->has_kind() && !complete_ &&
+           !arguments_->show_status;
+  }
 
   const CommonArguments* arguments_;
+  bool complete_;
   api::KeyBounds keys_;
   std::optional<readable::ObjectSelector> objects_;
   bool matched_ = false;
-  uint64_t folded_ = 0;
+  uint64_t folded_status_ = 0;
+  uint64_t folded_others_ = 0;
+  Revision churn_unread_;  // up to here; 0: it was read
 };
+
+readable::ObjectChange CompareRecords(const KeyDiff& records);
 
 }  // namespace strata::history
 

@@ -190,6 +190,7 @@ void PrintRemnants(const EraseResult& erased, std::string_view places,
 
 void AddPurgeFlags(PurgeFlags* values, line::Flags* flags) {
   flags->Add("prefix", &values->prefix, "All keys that begin with a key");
+  values->objects.AddTo(flags);
   flags->Add("yes,y", &values->yes, "Do not ask for confirmation");
 }
 
@@ -197,12 +198,19 @@ line::Outcome RunPurge(const Session& session, const PurgeFlags& flags) {
   // An empty key may come from an unset shell variable.
   if (session.words.empty() || std::ranges::count(session.words, "") > 0)
     return line::Outcome::BadArguments("purge needs keys that are not empty");
+  if (flags.prefix && flags.objects.given())
+    return line::Outcome::BadArguments("KIND/NAME is one key; remove --prefix");
   PurgeRequest request;
-  (flags.prefix ? request.prefixes : request.keys) = session.words;
+  std::vector<std::string>& keys =
+      flags.prefix ? request.prefixes : request.keys;
+  keys = session.words;
   RETURN_IF_ERROR(engine::NamesOf(request).status());
   // Fails before the prompt if the user is not root, or the server is etcd.
   RETURN_IF_ERROR(session.db->ListKeepRules().status());
-  const std::string names = PurgedText(session.words, flags.prefix);
+  for (std::string& key : keys) {
+    ASSIGN_OR_RETURN(key, flags.objects.KeyOf(session.db, key));
+  }
+  const std::string names = PurgedText(keys, flags.prefix);
   *session.err << "This permanently removes the past of " << names
                << ". A current value stays.\nOther keys keep their history, "
                   "but etcd's clients see a compaction.\n";
@@ -226,6 +234,11 @@ line::Outcome RunPurge(const Session& session, const PurgeFlags& flags) {
                          ? SuggestFor(session.db, name, flags.prefix)
                          : "")
                  << "\n";
+  }
+  if (flags.objects.given()) {
+    *session.err << "Note: restart the API servers, whose caches may still "
+                    "have the old versions. `history --contains` finds copies "
+                    "in other objects, such as Pods.\n";
   }
   const bool whole = result->remnants.empty() && !result->keeps_deleted_keys;
   return line::Outcome::Silently(

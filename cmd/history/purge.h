@@ -4,6 +4,7 @@
 #include <ostream>
 #include <string_view>
 
+#include "cmd/history/object_flags.h"
 #include "cmd/history/session.h"
 #include "cmd/line/flags.h"
 #include "cmd/line/outcome.h"
@@ -15,6 +16,7 @@ namespace strata::history {
 struct PurgeFlags {
   bool prefix = false;
   bool yes = false;
+  ObjectFlags objects = {};
   // Each program sets these.
   bool json = false;
   std::string_view places = "all members";

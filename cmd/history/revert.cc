@@ -6,8 +6,8 @@
 #include "base/base64.h"
 #include "base/numbers.h"
 #include "cmd/history/coverage.h"
-#include "cmd/history/kubernetes.h"
 #include "cmd/history/undo_printer.h"
+#include "cmd/intent/revert_rules.h"
 #include "cmd/line/confirm.h"
 
 namespace strata::history {
@@ -43,16 +43,6 @@ Status CheckRevertPlan(const RevertResult& plan) {
     return NotFoundError(
         "no revision matches, and nothing was written; `history` lists the "
         "changes. --made-by is a claimed name, and --author a login");
-  }
-  const std::string root = readable::RootOf(readable::kDefaultEtcdPrefix);
-  for (const UndoChange& change : plan.changes) {
-    for (const auto* value : {&change.before, &change.after}) {
-      if (!*value || !IsKubernetesObject(root, change.key, **value)) continue;
-      return FailedPreconditionError(
-          NameText(change.key) +
-          " is a Kubernetes object, whose status and controllers a revert does "
-          "not consider; use `stratactl undo`, or kubectl");
-    }
   }
   return Status::Ok();
 }
@@ -124,6 +114,9 @@ void AddRevertFlags(RevertArguments* arguments, line::Flags* flags) {
              "List the changes, and write nothing");
   flags->Add("yes,y", &arguments->yes, "Do not ask for confirmation");
   flags->Add("by", &arguments->by, "Record this name as the revert's author");
+  flags->Add("raw", &arguments->raw, kRawHelp);
+  flags->Add("etcd-prefix", &arguments->etcd_prefix,
+             "The Kubernetes API server's --etcd-prefix");
   flags->AddSize("max-bytes", &arguments->options.max_bytes,
                  "The memory that the selected changes may take");
   flags->Add("patch,p", &arguments->patch, "Show how the values change");
@@ -168,7 +161,13 @@ line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
     reviewed = review(plan);
     return reviewed.status().ok();
   };
-  const StatusOr<RevertResult> done = db->By(arguments.by)->Revert(options);
+  const std::unique_ptr<Db> writer = db->By(arguments.by);
+  const intent::RevertRules rules(db, readable::RootOf(arguments.etcd_prefix),
+                                  arguments.revision.has_value(),
+                                  arguments.connection);
+  const StatusOr<RevertResult> done =
+      arguments.raw ? writer->Revert(options)
+                    : undo::Revert(writer.get(), options, rules);
   if (done.ok() && options.dry_run) reviewed = review(*done);
   if (!reviewed.status().ok()) return reviewed;
   if (done.status().reason() == Reason::kFutureRevision) {
@@ -187,6 +186,7 @@ line::Outcome RunRevert(Db* db, const RevertArguments& arguments,
                 << (arguments.prefix ? " with the same --prefix.\n" : ".\n");
   }
   if (done->complete || options.dry_run) return {};
+  if (done->skipped.empty()) return {ObjectsLeftError(), kExitIncomplete};
   return {Status(Code::kAborted, "some revisions were skipped"),
           kExitIncomplete};
 }

@@ -22,6 +22,9 @@ struct RevertArguments {
   Point until = {};
   RevertOptions options = {};  // without the selection
   std::string by = {};
+  std::string etcd_prefix = readable::kDefaultEtcdPrefix;
+  std::string connection = {};  // the flags for a suggested command
+  bool raw = false;
   bool yes = false;
   bool patch = false;
   ValueArguments values = {};

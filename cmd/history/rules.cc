@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "cmd/history/preset.h"
 #include "cmd/line/confirm.h"
 #include "cmd/text/point_in_time.h"
 #include "cmd/text/strings.h"
@@ -40,8 +41,6 @@ std::string KeepAgeText(Duration age) {
   return age % kDay == Duration::zero() ? std::to_string(age / kDay) + "d"
                                         : DurationText(age);
 }
-
-bool KeepsAny(const KeepRule& rule) { return rule.age > Duration::zero(); }
 
 std::string RuleName(const std::string& prefix) {
   return prefix.empty() ? "all keys" : QuotedShort(prefix, SIZE_MAX);
@@ -123,10 +122,9 @@ StatusOr<std::string> DiscardText(Db* db, const KeptPrefixes& rules,
          ".\n";
 }
 
-// The rules that the command line names. Exclusions come first, so that no
-// compaction between two calls keeps a Secret.
-StatusOr<std::vector<KeepRule>> NamedRules(
-    const std::vector<std::string>& words, const KeepFlags& flags) {
+// The rule that the command line names; of the preset, that of its root.
+StatusOr<KeepRule> NamedRule(const std::vector<std::string>& words,
+                             const KeepFlags& flags) {
   RETURN_IF_ERROR(engine::RefuseBudgetWithoutAge(flags.rule));
   if (std::ssize(words) + int{flags.all} + int{flags.kubernetes} != 1) {
     return InvalidArgumentError("name one prefix, or --all, or --kubernetes");
@@ -138,18 +136,12 @@ StatusOr<std::vector<KeepRule>> NamedRules(
   if (!flags.kubernetes && flags.parsed->Given("etcd-prefix")) {
     return InvalidArgumentError("--etcd-prefix needs --kubernetes");
   }
-  std::vector<KeepRule> rules;
+  if (!flags.kubernetes && flags.with_secrets)
+    return InvalidArgumentError("--with-secrets needs --kubernetes");
   KeepRule rule = flags.rule;
   if (!words.empty()) rule.prefix = words[0];
-  if (flags.kubernetes) {
-    rule.prefix = readable::RootOf(flags.etcd_prefix);
-    for (const char* const kind : {"events/", "leases/", "secrets/"})
-      rules.push_back({.prefix = rule.prefix + kind});
-    for (const char* const kind : readable::kServerLeaseKinds)
-      rules.push_back({.prefix = rule.prefix + kind});
-  }
-  rules.push_back(rule);
-  return rules;
+  if (flags.kubernetes) rule.prefix = readable::RootOf(flags.etcd_prefix);
+  return rule;
 }
 
 line::Outcome ConfirmEffects(const Session& session, const KeepFlags& flags,
@@ -157,6 +149,38 @@ line::Outcome ConfirmEffects(const Session& session, const KeepFlags& flags,
   *session.err << effects;
   if (effects.empty() || flags.yes) return {};
   return line::Confirm(session.in, session.err, "Continue?");
+}
+
+Status SetRule(const Session& session, const KeepRule& rule) {
+  RETURN_IF_ERROR(session.db->Keep(rule));
+  session.say("Rule for " + RuleName(rule.prefix) + ": " + RuleText(rule));
+  return Status::Ok();
+}
+
+line::Outcome SetPreset(const Session& session, const KeepFlags& flags,
+                        const KeptPrefixes& before) {
+  Preset preset(flags, before);
+  std::string effects = preset.LoweringText();
+  const std::vector<KeepRule> rules = preset.Rules();
+  for (const KeepRule& rule : rules) {
+    // The root's text stands for the kinds that have nothing of their own.
+    const KeptPrefix& old = FollowedRule(before, rule.prefix);
+    if (KeepsAny(rule) && rule != rules.back() &&
+        (old.rule.prefix != rule.prefix || old.versions == 0))
+      continue;
+    ASSIGN_OR_RETURN(
+        const std::string lost,
+        DiscardText(session.db, before, rule.prefix,
+                    {.age = rule.age, .max_bytes = UINT64_MAX}, 0));
+    effects += lost;
+  }
+  line::Outcome confirmed = ConfirmEffects(session, flags, effects);
+  if (confirmed.exit_code() != 0) return confirmed;
+  RETURN_IF_ERROR(preset.FitToUsage(session.db, session.err));
+  for (const std::string& line : preset.Summary()) session.say(line);
+  for (const KeepRule& rule : preset.Rules())
+    RETURN_IF_ERROR(SetRule(session, rule));
+  return {};
 }
 
 }  // namespace
@@ -176,38 +200,33 @@ uint64_t BudgetOf(const KeepRule& rule) {
 }
 
 line::Outcome SetKeepRules(const Session& session, const KeepFlags& flags) {
-  const auto named = NamedRules(session.words, flags);
+  const auto named = NamedRule(session.words, flags);
   if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
   ASSIGN_OR_RETURN(const KeptPrefixes before, session.db->ListKeepRules());
-  std::string effects;
-  for (const KeepRule& rule : *named) {
-    ASSIGN_OR_RETURN(const std::string lost,
-                     DiscardText(session.db, before, rule.prefix, rule, 0));
-    effects += lost;
-  }
+  if (flags.kubernetes) return SetPreset(session, flags, before);
+  ASSIGN_OR_RETURN(const std::string effects,
+                   DiscardText(session.db, before, named->prefix, *named, 0));
   line::Outcome confirmed = ConfirmEffects(session, flags, effects);
   if (confirmed.exit_code() != 0) return confirmed;
-  for (const KeepRule& rule : *named) {
-    RETURN_IF_ERROR(session.db->Keep(rule));
-    session.say("Rule for " + RuleName(rule.prefix) + ": " + RuleText(rule));
-  }
-  return {};
+  return SetRule(session, *named);
 }
 
 line::Outcome RemoveKeepRules(const Session& session, const KeepFlags& flags) {
-  const auto named = NamedRules(session.words, flags);
+  const auto named = NamedRule(session.words, flags);
   if (!named.ok()) return line::Outcome::BadArguments(named.status().message());
   ASSIGN_OR_RETURN(const KeptPrefixes before, session.db->ListKeepRules());
+  const std::vector<KeepRule> all =
+      flags.kubernetes ? Preset::Installed(named->prefix, before)
+                       : std::vector{*named};
   KeptPrefixes removed, rest;  // by prefix, so exclusions are removed last
   for (const KeptPrefix& kept : before) {
     const bool is_named =
-        std::ranges::count(*named, kept.rule.prefix, &KeepRule::prefix) != 0;
+        std::ranges::count(all, kept.rule.prefix, &KeepRule::prefix) != 0;
     (is_named ? removed : rest).push_back(kept);
   }
   if (removed.empty()) {
-    return NotFoundError("there is no rule for " +
-                         RuleName(named->back().prefix) + "; see `" +
-                         session.program + " keep list`");
+    return NotFoundError("there is no rule for " + RuleName(named->prefix) +
+                         "; see `" + session.program + " keep list`");
   }
   std::string effects;
   for (const KeptPrefix& kept : removed) {
@@ -291,10 +310,12 @@ void AddRuleFlags(KeepFlags* values, line::Flags* flags) {
                   line::Store(&values->rule.age, ParseKeepAge),
                   line::Kind::kText)
       ->required = true;
-  flags->AddSize(
-      "max-bytes", &values->rule.max_bytes,
-      "The oldest versions go beyond this compressed size; by default 1GiB");
+  flags->AddSize("max-bytes", &values->rule.max_bytes,
+                 "The oldest versions go beyond this compressed size; by "
+                 "default 1GiB, and for all rules of --kubernetes 4GiB");
   AddRuleNames(values, flags);
+  flags->Add("with-secrets", &values->with_secrets,
+             "With --kubernetes, keep Secrets too, and so Helm's releases");
 }
 
 }  // namespace strata::history

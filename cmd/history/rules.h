@@ -18,6 +18,7 @@ struct KeepFlags {
   KeepRule rule;  // without its prefix
   bool all = false;
   bool kubernetes = false;
+  bool with_secrets = false;
   std::string etcd_prefix = "/registry";
   bool yes = false;
   const line::Flags* parsed = nullptr;
@@ -38,6 +39,9 @@ std::vector<std::string> RuleRow(const KeptPrefix& kept);
 
 // The rule that `key` follows; without one, a rule that keeps nothing.
 const KeptPrefix& FollowedRule(const KeptPrefixes& rules, std::string_view key);
+inline bool KeepsAny(const KeepRule& rule) {
+  return rule.age > Duration::zero();
+}
 uint64_t BudgetOf(const KeepRule& rule);
 
 }  // namespace strata::history

@@ -28,33 +28,33 @@ void AddColorFlag(CommonArguments* arguments, line::Flags* flags) {
 }
 
 void AddKubernetesFlags(CommonArguments* arguments, line::Flags* flags) {
-  flags->AddCustom(
-      "namespace", "",
-      "This Kubernetes namespace; the key is then KIND or KIND/NAME",
-      line::Store(&arguments->space, std::identity()), line::Kind::kText);
-  flags->Add("etcd-prefix", &arguments->etcd_prefix,
-             "The Kubernetes API server's --etcd-prefix");
+  arguments->objects.AddTo(flags);
   flags->Add("show-status", &arguments->show_status,
-             "With --namespace, also changes of status alone, renewals of "
-             "Leases, and Events");
+             "Also show what Kubernetes' controllers did: status, owned "
+             "objects, Leases and Events");
 }
 
 // A manager takes both values to find, so a plain list has it only for
-// Kubernetes' keys. JSON has it only with --namespace.
+// Kubernetes' keys. JSON has it only with their flags.
 bool WantsManagers(const LogArguments& arguments, const Screen& screen) {
-  if (arguments.space) return true;
+  if (arguments.objects.given() || arguments.manager) return true;
   return screen.format == Format::kText &&
          (arguments.patch ||
           (arguments.key.value_or("") + "/")
-              .starts_with(readable::RootOf(arguments.etcd_prefix)));
+              .starts_with(readable::RootOf(arguments.objects.etcd_prefix)));
 }
 
-std::string ManagerOf(const WatchedChange& change) {
-  if (change.is_delete || (!change.prev && change.kv->version != 1)) return "";
-  const auto before = change.prev
-                          ? readable::OptionalValue((*change.prev)->value)
-                          : std::nullopt;
-  return readable::CompareObjects(before, change.kv->value).manager;
+readable::ObjectChange ObjectChangeOf(const WatchedChange& change,
+                                      const LogArguments& arguments) {
+  if (!change.prev && change.kv->version != 1) return {};
+  readable::ObjectChange object = CompareRecords(RecordsOf(change));
+  if (arguments.manager) object.by_controller = false;  // it may name one
+  return object;
+}
+
+bool HasWriter(const WatchedChange& change, const LogArguments& arguments) {
+  return (!arguments.user || change.user == *arguments.user) &&
+         (!arguments.by || change.by == *arguments.by);
 }
 
 std::unique_ptr<Printer> NewPrinter(const Screen& screen,
@@ -86,7 +86,7 @@ ChangesOptions SelectionOf(ChangesOptions span, const LogArguments& arguments,
   if (searches) return span;
   span.by = arguments.by;
   span.user = arguments.user;
-  if (!arguments.space)
+  if (!arguments.objects.given() && !arguments.manager)
     span.limit = std::min<uint64_t>(arguments.limit, INT64_MAX);
   return span;
 }
@@ -139,9 +139,10 @@ Status VisitOldestChanges(
 
 // Lists the keys that the output has left out, because they are unknown at
 // `revision`.
-Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
+Status NoteGaps(const Db& db, const KeyFilter& filter, Revision revision,
                 Revision until, const Screen& screen) {
   screen.out->flush();
+  const api::KeyBounds& keys = filter.keys();
   bool avoidable = false;
   const auto note = [&](const HistoryGap& gap) {
     avoidable = avoidable || IsAvoidable(gap);
@@ -152,10 +153,20 @@ Status NoteGaps(const Db& db, const api::KeyBounds& keys, Revision revision,
     } else {
       *screen.err << "Note: " << gap.ToString() << "\n";
     }
+  };
+  // The rules for Kubernetes cut one beginning of history into many gaps.
+  std::map<Revision, HistoryGap> joined;
+  const auto add = [&](const HistoryGap& gap) {
+    if (!filter.Concerns(gap)) return Status::Ok();
+    if (filter.has_objects() && gap.cause == HistoryGap::Cause::kTooOld) {
+      joined.try_emplace(gap.oldest_revision, gap).first->second.end = gap.end;
+    } else {
+      note(gap);
+    }
     return Status::Ok();
   };
-  RETURN_IF_ERROR(
-      ForEachPart(GapsAt(db, revision, until), keys, nullptr, note));
+  RETURN_IF_ERROR(ForEachPart(GapsAt(db, revision, until), keys, nullptr, add));
+  for (const auto& [oldest, gap] : joined) note(gap);
   if (avoidable) *screen.err << "Note: " << HowToKeepMore(db) << "\n";
   return Status::Ok();
 }
@@ -173,6 +184,11 @@ void NoteMissingWriters(Db* db, ChangesOptions span,
   if (lacks_time) {
     *err << "Note: some changes have no time or user, because etcd or "
             "an older Strata wrote or served them\n";
+  }
+  if (!found && arguments.manager) {
+    *err << "Note: no listed change has the manager "
+         << NameText(*arguments.manager)
+         << "; deletions have none, and kubectl has several names\n";
   }
   if (!found && arguments.user && !arguments.by) {
     *err << "Note: no change was made by a logged-in user "
@@ -226,15 +242,14 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
                       KeyFilter* filter, const Screen& screen,
                       Printer* printer) {
   // Gets also find the versions that the log lists in a gap.
-  if (api::IsOneKey(keys)) {
+  if (api::IsOneKey(filter->keys())) {
     KeyDiff key;
     ASSIGN_OR_RETURN(key.before, from.Get(keys.begin));
     ASSIGN_OR_RETURN(key.after, to.Get(keys.begin));
     const auto revision = [](const std::optional<Record>& record) {
       return record ? (*record)->mod_revision : Revision();
     };
-    if (revision(key.before) == revision(key.after) ||
-        !filter->Admit(keys.begin, key))
+    if (revision(key.before) == revision(key.after) || !filter->Admit(key))
       return Status::Ok();
     return PrintDiffs({key}, from, to, screen, printer);
   }
@@ -249,7 +264,7 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
     for (size_t bytes = 0; diff.Valid() && batch.size() < kDeadlineBatchKeys &&
                            bytes < kDeadlineBatchBytes;
          diff.Next()) {
-      if (!filter->Admit(diff->key(), *diff)) continue;
+      if (!filter->Admit(*diff)) continue;
       const auto& [before, after] = batch.emplace_back(*diff);
       bytes += diff->key().size() + (before ? (*before)->value.size() : 0) +
                (after ? (*after)->value.size() : 0);
@@ -328,6 +343,10 @@ void AddLogFlags(LogArguments* arguments, line::Flags* flags) {
         return Status::Ok();
       },
       line::Kind::kText);
+  flags->AddCustom(
+      "manager", "",
+      "Only the changes of Kubernetes' objects by this program, such as helm",
+      line::Store(&arguments->manager, std::identity()), line::Kind::kText);
   AddColorFlag(arguments, flags);
   AddKubernetesFlags(arguments, flags);
   AddValueFlags(&arguments->values, flags);
@@ -349,7 +368,9 @@ void AddDiffFlags(DiffArguments* arguments, line::Flags* flags) {
 }
 
 Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
-  ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments));
+  ASSIGN_OR_RETURN(ValueSearch search, ValueSearch::Of(arguments, screen));
+  const bool complete = screen.format != Format::kText || search.active();
+  ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments, complete));
   const api::KeyBounds& keys = filter.keys();
   const bool managers = WantsManagers(arguments, screen);
   ChangesOptions span = {.begin = keys.begin,
@@ -363,7 +384,6 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   if (span.after > span.until) {
     return InvalidArgumentError("--since is later than --until");
   }
-  ASSIGN_OR_RETURN(ValueSearch search, ValueSearch::Of(arguments, screen));
   const ChangesOptions selected =
       SelectionOf(span, arguments, managers, search.active());
   const auto printer = NewPrinter(screen, arguments, arguments.patch);
@@ -375,18 +395,19 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   const auto show = [&](const WatchedChange& change) {
     rest = change.kv->mod_revision - 1;
     lacks_time = lacks_time || !change.time;
-    if (!search.Matches(change)) return true;
-    if (arguments.user && change.user != *arguments.user) return true;
-    if (arguments.by && change.by != *arguments.by) return true;
-    if (!filter.Admit(change.kv->key, RecordsOf(change))) return true;
-    printed = printer->AddChange(change, managers ? ManagerOf(change) : "");
+    if (!search.Matches(change) || !HasWriter(change, arguments)) return true;
+    readable::ObjectChange object;
+    if (managers) object = ObjectChangeOf(change, arguments);
+    if (arguments.manager && object.manager != *arguments.manager) return true;
+    if (!filter.Admit(change.kv->key, object)) return true;
+    printed = printer->AddChange(change, object.manager);
     if (printed.ok()) printed = CheckInterrupt(screen);
     wants_more = printed.ok() && ++shown != arguments.limit;
     return wants_more;
   };
   const auto walk = [&]() -> Status {
     RETURN_IF_ERROR(search.Begin(*db, keys, span.until));
-    RETURN_IF_ERROR(ShowingHint(VisitNewestFirst(db, selected, show)));
+    RETURN_IF_ERROR(ShowingHint(filter.VisitChanges(db, selected, show)));
     if (!wants_more || !api::IsOneKey(keys)) return Status::Ok();
     ASSIGN_OR_RETURN(const auto gaps,
                      GapsAt(*db, span.after, span.until)(keys));
@@ -401,19 +422,19 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   screen.out->flush();
   RETURN_IF_ERROR(walked);
   RETURN_IF_ERROR(printed);
-  // The filter has not seen the changes of other authors.
-  if (shown > 0 || !(arguments.user || arguments.by))
-    filter.PrintNotes(screen.err);
+  filter.PrintNotes(screen.err, /*saw_all=*/!arguments.user && !arguments.by &&
+                                    !arguments.manager);
   if (shown == 0 && search.active())
     *screen.err << "Note: no version has that text; encoded or encrypted "
                    "copies are not found\n";
   if (!wants_more) span.after = rest;
   NoteMissingWriters(db, span, arguments, shown > 0, lacks_time, screen.err);
-  return NoteGaps(*db, keys, span.after, span.until, screen);
+  return NoteGaps(*db, filter, span.after, span.until, screen);
 }
 
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
-  ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments));
+  ASSIGN_OR_RETURN(KeyFilter filter,
+                   KeyFilter::Of(arguments, screen.format != Format::kText));
   const api::KeyBounds& keys = filter.keys();
   const Point end = EndOfSpan(arguments.from, arguments.to);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {
@@ -423,12 +444,16 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(const ReadView from, side(arguments.from));
   ASSIGN_OR_RETURN(const ReadView to, side(end));
   const auto printer = NewPrinter(screen, arguments, !arguments.keys_only);
-  RETURN_IF_ERROR(ShowingHint(
-      PrintRangeDiff(*db, keys, from, to, &filter, screen, printer.get())));
+  ASSIGN_OR_RETURN(const auto ranges,
+                   filter.Ranges(db, from.revision(), to.revision()));
+  for (const api::KeyBounds& range : ranges) {
+    RETURN_IF_ERROR(ShowingHint(
+        PrintRangeDiff(*db, range, from, to, &filter, screen, printer.get())));
+  }
   screen.out->flush();
-  filter.PrintNotes(screen.err);
+  filter.PrintNotes(screen.err, /*saw_all=*/true);
   if (api::IsOneKey(keys)) return Status::Ok();
-  return NoteGaps(*db, keys, std::min(from.revision(), to.revision()),
+  return NoteGaps(*db, filter, std::min(from.revision(), to.revision()),
                   std::max(from.revision(), to.revision()), screen);
 }
 
@@ -441,7 +466,8 @@ Status ShowDeadlines(Db* db, const CommonArguments& arguments,
                      const Screen& screen) {
   const auto printer = NewPrinter(screen, arguments, /*values=*/false);
   if (arguments.prefix || !arguments.key) {
-    ASSIGN_OR_RETURN(const KeyFilter filter, KeyFilter::Of(arguments));
+    ASSIGN_OR_RETURN(const KeyFilter filter,
+                     KeyFilter::Of(arguments, /*complete=*/true));
     return ListDeadlines(db, filter.keys(), printer.get());
   }
   ASSIGN_OR_RETURN(const auto found, db->GetWithDeadline(*arguments.key));

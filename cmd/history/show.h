@@ -10,10 +10,10 @@
 #include <string>
 
 #include "base/status.h"
+#include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "cmd/history/value_printer.h"
 #include "cmd/line/flags.h"
-#include "readable/object_key.h"
 #include "strata/db.h"
 
 // The commands history, diff and ttl, on any Db. stratactl runs them on a
@@ -40,9 +40,7 @@ struct CommonArguments {
   bool prefix = false;
   std::string color = "auto";
   ValueArguments values = {};
-  // A Kubernetes namespace. With it, `key` is KIND or KIND/NAME.
-  std::optional<std::string> space = std::nullopt;
-  std::string etcd_prefix = readable::kDefaultEtcdPrefix;
+  ObjectFlags objects = {};
   bool show_status = false;
 };
 
@@ -51,6 +49,7 @@ struct LogArguments : CommonArguments {
   Point until = {};
   std::optional<std::string> user = std::nullopt;
   std::optional<std::string> by = std::nullopt;
+  std::optional<std::string> manager = std::nullopt;
   std::optional<std::string> contains = std::nullopt;
   std::optional<std::string> contains_file = std::nullopt;
   uint64_t limit = 0;

@@ -7,6 +7,16 @@
 
 namespace strata::history {
 
+Advice Advice::Of(const std::string& reason) {
+  const size_t end = reason.find('\n');
+  if (end == std::string::npos) return {reason};
+  return {reason.substr(0, end), reason.substr(end + 1)};
+}
+
+std::string Advice::Text() const {
+  return " (" + why + ")" + (command.empty() ? "" : "\n          " + command);
+}
+
 Status PrintChanges(std::span<const UndoChange> changes,
                     std::span<const std::string> locks,
                     const ValueArguments* values, const Screen& screen) {
@@ -16,6 +26,7 @@ Status PrintChanges(std::span<const UndoChange> changes,
     out << "  " << UndoActionName(change.action) << "  "
         << NameText(change.key);
     if (!change.gap.empty()) out << " (" << change.gap << ")";
+    if (!change.reason.empty()) out << Advice::Of(change.reason).Text();
     out << "\n";
     if (values == nullptr || !WritesKey(change)) continue;
     RETURN_IF_ERROR(
@@ -37,6 +48,11 @@ nlohmann::ordered_json ChangesJson(std::span<const UndoChange> changes,
     if (change.outcome != UndoOutcome::kNone)
       one["outcome"] = UndoOutcomeName(change.outcome);
     if (!change.gap.empty()) one["gap"] = change.gap;
+    if (!change.reason.empty()) {
+      const Advice advice = Advice::Of(change.reason);
+      one["why"] = advice.why;
+      one["command"] = advice.command;
+    }
     if (values && change.before) one["before"] = EncodeBase64(*change.before);
     if (values && change.after) one["after"] = EncodeBase64(*change.after);
     list.push_back(std::move(one));

@@ -15,6 +15,22 @@ namespace strata::history {
 // Some keys are not as they were asked to be.
 inline constexpr auto kExitIncomplete = static_cast<line::Exit>(7);
 
+inline constexpr char kRawHelp[] =
+    "Copy Kubernetes' objects as bytes, with their status and without checks";
+inline Status ObjectsLeftError() {
+  return Status(Code::kAborted,
+                "some objects were left as they are; the plan says why");
+}
+
+// The lines of UndoChange::reason. The second is optional.
+struct Advice {
+  static Advice Of(const std::string& reason);
+  std::string Text() const;  // follows the key
+
+  std::string why = {};
+  std::string command = {};
+};
+
 inline bool WritesKey(const UndoChange& change) {
   return change.action <= UndoAction::kDelete;
 }

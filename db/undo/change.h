@@ -40,6 +40,7 @@ struct Change {
   std::vector<uint64_t> owners = {};
   // Of a Kubernetes object: a hash of `current` without what controllers write.
   uint64_t intent = 0;
+  std::string gap_end = {};  // of kUnknown. A saved plan lacks it.
 };
 
 // The fields of a Change that decide its write. Borrows its bytes.

@@ -87,7 +87,8 @@ Status KeyRules::Add(const KeyValue* past, const KeyValue* now) {
 Status KeyRules::AddGap(const HistoryGap& gap) {
   return Queue({{.action = Action::kUnknown,
                  .key = gap.begin,
-                 .value = gap.ToString()}});
+                 .value = gap.ToString(),
+                 .gap_end = gap.end}});
 }
 
 Status KeyRules::Flush() {

@@ -110,6 +110,7 @@ class Reversal {
   RevertResult TakeResult() {
     result_.complete = result_.skipped.empty();
     for (Change& change : changes_) {
+      if (change.action == Action::kLeave) result_.complete = false;
       if (change.action == Action::kLock) {
         result_.locks.push_back(std::move(change.key));
       } else {

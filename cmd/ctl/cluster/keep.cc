@@ -84,7 +84,7 @@ void AddKeepSet(Command* group) {
       "than before. Examples\n"
       "  keep set conf/ --age 1y --max-bytes 5GiB\n"
       "  keep set conf/tokens/ --age 0\n"
-      "  keep set --kubernetes --age 30d";
+      "  keep set --kubernetes --age 30d --with-secrets";
   set->run = [values](Context& context) {
     return RunInSession(context, history::SetKeepRules, *values);
   };
@@ -102,6 +102,7 @@ void AddPurge(Command* root) {
   purge->notes = std::string(history::kPurgeNotes) +
                  " Examples\n"
                  "  purge conf/password\n"
+                 "  purge --namespace shop configmap/app\n"
                  "  purge users/17/ users/42/ --prefix --yes";
   purge->run = [flags](Context& context) {
     flags->json = context.output->options().format == Format::kJson;

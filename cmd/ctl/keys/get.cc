@@ -1,14 +1,17 @@
 #include <memory>
 
+#include "base/text.h"
 #include "client/store/download.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
 #include "cmd/ctl/keys/past_source.h"
 #include "cmd/ctl/keys/requests.h"
 #include "cmd/history/coverage.h"
+#include "cmd/history/object_flags.h"
 #include "cmd/history/point.h"
 #include "db/key_intervals.h"
 #include "engine/errors.h"
+#include "readable/manifest.h"
 #include "server/state/convert.h"
 #include "strata/sources.h"
 
@@ -180,6 +183,49 @@ line::Outcome Get(Context& context, const GetOptions& options,
   return context.output->Get(*answer);
 }
 
+struct GetObjectFlags {
+  history::ObjectFlags objects = {};
+  bool manifest = false;
+};
+
+Status PrintManifest(Context& context, Db* db,
+                     const history::ObjectFlags& objects,
+                     const history::Point& at) {
+  ASSIGN_OR_RETURN(const std::string key,
+                   objects.KeyOf(db, context.arguments[0]));
+  ASSIGN_OR_RETURN(const ReadView view, history::ViewAt(*db, at, {.key = key}));
+  const auto found = view.Get(key);
+  RETURN_IF_ERROR(history::ShowingHint(found.status()));
+  if (!*found) {
+    return NotFoundError(Quoted(key) + " did not exist at revision " +
+                         std::to_string(view.revision().value()) +
+                         "; `history` lists its revisions for --at");
+  }
+  const auto manifest = readable::ManifestOf((**found)->value);
+  RETURN_IF_ERROR(manifest.status().WithContext("cannot print " + Quoted(key) +
+                                                " as a manifest"));
+  *context.out << manifest->yaml;
+  for (const std::string& field : manifest->omitted)
+    *context.err << "Warning: the manifest lacks the field " << field
+                 << ", which is newer than this build\n";
+  return Status::Ok();
+}
+
+line::Outcome GetManifest(Context& context, const history::ObjectFlags& objects,
+                          const GetOptions& options, history::Point at,
+                          const PastSource& source) {
+  const Flags& flags = context.command->flags;
+  if (context.arguments.size() != 1 || flags.Given("prefix") ||
+      flags.Given("from-key") ||
+      context.output->options().format != Format::kSimple)
+    return line::Outcome::BadArguments(
+        "a manifest is of one key or KIND/NAME, and only for -w simple");
+  if (!at.given()) at.revision = Revision(options.revision);
+  return source.Read(context, [&](Db* db, const auto& /*interrupted*/) {
+    return PrintManifest(context, db, objects, at);
+  });
+}
+
 }  // namespace
 
 void AddGet(Command* root) {
@@ -190,6 +236,11 @@ void AddGet(Command* root) {
   const auto at = std::make_shared<history::Point>();
   history::AddPointFlag("at", at.get(), "Read at this time or revision",
                         &get->flags);
+  const auto object = std::make_shared<GetObjectFlags>();
+  get->flags.Add(
+      "manifest", &object->manifest,
+      "Print a Kubernetes object for kubectl apply; the next two imply it");
+  object->objects.AddTo(&get->flags);
   const auto source = std::make_shared<PastSource>();
   source->AddFlags(&get->flags);
   get->notes =
@@ -197,8 +248,11 @@ void AddGet(Command* root) {
       "  get /config --prefix --keys-only\n"
       "  get a c                             keys in the range [a, c)\n"
       "  get counter --at '2026-03-01 14:00'\n"
+      "  get --namespace shop deployment/web --at 1h\n"
       "  get counter --rev 1200 -w json";
-  get->run = [options, at, source](Context& context) {
+  get->run = [options, at, object, source](Context& context) {
+    if (object->manifest || object->objects.given())
+      return GetManifest(context, object->objects, *options, *at, *source);
     return Get(context, *options, *at, *source);
   };
 }

@@ -96,6 +96,7 @@ void AddHistoryCommand(Command* root) {
       "  history /app/ --prefix --since 2h --user alice\n"
       "  history /app/config --since 3d --archive s3://backups/prod\n"
       "  history --namespace shop deployment/web -p\n"
+      "  history --kubernetes --since 1h --manager helm\n"
       "  history --contains-file leaked.txt\n"
       "  history --since '2026-03-01 14:00' --until 1200 -w json";
   command->run = [arguments, source](Context& context) {

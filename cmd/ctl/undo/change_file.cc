@@ -22,6 +22,7 @@ enum ChangeField : uint32_t {
   kIdentityField = 7,
   kOwnerField = 8,
   kChangeDeadlineField = 9,
+  kIntentField = 10,
 };
 
 bool DecodeChange(std::string_view payload, Change* change) {
@@ -39,6 +40,7 @@ bool DecodeChange(std::string_view payload, Change* change) {
     if (field.number == kGuardField) change->guard = number;
     if (field.number == kPauseField) change->pause = true;
     if (field.number == kIdentityField) change->identity = field.varint;
+    if (field.number == kIntentField) change->intent = field.varint;
     if (field.number == kOwnerField) change->owners.push_back(field.varint);
   }
   return reader.ok() && !change->key.empty();
@@ -65,6 +67,7 @@ Status ChangeWriter::Add(const Change& change) {
   add(kChangeDeadlineField, static_cast<uint64_t>(change.deadline));
   add(kGuardField, static_cast<uint64_t>(change.guard));
   add(kPauseField, change.pause ? 1 : 0);
+  add(kIntentField, change.intent);
   add(kIdentityField, change.identity);
   for (const uint64_t owner : change.owners) add(kOwnerField, owner);
   return AddRecord(payload);

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "client/refusals.h"
 #include "cmd/ctl/live/patience.h"
+#include "cmd/intent/object.h"
 #include "db/undo/key_rules.h"
 
 namespace strata::ctl::undo {
@@ -48,6 +49,14 @@ class ClusterJob : public strata::undo::Job {
   Status Save(const Checkpoint& checkpoint) override {
     return plan_.Save(checkpoint);
   }
+  StatusOr<Fate> Reconsider(Change* change) override {
+    const std::string& root = plan_.header().intent_root;
+    if (root.empty()) return Fate::kConflict;
+    ASSIGN_OR_RETURN(const auto now, cluster_.db()->Get(change->key));
+    if (!now || !intent::IsKubernetesObject(root, change->key, (*now)->value))
+      return Fate::kConflict;
+    return intent::Rebase(**now, change);
+  }
 
  private:
   // A lock's name ends in its lease, so most keys need no read.
@@ -86,6 +95,7 @@ Status ApplyPlan(Cluster* cluster, Plan* plan,
        .max_bytes = std::min(kTxnBytes, max_bytes),
        .max_change_bytes = max_bytes,
        .checkpoint = plan->checkpoint(),
+       .deletes_depend = !plan->header().intent_root.empty(),
        .resumed = resumed,
        .retry = WaitOutOutages(*cluster),
        .find_written = std::bind_front(&Cluster::FindWritten, cluster)});

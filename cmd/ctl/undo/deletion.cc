@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "base/text.h"
-#include "cmd/ctl/undo/kubernetes.h"
+#include "readable/object.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -24,18 +24,15 @@ StatusOr<ObjectVersion> ReadObject(const Selection& selection,
   ASSIGN_OR_RETURN(const auto kv, state.db->Get(key, state.revision));
   if (!kv.has_value()) return ObjectVersion{};
   ObjectVersion version = {Phase::kActive, (*kv)->mod_revision};
-  if (const std::optional<ObjectMeta> meta = ParseObjectMeta((*kv)->value)) {
-    if (meta->terminating) version.phase = Phase::kTerminating;
-    version.uid = meta->uid;
+  if (const auto object = readable::DecodeStored((*kv)->value);
+      !object.is_null()) {
+    if (readable::IsTerminating(object)) version.phase = Phase::kTerminating;
+    version.uid = readable::UidOf(object);
   } else if (key.starts_with(selection.root) ||
-             (*kv)->value.starts_with("k8s:enc:")) {
+             readable::IsEncrypted((*kv)->value)) {
     version.phase = Phase::kUnreadable;
   }
   return version;
-}
-
-StatusOr<ObjectVersion> ReadNamespace(const Selection& selection, State state) {
-  return ReadObject(selection, selection.NamespaceKey(), state);
 }
 
 // The change before a key's creation is its deletion, so this skips the rest.
@@ -115,30 +112,29 @@ std::string HowToGoBack(Cluster* cluster, const Selection& selection,
          " to go back to before the deletion began";
 }
 
-// Whether the undo of one key brings back a deleted object in the namespace,
-// which Kubernetes' garbage collector may delete again.
-bool RevivesObject(const Selection& selection, const KeyValue* past,
-                   const KeyValue* now) {
+// Whether it brings back a deleted object, which Kubernetes' garbage collector
+// may delete again.
+bool RevivesObject(const Change& change, const readable::Tree& past) {
   // Only Events have a lease, and the collector ignores them.
-  if (past == nullptr || past->lease != LeaseId()) return false;
-  if (now != nullptr && now->value == past->value) return false;
-  const auto key = ParseObjectKey(selection.root, past->key);
-  if (!key || key->space != selection.space) return false;
-  if (now == nullptr) return true;
-  const auto before = ParseObjectMeta(past->value);
-  const auto current = ParseObjectMeta(now->value);
-  return before && current && before->uid != current->uid;
+  if (change.lease != 0) return false;
+  if (change.action == Action::kCreate) return true;
+  const readable::Tree now =
+      readable::DecodeStored(change.current.value_or(""));
+  return !past.is_null() && !now.is_null() &&
+         readable::UidOf(past) != readable::UidOf(now);
 }
 
 StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
                                                      const Selection& selection,
+                                                     const std::string& space,
                                                      State past, State now,
-                                                     bool revives) {
+                                                     bool raw) {
   std::vector<std::string> warnings;
-  const std::string subject = "namespace " + selection.space;
+  const std::string subject = "namespace " + space;
+  const std::string key = selection.NamespaceKey(space);
   const std::string then =
       " at revision " + std::to_string(past.revision.value());
-  StatusOr<ObjectVersion> read = ReadNamespace(selection, past);
+  StatusOr<ObjectVersion> read = ReadObject(selection, key, past);
   if (read.status().reason() == Reason::kCompacted)
     read = ObjectVersion{.phase = Phase::kUnreadable};
   ASSIGN_OR_RETURN(const auto before, read);
@@ -146,7 +142,7 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
     warnings.push_back(
         subject + " was already terminating" + then +
         ": objects may be missing, and Kubernetes will delete it again; " +
-        HowToGoBack(cluster, selection, selection.NamespaceKey(), past));
+        HowToGoBack(cluster, selection, key, past));
   } else if (before.phase == Phase::kAbsent) {
     warnings.push_back(subject + " did not exist" + then +
                        "; check its name and --etcd-prefix, or pass "
@@ -156,7 +152,7 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
                        " was already terminating" + then +
                        ", because its object is encrypted or unreadable");
   }
-  ASSIGN_OR_RETURN(const auto current, ReadNamespace(selection, now));
+  ASSIGN_OR_RETURN(const auto current, ReadObject(selection, key, now));
   if (current.phase == Phase::kTerminating) {
     warnings.push_back(subject +
                        " is still being deleted, so Kubernetes may delete "
@@ -164,17 +160,10 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
                        "kube-controller-manager first");
   } else if (current.phase == Phase::kActive &&
              before.phase == Phase::kActive && current.uid != before.uid) {
-    warnings.push_back(subject +
-                       " has been created again; the old objects replace the "
-                       "new ones, and other new objects are deleted unless you "
-                       "pass --keep-new");
-  }
-  if (revives) {
     warnings.push_back(
-        "restart kube-controller-manager before this undo, unless you have "
-        "done so since the deletion: its garbage collector may still have the "
-        "deleted objects of " +
-        subject + " in its queue, and would delete them again");
+        subject + " has been created again; " +
+        (raw ? "the old objects replace the new ones, and other " : "") +
+        "new objects are deleted unless you pass --keep-new");
   }
   return warnings;
 }
@@ -184,16 +173,23 @@ StatusOr<std::vector<std::string>> NamespaceWarnings(Cluster* cluster,
 StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
                                           const Selection& selection,
                                           State latest) {
-  const bool of_keys = selection.space.empty();
+  const bool of_keys = selection.whole_spaces().empty();
+  std::vector<std::string> keys = selection.keys;
+  if (!of_keys) keys = {selection.NamespaceKey(selection.spaces[0])};
+  for (size_t i = 0; i < selection.names.size(); ++i) {
+    ASSIGN_OR_RETURN(
+        keys.emplace_back(),
+        intent::FindKey(latest.db, selection.objects[i], selection.names[i]));
+  }
   Revision earliest = latest.revision;
   Revision last_written;
-  for (const std::string& key :
-       of_keys ? selection.keys : std::vector{selection.NamespaceKey()}) {
+  for (const std::string& key : keys) {
     const StatusOr<Revision> found =
         SearchBeforeDeletion(cluster, selection, key, latest);
     RETURN_IF_ERROR(found.status().WithContext(
         "cannot find when the deletion of " +
-        (of_keys ? Printable(key, SIZE_MAX) : "namespace " + selection.space) +
+        (of_keys ? Printable(key, SIZE_MAX)
+                 : "namespace " + selection.spaces[0]) +
         " began"));
     ASSIGN_OR_RETURN(const ObjectVersion last,
                      ReadObject(selection, key, {latest.db, *found}));
@@ -206,26 +202,34 @@ StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
       "undo them one at a time");
 }
 
-void DeletionWarnings::Inspect(const KeyValue* past, const KeyValue* now) {
-  if (past == nullptr || (now != nullptr && now->value == past->value)) {
-    return;
+void DeletionWarnings::Inspect(const Change& change) {
+  if (!strata::undo::IsPut(change.action)) return;
+  const readable::Tree object = readable::DecodeStored(change.value);
+  if (const auto key = readable::ParseObjectKey(selection_.root, change.key)) {
+    const auto is_whole = [this](std::string_view space) {
+      return std::ranges::count(selection_.whole_spaces(), space) > 0;
+    };
+    if (key->Is("namespaces") && is_whole(key->name)) return;
+    if (is_whole(key->space) || !readable::OwnersOf(object).empty())
+      revives_ = revives_ || RevivesObject(change, object);
   }
-  if (!selection_.space.empty()) {
-    if (past->key == selection_.NamespaceKey()) return;
-    revives_ = revives_ || RevivesObject(selection_, past, now);
-  }
-  const std::optional<ObjectMeta> meta = ParseObjectMeta(past->value);
-  if (meta && meta->terminating && ++marked_ <= kNamedMarkedObjects) {
-    marked_keys_.emplace_back(past->key);
-  }
+  if (readable::IsTerminating(object) && ++marked_ <= kNamedMarkedObjects)
+    marked_keys_.push_back(change.key);
 }
 
-StatusOr<std::vector<std::string>> DeletionWarnings::List(State past,
-                                                          State now) const {
+StatusOr<std::vector<std::string>> DeletionWarnings::List(State past, State now,
+                                                          bool raw) const {
   std::vector<std::string> warnings;
-  if (!selection_.space.empty()) {
-    ASSIGN_OR_RETURN(
-        warnings, NamespaceWarnings(cluster_, selection_, past, now, revives_));
+  for (const std::string& space : selection_.whole_spaces()) {
+    ASSIGN_OR_RETURN(const auto more, NamespaceWarnings(cluster_, selection_,
+                                                        space, past, now, raw));
+    warnings.insert(warnings.end(), more.begin(), more.end());
+  }
+  if (revives_) {
+    warnings.emplace_back(
+        "restart kube-controller-manager before this undo, unless you have "
+        "done so since the deletion: its garbage collector may still have the "
+        "deleted objects in its queue, and would delete them again");
   }
   for (const std::string& key : marked_keys_) {
     warnings.push_back(Printable(key, SIZE_MAX) +

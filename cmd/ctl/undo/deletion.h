@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/status.h"
+#include "cmd/ctl/undo/change_file.h"
 #include "cmd/ctl/undo/cluster.h"
 #include "cmd/ctl/undo/selection.h"
 
@@ -16,8 +17,9 @@ namespace strata::ctl::undo {
 
 // The revision before the most recent deletion of the selection's namespace
 // began, searching backwards from `latest`. Without a namespace, the earliest
-// such revision of the named keys, if it has the last version of each.
-// `latest` is of the cluster, or of an archive.
+// such revision of the named keys and objects, if it has the last version of
+// each. `latest` is of the cluster, or of an archive. REQUIRES: at most one
+// namespace
 StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
                                           const Selection& selection,
                                           State latest);
@@ -29,14 +31,14 @@ class DeletionWarnings {
   DeletionWarnings(Cluster* cluster, const Selection& selection)
       : cluster_(cluster), selection_(selection) {}
 
-  // Takes both states of a selected key; null where it is absent.
-  void Inspect(const KeyValue* past, const KeyValue* now);
-  StatusOr<std::vector<std::string>> List(State past, State now) const;
+  void Inspect(const Change& change);
+  StatusOr<std::vector<std::string>> List(State past, State now,
+                                          bool raw) const;
 
  private:
   Cluster* const cluster_;
   const Selection& selection_;
-  bool revives_ = false;  // a deleted object of the namespace
+  bool revives_ = false;  // a deleted object of a namespace, or with an owner
   // The objects that would be restored with a mark, and the first few keys.
   size_t marked_ = 0;
   std::vector<std::string> marked_keys_;

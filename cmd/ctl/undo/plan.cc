@@ -30,6 +30,8 @@ enum HeaderField : uint32_t {
   kRangeBeginField = 14,
   kRangeEndField = 15,  // follows its beginning
   kMustBeAtomicField = 16,
+  kIntentRootField = 17,
+  kLeavesObjectsField = 18,
 };
 
 std::string EncodeHeader(const PlanHeader& header) {
@@ -47,6 +49,8 @@ std::string EncodeHeader(const PlanHeader& header) {
   wire::AppendBytes(&bytes, kFingerprintField, header.fingerprint);
   if (header.has_gap) wire::AppendUint(&bytes, kHasGapField, 1);
   wire::AppendNonEmpty(&bytes, kByField, header.by);
+  wire::AppendNonEmpty(&bytes, kIntentRootField, header.intent_root);
+  if (header.leaves_objects) wire::AppendUint(&bytes, kLeavesObjectsField, 1);
   if (header.spares_locks) wire::AppendUint(&bytes, kSparesLocksField, 1);
   if (header.must_be_atomic) wire::AppendUint(&bytes, kMustBeAtomicField, 1);
   if (header.keep_new) wire::AppendUint(&bytes, kKeepNewField, 1);
@@ -71,6 +75,9 @@ PlanHeader DecodeHeader(std::string_view bytes) {
     if (field.number == kTemporaryField) header.temporary = number != 0;
     if (field.number == kFingerprintField) header.fingerprint = field.bytes;
     if (field.number == kHasGapField) header.has_gap = number != 0;
+    if (field.number == kIntentRootField) header.intent_root = field.bytes;
+    if (field.number == kLeavesObjectsField)
+      header.leaves_objects = number != 0;
     if (field.number == kByField) header.by = field.bytes;
     if (field.number == kSparesLocksField) header.spares_locks = number != 0;
     if (field.number == kKeepNewField) header.keep_new = number != 0;

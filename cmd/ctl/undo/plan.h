@@ -32,6 +32,9 @@ struct PlanHeader {
   bool must_be_atomic = false;
   // As in WholePlan. Without them, the plan is written key by key.
   std::vector<api::KeyBounds> ranges = {};
+  // Selection::root, if the plan restores the intent of objects.
+  std::string intent_root = {};
+  bool leaves_objects = false;  // it has an Action::kLeave
 
   // These are not stored.
   std::string time = {};  // --to-time, as it was understood

@@ -5,8 +5,9 @@
 #include "archive/format/names.h"
 #include "cmd/ctl/undo/deletion.h"
 #include "cmd/ctl/undo/fingerprint.h"
+#include "cmd/ctl/undo/object_plan.h"
 #include "cmd/ctl/undo/write_order.h"
-#include "cmd/history/kubernetes.h"
+#include "cmd/intent/related.h"
 #include "cmd/text/point_in_time.h"
 #include "db/archived/point.h"
 #include "engine/stamp.h"
@@ -26,7 +27,8 @@ class Planner {
         cluster_(*cluster),
         request_(request),
         progress_(progress),
-        header_{.arguments = request.selection.Arguments(),
+        header_{.arguments = request.selection.Arguments() +
+                             (request.raw ? " --raw" : ""),
                 .any_key = request.selection.AnyKey(),
                 .temporary = request.temporary,
                 .by = request.by,
@@ -37,6 +39,7 @@ class Planner {
   StatusOr<std::unique_ptr<Plan>> Run() {
     WriteOrder order(world_.env, request_.temp_file, request_.selection.root);
     Status status = FindTarget();
+    if (status.ok()) status = GoBeforeUninstall();
     if (status.ok()) status = Compare(&order);
     RETURN_IF_ERROR(Explained(status));
     archive_.reset();
@@ -140,6 +143,51 @@ class Planner {
     return Status::Ok();
   }
 
+  Status GoBeforeUninstall() {
+    const Selection& selection = request_.selection;
+    if (!request_.before_deletion || request_.raw ||
+        selection.whole_spaces().empty())
+      return Status::Ok();
+    auto found =
+        intent::FindUninstall(selection.root, selection.spaces[0], past());
+    // The archive ends just before the deletion.
+    if (found.status().reason() == Reason::kFutureRevision)
+      found = intent::FindUninstall(selection.root, selection.spaces[0],
+                                    {cluster_.db(), past().revision});
+    RETURN_IF_ERROR(found.status());
+    header_.target = found->before.value();
+    if (!found->warning.empty()) header_.warnings.push_back(found->warning);
+    return Status::Ok();
+  }
+
+  // Fills `related`, and includes its keys.
+  StatusOr<std::vector<KeyBounds>> FindRanges(intent::Related* related) {
+    const Selection& selection = request_.selection;
+    ASSIGN_OR_RETURN(auto selected, selection.Intervals(past(), now()));
+    RETURN_IF_ERROR(selection.CheckKinds(selected));
+    if (request_.raw) return selected;
+    api::KeyIntervals all;
+    for (const KeyBounds& keys : selected) {
+      all.Add(keys);
+      if (!selection.names.empty() && api::IsOneKey(keys))
+        RETURN_IF_ERROR(related->AddObject(keys.begin));
+    }
+    for (const std::string& space : selection.whole_spaces())
+      RETURN_IF_ERROR(related->AddNamespace(space));
+    for (const KeyBounds& keys : related->Ranges()) all.Add(keys);
+    return all.List();
+  }
+
+  intent::PlannerOptions ObjectOptions() {
+    const std::string& archive = request_.archive.url;
+    return {.root = request_.selection.root,
+            .past = past(),
+            .now = now(),
+            .is_named = std::bind_front(&Selection::Names, &request_.selection),
+            .flags = archive.empty() ? request_.connection
+                                     : " --archive " + ShellWord(archive)};
+  }
+
   Status CheckTarget() {
     if (header_.target > header_.revision &&
         (archive_ == nullptr || checks_history())) {
@@ -162,27 +210,38 @@ class Planner {
     uint64_t compared = 0;
     const Selection& selection = request_.selection;
     DeletionWarnings deletions(&cluster_, selection);
-    bool has_objects = !selection.space.empty();
+    intent::Related related(selection.root, past(), now());
+    bool has_objects = !selection.objects.empty();
     const auto select = [&](const KeyValue* before,
                             const KeyValue* after) -> StatusOr<bool> {
       const KeyValue& either = before != nullptr ? *before : *after;
-      if (!selection.Contains(either)) return false;
+      if (!selection.Contains(either) && !related.Contains(either.key, after))
+        return false;
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
       }
-      deletions.Inspect(before, after);
+      if (request_.only_deleted &&
+          (before == nullptr || !intent::IsGone(after)))
+        return false;
       has_objects =
           has_objects ||
-          history::IsKubernetesObject(selection.root, either.key, either.value);
+          intent::IsKubernetesObject(selection.root, either.key, either.value);
       if (checks_history())
         RETURN_IF_ERROR(CheckSameHistory(before, after, past().revision));
       return true;
     };
     const auto add = [&](Change change) {
       if (change.action == Action::kUnknown) header_.has_gap = true;
+      if (change.action == Action::kLeave) header_.leaves_objects = true;
+      deletions.Inspect(change);
       return order->Add(std::move(change));
     };
-    ASSIGN_OR_RETURN(const auto intervals, selection.Intervals(past(), now()));
+    ObjectPlan objects(world_.env, request_.temp_file, ObjectOptions(), add);
+    const auto judge = [&](Change change) {
+      return request_.raw ? add(std::move(change))
+                          : objects.Add(std::move(change));
+    };
+    ASSIGN_OR_RETURN(const auto intervals, FindRanges(&related));
     ASSIGN_OR_RETURN(
         auto ranges,
         strata::undo::PlanChanges({.past = past(),
@@ -190,8 +249,10 @@ class Planner {
                                    .keep_new = request_.keep_new,
                                    .past_time = request_.to_time.value_or(0),
                                    .select = select},
-                                  intervals, add));
+                                  intervals, judge));
+    RETURN_IF_ERROR(objects.Finish());
     if (has_objects) {
+      if (!request_.raw) header_.intent_root = selection.root;
       header_.obstacle = "Kubernetes' objects have their conflicts by key";
     } else if (request_.atomic == false) {
       header_.obstacle = "you have passed --atomic=false";
@@ -200,7 +261,8 @@ class Planner {
     }
     if (compared == 0 && !header_.has_gap)
       RETURN_IF_ERROR(WarnUnlessKeysExist());
-    ASSIGN_OR_RETURN(auto warnings, deletions.List(past(), now()));
+    ASSIGN_OR_RETURN(auto warnings,
+                     deletions.List(past(), now(), request_.raw));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
     }

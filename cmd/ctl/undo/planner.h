@@ -19,6 +19,9 @@ namespace strata::ctl::undo {
 struct PlanRequest {
   Selection selection = {};
   bool keep_new = false;
+  bool only_deleted = false;
+  bool raw = false;
+  std::string connection = {};                // Context::connection_arguments
   std::optional<bool> atomic = std::nullopt;  // as in UndoOptions
   std::string by = {};
 

@@ -9,6 +9,7 @@
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/output/json_writer.h"
 #include "cmd/ctl/output/text.h"
+#include "cmd/history/undo_printer.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -29,6 +30,8 @@ constexpr std::array<ActionWords, kActions> kActionWords = {{
     {"skip  ", "skipped because the deadline has passed"},
     {"skip  ", "skipped because the past is unknown"},
     {"skip  ", "skipped as a lock or an election"},
+    {"leave ", "left for you to decide"},
+    {"skip  ", "left to controllers"},
 }};
 
 size_t IndexOf(Action action) { return static_cast<size_t>(action); }
@@ -48,6 +51,8 @@ FateWords WordsOf(const Change& change, Fate fate) {
       return {"conflict",
               "it may have been restored and deleted again, and the history "
               "is compacted"};
+    case Fate::kHeldBack:
+      return {"conflict", "another key was not written, and may refer to it"};
     case Fate::kTooLarge:
       return {"too_large",
               "it is too large; raise --max-request-bytes on the server and "
@@ -150,6 +155,8 @@ class TextPrinter : public Printer {
       if (change.action == Action::kLock) out_ << " (a lock or an election)";
       if (change.action == Action::kUnknown)
         out_ << " (" << change.value << ")";
+      if (strata::undo::HasReason(change.action))
+        out_ << history::Advice::Of(change.value).Text();
       if (IsLeftDifferent(change)) out_ << "; the current value stays";
       out_ << "\n";
       if (patches.current == nullptr || !IsWrite(change.action)) continue;
@@ -236,6 +243,11 @@ class JsonPrinter : public Printer {
     json.Name("key").Add(EncodeBase64(change.key));
     json.Name("text").Add(KeyText(change));
     if (change.action == Action::kUnknown) json.Name("gap").Add(change.value);
+    if (strata::undo::HasReason(change.action)) {
+      const auto advice = history::Advice::Of(change.value);
+      json.Name("why").Add(advice.why);
+      json.Name("command").Add(advice.command);
+    }
     if (change.current) json.Name("before").Add(EncodeBase64(*change.current));
     if (values && NewValue(change))
       json.Name("after").Add(EncodeBase64(change.value));

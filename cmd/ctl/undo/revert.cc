@@ -29,6 +29,7 @@ line::Outcome RevertOnCluster(Context& context,
           ? "revert takes one revision; for several, pass --since and --until"
           : history::RevertProblem(*arguments, screen.format);
   if (!problem.empty()) return line::Outcome::BadArguments(problem);
+  arguments->connection = context.connection_arguments;
   ASSIGN_OR_RETURN(Db* const db, context.db());
   return history::RunRevert(db, *arguments, screen, context.in);
 }

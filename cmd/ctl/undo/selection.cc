@@ -4,72 +4,34 @@
 #include <cctype>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "base/bytes.h"
 #include "base/strings.h"
 #include "cmd/ctl/command.h"
-#include "cmd/ctl/undo/kubernetes.h"
-#include "db/gaps.h"
 #include "db/key_intervals.h"
+#include "readable/object.h"
 
 namespace strata::ctl::undo {
-namespace {
 
-// Small kinds share a request. Of a large one, the other keys are skipped.
-constexpr int64_t kKindSearchKeys = 256;
-
-Status AddKindPrefixes(State state, const std::string& root, KeyBounds rest,
-                       std::set<std::string>* kinds) {
-  ASSIGN_OR_RETURN(const ReadView view, state.db->NewView(state.revision));
-  while (rest.begin < rest.end) {
-    ASSIGN_OR_RETURN(const RangeResult page,
-                     view.Range({.range = rest.range(),
-                                 .limit = kKindSearchKeys,
-                                 .keys_only = true,
-                                 .uncounted = true}));
-    for (const KeyValue& kv : page) {
-      const std::optional<ObjectKey> key = ParseObjectKey(root, kv.key);
-      if (key.has_value()) kinds->emplace(key->kind_prefix);
-      rest.begin = key ? PrefixEnd(key->kind_prefix) : api::KeyAfter(kv.key);
+Status Selection::ParseObjects() {
+  objects.clear();
+  std::vector<std::optional<std::string>> scopes(spaces.begin(), spaces.end());
+  if (kubernetes && spaces.empty()) scopes.emplace_back();
+  for (const auto& space : scopes) {
+    for (const std::string& name :
+         names.empty() ? std::vector{std::string()} : names) {
+      ASSIGN_OR_RETURN(auto selector,
+                       readable::ObjectSelector::Parse(root, space, name));
+      objects.push_back(std::move(selector));
     }
-    if (!page.more || page.empty()) break;
   }
   return Status::Ok();
 }
-
-// Adds the intervals that may have objects of a namespace in either state.
-Status AddNamespace(const std::string& root, const std::string& space,
-                    State past, State now, api::KeyIntervals* intervals) {
-  const KeyBounds all = KeysOf(root);
-  std::set<std::string> kinds;
-  const auto add_known = [&](const api::KeyBounds& keys) {
-    return AddKindPrefixes(past, root, keys, &kinds);
-  };
-  const auto add_gap = [&](const HistoryGap& gap) {
-    const std::optional<ObjectKey> key = ParseObjectKey(root, gap.begin);
-    if (key && gap.end <= PrefixEnd(key->kind_prefix)) {
-      kinds.emplace(key->kind_prefix);
-    } else if (gap.cause != HistoryGap::Cause::kPurged) {
-      intervals->Add({gap.begin, gap.end});
-    }
-    return Status::Ok();
-  };
-  RETURN_IF_ERROR(api::ForEachPart(api::GapsAt(*past.db, past.revision), all,
-                                   add_known, add_gap));
-  RETURN_IF_ERROR(AddKindPrefixes(now, root, all, &kinds));
-  for (const char* const kind : kServerLeaseKinds) kinds.erase(root + kind);
-  for (const std::string& kind : kinds) {
-    intervals->Add(KeysOf(kind + space + "/"));
-  }
-  return Status::Ok();
-}
-
-}  // namespace
 
 std::string Selection::AnyKey() const {
-  if (!space.empty()) return NamespaceKey();
+  if (!whole_spaces().empty()) return NamespaceKey(spaces.front());
+  if (!objects.empty()) return objects.front().prefix();
   return keys.empty() ? KeysOf(prefixes.front()).begin : keys.front();
 }
 
@@ -79,7 +41,10 @@ std::string Selection::Arguments() const {
   for (const std::string& prefix : prefixes) {
     text += prefix.empty() ? " --all" : " --prefix " + ShellWord(prefix);
   }
-  if (!space.empty()) text += " --namespace " + ShellWord(space);
+  for (const std::string& space : spaces)
+    text += " --namespace " + ShellWord(space);
+  if (kubernetes) text += " --kubernetes";
+  for (const std::string& name : names) text += " " + ShellWord(name);
   if (root != kDefaultRoot) text += " --etcd-prefix " + ShellWord(root);
   return Trimmed(text);
 }
@@ -93,11 +58,26 @@ StatusOr<std::vector<KeyBounds>> Selection::Intervals(State past,
   for (const std::string& prefix : prefixes) {
     intervals.Add(KeysOf(prefix));
   }
-  if (!space.empty()) {
-    RETURN_IF_ERROR(AddNamespace(root, space, past, now, &intervals));
-    intervals.Add({.begin = NamespaceKey(), .end = NamespaceKey() + '\0'});
-  }
+  ASSIGN_OR_RETURN(const auto ranges, intent::RangesOf(objects, past, now));
+  for (const KeyBounds& range : ranges) intervals.Add(range);
   return intervals.List();
+}
+
+Status Selection::CheckKinds(std::span<const KeyBounds> intervals) const {
+  for (const readable::ObjectSelector& selector : objects) {
+    std::string first;
+    for (const KeyBounds& range : intervals) {
+      const auto kind = intent::KindOf(root, range.begin, range.end);
+      if (!selector.has_kind() || !kind || selector.KeysOfKind(*kind).empty())
+        continue;
+      if (first.empty()) first = kind->kind_prefix;
+      if (first == kind->kind_prefix) continue;
+      return InvalidArgumentError("the kind fits both " + ShellWord(first) +
+                                  " and " + ShellWord(kind->kind_prefix) +
+                                  "; write KIND.GROUP");
+    }
+  }
+  return Status::Ok();
 }
 
 bool Selection::Contains(const KeyValue& kv) const {
@@ -105,16 +85,25 @@ bool Selection::Contains(const KeyValue& kv) const {
   for (const std::string& prefix : prefixes) {
     if (kv.key.starts_with(prefix)) return true;
   }
-  if (kv.key == NamespaceKey()) return true;
-  const std::optional<ObjectKey> key = ParseObjectKey(root, kv.key);
-  if (!key || key->space != space ||
-      key->name.find('/') != std::string_view::npos) {
-    return false;
-  }
-  // An extension API server may lay out its keys differently, so the object's
-  // own metadata decides if it is readable.
-  const std::optional<ObjectMeta> meta = ParseObjectMeta(kv.value);
-  return !meta || meta->space == space;
+  return std::ranges::any_of(objects, [&](const auto& selector) {
+    if (!selector.Contains(kv.key)) return false;
+    const auto key = readable::ParseObjectKey(root, kv.key);
+    if (selector.space().empty() || key->space.empty()) return true;
+    if (key->name.find('/') != std::string_view::npos) return false;
+    // An extension API server may lay out its keys differently, so the object's
+    // own metadata decides if it is readable.
+    const readable::Tree object = readable::DecodeStored(kv.value);
+    return object.is_null() ||
+           readable::TextOf(object, "metadata", "namespace") ==
+               selector.space();
+  });
+}
+
+bool Selection::Names(std::string_view key) const {
+  return std::ranges::find(keys, key) != keys.end() ||
+         std::ranges::any_of(objects, [key](const auto& selector) {
+           return selector.has_kind() && selector.Contains(key);
+         });
 }
 
 }  // namespace strata::ctl::undo

@@ -12,8 +12,10 @@
 #include "cmd/ctl/undo/atomic_job.h"
 #include "cmd/ctl/undo/cluster_job.h"
 #include "cmd/ctl/undo/fingerprint.h"
+#include "cmd/ctl/undo/object_plan.h"
 #include "cmd/ctl/undo/printer.h"
 #include "cmd/history/show.h"
+#include "cmd/history/undo_printer.h"
 #include "cmd/utl/progress.h"
 
 namespace strata::ctl::undo {
@@ -219,6 +221,12 @@ class Session {
     line::Outcome outcome;
     if (!options_.yes && counts_.writes > 0)
       outcome = Ask("Apply these changes?");
+    if (outcome.exit_code() == 0 && counts_.writes > 0 &&
+        (!options_.yes || options_.resume)) {
+      const Status safe = RecheckObjects(&cluster_, *plan_);
+      if (safe.code() == Code::kAborted) return {safe, kExitNotWritten};
+      RETURN_IF_ERROR(safe);
+    }
     if (outcome.exit_code() == 0 &&
         (counts_.writes + counts_.left_different > 0 || plan_->started())) {
       stage_ = Stage::kWriting;
@@ -226,9 +234,10 @@ class Session {
         *context_.err << "If this is interrupted, " << ResumeAdvice() << "\n";
       outcome = atomic ? ApplyAtomically(may_replan) : ApplyByKey();
     }
-    if (outcome.exit_code() != 0 || !plan_->header().has_gap) {
-      return outcome;
-    }
+    if (outcome.exit_code() != 0) return outcome;
+    if (plan_->header().leaves_objects)
+      return {history::ObjectsLeftError(), kExitNotWritten};
+    if (!plan_->header().has_gap) return outcome;
     return {Status(Code::kAborted,
                    "the keys whose past is unknown were left as they are; all "
                    "others are restored"),

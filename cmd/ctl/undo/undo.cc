@@ -9,9 +9,9 @@
 #include "base/random.h"
 #include "cmd/ctl/command.h"
 #include "cmd/ctl/commands.h"
-#include "cmd/ctl/undo/kubernetes.h"
 #include "cmd/ctl/undo/session.h"
 #include "cmd/history/point.h"
+#include "cmd/history/undo_printer.h"
 #include "cmd/line/archive_flags.h"
 #include "cmd/line/temp_dir.h"
 #include "cmd/text/point_in_time.h"
@@ -52,25 +52,28 @@ void AddSelectionFlags(UndoFlags* undo, Flags* flags) {
       },
       line::Kind::kText);
   flags->AddCustom(
-      "namespace", "", "This Kubernetes namespace and its objects",
+      "namespace", "",
+      "This Kubernetes namespace; may be repeated. Arguments are then KIND or "
+      "KIND/NAME",
       [selection](const std::string& name) {
-        if (!selection->space.empty()) {
-          return InvalidArgumentError("an undo takes only one namespace");
-        }
         if (name.empty() || Printable(name, name.size()) != name ||
             name.find('/') != std::string::npos) {
           return InvalidArgumentError("it is not a valid namespace name");
         }
-        selection->space = name;
+        selection->spaces.push_back(name);
         return Status::Ok();
       },
       line::Kind::kText);
+  flags->Add("kubernetes", &selection->kubernetes,
+             "The same for all namespaces, and cluster-scoped kinds");
   flags->AddCustom(
       "etcd-prefix", "/registry", "The Kubernetes API server's --etcd-prefix",
-      line::Store(&selection->root, undo::RootOf), line::Kind::kText);
+      line::Store(&selection->root, readable::RootOf), line::Kind::kText);
   flags->Add("all", &undo->all, "All keys of the cluster");
   flags->Add("keep-new", &undo->session.request.keep_new,
              "Keep keys that were created since, instead of deleting them");
+  flags->Add("only-deleted", &undo->session.request.only_deleted,
+             "Only bring back what was deleted since");
 }
 
 void AddPointFlags(UndoFlags* undo, Flags* flags) {
@@ -92,7 +95,7 @@ void AddPointFlags(UndoFlags* undo, Flags* flags) {
       line::Kind::kText);
   flags->Add("before-deletion", &request->before_deletion,
              "The state before the last deletion of --namespace, or else of "
-             "the --exact keys, began");
+             "the named keys or objects, began");
   flags->Group("Archive");
   flags->Add("archive", &request->archive.url,
              "Read the past from this archive, not from the cluster's history");
@@ -112,6 +115,7 @@ void AddRunFlags(UndoFlags* undo, Flags* flags) {
   flags->Add("atomic", &undo->atomic,
              "Refuse an undo that cannot be one transaction; --atomic=false "
              "writes key by key");
+  flags->Add("raw", &undo->session.request.raw, history::kRawHelp);
   flags->Add("by", &undo->session.request.by, "Record this name as the author");
   flags->Add("plan", &undo->session.request.path,
              "Save the plan in this new file, and keep it");
@@ -138,15 +142,16 @@ std::string CheckResumeFlags(const Flags& flags) {
 
 std::string CheckPlanFlags(const Flags& flags, bool all,
                            const undo::PlanRequest& request) {
-  if (request.selection.prefixes.empty() && request.selection.space.empty() &&
+  if (request.selection.prefixes.empty() && request.selection.objects.empty() &&
       request.selection.keys.empty()) {
-    return "undo needs --exact, --prefix, --namespace or --all, or a key";
+    return "undo needs --exact, --prefix, --namespace or --all, or "
+           "--kubernetes, or a key";
   }
   // To kubectl, --all --namespace means all objects of that namespace.
   if (all && (!request.selection.keys.empty() || flags.Given("prefix") ||
-              flags.Given("namespace"))) {
+              !request.selection.objects.empty())) {
     return "--all selects every key of the cluster, so it does not go with "
-           "a key, --prefix or --namespace; remove --all";
+           "a key, --prefix, --namespace or --kubernetes; remove --all";
   }
   const int points = int{flags.Given("to")} + int{flags.Given("to-revision")} +
                      int{flags.Given("to-time")} + int{request.before_deletion};
@@ -157,10 +162,13 @@ std::string CheckPlanFlags(const Flags& flags, bool all,
   if (flags.Given("to-revision") && request.to_revision <= 0) {
     return "--to-revision must be positive";
   }
-  if (request.before_deletion && request.selection.space.empty() &&
-      request.selection.keys.empty()) {
-    return "--before-deletion needs --namespace or --exact";
+  if (request.before_deletion && request.selection.spaces.empty() &&
+      request.selection.names.empty() &&
+      (request.selection.keys.empty() || request.selection.kubernetes)) {
+    return "--before-deletion needs --namespace, --exact or KIND/NAME";
   }
+  if (request.before_deletion && request.selection.spaces.size() > 1)
+    return "--before-deletion takes only one namespace";
   if (!request.archive.url.empty()) return "";
   for (const Flag& flag : flags.all()) {
     if (flag.given && flag.group == "Archive") {
@@ -184,6 +192,30 @@ Status ChoosePaths(const Context& context, undo::PlanRequest* request) {
                 request->path + " exists; pass it to --resume, or remove it");
 }
 
+Status AddArguments(const std::vector<std::string>& words,
+                    undo::PlanRequest* request) {
+  undo::Selection& selection = request->selection;
+  if (selection.spaces.empty() && !selection.kubernetes) {
+    selection.keys.insert(selection.keys.end(), words.begin(), words.end());
+    return Status::Ok();
+  }
+  // It may come from an unset shell variable, and would select all objects.
+  if (std::ranges::count(words, "") > 0)
+    return InvalidArgumentError("KIND/NAME is empty");
+  selection.names = words;
+  RETURN_IF_ERROR(selection.ParseObjects());
+  // A namespace's deletion has taken its objects.
+  const readable::ObjectSelector& first = selection.objects.front();
+  const std::string folder = selection.NamespaceKey("");
+  if (!request->before_deletion || words.size() != 1 || !first.is_one_key() ||
+      !first.prefix().starts_with(folder))
+    return Status::Ok();
+  selection.spaces = {first.prefix().substr(folder.size())};
+  selection.names.clear();
+  selection.kubernetes = false;
+  return selection.ParseObjects();
+}
+
 line::Outcome RunUndo(Context& context, UndoFlags* undo) {
   undo::SessionOptions& session = undo->session;
   const Flags& flags = context.command->flags;
@@ -193,9 +225,11 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
     return {InvalidArgumentError("undo prints only -w simple, json or plain"),
             line::Exit::kBadFeature};
   }
-  if (undo->all) session.request.selection.prefixes.emplace_back();
-  for (const std::string& key : context.arguments)
-    session.request.selection.keys.push_back(key);
+  undo::Selection& selection = session.request.selection;
+  if (undo->all) selection.prefixes.emplace_back();
+  const Status selected = AddArguments(context.arguments, &session.request);
+  if (!selected.ok()) return line::Outcome::BadArguments(selected.message());
+  session.request.connection = context.connection_arguments;
   if (undo->to.revision != Revision())
     session.request.to_revision = undo->to.revision.value();
   if (undo->to.time)
@@ -206,9 +240,9 @@ line::Outcome RunUndo(Context& context, UndoFlags* undo) {
   std::string problem = session.resume
                             ? CheckResumeFlags(flags)
                             : CheckPlanFlags(flags, undo->all, session.request);
-  if (!context.arguments.empty() &&
+  if (!context.arguments.empty() && selection.names.empty() &&
       (context.arguments.size() > 1 || context.arguments[0].empty() ||
-       session.resume || flags.Given("prefix") || flags.Given("namespace"))) {
+       session.resume || flags.Given("prefix"))) {
     problem =
         "an argument of undo is one key, and stands alone; select keys with "
         "--prefix " +
@@ -246,6 +280,8 @@ void AddUndo(Command* root) {
       "  undo /app/config --to 1200\n"
       "  undo --prefix /app/ --to 10m --dry-run -p\n"
       "  undo --namespace shop --before-deletion\n"
+      "  undo --namespace shop deployment/web --to 1h\n"
+      "  undo --kubernetes --only-deleted --to 10m\n"
       "  undo --prefix /app/ --to-time '2 days ago' --archive "
       "s3://backups/prod";
   command->run = [undo](Context& context) {

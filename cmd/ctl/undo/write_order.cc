@@ -7,7 +7,8 @@
 #include <string_view>
 
 #include "base/strings.h"
-#include "cmd/ctl/undo/kubernetes.h"
+#include "readable/object.h"
+#include "readable/object_key.h"
 
 namespace strata::ctl::undo {
 namespace {
@@ -62,13 +63,14 @@ bool HashFilter::HasAny(const std::vector<uint64_t>& hashes) const {
 WriteOrder::Rank WriteOrder::Classify(Change* change) const {
   if (!IsWrite(change->action)) return kLeftOut;
   if (change->action == Action::kDelete) return kDeletions;
-  const std::optional<ObjectKey> key = ParseObjectKey(root_, change->key);
-  const std::optional<ObjectMeta> meta = ParseObjectMeta(change->value);
-  if (meta.has_value()) {
-    change->identity = HashOf(meta->uid);
-    for (const ObjectMeta::Owner& owner : meta->owners) {
-      change->owners.push_back(HashOf(owner.uid));
-      change->owners.push_back(HashOfName(owner.kind, owner.name));
+  const auto key = readable::ParseObjectKey(root_, change->key);
+  const readable::Tree object = readable::DecodeStored(change->value);
+  if (!object.is_null()) {
+    change->identity = HashOf(readable::UidOf(object));
+    for (const readable::Tree& owner : readable::OwnersOf(object)) {
+      change->owners.push_back(HashOf(readable::TextOf(owner, "uid")));
+      change->owners.push_back(HashOfName(readable::TextOf(owner, "kind"),
+                                          readable::TextOf(owner, "name")));
     }
   } else if (key.has_value()) {
     change->identity = HashOfName(key->resource, key->name);
@@ -91,7 +93,7 @@ WriteOrder::Rank WriteOrder::Classify(Change* change) const {
   }
   if (is({"replicasets", "jobs"})) return kReplicaSets;
   if (is({"pods", "controllerrevisions"})) return kPods;
-  return meta.has_value() ? kPassive : kEncryptedPassive;
+  return object.is_null() ? kEncryptedPassive : kPassive;
 }
 
 Status WriteOrder::AddTo(std::unique_ptr<Spool>* spool, const Change& change) {

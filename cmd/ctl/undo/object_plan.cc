@@ -1,0 +1,86 @@
+#include "cmd/ctl/undo/object_plan.h"
+
+#include <set>
+
+#include "base/text.h"
+
+namespace strata::ctl::undo {
+namespace {
+
+Status ForEachChange(ChangeReader reader, const ObjectPlan::Sink& visit) {
+  while (!reader.done()) {
+    ASSIGN_OR_RETURN(Change change, reader.Next());
+    RETURN_IF_ERROR(visit(std::move(change)));
+  }
+  return Status::Ok();
+}
+
+Status FinishAll(intent::Planner* planner, const ChangeReader& changes,
+                 const ObjectPlan::Sink& sink) {
+  RETURN_IF_ERROR(planner->Settle([&](const intent::Planner::Visit& visit) {
+    return ForEachChange(changes, [&](const Change& change) {
+      visit(change);
+      return Status::Ok();
+    });
+  }));
+  return ForEachChange(changes, [&](Change change) {
+    planner->Finish(&change);
+    return sink(std::move(change));
+  });
+}
+
+}  // namespace
+
+Status ObjectPlan::Add(Change change) {
+  if (!planner_.Concerns(change)) return sink_(std::move(change));
+  ASSIGN_OR_RETURN(const bool stays, planner_.Add(&change));
+  if (!stays) return Status::Ok();
+  if (spool_ == nullptr) {
+    ASSIGN_OR_RETURN(spool_, Spool::Create(env_, spool_path_));
+  }
+  return spool_->Add(change);
+}
+
+Status ObjectPlan::Finish() {
+  if (spool_ == nullptr) return Status::Ok();
+  ASSIGN_OR_RETURN(const ChangeReader changes, spool_->Read());
+  return FinishAll(&planner_, changes, sink_);
+}
+
+Status RecheckObjects(Cluster* cluster, const Plan& plan) {
+  const PlanHeader& header = plan.header();
+  if (header.intent_root.empty()) return Status::Ok();
+  Db* const db = cluster->db();
+  ASSIGN_OR_RETURN(const auto present, cluster->Header(header.any_key));
+  const Revision now(present.revision());
+  intent::Planner planner({.root = header.intent_root,
+                           .past = {db, std::min(now, Revision(header.target))},
+                           .now = {db, now},
+                           .is_named = [](std::string_view) { return false; }});
+  std::set<std::string> judged;
+  const auto refuse_if_left = [&](const Change& change) {
+    if (change.action != Action::kLeave || !judged.contains(change.key))
+      return Status::Ok();
+    return Status(Code::kAborted,
+                  "the cluster has changed since the plan was made, so start a "
+                  "new undo. " +
+                      Quoted(change.key) + " must stay as it is: " +
+                      change.value.substr(0, change.value.find('\n')));
+  };
+  const auto judge = [&](Change change) -> Status {
+    if (!IsWrite(change.action)) return Status::Ok();
+    ASSIGN_OR_RETURN(const auto record, db->Get(change.key, now));
+    if ((record ? (*record)->mod_revision.value() : 0) != change.guard &&
+        (!record ||
+         intent::Rebase(**record, &change) != strata::undo::Fate::kPending))
+      return Status::Ok();  // its guard fails
+    if (record) change.current = (*record)->value;
+    if (planner.Concerns(change)) judged.insert(change.key);
+    RETURN_IF_ERROR(planner.Add(&change).status());
+    return refuse_if_left(change);
+  };
+  RETURN_IF_ERROR(ForEachChange(plan.Remaining(), judge));
+  return FinishAll(&planner, plan.Remaining(), refuse_if_left);
+}
+
+}  // namespace strata::ctl::undo

@@ -1,0 +1,48 @@
+#ifndef STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_
+#define STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "cmd/ctl/undo/cluster.h"
+#include "cmd/ctl/undo/plan.h"
+#include "cmd/intent/planner.h"
+
+namespace strata::ctl::undo {
+
+// Runs an intent::Planner, with the changes of objects in a spool. Used by one
+// thread.
+class ObjectPlan {
+ public:
+  using Sink = std::function<Status(Change)>;
+
+  ObjectPlan(Env* env, std::string spool_path, intent::PlannerOptions options,
+             Sink sink)
+      : env_(env),
+        spool_path_(std::move(spool_path)),
+        planner_(std::move(options)),
+        sink_(std::move(sink)) {}
+
+  // The changes of other keys reach the sink immediately.
+  Status Add(Change change);
+  Status Finish();
+
+ private:
+  Env* const env_;
+  const std::string spool_path_;
+  intent::Planner planner_;
+  const Sink sink_;
+  std::unique_ptr<Spool> spool_;
+};
+
+// A guard covers only its own key, but a write is safe because of others too.
+// So this judges the remaining writes of a plan that has waited. Aborted if one
+// would now be left out, say because its encryption key was retired.
+Status RecheckObjects(Cluster* cluster, const Plan& plan);
+
+}  // namespace strata::ctl::undo
+
+#endif  // STRATA_CMD_CTL_UNDO_OBJECT_PLAN_H_

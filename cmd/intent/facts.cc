@@ -1,0 +1,204 @@
+#include "cmd/intent/facts.h"
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "db/key_intervals.h"
+
+namespace strata::intent {
+namespace {
+
+// What an API server may lose the means to read: a key, or a built-in kind's
+// version before its stable one. Empty for other values.
+std::string FormOf(std::string_view value) {
+  if (readable::IsEncrypted(value)) return readable::EncryptionKeyOf(value);
+  if (!readable::IsProtobuf(value)) return "";
+  const std::string version =
+      TextOf(readable::DecodeStored(value), "apiVersion");
+  return version.find("alpha") != std::string::npos ||
+                 version.find("beta") != std::string::npos
+             ? version
+             : "";
+}
+
+}  // namespace
+
+Status ForEachValue(State state, const KeyBounds& keys,
+                    const std::function<bool(const KeyValue&)>& visit) {
+  ASSIGN_OR_RETURN(const ReadView view,
+                   state.db->NewPartialView(state.revision));
+  Iterator values = view.NewIterator({.begin = keys.begin, .end = keys.end});
+  for (const KeyValue& kv : values) {
+    if (!visit(kv)) break;
+  }
+  return values.status();
+}
+
+std::set<std::string> AddressesOf(const Tree& object) {
+  std::set<std::string> addresses;
+  const auto add = [&addresses](const Tree& value) {
+    if (value.is_number()) addresses.insert(value.dump());
+    if (value.is_string() && value != "None")
+      addresses.insert(value.get<std::string>());
+  };
+  const Tree& spec = MemberOf(object, "spec");
+  for (const char* name :
+       {"clusterIP", "clusterIPs", "healthCheckNodePort", "podCIDRs"}) {
+    for (const Tree& value : MemberOf(spec, name)) add(value);
+  }
+  for (const Tree& port : MemberOf(spec, "ports"))
+    add(MemberOf(port, "nodePort"));
+  return addresses;
+}
+
+bool DefinesVersion(const Tree& definition, const Tree& version) {
+  const Tree& all = MemberOf(definition, "spec", "versions");
+  return std::any_of(all.begin(), all.end(), [&](const Tree& each) {
+    return MemberOf(each, "name") == version;
+  });
+}
+
+bool StoresVersion(const Tree& definition, const Tree& version) {
+  const Tree& all = MemberOf(definition, "status", "storedVersions");
+  return std::find(all.begin(), all.end(), version) != all.end();
+}
+
+std::string Facts::DefinitionKey(const Object& custom) {
+  return (custom.root + "apiextensions.k8s.io/customresourcedefinitions/")
+      .append(custom.place.resource)
+      .append(".")
+      .append(custom.place.group);
+}
+
+StatusOr<const Facts::Needed*> Facts::Find(const std::string& key) {
+  if (const auto known = needed_.find(key); known != needed_.end())
+    return &known->second;
+  ASSIGN_OR_RETURN(std::optional<Record> record,
+                   now_.db->Get(key, now_.revision));
+  Needed needed = {.exists = record.has_value()};
+  if (!record) {
+    auto past = past_.db->Get(key, past_.revision);
+    if (past.status().reason() != Reason::kCompacted) {
+      ASSIGN_OR_RETURN(record, std::move(past));
+      needed.never_existed = !record;
+    }
+  }
+  if (record) needed.tree = readable::DecodeStored((*record)->value);
+  needed.exists = needed.exists && !readable::IsTerminating(needed.tree);
+  return &(needed_[key] = std::move(needed));
+}
+
+StatusOr<std::optional<bool>> Facts::HasForm(const std::string& kind,
+                                             const std::string& form) {
+  if (const auto known = forms_.find({kind, form}); known != forms_.end())
+    return known->second;
+  std::optional<bool> found;
+  RETURN_IF_ERROR(ForEachValue(now_, KeysOf(kind), [&](const KeyValue& kv) {
+    found = FormOf(kv.value) == form;
+    return !*found;
+  }));
+  return forms_[{kind, form}] = found;
+}
+
+// Only current values show what the API server is configured to read.
+StatusOr<std::string> Facts::WhyUnreadable(const Object& past,
+                                           const Object* now) {
+  const std::string form = FormOf(past.value);
+  if (form.starts_with("kms:v1:"))
+    return std::string(
+        "KMS v1 does not name the encryption key, which may be retired");
+  std::optional<bool> in_use = now != nullptr && FormOf(now->value) == form;
+  if (!*in_use) {
+    ASSIGN_OR_RETURN(in_use,
+                     HasForm(std::string(past.place.kind_prefix), form));
+  }
+  // If namespaces are encrypted, all kinds probably are.
+  if (!in_use && form.empty()) {
+    ASSIGN_OR_RETURN(in_use, HasForm(past.root + "namespaces/", form));
+  }
+  if (in_use.value_or(form.empty())) {
+    const bool same_version =
+        now != nullptr &&
+        TextOf(now->tree, "apiVersion") == TextOf(past.tree, "apiVersion");
+    return past.is_custom() && !same_version ? WhyUndefined(past)
+                                             : std::string();
+  }
+  const std::string what =
+      form.empty()
+          ? "is stored without encryption in this version"
+          : (readable::IsEncrypted(past.value) ? "has its encryption key "
+                                               : "has its version ") +
+                QuotedShort(form, 256);
+  return "no current object of this kind " + what +
+         ", so the API server may no longer read it";
+}
+
+StatusOr<std::string> Facts::WhyUndefined(const Object& custom) {
+  ASSIGN_OR_RETURN(const Needed* const definition, Find(DefinitionKey(custom)));
+  if (definition->never_existed)
+    return std::string();  // of an extension server
+  const Tree& tree = definition->tree;
+  if (tree.is_null()) return std::string("its definition cannot be read");
+  if ((TextOf(tree, "spec", "scope") == "Cluster") !=
+      custom.place.space.empty())
+    return std::string("its definition has another scope now");
+  std::string version = TextOf(custom.tree, "apiVersion");
+  version.erase(0, version.find('/') + 1);
+  if (DefinesVersion(tree, version) && StoresVersion(tree, version))
+    return std::string();
+  return "its definition no longer stores the version " + QuotedShort(version);
+}
+
+StatusOr<std::string> Facts::WhyTaken(const Object& gone) {
+  const std::string kind(gone.place.kind_prefix);
+  if (!addresses_.contains(kind)) {
+    std::map<std::string, std::string> holders;
+    RETURN_IF_ERROR(ForEachValue(now_, KeysOf(kind), [&](const KeyValue& kv) {
+      for (const std::string& address :
+           AddressesOf(readable::DecodeStored(kv.value)))
+        holders[address] = kv.key;
+      return true;
+    }));
+    addresses_[kind] = std::move(holders);
+  }
+  for (const std::string& address : AddressesOf(gone.tree)) {
+    const std::string& holder =
+        addresses_[kind].emplace(address, gone.key).first->second;
+    if (holder != gone.key)
+      return Quoted(holder) + " has its address or port " +
+             QuotedShort(address) + " now";
+  }
+  return std::string();
+}
+
+StatusOr<bool> Facts::WasCreatedAgain(std::string_view key) const {
+  ASSIGN_OR_RETURN(const auto now, now_.db->Get(key, now_.revision));
+  return now && (*now)->create_revision > past_.revision;
+}
+
+// The cluster comes first, because an archive may lag behind.
+StatusOr<std::optional<std::string>> Facts::LastValue(
+    const Object& gone) const {
+  const std::string end = api::KeyAfter(gone.key);
+  for (Db* const db : {now_.db, past_.db}) {
+    ChangeIterator deletions = db->Changes({.begin = gone.key,
+                                            .end = end,
+                                            .after = past_.revision,
+                                            .prev_kv = true,
+                                            .deleted = true,
+                                            .skip_gaps = true});
+    std::optional<std::string> last;
+    for (const WatchedChange& deletion : deletions) {
+      if (deletion.prev &&
+          readable::UidOf(readable::DecodeStored((*deletion.prev)->value)) ==
+              readable::UidOf(gone.tree))
+        last = (*deletion.prev)->value;
+    }
+    if (deletions.status().reason() != Reason::kFutureRevision)
+      RETURN_IF_ERROR(deletions.status());
+    if (last) return last;
+  }
+  return std::optional<std::string>();
+}
+
+}  // namespace strata::intent

@@ -1,0 +1,76 @@
+#ifndef STRATA_CMD_INTENT_FACTS_H_
+#define STRATA_CMD_INTENT_FACTS_H_
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "cmd/intent/keys.h"
+#include "cmd/intent/object.h"
+
+namespace strata::intent {
+
+Status ForEachValue(State state, const KeyBounds& keys,
+                    const std::function<bool(const KeyValue&)>& visit);
+
+// What the rest of the cluster means for an object. It remembers what it has
+// read. Used by one thread.
+class Facts {
+ public:
+  // A namespace, a definition or a volume.
+  struct Needed {
+    bool exists = false;         // and is not terminating
+    bool never_existed = false;  // in either state
+    Tree tree = nullptr;         // the present one, or else the past one
+  };
+
+  Facts(State past, State now) : past_(past), now_(now) {}
+
+  static std::string DefinitionKey(const Object& custom);
+  // The result lives as long as this object.
+  StatusOr<const Needed*> Find(const std::string& key);
+
+  // Takes an object that comes back, in case its past cannot be read again.
+  void Expect(const std::string& key, const Tree& tree) {
+    needed_.try_emplace(key, Needed{.tree = tree});
+  }
+
+  // These return a reason, or an empty string.
+
+  // `now` is the key's current value, or null.
+  StatusOr<std::string> WhyUnreadable(const Object& past, const Object* now);
+  // Whether another Service or Node has got its addresses.
+  StatusOr<std::string> WhyTaken(const Object& gone);
+
+  // Whether the key was deleted between the two states.
+  StatusOr<bool> WasCreatedAgain(std::string_view key) const;
+  // Its version just before its deletion, if the history has that.
+  StatusOr<std::optional<std::string>> LastValue(const Object& gone) const;
+
+ private:
+  // Nullopt if the kind has no object.
+  StatusOr<std::optional<bool>> HasForm(const std::string& kind,
+                                        const std::string& form);
+  StatusOr<std::string> WhyUndefined(const Object& custom);
+
+  const State past_;
+  const State now_;
+  std::map<std::string, Needed> needed_;
+  std::map<std::pair<std::string, std::string>, std::optional<bool>> forms_;
+  // By kind and address, the key that has it.
+  std::map<std::string, std::map<std::string, std::string>> addresses_;
+};
+
+// What the API server has allocated for a Service or a Node.
+std::set<std::string> AddressesOf(const Tree& object);
+// Whether a definition lists the version in its spec, and in its status.
+bool DefinesVersion(const Tree& definition, const Tree& version);
+bool StoresVersion(const Tree& definition, const Tree& version);
+
+}  // namespace strata::intent
+
+#endif  // STRATA_CMD_INTENT_FACTS_H_

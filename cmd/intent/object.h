@@ -1,0 +1,70 @@
+#ifndef STRATA_CMD_INTENT_OBJECT_H_
+#define STRATA_CMD_INTENT_OBJECT_H_
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "db/undo/change.h"
+#include "readable/object.h"
+#include "readable/object_key.h"
+
+namespace strata::intent {
+
+using readable::MemberOf;
+using readable::ObjectKey;
+using readable::TextOf;
+using readable::Tree;
+
+// Whether an API server has stored it. Other programs keep manifests too, so
+// one in JSON or CBOR counts only under `root`, or in the stored form: with a
+// UID and a time, but without a resourceVersion.
+bool IsKubernetesObject(std::string_view root, std::string_view key,
+                        std::string_view value);
+
+// Whether it is null, or terminating.
+inline bool IsGone(const KeyValue* now) {
+  return now == nullptr ||
+         readable::IsTerminating(readable::DecodeStored(now->value));
+}
+
+// A version of an object. Borrows its key and value.
+struct Object {
+  // If the key is not under `root`, the object's own name shows where the root
+  // ends. Failing that, `place` is empty.
+  static Object Of(std::string_view root, std::string_view key,
+                   std::string_view value);
+
+  bool is_readable() const { return !tree.is_null(); }
+  bool is_custom() const {
+    return !place.group.empty() && !place.is_definition() &&
+           place.group != "apiregistration.k8s.io";
+  }
+  // Whether its deletion destroys data.
+  bool holds_data() const {
+    return place.is_definition() ||
+           place.Is("namespaces", "persistentvolumeclaims",
+                    "persistentvolumes");
+  }
+  readable::Original original() const { return {value, &tree}; }
+
+  std::string_view key = {};
+  std::string_view value = {};
+  Tree tree = nullptr;  // null if it is encrypted or damaged
+  std::string root = {};
+  ObjectKey place = {};
+};
+
+// readable::RestoreIntent, encoded. Nullopt if the encodings do not match.
+// REQUIRES: both are readable
+std::optional<std::string> Restore(const Object& past, const Object& now);
+
+// For Change::intent. Never 0. REQUIRES: it is not null
+uint64_t HashIntent(const Tree& object);
+// As Job::Reconsider: what controllers have written since the plan is no
+// conflict, and stays.
+undo::Fate Rebase(const KeyValue& now, undo::Change* change);
+
+}  // namespace strata::intent
+
+#endif  // STRATA_CMD_INTENT_OBJECT_H_

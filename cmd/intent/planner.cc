@@ -1,0 +1,161 @@
+#include "cmd/intent/planner.h"
+
+#include <set>
+#include <utility>
+
+#include "base/text.h"
+#include "cmd/text/strings.h"
+#include "readable/intent.h"
+
+namespace strata::intent {
+namespace {
+
+using undo::Action;
+using undo::Change;
+
+constexpr char kDenied[] =
+    "you may not read the other objects that it depends on";
+
+std::string DeleteCommand(const ObjectKey& place) {
+  std::string command =
+      "kubectl delete " + text::ShellWord(readable::KubectlName(place));
+  if (!place.space.empty()) command += " -n " + text::ShellWord(place.space);
+  return command;
+}
+
+}  // namespace
+
+bool Planner::Concerns(const Change& change) const {
+  const std::string& root = options_.root;
+  if (change.action == Action::kUnknown) return change.key.starts_with(root);
+  return (change.action == Action::kLeaseGone &&
+          change.key.starts_with(root + "events/")) ||
+         IsKubernetesObject(root, change.key, change.value) ||
+         (change.current &&
+          IsKubernetesObject(root, change.key, *change.current));
+}
+
+// Nothing is lost with the past of what an undo would not restore.
+bool Planner::AddGap(Change* change) const {
+  const auto kind = KindOf(options_.root, change->key, change->gap_end);
+  if (!kind || options_.is_named(change->key)) return true;
+  if (kind->IsAny(readable::kChurnKinds)) {
+    change->action = Action::kControlled;
+  } else if (kind->Is("secrets") && kind->name.empty()) {
+    change->value +=
+        "; `keep set --kubernetes --with-secrets` keeps Secrets, and so Helm's "
+        "releases";
+  }
+  return !kind->IsAny(readable::kTransientKinds);
+}
+
+StatusOr<bool> Planner::Add(Change* change) {
+  const std::string& key = change->key;
+  if (!Concerns(*change)) return true;
+  if (change->action == Action::kUnknown) return AddGap(change);
+  if (!undo::IsWrite(change->action))
+    return !key.starts_with(options_.root + "events/");
+  std::optional<Object> past, now;
+  if (undo::IsPut(change->action))
+    past = Object::Of(options_.root, key, change->value);
+  if (change->current) now = Object::Of(options_.root, key, *change->current);
+  const ObjectKey place = (past ? past : now)->place;
+  StatusOr<Verdict> judged =
+      Judge(past ? &*past : nullptr, now ? &*now : nullptr, &facts_);
+  if (judged.status().code() == Code::kPermissionDenied)
+    judged = Verdict{Verdict::Kind::kUnknown, kDenied};
+  // An autoscaler may have returned the machine.
+  if (place.Is("minions") && !now && !options_.is_named(key))
+    judged = Verdict{Verdict::Kind::kControlled, "its kubelet registers it"};
+  ASSIGN_OR_RETURN(Verdict verdict, std::move(judged));
+  if (verdict.kind == Verdict::Kind::kSame) return false;
+  if (!past && verdict.kind != Verdict::Kind::kControlled &&
+      !place.name.empty())
+    delete_commands_[key] = DeleteCommand(place);
+  if (verdict.kind != Verdict::Kind::kWrite) {
+    Leave(verdict, change);
+    return change->action == Action::kLeave || !place.Is("events");
+  }
+  if (now && now->is_readable()) change->intent = HashIntent(now->tree);
+  if (!past && !place.is_helm_record()) deletions_.AddCandidate(*now);
+  if (verdict.revives)
+    revivals_[key] = {readable::UidOf(past->tree),
+                      TextOf(readable::ControllerOf(past->tree), "uid"),
+                      std::move(verdict.needs)};
+  if (!now && place.is_definition()) facts_.Expect(key, past->tree);
+  if (verdict.value) change->value = *std::move(verdict.value);
+  return true;
+}
+
+// Each round drops the objects that depend on those of the round before.
+void Planner::SettleRevivals() {
+  for (size_t dropped = 1; dropped > 0;) {
+    std::set<std::string_view> uids = {""};
+    for (const auto& [key, revival] : revivals_) uids.insert(revival.uid);
+    for (const auto& [key, revival] : revivals_) {
+      if (!uids.contains(revival.controller))
+        overruled_[key] = {Verdict::Kind::kControlled,
+                           "it comes back only together with its controller"};
+      for (const std::string& needed : revival.needs) {
+        if (!revivals_.contains(needed))
+          overruled_.emplace(key,
+                             Verdict{Verdict::Kind::kLeave,
+                                     "it needs " + Quoted(needed) +
+                                         ", which is gone or terminating, and "
+                                         "does not come back with it"});
+      }
+    }
+    dropped = std::erase_if(revivals_, [this](const auto& each) {
+      return overruled_.contains(each.first);
+    });
+  }
+}
+
+Status Planner::Settle(const std::function<Status(const Visit&)>& replay) {
+  SettleRevivals();
+  if (deletions_.empty()) return Status::Ok();
+  RETURN_IF_ERROR(replay([this](const Change& change) {
+    if (undo::IsPut(change.action) && Concerns(change) &&
+        !overruled_.contains(change.key))
+      deletions_.AddWritten(
+          Object::Of(options_.root, change.key, change.value));
+  }));
+  const Status read = deletions_.Read(options_.past.revision, options_.now);
+  if (read.code() == Code::kPermissionDenied) {
+    for (const auto& [key, command] : delete_commands_)
+      overruled_[key] = {Verdict::Kind::kUnknown, kDenied};
+    return Status::Ok();
+  }
+  RETURN_IF_ERROR(read);
+  for (const auto& [key, why] : deletions_.Settle())
+    overruled_[key] = {Verdict::Kind::kDelete, "it is new, but " + why};
+  return Status::Ok();
+}
+
+void Planner::Finish(Change* change) const {
+  const auto verdict = overruled_.find(change->key);
+  if (verdict != overruled_.end() && undo::IsWrite(change->action))
+    Leave(verdict->second, change);
+}
+
+void Planner::Leave(const Verdict& verdict, Change* change) const {
+  using enum Verdict::Kind;
+  const bool expected =
+      verdict.kind == kControlled && !options_.is_named(change->key);
+  std::string reason = verdict.reason;
+  if (verdict.kind == kUnknown || (verdict.kind == kControlled && !expected))
+    reason += "; --raw writes it unchecked";
+  if (verdict.kind == kApply) {
+    reason += "\nstratactl get " + text::ShellWord(change->key) + " --at " +
+              std::to_string(options_.past.revision.value()) + " --manifest" +
+              options_.flags + " | kubectl apply -f -";
+  } else if (const auto command = delete_commands_.find(change->key);
+             command != delete_commands_.end()) {
+    reason += "\n" + command->second;
+  }
+  change->action = expected ? Action::kControlled : Action::kLeave;
+  change->value = std::move(reason);
+  change->guard = 0;
+}
+
+}  // namespace strata::intent

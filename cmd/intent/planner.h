@@ -1,0 +1,68 @@
+#ifndef STRATA_CMD_INTENT_PLANNER_H_
+#define STRATA_CMD_INTENT_PLANNER_H_
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "base/status.h"
+#include "cmd/intent/deletions.h"
+#include "cmd/intent/judge.h"
+#include "db/undo/change.h"
+
+namespace strata::intent {
+
+struct PlannerOptions {
+  std::string root = {};
+  State past = {};
+  State now = {};
+  // Whether the user has asked for this very key. If it stays as it is, the
+  // result is then incomplete, even if it is a controller's.
+  std::function<bool(std::string_view key)> is_named = nullptr;
+  // The connection's flags for a suggested command, each after a space.
+  std::string flags = {};
+};
+
+// Turns a plan that copies bytes into one that restores intent. The caller
+// keeps the changes, and passes them twice: all to Add, and after Settle, to
+// Finish. Its memory grows with the objects that come back or go, but holds no
+// values. Used by one thread.
+class Planner {
+ public:
+  using Visit = std::function<void(const undo::Change&)>;
+
+  explicit Planner(PlannerOptions options)
+      : options_(std::move(options)), facts_(options_.past, options_.now) {}
+
+  // Whether the methods below may alter it.
+  bool Concerns(const undo::Change& change) const;
+  // False: drop the change. REQUIRES: it has its `current` value
+  StatusOr<bool> Add(undo::Change* change);
+  // `replay` visits the changes as Add has left them.
+  Status Settle(const std::function<Status(const Visit&)>& replay);
+  void Finish(undo::Change* change) const;
+
+ private:
+  struct Revival {
+    std::string uid = {};
+    std::string controller = {};  // its UID
+    std::vector<std::string> needs = {};
+  };
+
+  bool AddGap(undo::Change* change) const;
+  void SettleRevivals();
+  void Leave(const Verdict& verdict, undo::Change* change) const;
+
+  const PlannerOptions options_;
+  Facts facts_;
+  Deletions deletions_;
+  // By key.
+  std::map<std::string, Revival> revivals_;
+  std::map<std::string, std::string> delete_commands_;
+  std::map<std::string, Verdict> overruled_;
+};
+
+}  // namespace strata::intent
+
+#endif  // STRATA_CMD_INTENT_PLANNER_H_

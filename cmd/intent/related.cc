@@ -1,0 +1,249 @@
+#include "cmd/intent/related.h"
+
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <utility>
+
+#include "base/text.h"
+#include "cmd/intent/facts.h"
+#include "readable/intent.h"
+#include "readable/object_change.h"
+
+namespace strata::intent {
+namespace {
+
+// Deletions that are further apart belong to separate commands.
+constexpr auto kDeletionPause = std::chrono::minutes(1);
+constexpr int64_t kDeletionChangesMax = 100'000;
+
+struct Release {
+  static Release Of(std::string_view value) {
+    const Tree object = readable::DecodeStored(value);
+    const Tree& annotations = MemberOf(object, "metadata", "annotations");
+    return {TextOf(annotations, "meta.helm.sh/release-namespace"),
+            TextOf(annotations, "meta.helm.sh/release-name")};
+  }
+  // Empty if that is unknown.
+  static StatusOr<Release> OfNamespace(const std::string& key, State at) {
+    const auto space = at.db->Get(key, at.revision);
+    if (space.status().reason() == Reason::kCompacted) return Release();
+    RETURN_IF_ERROR(space.status());
+    return *space ? Of((**space)->value) : Release();
+  }
+  friend bool operator==(const Release&, const Release&) = default;
+
+  bool empty() const { return name.empty(); }
+  // The names go on with a number.
+  KeyBounds Records(const std::string& root) const {
+    const std::string stem =
+        root + "secrets/" + space + "/" + readable::kHelmRecord + name + ".v";
+    return {stem + "0", stem + ":"};
+  }
+
+  std::string space = {};
+  std::string name = {};
+};
+
+// Helm begins by marking its newest record. Returns that revision, or 0.
+// `has_deleted`: the release has lost objects, so an encrypted one is marked.
+StatusOr<Revision> FindMark(const KeyBounds& records, State last,
+                            bool has_deleted) {
+  Revision newest;
+  bool marked = false;
+  RETURN_IF_ERROR(ForEachValue(last, records, [&](const KeyValue& kv) {
+    if (kv.mod_revision < newest) return true;
+    newest = kv.mod_revision;
+    marked = readable::IsEncrypted(kv.value)
+                 ? has_deleted
+                 : TextOf(readable::DecodeStored(kv.value), "metadata",
+                          "labels", "status") == "uninstalling";
+    return true;
+  }));
+  return marked ? newest : Revision();
+}
+
+struct Deletion {
+  Revision revision;
+  std::string key;
+  bool of_release = false;
+};
+
+// What people deleted just before the namespace, the newest first.
+StatusOr<std::vector<Deletion>> LastDeletions(const ObjectSelector& objects,
+                                              const Release& release,
+                                              State last) {
+  std::vector<Deletion> deletions;
+  std::optional<Timestamp> time;
+  ChangeIterator changes = last.db->Changes({.prefix = objects.root(),
+                                             .until = last.revision + 1,
+                                             .prev_kv = true,
+                                             .reverse = true,
+                                             .limit = kDeletionChangesMax,
+                                             .skip_gaps = true,
+                                             .component = objects.component()});
+  for (const WatchedChange& change : changes) {
+    const KeyValue& kv = *change.kv;
+    if (kv.mod_revision > last.revision) time = change.time;
+    if (time && change.time && *time - *change.time > kDeletionPause) break;
+    if (kv.mod_revision > last.revision || !objects.Contains(kv.key)) continue;
+    if (kv.key == objects.root() + "namespaces/" + objects.space()) break;
+    readable::OptionalValue before, after;
+    if (change.prev) before = (*change.prev)->value;
+    if (!change.is_delete) after = kv.value;
+    if (readable::IsFolded(objects, kv.key,
+                           readable::CompareObjects(before, after)))
+      continue;
+    const std::string_view value = after.value_or(before.value_or(""));
+    const bool of_release = !release.empty() && Release::Of(value) == release;
+    if (IsGone(after ? &kv : nullptr)) {
+      deletions.push_back({kv.mod_revision, std::string(kv.key), of_release});
+      time = change.time;
+    } else if (of_release || release.empty()) {
+      break;
+    }
+  }
+  // On etcd, it takes permission to watch all keys.
+  if (changes.status().code() != Code::kPermissionDenied)
+    RETURN_IF_ERROR(changes.status());
+  return deletions;
+}
+
+}  // namespace
+
+Status Related::ForEachDifference(std::span<const KeyBounds> ranges,
+                                  const Visit& visit) const {
+  const auto select = [&](const KeyValue* past, const KeyValue* now) {
+    visit(past, now);
+    return false;
+  };
+  const auto read = undo::PlanChanges(
+      {.past = past_, .present = now_, .select = select}, ranges,
+      [](const undo::Change&) { return Status::Ok(); });
+  return read.status().reason() == Reason::kCompacted ? Status::Ok()
+                                                      : read.status();
+}
+
+Status Related::AddNamespace(const std::string& space) {
+  ASSIGN_OR_RETURN(Release own,
+                   Release::OfNamespace(root_ + "namespaces/" + space, past_));
+  // A release that is still installed may have many namespaces.
+  if (!own.empty()) {
+    RETURN_IF_ERROR(
+        ForEachValue(now_, own.Records(root_), [&own](const KeyValue&) {
+          own = {};
+          return false;
+        }));
+  }
+  if (!own.empty()) ranges_.Add(own.Records(root_));
+  api::KeyIntervals kinds;
+  for (const std::string& kind : readable::ClusterScopedKinds()) {
+    if (kind != "minions/" && kind != "namespaces/")
+      kinds.Add(KeysOf(root_ + kind));
+  }
+  std::vector<std::string> keys;
+  RETURN_IF_ERROR(ForEachDifference(
+      kinds.List(), [&](const KeyValue* past, const KeyValue* now) {
+        const KeyValue& kv = now != nullptr ? *now : *past;
+        const Release release = Release::Of(kv.value);
+        if (release.space == space || (!own.empty() && release == own))
+          keys.emplace_back(kv.key);
+      }));
+  for (const std::string& key : keys) {
+    released_.insert(key);
+    ranges_.Add({key, api::KeyAfter(key)});
+    if (readable::ParseObjectKey(root_, key)->is_definition())
+      RETURN_IF_ERROR(AddObject(key));
+  }
+  return Status::Ok();
+}
+
+Status Related::AddObject(const std::string& key) {
+  std::vector<std::string> uids;
+  const auto add = [&uids](const KeyValue* past, const KeyValue* now) {
+    if (past == nullptr) return;
+    std::string uid = readable::UidOf(readable::DecodeStored(past->value));
+    if (IsGone(now) ||
+        uid != readable::UidOf(readable::DecodeStored(now->value)))
+      uids.push_back(std::move(uid));
+  };
+  KeyBounds keys = {key, api::KeyAfter(key)};
+  RETURN_IF_ERROR(ForEachDifference({&keys, 1}, add));
+  const auto place = readable::ParseObjectKey(root_, key);
+  if (uids.empty() || !place) return Status::Ok();
+  if (place->is_definition()) {
+    const std::string name(place->name);  // PLURAL.GROUP
+    const size_t dot = name.find('.');
+    keys =
+        KeysOf(root_ + name.substr(dot + 1) + "/" + name.substr(0, dot) + "/");
+    ranges_.Add(keys);
+    RETURN_IF_ERROR(ForEachDifference({&keys, 1}, add));
+  }
+  return AddDependents(place->space, std::move(uids));
+}
+
+Status Related::AddDependents(std::string_view space,
+                              std::vector<std::string> uids) {
+  ASSIGN_OR_RETURN(
+      const auto scope,
+      ObjectSelector::Parse(
+          root_,
+          space.empty() ? std::nullopt : std::optional<std::string>(space),
+          ""));
+  ASSIGN_OR_RETURN(auto ranges, RangesOf({&scope, 1}, past_, now_));
+  std::erase_if(ranges, [this](const KeyBounds& keys) {
+    const auto kind = KindOf(root_, keys.begin, keys.end);
+    return kind && !kind->Is("replicasets") &&
+           (kind->IsAny(readable::kTransientKinds) ||
+            kind->IsAny(readable::kChurnKinds));
+  });
+  // By the owner's UID, a key and its UID.
+  std::multimap<std::string, std::pair<std::string, std::string>> deleted;
+  RETURN_IF_ERROR(
+      ForEachDifference(ranges, [&](const KeyValue* past, const KeyValue* now) {
+        if (past == nullptr || !IsGone(now)) return;
+        const Tree object = readable::DecodeStored(past->value);
+        for (const Tree& owner : readable::OwnersOf(object))
+          deleted.emplace(TextOf(owner, "uid"),
+                          std::pair(past->key, readable::UidOf(object)));
+      }));
+  for (size_t i = 0; i < uids.size(); ++i) {
+    while (const auto dependent = deleted.extract(uids[i])) {
+      const auto& [key, uid] = dependent.mapped();
+      ranges_.Add({key, api::KeyAfter(key)});
+      uids.push_back(uid);
+    }
+  }
+  return Status::Ok();
+}
+
+bool Related::Contains(std::string_view key, const KeyValue* now) const {
+  return released_.contains(key) || (ranges_.Contains(key) && IsGone(now));
+}
+
+StatusOr<Uninstall> FindUninstall(const std::string& root,
+                                  const std::string& space, State last) {
+  ASSIGN_OR_RETURN(const auto objects, ObjectSelector::Parse(root, space, ""));
+  ASSIGN_OR_RETURN(const Release release,
+                   Release::OfNamespace(root + "namespaces/" + space, last));
+  ASSIGN_OR_RETURN(const auto deletions, LastDeletions(objects, release, last));
+  Uninstall found = {last.revision};
+  for (const Deletion& deletion : deletions) {
+    if (deletion.of_release) found.before = deletion.revision - 1;
+  }
+  if (!release.empty()) {
+    ASSIGN_OR_RETURN(
+        const Revision mark,
+        FindMark(release.Records(root), last, found.before < last.revision));
+    if (mark != Revision()) found.before = mark - 1;
+  }
+  if (deletions.empty() || deletions.back().revision > found.before)
+    return found;
+  found.warning = "objects such as " + Quoted(deletions.back().key) +
+                  " were deleted just before the namespace; to bring them back "
+                  "too, pass --to-revision " +
+                  std::to_string(deletions.back().revision.value() - 1);
+  return found;
+}
+
+}  // namespace strata::intent
