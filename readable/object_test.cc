@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/wire.h"
+#include "readable/intent.h"
 #include "readable/object_change.h"
 #include "readable/object_selector.h"
 #include "readable/patch.h"
@@ -156,6 +157,73 @@ TEST(ObjectChangeTest, TellsStatusFromEdits) {
   EXPECT_FALSE(
       CompareObjects(Custom(""), Custom(R"("labels":1)", status)).status_only);
   EXPECT_FALSE(CompareObjects("k8s:enc:a", "k8s:enc:b").status_only);
+}
+
+// The unknown field 90 is in each message that has to be taken apart.
+TEST(IntentTest, ASpliceKeepsTheBytesOfBothSides) {
+  const auto pod = [](const char* intent, const char* rest,
+                      const char* generation) {
+    return Stored("Pod",
+                  generation +
+                      Tagged(11, Tagged(1, "a").append(Tagged(2, intent))) +
+                      Tagged(90, rest),
+                  Tagged(2, Tagged(3, intent)
+                                .append(Tagged(10, rest))
+                                .append(Tagged(90, intent)))
+                      .append(Tagged(3, Tagged(90, rest))));
+  };
+  const std::string past = pod("old", "old", "\x38\x01"),
+                    now = pod("new", "new", "\x38\x07");
+  const Tree old = DecodeStored(past), current = DecodeStored(now);
+  EXPECT_EQ(EncodeObject(RestoreIntent(old, current),
+                         {{now, &current}, {past, &old}}),
+            pod("old", "new", "\x38\x08"));
+  Tree invented = current;
+  invented["spec"]["90"] = "neither";
+  EXPECT_EQ(EncodeObject(invented, {{now, &current}}), std::nullopt);
+}
+
+TEST(IntentTest, EveryKindGetsItsIntentBack) {
+  int restored = 0;
+  for (const auto& file : std::filesystem::directory_iterator(
+           "third_party/kubernetes/k8s.io/api/testdata/HEAD")) {
+    const std::string past = ContentOf(file.path());
+    const Tree old = DecodeStored(past);
+    if (!MemberOf(old, "metadata").contains("managedFields")) continue;
+    // Each string of a sample ends like this.
+    std::string now = past;
+    for (size_t at = 0; (at = now.find("Value", at)) != std::string::npos;)
+      now[at] = 'W';
+    const Tree current = DecodeStored(now);
+    const Tree result =
+        DecodeStored(EncodeObject(RestoreIntent(old, current),
+                                  {{now, &current}, {past, &old}})
+                         .value_or(""));
+    if (result.is_null()) {
+      EXPECT_EQ(TextOf(old, "kind"),
+                "PersistentVolume");  // its source is immutable
+      continue;
+    }
+    EXPECT_TRUE(HasSameIntent(old, result) && !HasSameIntent(current, result))
+        << file.path();
+    EXPECT_EQ(MemberOf(result, "status"), MemberOf(current, "status"));
+    EXPECT_EQ(UidOf(result), "uidWalue");
+    ++restored;
+  }
+  EXPECT_GT(restored, 120);
+}
+
+TEST(IntentTest, AnAutoscalersReplicasStayAndANewTemplateGetsANewNumber) {
+  const Tree past =
+      DecodeStored(Custom("", R"(,"spec":{"replicas":1,"template":1})"));
+  const Tree now = DecodeStored(Custom(
+      R"("annotations":{"deprecated.daemonset.template.generation":"4"},)"
+      R"("managedFields":[{"manager":"kube-controller-manager",)"
+      R"("fieldsV1":{"f:spec":{"f:replicas":{}}}}])",
+      R"(,"spec":{"replicas":9,"template":2})"));
+  const Tree restored = RestoreIntent(past, now);
+  EXPECT_EQ(restored["spec"].dump(), R"({"replicas":9,"template":1})");
+  EXPECT_EQ(restored["metadata"]["annotations"].front(), "5");
 }
 
 TEST(ObjectSelectorTest, TakesTheNamesOfKubectl) {

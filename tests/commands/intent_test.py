@@ -10,7 +10,7 @@ from typing import Any
 sys.path.insert(0, str(pathlib.Path(os.path.abspath(__file__)).parent))
 
 from programs import STRATACTL, run
-from undo_support import UndoCase, field, listed
+from undo_support import Relay, UndoCase, field, listed
 
 Objects = dict[str, Any]  # by key under /registry/; None deletes
 DEFINITION = "apiextensions.k8s.io/customresourcedefinitions/routes.example.com"
@@ -204,14 +204,12 @@ class IntentTest(UndoCase):
         for beat in range(40):
             self.write({"minions/shop": new("Node", status=[beat, "x" * 1_000_000])})
         self.assertRegex(self.ctl("history --kubernetes"), "(?s)configmaps/shop/web.*not read up to revision 8;")
-
-        def sent() -> int:
-            return int(pathlib.Path("/proc/net/dev").read_text().split("lo:")[1].split()[0])
-
-        before = sent()
+        relay = Relay(self.store.member, sys.maxsize)
+        self.addCleanup(relay.close)
+        self.endpoint = relay.endpoint
         for command in "history", "diff --from 1":
             self.assertIn("configmaps/shop/web", self.ctl(f"{command} --namespace shop"))
-        self.assertLess(sent() - before, 100_000)
+        self.assertIn(relay.copied, range(1, 100_000))
 
 
 if __name__ == "__main__":

@@ -25,6 +25,8 @@ import postgres
 
 SECRET = "Secret-7f3a9c1e5b8d2046"
 STORY = [(6, "deleted", "conf/b"), (5, "changed", "conf/a"), (3, "added", "conf/b"), (2, "added", "conf/a")]
+BUSY_KINDS = ("csistoragecapacities endpointslices horizontalpodautoscalers jobs minions pods replicasets "
+              "services/endpoints volumeattachments").split()
 DROPPED = "drops all earlier history, except what the rules"
 
 
@@ -213,9 +215,48 @@ class Rules(Case):
         self.assertRegex(self.ctl("keep set --kubernetes --etcd-prefix k --age 1d"), '"/k/": keep 1d, .*\n$')
         self.assertEqual({prefix: rule["age_seconds"] for prefix, rule in self.rules().items()},
                          {"/k/": 86400, "/k/events/": 0, "/k/leases/": 0, "/k/masterleases/": 0,
-                          "/k/peerserverleases/": 0, "/k/secrets/": 0})
+                          "/k/peerserverleases/": 0, "/k/secrets/": 0} | {f"/k/{kind}/": 86400 for kind in BUSY_KINDS})
         self.ctl("keep remove --kubernetes --etcd-prefix /k/ --yes")
         self.assertEqual(self.rules(), {})
+
+    def test_the_preset_over_that_of_1_2_discards_nothing(self) -> None:
+        self.serve()
+        for kind in "events", "leases", "masterleases", "peerserverleases":
+            self.ctl(f"keep set /registry/{kind}/ --age 0")
+        self.ctl("keep set /registry/ --age 30d --max-bytes 1MB")
+        own = {"/registry/secrets/": 30, "/registry/events/": 1, "/registry/services/": 90, "/registry/jobs/": 0}
+        for prefix, days in own.items():
+            self.ctl(f"keep set {prefix} --age {days}d -y")
+        for seed in range(30):
+            self.member.put("/registry/minions/a", random.Random(seed).randbytes(20_000))
+        self.compact()
+        for flags, total in ("--max-bytes 1MB", 1), ("", 1), ("--max-bytes 2MB", 2), ("--max-bytes 9MB", 9):
+            self.assertIn(f"at most {total}.0 MB in total", self.ctl(f"keep set --kubernetes --age 30d {flags}"))
+            rules = self.rules()
+            self.assertEqual({prefix: rules.pop(prefix)["age_seconds"] // 86400 for prefix in own}, own)
+            self.assertEqual(sum(rule["max_bytes"] for rule in rules.values() if rule["age_seconds"]), total * 10**6)
+            self.assertEqual([rule for rule in rules.values() if rule["bytes"] > rule["max_bytes"]], [])
+            self.assertEqual(rules["/registry/minions/"]["versions"], 29)
+        for flags in "--age 29d", "--age 30d --max-bytes 8MB":
+            self.assertIn("discards", self.ctl(f"keep set --kubernetes {flags}", 5, "n\n"))
+
+    def test_the_preset_keeps_secrets_until_told_not_to(self) -> None:
+        self.serve()
+        for flags, kept in ("", False), ("--with-secrets", True), ("", True), ("--with-secrets=false -y", False):
+            self.assertEqual("will lack Secrets" in self.ctl(f"keep set --kubernetes --age 1d {flags}"), not kept)
+            self.assertEqual(self.rules()["/registry/secrets/"]["age_seconds"], 86400 * kept)
+
+    def test_heartbeats_do_not_push_out_an_edit(self) -> None:
+        self.serve()
+        self.ctl("keep set --kubernetes --age 30d --max-bytes 100kB")
+        for value in "good", "bad":
+            self.member.put("/registry/deployments/shop/web", value)
+        for seed in range(60):
+            self.member.put(f"/registry/{BUSY_KINDS[seed % 9]}/a", random.Random(seed).randbytes(5000))
+        self.compact()
+        cluster.wait("the trim", lambda: sum(rule["bytes"] for rule in self.rules().values()) <= 100_000)
+        self.assertFalse(self.rules()["/registry/"]["cut_short"])
+        self.assertIn("good", self.ctl("get /registry/deployments/shop/web --at 2"))
 
     def test_a_budget_cuts_a_rule_short(self) -> None:
         self.serve()
@@ -290,8 +331,8 @@ class Reads(Case):
         store.put("later", "1")
         self.compact()
         (report,) = self.objects("undo --namespace shop --before-deletion -y", 7)
-        self.assertCountEqual(listed(report), [("create", NAMESPACE), ("create", pod)] + [
-            ("unknown", f"/registry/{kind}/shop/") for kind in ("events", "leases", "secrets")])
+        self.assertCountEqual(listed(report), [("create", NAMESPACE), ("create", pod),
+                                               ("unknown", "/registry/secrets/shop/")])
 
     def test_an_archive_has_the_kept_history_of_its_first_base(self) -> None:
         first = self.serve()

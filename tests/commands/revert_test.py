@@ -52,8 +52,9 @@ class RevertTest(UndoCase):
 
     def test_refusals_name_their_remedy(self) -> None:
         store = self.serve()
-        for key, value in ("/custom/secrets/a/b", ENCRYPTED), ("/registry/x.io/things/a", json_object("1")):
-            self.assertIn("is a Kubernetes object", self.ctl(f"revert {store.put(key, value)} -y", 1))
+        created = store.put("/custom/secrets/a/b", ENCRYPTED)
+        self.assertIn("--raw", self.ctl(f"revert {created} -y", 7))
+        self.ctl(f"revert {created} -y --raw")
         self.ctl(f"revert {store.put('/manifests/a', json_object('1'))} -y")
         store.put_all({f"/app/{number}": "" for number in range(200)})
         store.delete_all()

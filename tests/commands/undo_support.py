@@ -65,6 +65,7 @@ class Relay:
 
     def __init__(self, member, revision):
         self.store, self.revision = Store(member), revision
+        self.copied = 0  # bytes
         self.holding, self.cut = threading.Event(), threading.Event()
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.endpoint = "127.0.0.1:%d" % self.listener.getsockname()[1]
@@ -85,6 +86,7 @@ class Relay:
                     self.holding.set()
                     self.cut.wait()
                     break
+                self.copied += len(data)
                 sink.sendall(data)
         with contextlib.suppress(OSError):
             sink.shutdown(socket.SHUT_RDWR)

@@ -273,7 +273,7 @@ class OnStrata(AnyServer, UndoCase):
                 ("must be positive", 128, "--all", "--to-revision=0"),
                 ("--all selects all keys", 1, "--prefix=", "--to-revision=1"),
                 ("not a valid namespace name", 1, "--namespace=a/b", "--to-revision=1"),
-                ("only one namespace", 1, "--namespace=a", "--namespace=b", "--to-revision=1"),
+                ("only one namespace", 128, "--namespace=a", "--namespace=b", "--before-deletion"),
                 ("is not a valid time", 1, "--all", "--to-time=soon"),
                 ("--timeline needs the URL", 128, "--all", "--to-revision=1", "--timeline=ab"),
                 ("--before-deletion needs --namespace", 128, "--all", "--before-deletion"),
@@ -368,9 +368,10 @@ class OnStrata(AnyServer, UndoCase):
         store.put("/custom/leases/specs/new", ENCRYPTED)
         for root, flags, more in (("registry", [], []),
                                   ("custom", ["--etcd-prefix=custom"], [("delete", "/custom/leases/specs/new")])):
-            report = self.undo_json("--namespace=specs", *flags, "--to-revision", target, "--dry-run")
+            report = self.undo_json("--namespace=specs", "--raw", *flags, "--to-revision", target, "--dry-run")
             self.assertCountEqual(listed(report), [("create", f"/{root}/{key}") for key in own] + more)
-        report = self.undo_json("--namespace=specs", "--prefix=/registry/minions/", "--to-revision", target, "--yes")
+        report = self.undo_json("--namespace=specs", "--prefix=/registry/minions/", "--to-revision", target, "--yes",
+                                "--raw")
         self.assertEqual(report["written"], len(own) + 1)
 
     def written_order(self, objects):
@@ -378,7 +379,7 @@ class OnStrata(AnyServer, UndoCase):
         store = self.serve("--max-txn-ops=1")
         target = store.put_all({"/registry/" + key: value for key, value in objects.items()}, batch=1)
         store.delete_all()
-        self.undo("--namespace=shop", "--to-revision", target, "--yes")
+        self.undo("--namespace=shop", "--to-revision", target, "--yes", "--raw")
         self.assertEqual(store.values(), store.values(target))
         records = store.records()
         return sorted(objects, key=lambda key: int(records["/registry/" + key]["mod_revision"]))
@@ -433,7 +434,7 @@ class OnStrata(AnyServer, UndoCase):
         store.put(NAMESPACE, protobuf_object("first", ""))
         delete_namespace(store)
         store.put(NAMESPACE, protobuf_object("second", ""))
-        arguments = "--namespace=shop", "--before-deletion", "--yes"
+        arguments = "--namespace=shop", "--before-deletion", "--yes", "--raw"
         self.assertIn("has been created again", self.undo_json(*arguments)["warnings"][0])
         self.assertEqual(self.undo_json(*arguments)["warnings"], [])
 
@@ -468,7 +469,8 @@ class OnStrata(AnyServer, UndoCase):
         store.delete(pod)
         self.assertIn("Warning: restart kube-controller-manager", self.undo(*arguments)[1])
         store.put(pod, protobuf_object("another with the same name"))
-        self.assertIn("Warning: restart kube-controller-manager", self.undo(*arguments)[1])
+        self.assertEqual(self.undo_json(*arguments)["warnings"], [])
+        self.assertIn("Warning: restart kube-controller-manager", self.undo(*arguments, "--raw")[1])
 
     def test_memory_does_not_grow_with_the_data(self):
         """Small values come first, so the pages have grown when the large ones begin."""

@@ -6,6 +6,9 @@
 
 #include "base/check.h"
 #include "base/wire.h"
+#include "readable/intent.h"
+#include "readable/manifest.h"
+#include "readable/object.h"
 #include "readable/object_change.h"
 #include "readable/patch.h"
 #include "tests/fuzz/input.h"
@@ -72,5 +75,14 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   }
   readable::CompareObjects(other, value);
   CHECK(readable::CompareObjects(value, value).manager.empty());
+  readable::ManifestOf(value).status().IgnoreError();
+  const readable::Tree a = readable::DecodeStored(value),
+                       b = readable::DecodeStored(other);
+  if (a.is_null() || b.is_null()) return 0;
+  readable::EncodeObject(readable::RestoreIntent(a, b),
+                         {{other, &b}, {value, &a}});
+  readable::EncodeObject(readable::RestoreIntent(b, a),
+                         {{value, &a}, {other, &b}});
+  readable::TakeBackIntent(a, b, a);
   return 0;
 }

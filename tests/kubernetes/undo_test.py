@@ -112,7 +112,6 @@ class Undo(unittest.TestCase):
     def check_restored(self, objects, elsewhere):
         self.assertEqual(self.api.get(SHOP)["status"]["phase"], "Active")
         self.await_collector(SHOP)
-        # The ReplicaSet may have started pods before its own were back, and keeps any two.
         wait_until("there are two pods", lambda: len(self.api.get(f"{SHOP}/pods")["items"]) == 2)
         self.assertEqual(without_pods(self.objects()), without_pods(objects))
         self.assertEqual(self.elsewhere(), elsewhere)
@@ -168,8 +167,9 @@ class Undo(unittest.TestCase):
         elsewhere = self.change_elsewhere("first")
         command = "stratactl undo --namespace shop --before-deletion"
         planned = self.undo(command, "--dry-run")
-        for _, name in objects:
-            self.assertRegex(planned, f"  create  /registry/.*/shop/{name}\n")
+        for path, name in objects:
+            self.assertRegex(planned, f"  skip    /registry/pods/shop/{name} .*controls it" if path.endswith("/pods")
+                             else f"  create  /registry/.*/shop/{name}\n")
         self.undo(command)
         self.check_restored(objects, elsewhere)
 
