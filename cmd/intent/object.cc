@@ -11,8 +11,7 @@ namespace {
 bool FitsObject(const ObjectKey& place, const Tree& object) {
   if (object.is_null()) return place.Is("secrets", "configmaps");
   return place.name == TextOf(object, "metadata", "name") &&
-         place.space == TextOf(object, "metadata", "namespace") &&
-         TextOf(object, "apiVersion").starts_with(place.group);
+         place.space == TextOf(object, "metadata", "namespace");
 }
 
 }  // namespace
@@ -41,7 +40,9 @@ Object Object::Of(std::string_view root, std::string_view key,
   for (size_t end = key.find('/', first); end < kRootBytesMax;
        end = key.find('/', end + 1)) {
     const auto place = readable::ParseObjectKey(key.substr(0, end + 1), key);
-    if (!place || !FitsObject(*place, object.tree) ||
+    if (!place ||
+        !TextOf(object.tree, "apiVersion").starts_with(place->group) ||
+        !FitsObject(*place, object.tree) ||
         (!object.is_readable() && place->space.empty()))
       continue;
     object.root = key.substr(0, end + 1);

@@ -38,7 +38,7 @@ bool RevertRules::HasObject(const KeyDiff& diff) const {
 }
 
 // What was deleted may come back with its controller, so Review decides.
-bool RevertRules::IsControllers(const KeyDiff& diff) const {
+bool RevertRules::Ignores(const KeyDiff& diff) const {
   if (!HasObject(diff)) return false;
   const Object last = Object::Of(
       root_, diff.key(), ValueOf(diff.after ? diff.after : diff.before));
@@ -58,8 +58,7 @@ Status RevertRules::Select(std::vector<undo::RevisionDiff>* revisions) const {
   std::vector<undo::RevisionDiff> selected;
   for (undo::RevisionDiff& revision : *revisions) {
     const size_t erased = std::erase_if(
-        revision.keys,
-        [this](const KeyDiff& diff) { return IsControllers(diff); });
+        revision.keys, [this](const KeyDiff& diff) { return Ignores(diff); });
     if (erased == 0 || !revision.keys.empty())
       selected.push_back(std::move(revision));
   }

@@ -20,6 +20,7 @@ class RevertRules : public undo::ValueRules {
         flags_(std::move(flags)) {}
 
   Status Select(std::vector<undo::RevisionDiff>* revisions) const override;
+  bool Ignores(const KeyDiff& diff) const override;
   bool TakeBack(const KeyDiff& diff,
                 std::optional<Record>* state) const override;
   Status Review(Revision past, Revision now,
@@ -27,7 +28,6 @@ class RevertRules : public undo::ValueRules {
 
  private:
   bool HasObject(const KeyDiff& diff) const;
-  bool IsControllers(const KeyDiff& diff) const;
 
   Db* const db_;
   const std::string root_;

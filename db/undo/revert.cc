@@ -21,6 +21,9 @@ namespace strata {
 namespace undo {
 namespace {
 
+// Behind more, the change that causes a conflict is not named.
+constexpr int kIgnoredChangesMax = 1000;
+
 bool SameValue(const std::optional<Record>& a, const std::optional<Record>& b) {
   return a && b ? (*a)->value == (*b)->value : !a && !b;
 }
@@ -220,15 +223,18 @@ class Reversal {
   RevertConflict Describe(Revision revision, std::string_view name) {
     const Revision as_of = keys_.at(name).as_of;
     const auto [known, is_new] = writers_.try_emplace({name, as_of});
-    if (is_new) {
-      const auto last = db_.History(
-          name,
-          {.limit = 1, .revision = as_of != Revision() ? as_of : read_at()});
-      if (last.ok() && !last->empty()) {
-        known->second = {.changed = last->front().kv->mod_revision,
-                         .by = last->front().by,
-                         .user = last->front().user};
-      }
+    Revision at = as_of != Revision() ? as_of : read_at();
+    for (int i = 0; is_new && i < kIgnoredChangesMax; ++i) {
+      const auto found = db_.History(name, {.limit = 2, .revision = at});
+      if (!found.ok() || found->empty()) break;
+      const WatchedChange& last = found->front();
+      at = last.kv->mod_revision - 1;
+      if (found->size() == 2 && last.kv->version > 1 &&
+          rules_.Ignores({found->back().kv, last.kv}))
+        continue;
+      known->second = {
+          .changed = last.kv->mod_revision, .by = last.by, .user = last.user};
+      break;
     }
     return known->second.changed > revision ? known->second : RevertConflict();
   }

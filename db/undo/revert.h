@@ -21,6 +21,8 @@ class ValueRules {
   virtual Status Select(std::vector<RevisionDiff>* /*revisions*/) const {
     return Status::Ok();
   }
+  // Whether Select would remove it. Such a change causes no conflict.
+  virtual bool Ignores(const KeyDiff& /*diff*/) const { return false; }
   // Takes `diff` back in a later state of its key. False if they conflict.
   virtual bool TakeBack(const KeyDiff& diff,
                         std::optional<Record>* state) const;

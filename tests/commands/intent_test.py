@@ -165,8 +165,8 @@ class IntentTest(UndoCase):
 
         created, first, second = edit("a"), edit("b"), edit("c")
         self.assertIn("only a status", self.ctl(f"revert {edit('c', status=1)} -y", 7))
+        self.assertIn(f"was changed since, in revision {second};", self.ctl(f"revert {first} -y", 7))
         edit("c", 5, status=2)
-        self.assertIn("was changed since", self.ctl(f"revert {first} -y", 7))
         self.ctl(f"revert --since {created} --until {second} -y")
         self.assertEqual((self.read(WEB)["spec"], self.read(WEB)["status"]), ({"image": "a", "replicas": 5}, 2))
         self.assertIn("kubectl delete persistentvolumes/disk", self.ctl(f"revert {self.write(BOUND)} -y", 7))

@@ -133,7 +133,7 @@ class Cluster(unittest.TestCase):
         self.await_collector()
 
     def await_collector(self) -> None:
-        owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "none", "uid": "0"}
+        owner = {"apiVersion": "v1", "kind": "ConfigMap", "name": "none", "uid": "0", "controller": True}
         self.api.call("POST", f"{CORE}/configmaps", {"metadata": {"name": "orphan", "ownerReferences": [owner]}})
         wait_until("the orphan is collected", lambda: self.api.get(f"{CORE}/configmaps/orphan") is None)
 
@@ -250,7 +250,8 @@ class Disasters(Cluster):
 
     def test_a_revert_keeps_a_later_cordon(self) -> None:
         self.api.call("POST", path("nodes"), {"metadata": {"name": "n1"}})
-        labeled = self.kubectl("label node n1 zone=b -o jsonpath={.metadata.resourceVersion}")
+        self.kubectl("label node n1 zone=b")
+        labeled = self.ctl("history --kubernetes --manager kubectl-label").split()[0]
         self.kubectl("cordon n1")
         self.api.call("PATCH", path("nodes", "", "n1/status"), {"status": {"capacity": {"cpu": "2"}}})
         self.compact()
@@ -269,7 +270,7 @@ class Disasters(Cluster):
             self.compact()
             manifests = [self.ctl(f"get --namespace copy {name} --at {then}") for name in names.split()]
             applied = self.kubectl("apply --validate=strict -f -", input="---\n".join(manifests))
-            self.assertEqual(applied.count(" configured\n" if exists else " created\n"), len(manifests))
+            self.assertEqual(applied.count(" configured\n" if exists else " created\n"), len(manifests), applied)
             self.kubectl(f"delete -n copy {names}")
 
 

@@ -32,7 +32,8 @@ Status FinishAll(intent::Planner* planner, const ChangeReader& changes,
 }  // namespace
 
 Status ObjectPlan::Add(Change change) {
-  if (!planner_.Concerns(change)) return sink_(std::move(change));
+  if (spool_ == nullptr && !planner_.Concerns(change))
+    return sink_(std::move(change));
   ASSIGN_OR_RETURN(const bool stays, planner_.Add(&change));
   if (!stays) return Status::Ok();
   if (spool_ == nullptr) {

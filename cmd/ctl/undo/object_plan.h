@@ -26,7 +26,8 @@ class ObjectPlan {
         planner_(std::move(options)),
         sink_(std::move(sink)) {}
 
-  // The changes of other keys reach the sink immediately.
+  // The order stays. Before the first object, changes reach the sink
+  // immediately.
   Status Add(Change change);
   Status Finish();
 
