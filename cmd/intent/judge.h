@@ -30,8 +30,8 @@ struct Verdict {
   std::vector<std::string> needs = {};
 };
 
-// Decides about one object, whatever else the plan has. README.md has the
-// rules. One of the two may be null.
+// Decides about one object, whatever else the plan has. One of the two may be
+// null.
 StatusOr<Verdict> Judge(const Object* past, const Object* now, Facts* facts);
 // Such as `ReplicaSet web-7c6 controls it`.
 std::string ControllerText(const Tree& object);

@@ -8,6 +8,7 @@
 #include "cmd/history/coverage.h"
 #include "cmd/history/revert.h"
 #include "cmd/history/undo_printer.h"
+#include "cmd/intent/object.h"
 #include "cmd/line/confirm.h"
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/commands.h"
@@ -63,6 +64,16 @@ Status PrintUndoPlan(const Context& context, const UndoArguments& arguments,
   RETURN_IF_ERROR(history::PrintChanges(
       plan.changes, plan.locks, arguments.patch ? &arguments.values : nullptr,
       ScreenOf(context)));
+  const auto is_object = [](const UndoChange& change) {
+    const auto& value = change.after ? change.after : change.before;
+    return value &&
+           intent::IsKubernetesObject("/registry/", change.key, *value);
+  };
+  if (std::ranges::any_of(plan.changes, is_object)) {
+    *context.err
+        << "Warning: this copies Kubernetes' objects as bytes, which can harm "
+           "the cluster; `stratactl undo` restores only their intent\n";
+  }
   if (!plan.atomic) out << "This undo is not atomic.\n" << std::flush;
   return Status::Ok();
 }

@@ -249,29 +249,30 @@ class Disasters(Cluster):
         self.assertEqual(self.items("jobs", "east"), [])
 
     def test_a_revert_keeps_a_later_cordon(self) -> None:
-        self.api.call("POST", path("nodes"), {"metadata": {"name": "n1"}})
+        self.api.call("POST", path("nodes"), {"metadata": {"name": "n1", "labels": {"os": "linux"}}})
         self.kubectl("label node n1 zone=b")
-        labeled = self.ctl("history --kubernetes --manager kubectl-label").split()[0]
+        labeled = self.ctl("history --kubernetes node/n1 --manager kubectl-label").split()[0]
         self.kubectl("cordon n1")
         self.api.call("PATCH", path("nodes", "", "n1/status"), {"status": {"capacity": {"cpu": "2"}}})
         self.compact()
         self.ctl(f"revert {labeled}")
         (node,) = self.items("nodes")
         self.assertEqual((node["metadata"].get("labels"), node["spec"]["unschedulable"], node["status"]["capacity"]),
-                         (None, True, {"cpu": "2"}))
+                         ({"os": "linux"}, True, {"cpu": "2"}))
 
     def test_kubectl_applies_the_manifests(self) -> None:
         self.api.define("example.com", "Gadget")
         self.install("copy", "copy")
         self.kubectl("create -n copy job once --image=bill")
-        names = "deploy/web sts/db cj/bill job/once svc/web cm/web secret/web pvc/data-db-0 crd/gadgets.example.com"
+        names = "pvc/data-db-0 deploy/web sts/db cj/bill job/once svc/web cm/web secret/web crd/gadgets.example.com"
         then = self.revision()
         for exists in True, False:
             self.compact()
             manifests = [self.ctl(f"get --namespace copy {name} --at {then}") for name in names.split()]
             applied = self.kubectl("apply --validate=strict -f -", input="---\n".join(manifests))
             self.assertEqual(applied.count(" configured\n" if exists else " created\n"), len(manifests), applied)
-            self.kubectl(f"delete -n copy {names}")
+            self.kubectl("delete -n copy sts/db --cascade=foreground")  # or it creates its claim again
+            self.kubectl(f"delete -n copy {names} --ignore-not-found")
 
 
 @conda.needed

@@ -21,8 +21,7 @@ from containers import wait_until
 from control_plane import CORE, ControlPlane
 
 STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
-PAGE = (HERE.parents[1] / "docs/undo.md").read_text()
-HISTORY_PAGE = (HERE.parents[1] / "docs/history.md").read_text()
+PAGE = (HERE.parents[1] / "docs/kubernetes-history.md").read_text()
 CONTROLLERS = "namespace,garbagecollector,serviceaccount,root-ca-cert-publisher,deployment,replicaset"
 MEMBER = types.SimpleNamespace(endpoint="127.0.0.1:2379", log_tail=str)  # ControlPlane's stratad
 SHOP = "/api/v1/namespaces/shop"
@@ -148,7 +147,7 @@ class Undo(unittest.TestCase):
             self.api.run("kubectl", "-n", "shop", *edit.split())
             wait_until("the controller has written the status", observed)
         command = "history --namespace shop deployment/web".split()
-        self.assertIn(" ".join(command), HISTORY_PAGE)
+        self.assertIn(" ".join(command), PAGE)
         edits = [line.split() for line in self.ctl(*command).splitlines() if " changed " in line]
         self.assertEqual([edit[-1] for edit in edits], ["kubectl-label)", "kubectl)", "kubectl-set)"])
         self.assertGreater(self.ctl(*command, "--show-status").count(" changed "), 4)
