@@ -129,6 +129,10 @@ const Tree& ControllerOf(const Tree& object) {
   for (const Tree& owner : OwnersOf(object)) {
     if (MemberOf(owner, "controller") == true) return owner;
   }
+  for (const Tree& owner : OwnersOf(object)) {
+    const std::string kind = TextOf(owner, "kind");
+    if (kind == "Pod" || kind == "Node") return owner;
+  }
   return kNone;
 }
 

@@ -47,7 +47,8 @@ inline bool IsTerminating(const Tree& object) {
 inline const Tree& OwnersOf(const Tree& object) {
   return MemberOf(object, "metadata", "ownerReferences");
 }
-// The reference to its controlling owner, or null.
+// The reference to its controlling owner, or null. What a Pod or a Node owns is
+// the state of an agent, so they count without the flag.
 const Tree& ControllerOf(const Tree& object);
 
 bool IsSecret(const Tree& object);

@@ -110,7 +110,7 @@ bool IsFolded(const ObjectSelector& objects, std::string_view key,
   const std::optional<ObjectKey> parts = ParseObjectKey(objects.root(), key);
   if (change.status_only || objects.has_kind() || !parts)
     return change.status_only;
-  return change.by_controller || parts->IsAny(kTransientKinds) ||
+  return change.by_controller || parts->is_transient() ||
          parts->is_helm_record() ||
          (change.encrypted && parts->IsAny(kChurnKinds));
 }

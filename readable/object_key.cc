@@ -18,6 +18,21 @@ bool ObjectKey::IsAny(std::span<const char* const> kinds) const {
          });
 }
 
+bool ObjectKey::is_transient() const {
+  constexpr std::pair<std::string_view, std::string_view> kAllocations[] = {
+      {"cilium.io", "ciliumendpoints"},
+      {"cilium.io", "ciliumendpointslices"},
+      {"cilium.io", "ciliumidentities"},
+      {"cilium.io", "ciliumnodes"},
+      {"crd.projectcalico.org", "blockaffinities"},
+      {"crd.projectcalico.org", "ipamblocks"},
+      {"crd.projectcalico.org", "ipamhandles"},
+      {"whereabouts.cni.cncf.io", "ippools"},
+      {"whereabouts.cni.cncf.io", "overlappingrangeipreservations"}};
+  return IsAny(kTransientKinds) ||
+         std::ranges::count(kAllocations, std::pair(group, resource)) > 0;
+}
+
 std::optional<ObjectKey> ParseObjectKey(std::string_view root,
                                         std::string_view key) {
   constexpr size_t kNone = std::string_view::npos;

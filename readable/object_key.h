@@ -39,6 +39,8 @@ struct ObjectKey {
   // Whether it has one of these built-in kinds, with or without a final slash.
   bool IsAny(std::span<const char* const> kinds) const;
   bool Is(const auto*... kinds) const { return IsAny(std::array{kinds...}); }
+  // Of kTransientKinds, or the allocations of a common network plug-in.
+  bool is_transient() const;
   bool is_helm_record() const {
     return Is("secrets", "configmaps") && name.starts_with(kHelmRecord);
   }

@@ -103,9 +103,8 @@ bool KeyFilter::Concerns(const HistoryGap& gap) const {
   if (gap.cause == HistoryGap::Cause::kPurged)
     return objects_->Contains(gap.begin);
   const auto kind = intent::KindOf(objects_->root(), gap.begin, gap.end);
-  return !kind ||
-         (!objects_->KeysOfKind(*kind).empty() &&
-          !(folds_controllers() && kind->IsAny(readable::kTransientKinds)));
+  return !kind || (!objects_->KeysOfKind(*kind).empty() &&
+                   !(folds_controllers() && kind->is_transient()));
 }
 
 void KeyFilter::PrintNotes(std::ostream* err, bool saw_all) const {

@@ -84,12 +84,12 @@ Preset::Preset(const KeepFlags& flags, const KeptPrefixes& before)
   }
   shares_.push_back({root_, kRootParts});
   if (interrupted) old_total_ = 0;
+  const bool has_shares = old_total_ > 0;
   if (KeepsAny(root)) old_total_ += BudgetOf(root);
   total_ = flags.rule.max_bytes;
   if (total_ == 0)
-    total_ = repeats && root.max_bytes != 0
-                 ? old_total_
-                 : std::max(old_total_, kPresetBytesDefault);
+    total_ =
+        has_shares ? old_total_ : std::max(old_total_, kPresetBytesDefault);
   if (age_ > Duration::zero()) Divide(std::vector<uint64_t>(shares_.size()));
 }
 

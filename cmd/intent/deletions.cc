@@ -12,6 +12,8 @@
 namespace strata::intent {
 namespace {
 
+constexpr size_t kReferenceBytesMax = 512;
+
 // The templates of old rollouts stay for ever, and only their Pods use
 // anything.
 bool MayUseOthers(const Object& object) {
@@ -29,7 +31,7 @@ bool MayUseOthers(const Object& object) {
 }  // namespace
 
 void Deletions::AddCandidate(const Object& object) {
-  candidates_.emplace(object.place.name,
+  candidates_.emplace(std::pair(object.place.name, object.place.space),
                       Candidate{std::string(object.key), object.root,
                                 std::string(object.place.space),
                                 Lower(TextOf(object.tree, "kind")),
@@ -45,7 +47,7 @@ Status Deletions::Read(Revision past, State now) {
   std::map<std::string, std::set<std::string>> scopes;
   for (const auto& [name, each] : candidates_)
     scopes[each.root].insert(each.space);
-  const std::vector<std::string> unscoped = readable::ClusterScopedKinds();
+
   for (const auto& scope : scopes) {
     const std::string& root = scope.first;
     const auto inspect = [&](const KeyValue& kv) {
@@ -56,11 +58,10 @@ Status Deletions::Read(Revision past, State now) {
     ASSIGN_OR_RETURN(const Kinds kinds, Kinds::In(root, {&now, 1}));
     for (const std::string& prefix : kinds.prefixes) {
       const ObjectKey kind = *readable::ParseObjectKey(root, prefix);
-      if (kind.IsAny(readable::kTransientKinds) || kind.Is("minions")) continue;
+      if (kind.is_transient() || kind.Is("minions")) continue;
       // A webhook names a Service, and a binding an account.
       if (scope.second.contains("") ||
-          (!kind.is_definition() &&
-           std::ranges::count(unscoped, prefix.substr(root.size())) > 0)) {
+          (!kind.is_definition() && kinds.cluster_scoped.contains(prefix))) {
         RETURN_IF_ERROR(ForEachValue(now, KeysOf(prefix), inspect));
         continue;
       }
@@ -96,7 +97,8 @@ void Deletions::FindReferences(const Object& object, const Tree& tree,
     if (std::ranges::count(kIgnored, name) > 0) continue;
     if (member->is_structured()) FindReferences(object, *member, name);
     const auto* const text = member->get_ptr<const std::string*>();
-    if (text != nullptr && field != "metadata" && candidates_.contains(*text))
+    if (text != nullptr && field != "metadata" &&
+        text->size() <= kReferenceBytesMax)
       Match(object, tree, Lower(name == "name" ? field : name), *text);
   }
 }
@@ -105,26 +107,52 @@ void Deletions::FindReferences(const Object& object, const Tree& tree,
 // next to the name, or in the field: secretName, configMapKeyRef.name. Custom
 // resources need not follow that convention.
 void Deletions::Match(const Object& object, const Tree& parent,
-                      const std::string& field, const std::string& name) {
+                      const std::string& field, const std::string& text) {
+  const size_t slash = text.find('/');  // of NAMESPACE/NAME
+  const std::string name = text.substr(slash + 1);
+  auto at = candidates_.lower_bound({name, ""});
+  if (at == candidates_.end() || at->first.first != name) return;
   const auto has = [&](std::string_view word) {
     return field.find(word) != std::string::npos;
   };
-  const std::string kind =
+  std::string kind =
       &parent == &object.tree ? "" : Lower(TextOf(parent, "kind"));
-  std::string space = TextOf(parent, "namespace");
+  if (field == "driver" || field == "provisioner") kind = "csidriver";
+  if (has("serviceaccount")) kind = "serviceaccount";
+  std::string space = slash == std::string::npos ? TextOf(parent, "namespace")
+                                                 : text.substr(0, slash);
   if (space.empty()) space = object.place.space;
   const bool any_field =
-      (object.is_custom() && !field.starts_with("meta.helm.sh/")) ||
+      (object.is_custom() && !has("meta.helm.sh/") && !has("image")) ||
       readable::IsNumbered(field);
-  for (auto [at, end] = candidates_.equal_range(name); at != end; ++at) {
+  // The cluster-scoped ones come first. Without a namespace, all may be meant.
+  while (at != candidates_.end() && at->first.first == name) {
     const Candidate& to = at->second;
-    if (to.root != object.root || (!to.space.empty() && to.space != space))
+    const bool in_scope = to.space.empty() || to.space == space;
+    if (!in_scope && !space.empty()) {
+      if (to.space > space) break;
+      at = candidates_.lower_bound({name, space});
       continue;
-    const bool in_field =
-        has("serviceaccount") ? to.kind == "serviceaccount" : has(to.kind);
-    if (kind.empty() ? in_field || any_field : kind == to.kind)
-      references_.push_back(
-          {std::string(object.key), readable::UidOf(object.tree), &to});
+    }
+    if (to.root == object.root &&
+        (kind.empty() ? has(to.kind) || (any_field && in_scope)
+                      : kind == to.kind))
+      AddReference(object, field, to);
+    ++at;
+  }
+}
+
+// An account that stays needs its new bindings.
+void Deletions::AddReference(const Object& object, const std::string& field,
+                             const Candidate& to) {
+  references_.push_back(
+      {std::string(object.key), readable::UidOf(object.tree), &to});
+  if (field != "subjects") return;
+  for (auto [at, end] = candidates_.equal_range(
+           {std::string(object.place.name), std::string(object.place.space)});
+       at != end; ++at) {
+    if (at->second.key == object.key)
+      references_.push_back({to.key, to.uid, &at->second});
   }
 }
 

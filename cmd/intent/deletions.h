@@ -48,11 +48,14 @@ class Deletions {
   void FindReferences(const Object& object, const Tree& tree,
                       const std::string& field);
   void Match(const Object& object, const Tree& parent, const std::string& field,
-             const std::string& name);
+             const std::string& text);
+  void AddReference(const Object& object, const std::string& field,
+                    const Candidate& to);
   // By UID, what would be deleted, and the candidate that it would go with.
   std::map<std::string, const Candidate*> Cascade() const;
 
-  std::multimap<std::string, Candidate> candidates_;  // by name
+  // By name and namespace.
+  std::multimap<std::pair<std::string, std::string>, Candidate> candidates_;
   std::set<std::string, std::less<>> written_;
   std::vector<Reference> references_;
   std::map<std::string, Owned> owned_;                  // by UID

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/numbers.h"
 #include "base/text.h"
 #include "db/key_intervals.h"
 
@@ -19,6 +20,12 @@ std::string FormOf(std::string_view value) {
                  version.find("beta") != std::string::npos
              ? version
              : "";
+}
+
+StatusOr<std::optional<Record>> GetIfKnown(State at, std::string_view key) {
+  auto record = at.db->Get(key, at.revision);
+  if (record.status().reason() != Reason::kCompacted) return record;
+  return std::optional<Record>();
 }
 
 }  // namespace
@@ -176,29 +183,78 @@ StatusOr<bool> Facts::WasCreatedAgain(std::string_view key) const {
   return now && (*now)->create_revision > past_.revision;
 }
 
-// The cluster comes first, because an archive may lag behind.
-StatusOr<std::optional<std::string>> Facts::LastValue(
-    const Object& gone) const {
-  const std::string end = api::KeyAfter(gone.key);
-  for (Db* const db : {now_.db, past_.db}) {
-    ChangeIterator deletions = db->Changes({.begin = gone.key,
-                                            .end = end,
-                                            .after = past_.revision,
-                                            .prev_kv = true,
-                                            .deleted = true,
-                                            .skip_gaps = true});
-    std::optional<std::string> last;
-    for (const WatchedChange& deletion : deletions) {
-      if (deletion.prev &&
-          readable::UidOf(readable::DecodeStored((*deletion.prev)->value)) ==
-              readable::UidOf(gone.tree))
-        last = (*deletion.prev)->value;
-    }
-    if (deletions.status().reason() != Reason::kFutureRevision)
-      RETURN_IF_ERROR(deletions.status());
-    if (last) return last;
+// An archive may lag behind the cluster, so both are read.
+Status Facts::ListDeletions(const std::string& folder) {
+  deletions_.clear();
+  folder_.clear();
+  std::vector<Db*> sources = {past_.db};
+  if (now_.db != past_.db) sources.push_back(now_.db);
+  for (Db* const db : sources) {
+    ChangeIterator changes = db->Changes({.prefix = folder,
+                                          .after = past_.revision,
+                                          .deleted = true,
+                                          .keys_only = true,
+                                          .skip_gaps = true});
+    for (const WatchedChange& change : changes)
+      deletions_[std::string(change.kv->key)].push_back(
+          {db, change.kv->mod_revision - 1});
+    if (changes.status().reason() != Reason::kFutureRevision)
+      RETURN_IF_ERROR(changes.status());
   }
-  return std::optional<std::string>();
+  folder_ = folder;
+  return Status::Ok();
+}
+
+StatusOr<std::optional<Record>> Facts::LastVersion(const Object& gone,
+                                                   bool marked) {
+  const std::string folder(gone.key.substr(0, gone.key.rfind('/') + 1));
+  if (folder != folder_) RETURN_IF_ERROR(ListDeletions(folder));
+  const std::vector<State>& states = deletions_[std::string(gone.key)];
+  for (size_t i = states.size(); i-- > 0;) {
+    for (State at = states[i]; at.revision > past_.revision;) {
+      ASSIGN_OR_RETURN(auto record, GetIfKnown(at, gone.key));
+      if (!record) break;
+      const Tree object = readable::DecodeStored((*record)->value);
+      if (object.is_null() ||
+          readable::UidOf(object) != readable::UidOf(gone.tree))
+        break;
+      if (marked || !readable::IsTerminating(object)) return record;
+      at.revision = (*record)->mod_revision - 1;
+    }
+  }
+  return std::optional<Record>();
+}
+
+StatusOr<std::optional<Record>> Facts::BeforeUninstall(
+    std::string_view key) const {
+  // Each hook updates the record.
+  for (State at = past_;;) {
+    ASSIGN_OR_RETURN(auto record, GetIfKnown(at, key));
+    if (!record || HelmStatusOf(readable::DecodeStored((*record)->value)) !=
+                       "uninstalling")
+      return record;
+    at.revision = (*record)->mod_revision - 1;
+  }
+}
+
+// Helm creates a record as pending, and updates it before it creates the next.
+// One that an undo has created is updated only after that.
+StatusOr<bool> Facts::WasPending(const Object& record) const {
+  if (record.is_readable())
+    return HelmStatusOf(record.tree).starts_with("pending-");
+  ASSIGN_OR_RETURN(const auto then, GetIfKnown(past_, record.key));
+  const size_t digits = record.key.rfind('v') + 1;
+  const auto number = ParseInteger<uint32_t>(record.key.substr(digits));
+  if (!then || (*then)->version != 1 || number.value_or(0) < 2) return false;
+  ASSIGN_OR_RETURN(const auto next,
+                   GetIfKnown(now_, std::string(record.key.substr(0, digits)) +
+                                        std::to_string(*number + 1)));
+  ASSIGN_OR_RETURN(
+      const auto later,
+      GetIfKnown({now_.db, next ? (*next)->create_revision : now_.revision},
+                 record.key));
+  return later && (*later)->create_revision == (*then)->create_revision &&
+         (*later)->version > 1;
 }
 
 }  // namespace strata::intent

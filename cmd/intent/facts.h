@@ -48,14 +48,19 @@ class Facts {
 
   // Whether the key was deleted between the two states.
   StatusOr<bool> WasCreatedAgain(std::string_view key) const;
-  // Its version just before its deletion, if the history has that.
-  StatusOr<std::optional<std::string>> LastValue(const Object& gone) const;
+  // Its last version, if the history has that. `marked`: it may be terminating.
+  StatusOr<std::optional<Record>> LastVersion(const Object& gone, bool marked);
+  // A record of Helm before the past uninstall, if the history has that.
+  StatusOr<std::optional<Record>> BeforeUninstall(std::string_view key) const;
+  // Whether Helm had only begun the operation that this is the record of.
+  StatusOr<bool> WasPending(const Object& record) const;
 
  private:
   // Nullopt if the kind has no object.
   StatusOr<std::optional<bool>> HasForm(const std::string& kind,
                                         const std::string& form);
   StatusOr<std::string> WhyUndefined(const Object& custom);
+  Status ListDeletions(const std::string& folder);
 
   const State past_;
   const State now_;
@@ -63,6 +68,9 @@ class Facts {
   std::map<std::pair<std::string, std::string>, std::optional<bool>> forms_;
   // By kind and address, the key that has it.
   std::map<std::string, std::map<std::string, std::string>> addresses_;
+  // Of one kind in one namespace: by key, the states just before its deletions.
+  std::string folder_;
+  std::map<std::string, std::vector<State>, std::less<>> deletions_;
 };
 
 // What the API server has allocated for a Service or a Node.

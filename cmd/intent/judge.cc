@@ -56,7 +56,9 @@ std::string WhyUnsafe(const ObjectKey& place, const Tree& wanted,
   const auto differs = [&](const auto&... path) {
     return MemberOf(wanted, path...) != MemberOf(now, path...);
   };
-  if (place.Is("pods", "jobs", "persistentvolumeclaims") && differs("spec"))
+  if ((place.Is("pods", "persistentvolumeclaims") && differs("spec")) ||
+      (place.Is("jobs") &&
+       (differs("spec", "template") || differs("spec", "completions"))))
     return "most of its spec cannot change back";
   if (place.Is("persistentvolumes") && differs("spec") &&
       (differs("spec", "capacity") || differs("spec", "nodeAffinity") ||
@@ -70,12 +72,7 @@ std::string WhyUnsafe(const ObjectKey& place, const Tree& wanted,
        AddressesOf(wanted) != AddressesOf(now)))
     return "its type, addresses or node ports differ, which the API server "
            "must allocate";
-  if (place.Is("statefulsets") &&
-      (DeletesClaims(wanted, "whenScaled") ||
-       DeletesClaims(now, "whenScaled")) &&
-      (MemberOf(wanted, "spec", "replicas") <
-           MemberOf(now, "spec", "replicas") ||
-       differs("spec", "ordinals")))
+  if (place.Is("statefulsets") && DropsClaims(wanted, now))
     return "scaling it down would delete claims, by its retention policy";
   return place.is_definition() ? WhyDefinitionStays(wanted, now) : "";
 }
@@ -159,6 +156,11 @@ Verdict JudgeNew(const Object& now) {
   if (now.holds_data()) return {kDelete, "it is new, but may hold data"};
   if (now.place.Is("pods", "minions"))
     return {kDelete, "it is new, but may be running"};
+  if (now.place.Is("horizontalpodautoscalers") &&
+      MemberOf(now.tree, "status").contains("lastScaleTime"))
+    return {kDelete,
+            "it is new, but has set replicas, which you must scale back after "
+            "its deletion"};
   if (DeletesClaims(now.tree, "whenDeleted"))
     return {kDelete, "it is new, but its claims would go with it"};
   if (!MemberOf(now.tree, "metadata", "finalizers").empty())
@@ -169,10 +171,14 @@ Verdict JudgeNew(const Object& now) {
 // What it did between the past and its deletion has happened: a job has run, a
 // claim was bound. So it comes back as its last version, with the past's
 // intent.
-StatusOr<std::string> WithLastStatus(const Object& past, const Facts& facts) {
-  ASSIGN_OR_RETURN(const auto value, facts.LastValue(past));
-  if (!value) return std::string(past.value);
-  const Object last = Object::Of(past.root, past.key, *value);
+StatusOr<std::string> WithLastStatus(const Object& past, Facts* facts) {
+  // The status of a terminating Pod or custom resource tells of its shutdown.
+  ASSIGN_OR_RETURN(const auto record,
+                   facts->LastVersion(past, /*marked=*/past.holds_data()));
+  if (!record) return std::string(past.value);
+  const Object last = Object::Of(past.root, past.key, (*record)->value);
+  if (last.tree["apiVersion"] != past.tree["apiVersion"])
+    return std::string(past.value);
   Tree restored = readable::RestoreIntent(past.tree, last.tree);
   // A volume does not shrink, and its last policy decided about its data.
   if (past.holds_data() && last.tree.contains("spec"))
@@ -186,12 +192,16 @@ Status CheckVolume(const Object& claim, Facts* facts, Verdict* verdict) {
   if (name.empty()) return Status::Ok();
   const std::string key = claim.root + "persistentvolumes/" + name;
   ASSIGN_OR_RETURN(const auto* volume, facts->Find(key));
-  const std::string holder = TextOf(volume->tree, "spec", "claimRef", "uid");
+  const auto is_for_another = [&](const char* field) {
+    const std::string holder = TextOf(volume->tree, "spec", "claimRef", field);
+    return !holder.empty() && holder != TextOf(claim.tree, "metadata", field);
+  };
   if (!volume->exists) {
     verdict->needs.push_back(key);
   } else if (volume->tree.is_null()) {
     *verdict = {kUnknown, "its volume cannot be read"};
-  } else if (!holder.empty() && holder != readable::UidOf(claim.tree)) {
+  } else if (is_for_another("uid") || is_for_another("name") ||
+             is_for_another("namespace")) {
     *verdict = {kLeave,
                 "its volume " + Quoted(name) + " belongs to another claim now"};
   }
@@ -226,15 +236,18 @@ StatusOr<Verdict> JudgeGone(const Object& past, Facts* facts) {
   Verdict verdict = {.revives = true};
   const bool has_addresses = place.Is("services/specs", "minions");
   if (!has_addresses && !place.Is("cronjobs", "jobs", "persistentvolumeclaims",
-                                  "persistentvolumes"))
+                                  "persistentvolumes")) {
+    if (!past.is_custom() && !place.Is("pods")) return verdict;
+    ASSIGN_OR_RETURN(verdict.value, WithLastStatus(past, facts));
     return verdict;
+  }
   if (readable::LacksDescriptor(past.value))
     return Verdict{kUnknown, kNoDescriptor};
   if (has_addresses) {
     ASSIGN_OR_RETURN(const std::string taken, facts->WhyTaken(past));
     return taken.empty() ? verdict : Verdict{kApply, taken};
   }
-  ASSIGN_OR_RETURN(const std::string value, WithLastStatus(past, *facts));
+  ASSIGN_OR_RETURN(const std::string value, WithLastStatus(past, facts));
   verdict.value = value;
   const Object last = Object::Of(past.root, past.key, value);
   if (place.Is("persistentvolumes") &&
@@ -256,6 +269,15 @@ StatusOr<bool> HasSelector(const Object& endpoints, Facts* facts) {
 
 }  // namespace
 
+bool DropsClaims(const Tree& past, const Tree& now) {
+  return (DeletesClaims(past, "whenScaled") ||
+          DeletesClaims(now, "whenScaled")) &&
+         (MemberOf(past, "spec", "replicas") <
+              MemberOf(now, "spec", "replicas") ||
+          MemberOf(past, "spec", "ordinals") !=
+              MemberOf(now, "spec", "ordinals"));
+}
+
 std::string ControllerText(const Tree& object) {
   const Tree& owner = readable::ControllerOf(object);
   if (owner.is_null()) return "Kubernetes maintains it";
@@ -268,7 +290,7 @@ StatusOr<Verdict> Judge(const Object* past, const Object* now, Facts* facts) {
   if (any.place.resource.empty())
     return Verdict{kUnknown,
                    "it is a Kubernetes object, but not under --etcd-prefix"};
-  bool derived = any.place.IsAny(readable::kTransientKinds);
+  bool derived = any.place.is_transient();
   if (any.place.Is("services/endpoints") && !readable::IsControlled(any.tree)) {
     ASSIGN_OR_RETURN(derived, HasSelector(any, facts));
   }

@@ -33,6 +33,8 @@ struct Verdict {
 // Decides about one object, whatever else the plan has. One of the two may be
 // null.
 StatusOr<Verdict> Judge(const Object* past, const Object* now, Facts* facts);
+// Whether a StatefulSet deletes claims if it goes back.
+bool DropsClaims(const Tree& past, const Tree& now);
 // Such as `ReplicaSet web-7c6 controls it`.
 std::string ControllerText(const Tree& object);
 

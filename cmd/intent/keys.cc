@@ -14,7 +14,7 @@ namespace {
 constexpr int64_t kKindSearchKeys = 256;
 
 Status AddKindPrefixes(State state, const std::string& root, KeyBounds rest,
-                       std::set<std::string>* kinds) {
+                       Kinds* kinds) {
   ASSIGN_OR_RETURN(const ReadView view, state.db->NewView(state.revision));
   while (rest.begin < rest.end) {
     ASSIGN_OR_RETURN(const RangeResult page,
@@ -24,7 +24,9 @@ Status AddKindPrefixes(State state, const std::string& root, KeyBounds rest,
                                  .uncounted = true}));
     for (const KeyValue& kv : page) {
       const auto key = readable::ParseObjectKey(root, kv.key);
-      if (key.has_value()) kinds->emplace(key->kind_prefix);
+      if (key) kinds->prefixes.emplace(key->kind_prefix);
+      if (key && key->space.empty())
+        kinds->cluster_scoped.emplace(key->kind_prefix);
       rest.begin = key ? PrefixEnd(key->kind_prefix) : api::KeyAfter(kv.key);
     }
     if (!page.more || page.empty()) break;
@@ -60,7 +62,7 @@ StatusOr<Kinds> Kinds::In(const std::string& root,
   };
   for (const State& state : states) {
     const auto add_known = [&](const KeyBounds& keys) {
-      return AddKindPrefixes(state, root, keys, &kinds.prefixes);
+      return AddKindPrefixes(state, root, keys, &kinds);
     };
     RETURN_IF_ERROR(api::ForEachPart(api::GapsAt(*state.db, state.revision),
                                      KeysOf(root), add_known, add_gap));
@@ -89,6 +91,23 @@ StatusOr<std::vector<KeyBounds>> RangesOf(
     }
   }
   return ranges.List();
+}
+
+StatusOr<bool> MayExist(const ObjectSelector& objects, State past, State now) {
+  ASSIGN_OR_RETURN(const auto ranges, RangesOf({&objects, 1}, past, now));
+  for (const KeyBounds& keys : ranges) {
+    for (const State& state : {now, past}) {
+      Iterator first = state.db->NewIterator({.begin = keys.begin,
+                                              .end = keys.end,
+                                              .revision = state.revision,
+                                              .keys_only = true});
+      first.SeekToFirst();
+      if (first.Valid() || first.status().reason() == Reason::kCompacted)
+        return true;
+      RETURN_IF_ERROR(first.status());
+    }
+  }
+  return false;
 }
 
 StatusOr<std::string> FindKey(Db* db, const ObjectSelector& object,

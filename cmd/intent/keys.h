@@ -34,13 +34,17 @@ struct Kinds {
                             std::span<const State> states);
 
   std::set<std::string> prefixes = {};
-  std::vector<KeyBounds> gaps = {};  // that may hide several
+  std::set<std::string> cluster_scoped = {};  // of those
+  std::vector<KeyBounds> gaps = {};           // that may hide several
 };
 
 // Sorted, disjoint ranges that hold every selected key of either state.
 // REQUIRES: the selectors have one root
 StatusOr<std::vector<KeyBounds>> RangesOf(
     std::span<const ObjectSelector> selectors, State past, State now);
+
+// False if neither state has a selected key.
+StatusOr<bool> MayExist(const ObjectSelector& objects, State past, State now);
 
 // The key of KIND/NAME, which `typed` is for messages. A custom resource must
 // exist, or have a change in the history. InvalidArgument if several groups

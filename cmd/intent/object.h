@@ -28,6 +28,10 @@ inline bool IsGone(const KeyValue* now) {
          readable::IsTerminating(readable::DecodeStored(now->value));
 }
 
+inline std::string HelmStatusOf(const Tree& record) {
+  return TextOf(record, "metadata", "labels", "status");
+}
+
 // A version of an object. Borrows its key and value.
 struct Object {
   // If the key is not under `root`, the object's own name shows where the root

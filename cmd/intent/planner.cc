@@ -16,6 +16,17 @@ using undo::Change;
 constexpr char kDenied[] =
     "you may not read the other objects that it depends on";
 
+// Of webhooks, an APIService, or a definition's conversion.
+std::set<std::string> BundlesOf(const Tree& object) {
+  std::set<std::string> bundles = {
+      TextOf(object, "spec", "caBundle"),
+      TextOf(object, "spec", "conversion", "webhookClientConfig", "caBundle")};
+  for (const Tree& hook : MemberOf(object, "webhooks"))
+    bundles.insert(TextOf(hook, "clientConfig", "caBundle"));
+  bundles.erase("");
+  return bundles;
+}
+
 std::string DeleteCommand(const ObjectKey& place) {
   std::string command =
       "kubectl delete " + text::ShellWord(readable::KubectlName(place));
@@ -36,8 +47,9 @@ bool Planner::Concerns(const Change& change) const {
 }
 
 // Nothing is lost with the past of what an undo would not restore.
-bool Planner::AddGap(Change* change) const {
+bool Planner::AddGap(Change* change) {
   const auto kind = KindOf(options_.root, change->key, change->gap_end);
+  lacks_secrets_ = lacks_secrets_ || (kind && kind->Is("secrets"));
   if (!kind || options_.is_named(change->key)) return true;
   if (kind->IsAny(readable::kChurnKinds)) {
     change->action = Action::kControlled;
@@ -46,7 +58,7 @@ bool Planner::AddGap(Change* change) const {
         "; `keep set --kubernetes --with-secrets` keeps Secrets, and so Helm's "
         "releases";
   }
-  return !kind->IsAny(readable::kTransientKinds);
+  return !kind->is_transient();
 }
 
 StatusOr<bool> Planner::Add(Change* change) {
@@ -55,6 +67,36 @@ StatusOr<bool> Planner::Add(Change* change) {
   if (change->action == Action::kUnknown) return AddGap(change);
   if (!undo::IsWrite(change->action))
     return !key.starts_with(options_.root + "events/");
+  ASSIGN_OR_RETURN(const bool stays, SettleHelmRecord(change));
+  if (!stays) return false;
+  return AddObject(change);
+}
+
+// Lists fold Helm's records, so the revision before a listed change is in the
+// middle of an operation. Helm would refuse to work with that record, so it
+// goes back to before the operation.
+StatusOr<bool> Planner::SettleHelmRecord(Change* change) {
+  if (!undo::IsPut(change->action) ||
+      change->key.find(readable::kHelmRecord) == std::string::npos)
+    return true;
+  const Object record = Object::Of(options_.root, change->key, change->value);
+  if (!record.place.is_helm_record()) return true;
+  // The newer records stay, and only one may be deployed.
+  if (options_.keep_new && change->current) return false;
+  ASSIGN_OR_RETURN(const bool pending, facts_.WasPending(record));
+  if (pending) {
+    change->action = Action::kDelete;
+    change->value.clear();
+    return change->current.has_value();
+  }
+  if (HelmStatusOf(record.tree) != "uninstalling") return true;
+  ASSIGN_OR_RETURN(const auto earlier, facts_.BeforeUninstall(change->key));
+  if (earlier) change->value = (*earlier)->value;
+  return true;
+}
+
+StatusOr<bool> Planner::AddObject(Change* change) {
+  const std::string& key = change->key;
   std::optional<Object> past, now;
   if (undo::IsPut(change->action))
     past = Object::Of(options_.root, key, change->value);
@@ -68,7 +110,13 @@ StatusOr<bool> Planner::Add(Change* change) {
   if (place.Is("minions") && !now && !options_.is_named(key))
     judged = Verdict{Verdict::Kind::kControlled, "its kubelet registers it"};
   ASSIGN_OR_RETURN(Verdict verdict, std::move(judged));
-  if (verdict.kind == Verdict::Kind::kSame) return false;
+  if (verdict.kind == Verdict::Kind::kSame) {
+    *change = {
+        Action::kControlled, key,
+        "only its status or assigned fields differ, which --raw restores"};
+    return options_.is_named(key);
+  }
+  NoteRisks(past ? &*past : nullptr, now ? &*now : nullptr, verdict);
   if (!past && verdict.kind != Verdict::Kind::kControlled &&
       !place.name.empty())
     delete_commands_[key] = DeleteCommand(place);
@@ -85,6 +133,40 @@ StatusOr<bool> Planner::Add(Change* change) {
   if (!now && place.is_definition()) facts_.Expect(key, past->tree);
   if (verdict.value) change->value = *std::move(verdict.value);
   return true;
+}
+
+void Planner::NoteRisks(const Object* past, const Object* now,
+                        const Verdict& verdict) {
+  using enum Verdict::Kind;
+  const Object& any = now != nullptr ? *now : *past;
+  if (now != nullptr && verdict.kind == kControlled &&
+      (past == nullptr ? now->holds_data()
+                       : DropsClaims(past->tree, now->tree)))
+    endangered_[TextOf(readable::ControllerOf(now->tree), "uid")] = any.key;
+  if (past == nullptr) return;
+  if (any.place.Is("secrets") && verdict.kind >= kUnknown)
+    lacks_secrets_ = true;
+  if (verdict.kind != kWrite) return;
+  if (now != nullptr && any.is_custom())
+    operated_[readable::UidOf(any.tree)] = any.key;
+  const auto bundles = BundlesOf(past->tree);
+  if (!any.is_custom() && !bundles.empty() &&
+      (now == nullptr || bundles != BundlesOf(now->tree)))
+    trusting_.emplace_back(any.key);
+}
+
+void Planner::SettleRisks() {
+  for (const auto& [uid, key] : endangered_) {
+    if (const auto owner = operated_.find(uid); owner != operated_.end())
+      overruled_[owner->second] = {
+          Verdict::Kind::kApply,
+          "its operator may then delete data of " + Quoted(key)};
+  }
+  if (!lacks_secrets_) return;
+  for (const std::string& key : trusting_)
+    overruled_[key] = {Verdict::Kind::kApply,
+                       "its caBundle may need a Secret that is not restored, "
+                       "and requests to the API server would then fail"};
 }
 
 // Each round drops the objects that depend on those of the round before.
@@ -112,6 +194,7 @@ void Planner::SettleRevivals() {
 }
 
 Status Planner::Settle(const std::function<Status(const Visit&)>& replay) {
+  SettleRisks();
   SettleRevivals();
   if (deletions_.empty()) return Status::Ok();
   RETURN_IF_ERROR(replay([this](const Change& change) {

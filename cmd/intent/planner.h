@@ -17,6 +17,7 @@ struct PlannerOptions {
   std::string root = {};
   State past = {};
   State now = {};
+  bool keep_new = false;
   // Whether the user has asked for this very key. If it stays as it is, the
   // result is then incomplete, even if it is a controller's.
   std::function<bool(std::string_view key)> is_named = nullptr;
@@ -50,7 +51,11 @@ class Planner {
     std::vector<std::string> needs = {};
   };
 
-  bool AddGap(undo::Change* change) const;
+  bool AddGap(undo::Change* change);
+  StatusOr<bool> SettleHelmRecord(undo::Change* change);
+  StatusOr<bool> AddObject(undo::Change* change);
+  void NoteRisks(const Object* past, const Object* now, const Verdict& verdict);
+  void SettleRisks();
   void SettleRevivals();
   void Leave(const Verdict& verdict, undo::Change* change) const;
 
@@ -61,6 +66,11 @@ class Planner {
   std::map<std::string, Revival> revivals_;
   std::map<std::string, std::string> delete_commands_;
   std::map<std::string, Verdict> overruled_;
+  // By UID: the key of each custom resource that changes, and of what would
+  // lose data if its operator went back.
+  std::map<std::string, std::string> operated_, endangered_;
+  std::vector<std::string> trusting_;  // the keys that get an old caBundle
+  bool lacks_secrets_ = false;
 };
 
 }  // namespace strata::intent

@@ -54,10 +54,10 @@ StatusOr<Revision> FindMark(const KeyBounds& records, State last,
   RETURN_IF_ERROR(ForEachValue(last, records, [&](const KeyValue& kv) {
     if (kv.mod_revision < newest) return true;
     newest = kv.mod_revision;
-    marked = readable::IsEncrypted(kv.value)
-                 ? has_deleted
-                 : TextOf(readable::DecodeStored(kv.value), "metadata",
-                          "labels", "status") == "uninstalling";
+    marked =
+        readable::IsEncrypted(kv.value)
+            ? has_deleted
+            : HelmStatusOf(readable::DecodeStored(kv.value)) == "uninstalling";
     return true;
   }));
   return marked ? newest : Revision();
@@ -179,7 +179,15 @@ Status Related::AddObject(const std::string& key) {
     ranges_.Add(keys);
     RETURN_IF_ERROR(ForEachDifference({&keys, 1}, add));
   }
-  return AddDependents(place->space, std::move(uids));
+  std::vector<std::string>& owners = owners_[std::string(place->space)];
+  owners.insert(owners.end(), uids.begin(), uids.end());
+  return Status::Ok();
+}
+
+StatusOr<std::vector<KeyBounds>> Related::Ranges() {
+  for (auto& [space, uids] : owners_)
+    RETURN_IF_ERROR(AddDependents(space, std::move(uids)));
+  return ranges_.List();
 }
 
 Status Related::AddDependents(std::string_view space,
@@ -194,8 +202,7 @@ Status Related::AddDependents(std::string_view space,
   std::erase_if(ranges, [this](const KeyBounds& keys) {
     const auto kind = KindOf(root_, keys.begin, keys.end);
     return kind && !kind->Is("replicasets") &&
-           (kind->IsAny(readable::kTransientKinds) ||
-            kind->IsAny(readable::kChurnKinds));
+           (kind->is_transient() || kind->IsAny(readable::kChurnKinds));
   });
   // By the owner's UID, a key and its UID.
   std::multimap<std::string, std::pair<std::string, std::string>> deleted;

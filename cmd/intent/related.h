@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_INTENT_RELATED_H_
 #define STRATA_CMD_INTENT_RELATED_H_
 
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -24,7 +25,8 @@ class Related {
   // If it was deleted: what it owned, and of a definition, its objects.
   Status AddObject(const std::string& key);
 
-  std::vector<KeyBounds> Ranges() const { return ranges_.List(); }
+  // Call it once, after those two.
+  StatusOr<std::vector<KeyBounds>> Ranges();
   // `now` may be null.
   bool Contains(std::string_view key, const KeyValue* now) const;
 
@@ -41,6 +43,8 @@ class Related {
   api::KeyIntervals ranges_;
   // Of the other keys in ranges_, only deleted objects count.
   std::set<std::string, std::less<>> released_;
+  // By namespace, the UIDs of deleted objects.
+  std::map<std::string, std::vector<std::string>> owners_;
 };
 
 // `helm uninstall` deletes a chart's objects first, and its namespace last.

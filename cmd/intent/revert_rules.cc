@@ -42,7 +42,7 @@ bool RevertRules::Ignores(const KeyDiff& diff) const {
   if (!HasObject(diff)) return false;
   const Object last = Object::Of(
       root_, diff.key(), ValueOf(diff.after ? diff.after : diff.before));
-  if (last.place.IsAny(readable::kTransientKinds)) return true;
+  if (last.place.is_transient()) return true;
   const Tree before = readable::DecodeStored(ValueOf(diff.before));
   const bool deletes = !diff.after || readable::IsTerminating(last.tree) !=
                                           readable::IsTerminating(before);

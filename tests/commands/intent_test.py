@@ -49,6 +49,16 @@ def volume(claim: str, policy: str = "Delete") -> Objects:
     return new("PersistentVolume", "v", spec={"claimRef": {"uid": claim}, "persistentVolumeReclaimPolicy": policy})
 
 
+def webhook(authority: str, key: str) -> Objects:
+    return {"mutatingwebhookconfigurations/a": new("Hooks", webhooks=[{"clientConfig": {"caBundle": authority}}]),
+            "secrets/shop/tls": encrypted(key, authority)}
+
+
+def records(*states: str) -> Objects:
+    return {f"secrets/shop/sh.helm.release.v1.a.v{number}": new("Secret", meta={"labels": {"status": state}})
+            for number, state in enumerate(states, 1)}
+
+
 BOUND = {CLAIM: new("PersistentVolumeClaim", spec={"volumeName": "disk"}), VOLUME: volume("u")}
 ROLLOUT = {WEB: new("Deployment", "d"), "replicasets/shop/r": new("ReplicaSet", "r", "d"),
            "pods/shop/p": new("Pod", "p", "r", spec=mounts("web"))}
@@ -83,6 +93,23 @@ CASES: dict[str, tuple[Objects, Objects, str]] = {
                          "leave -"),
     "scaled up": (database(1, "Retain"), database(3, "Retain"), "change"),
     "scaled up, with claims": (database(1, "Delete"), database(3, "Delete"), "leave"),
+    "operator scaled up": ({"a.io/dbs/shop/db": new("Db", "o", spec=1)},
+                           {"a.io/dbs/shop/db": new("Db", "o", spec=2), CLAIM: new("PersistentVolumeClaim", "v", "o")},
+                           "leave controlled"),
+    "agents' state": ({}, {"crd.projectcalico.org/ipamblocks/a": new("IPAMBlock"), "a.io/ports/shop/p": new(
+        "Port", meta={"ownerReferences": [{"kind": "Pod", "uid": "p"}]})}, "controlled controlled"),
+    "new autoscaler": ({}, {"horizontalpodautoscalers/shop/a": new("H", status={"lastScaleTime": "t"})}, "leave"),
+    "new account in use": ({"pods/shop/p": new("Pod", "p", spec={"serviceAccountName": "a"})}, {
+        "serviceaccounts/shop/a": new("ServiceAccount", "a"), "serviceaccounts/other/a": new("ServiceAccount", "o"),
+        "rolebindings/shop/b": new("RoleBinding", "b", subjects=[{"kind": "ServiceAccount", "name": "a"}])},
+        "leave delete leave"),
+    "new and named by a class": ({"storageclasses/c": new("StorageClass", "c", parameters={"secret-name": "a"})},
+                                 {"secrets/shop/a": new("Secret")}, "leave"),
+    "certificate back": (webhook("1", "k1"), webhook("2", "k1"), "change change"),
+    "certificate lost": (webhook("1", "k1"), webhook("2", "k2"), "leave leave"),
+    "upgrade begun": (records("deployed", "pending-upgrade"), records("superseded", "deployed"), "change delete"),
+    "upgrade begun, encrypted": (dict.fromkeys(records("", ""), encrypted("k1", "a")),
+                                 dict.fromkeys(records("", ""), encrypted("k1", "b")), "change delete"),
     "immutable": (MAP, {"configmaps/shop/web": new("ConfigMap", "c", immutable=True)}, "leave"),
     "address free": (SERVICE | {"services/endpoints/shop/a": new("Endpoints")},
                      gone([*SERVICE, "services/endpoints/shop/a"]), "create controlled"),
@@ -136,6 +163,16 @@ class IntentTest(UndoCase):
                 self.undo("--kubernetes", "--to", target, "-y", "--raw")
                 self.assertEqual(self.store.values(), self.store.values(target))
 
+    def test_finished_work_comes_back_finished(self) -> None:
+        keys = "pods/shop/a", "jobs/shop/a", "a.io/runs/shop/a"
+        self.write(records("deployed"))
+        target = self.write(dict.fromkeys(keys, new("Run", status="pending")) | records("uninstalling"))
+        for later in new("Run", status="done"), new("Run", meta=MARK, status="stopping"), None:
+            self.write(dict.fromkeys(keys, later) | gone(records("")))
+        self.assertNotIn("To reverse", self.undo("--kubernetes", "--only-deleted", "--to", target, "-y")[0])
+        self.assertEqual([self.read(key)["status"] for key in keys], ["done"] * 3)
+        self.assertEqual(self.read(*records(""))["metadata"]["labels"], {"status": "deployed"})
+
     def test_a_status_during_the_prompt_stays_and_an_edit_conflicts(self) -> None:
         target = self.write({WEB: new("Deployment", spec=1)}, "/tenant/a/")
         for later, status, spec in (2, 0, 1), (3, 7, 3):
@@ -183,6 +220,7 @@ class IntentTest(UndoCase):
         for words, count in (("--namespace=shop --namespace=other cm/web", 2), ("--kubernetes cm", 2), ("cm/web", 0),
                              ("--kubernetes clusterrole/a:b", 1), ("--namespace=shop route.other.io/r", 1)):
             self.assertEqual(len(self.undo_json(*words.split(), "--to", target, "--dry-run")["changes"]), count, words)
+        self.fails("no object matches cm/wbe", "--namespace=shop", "cm/web", "cm/wbe", "--to", target, status=5)
         self.fails("KIND.GROUP", "--namespace=shop", "route/r", "--to", target)
         self.fails("pass --namespace", "--kubernetes", "cm/web", "--to", target, status=128)
         self.fails("is empty", "--kubernetes", "", "--to", target, status=128)

@@ -32,6 +32,7 @@ enum HeaderField : uint32_t {
   kMustBeAtomicField = 16,
   kIntentRootField = 17,
   kLeavesObjectsField = 18,
+  kOnlyDeletedField = 19,
 };
 
 std::string EncodeHeader(const PlanHeader& header) {
@@ -51,6 +52,7 @@ std::string EncodeHeader(const PlanHeader& header) {
   wire::AppendNonEmpty(&bytes, kByField, header.by);
   wire::AppendNonEmpty(&bytes, kIntentRootField, header.intent_root);
   if (header.leaves_objects) wire::AppendUint(&bytes, kLeavesObjectsField, 1);
+  if (header.only_deleted) wire::AppendUint(&bytes, kOnlyDeletedField, 1);
   if (header.spares_locks) wire::AppendUint(&bytes, kSparesLocksField, 1);
   if (header.must_be_atomic) wire::AppendUint(&bytes, kMustBeAtomicField, 1);
   if (header.keep_new) wire::AppendUint(&bytes, kKeepNewField, 1);
@@ -78,6 +80,7 @@ PlanHeader DecodeHeader(std::string_view bytes) {
     if (field.number == kIntentRootField) header.intent_root = field.bytes;
     if (field.number == kLeavesObjectsField)
       header.leaves_objects = number != 0;
+    if (field.number == kOnlyDeletedField) header.only_deleted = number != 0;
     if (field.number == kByField) header.by = field.bytes;
     if (field.number == kSparesLocksField) header.spares_locks = number != 0;
     if (field.number == kKeepNewField) header.keep_new = number != 0;

@@ -29,6 +29,7 @@ struct PlanHeader {
   std::string by = {};           // the author of its writes
   bool spares_locks = false;     // false in the plans of releases before 1.3
   bool keep_new = false;
+  bool only_deleted = false;
   bool must_be_atomic = false;
   // As in WholePlan. Without them, the plan is written key by key.
   std::vector<api::KeyBounds> ranges = {};

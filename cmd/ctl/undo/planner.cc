@@ -28,12 +28,14 @@ class Planner {
         request_(request),
         progress_(progress),
         header_{.arguments = request.selection.Arguments() +
-                             (request.raw ? " --raw" : ""),
+                             (request.raw ? " --raw" : "") +
+                             (request.only_deleted ? " --only-deleted" : ""),
                 .any_key = request.selection.AnyKey(),
                 .temporary = request.temporary,
                 .by = request.by,
                 .spares_locks = true,
                 .keep_new = request.keep_new,
+                .only_deleted = request.only_deleted,
                 .must_be_atomic = request.atomic == true} {}
 
   StatusOr<std::unique_ptr<Plan>> Run() {
@@ -174,7 +176,8 @@ class Planner {
     }
     for (const std::string& space : selection.whole_spaces())
       RETURN_IF_ERROR(related->AddNamespace(space));
-    for (const KeyBounds& keys : related->Ranges()) all.Add(keys);
+    ASSIGN_OR_RETURN(const auto more, related->Ranges());
+    for (const KeyBounds& keys : more) all.Add(keys);
     return all.List();
   }
 
@@ -183,6 +186,7 @@ class Planner {
     return {.root = request_.selection.root,
             .past = past(),
             .now = now(),
+            .keep_new = request_.keep_new,
             .is_named = std::bind_front(&Selection::Names, &request_.selection),
             .flags = archive.empty() ? request_.connection
                                      : " --archive " + ShellWord(archive)};
@@ -259,12 +263,29 @@ class Planner {
     } else if (request_.temporary) {
       header_.ranges = std::move(ranges);
     }
-    if (compared == 0 && !header_.has_gap)
-      RETURN_IF_ERROR(WarnUnlessKeysExist());
+    RETURN_IF_ERROR(compared == 0 && !header_.has_gap ? WarnUnlessKeysExist()
+                                                      : WarnOfUnknownNames());
     ASSIGN_OR_RETURN(auto warnings,
                      deletions.List(past(), now(), request_.raw));
     for (std::string& warning : warnings) {
       header_.warnings.push_back(std::move(warning));
+    }
+    return Status::Ok();
+  }
+
+  // One typo among several names.
+  Status WarnOfUnknownNames() {
+    const Selection& selection = request_.selection;
+    for (size_t i = 0;
+         selection.names.size() > 1 && i < selection.objects.size(); ++i) {
+      ASSIGN_OR_RETURN(const bool exists,
+                       intent::MayExist(selection.objects[i], past(), now()));
+      if (exists) continue;
+      const std::string& space = selection.objects[i].space();
+      header_.warnings.push_back(
+          "no object matches " +
+          ShellWord(selection.names[i % selection.names.size()]) +
+          (space.empty() ? "" : " in " + space));
     }
     return Status::Ok();
   }

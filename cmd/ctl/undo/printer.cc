@@ -125,8 +125,13 @@ class TextPrinter : public Printer {
       if (plan.finished()) out_ << "Nothing was written.\n";
     } else if (plan.started()) {
       out_ << "Restored " << done.written
-           << (done.written == 1 ? " key" : " keys")
-           << ". To reverse this: " << program_ << " undo "
+           << (done.written == 1 ? " key" : " keys") << ".";
+      // Without that option, the undo would also take back all later edits.
+      if (plan.header().only_deleted) {
+        out_ << "\n";
+        return;
+      }
+      out_ << " To reverse this: " << program_ << " undo "
            << plan.header().arguments << " --to-revision " << done.undo_revision
            << connection_ << "\n";
     } else if (kept && (status.ok() || plan.header().ranges.empty())) {
