@@ -57,6 +57,8 @@ std::vector<RouteCase> RouteCases() {
           {"/changes", changes(prefix), "/v3/kv/range", range},
           {"/changes", changes(none), "/v3/kv/range", all},
           {"/changes", changes({{"namespace", "a"}}), "/v3/kv/range", all},
+          {"/changes", changes({{"namespace", "*"}, {"classify", "on"}}),
+           "/v3/kv/range", all},
           {"/members", nullptr, "/v3/cluster/member/list", none},
           {"/members", nullptr, "/v3/maintenance/status", none},
           {"/members", nullptr, "/v3/maintenance/alarm", none},
@@ -65,6 +67,7 @@ std::vector<RouteCase> RouteCases() {
           {"/timeline", nullptr, "/v3/cluster/member/list", none},
           // Like the list of users, these are for root.
           {"/prefixes", nullptr, "/v3/auth/user/list", none},
+          {"/rules", nullptr, "/v3/auth/user/list", none},
           {"/clients", nullptr, "/v3/auth/user/list", none},
           {"/leases", nullptr, "/v3/lease/leases", none},
           {"/v3/kv/range", key, "/v3/kv/range", key},

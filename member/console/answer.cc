@@ -29,6 +29,11 @@ double Seconds(Duration duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
+int64_t UnixMillis(Timestamp time) {
+  return std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch())
+      .count();
+}
+
 std::string IdText(MemberId id) {
   return id == MemberId() ? "" : HexId(id.value());
 }

@@ -1,6 +1,7 @@
 #ifndef STRATA_MEMBER_CONSOLE_ANSWER_H_
 #define STRATA_MEMBER_CONSOLE_ANSWER_H_
 
+#include <cstdint>
 #include <functional>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -19,7 +20,8 @@ rpc::HttpResponse JsonAnswer(const Json& json);
 rpc::HttpResponse JsonTextAnswer(std::string json);
 
 double Seconds(Duration duration);
-std::string IdText(MemberId id);  // hexadecimal; empty for 0
+int64_t UnixMillis(Timestamp time);  // rounded up
+std::string IdText(MemberId id);     // hexadecimal; empty for 0
 std::string AlarmName(const server::AlarmRecord& alarm);
 
 // The role that a route requires while auth is on.

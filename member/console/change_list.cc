@@ -8,8 +8,8 @@
 
 #include "base/base64.h"
 #include "engine/store/past_reader.h"
+#include "member/console/change_filter.h"
 #include "member/console/key_change.h"
-#include "readable/object_change.h"
 
 namespace strata::console {
 namespace {
@@ -25,12 +25,11 @@ constexpr size_t kStepGaps = 100;
 class ChangeListStep {
  public:
   ChangeListStep(const engine::Store& store, const ChangeListRequest& request)
-      : store_(store), request_(request) {}
+      : store_(store), request_(request), filter_(request) {}
 
   StatusOr<Json> Run(Revision since, const engine::ChangePosition& start) {
     const KeyRange range = {request_.key, request_.end};
-    engine::PastChanges reader(range, {.prev_kv = true, .skip_gaps = true},
-                               start);
+    engine::PastChanges reader(range, filter_.selection(), start);
     const engine::TakeChange take = std::bind_front(&ChangeListStep::Add, this);
     for (int reads = 0; !reader.position().done() && !full() &&
                         (reads < kStepReads || reader.position() == start);
@@ -61,7 +60,9 @@ class ChangeListStep {
     ASSIGN_OR_RETURN(const auto gaps,
                      engine::PastReader(*store_.Pin())
                          .Gaps(keys, since, kStepGaps, engine::keep::kNever));
-    for (const HistoryGap& gap : gaps) json["gaps"].push_back(DescribeGap(gap));
+    for (const HistoryGap& gap : gaps) {
+      if (!filter_.Skips(gap)) json["gaps"].push_back(DescribeGap(gap));
+    }
     if (until <= since) return json;
     json["next"] = {{"since", std::to_string(since.value())},
                     {"until", std::to_string(until.value())},
@@ -81,15 +82,14 @@ class ChangeListStep {
     const ChangedValues values = ChangedValues::Of(change);
     bytes_ += key.size() + change.kv.value.size() +
               (values.before ? values.before->size() : 0);
-    if (request_.objects && !request_.show_status &&
-        (request_.objects->IsIncidentalEvent(key) ||
-         readable::CompareObjects(values.before, values.after).status_only)) {
+    if (filter_.Folds(key, values)) {
       folded_.insert(change.kv.mod_revision);
       return true;
     }
     Json json = DescribeChange(change);
     json["key"] = EncodeBase64(key);
     json.update(values.Describe(request_.reveal));
+    if (request_.classify) json.update(values.Classify(filter_.root(), key));
     auto& [sequence, shown] =
         changes_[{-change.kv.mod_revision.value(), std::string(key)}];
     if (change.sequence < sequence) return true;
@@ -100,6 +100,7 @@ class ChangeListStep {
 
   const engine::Store& store_;
   const ChangeListRequest& request_;
+  const ChangeFilter filter_;
   // The newest revision first, and in it the last change of each key, with its
   // sequence.
   std::map<std::pair<int64_t, std::string>, std::pair<uint32_t, Json>> changes_;

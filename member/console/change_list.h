@@ -13,10 +13,14 @@
 namespace strata::console {
 
 struct ChangeListRequest {
-  std::string key = {};  // with `end`, a KeyRange
+  std::string prefix = {};  // of all keys in the range
+  std::string key = {};     // with `end`, a KeyRange
   std::string end = {};
   std::optional<readable::ObjectSelector> objects = std::nullopt;
-  bool show_status = false;  // of `objects`
+  // Adds ChangedValues::Classify to each change, and folds all that Kubernetes'
+  // controllers did. Otherwise only the status and Events of `objects` fold.
+  bool classify = false;
+  bool show_status = false;  // nothing is folded
   readable::Reveal reveal = {};
 
   // The revisions in (since, until]. A token is a place within the last.

@@ -15,6 +15,7 @@
 #include "member/console/page.h"
 #include "member/console/prefix_route.h"
 #include "member/console/report_routes.h"
+#include "member/console/rule_route.h"
 #include "rpc/http/text.h"
 #include "server/auth/auth.h"
 
@@ -138,6 +139,7 @@ std::vector<rpc::HttpRoute> ConsoleRoutes(
       ReportRoutes(options.node, options.recorder, options.peer_client),
       std::back_inserter(routes));
   routes.push_back(PrefixRoute(options.node));
+  routes.push_back(RuleRoute(options.node, options.worker));
   for (size_t i = forwarded; options.meter && i < routes.size(); ++i) {
     routes[i] = options.meter(std::move(routes[i]));
   }

@@ -1,9 +1,9 @@
 #include "member/console/key_change.h"
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
+#include "base/base64.h"
 #include "engine/store/past_reader.h"
 #include "readable/object.h"
 #include "readable/object_change.h"
@@ -16,11 +16,6 @@ namespace {
 // More would stall the browser.
 constexpr int kPatchLines = 2000;
 
-int64_t UnixMillis(Timestamp time) {
-  return std::chrono::ceil<std::chrono::milliseconds>(time.time_since_epoch())
-      .count();
-}
-
 // Returns the number of lines that it removes.
 int64_t CutPatch(std::string* patch) {
   size_t end = 0;
@@ -32,7 +27,24 @@ int64_t CutPatch(std::string* patch) {
   return removed;
 }
 
+// Kubernetes deletes an object in several revisions. A revert of the last would
+// restore it as terminating, and one of the first conflicts with the others.
+bool BeginsOrEndsDeletion(const ChangedValues& values) {
+  const auto terminating = [](const std::string& value) {
+    const auto object = readable::DecodeObject(value);
+    return object && readable::IsTerminating(*object);
+  };
+  if (!values.before) return false;
+  if (!values.after) return terminating(*values.before);
+  return terminating(*values.after) && !terminating(*values.before);
+}
+
 }  // namespace
+
+readable::ObjectSelector WholeCluster(const std::string& etcd_prefix) {
+  // Only a namespace or an object can be invalid.
+  return *readable::ObjectSelector::Parse(etcd_prefix, std::nullopt, "");
+}
 
 Json DescribeChange(const engine::PastChange& change) {
   Json json = {{"revision", std::to_string(change.kv.mod_revision.value())},
@@ -117,12 +129,31 @@ Json ChangedValues::Describe(readable::Reveal reveal) const {
   std::string patch =
       before || after ? readable::Patch(before, after, reveal) : "";
   const int64_t more_lines = CutPatch(&patch);
-  const auto change = before_unknown ? readable::ObjectChange()
-                                     : readable::CompareObjects(before, after);
   return {{"patch", std::move(patch)},
           {"more_lines", more_lines},
           {"before_unknown", before_unknown},
-          {"manager", change.manager}};
+          {"manager", Compare().manager}};
+}
+
+Json ChangedValues::Classify(const std::string& etcd_prefix,
+                             std::string_view key) const {
+  const readable::ObjectSelector cluster = WholeCluster(etcd_prefix);
+  const readable::ObjectChange change = Compare();
+  Json json = {{"undo", ""}};
+  if (const auto parts = readable::ParseObjectKey(cluster.root(), key)) {
+    json["object"] = EncodeBase64(readable::KubectlName(*parts));
+    json["namespace"] = EncodeBase64(parts->space);
+    if (readable::IsFolded(cluster, key, change)) return json;
+  }
+  if (!before_unknown && !change.by_controller && !change.status_only &&
+      key != kApiServerCompactKey)
+    json["undo"] = BeginsOrEndsDeletion(*this) ? "before_deletion" : "revert";
+  return json;
+}
+
+readable::ObjectChange ChangedValues::Compare() const {
+  if (before_unknown || (!before && !after)) return {};
+  return readable::CompareObjects(before, after);
 }
 
 }  // namespace strata::console

@@ -3,13 +3,22 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/status.h"
 #include "engine/store/past_changes.h"
 #include "member/console/answer.h"
+#include "readable/object_change.h"
+#include "readable/object_selector.h"
 #include "readable/value.h"
 
 namespace strata::console {
+
+// Kubernetes' API server writes it, outside its root, before each compaction.
+inline constexpr std::string_view kApiServerCompactKey = "compact_rev_key";
+
+// Selects all objects of the API server with this --etcd-prefix.
+readable::ObjectSelector WholeCluster(const std::string& etcd_prefix);
 
 // The time, the user and the deadline are left out where there is none.
 Json DescribeChange(const engine::PastChange& change);
@@ -32,6 +41,12 @@ struct ChangedValues {
                                       Revision revision);
   // The beginning of the patch, and the manager of a Kubernetes object.
   Json Describe(readable::Reveal reveal) const;
+  // "undo" is "revert" or "before_deletion", after the command that takes the
+  // change back; it is empty for a controller's change. The key of an object
+  // also has "object", which is kubectl's KIND/NAME, and "namespace".
+  Json Classify(const std::string& etcd_prefix, std::string_view key) const;
+  // The default if the previous value is unknown.
+  readable::ObjectChange Compare() const;
 
   std::optional<std::string> before = std::nullopt;
   std::optional<std::string> after = std::nullopt;

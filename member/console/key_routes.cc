@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -34,6 +35,8 @@ namespace strata::console {
 namespace {
 
 constexpr size_t kHistoryChanges = 50;
+// A page of classified history decodes its values, so their size ends it too.
+constexpr size_t kHistoryValueBytes = 1 << 20;
 
 // The largest request has a few keys in base64.
 constexpr uint64_t kMaxKeyBodyBytes =
@@ -146,20 +149,40 @@ struct KeyQuery {
   std::string key;
   Revision at;
   readable::Reveal reveal;
+  bool classify = false;
 };
+
+StatusOr<bool> IsStatusOnly(const engine::Store& store, const std::string& key,
+                            Revision revision) {
+  if (!WholeCluster(readable::kDefaultEtcdPrefix).Contains(key)) return false;
+  const auto values = ChangedValues::Read(store, key, revision);
+  // The history also lists the versions that remain before a gap.
+  if (values.status().reason() == Reason::kCompacted) return false;
+  RETURN_IF_ERROR(values.status());
+  return values->Compare().status_only;
+}
 
 StatusOr<Json> ReadHistory(const engine::Store& store, const KeyQuery& query) {
   const std::string& key = query.key;
   Json list = Json::array();
+  std::vector<Revision> revisions;
+  size_t bytes = 0;
   const StatusOr<Revision> rest = engine::ReadKeyHistory(
       store, key, std::min(query.at, store.revision()), kHistoryChanges,
-      [&list](const engine::PastChange& change) {
+      [&](const engine::PastChange& change) {
+        if (query.classify && bytes > kHistoryValueBytes) return false;
+        bytes += change.kv.value.size();
+        revisions.push_back(change.kv.mod_revision);
         list.push_back(DescribeChange(change));
         return true;
       });
   // A compaction may have taken the next page.
   if (rest.status().reason() != Reason::kCompacted)
     RETURN_IF_ERROR(rest.status());
+  for (size_t i = 0; query.classify && i < revisions.size(); ++i) {
+    ASSIGN_OR_RETURN(list[i]["status_only"],
+                     IsStatusOnly(store, key, revisions[i]));
+  }
   Json json = {{"compacted", Text(store.compact_revision())},
                {"changes", std::move(list)},
                {"more", rest.ok() && *rest > Revision()}};
@@ -178,7 +201,10 @@ StatusOr<Json> ReadValue(const engine::Store& store, const KeyQuery& query) {
 StatusOr<Json> ReadPatch(const engine::Store& store, const KeyQuery& query) {
   ASSIGN_OR_RETURN(const ChangedValues values,
                    ChangedValues::Read(store, query.key, query.at));
-  return values.Describe(query.reveal);
+  Json json = values.Describe(query.reveal);
+  if (query.classify)
+    json.update(values.Classify(readable::kDefaultEtcdPrefix, query.key));
+  return json;
 }
 
 template <auto kRead>
@@ -186,7 +212,8 @@ StatusOr<Reading> ForKey(const Question& question, const engine::Store* store) {
   ASSIGN_OR_RETURN(const std::string key, question.Bytes("key"));
   ASSIGN_OR_RETURN(const Revision at, question.AtRevision());
   if (key.empty()) return InvalidArgumentError("key is not provided");
-  const KeyQuery query = {key, at, question.Revealed()};
+  const KeyQuery query = {key, at, question.Revealed(),
+                          question.Has("classify")};
   return Reading{key, "", [store, query] { return kRead(*store, query); }};
 }
 
@@ -211,19 +238,23 @@ StatusOr<engine::TimeBounds> BoundsOfPoint(const engine::Store& store,
 
 StatusOr<Reading> ForChanges(const Question& question,
                              const engine::Store* store) {
-  ChangeListRequest request = {.show_status = question.Has("status"),
+  ChangeListRequest request = {.classify = question.Has("classify"),
+                               .show_status = question.Has("status"),
                                .reveal = question.Revealed()};
   ASSIGN_OR_RETURN(std::string prefix, question.Bytes("prefix"));
   request.page_token = question.Text("from");
   const auto now = ParseTimestamp(question.Text("now"));
   if (!now) return InvalidArgumentError("now is not a time");
   if (question.Has("namespace") || question.Has("object")) {
+    std::optional<std::string> space = question.Text("namespace");
+    if (request.classify && (space == "" || space == "*")) space.reset();
     ASSIGN_OR_RETURN(request.objects,
                      readable::ObjectSelector::Parse(
                          prefix.empty() ? readable::kDefaultEtcdPrefix : prefix,
-                         question.Text("namespace"), question.Text("object")));
+                         space, question.Text("object")));
     prefix = request.objects->prefix();
   }
+  request.prefix = prefix;
   request.key = prefix.empty() ? std::string(1, '\0') : prefix;
   if (!request.objects || !request.objects->is_one_key())
     request.end = PrefixEnd(prefix);

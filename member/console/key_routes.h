@@ -33,6 +33,11 @@ namespace strata::console {
 //    -> {"compacted":"1","changes":[{"revision":"5","created":"5","version":1},
 //        {"revision":"4","created":"0","version":0}],"more":false}
 //
+// With "classify":"on", a patch and each change of a range have the fields of
+// ChangedValues::Classify, and a key's history has "status_only". A range then
+// folds what controllers did, unless "status" is set. The namespace "*", or an
+// object without one, then selects in the whole cluster.
+//
 // `node` and `worker` outlive the routes.
 std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker);
 

@@ -21,8 +21,10 @@ Json DescribePrefix(const server::PrefixUsage& usage) {
 
 Json DescribePrefixes(server::UsageReport report) {
   Json largest = Json::array();
-  for (const auto& usage : report.largest)
+  for (const auto& usage : report.largest) {
     largest.push_back(DescribePrefix(usage));
+    largest.back()["kept_bytes"] = usage.kept_bytes;
+  }
   Json limited = Json::array();
   for (const server::PrefixUsage& usage : report.limited) {
     const server::PrefixLimit limit = report.limits.prefixes[usage.prefix];

@@ -17,6 +17,8 @@ namespace strata::console {
 //                      "read_bytes_per_second":0,
 //                      "report_only":false}]}
 //
+// Each of "prefixes" also has "kept_bytes", without those of longer rules.
+//
 // `node` outlives the route.
 rpc::HttpRoute PrefixRoute(server::Node* node);
 

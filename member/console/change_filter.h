@@ -1,0 +1,39 @@
+#ifndef STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_
+#define STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_
+
+#include <string>
+#include <string_view>
+
+#include "engine/change_selection.h"
+#include "member/console/change_list.h"
+#include "member/console/key_change.h"
+#include "readable/object_selector.h"
+#include "strata/keep.h"
+
+namespace strata::console {
+
+// Decides which changes and gaps a list leaves out. Borrows the request.
+class ChangeFilter {
+ public:
+  explicit ChangeFilter(const ChangeListRequest& request);
+
+  // It skips the keys that the list leaves out whatever their values are.
+  const engine::ChangeSelection& selection() const { return selection_; }
+  // The root of Kubernetes' keys.
+  const std::string& root() const { return cluster_.root(); }
+
+  bool Folds(std::string_view key, const ChangedValues& values) const;
+  // Whether the selection skips all keys of the gap.
+  bool Skips(const HistoryGap& gap) const;
+
+ private:
+  bool NamesKind() const;
+
+  const ChangeListRequest& request_;
+  const readable::ObjectSelector cluster_;
+  engine::ChangeSelection selection_ = {.prev_kv = true, .skip_gaps = true};
+};
+
+}  // namespace strata::console
+
+#endif  // STRATA_MEMBER_CONSOLE_CHANGE_FILTER_H_
