@@ -7,10 +7,14 @@ import {h, note} from './dom.js';
 import {whole} from './format.js';
 import {keyName} from './show.js';
 
+// The further pages that the tree loads to reach a linked key.
+const REVEAL_PAGES = 100;
+
 export class Tree {
   // `choose` is called with a key; `read` with the revision once it is known.
   // `opened` has the folders that are to be open from the beginning.
   constructor(prefix, {choose, read, opened}) {
+    this.prefix = prefix;
     this.choose = choose;
     this.read = read;
     this.opened = new Set(opened);
@@ -48,6 +52,7 @@ export class Tree {
     waiting.replaceWith(...items);
     if (hadFocus) this.focus(items[0]);
     this.keepOneReachable();
+    this.reveal();
     // A folder that is the only entry of its level is opened immediately.
     if (items.length === 1 && level.entries[0]?.folder) this.opened.add(items[0].bytes);
     await Promise.all(items.filter(({bytes}) => this.opened.has(bytes)).map((item) => this.open(item)));
@@ -111,12 +116,33 @@ export class Tree {
     await this.load(list, item.bytes, '', item.depth + 1);
   }
 
-  // Marks the key whose details are shown.
+  // Marks the key whose details are shown, and opens the folders above it.
   select(key) {
-    this.chosen = key;
+    this.chosen = this.sought = key;
+    this.pagesLeft = REVEAL_PAGES;
+    this.reveal();
     for (const item of this.element.querySelectorAll('li[aria-selected]')) {
       item.setAttribute('aria-selected', item.bytes === key);
     }
+  }
+
+  // Descends toward the sought key as far as the tree is loaded. Each page that
+  // arrives resumes the descent.
+  reveal(list = this.element) {
+    const key = this.sought;
+    if (!key || !key.startsWith(this.prefix)) return;
+    const items = [...list.children];
+    const isFolder = (item) => item.hasAttribute('aria-expanded');
+    const found = items.find((item) => isFolder(item) ? key.startsWith(item.bytes) : key === item.bytes);
+    if (found && isFolder(found)) {
+      this.open(found);
+      return this.reveal(found.querySelector('ul'));
+    }
+    const last = items.at(-1);
+    if (!found && last?.querySelector(':scope > .wait')) return;
+    if (!found && last?.matches('.more') && items.at(-2)?.bytes < key && this.pagesLeft-- > 0) return last.press();
+    this.sought = null;
+    found?.scrollIntoView({block: 'nearest'});
   }
 
   press(item) {
