@@ -8,11 +8,14 @@ import {Keys} from './keys.js';
 import {Leases} from './leases.js';
 import {login} from './login.js';
 import {Overview} from './overview.js';
+import {Rules} from './rules.js';
 import * as theme from './theme.js';
 import {Usage} from './usage.js';
 import {Watch} from './watch.js';
 
-const PAGES = {overview: Overview, keys: Keys, changes: Changes, watch: Watch, leases: Leases, usage: Usage};
+const PAGES = {
+  overview: Overview, keys: Keys, changes: Changes, rules: Rules, watch: Watch, leases: Leases, usage: Usage,
+};
 
 const main = document.getElementById('content');
 let session = null;

@@ -1,5 +1,6 @@
 // The first page: the cluster's problems, members and timeline, and the plots.
 
+import * as api from './api.js';
 import {CHARTS} from './charts.js';
 import * as cluster from './cluster.js';
 import {button, choice, h, note, update} from './dom.js';
@@ -7,6 +8,7 @@ import {count, percent, size, span, whole} from './format.js';
 import {membersTable} from './members.js';
 import {Plot} from './plot.js';
 import {archiveOf, problems, quotaUsed} from './problems.js';
+import {keepsHistory} from './rules.js';
 import {Samples} from './samples.js';
 import {eventList, mergedEvents} from './timeline.js';
 
@@ -17,13 +19,20 @@ const SPANS = [['300', '5 min'], ['900', '15 min'], ['3600', '1 hour']];
 const tile = (name, value, more = '') =>
     h('div', {class: 'tile'}, h('dt', {}, name), h('dd', {}, value, more && h('small', {}, more)));
 
-function tiles(view, own) {
+// "Compacted" alone would suggest that all earlier history is gone.
+function compaction(compacted, rules) {
+  const oldest = Math.min(...rules.filter(keepsHistory).map((rule) => Number(rule.oldest_revision)));
+  return [`compacted at ${whole(compacted)}`,
+          oldest < compacted && ['; ', h('a', {href: '#rules'}, `rules reach back to ${whole(oldest)}`)]];
+}
+
+function tiles(view, own, rules) {
   const used = quotaUsed(own);
   const level = view.cluster_version.replace(/\d+$/, '');  // "3.5."
   return [
     tile('Leader', view.leader ? cluster.nameOf(view.leader) : 'none', `term ${view.term}`),
     tile('Revision', whole(own.revision),
-         own.compacted > 0 ? `compacted at ${whole(own.compacted)}` : 'never compacted'),
+         own.compacted > 0 ? compaction(own.compacted, rules) : 'never compacted'),
     tile('Keys', whole(own.keys)),
     tile('Database', size(own.in_use), used === null ? '' : `${percent(used)} of the quota`),
     tile('Watchers', count(view.members.reduce((sum, {status}) => sum + (status?.watchers ?? 0), 0))),
@@ -74,6 +83,7 @@ export class Overview {
                 h('div', {class: 'section-head'}, h('h2', {}, 'Metrics'), this.plotted, spans), this.plotTrouble,
                 h('section', {class: 'plots', 'aria-label': 'Plots'}, this.plots.map((plot) => plot.element)));
     this.samples = null;
+    this.rules = [];
     this.stop = cluster.follow(() => this.draw());
     this.resized = new ResizeObserver(() => this.drawPlots());
     this.resized.observe(main);
@@ -85,7 +95,8 @@ export class Overview {
     const {view} = cluster;
     if (!view) return;
     const own = view.members.find(({id}) => id === view.self)?.status;
-    if (own) update(this.tiles, tiles(view, own));
+    if (own?.compacted > 0 && own.compacted !== this.rulesAt) this.loadRules(own.compacted);
+    if (own) update(this.tiles, tiles(view, own, this.rules));
     update(this.trouble, problems(view).map(({text, todo}) => h('li', {}, h('strong', {}, text), ' ', todo)));
     update(this.members, [membersTable(view)]);
     const archive = archiveOf(view);
@@ -100,6 +111,12 @@ export class Overview {
     const known = view.members.some(({id}) => id === this.samples?.member);
     if (!known && this.samples?.member !== view.self) this.plot(view.self);
     if (this.plotted.value !== this.samples.member) this.plotted.value = this.samples.member;
+  }
+
+  async loadRules(compacted) {
+    this.rulesAt = compacted;
+    this.rules = await api.get('rules').then(({rules}) => rules, () => []);  // only root may read them
+    this.draw();
   }
 
   plot(member) {

@@ -6,24 +6,25 @@ import {fromBase64, fromText} from './bytes.js';
 import * as cluster from './cluster.js';
 import {button, choice, h, note, table, update} from './dom.js';
 import {count, percent, size, took, whole} from './format.js';
-import {keyName} from './show.js';
+import {keyName, refusal, share} from './show.js';
 
 const CLIENTS_PERIOD_MS = 5000;
 const SHOWN_PREFIXES = 30;
 const SHOWN_CALLERS = 50;
 const SHOWN_LIMITED = 100;
-
-const refusal = (error, what) => error.status === 403 ?
-    note('empty', `Only users with the root role may see ${what}.`) : note('error', error.message);
+const ORDERS = [['total_bytes', 'By size'], ['keys', 'By keys'], ['kept_bytes', 'By kept']];
 
 const about = ({estimated}, bytes) => (estimated ? '≈ ' : '') + size(bytes);
 
 const counted = (count, noun) => `${whole(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
 
-function share(part) {
-  const bar = h('span', {});
-  bar.style.width = `${Math.min(100, part * 100)}%`;
-  return h('span', {class: 'share', title: percent(part)}, bar);
+// The member's sample leaves out the keys that follow a longer rule, but a row
+// of the tree includes all rows below it.
+function withKept(usage, rules) {
+  const below = rules.filter(({prefix}) => prefix.startsWith(usage.prefix));
+  const sampled = below.some(({prefix}) => prefix === usage.prefix) ? 0 : usage.kept_bytes;
+  const kept = below.reduce((sum, {bytes}) => sum + bytes, sampled);
+  return {...usage, kept_bytes: kept, total_bytes: usage.used_bytes + kept};
 }
 
 // The largest by `measure` as a tree: each row is followed by those below it.
@@ -39,7 +40,7 @@ function prefixRows(all, measure) {
     const name = h('div', {class: 'nested'}, row.prefix ? keyName(row.prefix) : 'All keys');
     name.style.setProperty('--depth', row.depth);
     return [name, whole(row.keys), about(row, row.bytes), about(row, row.history_bytes),
-            share(row[measure] / (all[0][measure] || 1))];
+            row.kept_bytes > 0 ? `≈ ${size(row.kept_bytes)}` : '–', share(row[measure] / (all[0][measure] || 1))];
   });
 }
 
@@ -104,8 +105,8 @@ export class Usage {
     this.clients = h('section', {class: 'clients', 'aria-label': 'Busiest callers'}, note('wait', 'Loading …'));
     this.prefixes = h('section', {class: 'prefixes', 'aria-label': 'Largest prefixes'}, note('wait', 'Measuring …'));
     this.limits = h('section', {class: 'limits', 'aria-label': 'Limits'});
-    this.measure = 'used_bytes';
-    const measures = choice('Order', [['used_bytes', 'By size'], ['keys', 'By keys']], 'used_bytes', (measure) => {
+    this.measure = 'total_bytes';
+    const measures = choice('Order', ORDERS, this.measure, (measure) => {
       this.measure = measure;
       this.drawPrefixes();
     });
@@ -125,9 +126,10 @@ export class Usage {
     try {
       const {prefixes, limited, caller_limits: callerLimits} = await api.get('prefixes');
       const decoded = (each) => ({...each, prefix: fromBase64(each.prefix)});
+      const rules = (await api.get('rules')).rules.map(decoded);
       // A prefix with a limit is counted, not sampled.
       const counted = new Map(limited.map((each) => [each.prefix, each]));
-      this.sizes = prefixes.map((each) => decoded(counted.get(each.prefix) ?? each));
+      this.sizes = prefixes.map((each) => withKept(decoded({...each, ...counted.get(each.prefix)}), rules));
       this.drawPrefixes();
       this.drawLimits(limited.map(decoded), callerLimits);
     } catch (error) {
@@ -137,11 +139,12 @@ export class Usage {
 
   drawPrefixes() {
     if (!this.sizes) return;
-    if (this.sizes[0].used_bytes === 0) return this.prefixes.replaceChildren(note('empty', 'There are no keys.'));
+    if (this.sizes[0].total_bytes === 0) return this.prefixes.replaceChildren(note('empty', 'There are no keys.'));
     this.prefixes.replaceChildren(
-        table(['Prefix', '#Keys', '#Size', '#History', 'Share'], prefixRows(this.sizes, this.measure)),
+        table(['Prefix', '#Keys', '#Size', '#History', '#Kept', 'Share'], prefixRows(this.sizes, this.measure), 'cards'),
         h('p', {class: 'hint'}, 'Size counts the keys and their current values; History the older ones, until they ',
-          'are compacted.', this.sizes.some(({estimated}) => estimated) && ' Those marked ≈ are estimates.'));
+          'are compacted; Kept what ', h('a', {href: '#rules'}, 'rules'), ' hold after that, compressed.',
+          this.sizes.some((each) => each.estimated || each.kept_bytes > 0) && ' Those marked ≈ are estimates.'));
   }
 
   drawLimits(limited, callerLimits) {
