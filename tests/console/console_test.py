@@ -87,6 +87,11 @@ class Console(unittest.TestCase):
         names: list[str] = self.page.run("[...document.querySelectorAll('.tree .name')].map((e) => e.innerText)")
         return names
 
+    def open_changes(self) -> None:
+        self.page.wait_text("main", "in this time span")
+        self.page.click("button", "Open all")
+        self.page.wait("!document.querySelector('.log summary:only-child')")
+
     def log_in(self, name: str, password: str) -> None:
         self.page.click("input[name=name]")
         self.page.run("document.querySelector('input[name=name]').select()")
@@ -188,7 +193,7 @@ class Reading(Console):
     def test_all_has_a_name(self) -> None:
         """What can be used is named for those who do not see it."""
         self.member.put("named", "value")
-        for place in ("overview", "keys/named", "changes", "watch/", "leases", "usage"):
+        for place in ("overview", "keys/named", "changes", "rules", "watch/", "leases", "usage"):
             self.at("#" + place)
             self.page.wait(f"document.title !== 'Strata' && document.querySelector('main h1') !== null && {place!r}")
             nodes = self.page.call("Accessibility.getFullAXTree")["nodes"]
@@ -250,6 +255,7 @@ class Reading(Console):
         self.page.wait_text(".detail", "Changed on")
         self.at("#changes")
         self.page.wait_text("main", "3 changes in this time span")
+        self.open_changes()
         self.assertRegex(self.page.text("main"), r"(?s)- two.*- one.*begins at revision \d+ \(20.*stratactl keep set")
 
     def texts(self, selector: str) -> list[str]:
@@ -267,6 +273,7 @@ class Reading(Console):
         self.page.call("Emulation.setTimezoneOverride", timezoneId="Asia/Tokyo")
         self.at(f"#changes/prefix=span/&since={between:%F %T.%f}")
         self.page.wait_text("main", "1 change in this time span")
+        self.open_changes()
         self.assertEqual(self.texts(".added, .removed"), edits)
         self.page.click(".log a", "span/<b>")
         self.page.wait_text(".history", "line 2498")
@@ -284,7 +291,7 @@ class Reading(Console):
         self.at("#changes/prefix=many/")
         while "Earlier" in self.page.wait("/Earlier|this time span/.exec(document.body.innerText)?.[0]"):
             self.page.click("main button", "Earlier changes")
-        self.assertEqual(self.texts(".log a"), keys + keys[::-1])
+        self.assertEqual(self.texts(".log .name"), keys + keys[::-1])
 
     def test_a_claimed_author_is_not_shown_as_the_user(self) -> None:
         self.member.ask("kv/put", {"key": encoded("claim"), "strata_by": encoded(b"<b>root\xff")})
@@ -305,7 +312,8 @@ class Reading(Console):
         self.page.click("input[name=namespace]")
         self.page.type("shop")
         self.page.press("Enter")
-        self.page.wait_text("main", "3 changes in this time span. Changes of status left out: 1.")
+        self.page.wait_text("main", "3 changes in this time span. Changes by controllers left out: at least 1.")
+        self.open_changes()
         self.assertRegex(self.page.text(".log"), r"(?s)\(manager: <i>helm\).*-   - image: dns:1\s+\+   - image: dns:2")
         self.assertNotRegex(self.texts(".log")[0], "c2VzYW1l|managedFields")
         self.page.click("input[name=status]")
@@ -314,6 +322,8 @@ class Reading(Console):
         self.page.wait_text(".log", "password: c2VzYW1l")
         self.page.click(".log a", "secrets")
         self.page.wait_text(".detail pre", "kind: Secret")
+        self.page.click("input[name=status]")
+        self.page.click(".changes button", "version 2")
         self.page.wait_text(".history", "(hidden, changed)")
         self.assertNotIn("c2VzYW1l", self.texts("main")[0])
         self.page.click("input[name=secrets]")
@@ -468,6 +478,8 @@ class Reading(Console):
             self.at("#" + place)
             self.page.wait_text(part, text)
             self.assertEqual(self.page.run(too_wide), 0, place)
+        self.open_changes()
+        self.assertEqual(self.page.run(too_wide), 0)
 
     def test_changes_are_refused(self) -> None:
         self.member.put("kept", "as it is")
@@ -546,7 +558,7 @@ class Secured(Console):
 
     def test_nothing_without_a_login(self) -> None:
         self.page.wait("document.querySelector('.login') !== null")
-        for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes"):
+        for path in ("members", "leases", "status", "plots", "timeline", "clients", "prefixes", "rules"):
             self.assertIn(self.page.run(f"fetch('/console/{path}').then((a) => a.status)"), (400, 401))
         for path in ("keys", "search", "history", "value", "patch", "changes", "v3/kv/range"):
             status, text = self.page.run(f"""fetch('/console/{path}', {{method: 'POST',
@@ -584,6 +596,7 @@ class Secured(Console):
         self.page.wait_text(".detail .note.error", "permission denied")
         for refused in ("", "namespace=shop", "prefix=secret"):
             self.at("#changes/prefix=a")
+            self.open_changes()
             self.page.wait_text(".log", "+ red")
             self.at("#changes/" + refused)
             self.page.wait_text(".note.error", "permission denied. Enter a prefix")
@@ -591,6 +604,8 @@ class Secured(Console):
         self.at("#usage")
         self.page.wait_text(".clients", "Only users with the root role")
         self.page.wait_text(".prefixes", "Only users with the root role")
+        self.at("#rules")
+        self.page.wait_text(".rules", "Only users with the root role")
 
 
 class Authors(Console):

@@ -1,15 +1,17 @@
 // What changed under a prefix, or in a Kubernetes namespace, in a time span.
 
 import * as api from './api.js';
-import {fromBase64, parse, toAddress, toBase64} from './bytes.js';
+import {parse, toBase64} from './bytes.js';
 import {button, checkbox, h, note, valuesOf} from './dom.js';
+import {entry} from './entry.js';
 import {whole} from './format.js';
-import {originOf, revealInputs, showPatch} from './patch.js';
-import {keyName} from './show.js';
+import {revealInputs} from './patch.js';
 
 // A search pauses after this many changes, or this many requests.
 const PAGE_CHANGES = 50;
 const PAGE_STEPS = 200;
+// More notes on gaps start closed.
+const OPEN_GAPS = 2;
 
 const field = (name, label, placeholder, value = '') => h('label', {}, label, h('input', {
   type: 'text', name, placeholder, value, spellcheck: 'false', autocapitalize: 'off', autocomplete: 'off'}));
@@ -20,20 +22,13 @@ function withZone(text, defaultTime) {
   return (day && new Date(`${day}T${time}`).toJSON()) ?? text.trim();
 }
 
-function verbOf({version, expired}) {
-  if (version === 0) return expired ? 'expired' : 'deleted';
-  return version === 1 ? 'added' : 'changed';
-}
+const dayOf = ({time}) => time ? new Date(time).toLocaleDateString('en', {dateStyle: 'full'}) : 'Time unknown';
 
-// A whole value would push the edits out of sight, so a long one starts closed.
-function entry(change) {
-  const key = fromBase64(change.key);
-  return h('details', {open: change.version > 1 || change.patch.split('\n').length < 10},
-      h('summary', {},
-        h('span', {class: `kind ${change.version ? 'put' : 'delete'}`}, verbOf(change)), ' ',
-        h('a', {href: '#keys/' + toAddress(key)}, keyName(key)), ' ',
-        h('span', {class: 'hint'}, originOf(change))),
-      showPatch(change));
+function gapNotes(gaps) {
+  const notes = gaps.map((gap) => h('p', {class: 'hint'}, `Note: ${gap}.`));
+  if (notes.length <= OPEN_GAPS) return notes;
+  return [h('details', {class: 'gaps'},
+      h('summary', {class: 'hint'}, `The history of ${whole(notes.length)} key ranges does not reach back so far`), notes)];
 }
 
 export class Changes {
@@ -45,10 +40,12 @@ export class Changes {
     this.form = h('form', {onsubmit: submit},
         h('div', {class: 'bar'},
           field('prefix', 'Key prefix', 'all'), field('namespace', 'Kubernetes namespace', ''),
-          field('object', 'Object in it', 'kind/name'), field('since', 'Since', '2h, or 2026-03-01 14:00', '1h'),
+          field('object', 'Object', 'kind/name'), field('since', 'Since', '2h, or 2026-03-01 14:00', '1h'),
           field('until', 'Until', 'now'), h('button', {type: 'submit', class: 'primary'}, 'Show')),
         h('div', {class: 'switches', onchange: submit},
-          'Also show:', checkbox('status', 'Changes of status'), revealInputs()));
+          'Also show:', checkbox('status', 'What controllers did'), revealInputs(),
+          button('Open all', () => this.openAll(true)), button('Close all', () => this.openAll(false))));
+    this.opened = new Set();
     this.list = h('div', {class: 'log'});
     this.state = h('div', {role: 'status'});
     main.append(h('h1', {class: 'hidden'}, 'What changed'), this.form, this.list, this.state);
@@ -59,9 +56,18 @@ export class Changes {
     return [...this.form.querySelectorAll('input[type=text]')];
   }
 
+  get entries() {
+    return this.list.querySelectorAll('details');
+  }
+
+  openAll(open) {
+    for (const each of this.entries) each.open = open;
+  }
+
   show(address) {
     const given = new URLSearchParams(address);
     this.form.reset();
+    this.opened = new Set();
     for (const input of this.fields) input.value = given.get(input.name) ?? input.defaultValue;
     this.start();
   }
@@ -70,25 +76,33 @@ export class Changes {
     const typed = this.fields.filter((input) => input.value !== input.defaultValue);
     history.replaceState(null, '', '#changes/' + new URLSearchParams(typed.map(({name, value}) => [name, value])));
     const values = valuesOf(this.form);
-    this.request = {...values, prefix: toBase64(parse(values.prefix)), now: new Date().toJSON(),
+    this.request = {...values, classify: 'on', prefix: toBase64(parse(values.prefix)), now: new Date().toJSON(),
                     since: withZone(values.since, '00:00'), until: withZone(values.until, '23:59:59.999')};
     this.folded = 0;
+    this.day = null;
     this.list.replaceChildren();
     this.load();
   }
 
+  add(change) {
+    const day = dayOf(change);
+    if (day !== this.day) this.list.append(h('h2', {}, day));
+    this.day = day;
+    this.list.append(entry(change, this.opened));
+  }
+
   async load() {
-    const {request, list} = this;
-    const enough = list.children.length + PAGE_CHANGES;
+    const {request} = this;
+    const enough = this.entries.length + PAGE_CHANGES;
     this.state.replaceChildren(note('wait', 'Loading …'));
     try {
       for (let steps = 1;; ++steps) {
         const step = await api.post('changes', request);
         if (this.request !== request) return;
-        list.append(...step.changes.map(entry));
+        for (const change of step.changes) this.add(change);
         this.folded += step.folded;
         Object.assign(request, step.next);
-        if (!step.next || list.children.length >= enough || steps === PAGE_STEPS) return this.summarize(step);
+        if (!step.next || this.entries.length >= enough || steps === PAGE_STEPS) return this.summarize(step);
       }
     } catch (error) {
       if (this.request !== request) return;
@@ -98,13 +112,14 @@ export class Changes {
   }
 
   summarize({next, gaps}) {
-    const count = this.list.children.length;
+    const count = this.entries.length;
     this.state.replaceChildren(
         h('p', {class: 'hint'}, `${whole(count)} ${count === 1 ? 'change' : 'changes'} `,
           next ? `back to revision ${whole(next.until)}.` : 'in this time span.',
-          this.folded > 0 && ` Changes of status left out: ${whole(this.folded)}.`),
+          // The member skips Leases and Events without counting them.
+          this.folded > 0 && ` Changes by controllers left out: at least ${whole(this.folded)}.`),
         next ? button('Earlier changes', () => this.load()) : '',
-        ...gaps.map((gap) => h('p', {class: 'hint'}, `Note: ${gap}.`)));
+        ...gapNotes(gaps));
   }
 
   close() {

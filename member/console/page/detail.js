@@ -40,7 +40,7 @@ export class Detail {
   }
 
   async read(path, revision) {
-    const answer = await api.post(path, {key: toBase64(this.key), revision, ...valuesOf(this.reveal)});
+    const answer = await api.post(path, {key: toBase64(this.key), revision, classify: 'on', ...valuesOf(this.reveal)});
     const hides = answer.object || answer.patch?.includes(': (hidden');  // a deleted Secret has only patches
     if (hides && !this.reveal.firstChild) this.reveal.append('Also show:', ...revealInputs());
     return answer;

@@ -3,9 +3,8 @@
 import {fromText} from './bytes.js';
 import {checkbox, h} from './dom.js';
 import {dateAndTime, whole} from './format.js';
+import {markedRuns, parsePatch} from './marks.js';
 import {bytes} from './show.js';
-
-const KINDS = {'+': 'added', '-': 'removed', ' ': 'same'};
 
 export const userOf = (change) => bytes(fromText(change.user));
 
@@ -13,13 +12,16 @@ export const userOf = (change) => bytes(fromText(change.user));
 export const claimOf = (change) => h('span', {class: 'claim', title: 'The author that the program named; not verified'},
                                      '(claimed: ', bytes(fromText(change.by)), ')');
 
+export const managerOf = (change) => h(
+    'span', {class: 'manager', title: 'The name that the program gave itself in managedFields'},
+    bytes(fromText(change.manager)));
+
 export const originOf = (change) => [
   `revision ${whole(change.revision)}`,
   change.time && ` on ${dateAndTime(new Date(change.time))}`,
   change.user && [' by ', userOf(change)],
   change.by && [' ', claimOf(change)],
-  change.manager && h('span', {title: 'The name that the program gave itself in managedFields'},
-                      ' (manager: ', bytes(fromText(change.manager)), ')'),
+  change.manager && [' (manager: ', managerOf(change), ')'],
 ];
 
 // The inputs for the parts of Kubernetes' objects that are hidden by default.
@@ -27,15 +29,15 @@ export const revealInputs = () =>
     [checkbox('managed_fields', 'managedFields'), checkbox('secrets', 'Values of Secrets')];
 
 function showLine(line) {
-  const kind = KINDS[line[0]];
-  return h('span', {class: kind ?? 'skipped'}, kind ? `${line[0]} ${line.slice(1)}` : line);
+  return h('span', {class: line.kind}, line.sign && `${line.sign} `,
+           markedRuns(line).map(({text, marked}) => marked ? h('mark', {}, text) : text));
 }
 
 export function showPatch(change) {
   return h('div', {},
       change.before_unknown && change.version !== 1 &&
           h('p', {class: 'hint'}, 'The previous value has been compacted.'),
-      change.patch && h('pre', {class: 'diff'}, change.patch.slice(0, -1).split('\n').map(showLine)),
+      change.patch && h('pre', {class: 'diff'}, parsePatch(change.patch).map(showLine)),
       change.more_lines > 0 &&
           h('p', {class: 'hint'}, `${whole(change.more_lines)} more lines; stratactl history -p shows all.`));
 }
