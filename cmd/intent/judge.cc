@@ -36,6 +36,14 @@ bool DeletesClaims(const Tree& set, const char* when) {
          "Delete";
 }
 
+bool IsFrozen(const Tree& wanted, const Tree& now) {
+  const auto differs = [&](const char* name) {
+    return MemberOf(wanted, name) != MemberOf(now, name);
+  };
+  return MemberOf(now, "immutable") == true &&
+         (differs("data") || differs("binaryData") || differs("immutable"));
+}
+
 std::string WhyDefinitionStays(const Tree& wanted, const Tree& now) {
   for (const Tree& stored : MemberOf(now, "status", "storedVersions")) {
     if (!DefinesVersion(wanted, stored))
@@ -64,9 +72,7 @@ std::string WhyUnsafe(const ObjectKey& place, const Tree& wanted,
       (differs("spec", "capacity") || differs("spec", "nodeAffinity") ||
        TextOf(wanted, "spec", "persistentVolumeReclaimPolicy") != "Retain"))
     return "its old spec may not fit the volume, or delete it";
-  if (place.Is("configmaps", "secrets") && MemberOf(now, "immutable") == true &&
-      (differs("data") || differs("binaryData") || differs("immutable")))
-    return "it has become immutable, so it must be deleted first";
+
   if (place.Is("services/specs") &&
       (differs("spec", "type") || differs("spec", "loadBalancerClass") ||
        AddressesOf(wanted) != AddressesOf(now)))
@@ -122,7 +128,9 @@ StatusOr<Verdict> JudgeChanged(const Object& past, const Object& now,
       readable::IsSystemMade(past.tree) && readable::IsSystemMade(now.tree))
     return Verdict{kControlled, ControllerText(now.tree)};
   if (!same_uid)
-    return Verdict{now.holds_data() ? kLeave : kApply, kCreatedAgain};
+    return Verdict{
+        now.holds_data() || now.place.Is("jobs", "pods") ? kLeave : kApply,
+        kCreatedAgain};
   if (revives && now.place.Is("pods"))
     return Verdict{kApply, "its node is stopping it, so wait until it is gone"};
   ASSIGN_OR_RETURN(const std::string unreadable,
@@ -137,6 +145,8 @@ StatusOr<Verdict> JudgeChanged(const Object& past, const Object& now,
   if (readable::LacksDescriptor(now.value) &&
       DiffersBeyondMetadata(past.tree, now.tree))
     return Verdict{kUnknown, kNoDescriptor};
+  if (IsPlainData(now) && IsFrozen(wanted, now.tree))
+    return Verdict{kReplace, "it has become immutable"};
   if (std::string why = WhyUnsafe(now.place, wanted, now.tree); !why.empty())
     return Verdict{kApply, std::move(why)};
   Verdict verdict = {.value = Restore(past, now), .revives = revives};
@@ -161,6 +171,10 @@ Verdict JudgeNew(const Object& now) {
     return {kDelete,
             "it is new, but has set replicas, which you must scale back after "
             "its deletion"};
+  if (const Tree& type = MemberOf(now.tree, "spec", "type");
+      now.place.Is("services/specs") &&
+      (type == "NodePort" || type == "LoadBalancer"))
+    return {kDelete, "it is new, but only the API server frees its node ports"};
   if (DeletesClaims(now.tree, "whenDeleted"))
     return {kDelete, "it is new, but its claims would go with it"};
   if (!MemberOf(now.tree, "metadata", "finalizers").empty())
@@ -295,6 +309,9 @@ StatusOr<Verdict> Judge(const Object* past, const Object* now, Facts* facts) {
     ASSIGN_OR_RETURN(derived, HasSelector(any, facts));
   }
   if (derived) return Verdict{kControlled, ControllerText(any.tree)};
+  if (any.place.Is("jobs", "pods") &&
+      MemberOf(any.tree, "metadata", "annotations").contains("helm.sh/hook"))
+    return Verdict{kControlled, "it is a hook that Helm runs"};
   if (past == nullptr) return JudgeNew(*now);
   ASSIGN_OR_RETURN(Verdict verdict, now != nullptr
                                         ? JudgeChanged(*past, *now, facts)

@@ -18,6 +18,7 @@ struct Verdict {
     // The others leave it to the user, and differ in their advice.
     kUnknown,  // it may be harmless
     kApply,    // the API server should validate its manifest
+    kReplace,  // likewise, after a deletion
     kDelete,   // through the API server
     kLeave,
   };

@@ -1,5 +1,6 @@
 #include "cmd/intent/planner.h"
 
+#include <algorithm>
 #include <set>
 #include <utility>
 
@@ -25,6 +26,17 @@ std::set<std::string> BundlesOf(const Tree& object) {
     bundles.insert(TextOf(hook, "clientConfig", "caBundle"));
   bundles.erase("");
   return bundles;
+}
+
+bool BlocksRollout(const Object& object) {
+  const Tree& conditions = MemberOf(object.tree, "status", "conditions");
+  return object.place.Is("pods") &&
+         TextOf(readable::ControllerOf(object.tree), "kind") == "StatefulSet" &&
+         std::none_of(conditions.begin(), conditions.end(),
+                      [](const Tree& each) {
+                        return TextOf(each, "type") == "Ready" &&
+                               TextOf(each, "status") == "True";
+                      });
 }
 
 std::string DeleteCommand(const ObjectKey& place) {
@@ -120,6 +132,13 @@ StatusOr<bool> Planner::AddObject(Change* change) {
   if (!past && verdict.kind != Verdict::Kind::kControlled &&
       !place.name.empty())
     delete_commands_[key] = DeleteCommand(place);
+  if (now && verdict.kind == Verdict::Kind::kControlled &&
+      BlocksRollout(*now)) {
+    verdict.reason +=
+        ", but replaces it only once it is ready; if it stays broken, delete "
+        "it";
+    delete_commands_[key] = DeleteCommand(place);
+  }
   if (verdict.kind != Verdict::Kind::kWrite) {
     Leave(verdict, change);
     return change->action == Action::kLeave || !place.Is("events");
@@ -146,6 +165,8 @@ void Planner::NoteRisks(const Object* past, const Object* now,
   if (past == nullptr) return;
   if (any.place.Is("secrets") && verdict.kind >= kUnknown)
     lacks_secrets_ = true;
+  if (any.place.is_helm_record() && verdict.kind >= kUnknown)
+    stuck_releases_.emplace(any.key.substr(0, any.key.rfind('v')));
   if (verdict.kind != kWrite) return;
   if (now != nullptr && any.is_custom())
     operated_[readable::UidOf(any.tree)] = any.key;
@@ -161,6 +182,11 @@ void Planner::SettleRisks() {
       overruled_[owner->second] = {
           Verdict::Kind::kApply,
           "its operator may then delete data of " + Quoted(key)};
+  }
+  for (const auto& [key, command] : delete_commands_) {
+    if (stuck_releases_.contains(key.substr(0, key.rfind('v'))))
+      overruled_[key] = {Verdict::Kind::kLeave,
+                         "an earlier record of its release cannot go back"};
   }
   if (!lacks_secrets_) return;
   for (const std::string& key : trusting_)
@@ -228,12 +254,14 @@ void Planner::Leave(const Verdict& verdict, Change* change) const {
   std::string reason = verdict.reason;
   if (verdict.kind == kUnknown || (verdict.kind == kControlled && !expected))
     reason += "; --raw writes it unchecked";
-  if (verdict.kind == kApply) {
+  if (verdict.kind == kApply || verdict.kind == kReplace) {
     reason += "\nstratactl get " + text::ShellWord(change->key) + " --at " +
               std::to_string(options_.past.revision.value()) + " --manifest" +
-              options_.flags + " | kubectl apply -f -";
+              options_.flags +
+              (verdict.kind == kApply ? " | kubectl apply -f -"
+                                      : " | kubectl replace --force -f -");
   } else if (const auto command = delete_commands_.find(change->key);
-             command != delete_commands_.end()) {
+             command != delete_commands_.end() && verdict.kind != kLeave) {
     reason += "\n" + command->second;
   }
   change->action = expected ? Action::kControlled : Action::kLeave;

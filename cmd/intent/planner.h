@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -71,6 +72,7 @@ class Planner {
   std::map<std::string, std::string> operated_, endangered_;
   std::vector<std::string> trusting_;  // the keys that get an old caBundle
   bool lacks_secrets_ = false;
+  std::set<std::string> stuck_releases_;  // their records' keys, without vN
 };
 
 }  // namespace strata::intent

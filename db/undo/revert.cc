@@ -207,7 +207,9 @@ class Reversal {
                  const RevertConflict& conflict) const {
     const bool is_back =
         std::ranges::all_of(revision.keys, [this](const KeyDiff& diff) {
-          return SameValue(keys_.at(diff.key()).wanted, diff.before);
+          const std::optional<Record>& wanted = keys_.at(diff.key()).wanted;
+          return SameValue(wanted, diff.before) ||
+                 rules_.Ignores({diff.before, wanted});
         });
     const std::string advice = conflict.expired
                                    ? "write that key yourself, or skip"

@@ -19,9 +19,12 @@ ChangeFilter::ChangeFilter(const ChangeListRequest& request)
   }
   if (request.show_status || NamesKind() || !root().starts_with(request.prefix))
     return;
-  for (const char* kind : readable::kTransientKinds)
+  const auto skip = [&](const char* kind) {
     selection_.skip_prefixes.push_back(root().substr(request.prefix.size()) +
                                        kind);
+  };
+  std::ranges::for_each(readable::kTransientKinds, skip);
+  if (request.skip_churn) std::ranges::for_each(readable::kChurnKinds, skip);
 }
 
 // A user who enters the prefix of Pods wants to see them, whoever wrote them.

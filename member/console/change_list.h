@@ -21,6 +21,7 @@ struct ChangeListRequest {
   // controllers did. Otherwise only the status and Events of `objects` fold.
   bool classify = false;
   bool show_status = false;  // nothing is folded
+  bool skip_churn = false;   // where it folds them, also readable::kChurnKinds
   readable::Reveal reveal = {};
 
   // The revisions in (since, until]. A token is a place within the last.

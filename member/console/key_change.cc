@@ -143,6 +143,7 @@ Json ChangedValues::Classify(const std::string& etcd_prefix,
   if (const auto parts = readable::ParseObjectKey(cluster.root(), key)) {
     json["object"] = EncodeBase64(readable::KubectlName(*parts));
     json["namespace"] = EncodeBase64(parts->space);
+    json["root"] = EncodeBase64(cluster.root());
     if (readable::IsFolded(cluster, key, change)) return json;
   }
   if (!before_unknown && !change.by_controller && !change.status_only &&

@@ -43,7 +43,7 @@ struct ChangedValues {
   Json Describe(readable::Reveal reveal) const;
   // "undo" is "revert" or "before_deletion", after the command that takes the
   // change back; it is empty for a controller's change. The key of an object
-  // also has "object", which is kubectl's KIND/NAME, and "namespace".
+  // also has "object", which is kubectl's KIND/NAME, "namespace" and "root".
   Json Classify(const std::string& etcd_prefix, std::string_view key) const;
   // The default if the previous value is unknown.
   readable::ObjectChange Compare() const;

@@ -240,6 +240,7 @@ StatusOr<Reading> ForChanges(const Question& question,
                              const engine::Store* store) {
   ChangeListRequest request = {.classify = question.Has("classify"),
                                .show_status = question.Has("status"),
+                               .skip_churn = question.Has("skip_churn"),
                                .reveal = question.Revealed()};
   ASSIGN_OR_RETURN(std::string prefix, question.Bytes("prefix"));
   request.page_token = question.Text("from");

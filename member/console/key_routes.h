@@ -36,7 +36,8 @@ namespace strata::console {
 // With "classify":"on", a patch and each change of a range have the fields of
 // ChangedValues::Classify, and a key's history has "status_only". A range then
 // folds what controllers did, unless "status" is set. The namespace "*", or an
-// object without one, then selects in the whole cluster.
+// object without one, then selects in the whole cluster. "skip_churn" leaves
+// Nodes, Pods and the like unread.
 //
 // `node` and `worker` outlive the routes.
 std::vector<rpc::HttpRoute> KeyRoutes(server::Node* node, Loop* worker);

@@ -110,6 +110,11 @@ CASES: dict[str, tuple[Objects, Objects, str]] = {
     "upgrade begun": (records("deployed", "pending-upgrade"), records("superseded", "deployed"), "change delete"),
     "upgrade begun, encrypted": (dict.fromkeys(records("", ""), encrypted("k1", "a")),
                                  dict.fromkeys(records("", ""), encrypted("k1", "b")), "change delete"),
+    "records stay together": (dict.fromkeys(records(""), encrypted("k1", "a")),
+                              dict.fromkeys(records("", ""), encrypted("k2", "a")), "leave leave"),
+    "new node port": ({}, {"services/specs/shop/a": new("Service", spec={"type": "NodePort"})}, "leave"),
+    "suspended": ({"jobs/shop/a": new("Job", spec={})}, {"jobs/shop/a": new("Job", spec={"suspend": True})}, "change"),
+    "hook": ({}, {"jobs/shop/a": new("Job", meta={"annotations": {"helm.sh/hook": "pre-upgrade"}})}, "controlled"),
     "immutable": (MAP, {"configmaps/shop/web": new("ConfigMap", "c", immutable=True)}, "leave"),
     "address free": (SERVICE | {"services/endpoints/shop/a": new("Endpoints")},
                      gone([*SERVICE, "services/endpoints/shop/a"]), "create controlled"),
@@ -173,6 +178,14 @@ class IntentTest(UndoCase):
         self.assertEqual([self.read(key)["status"] for key in keys], ["done"] * 3)
         self.assertEqual(self.read(*records(""))["metadata"]["labels"], {"status": "deployed"})
 
+    def test_an_undone_deletion_takes_no_later_work(self) -> None:
+        objects = {"namespaces/shop": new("Namespace")} | MAP
+        self.write(objects)
+        self.write(gone(objects))
+        self.undo("--kubernetes", "ns/shop", "--before-deletion", "-y")
+        self.write(ROLLOUT)
+        self.fails("undone already", "--namespace=shop", "--before-deletion", "-y", status=0)
+
     def test_a_status_during_the_prompt_stays_and_an_edit_conflicts(self) -> None:
         target = self.write({WEB: new("Deployment", spec=1)}, "/tenant/a/")
         for later, status, spec in (2, 0, 1), (3, 7, 3):
@@ -221,6 +234,7 @@ class IntentTest(UndoCase):
                              ("--kubernetes clusterrole/a:b", 1), ("--namespace=shop route.other.io/r", 1)):
             self.assertEqual(len(self.undo_json(*words.split(), "--to", target, "--dry-run")["changes"]), count, words)
         self.fails("no object matches cm/wbe", "--namespace=shop", "cm/web", "cm/wbe", "--to", target, status=5)
+        self.fails("as KIND/NAME", "--namespace=shop", "cm", "web", "--to", target, status=128)
         self.fails("KIND.GROUP", "--namespace=shop", "route/r", "--to", target)
         self.fails("pass --namespace", "--kubernetes", "cm/web", "--to", target, status=128)
         self.fails("is empty", "--kubernetes", "", "--to", target, status=128)

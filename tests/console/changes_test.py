@@ -178,7 +178,16 @@ class Pages(unittest.TestCase):
             last, mark = self.texts(".command code")
             self.assertEqual((last, self.texts(".log b")), (mark, []))
             words = subprocess.check_output(["bash", "-c", r"printf '%s\0' " + last]).split(b"\0")[:-1]
-            self.assertEqual(words, [b"stratactl", b"undo", b"--exact", key, b"--before-deletion"])
+            self.assertEqual(words, [b"stratactl", b"undo", b"--kubernetes", key.removeprefix(b"/registry/"),
+                                     b"--before-deletion"])
+
+    def test_heartbeats_do_not_hide_an_upgrade(self) -> None:
+        since = self.upgrade()
+        for beat in range(1200):
+            self.member.put("/registry/minions/a", json.dumps({"apiVersion": "v1", "kind": "Node", "metadata": {},
+                                                               "status": beat}))
+        self.assertEqual(self.changes(f"since={since}"), ["deployments/web", "services/web", "configmaps/web"])
+        self.assertIn("were not read up to revision", self.page.text("main"))
 
     def test_gaps_of_folded_kinds_get_no_notes(self) -> None:
         self.ctl("keep", "set", "/registry/", "--age=30d")

@@ -198,6 +198,11 @@ class Disasters(Cluster):
         self.helm("shop", "shop", application("shop", "next"))
         self.settle("shop", "next")
         self.assertEqual(self.items("jobs", "shop"), [])
+        # Helm's record is pending at the revision before the first listed change.
+        first = self.ctl("history --namespace shop -n 3").splitlines()[-1].split()[0]
+        self.ctl(f"undo --namespace shop --to {int(first) - 1}")
+        self.settle("shop", "good")
+        self.assertEqual(self.releases("shop", "shop"), ["deployed"])
 
     def test_an_uninstall_that_took_its_namespace(self) -> None:
         self.check_uninstall()

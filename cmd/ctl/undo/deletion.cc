@@ -77,6 +77,8 @@ StatusOr<Revision> LastDeletion(Cluster* cluster, const std::string& key,
   std::string text = "the cluster's history has no deletion of it";
   if (const std::string gap = DescribeGap(*at.db, key); !gap.empty())
     text += ": " + gap + "; pass --archive URL to search the archive";
+  if (key.find("/namespaces/") != std::string::npos)
+    text += "; if only its objects are gone, pass --to";
   return NotFoundError(text);
 }
 
@@ -202,6 +204,16 @@ StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
       "undo them one at a time");
 }
 
+StatusOr<bool> IsBackAlready(const Selection& selection, State past,
+                             State now) {
+  const std::string key = selection.NamespaceKey(selection.spaces[0]);
+  ASSIGN_OR_RETURN(const ObjectVersion before,
+                   ReadObject(selection, key, past));
+  ASSIGN_OR_RETURN(const ObjectVersion current,
+                   ReadObject(selection, key, now));
+  return current.phase == Phase::kActive && current.uid == before.uid;
+}
+
 void DeletionWarnings::Inspect(const Change& change) {
   if (!strata::undo::IsPut(change.action)) return;
   const readable::Tree object = readable::DecodeStored(change.value);
@@ -210,6 +222,11 @@ void DeletionWarnings::Inspect(const Change& change) {
       return std::ranges::count(selection_.whole_spaces(), space) > 0;
     };
     if (key->Is("namespaces") && is_whole(key->name)) return;
+    const std::string home = readable::TextOf(object, "metadata", "annotations",
+                                              "meta.helm.sh/release-namespace");
+    if (is_whole(key->space) && !home.empty() && !is_whole(home))
+      release_homes_.insert(home);
+    if (key->is_helm_record()) written_homes_.emplace(key->space);
     if (is_whole(key->space) || !readable::OwnersOf(object).empty())
       revives_ = revives_ || RevivesObject(change, object);
   }
@@ -224,6 +241,13 @@ StatusOr<std::vector<std::string>> DeletionWarnings::List(State past, State now,
     ASSIGN_OR_RETURN(const auto more, NamespaceWarnings(cluster_, selection_,
                                                         space, past, now, raw));
     warnings.insert(warnings.end(), more.begin(), more.end());
+  }
+  for (const std::string& home : release_homes_) {
+    if (raw || written_homes_.contains(home)) continue;
+    warnings.push_back(
+        "Helm's records of some objects are in the namespace " +
+        ShellWord(home) +
+        ", and do not go back; to undo that too, add its --namespace");
   }
   if (revives_) {
     warnings.emplace_back(

@@ -2,6 +2,7 @@
 #define STRATA_CMD_CTL_UNDO_DELETION_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,9 @@ StatusOr<Revision> RevisionBeforeDeletion(Cluster* cluster,
                                           const Selection& selection,
                                           State latest);
 
+// Whether the selection's namespace is active, with the UID that it had.
+StatusOr<bool> IsBackAlready(const Selection& selection, State past, State now);
+
 // Collects the reasons why Kubernetes may delete again what an undo restores.
 class DeletionWarnings {
  public:
@@ -42,6 +46,9 @@ class DeletionWarnings {
   // The objects that would be restored with a mark, and the first few keys.
   size_t marked_ = 0;
   std::vector<std::string> marked_keys_;
+  // The namespaces that have the Helm records of written objects, and those in
+  // which records are written.
+  std::set<std::string> release_homes_, written_homes_;
 };
 
 }  // namespace strata::ctl::undo

@@ -159,6 +159,14 @@ class Planner {
     RETURN_IF_ERROR(found.status());
     header_.target = found->before.value();
     if (!found->warning.empty()) header_.warnings.push_back(found->warning);
+    ASSIGN_OR_RETURN(const bool is_back,
+                     IsBackAlready(selection, past(), now()));
+    if (!is_back) return Status::Ok();
+    header_.only_deleted = true;
+    header_.warnings.push_back(
+        "that deletion of the namespace has been undone already, so this only "
+        "brings back what is missing from then; for a later mistake, pass "
+        "--to");
     return Status::Ok();
   }
 
@@ -224,8 +232,7 @@ class Planner {
       if (++compared % kKeysPerProgress == 0) {
         RETURN_IF_ERROR(progress_(std::to_string(compared) + " keys compared"));
       }
-      if (request_.only_deleted &&
-          (before == nullptr || !intent::IsGone(after)))
+      if (header_.only_deleted && (before == nullptr || !intent::IsGone(after)))
         return false;
       has_objects =
           has_objects ||

@@ -202,6 +202,13 @@ Status AddArguments(const std::vector<std::string>& words,
   // It may come from an unset shell variable, and would select all objects.
   if (std::ranges::count(words, "") > 0)
     return InvalidArgumentError("KIND/NAME is empty");
+  // To kubectl, `deployment web` is one object, and here it would be all.
+  const auto has_name = [](const std::string& word) {
+    return word.find('/') != std::string::npos;
+  };
+  if (words.size() > 1 && !std::ranges::all_of(words, has_name))
+    return InvalidArgumentError(
+        "write each of several arguments as KIND/NAME, such as deployment/web");
   selection.names = words;
   RETURN_IF_ERROR(selection.ParseObjects());
   // A namespace's deletion has taken its objects.

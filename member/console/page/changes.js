@@ -10,6 +10,8 @@ import {revealInputs} from './patch.js';
 // A search pauses after this many changes, or this many requests.
 const PAGE_CHANGES = 50;
 const PAGE_STEPS = 200;
+// Only its values tell a cordon from a heartbeat. After this many folded changes, the busy kinds stay unread.
+const FOLDED_MAX = 1000;
 // More notes on gaps start closed.
 const OPEN_GAPS = 2;
 
@@ -60,6 +62,11 @@ export class Changes {
     return this.list.querySelectorAll('details');
   }
 
+  get isWholeCluster() {
+    const {namespace, object, prefix} = this.request;
+    return !object && (namespace ? namespace === '*' : '/registry/'.startsWith(atob(prefix)));
+  }
+
   openAll(open) {
     for (const each of this.entries) each.open = open;
   }
@@ -102,6 +109,7 @@ export class Changes {
         for (const change of step.changes) this.add(change);
         this.folded += step.folded;
         Object.assign(request, step.next);
+        if (step.next && this.folded > FOLDED_MAX && this.isWholeCluster) request.skip_churn ??= step.next.until;
         if (!step.next || this.entries.length >= enough || steps === PAGE_STEPS) return this.summarize(step);
       }
     } catch (error) {
@@ -117,7 +125,9 @@ export class Changes {
         h('p', {class: 'hint'}, `${whole(count)} ${count === 1 ? 'change' : 'changes'} `,
           next ? `back to revision ${whole(next.until)}.` : 'in this time span.',
           // The member skips Leases and Events without counting them.
-          this.folded > 0 && ` Changes by controllers left out: at least ${whole(this.folded)}.`),
+          this.folded > 0 && ` Changes by controllers left out: at least ${whole(this.folded)}.`,
+          this.request.skip_churn !== undefined && ' Nodes, Pods, ReplicaSets and endpoints were not read up to ' +
+              `revision ${whole(this.request.skip_churn)}; enter one under Object.`),
         next ? button('Earlier changes', () => this.load()) : '',
         ...gapNotes(gaps));
   }

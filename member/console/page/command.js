@@ -10,14 +10,21 @@ function shellWord(bytes) {
   return escaped === bytes ? bytes : `$'${escaped}'`;
 }
 
+// By its name, an object comes back with what belonged to it.
+function selectionOf(key, {object, namespace, root}) {
+  if (!object) return `--exact ${shellWord(key)}`;
+  const scope = namespace ? `--namespace ${shellWord(atob(namespace))}` : '--kubernetes';
+  const prefix = atob(root) === '/registry/' ? '' : ` --etcd-prefix ${shellWord(atob(root))}`;
+  return `${scope} ${shellWord(atob(object))}${prefix}`;
+}
+
 // [the command, what it does]
-function commandOf(key, {undo, revision}) {
+function commandOf(key, {undo, revision, ...names}) {
   if (undo === 'revert') return [`stratactl revert ${revision}`, 'Reverts all keys of this revision.'];
   // No argument of a program can contain a NUL.
   if (undo !== 'before_deletion' || key.includes('\0')) return [];
-  return [`stratactl undo --exact ${shellWord(key)} --before-deletion`,
-          'Restores the object as it was before its last deletion began.' +
-          (/\/namespaces\/[^/]+$/.test(key) ? ' To restore its contents too, use undo --namespace.' : '')];
+  return [`stratactl undo ${selectionOf(key, names)} --before-deletion`,
+          'Restores the object as it was before its last deletion began.'];
 }
 
 export function showCommand(key, change) {
