@@ -103,9 +103,15 @@ class SortedRun::ReadAhead {
   void At(uint64_t offset) {
     const uint64_t size = run_->bytes();
     const uint64_t at = reverse_ ? size - offset : offset;
-    if (at < last_ || at - last_ > kMaxWindow) start_ = requested_ = at;
+    if (at < last_ || at - last_ > kMaxWindow) {
+      start_ = requested_ = at;
+      skipped_ = 0;
+    } else if (at - last_ > kLongStride) {
+      skipped_ += at - last_;
+    }
     last_ = at;
     if (run_->mapping_ == nullptr || at - start_ < kMinDistance) return;
+    if (2 * skipped_ > at - start_ && !IsCold(at)) return;
     const uint64_t window = std::min(kGrowth * (at - start_), kMaxWindow);
     if (!reverse_ && at - start_ >= kHugeDistance && ReadHuge(at)) return;
     if (requested_ >= std::min(size, at + window * 3 / 4)) return;
@@ -120,6 +126,17 @@ class SortedRun::ReadAhead {
   static constexpr uint64_t kGrowth = 8;
   static constexpr uint64_t kMaxWindow = 2 << 20;
   static constexpr uint64_t kHugeDistance = 2 * kHugeReadBytes;
+  static constexpr uint64_t kLongStride = 8 << 10;
+
+  // Between the keys of a long history lie their older changes, which a range
+  // mostly skips. Requesting them costs four times the walk even if they are
+  // cached, so that waits until the walk has had to read from the disk.
+  bool IsCold(uint64_t at) {
+    if (cold_ || at - sampled_at_ < kMaxWindow / 4) return cold_;
+    sampled_at_ = at;
+    const uint64_t read = ThreadDiskReadBytes();
+    return cold_ = std::exchange(disk_bytes_, read) < read;
+  }
 
   // Stays a little ahead of the walk: one small page in its place would prevent
   // a huge one.
@@ -136,6 +153,10 @@ class SortedRun::ReadAhead {
   // Distances from the end of the file at which a whole walk would begin.
   uint64_t start_ = 0;
   uint64_t last_ = UINT64_MAX;
+  uint64_t skipped_ = 0;  // in long strides since start_
+  uint64_t sampled_at_ = 0;
+  uint64_t disk_bytes_ = UINT64_MAX;
+  bool cold_ = false;
   uint64_t requested_ = 0;
   uint64_t unit_ = 0;  // the last huge page that was read
   bool huge_ = true;

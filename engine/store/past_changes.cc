@@ -203,16 +203,21 @@ Status PastChanges::ScanRecent(const Store& store, const PinnedReader& pinned,
     if (position_.HasPassed(revision, stored.id.sub + 1) ||
         !selection_.Admits(stored.tombstone, stored.stamp))
       continue;
-    PastChange change = {.is_delete = stored.tombstone, .stamp = stored.stamp};
-    ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kv));
-    const bool selected = keys_.Contains(change.kv.key);
+    std::string_view key;
+    if (!DecodeKey(stored.kv, &key)) {
+      ASSIGN_OR_RETURN(const KeyValue unusual, DecodeKeyValue(stored.kv));
+      key = unusual.key;
+    }
+    const bool selected = keys_.Contains(key);
     found = found || selected;
     strays_ = !found;
-    if (!selected || !AdmitsKey(change.kv.key)) continue;
+    if (!selected || !AdmitsKey(key)) continue;
     if (lists) {
-      List(stored.id, change.kv.key);
+      List(stored.id, key);
       continue;
     }
+    PastChange change = {.is_delete = stored.tombstone, .stamp = stored.stamp};
+    ASSIGN_OR_RETURN(change.kv, DecodeKeyValue(stored.kv));
     change.kv.mod_revision = revision;
     MoveTo(revision);
     listed_until_ = revision - 1;
