@@ -15,6 +15,8 @@ namespace {
 
 using FieldKind = DataRow::Field::Kind;
 
+constexpr std::string_view kJsonSpace = " \t\r\n";
+
 std::string_view Unpadded(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
   return text.substr(0, text.find_last_not_of(" \t") + 1);
@@ -22,6 +24,24 @@ std::string_view Unpadded(std::string_view text) {
 
 Status NotUtf8Error() {
   return InvalidArgumentError("not UTF-8; convert the file with iconv");
+}
+
+// The place of the quote that closes the one at `at`, or one past the line.
+size_t ClosingQuote(std::string_view line, size_t at) {
+  for (++at; at < line.size() && line[at] != '"'; ++at) {
+    if (line[at] == '\\') ++at;
+  }
+  return at;
+}
+
+// The part of `line` up to where `depth`, the number of open braces, is zero.
+size_t SizeOfObject(std::string_view line, int64_t* depth) {
+  for (size_t at = 0; at < line.size(); ++at) {
+    if (line[at] == '{') ++*depth;
+    if (line[at] == '}' && --*depth == 0) return at + 1;
+    if (line[at] == '"') at = ClosingQuote(line, at);
+  }
+  return line.size();
 }
 
 // Returns the names and values of an object in turn, as they are spelled: a
@@ -34,9 +54,7 @@ std::vector<std::string_view> SplitJsonObject(std::string_view line) {
   for (size_t at = 0; at < line.size(); ++at) {
     const char c = line[at];
     if (c == '"') {
-      for (++at; at < line.size() && line[at] != '"'; ++at) {
-        if (line[at] == '\\') ++at;
-      }
+      at = ClosingQuote(line, at);
       continue;
     }
     if (depth == 1 && (c == ':' || c == ',' || c == '}')) {
@@ -78,8 +96,7 @@ Status ParseJsonRow(std::string_view line, DataRow* row) {
     if (!IsUtf8(line)) return NotUtf8Error();
     return InvalidArgumentError(
         "not a JSON object with fields: " + QuotedShort(line) +
-        "; JSON Lines has one on each line, as `jq -c .` writes them, or "
-        "`jq -c '.[]'` from an array");
+        "; put one on each line, or all into one array");
   }
   row->text = line;
   for (size_t at = 0; at + 1 < parts.size(); at += 2) {
@@ -146,11 +163,14 @@ bool IsBlankCell(std::string_view cell) { return Unpadded(cell).empty(); }
 
 // Of two fields with one name the last counts, as in most JSON parsers.
 const DataRow::Field* DataRow::Find(std::string_view name) const {
+  const auto lower = [](char c) {
+    return c >= 'A' && c <= 'Z' ? c + ('a' - 'A') : c;
+  };
   const Field* found = nullptr;
   for (const Field& field : fields) {
     if (field.name == name ||
-        (found == nullptr && field.name.size() == name.size() &&
-         Lower(field.name) == Lower(name))) {
+        (found == nullptr &&
+         std::ranges::equal(field.name, name, {}, lower, lower))) {
       found = &field;
     }
   }
@@ -184,7 +204,11 @@ StatusOr<std::string> DataRow::Scalar(std::string_view name,
 Status RowReader::DetectFormat() {
   line_ = 1;
   ASSIGN_OR_RETURN(const std::string_view head, lines_.Head());
-  if (header_.empty() && LooksLikeJson(head)) return Status::Ok();
+  if (header_.empty() && LooksLikeJson(head)) {
+    const size_t first = head.find_first_not_of(kJsonSpace);
+    is_array_ = first < head.size() && head[first] == '[';
+    return Status::Ok();
+  }
   header_text_ = Joined(header_, ",");
   separator_ = CsvSeparator(head, header_.size());
   if (!head.starts_with(std::string("sep=") + separator_)) return Status::Ok();
@@ -193,6 +217,7 @@ Status RowReader::DetectFormat() {
 
 StatusOr<bool> RowReader::Next(DataRow* row) {
   if (line_ == 0) RETURN_IF_ERROR(DetectFormat());
+  if (is_array_) return NextInArray(row);
   for (row->fields.clear(); row->fields.empty();) {
     line_ = lines_.lines() + 1;
     ASSIGN_OR_RETURN(std::string_view line, lines_.Next());
@@ -217,6 +242,47 @@ StatusOr<bool> RowReader::Next(DataRow* row) {
     RETURN_IF_ERROR(header_.empty() ? SetHeader(std::move(cells))
                                     : NameCells(std::move(cells), row));
   }
+  return true;
+}
+
+StatusOr<bool> RowReader::SkipSpace() {
+  while (rest_.find_first_not_of(kJsonSpace) == std::string_view::npos) {
+    ASSIGN_OR_RETURN(rest_, lines_.Next());
+    if (rest_.empty()) return false;
+  }
+  rest_.remove_prefix(rest_.find_first_not_of(kJsonSpace));
+  return true;
+}
+
+// Several arrays may follow each other, as in files that were joined.
+StatusOr<bool> RowReader::NextInArray(DataRow* row) {
+  for (;; rest_.remove_prefix(1)) {
+    ASSIGN_OR_RETURN(const bool more, SkipSpace());
+    line_ = lines_.lines();
+    if (!more && last_token_ == ']') return false;
+    if (!more) return InvalidArgumentError("the array is not closed");
+    const std::string_view allowed = last_token_ == ']'   ? "["
+                                     : last_token_ == '}' ? ",]"
+                                                          : "{]";
+    if (allowed.find(rest_[0]) == std::string_view::npos)
+      return InvalidArgumentError("not an array of JSON objects: " +
+                                  QuotedShort(rest_));
+    if (rest_[0] == '{') break;
+    last_token_ = rest_[0];
+  }
+  std::string object;
+  for (int64_t depth = 0; object.empty() || depth > 0;) {
+    ASSIGN_OR_RETURN(const bool more, SkipSpace());
+    if (!more || object.size() > options_.max_row_bytes)
+      return InvalidArgumentError("an object is too long, or not closed");
+    const size_t size = SizeOfObject(rest_, &depth);
+    object.append(WithoutLineEnd(rest_.substr(0, size)))
+        .append(depth > 0 ? " " : "");
+    rest_.remove_prefix(size);
+  }
+  last_token_ = '}';
+  row->fields.clear();
+  RETURN_IF_ERROR(ParseJsonRow(object, row));
   return true;
 }
 

@@ -39,6 +39,7 @@ struct DataRow {
 // Reads one of these, a row at a time, and skips blank rows:
 //
 //   JSON Lines  an object on each line; NaN and Infinity count as numbers
+//   JSON        an array of such objects, with any line breaks
 //   CSV         RFC 4180 with a header, separated by , ; | or tabs
 //
 // Used by one thread.
@@ -63,12 +64,16 @@ class RowReader {
 
   // Where the last row, or the one with the error, begins; from 1.
   uint64_t line() const { return line_; }
-  bool is_json() const { return separator_ == '\0'; }  // after the first Next
+  bool is_json() const { return separator_ == '\0'; }   // after the first Next
+  bool has_tabs() const { return separator_ == '\t'; }  // likewise
   const std::vector<std::string>& header() const { return header_; }
   uint64_t read_bytes() const { return lines_.read_bytes(); }
 
  private:
   Status DetectFormat();
+  StatusOr<bool> NextInArray(DataRow* row);
+  // False at the end of the text.
+  StatusOr<bool> SkipSpace();
   // `line` is the row's first.
   StatusOr<std::vector<std::string>> ReadCells(std::string_view line,
                                                std::string* text);
@@ -79,6 +84,9 @@ class RowReader {
   LineReader lines_;
   uint64_t line_ = 0;
   char separator_ = '\0';
+  bool is_array_ = false;
+  char last_token_ = ']';  // of the array; '}' is an object
+  std::string_view rest_;  // of its current line
   std::vector<std::string> header_ = options_.columns;
   std::string header_text_;
   bool trims_ = !options_.strict;

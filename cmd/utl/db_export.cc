@@ -1,4 +1,4 @@
-// db export: the current records as JSON Lines.
+// db export: the current records, or their history, as JSON Lines.
 #include <algorithm>
 #include <chrono>
 #include <map>
@@ -8,6 +8,8 @@
 #include "cmd/text/point_in_time.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/db_history.h"
+#include "cmd/utl/history_export.h"
+#include "cmd/utl/lease_deadlines.h"
 #include "cmd/utl/progress.h"
 #include "cmd/utl/record_lines.h"
 
@@ -17,33 +19,7 @@ namespace {
 struct DbExportArguments {
   LiveTarget target;
   std::string prefix;
-};
-
-// A lease does not move to another store, and its keys must not become
-// permanent there. So they expire as if it had been renewed one last time.
-class LeaseDeadlines {
- public:
-  LeaseDeadlines(const Db* db, Timestamp now) : db_(db), now_(now) {}
-
-  StatusOr<Timestamp> Of(LeaseId id) {
-    if (const auto known = known_.find(id); known != known_.end()) {
-      return known->second;
-    }
-    ASSIGN_OR_RETURN(const LeaseStatus lease, db_->GetLease(id));
-    const Timestamp deadline =
-        now_ +
-        std::min<Duration>(std::chrono::seconds(lease.ttl_seconds), kTtlMax);
-    // GetLease lists the keys, which is slow only if there are many.
-    if (lease.keys.size() > kFewKeys) known_.emplace(id, deadline);
-    return deadline;
-  }
-
- private:
-  static constexpr size_t kFewKeys = 16;
-
-  const Db* const db_;
-  const Timestamp now_;
-  std::map<LeaseId, Timestamp> known_;
+  bool history = false;
 };
 
 struct ExportCounts {
@@ -89,6 +65,9 @@ Status ExportRecords(const Context& context,
     return InvalidArgumentError("db export prints only JSON Lines; remove -w");
   }
   ASSIGN_OR_RETURN(const auto db, OpenHistory(context, arguments.target));
+  if (arguments.history)
+    return ExportHistory(context, db.get(), arguments.prefix)
+        .WithContext("the export is incomplete");
   ExportCounts counts;
   const Status printed =
       PrintRecordLines(context, *db, arguments.prefix, &counts);
@@ -109,11 +88,14 @@ Status ExportRecords(const Context& context,
 void AddDbExport(Command* db) {
   auto options = std::make_shared<DbExportArguments>();
   Command* command =
-      db->Add("export", "Print the current records as JSON Lines");
+      db->Add("export", "Print the records, or their history, as JSON Lines");
   command->yields_abbreviations = true;
   AddLiveTarget(command, &options->target);
   command->flags.Add("prefix", &options->prefix,
                      "Only the keys that begin with this");
+  command->flags.Add(
+      "history", &options->history,
+      "All known changes, with their times and authors, and the gaps");
   command->notes =
       "Each line has key, value and any deadline; key_base64 or value_base64 "
       "for\n"

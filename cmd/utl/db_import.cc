@@ -18,6 +18,7 @@
 #include "cmd/text/strings.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/db_write.h"
+#include "cmd/utl/history_import.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/progress.h"
 #include "cmd/utl/record_lines.h"
@@ -25,42 +26,39 @@
 namespace strata::utl {
 namespace {
 
+constexpr char kHistoryGroup[] = "With --history, for a table";
+
 struct DbImportArguments {
   std::string input;
   WriteTarget target;
   RecordLayout layout;
-  std::string columns;
-  std::string prefix;
+  bool history = false;
+  HistoryLayout changes;
 };
 
 // Writes a file's records in order and in batches, without a sync. After an
 // error the store has exactly those before line().
 class RecordImport {
  public:
-  RecordImport(const DbImportArguments& arguments, std::istream* in, Db* db)
-      : db_(db),
-        prefix_(arguments.prefix),
-        // Escapes make a line of db export at most twice as long as its record.
-        reader_(in, {.max_row_bytes =
-                         2 * arguments.target.max_request_bytes + kBatchBytes,
-                     .strict = true,
-                     .columns = text::ParseList(arguments.columns)}),
-        layout_(arguments.layout) {}
+  RecordImport(const RecordLayout& layout, std::istream* in, Db* db)
+      : db_(db), reader_(in, layout) {}
 
   // Reads and writes one batch. Returns false after the last.
   StatusOr<bool> Step() {
     std::vector<Numbered> batch;
     StatusOr<bool> more = Read(&batch);
     RETURN_IF_ERROR(Write(batch));
-    line_ = reader_.line();
+    line_ = reader_.file().line();
     return more;
   }
 
   uint64_t line() const { return line_; }
-  uint64_t read_bytes() const { return reader_.read_bytes(); }
+  uint64_t read_bytes() const { return reader_.file().read_bytes(); }
   uint64_t written() const { return written_; }
   uint64_t expired() const { return expired_; }
-  const RecordLayout& layout() const { return layout_; }
+  uint64_t skipped() const { return skipped_; }
+  const RecordLayout& layout() const { return reader_.layout(); }
+  std::string warnings() const { return reader_.Warnings(); }
 
  private:
   static constexpr size_t kBatchRecords = 1000;
@@ -71,40 +69,26 @@ class RecordImport {
     PlainRecord record = {};
   };
 
-  StatusOr<bool> Read(std::vector<Numbered>* batch) {
-    text::DataRow row;
-    for (uint64_t bytes = 0;
-         bytes < kBatchBytes && batch->size() < kBatchRecords;) {
-      ASSIGN_OR_RETURN(const bool found, reader_.Next(&row));
-      if (!found && !has_layout_) RETURN_IF_ERROR(CheckLoneHeader());
+  StatusOr<bool> Read(std::vector<Numbered>* batch) try {
+    for (uint64_t bytes = 0, rows = 0;
+         bytes < kBatchBytes && rows < kBatchRecords; ++rows) {
+      ASSIGN_OR_RETURN(const bool found, reader_.Next());
       if (!found) return false;
-      if (!std::exchange(has_layout_, true)) {
-        ASSIGN_OR_RETURN(layout_,
-                         ChooseLayout(layout_, row, reader_.is_json()));
+      ASSIGN_OR_RETURN(std::optional<PlainRecord> record, reader_.Record());
+      if (!record) {
+        ++skipped_;
+        continue;
       }
-      ASSIGN_OR_RETURN(PlainRecord record,
-                       RecordOfRow(layout_, row, reader_.is_json()));
-      if (record.key.insert(0, prefix_).empty()) {
-        return InvalidArgumentError(
-            "the key is empty; remove the record, or pass a --key-prefix");
-      }
-      bytes += record.key.size() + record.value.size();
-      batch->push_back({reader_.line(), std::move(record)});
+      bytes += record->key.size() + record->value.size();
+      batch->push_back({reader_.file().line(), *std::move(record)});
     }
     return true;
-  }
-
-  // It may be the only record of a file without a header.
-  Status CheckLoneHeader() const {
-    text::DataRow row;
-    for (const std::string& name : reader_.header())
-      row.fields.push_back({name});
-    if (row.fields.empty()) return Status::Ok();
-    return ChooseLayout(layout_, row, /*is_json=*/false).status();
+  } catch (const std::bad_alloc&) {
+    return RowTooLargeError();
   }
 
   // Halves a batch that is refused, until it fits or the bad record is alone.
-  Status Write(std::span<const Numbered> records) {
+  Status Write(std::span<const Numbered> records) try {
     const Timestamp now{Duration(text::SystemNanos())};
     WriteBatch batch;
     for (const auto& [line, record] : records) {
@@ -132,20 +116,23 @@ class RecordImport {
         std::to_string(batch.bytes()) +
         " bytes, which is too large for one write; raise --max-request-bytes, "
         "or that option of a shared store's programs");
+  } catch (const std::bad_alloc&) {
+    line_ = records.empty() ? line_ : records.front().line;
+    return RowTooLargeError();
   }
 
   Db* const db_;
-  const std::string prefix_;
-  text::RowReader reader_;
-  RecordLayout layout_;
-  bool has_layout_ = false;
+  RecordReader reader_;
+  uint64_t skipped_ = 0;
   uint64_t line_ = 0;
   uint64_t written_ = 0;
   uint64_t expired_ = 0;
 };
 
+// `Job` is a RecordImport or a HistoryImport.
+template <typename Job>
 Status RunRecordImport(const Context& context, const std::string& input,
-                       RecordImport* job) {
+                       Job* job) {
   std::error_code no_size;
   const uint64_t size = std::filesystem::file_size(input, no_size);
   const bool is_file = !no_size && input != "-";
@@ -172,6 +159,44 @@ Status RunRecordImport(const Context& context, const std::string& input,
   }
 }
 
+Status ImportHistory(const Context& context, const DbImportArguments& arguments,
+                     RecordLayout layout, std::istream* in) {
+  const auto& [file, data_dir] = static_cast<const Target&>(arguments.target);
+  if (file.empty() == data_dir.empty())
+    return InvalidArgumentError(
+        "specify one new data directory, as the last argument or with "
+        "--data-dir");
+  // In a table of changes, `id` is the change's, and the row is not the value.
+  if (layout.key.empty()) layout.key = "key";
+  if (layout.value.empty() && !layout.whole) layout.value = "value";
+  HistoryImport job(&context, in, layout, arguments.changes);
+  RETURN_IF_ERROR(job.Begin(file + data_dir));
+  const Status read = RunRecordImport(context, arguments.input, &job);
+  return read.ok()
+             ? job.Finish()
+             : read.WithMessage(read.message() + ". No store was created");
+}
+
+void AddHistoryFlags(DbImportArguments* options, line::Flags* flags) {
+  HistoryLayout& layout = options->changes;
+  flags->Add(
+      "history", &options->history,
+      "Create a new store from db export --history, or a table of changes");
+  flags->Group(kHistoryGroup);
+  flags->Add("time-field", &layout.time, "The field with the time");
+  flags->AddChoice("time-zone", &layout.time_zone, {"utc", "local"},
+                   "Of times without one: utc or local");
+  flags->AddCustom(
+      "author-field", "", "The field with the author; by default author",
+      line::Store(&layout.author, std::identity()), line::Kind::kText);
+  flags->AddCustom("deleted-field", "",
+                   "The field that marks a deletion; by default deleted",
+                   line::Store(&layout.deleted, std::identity()),
+                   line::Kind::kText);
+  flags->Add("revision-field", &layout.revision,
+             "The field that the rows of one transaction share");
+}
+
 Status ImportRecords(const Context& context,
                      const DbImportArguments& arguments) {
   if (arguments.layout.whole && !arguments.layout.value.empty()) {
@@ -188,12 +213,16 @@ Status ImportRecords(const Context& context,
     }
     in = &file;
   }
+  RecordLayout layout = arguments.layout;
+  layout.max_record_bytes = arguments.target.max_request_bytes;
+  if (arguments.history) return ImportHistory(context, arguments, layout, in);
   ASSIGN_OR_RETURN(const auto db, OpenToWrite(context.env, arguments.target));
-  RecordImport job(arguments, in, db.get());
+  RecordImport job(layout, in, db.get());
   const Status imported = RunRecordImport(context, arguments.input, &job);
   // Closing a shared store does not wait for the disk.
   Status synced = db->Write(WriteBatch(), {.sync = true}).status();
   Json result = {{"written", job.written()}, {"expired", job.expired()}};
+  if (job.skipped() > 0) result["skipped"] = job.skipped();
   if (job.written() > 0) {
     result["key_field"] = job.layout().key;
     result["value_field"] =
@@ -205,6 +234,7 @@ Status ImportRecords(const Context& context,
   }
   if (synced.ok()) synced = db->Close();
   PrintFields(context, result);
+  if (job.written() > 0) *context.err << job.warnings();
   if (imported.ok()) return synced;
   std::string message = imported.message();
   if (!imported.hint().empty()) message += ": " + imported.hint();
@@ -222,7 +252,8 @@ void AddDbImport(Command* db) {
   Command* command =
       db->Add("import", "CHANGES THE STORE: put the records of a file");
   command->positionals
-      .Add("FILE", &options->input, "JSON Lines or CSV; - for standard input")
+      .Add("FILE", &options->input,
+           "JSON Lines, a JSON array or CSV; - for standard input")
       ->required = true;
   AddWriteTarget(command, &options->target);
   auto& flags = command->flags;
@@ -234,11 +265,21 @@ void AddDbImport(Command* db) {
             "The field with the value; by default value, or else --whole");
   flags.Add("whole", &options->layout.whole,
             "Store all fields of a record, as a JSON object");
-  flags.Add("columns", &options->columns,
+  flags.Add("columns", &options->layout.columns,
             "The columns of a CSV file without a header, such as key,value");
-  flags.Add("key-prefix", &options->prefix, "Put this before each key");
+  flags.Add("key-prefix", &options->layout.key_prefix,
+            "Put this before each key");
+  for (const auto& [name, encoding] :
+       {std::pair("key-encoding", &options->layout.key_encoding),
+        std::pair("value-encoding", &options->layout.value_encoding)}) {
+    flags.AddChoice(name, encoding, {"text", "base64", "hex", "escaped"},
+                    "text, base64, hex, or escaped with backslashes");
+  }
+  flags.AddChoice("null", &options->layout.null, {"empty", "skip", "text"},
+                  "For a null or missing value: empty, skip, or its text");
   flags.AddSize("max-request-bytes", &options->target.max_request_bytes,
                 "The largest record; up to 512MiB");
+  AddHistoryFlags(options.get(), &flags);
   command->notes =
       "Reads the output of db export, or any other records. A later record "
       "replaces\n"
@@ -247,7 +288,13 @@ void AddDbImport(Command* db) {
       "first bad line, and has then written all before it. The store must be\n"
       "closed, or open as shared. Example:\n\n"
       "  stratautl db import records.jsonl --data-dir data --create";
-  SetRun(command, options, ImportRecords);
+  command->run = [options, command](const Context& context) -> Status {
+    for (const line::Flag& flag : command->flags.all()) {
+      if (flag.given && flag.group == kHistoryGroup && !options->history)
+        return InvalidArgumentError("--" + flag.name + " needs --history");
+    }
+    return ImportRecords(context, *options);
+  };
 }
 
 }  // namespace strata::utl

@@ -1,155 +1,217 @@
 #include "cmd/utl/record_lines.h"
 
 #include <algorithm>
-#include <string_view>
+#include <utility>
 
 #include "base/base64.h"
 #include "base/strings.h"
 #include "base/text.h"
-#include "base/utf8.h"
 #include "cmd/text/point_in_time.h"
+#include "cmd/text/strings.h"
 #include "cmd/utl/output.h"
 #include "engine/stamp.h"
 
 namespace strata::utl {
-namespace {
 
 using RowField = text::DataRow::Field;
 
-constexpr char kBase64Suffix[] = "_base64";
-
-void SetBytesField(const std::string& name, const std::string& bytes,
-                   Json* object) {
-  const auto is_control = [](unsigned char c) {
-    return c < ' ' && c != '\t' && c != '\n' && c != '\r';
-  };
-  if (IsUtf8(bytes) && std::ranges::none_of(bytes, is_control)) {
-    (*object)[name] = bytes;
-  } else {
-    (*object)[name + kBase64Suffix] = EncodeBase64(bytes);
+void AppendBytesMember(std::string_view name, std::string_view bytes,
+                       std::string* line) {
+  line->append(line->empty() ? "{\"" : ",\"").append(name);
+  if (!IsPlainText(bytes)) {
+    line->append(kBase64Suffix)
+        .append("\":\"")
+        .append(EncodeBase64(bytes))
+        .append("\"");
+    return;
   }
+  line->append("\":").append(Dump(bytes));
 }
 
-const RowField* FindInEitherForm(const text::DataRow& row,
-                                 const std::string& name) {
-  const RowField* const plain = row.Find(name);
-  return plain != nullptr ? plain : row.Find(name + kBase64Suffix);
+void AppendTimeMember(std::string_view name, Timestamp time,
+                      std::string* line) {
+  line->append(",\"")
+      .append(name)
+      .append("\":\"")
+      .append(text::UtcTimeText(time))
+      .append("\"");
 }
-
-// Other data may have a field of that name, and must not expire by it.
-const RowField* FindDeadline(const RecordLayout& layout,
-                             const text::DataRow& row) {
-  const bool is_export =
-      Lower(layout.key) == "key" && Lower(layout.value) == "value";
-  return is_export ? row.Find("deadline") : nullptr;
-}
-
-bool IsUnset(const RowField* field) {
-  return field == nullptr || field->text.empty() ||
-         field->kind == RowField::Kind::kNull;
-}
-
-// With `any_json`, an object or the like gives its JSON.
-StatusOr<std::string> BytesOfField(const text::DataRow& row,
-                                   const std::string& name,
-                                   std::string_view flag, bool any_json) {
-  const RowField* const plain = row.Find(name);
-  const RowField* const encoded = row.Find(name + kBase64Suffix);
-  if (encoded == nullptr || (plain != nullptr && IsUnset(encoded))) {
-    if (plain != nullptr && any_json) return plain->text;
-    return row.Scalar(name, flag);
-  }
-  if (!IsUnset(plain)) {
-    return InvalidArgumentError("there are both " + QuotedShort(plain->name) +
-                                " and " + QuotedShort(encoded->name) +
-                                "; remove one");
-  }
-  StatusOr<std::string> bytes = DecodeAnyBase64(encoded->text);
-  if (bytes.ok() && encoded->kind == RowField::Kind::kString) return bytes;
-  return InvalidArgumentError("the field " + QuotedShort(encoded->name) +
-                              " is not base64: " + QuotedShort(encoded->text));
-}
-
-Status CheckAllFieldsUsed(const RecordLayout& layout,
-                          const text::DataRow& row) {
-  for (const RowField& field : row.fields) {
-    const auto is = [&](const std::string& name) {
-      return &field == row.Find(name) ||
-             &field == row.Find(name + kBase64Suffix);
-    };
-    if (is(layout.key) || is(layout.value) ||
-        &field == FindDeadline(layout, row)) {
-      continue;
-    }
-    return InvalidArgumentError(
-        "the field " + QuotedShort(field.name) +
-        " would be lost; pass --whole to store all fields, or --value-field "
-        "value to store only that one");
-  }
-  return Status::Ok();
-}
-
-}  // namespace
 
 std::string RecordLine(const PlainRecord& record) {
-  Json object;
-  SetBytesField("key", record.key, &object);
-  SetBytesField("value", record.value, &object);
-  if (record.deadline) object["deadline"] = text::UtcTimeText(*record.deadline);
-  return Dump(object);
+  std::string line;
+  AppendBytesMember("key", record.key, &line);
+  AppendBytesMember("value", record.value, &line);
+  if (record.deadline) AppendTimeMember("deadline", *record.deadline, &line);
+  return line += '}';
 }
 
-StatusOr<RecordLayout> ChooseLayout(RecordLayout given,
-                                    const text::DataRow& first, bool is_json) {
-  const auto has = [&](const std::string& name) {
-    return FindInEitherForm(first, name) != nullptr;
-  };
-  if (given.key.empty()) given.key = !has("key") && has("id") ? "id" : "key";
-  if (!has(given.key)) {
+Status RowTooLargeError() {
+  return ResourceExhaustedError(
+      "there is not enough memory for this record; check for a quote that is "
+      "not closed, or allow more memory");
+}
+
+// Escapes make a line of db export at most twice as long as its record.
+RecordReader::RecordReader(std::istream* in, const RecordLayout& given)
+    : given_(given),
+      file_(in, {.max_row_bytes = 2 * given.max_record_bytes + (1 << 20),
+                 .strict = true,
+                 .columns = text::ParseList(given.columns)}) {}
+
+bool RecordReader::Has(const std::string& name) const {
+  return row_.Find(name) != nullptr ||
+         row_.Find(name + kBase64Suffix) != nullptr;
+}
+
+StatusOr<bool> RecordReader::Next() {
+  ASSIGN_OR_RETURN(const bool found, file_.Next(&row_));
+  if (std::exchange(has_rows_, true) || found || file_.header().empty())
+    return found;
+  // It may be the only record of a file without a header.
+  for (const std::string& name : file_.header()) row_.fields.push_back({name});
+  RETURN_IF_ERROR(ChooseKey());
+  if (!given_.value.empty() && !Has(given_.value))
+    return row_.Require(given_.value, "--value-field").status();
+  return false;
+}
+
+Status RecordReader::ChooseKey() {
+  if (layout_.key.empty())
+    layout_.key = !Has("key") && Has("id") ? "id" : "key";
+  if (given_.key.empty() && layout_.key == "id" && Has("key"))
     return InvalidArgumentError(
-        first.Require(given.key, "--key-field").status().message() +
-        (is_json ? ""
-                 : ", remove any lines above the header, or pass --columns if "
-                   "there is none"));
+        "this record has a field \"key\", but the first had only \"id\"; "
+        "choose one with --key-field");
+  if (Has(layout_.key)) return Status::Ok();
+  if (Has("kvs")) {
+    return InvalidArgumentError(
+        "this is a response of etcd; take its records with `jq -c '.kvs[]'`, "
+        "and pass --key-encoding base64 --value-encoding base64 --value-field "
+        "value --null empty");
   }
-  if (!given.value.empty() && !has(given.value)) {
-    return first.Require(given.value, "--value-field").status();
-  }
-  if (given.whole || !given.value.empty()) return given;
-  given.whole = !has("value");
-  if (given.whole) return given;
-  given.value = "value";
-  given.exhaustive = true;
-  return given;
+  return InvalidArgumentError(
+      row_.Require(layout_.key, "--key-field").status().message() +
+      (file_.is_json() ? ""
+                       : ", remove any lines above the header, or pass "
+                         "--columns if there is none"));
 }
 
-StatusOr<PlainRecord> RecordOfRow(const RecordLayout& layout,
-                                  const text::DataRow& row, bool is_json) {
-  PlainRecord record;
-  ASSIGN_OR_RETURN(record.key, BytesOfField(row, layout.key, "--key-field",
-                                            /*any_json=*/false));
-  if (!layout.whole) {
-    ASSIGN_OR_RETURN(
-        record.value,
-        BytesOfField(row, layout.value, "--value-field", /*any_json=*/true));
-  } else if (is_json) {
-    record.value = row.text;
-  } else {
+StatusOr<std::string> RecordReader::Key() {
+  if (!given_.whole && (given_.value.empty() || given_.value == "value") &&
+      row_.Find("change") != nullptr && Has("key") && !Has("value") &&
+      (Has("revision") || Has("from"))) {
+    return InvalidArgumentError(
+        "this is the output of `history` or `diff`; move a history with `db "
+        "export --history` and `db import --history`, or pass --whole to store "
+        "these lines");
+  }
+  RETURN_IF_ERROR(ChooseKey());
+  ASSIGN_OR_RETURN(std::string key,
+                   keys_.Decode(file_, row_, layout_.key, /*any_json=*/false));
+  if (key.empty()) empty_key_line_ = file_.line();
+  if (!key.insert(0, given_.key_prefix).empty()) return key;
+  return InvalidArgumentError(
+      "the key is empty; remove the record, or pass a --key-prefix");
+}
+
+StatusOr<std::optional<std::string>> RecordReader::Value() {
+  using Result = std::optional<std::string>;
+  if (!layout_.whole && layout_.value.empty()) {
+    layout_.whole =
+        !Has("value") && given_.null.empty() && given_.value_encoding.empty();
+    if (!layout_.whole) layout_.value = "value";
+  }
+  if (layout_.whole) {
+    if (!given_.whole && Has("value"))
+      return InvalidArgumentError(
+          "this record has a field \"value\", but the first had none; pass "
+          "--null empty or --null skip for those without, or --whole to store "
+          "all fields");
+    if (file_.is_json()) return Result(row_.text);
     Json object;
-    for (const RowField& field : row.fields) object[field.name] = field.text;
-    record.value = Dump(object);
+    for (const RowField& field : row_.fields) object[field.name] = field.text;
+    return Result(Dump(object));
   }
-  if (layout.exhaustive) RETURN_IF_ERROR(CheckAllFieldsUsed(layout, row));
-  const RowField* const deadline = FindDeadline(layout, row);
-  if (IsUnset(deadline)) return record;
-  const std::optional<int64_t> nanos = ParseTimestamp(deadline->text);
-  if (!nanos) {
+  const RowField* const field = row_.Find(layout_.value);
+  if (!Has(layout_.value) &&
+      (!file_.is_json() || (!given_.value.empty() && given_.null.empty())))
+    return row_.Require(layout_.value, "--value-field").status();
+  const bool is_null =
+      field == nullptr ? !Has(layout_.value)
+                       : (file_.is_json() ? field->kind == RowField::Kind::kNull
+                                          : field->text == "\\N") &&
+                             IsUnset(row_.Find(layout_.value + kBase64Suffix));
+  if (!is_null) {
+    ASSIGN_OR_RETURN(
+        std::string value,
+        values_.Decode(file_, row_, layout_.value, /*any_json=*/true));
+    return Result(std::move(value));
+  }
+  if (given_.null.empty()) {
     return InvalidArgumentError(
-        "the deadline " + QuotedShort(deadline->text) +
-        " is not a time with an offset, such as 2030-03-01T10:00:00Z");
+        "the field " + QuotedShort(layout_.value) +
+        (field == nullptr ? " is missing" : " is null") +
+        "; pass --null with empty, skip or text");
   }
-  record.deadline = engine::TimestampOf(*nanos);
-  return record;
+  if (given_.null == "skip") return Result();
+  return Result(given_.null == "text" && field != nullptr ? field->text : "");
+}
+
+const RowField* RecordReader::FindUnused(
+    std::initializer_list<std::string_view> used) const {
+  for (const RowField& field : row_.fields) {
+    const auto is = [&](std::string_view name) {
+      return name.size() == field.name.size()
+                 ? &field == row_.Find(name)
+                 : field.name.size() + 1 ==
+                           name.size() + sizeof kBase64Suffix &&
+                       &field == row_.Find(std::string(name) + kBase64Suffix);
+    };
+    if (!is(layout_.key) && !is(layout_.value) &&
+        std::ranges::none_of(used, is))
+      return &field;
+  }
+  return nullptr;
+}
+
+StatusOr<std::optional<PlainRecord>> RecordReader::Record() {
+  if (row_.Find(kHistoryMark) != nullptr)
+    return InvalidArgumentError("this is an export of history; pass --history");
+  PlainRecord record;
+  ASSIGN_OR_RETURN(record.key, Key());
+  ASSIGN_OR_RETURN(std::optional<std::string> value, Value());
+  // Other data may have a field of that name, and must not expire by it.
+  const bool is_export =
+      Lower(layout_.key) == "key" && Lower(layout_.value) == "value";
+  if (!layout_.whole && given_.value.empty()) {
+    if (const RowField* const unused =
+            FindUnused({is_export ? "deadline" : "value"})) {
+      return InvalidArgumentError(
+          "the field " + QuotedShort(unused->name) +
+          " would be lost; pass --whole to store all fields, or --value-field "
+          "value to store only that one");
+    }
+  }
+  if (!value) return std::optional<PlainRecord>();
+  record.value = *std::move(value);
+  if (const RowField* const deadline = row_.Find("deadline");
+      is_export && !IsUnset(deadline)) {
+    const std::optional<int64_t> nanos = ParseTimestamp(deadline->text);
+    if (!nanos) {
+      return InvalidArgumentError(
+          "the deadline " + QuotedShort(deadline->text) +
+          " is not a time with an offset, such as 2030-03-01T10:00:00Z");
+    }
+    record.deadline = engine::TimestampOf(*nanos);
+  }
+  return std::optional(std::move(record));
+}
+
+std::string RecordReader::Warnings() const {
+  std::string lines = keys_.Warning() + values_.Warning();
+  if (empty_key_line_ == 0 || given_.key_prefix.empty()) return lines;
+  return lines + "Warning: the key in line " + std::to_string(empty_key_line_) +
+         " is empty, so its record has the prefix itself as its key\n";
 }
 
 }  // namespace strata::utl

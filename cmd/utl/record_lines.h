@@ -6,6 +6,7 @@
 
 #include "base/status.h"
 #include "cmd/text/row_reader.h"
+#include "cmd/utl/field_decoder.h"
 #include "strata/types.h"
 
 // The records of db export and db import, as text:
@@ -23,24 +24,72 @@ struct PlainRecord {
   std::optional<Timestamp> deadline = {};
 };
 
+// These append a member to a JSON object that is not closed yet, or begin one.
+void AppendBytesMember(std::string_view name, std::string_view bytes,
+                       std::string* line);
+void AppendTimeMember(std::string_view name, Timestamp time, std::string* line);
+
 // Without a line end.
 std::string RecordLine(const PlainRecord& record);
 
-// Which fields of a row make a record.
+// How the flags say that a file is to be read. Empty strings are not given.
 struct RecordLayout {
   std::string key = {};
   std::string value = {};
-  bool whole = false;       // the value is the row, as a JSON object
-  bool exhaustive = false;  // a row with any other field is an error
+  bool whole = false;  // the value is the row, as a JSON object
+  std::string key_encoding = {};
+  std::string value_encoding = {};
+  std::string null = {};  // "empty", "skip" or "text"
+  std::string key_prefix = {};
+  std::string columns = {};
+  uint64_t max_record_bytes = 0;
 };
 
-// Completes what the flags have `given`, by the first row. InvalidArgument if
-// that would be a guess.
-StatusOr<RecordLayout> ChooseLayout(RecordLayout given,
-                                    const text::DataRow& first, bool is_json);
+// Reads a file's rows, and their keys and values. The first row completes the
+// layout, and a later one that would have chosen otherwise is an error. Used by
+// one thread.
+class RecordReader {
+ public:
+  // `in` must outlive the reader.
+  RecordReader(std::istream* in, const RecordLayout& given);
 
-StatusOr<PlainRecord> RecordOfRow(const RecordLayout& layout,
-                                  const text::DataRow& row, bool is_json);
+  // Returns false after the last row.
+  StatusOr<bool> Next();
+  const text::DataRow& row() const { return row_; }
+  const text::RowReader& file() const { return file_; }
+  const RecordLayout& layout() const { return layout_; }
+
+  // Of that row. Call Key before Value. Nullopt is a null that is skipped.
+  StatusOr<std::string> Key();
+  StatusOr<std::optional<std::string>> Value();
+  // Both, and the deadline, for a file of current records.
+  StatusOr<std::optional<PlainRecord>> Record();
+  // A field of the row that is not its key, its value or one of `used`; or
+  // null.
+  const text::DataRow::Field* FindUnused(
+      std::initializer_list<std::string_view> used) const;
+
+  std::string Warnings() const;  // whole lines
+
+ private:
+  bool Has(const std::string& name) const;
+  Status ChooseKey();
+
+  const RecordLayout given_;
+  RecordLayout layout_ = given_;
+  text::RowReader file_;
+  text::DataRow row_;
+  FieldDecoder keys_{"key", given_.key_encoding};
+  FieldDecoder values_{"value", given_.value_encoding};
+  bool has_rows_ = false;
+  uint64_t empty_key_line_ = 0;
+};
+
+// The first line of `db export --history` has this member.
+inline constexpr char kHistoryMark[] = "strata_history";
+
+// For std::bad_alloc, as under a memory cap.
+Status RowTooLargeError();
 
 }  // namespace strata::utl
 

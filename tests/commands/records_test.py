@@ -103,6 +103,36 @@ class RecordsTest(unittest.TestCase):
                                (b"key,a,a\n", "twice"), (b"key,value\na,\xe9\n", "line 2: not UTF-8")):
             self.load(content, error=error)
 
+    def test_other_exports_are_refused_until_their_form_is_named(self) -> None:
+        consul = json.dumps([{"key": "a", "flags": 0, "value": "Ygk="}], indent="\t").encode()
+        for content, advice, *more in (
+                (consul, "--value-encoding base64", "--value-field=value"),
+                (b'{"key":"YQ==","mod_revision":2,"value":"Ygk="}', "--key-encoding base64", "--value-field=value",
+                 "--value-encoding=base64"),
+                (b"key,value\na,\\x6209\n", "--value-encoding hex"), (b"key,value\na,X'6209'\n", "--value-encoding hex"),
+                (b"key\tvalue\na\tb\\t\nc\t\\N\n", "--value-encoding escaped", "--null=skip"),
+                (lines({"key": "c"}, {"key": "a", "value": "b\t"}), "--null skip")):
+            self.load(content, *more, error=advice)
+            self.assertEqual(self.stored(content, *more, *advice.split()), {"a": "b\t"})
+        self.load(b'{"key":"a","value":null}', error="is null")
+        self.assertEqual(self.stored(b'{"key":"a","value":null}', "--null=text"), {"a": "null"})
+        self.load(lines({"id": "1", "value": ""}, {"id": "2", "key": "a"}), error="line 2: this record has a field")
+
+    def test_its_own_outputs_are_read_or_refused(self) -> None:
+        self.assertEqual(self.stored(lines({"key": "\\x00", "value": "\\N"})), {"\\x00": "\\N"})
+        store = self.store
+        for command, error in (("history -p", "db export --history"), ("diff --from=1", "db export --history"),
+                               ("export --history", "pass --history"), ("keys", "base64"), ("get \\x00", "base64")):
+            output = run(STRATAUTL, "db", *command.split(), "-w", "json", "--data-dir", store).stdout
+            self.assertEqual(self.load(output.encode(), error=error)["written"], 0)
+
+    def test_arrays_keep_their_numbers(self) -> None:
+        array = b'[{"id":12345678901234567,"value":"}\\""},\n {"id": 2,\r\n"value": [{}]}]\n[]'
+        self.assertEqual(self.stored(array), {"12345678901234567": '}"', "2": "[{}]"})
+        for end, error in (-4, "line 3: the array is not closed"), (-5, "line 2: an object"):
+            self.load(array[:end], error=error)
+        self.load(b"[1]", error="not an array of JSON objects")
+
 
 if __name__ == "__main__":
     unittest.main()

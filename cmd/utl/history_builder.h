@@ -1,0 +1,56 @@
+#ifndef STRATA_CMD_UTL_HISTORY_BUILDER_H_
+#define STRATA_CMD_UTL_HISTORY_BUILDER_H_
+
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/env.h"
+#include "base/loop.h"
+#include "base/status.h"
+#include "cmd/utl/history_lines.h"
+#include "engine/keep/losses.h"
+#include "engine/store/store.h"
+
+namespace strata::utl {
+
+// Writes a database file from past changes, with their own times. It has no
+// log, and nothing expires. Used by one thread.
+class HistoryBuilder {
+ public:
+  HistoryBuilder(Env* env, std::string path)
+      : env_(env), path_(std::move(path)) {}
+  ~HistoryBuilder();
+
+  Status Open(const std::string& index_directory);
+  // The changes of one revision, and the gaps that end with it.
+  Status Add(std::span<const HistoryLine> lines);
+  Status Finish();
+
+  uint64_t changes() const { return changes_; }
+  uint64_t absent_deletes() const { return absent_deletes_; }
+  uint64_t gaps() const { return gaps_; }
+  // Whether the gaps differ by key, which takes a rule for all keys.
+  bool has_rule() const { return has_rule_; }
+
+ private:
+  StatusOr<std::unique_ptr<engine::Backend>> OpenFile() const;
+  void AddGap(const HistoryLine& gap, int64_t micros);
+  void EndEntry();
+
+  Env* const env_;
+  const std::string path_;
+  const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("import");
+  std::unique_ptr<engine::Store> store_;
+  std::vector<engine::keep::Loss> losses_;
+  std::string lowest_, highest_;  // of the keys before the first gap
+  uint64_t changes_ = 0;
+  uint64_t absent_deletes_ = 0;
+  uint64_t gaps_ = 0;
+  bool has_rule_ = false;
+};
+
+}  // namespace strata::utl
+
+#endif  // STRATA_CMD_UTL_HISTORY_BUILDER_H_

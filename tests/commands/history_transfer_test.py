@@ -1,0 +1,107 @@
+"""stratautl db export --history and db import --history."""
+import json
+import pathlib
+import random
+import shlex
+import subprocess
+import tempfile
+import unittest
+from typing import Any
+
+from programs import STRATACTL, STRATAD, STRATAUTL, run, start_member
+
+KEYS = "a/1", "a/2", "b/1", "b/2", "c"
+HEADER = "key,value,time,author,deleted\n"
+
+
+class TransferTest(unittest.TestCase):
+    maxDiff = None
+
+    def load(self, content: str, flags: str = "", error: str = "") -> pathlib.Path:
+        store = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "store"
+        done = subprocess.run([STRATAUTL, "db", "import", "--history", "-", store, *shlex.split(flags)], input=content,
+                              text=True, capture_output=True, check=False)
+        self.assertEqual(done.returncode, bool(error), done.stderr)
+        self.assertRegex(done.stderr, error or "^")
+        self.assertEqual(list(store.parent.iterdir()), [] if error else [store])
+        return store
+
+    def export(self, store: pathlib.Path) -> str:
+        done = run(STRATAUTL, "db", "export", "--history", store)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return str(done.stdout)
+
+    def rows(self, store: pathlib.Path) -> list[Any]:
+        return [json.loads(line) for line in self.export(store).splitlines()[1:-1]]
+
+    def check_round_trip(self, seed: int, events: dict[int, str]) -> None:
+        member, choose = start_member(STRATAD, "3.5"), random.Random(seed).choice
+        self.addCleanup(member.close)
+
+        def ctl(line: str) -> str:
+            return subprocess.check_output([STRATACTL, "--endpoints", member.endpoint, "--command-timeout=60s",
+                                            *line.split()], text=True, stderr=subprocess.DEVNULL)
+
+        times = {"2001-01-01T00:00:00Z"}
+        for step in range(24):
+            key = choose(KEYS)
+            ctl(f"put {key} {step % 3} " + choose(["", "--by ann", "--ttl 9d"]) if step % 4 < 3
+                else f"del {key[0]} --prefix --by bob")
+            last = json.loads(ctl("history -n 1 -w json"))
+            times.add(last["time"])
+            if step in events:
+                ctl(events[step].format(last["revision"]))
+        copy = self.load(self.export(member.data_dir))
+        self.assertEqual(run(STRATAUTL, "db", "check", "--data-dir", copy).returncode, 0)
+        for time in sorted(times):
+            for key in KEYS:
+                old, new = (run(STRATAUTL, "db", "get", key, store, "--at", time) for store in (member.data_dir, copy))
+                self.assertEqual((new.returncode, new.stdout), (old.returncode, old.stdout),
+                                 f"{key} at {time}: {old.stderr}{new.stderr}{self.export(member.data_dir)}")
+        old_rows, new_rows = ([row | {"revision": 0} for row in self.rows(store)] for store in (member.data_dir, copy))
+        self.assertEqual(new_rows, old_rows)
+
+    def test_a_whole_history(self) -> None:
+        self.check_round_trip(1, {})
+
+    def test_a_compacted_history(self) -> None:
+        self.check_round_trip(2, {11: "compaction {} --physical"})
+
+    def test_rules_and_a_purge(self) -> None:
+        for seed in 3, 4:
+            self.check_round_trip(seed, {0: "keep set a/ --age 1y", 7: "compaction {} --physical",
+                                         8: "keep set b/ --age 1y", 15: "compaction {} --physical",
+                                         18: "purge a/1 b/1 b/2 -y"})
+
+    def test_rows_of_one_transaction_stay_together(self) -> None:
+        table = ("key,value,time,author,deleted,tx\na,1,1700000000,ann,,7\nb,1,1700000000000,ann,0,7\n"
+                 "a,2,2023-11-14 23:13:20+01,ann,f,8\nb,,1700000000.5,ann,DELETE,8\n")
+        for flags, revisions in ("", [2, 2, 3, 4]), ("--revision-field tx", [2, 2, 3, 3]):
+            rows = self.rows(self.load(table, flags))
+            self.assertEqual([row["revision"] for row in rows], revisions)
+            self.assertEqual(rows[3], {"revision": revisions[3], "time": "2023-11-14T22:13:20.500000Z",
+                                       "author": "ann", "key": "b", "deleted": True})
+
+    def test_a_user_becomes_a_claim_and_odd_times_stay(self) -> None:
+        rows = [{"revision": 2, "key_base64": "AP8=", "value": "", "deadline": "2060-01-01T00:00:00.000000Z"},
+                {"revision": 3, "time": "2024-01-02T00:00:00.000000Z", "author": "root", "key": "a", "value": "1"},
+                {"revision": 4, "time": "2024-01-01T00:00:00.000000Z", "clock_went_back": True, "key": "a", "value": ""}]
+        lines = [json.dumps(row).replace("author", "user") for row in [{"strata_history": 1}, *rows, {"changes": 3}]]
+        self.assertEqual(self.rows(self.load("\n".join(lines))), rows)
+        self.load("\n".join(lines[:-1]), error="incomplete")
+        self.load("\n".join(lines[:2] + lines[3:]), error="line 4: .* the file has 2")
+
+    def test_a_doubtful_table_creates_no_store(self) -> None:
+        for table, error in ((HEADER + "a,1,1700000001,,\nb,1,1700000000,,\n", "line 3: .* out of order"),
+                             (HEADER + "a,1,2024-01-01 10:00:00,,\n", "--time-zone"), (HEADER, "no changes"),
+                             (HEADER + "a,1,01/02/2024,,\n", "not a time"), (HEADER + "a,1,8700000000,,\n", "future"),
+                             (HEADER + "a,1,1700000000,,maybe\n", "for a deletion"),
+                             ("key,value,time,author,op\na,,1700000000,ann,D\n", '"op" is not used.*--deleted-field'),
+                             ("id,value,time\n1,1,1700000000\n", "--key-field"),
+                             ('{"key":"a","value":null,"time":1700000000}', "--deleted-field")):
+            self.load(table, error=error)
+        self.load(HEADER + "a,1,1700000000,ann,\n", "--author-field who", 'no field "who"')
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2, warnings="ignore")
