@@ -99,19 +99,19 @@ class SortedRun::ReadAhead {
 
   // The walk has skipped a part of the file.
   void Restart() { last_ = UINT64_MAX; }
-  // The walk has reached `offset`.
-  void At(uint64_t offset) {
+  // The walk has reached `leaf`.
+  void At(const Leaf& leaf) {
     const uint64_t size = run_->bytes();
-    const uint64_t at = reverse_ ? size - offset : offset;
+    const uint64_t at = reverse_ ? size - leaf.begin : leaf.begin;
     if (at < last_ || at - last_ > kMaxWindow) {
       start_ = requested_ = at;
       skipped_ = 0;
-    } else if (at - last_ > kLongStride) {
+    } else if (at - last_ > std::min(kLongStride, leaf.size * kLongKeyStride)) {
       skipped_ += at - last_;
     }
     last_ = at;
     if (run_->mapping_ == nullptr || at - start_ < kMinDistance) return;
-    if (2 * skipped_ > at - start_ && !IsCold(at)) return;
+    if (2 * skipped_ > at - start_ && !IsCold()) return;
     const uint64_t window = std::min(kGrowth * (at - start_), kMaxWindow);
     if (!reverse_ && at - start_ >= kHugeDistance && ReadHuge(at)) return;
     if (requested_ >= std::min(size, at + window * 3 / 4)) return;
@@ -127,13 +127,17 @@ class SortedRun::ReadAhead {
   static constexpr uint64_t kMaxWindow = 2 << 20;
   static constexpr uint64_t kHugeDistance = 2 * kHugeReadBytes;
   static constexpr uint64_t kLongStride = 8 << 10;
+  static constexpr uint64_t kLongKeyStride = 1 << 10;
 
   // Between the keys of a long history lie their older changes, which a range
   // mostly skips. Requesting them costs four times the walk even if they are
   // cached, so that waits until the walk has had to read from the disk.
-  bool IsCold(uint64_t at) {
-    if (cold_ || at - sampled_at_ < kMaxWindow / 4) return cold_;
-    sampled_at_ = at;
+  bool IsCold() {
+    // A system call at the 2nd, 4th, 8th... leaf, and then at every 64th.
+    ++asked_;
+    if (cold_ || asked_ == 1 ||
+        (!std::has_single_bit(asked_) && asked_ % 64 != 0))
+      return cold_;
     const uint64_t read = ThreadDiskReadBytes();
     return cold_ = std::exchange(disk_bytes_, read) < read;
   }
@@ -154,7 +158,7 @@ class SortedRun::ReadAhead {
   uint64_t start_ = 0;
   uint64_t last_ = UINT64_MAX;
   uint64_t skipped_ = 0;  // in long strides since start_
-  uint64_t sampled_at_ = 0;
+  uint64_t asked_ = 0;
   uint64_t disk_bytes_ = UINT64_MAX;
   bool cold_ = false;
   uint64_t requested_ = 0;
@@ -257,7 +261,7 @@ class SortedRun::Cursor final : public LayerCursor {
     if (number >= run_->footer_.leaves) return false;
     if (!run_->ReadLeaf(number, &leaf_)) return run_->damage();
     gap_ = reverse_ ? leaf_.size : 0;
-    ahead_.At(leaf_.begin);
+    ahead_.At(leaf_);
     WarmNextLeaf();
     return Next();
   }
@@ -690,7 +694,7 @@ Status SortedRun::ForEachLeased(
     if (!Copy(at, sizeof(leased), &leased) || !ReadLeaf(leased.leaf, &leaf)) {
       return damage();
     }
-    ahead.At(leaf.begin);
+    ahead.At(leaf);
     for (uint32_t slots = leased.slots; slots != 0; slots &= slots - 1) {
       if (!ReadRecord(&leaf, std::countr_zero(slots), &buffer, &record)) {
         return damage();
