@@ -4,16 +4,18 @@ kubernetes_history.py STRATAD STRATACTL
 """
 import base64
 import hashlib
+import importlib
 import json
 import pathlib
 import sys
 from collections.abc import Callable
+from typing import Any
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TOP / "tests/kubernetes"), str(TOP / "tests/harness")]
 
-import containers
-from control_plane import ControlPlane
+containers: Any = importlib.import_module("containers")
+ControlPlane: Any = importlib.import_module("control_plane").ControlPlane
 
 STRATAD, STRATACTL = (pathlib.Path(name).absolute() for name in sys.argv[1:])
 NODES, PODS, ROUNDS = 20, 5, 50

@@ -72,14 +72,17 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
     const auto& [key, value, deadline] = line.record;
     if (gaps_ == 0 && (lowest_.empty() || key < lowest_)) lowest_ = key;
     if (gaps_ == 0 && key > highest_) highest_ = key;
+    untimed_deadlines_.erase(key);
     if (line.kind == kDelete) {
       txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
       continue;
     }
     PutRequest put = {.key = key, .value = value};
-    if (deadline)
-      put.ttl = std::max<Duration>(
-          Duration(1), *deadline - stamp.time().value_or(Timestamp()));
+    if (deadline && stamp.known()) {
+      put.ttl = std::max<Duration>(Duration(1), *deadline - *stamp.time());
+    } else if (deadline) {
+      untimed_deadlines_[key] = *deadline;
+    }
     txn.success.emplace_back(put);
   }
   changes_ += txn.success.size();
@@ -99,6 +102,26 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   for (const HistoryLine& line : lines) {
     if (line.kind == kGap) AddGap(line, stamp.micros);
   }
+  return FlushIfFull();
+}
+
+Status HistoryBuilder::SetUntimedDeadlines(Timestamp now) {
+  const engine::Stamp stamp = {.micros = now.time_since_epoch() /
+                                         std::chrono::microseconds(1)};
+  for (const auto& [key, deadline] : untimed_deadlines_) {
+    PutRequest put = {.key = key, .ignore_value = true};
+    put.ttl = std::max<Duration>(Duration(1), deadline - now);
+    TxnRequest txn;
+    txn.success.emplace_back(put);
+    store_->SetStamp(stamp);
+    RETURN_IF_ERROR(store_->Txn(txn).status());
+    EndEntry();
+    RETURN_IF_ERROR(FlushIfFull());
+  }
+  return Status::Ok();
+}
+
+Status HistoryBuilder::FlushIfFull() {
   if (store_->memtable_bytes() <= kUnflushedBytesMax) return Status::Ok();
   return AwaitDone([this](const Done& done) { store_->Flush(done); });
 }
@@ -116,7 +139,8 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
 
 // One gap of all keys is a compaction. Only kept history can have others, so
 // for those a rule keeps all that the compaction takes.
-Status HistoryBuilder::Finish() {
+Status HistoryBuilder::Finish(Timestamp now) {
+  RETURN_IF_ERROR(SetUntimedDeadlines(now));
   if (has_rule_) {
     RETURN_IF_ERROR(store_->ChangeKept(
         {.kind = keep::KeepChange::Kind::kSet,

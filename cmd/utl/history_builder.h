@@ -1,6 +1,7 @@
 #ifndef STRATA_CMD_UTL_HISTORY_BUILDER_H_
 #define STRATA_CMD_UTL_HISTORY_BUILDER_H_
 
+#include <map>
 #include <memory>
 #include <span>
 #include <string>
@@ -26,7 +27,7 @@ class HistoryBuilder {
   Status Open(const std::string& index_directory);
   // The changes of one revision, and the gaps that end with it.
   Status Add(std::span<const HistoryLine> lines);
-  Status Finish();
+  Status Finish(Timestamp now);
 
   uint64_t changes() const { return changes_; }
   uint64_t absent_deletes() const { return absent_deletes_; }
@@ -38,12 +39,17 @@ class HistoryBuilder {
   StatusOr<std::unique_ptr<engine::Backend>> OpenFile() const;
   void AddGap(const HistoryLine& gap, int64_t micros);
   void EndEntry();
+  Status FlushIfFull();
+  Status SetUntimedDeadlines(Timestamp now);
 
   Env* const env_;
   const std::string path_;
   const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("import");
   std::unique_ptr<engine::Store> store_;
   std::vector<engine::keep::Loss> losses_;
+  // Of current keys whose last change has no time, as with etcd's leases. The
+  // store takes a deadline only from a change that has one.
+  std::map<std::string, Timestamp> untimed_deadlines_;
   std::string lowest_, highest_;  // of the keys before the first gap
   uint64_t changes_ = 0;
   uint64_t absent_deletes_ = 0;

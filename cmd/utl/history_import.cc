@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "base/text.h"
+#include "cmd/text/point_in_time.h"
 #include "cmd/text/strings.h"
 #include "cmd/utl/output.h"
+#include "engine/stamp.h"
 
 namespace strata::utl {
 namespace {
@@ -85,7 +87,7 @@ StatusOr<bool> HistoryImport::Step() try {
 Status HistoryImport::Finish() {
   if (written() == 0 && !reader_.is_export())
     return InvalidArgumentError("the input has no changes");
-  RETURN_IF_ERROR(builder_->Finish());
+  RETURN_IF_ERROR(builder_->Finish(engine::TimestampOf(text::SystemNanos())));
   RETURN_IF_ERROR(
       server::StageSnapshot(context_.env, member_, *staging_, Logger::Null())
           .status());

@@ -56,7 +56,9 @@ StatusOr<bool> HistoryReader::ReadFrame() {
         "this follows the end of the export; import one at a time");
   if (const auto* mark = ++rows_ == 1 ? row.Find(kHistoryMark) : nullptr) {
     if (mark->text != "1")
-      return InvalidArgumentError("a newer release has written this export");
+      return InvalidArgumentError("the export has the format " +
+                                  QuotedShort(mark->text) +
+                                  ", and this release reads only 1");
     is_export_ = true;
     return false;
   }
@@ -126,7 +128,9 @@ StatusOr<bool> HistoryReader::IsDeletion() const {
   const auto* const field =
       records_.row().Find(layout_.deleted.value_or("deleted"));
   if (IsUnset(field)) return false;
-  const std::string word = Lower(Trimmed(field->text));
+  std::string word = Lower(Trimmed(field->text));
+  // pandas writes these for a column of numbers with an empty cell.
+  if (word == "0.0" || word == "1.0") word.resize(1);
   if (std::ranges::count(kYes, word) > 0) return true;
   if (std::ranges::count(kNo, word) > 0) return false;
   return InvalidArgumentError("the field " + QuotedShort(field->name) + " is " +

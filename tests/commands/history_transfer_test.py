@@ -74,7 +74,7 @@ class TransferTest(unittest.TestCase):
                                          18: "purge a/1 b/1 b/2 -y"})
 
     def test_rows_of_one_transaction_stay_together(self) -> None:
-        table = ("key,value,time,author,deleted,tx\na,1,1700000000,ann,,7\nb,1,1700000000000,ann,0,7\n"
+        table = ("key,value,time,author,deleted,tx\na,1,1700000000,ann,,7\nb,1,1700000000000,ann,0.0,7\n"
                  "a,2,2023-11-14 23:13:20+01,ann,f,8\nb,,1700000000.5,ann,DELETE,8\n")
         for flags, revisions in ("", [2, 2, 3, 4]), ("--revision-field tx", [2, 2, 3, 3]):
             rows = self.rows(self.load(table, flags))
@@ -85,9 +85,14 @@ class TransferTest(unittest.TestCase):
     def test_a_user_becomes_a_claim_and_odd_times_stay(self) -> None:
         rows = [{"revision": 2, "key_base64": "AP8=", "value": "", "deadline": "2060-01-01T00:00:00.000000Z"},
                 {"revision": 3, "time": "2024-01-02T00:00:00.000000Z", "author": "root", "key": "a", "value": "1"},
-                {"revision": 4, "time": "2024-01-01T00:00:00.000000Z", "clock_went_back": True, "key": "a", "value": ""}]
+                {"revision": 4, "time": "2024-01-01T00:00:00.000000Z", "clock_went_back": True,
+                 "key": "a", "value": ""}]
         lines = [json.dumps(row).replace("author", "user") for row in [{"strata_history": 1}, *rows, {"changes": 3}]]
-        self.assertEqual(self.rows(self.load("\n".join(lines))), rows)
+        first, *timed, expiring = self.rows(self.load("\n".join(lines)))
+        self.assertEqual(timed, rows[1:])
+        # A deadline needs a change with a time.
+        self.assertEqual(first, {"revision": 2, "key_base64": "AP8=", "value": ""})
+        self.assertEqual(expiring, rows[0] | {"revision": 5, "time": expiring["time"]})
         self.load("\n".join(lines[:-1]), error="incomplete")
         self.load("\n".join(lines[:2] + lines[3:]), error="line 4: .* the file has 2")
 

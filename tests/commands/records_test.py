@@ -109,7 +109,8 @@ class RecordsTest(unittest.TestCase):
                 (consul, "--value-encoding base64", "--value-field=value"),
                 (b'{"key":"YQ==","mod_revision":2,"value":"Ygk="}', "--key-encoding base64", "--value-field=value",
                  "--value-encoding=base64"),
-                (b"key,value\na,\\x6209\n", "--value-encoding hex"), (b"key,value\na,X'6209'\n", "--value-encoding hex"),
+                (b"key,value\na,\\x6209\n", "--value-encoding hex"),
+                (b"key,value\na,X'6209'\n", "--value-encoding hex"),
                 (b"key\tvalue\na\tb\\t\nc\t\\N\n", "--value-encoding escaped", "--null=skip"),
                 (lines({"key": "c"}, {"key": "a", "value": "b\t"}), "--null skip")):
             self.load(content, *more, error=advice)

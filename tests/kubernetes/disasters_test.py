@@ -185,7 +185,8 @@ class Disasters(Cluster):
         self.settle("shop", "bad")
         self.compact()
         for scope in "--namespace shop", "--kubernetes":
-            self.assertCountEqual([line.split()[6] for line in self.ctl(f"history {scope} --since {good}").splitlines()],
+            lines = self.ctl(f"history {scope} --since {good}").splitlines()
+            self.assertCountEqual([line.split()[6] for line in lines],
                                   [f"/registry/{kind}/shop/web" for kind in ("deployments", "configmaps", "secrets")])
         self.helm("shop", "shop", [*application("shop", "bad"), manifest("ServiceAccount", "shop", "web")])
         self.kubectl("set image -n shop deployment/web web=worse")
