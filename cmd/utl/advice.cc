@@ -94,14 +94,14 @@ void AdviseRepair(const Facts& facts, std::vector<Advice>* all) {
   if (facts.starts || facts.db.is_leveldb ||
       (!facts.db.exists && !facts.log.exists))
     return;
-  std::string action = "stratautl db repair --data-dir " +
-                       (facts.has_data_dir ? facts.data_dir : "DIR") +
-                       " --to NEW";
+  constexpr std::string_view kInDirectory = "member/snap/db";
+  std::string source = facts.has_data_dir ? facts.data_dir : facts.db.path;
+  if (!facts.has_data_dir && source.ends_with(kInDirectory))
+    source.replace(source.size() - kInDirectory.size(), kInDirectory.size(),
+                   ".");
+  std::string action = "stratautl db repair --data-dir " + source + " --to NEW";
   if (!facts.wal_dir.empty()) action += " --wal-dir " + facts.wal_dir;
-  if (!facts.has_data_dir) {
-    action = "unless it is there, copy the file to DIR/member/snap/db; then " +
-             action;
-  } else if (!facts.others.empty()) {
+  if (facts.has_data_dir && !facts.others.empty()) {
     action =
         "only if the other members are lost too, because it creates a new "
         "cluster: " +

@@ -1,6 +1,8 @@
 #include <algorithm>
 
+#include "base/base64.h"
 #include "base/bytes.h"
+#include "base/env.h"
 #include "base/posix/owner.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/output.h"
@@ -21,16 +23,16 @@ struct RepairArguments {
   RepairOptions repair;
 };
 
-Json ReportJson(const Context& context, const RepairReport::Key& key) {
-  return {{"key", Bytes(context, key.key)}, {"revision", key.revision.value()}};
+Json ReportJson(const RepairReport::Key& key) {
+  return {{"key", EncodeBase64(key.key)}, {"revision", key.revision.value()}};
 }
-Json ReportJson(const Context&, const RepairReport::Revisions& range) {
+Json ReportJson(const RepairReport::Revisions& range) {
   return {{"first", range.first.value()}, {"last", range.last.value()}};
 }
 template <typename Item>
-Json ReportJson(const Context& context, const std::vector<Item>& items) {
+Json ReportJson(const std::vector<Item>& items) {
   Json list = Json::array();
-  for (const Item& item : items) list.push_back(ReportJson(context, item));
+  for (const Item& item : items) list.push_back(ReportJson(item));
   return list;
 }
 
@@ -55,29 +57,35 @@ void PrintReportList(const Context& context, const char* title,
     *context.out << "  " << ReportLine(items[i]) << "\n";
   }
   if (items.size() > kRepairLinesShown)
-    *context.out << "  and more, which a repair with -w json lists\n";
+    *context.out << "  and more, which the saved report lists\n";
+}
+
+Json RepairSummary(const std::string& directory, const RepairReport& report) {
+  return {{"data_dir", directory},
+          {"complete", report.complete},
+          {"revision", report.revision.value()},
+          {"keys", report.keys},
+          {"lost_key_count", report.lost_key_count},
+          {"uncertain_key_count", report.uncertain_key_count}};
+}
+
+Json WholeReport(const std::string& directory, const RepairReport& report) {
+  Json json = RepairSummary(directory, report);
+  json["lost_keys"] = ReportJson(report.lost_keys);
+  json["uncertain_keys"] = ReportJson(report.uncertain_keys);
+  json["lost_revisions"] = ReportJson(report.lost_revisions);
+  json["uncertain_revisions"] = ReportJson(report.uncertain_revisions);
+  json["incomplete_tables"] = report.incomplete_tables;
+  json["warnings"] = report.warnings;
+  json["faults"] = report.faults;
+  return json;
 }
 
 void PrintRepairReport(const Context& context, const std::string& directory,
                        const RepairReport& report) {
-  Json json = {{"data_dir", directory},
-               {"complete", report.complete},
-               {"revision", report.revision.value()},
-               {"keys", report.keys},
-               {"lost_key_count", report.lost_key_count},
-               {"uncertain_key_count", report.uncertain_key_count}};
-  if (context.format == Format::kJson) {
-    json["lost_keys"] = ReportJson(context, report.lost_keys);
-    json["uncertain_keys"] = ReportJson(context, report.uncertain_keys);
-    json["lost_revisions"] = ReportJson(context, report.lost_revisions);
-    json["uncertain_revisions"] =
-        ReportJson(context, report.uncertain_revisions);
-    json["incomplete_tables"] = report.incomplete_tables;
-    json["warnings"] = report.warnings;
-    json["faults"] = report.faults;
-    return PrintFields(context, json);
-  }
-  PrintFields(context, json);
+  if (context.format == Format::kJson)
+    return PrintFields(context, WholeReport(directory, report));
+  PrintFields(context, RepairSummary(directory, report));
   PrintReportList(context, "Damage", report.faults);
   PrintReportList(context, "Lost keys, which the new store has as deleted",
                   report.lost_keys);
@@ -115,6 +123,13 @@ line::Outcome RunRepair(const Context& context,
   ASSIGN_OR_RETURN(const RepairReport report,
                    RepairWithProgress(context, arguments));
   PrintRepairReport(context, arguments.to, report);
+  const std::string path = JoinPath(arguments.to, "repair-report.json");
+  const Status saved = WriteFileAtomically(
+      context.env, path, Dump(WholeReport(arguments.to, report)) + "\n");
+  *context.err << (saved.ok()
+                       ? "The report is saved in " + path
+                       : "Warning: the report is not saved: " + saved.message())
+               << "\n";
   *context.err << RootOwnerNote(context.env, arguments.to);
   return line::Outcome::Silently(report.complete ? 0 : kExitIncompleteRepair);
 }
@@ -129,7 +144,7 @@ void AddDbRepair(Command* db) {
   line::Flags& flags = command->flags;
   flags
       .Add("data-dir", &arguments->data_dir,
-           "The damaged data directory, not in use; it is only read")
+           "The damaged directory, not in use, or backup; only read")
       ->required = true;
   flags.Add("to", &arguments->to, "The new data directory")->required = true;
   flags.Add("wal-dir", &repair.wal_dir,
@@ -149,8 +164,7 @@ void AddDbRepair(Command* db) {
       "none,\n"
       "with 7 if the new store is incomplete, and with 1 if none was written.\n"
       "Example:\n\n"
-      "  stratautl db repair --data-dir data --to data.new -w json "
-      ">report.json";
+      "  stratautl db repair --data-dir data --to data.new";
   SetRun(command, arguments, RunRepair);
 }
 

@@ -529,6 +529,78 @@ TEST(RepairTest, ATruncationLosesNoRepeatedPut) {
   EXPECT_TRUE(Warns(report, "may repeat earlier writes"));
 }
 
+TEST(RepairTest, ALaterEqualPutDoesNotHideTheWritesBeforeIt) {
+  for (const int earlier_writes :
+       {10, 3000}) {  // with times on pages of their own
+    FakeEnv env;
+    auto db = OpenOn(&env, "/first").value();
+    for (int i = 0; i < earlier_writes; ++i)
+      CHECK_OK(db->Put("price", std::string(200, 'o')));
+    CHECK_OK(db->Put("job", "done"));
+    CHECK_OK(db->Snapshot("/backup"));
+    CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+    const std::string first_run = WithoutRootPages(&env);
+    db = OpenOn(&env, "/old").value();
+    CHECK_OK(db->Put("price", "new"));
+    CHECK_OK(db->Put("job", "done"));
+    const Contents truth = Contents::Of(db.get()).value();
+    CHECK_OK(db->Close());
+    CHECK_OK(env.RemoveAll("/old/member/index"));
+    CHECK_OK(WriteFileAtomically(&env, kDamagedDb, first_run));
+    const Repaired repaired = RepairAndCheck(&env, truth);
+    EXPECT_TRUE(earlier_writes == 10 ||
+                repaired.contents.values == truth.values);
+  }
+}
+
+TEST(RepairTest, ABackupFileIsRepairedWithoutALog) {
+  const Victim victim(6, {});
+  const auto env = victim.Copy();
+  CHECK_OK(victim.Open(env.get(), "/old")->Snapshot("/backup"));
+  const std::string backup = BytesOf(env.get(), "/backup");
+  for (const size_t cut : {size_t{20}, backup.size() / 3}) {
+    FakeEnv disk;
+    CHECK_OK(WriteFileAtomically(&disk, "/old",
+                                 backup.substr(0, backup.size() - cut)));
+    const RepairReport report = RepairAndCheck(&disk, victim.truth).report;
+    EXPECT_EQ(report.complete, cut == 20);  // a part of the checksum
+    EXPECT_GT(report.keys, victim.truth.values.size() / 2);
+  }
+  CHECK_OK(WriteFileAtomically(env.get(), "/text", std::string(9000, 't')));
+  EXPECT_EQ(RepairStore("/text", "/new", {.env = env.get()}).status().code(),
+            Code::kInvalidArgument);
+}
+
+TEST(RepairTest, ADiscardedEndOfTheLogIsNamed) {
+  const Victim victim(7, {.crashed = true});
+  const auto env = victim.Copy();
+  EXPECT_FALSE(Warns(RepairStore("/old", "/whole", {.env = env.get()}).value(),
+                     "discarded"));
+  std::vector<std::string> names = env->List("/old/member/wal").value();
+  std::erase_if(
+      names, [](const std::string& name) { return !name.ends_with(".wal"); });
+  const std::string path = "/old/member/wal/" + std::ranges::max(names);
+  const size_t end = BytesOf(env.get(), path).find_last_not_of('\0');
+  Patch(env.get(), path, (end / 512 - 1) * 512, std::string(1024, '\0'));
+  EXPECT_TRUE(Warns(RepairStore("/old", "/new", {.env = env.get()}).value(),
+                    "bytes at " + path));
+}
+
+TEST(RepairTest, WhatADamagedLeafStillServesComesBack) {
+  for (const bool compressed : {false, true}) {
+    const Victim victim(1, {.compressed = compressed});
+    const auto env = victim.Copy();
+    const std::vector<uint64_t> leaves = victim.Pages("key");
+    for (size_t i = leaves.size() / 8; i < leaves.size() / 3; ++i)
+      env->FlipBit(kDamagedDb, leaves[i] * kPage + 400, 0);
+    const RepairReport report = RepairAndCheck(env.get(), victim.truth).report;
+    ASSERT_FALSE(report.lost_keys.empty());
+    const auto db = OpenOn(env.get(), "/old", {.read_only = true}).value();
+    for (const RepairReport::Key& lost : report.lost_keys)
+      EXPECT_EQ(db->Get(lost.key).status().code(), Code::kDataLoss) << lost.key;
+  }
+}
+
 TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
   constexpr int kVersions = 3000;
   const auto key_of = [](int i) { return "key" + std::to_string(i % 100); };

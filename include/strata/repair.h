@@ -86,6 +86,7 @@ struct RepairReport {
 
 // Creates a store in `directory` from all that is intact in the database, the
 // index files and the log of the closed store `damaged`, which is only read.
+// That may also be a backup file.
 // The result is a new lineage, as after a restore, and is compressed if the
 // source is. Read the report before you use it.
 //

@@ -212,6 +212,14 @@ StatusOr<btree::Page> DamagedFile::Read(const btree::PageRef& ref) const {
   return source_.Damaged(ref.id, "the elements are invalid or out of order");
 }
 
+std::optional<btree::Page> DamagedFile::ReadUncheckedLeaf(
+    btree::PageId id) const {
+  const StatusOr<btree::Page> page = source_.Read(id);
+  if (!page.ok() || !page->is_leaf() || !IsWhollyReadable(page->run()))
+    return std::nullopt;
+  return *page;
+}
+
 StatusOr<DamagedFile::Walked> DamagedFile::Walk(const btree::Bucket& bucket,
                                                 const char* step,
                                                 const Visit& visit) const {

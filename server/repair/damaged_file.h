@@ -55,6 +55,8 @@ class DamagedFile {
   // DataLoss unless the page is intact, agrees with `ref`, and has valid
   // elements in order.
   StatusOr<btree::Page> Read(const btree::PageRef& ref) const;
+  // Whatever has the header of a leaf. Any of its elements may be wrong.
+  std::optional<btree::Page> ReadUncheckedLeaf(btree::PageId id) const;
 
   // Visits the elements that the bucket's tree reaches, in order. Fails only if
   // `visit` does, or the repair is canceled during `step`.

@@ -72,20 +72,29 @@ StatusOr<DamagedLog> DamagedLog::Open(const std::string& directory,
     // Until its first entry, only a segment's name says where the log is.
     log.last_ = std::max(names[i].first_index, LogIndex(1)) - 1;
     log.ends_in_damage_ = false;
-    RETURN_IF_ERROR(log.Scan(i, [&log](const StatusOr<wal::Record>& record) {
+    const auto note = [&log](const StatusOr<wal::Record>& record) {
       if (const Status noted = log.Note(record); !noted.ok()) {
         NoteFault(noted, &log.faults_);
         log.ends_in_damage_ = true;
       }
       return Status::Ok();
-    }));
+    };
+    RETURN_IF_ERROR(log.Scan(i, note, &log.torn_end_));
   }
   return log;
 }
 
+void DamagedLog::EndAt(LogIndex applied) {
+  last_ = applied;
+  restored_ = true;
+  ends_in_damage_ = false;
+  faults_.clear();
+}
+
 // A sector of zeros before intact records may be a torn write, or a lost one.
 // So unlike an open, this continues after it.
-Status DamagedLog::Scan(size_t segment, const VisitRecord& visit) const {
+Status DamagedLog::Scan(size_t segment, const VisitRecord& visit,
+                        std::string* torn_end) const {
   ASSIGN_OR_RETURN(const std::string bytes,
                    ReadDespiteErrors(*segments_[segment].file));
   uint32_t crc = wal::ParseFrame(bytes, 0).record.crc;
@@ -101,11 +110,16 @@ Status DamagedLog::Scan(size_t segment, const VisitRecord& visit) const {
       at += frame.bytes;
       continue;
     }
-    const wal::Tail::Kind tail =
-        wal::ExamineTail(bytes, at, WalOptions().max_batch_bytes).kind;
-    if (tail == wal::Tail::Kind::kClean && at > 0) return Status::Ok();
+    const wal::Tail tail =
+        wal::ExamineTail(bytes, at, WalOptions().max_batch_bytes);
+    if (tail.kind == wal::Tail::Kind::kClean && at > 0) return Status::Ok();
     const std::optional<uint64_t> next = Resynchronize(bytes, at, &crc);
-    if (!next && tail == wal::Tail::Kind::kTorn) return Status::Ok();
+    if (!next && tail.kind == wal::Tail::Kind::kTorn) {
+      if (torn_end != nullptr)
+        *torn_end = std::to_string(tail.end - at) + " bytes at " +
+                    segments_[segment].path + " offset " + std::to_string(at);
+      return Status::Ok();
+    }
     RETURN_IF_ERROR(visit(damage()));
     if (!next) return Status::Ok();
     at = *next;

@@ -20,8 +20,13 @@ class DamagedLog {
   static StatusOr<DamagedLog> Open(const std::string& directory,
                                    const RepairOptions* options);
 
+  // For a backup, which has no log and lacks no entry after its state.
+  void EndAt(LogIndex applied);
+
   const std::string& metadata() const { return metadata_; }
   const std::vector<std::string>& faults() const { return faults_; }
+  // The place and size of an end that looks like a torn write, if any.
+  const std::string& torn_end() const { return torn_end_; }
   // Where the oldest segment begins; 0 if there is none.
   LogIndex first() const {
     return segments_.empty() ? LogIndex() : segments_[0].name.first_index;
@@ -48,7 +53,8 @@ class DamagedLog {
   using VisitRecord = std::function<Status(const StatusOr<wal::Record>&)>;
 
   explicit DamagedLog(const RepairOptions* options) : options_(options) {}
-  Status Scan(size_t segment, const VisitRecord& visit) const;
+  Status Scan(size_t segment, const VisitRecord& visit,
+              std::string* torn_end = nullptr) const;
   Status Note(const StatusOr<wal::Record>& record);
   void NoteEntry(const raft::Entry& entry);
   void DropFrom(LogIndex index);
@@ -58,6 +64,7 @@ class DamagedLog {
   std::vector<wal::Segment> segments_;
   bool unsynced_ = false;  // a crash may have left it behind the database
   std::string metadata_;
+  std::string torn_end_;
   std::vector<Span> spans_;
   LogIndex last_;
   LogIndex committed_;

@@ -13,6 +13,7 @@
 #include "server/repair/row_decoder.h"
 #include "server/repair/saved_index.h"
 #include "server/state/command.h"
+#include "server/state/entry_stamp.h"
 
 namespace strata::server::repair {
 namespace {
@@ -103,8 +104,8 @@ class KeyCopier {
   }
 
  private:
-  using VisitPut =
-      std::function<Status(LogIndex, const etcdserverpb::PutRequest&)>;
+  using VisitPut = std::function<Status(LogIndex, int64_t micros,
+                                        const etcdserverpb::PutRequest&)>;
 
   Status CopyTree() {
     std::vector<ChangeRange> gaps;
@@ -163,6 +164,7 @@ class KeyCopier {
   Status FillGaps() {
     ASSIGN_OR_RETURN(const Revision sealed, EndLastGapAtSeal());
     RETURN_IF_ERROR(CopyFoundLeaves());
+    RETURN_IF_ERROR(CopyFromDamagedLeaves());
     RETURN_IF_ERROR(CopyFromLog());
     RETURN_IF_ERROR(draft_.Commit().status());
     RETURN_IF_ERROR(
@@ -219,6 +221,27 @@ class KeyCopier {
     return Status::Ok();
   }
 
+  // As for a get, the checksum in the index vouches for a single row.
+  Status CopyFromDamagedLeaves() {
+    const auto copy = [this](const Row& row) -> Status {
+      if (row.tombstone || !Overlaps(keys_.gaps, row.id, row.id))
+        return Status::Ok();
+      ASSIGN_OR_RETURN(
+          const bool intact,
+          index_.Confirms(row.kv.key, row.id, crc32c::Value(row.bytes)));
+      return intact ? CopyRow(row, /*may_be_obsolete=*/true) : Status::Ok();
+    };
+    for (const btree::PageId id : attempt_->found.damaged_leaves) {
+      const auto leaf = attempt_->file.ReadUncheckedLeaf(id);
+      for (int i = 0; leaf && i < leaf->count(); ++i) {
+        btree::Item item;
+        if (leaf->Get(i, &item))
+          RETURN_IF_ERROR(decoder_.ForEachRow(item, copy).status());
+      }
+    }
+    return Status::Ok();
+  }
+
   Status ForEachLoggedPut(const VisitPut& visit) const {
     Command command;
     return attempt_->log.ForEach(
@@ -229,7 +252,7 @@ class KeyCopier {
           if (request == nullptr) return Status::Ok();
           const KeyWrites writes(*request);
           for (const auto* put : writes.puts)
-            RETURN_IF_ERROR(visit(entry.index, *put));
+            RETURN_IF_ERROR(visit(entry.index, StampOf(*request).micros, *put));
           return Status::Ok();
         });
   }
@@ -257,7 +280,8 @@ class KeyCopier {
   Status CopyFromLog() {
     RETURN_IF_ERROR(draft_.Commit().status());
     return ForEachLoggedPut(
-        [this](LogIndex, const etcdserverpb::PutRequest& put) -> Status {
+        [this](LogIndex, int64_t,
+               const etcdserverpb::PutRequest& put) -> Status {
           for (const engine::KeyState& change : index_.LastChanges(put.key())) {
             ASSIGN_OR_RETURN(const bool missing, IsMissing(put.key(), change));
             const auto row = missing ? RowFromPut(put, change) : std::nullopt;
@@ -340,21 +364,33 @@ class KeyCopier {
     return Status::Ok();
   }
 
+  // 0 if it had none, or that is lost.
+  StatusOr<int64_t> MicrosOfLastPut() {
+    if (last_put_key_.empty()) return int64_t{0};
+    ASSIGN_OR_RETURN(const auto view, draft_.Commit());
+    engine::TimeBlock block;
+    RETURN_IF_ERROR(ReadTimeBlock(*view, last_put_.id.main, &block));
+    return block[last_put_.id.main].micros;
+  }
+
   // Nothing says at which entry the rows end, so this looks for the last put
-  // in the log. If it is not there, the entries are probably later. Of several
-  // equal puts it takes the first: to repeat writes loses less than to skip
-  // them.
+  // in the log. Only its time proves the place: a job may end each run with the
+  // same put, and the log may begin between two runs. If it is not there, the
+  // entries are probably later. Of several equal puts it takes the first: to
+  // repeat writes loses less than to skip them.
   Status FindPlaceInLog() {
+    ASSIGN_OR_RETURN(const int64_t time, MicrosOfLastPut());
     keys_.applied = {};
     uint64_t matches = 0;
-    RETURN_IF_ERROR(ForEachLoggedPut(
-        [&](LogIndex entry, const etcdserverpb::PutRequest& put) {
-          if (put.key() == last_put_key_ && RowFromPut(put, last_put_)) {
-            if (++matches == 1) keys_.applied = entry;
-          }
-          return Status::Ok();
-        }));
-    if (matches != 1) attempt_->findings.DoubtAfter(keys_.last);
+    RETURN_IF_ERROR(ForEachLoggedPut([&](LogIndex entry, int64_t micros,
+                                         const etcdserverpb::PutRequest& put) {
+      if ((time == 0 || micros == time) && put.key() == last_put_key_ &&
+          RowFromPut(put, last_put_)) {
+        if (++matches == 1) keys_.applied = entry;
+      }
+      return Status::Ok();
+    }));
+    if (matches != 1 || time == 0) attempt_->findings.DoubtAfter(keys_.last);
     if (matches > 1) {
       attempt_->findings.Warn("the history after revision " +
                               std::to_string(keys_.last.value()) +

@@ -108,6 +108,8 @@ StatusOr<FoundPages> FoundPages::Search(const DamagedFile& file,
     }
     const StatusOr<btree::Page> page = file.Read({btree::PageId(id)});
     if (!page.ok()) {
+      if (file.ReadUncheckedLeaf(btree::PageId(id)))
+        found.damaged_leaves.emplace_back(id);
       found.unreadable += id++ < high_water ? 1 : 0;
       continue;
     }

@@ -26,6 +26,7 @@ struct FoundPages {
   std::string_view last_bucket = {};     // the highest name that any page shows
   std::vector<KeyLeaf> key_leaves = {};  // by their first revision
   std::vector<btree::PageId> dictionary_leaves = {};
+  std::vector<btree::PageId> damaged_leaves = {};  // of any table
   // Of the tables for which RecognizeRow has a rule.
   std::map<engine::Table, std::vector<btree::PageId>> leaves = {};
   Revision newest = {};       // of all rows

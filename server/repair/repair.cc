@@ -35,22 +35,30 @@ Status RejoinInstead(const std::string& advice) {
       "(quorum_lost in the library), which creates a new cluster of one");
 }
 
+bool IsFile(Env* env, const std::string& path) {
+  return !env->List(path).ok() && env->Open(path, OpenMode::kReadOnly).ok();
+}
+
 class Repair {
  public:
   Repair(const NodeOptions& damaged, const RepairOptions* options)
       : options_(*options),
         env_(options->env),
         damaged_(damaged.data_dir),
-        paths_(damaged) {}
+        is_file_(IsFile(env_, damaged_)),
+        paths_(damaged) {
+    if (is_file_) paths_.database = damaged_;
+  }
 
   StatusOr<RepairReport> Run(const std::string& directory) {
     RETURN_IF_ERROR(CheckPaths(directory));
     ASSIGN_OR_RETURN(file_, DamagedFile::Open(paths_.database, &options_));
     ASSIGN_OR_RETURN(log_, DamagedLog::Open(paths_.wal, &options_));
     RETURN_IF_ERROR(FindStates());
+    if (is_file_) RETURN_IF_ERROR(AcceptAsBackup());
     ASSIGN_OR_RETURN(identity_, Identity::Read(env_, paths_.snap, *file_,
                                                states_[0], *log_));
-    if (identity_.has_other_voters && !options_.quorum_lost) {
+    if (identity_.has_other_voters && !is_file_ && !options_.quorum_lost) {
       return RejoinInstead(damaged_ +
                            " belongs to a member of a cluster. While the other "
                            "members have a quorum, let it rejoin them: "
@@ -72,6 +80,12 @@ class Repair {
     RETURN_IF_ERROR(staging_->Install());
     for (const std::string& alarm : made.cleared_alarms)
       report.warnings.push_back("cleared the alarm " + alarm);
+    if (!log_->torn_end().empty()) {
+      report.warnings.push_back(
+          "discarded the log's last " + log_->torn_end() +
+          ". After a crash, that write was never acknowledged; but if the file "
+          "was cut, writes are lost");
+    }
     for (const auto* faults :
          {&std::as_const(states_[0].faults), &log_->faults()}) {
       for (const std::string& fault : *faults)
@@ -93,10 +107,19 @@ class Repair {
       return InvalidArgumentError("a repair does not change " + damaged_ +
                                   "; name a new directory outside it");
     }
-    RETURN_IF_ERROR(
-        env_->List(paths_.member)
-            .status()
-            .WithContext(damaged_ + " is not a readable data directory"));
+    if (!is_file_) {
+      RETURN_IF_ERROR(
+          env_->List(paths_.member)
+              .status()
+              .WithContext(damaged_ + " is not a readable data directory"));
+    } else if (!options_.wal_dir.empty() ||
+               (("/" + damaged_).ends_with("/db") &&
+                Wal::Exists(env_, DirName(damaged_) + "/../wal"))) {
+      return InvalidArgumentError(
+          damaged_ +
+          " is only one file of a store; name its data directory, so that the "
+          "log and the index are used too");
+    }
     if (!options_.wal_dir.empty())
       RETURN_IF_ERROR(env_->List(paths_.wal).status());
     if (env_->Exists(engine::BackendPath(paths_.snap, BackendKind::kLevelDb))) {
@@ -118,6 +141,17 @@ class Repair {
       return Status(Code::kAlreadyExists,
                     directory + " is not an empty directory; name a new one",
                     Reason::kDirectoryNotEmpty);
+    }
+    return Status::Ok();
+  }
+
+  Status AcceptAsBackup() {
+    if (states_[0].newest()) {
+      log_->EndAt(states_[0].applied);
+    } else if (found_.key_leaves.empty() && found_.roots.empty()) {
+      return InvalidArgumentError(damaged_ +
+                                  " has no page of a database; if it is "
+                                  "compressed or encrypted, unpack it first");
     }
     return Status::Ok();
   }
@@ -258,7 +292,8 @@ class Repair {
   const RepairOptions& options_;
   Env* const env_;
   const std::string damaged_;
-  const DataPaths paths_;
+  const bool is_file_;  // a backup, and not a directory
+  DataPaths paths_;
   std::unique_ptr<DamagedFile> file_;
   std::optional<DamagedLog> log_;
   FoundPages found_;

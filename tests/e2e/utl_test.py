@@ -311,9 +311,12 @@ class UtlTest(unittest.TestCase):
 
         def repair(name):
             self.must("db", "repair", "--data-dir", self.data, "--to", self.root / name)
+            self.assertTrue(json.loads((self.root / name / "repair-report.json").read_text())["complete"])
             with Server(ETCD, self.root / name) as member:
                 self.assertEqual(self.served_hashes(member, (45,)), hashes)
         repair("from the other meta")
+        done = utl("db", "repair", "--data-dir", database(self.data), "--to", self.root / "no")
+        self.assertIn("name its data directory", str(done.stderr))
         copy = self.root / "copy"
         self.must("db", "copy", "--out", copy, "--data-dir", self.data)
         copy.replace(database(self.data))

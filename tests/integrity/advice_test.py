@@ -150,12 +150,14 @@ class Advice(unittest.TestCase):
             member.stop()
         file = files(self.data, "db")[0]
         flip(file, b"All1")
-        repair, restore = self.advice(file, f"--snapshots={self.root}/backups")
+        shutil.copy(file, self.root / "alone.db")
+        repair, restore = self.advice(self.root / "alone.db", f"--snapshots={self.root}/backups")
         self.assertEqual(self.follow(restore).returncode, 0)
         self.assert_new_has("SAVED")
-        (self.root / "DIR/member/snap").mkdir(parents=True)
-        shutil.copy(file, self.root / "DIR/member/snap/db")
         self.assertEqual(self.follow(repair).returncode, 7)
+        self.assert_new_has("SAVED")
+        # In its place, it has a log too.
+        self.assertEqual(self.follow(self.advice(file)[0]).returncode, 0)
         self.assert_new_has("SAVED")
 
     def test_lost_users_do_not_open_the_store(self) -> None:
