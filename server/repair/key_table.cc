@@ -164,7 +164,6 @@ class KeyCopier {
   Status FillGaps() {
     ASSIGN_OR_RETURN(const Revision sealed, EndLastGapAtSeal());
     RETURN_IF_ERROR(CopyFoundLeaves());
-    RETURN_IF_ERROR(CopyFromDamagedLeaves());
     RETURN_IF_ERROR(CopyFromLog());
     RETURN_IF_ERROR(draft_.Commit().status());
     RETURN_IF_ERROR(
@@ -216,27 +215,6 @@ class KeyCopier {
       const StatusOr<btree::Page> leaf = attempt_->file.Read({id});
       for (int i = 0; leaf.ok() && i < leaf->count(); ++i) {
         RETURN_IF_ERROR(decoder_.ForEachRow(ItemAt(*leaf, i), copy).status());
-      }
-    }
-    return Status::Ok();
-  }
-
-  // As for a get, the checksum in the index vouches for a single row.
-  Status CopyFromDamagedLeaves() {
-    const auto copy = [this](const Row& row) -> Status {
-      if (row.tombstone || !Overlaps(keys_.gaps, row.id, row.id))
-        return Status::Ok();
-      ASSIGN_OR_RETURN(
-          const bool intact,
-          index_.Confirms(row.kv.key, row.id, crc32c::Value(row.bytes)));
-      return intact ? CopyRow(row, /*may_be_obsolete=*/true) : Status::Ok();
-    };
-    for (const btree::PageId id : attempt_->found.damaged_leaves) {
-      const auto leaf = attempt_->file.ReadUncheckedLeaf(id);
-      for (int i = 0; leaf && i < leaf->count(); ++i) {
-        btree::Item item;
-        if (leaf->Get(i, &item))
-          RETURN_IF_ERROR(decoder_.ForEachRow(item, copy).status());
       }
     }
     return Status::Ok();
@@ -307,6 +285,9 @@ class KeyCopier {
     }
     std::string row = RowOf(record.key, change, record.value, record.lease);
     if (crc32c::Value(row) != change.checksum) {
+      if (const auto intact =
+              decoder_.FindInDamagedLeaves(change.id, change.checksum))
+        return AddPut(record.key, change, *intact);
       row = RowOf(record.key, change, kLostValue, record.lease);
       keys_.has_lost_values = true;
     }

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "base/crc32c.h"
 #include "engine/btree/zstd/catalog.h"
 
 namespace strata::server::repair {
@@ -54,7 +55,35 @@ Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
     ASSIGN_OR_RETURN(loaded[id], std::move(dictionary));
   }
   decompressor_.emplace(std::move(loaded));
+  for (const btree::PageId id : found.damaged_leaves) {
+    const auto leaf = file.ReadUncheckedLeaf(id);
+    for (int i = 0; leaf && i < leaf->count(); ++i) {
+      btree::Item item;
+      Row first;
+      if (leaf->Get(i, &item) &&
+          ParseRevisionKey(item.key, &first.id, &first.tombstone))
+        unchecked_.emplace(first.id, item.value);
+    }
+  }
   return Status::Ok();
+}
+
+std::optional<std::string_view> RowDecoder::FindInDamagedLeaves(
+    ChangeId put, uint32_t checksum) {
+  // Free pages and damaged keys may put other elements in between.
+  constexpr int kElementsTried = 8;
+  const auto key =
+      btree::KeyParts::Of(RevisionKey(put, /*tombstone=*/false).view());
+  auto at = unchecked_.upper_bound(put);
+  for (int i = 0; key && i < kElementsTried && at != unchecked_.begin(); ++i) {
+    const std::string_view element = (--at)->second;
+    if (at->first == put && crc32c::Value(element) == checksum) return element;
+    const auto stored = btree::ElementRows::FindUnverified(element, *key);
+    if (!stored) continue;
+    const auto row = decompressor_->Decompress(*stored, &buffer_);
+    if (row.ok() && crc32c::Value(*row) == checksum) return *row;
+  }
+  return std::nullopt;
 }
 
 StatusOr<bool> RowDecoder::ForEachRow(

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPAIR_ROW_DECODER_H_
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -30,9 +31,15 @@ class RowDecoder {
   // Visits the rows that can be decoded, and returns whether all can.
   StatusOr<bool> ForEachRow(const btree::Item& element,
                             const std::function<Status(const Row&)>& visit);
+  // As for a get, the checksum in the index vouches for a single row. The
+  // result is valid until the next call.
+  std::optional<std::string_view> FindInDamagedLeaves(engine::ChangeId put,
+                                                      uint32_t checksum);
 
  private:
   std::optional<btree::RowDecompressor> decompressor_;
+  // The elements of damaged leaves, by their first change.
+  std::multimap<engine::ChangeId, std::string_view> unchecked_;
   std::string buffer_;
 };
 

@@ -117,20 +117,6 @@ StatusOr<bool> SavedIndex::IsObsolete(std::string_view key, ChangeId put,
   return !listed && put.main <= complete_up_to_;
 }
 
-StatusOr<bool> SavedIndex::Confirms(std::string_view key, ChangeId put,
-                                    uint32_t checksum) const {
-  const engine::HashedKey hashed(key);
-  for (const auto& run : runs_) {
-    engine::RecordBuffer buffer;
-    engine::KeyRecord record;
-    if (!FindListed(*run, hashed, &buffer, &record)) continue;
-    ASSIGN_OR_RETURN(const bool found, record.Rewind(put));
-    if (found && record.newest.id == put)
-      return !record.newest.tombstone() && record.newest.checksum == checksum;
-  }
-  return false;
-}
-
 std::vector<engine::KeyState> SavedIndex::LastChanges(
     std::string_view key) const {
   const engine::HashedKey hashed(key);

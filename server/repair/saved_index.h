@@ -30,9 +30,6 @@ class SavedIndex {
   // has made this put obsolete.
   StatusOr<bool> IsObsolete(std::string_view key, engine::ChangeId put,
                             Revision compacted) const;
-  // Whether a file lists this change of the key, with the same checksum.
-  StatusOr<bool> Confirms(std::string_view key, engine::ChangeId put,
-                          uint32_t checksum) const;
   // The last change of the key in each file.
   std::vector<engine::KeyState> LastChanges(std::string_view key) const;
   Status ForEachChange(const Visit& visit) const;
