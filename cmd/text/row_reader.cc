@@ -23,7 +23,9 @@ std::string_view Unpadded(std::string_view text) {
 }
 
 Status NotUtf8Error() {
-  return InvalidArgumentError("not UTF-8; convert the file with iconv");
+  return InvalidArgumentError(
+      "not UTF-8; convert the file with iconv, or export binary columns in "
+      "hex");
 }
 
 // The place of the quote that closes the one at `at`, or one past the line.
@@ -121,7 +123,7 @@ bool LooksLikeJson(std::string_view head) {
 // The most frequent one outside quotes, in the first line that has any. That is
 // the header, Excel's "sep=;", or the first line below a title. If the number
 // of `columns` is known, one that gives that many wins.
-char CsvSeparator(std::string_view head, size_t columns) {
+char CsvSeparator(std::string_view head, size_t columns, std::string* fitting) {
   constexpr std::string_view kSeparators = ",;\t|";
   constexpr int kMostLines = 10;
   std::string found;
@@ -135,19 +137,24 @@ char CsvSeparator(std::string_view head, size_t columns) {
     if (c == '\n' && ++lines == kMostLines) break;
   }
   // Of several that fit, the first in the line: keys seldom contain one.
-  for (const char c : found) {
-    if (columns == 0) break;
-    if (std::cmp_equal(std::ranges::count(found, c) + 1, columns)) return c;
+  for (const char c : kSeparators) {
+    if (columns > 1 &&
+        std::cmp_equal(std::ranges::count(found, c) + 1, columns))
+      *fitting += c;
   }
+  std::ranges::sort(*fitting, {}, [&](char c) { return found.find(c); });
+  if (!fitting->empty()) return fitting->front();
   return std::ranges::max(kSeparators, {},
                           [&](char c) { return std::ranges::count(found, c); });
 }
 
 // Appends the content up to the closing quote, and removes both from `rest`.
 // Returns false if the field continues on the next line.
-bool TakeQuoted(std::string_view* rest, std::string* cell) {
+bool TakeQuoted(bool escaped, std::string_view* rest, std::string* cell) {
   for (;;) {
-    const size_t quote = rest->find('"');
+    size_t quote = escaped ? rest->find_first_of("\"\\") : rest->find('"');
+    while (quote != std::string_view::npos && (*rest)[quote] == '\\')
+      quote = rest->find_first_of("\"\\", quote + 2);
     cell->append(rest->substr(0, quote));
     if (quote == std::string_view::npos) return false;
     rest->remove_prefix(quote + 1);
@@ -210,7 +217,9 @@ Status RowReader::DetectFormat() {
     return Status::Ok();
   }
   header_text_ = Joined(header_, ",");
-  separator_ = CsvSeparator(head, header_.size());
+  separator_ = options_.escaped && head.find('\t') < head.find('\n')
+                   ? '\t'
+                   : CsvSeparator(head, header_.size(), &fitting_);
   if (!head.starts_with(std::string("sep=") + separator_)) return Status::Ok();
   return lines_.Next().status();
 }
@@ -289,14 +298,17 @@ StatusOr<bool> RowReader::NextInArray(DataRow* row) {
 // Spaces may precede a field's quote.
 StatusOr<std::vector<std::string>> RowReader::ReadCells(std::string_view line,
                                                         std::string* text) {
+  quoted_.clear();
+  if (options_.escaped && has_tabs()) return ReadEscapedCells(line, text);
   std::vector<std::string> cells;
   *text = line;
   for (bool more = true; more;) {
     std::string& cell = cells.emplace_back();
     const size_t first = line.find_first_not_of(' ');
     const bool quoted = first != std::string_view::npos && line[first] == '"';
+    quoted_.push_back(quoted);
     if (quoted) line.remove_prefix(first + 1);
-    while (quoted && !TakeQuoted(&line, &cell)) {
+    while (quoted && !TakeQuoted(options_.escaped, &line, &cell)) {
       ASSIGN_OR_RETURN(line, lines_.Next());
       if (line.empty() || text->size() > options_.max_row_bytes) {
         return InvalidArgumentError("a quote is not closed");
@@ -313,6 +325,29 @@ StatusOr<std::vector<std::string>> RowReader::ReadCells(std::string_view line,
     cell.append(trims_ || quoted ? Unpadded(plain) : plain);
     more = end != std::string_view::npos;
     if (more) line.remove_prefix(end + 1);
+  }
+  text->resize(WithoutLineEnd(*text).size());
+  return cells;
+}
+
+StatusOr<std::vector<std::string>> RowReader::ReadEscapedCells(
+    std::string_view line, std::string* text) {
+  std::vector<std::string> cells(1);
+  *text = line;
+  if (WithoutLineEnd(line) == "\\.") return cells;  // the end of a COPY
+  for (size_t at = 0; at < WithoutLineEnd(*text).size(); ++at) {
+    const char c = (*text)[at];
+    if (c == '\t') {
+      cells.emplace_back();
+      continue;
+    }
+    cells.back() += c;
+    if (c != '\\' || ++at == text->size()) continue;
+    cells.back() += (*text)[at];
+    if (at + 1 < text->size()) continue;
+    ASSIGN_OR_RETURN(line, lines_.Next());
+    if (text->append(line).size() > options_.max_row_bytes)
+      return InvalidArgumentError("a row is too long");
   }
   text->resize(WithoutLineEnd(*text).size());
   return cells;
@@ -357,7 +392,9 @@ Status RowReader::NameCells(std::vector<std::string> cells,
   }
   cells.resize(header_.size());
   for (size_t i = 0; i < cells.size(); ++i) {
-    row->fields.push_back({header_[i], std::move(cells[i])});
+    row->fields.push_back({.name = header_[i],
+                           .text = std::move(cells[i]),
+                           .quoted = i < quoted_.size() && quoted_[i]});
   }
   return Status::Ok();
 }

@@ -21,6 +21,7 @@ struct DataRow {
     std::string name = {};
     std::string text = {};  // a string's content, or else the JSON as it is
     Kind kind = Kind::kString;
+    bool quoted = false;  // in CSV
   };
 
   // Prefers a name in the same letter case. Null if there is none.
@@ -53,6 +54,9 @@ class RowReader {
     bool strict = false;
     // If set, the text is CSV without a header, and has these columns.
     std::vector<std::string> columns = {};
+    // A backslash keeps the next character in its field, and stays there too.
+    // Between tabs, quotes are then data, as PostgreSQL and MySQL write them.
+    bool escaped = false;
   };
 
   // `in` must outlive the reader.
@@ -66,6 +70,8 @@ class RowReader {
   uint64_t line() const { return line_; }
   bool is_json() const { return separator_ == '\0'; }   // after the first Next
   bool has_tabs() const { return separator_ == '\t'; }  // likewise
+  // Those that give the `columns` in the first line. The first of them is used.
+  const std::string& fitting_separators() const { return fitting_; }
   const std::vector<std::string>& header() const { return header_; }
   uint64_t read_bytes() const { return lines_.read_bytes(); }
 
@@ -77,6 +83,8 @@ class RowReader {
   // `line` is the row's first.
   StatusOr<std::vector<std::string>> ReadCells(std::string_view line,
                                                std::string* text);
+  StatusOr<std::vector<std::string>> ReadEscapedCells(std::string_view line,
+                                                      std::string* text);
   Status SetHeader(std::vector<std::string> cells);
   Status NameCells(std::vector<std::string> cells, DataRow* row) const;
 
@@ -84,6 +92,8 @@ class RowReader {
   LineReader lines_;
   uint64_t line_ = 0;
   char separator_ = '\0';
+  std::string fitting_;
+  std::vector<bool> quoted_;  // for each cell of the last row
   bool is_array_ = false;
   char last_token_ = ']';  // of the array; '}' is an object
   std::string_view rest_;  // of its current line

@@ -56,7 +56,7 @@ class RecordImport {
   uint64_t read_bytes() const { return reader_.file().read_bytes(); }
   uint64_t written() const { return written_; }
   uint64_t expired() const { return expired_; }
-  uint64_t skipped() const { return skipped_; }
+  uint64_t skipped() const { return reader_.skipped(); }
   const RecordLayout& layout() const { return reader_.layout(); }
   std::string warnings() const { return reader_.Warnings(); }
 
@@ -75,10 +75,7 @@ class RecordImport {
       ASSIGN_OR_RETURN(const bool found, reader_.Next());
       if (!found) return false;
       ASSIGN_OR_RETURN(std::optional<PlainRecord> record, reader_.Record());
-      if (!record) {
-        ++skipped_;
-        continue;
-      }
+      if (!record) continue;
       bytes += record->key.size() + record->value.size();
       batch->push_back({reader_.file().line(), *std::move(record)});
     }
@@ -123,7 +120,6 @@ class RecordImport {
 
   Db* const db_;
   RecordReader reader_;
-  uint64_t skipped_ = 0;
   uint64_t line_ = 0;
   uint64_t written_ = 0;
   uint64_t expired_ = 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <nlohmann/json.hpp>
 #include <optional>
 
 #include "base/base64.h"
@@ -39,8 +40,8 @@ std::optional<std::string> FromHex(std::string_view text) {
 
 // The escapes that PostgreSQL's COPY, mysql and redis-cli write.
 std::optional<std::string> FromEscapes(std::string_view text) {
-  constexpr std::string_view kNames = "abfnrtvZ0\\\"'";
-  constexpr std::string_view kBytes("\a\b\f\n\r\t\v\x1a\0\\\"'", 12);
+  constexpr std::string_view kNames = "abfnrtvZ0\\\"'\t\n";
+  constexpr std::string_view kBytes("\a\b\f\n\r\t\v\x1a\0\\\"'\t\n", 14);
   std::string bytes;
   for (size_t at = 0; at < text.size(); ++at) {
     if (text[at] != '\\') {
@@ -59,11 +60,31 @@ std::optional<std::string> FromEscapes(std::string_view text) {
   return bytes;
 }
 
+// Without the mark of MySQL's JSON, such as "base64:type15:".
+std::string_view Base64DigitsOf(std::string_view text) {
+  return text.starts_with("base64:type") ? text.substr(text.rfind(':') + 1)
+                                         : text;
+}
+
+// A key as MongoDB and DynamoDB write it, such as {"$oid":"65f1"} or {"S":"a"}.
+std::optional<std::string> FromTypedJson(const std::string& text) {
+  const auto json =
+      nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object() || json.size() != 1 || !json.begin()->is_string())
+    return std::nullopt;
+  const std::string type = json.begin().key();
+  if (type != "S" && type != "N" && type != "$oid" &&
+      !type.starts_with("$number"))
+    return std::nullopt;
+  return json.begin()->get<std::string>();
+}
+
 std::optional<std::string> FromEncoding(std::string_view encoding,
                                         const std::string& text) {
   if (encoding == "hex") return FromHex(text);
   if (encoding == "escaped") return FromEscapes(text);
-  StatusOr<std::string> bytes = DecodeAnyBase64(text);
+  StatusOr<std::string> bytes =
+      DecodeAnyBase64(std::string(Base64DigitsOf(text)));
   return bytes.ok() ? std::optional(*std::move(bytes)) : std::nullopt;
 }
 
@@ -92,6 +113,10 @@ StatusOr<std::string> FieldDecoder::Decode(const text::RowReader& file,
     field = suffixed;
     encoding = "base64";
   } else if (field == nullptr || !any_json) {
+    if (field != nullptr && field->kind == Field::Kind::kOther &&
+        encoding.empty()) {
+      if (auto plain = FromTypedJson(field->text)) return *std::move(plain);
+    }
     RETURN_IF_ERROR(row.Scalar(name, flag_).status());
   }
   if (encoding.empty()) RETURN_IF_ERROR(CheckIsText(file, row, field->text));
@@ -124,20 +149,43 @@ Status FieldDecoder::CheckIsText(const text::RowReader& file,
                                 Advice("hex"));
   } else if (file.has_tabs() && field.find('\\') != std::string_view::npos &&
              FromEscapes(field)) {
-    return InvalidArgumentError(QuotedShort(field) +
-                                " looks escaped, as by PostgreSQL or MySQL" +
-                                Advice("escaped"));
+    return LooksEscaped(field);
+  } else if (field.find("\\x") != std::string_view::npos &&
+             FromEscapes(field)) {
+    any_escaped_ = true;
   }
+  all_sql_ &= !file.is_json() && field.size() > 1 && field.starts_with('\'') &&
+              field.ends_with('\'');
   seen_bytes_ += field.size();
   if (all_hex_ && !is_marked) {
     const auto bytes = FromHex(field);
     all_hex_ = bytes && IsPlainText(*bytes);
   }
   if (all_base64_) {
-    const auto bytes = DecodeBase64(field);
+    const auto bytes = DecodeBase64(Base64DigitsOf(field));
     all_base64_ = bytes.ok() && (field.ends_with('=') || IsPlainText(*bytes));
   }
   return Status::Ok();
+}
+
+StatusOr<std::optional<std::string>> FieldDecoder::DecodeMember(
+    const text::RowReader& file, const std::string& field) const {
+  if (encoding_ == "text" || field.find('\\') == std::string::npos)
+    return std::optional(field);
+  std::optional<std::string> plain = FromEscapes(field);
+  if (encoding_.empty()) {
+    if (file.has_tabs() && (plain || field == "\\N"))
+      return LooksEscaped(field);
+    return std::optional(field);
+  }
+  if (plain ? IsUtf8(*plain) : field == "\\N") return plain;
+  return InvalidArgumentError(QuotedShort(field) + " is not escaped UTF-8");
+}
+
+Status FieldDecoder::LooksEscaped(std::string_view field) const {
+  return InvalidArgumentError(QuotedShort(field) +
+                              " looks escaped, as by PostgreSQL or MySQL" +
+                              Advice("escaped"));
 }
 
 std::string FieldDecoder::Advice(std::string_view encoding) const {
@@ -147,6 +195,13 @@ std::string FieldDecoder::Advice(std::string_view encoding) const {
 }
 
 std::string FieldDecoder::Warning() const {
+  if (any_escaped_)
+    return "Warning: a " + role_ + " looks escaped, as by Redis" +
+           Advice("escaped") + "\n";
+  if (seen_bytes_ > 0 && all_sql_)
+    return "Warning: each " + role_ +
+           " is in single quotes, which were stored too; export CSV or JSON "
+           "instead of SQL\n";
   if (seen_bytes_ < kTellingBytes || !(all_hex_ || all_base64_)) return "";
   const char* const encoding = all_hex_ ? "hex" : "base64";
   return "Warning: each " + role_ + " looks like " + encoding +

@@ -2,6 +2,7 @@
 #define STRATA_CMD_UTL_FIELD_DECODER_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,12 +25,16 @@ class FieldDecoder {
   StatusOr<std::string> Decode(const text::RowReader& file,
                                const text::DataRow& row,
                                const std::string& name, bool any_json);
-  // Empty unless all fields so far look encoded.
+  // A field of CSV that becomes a member of a JSON object. Nullopt is null.
+  StatusOr<std::optional<std::string>> DecodeMember(
+      const text::RowReader& file, const std::string& field) const;
+  // Empty unless the fields so far look encoded.
   std::string Warning() const;
 
  private:
   Status CheckIsText(const text::RowReader& file, const text::DataRow& row,
                      std::string_view field);
+  Status LooksEscaped(std::string_view field) const;
   std::string Advice(std::string_view encoding) const;
 
   const std::string role_;
@@ -38,6 +43,8 @@ class FieldDecoder {
   uint64_t seen_bytes_ = 0;
   bool all_base64_ = true;
   bool all_hex_ = true;
+  bool all_sql_ = true;       // in single quotes
+  bool any_escaped_ = false;  // has \x and two digits
 };
 
 inline constexpr char kBase64Suffix[] = "_base64";

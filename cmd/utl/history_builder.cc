@@ -70,8 +70,8 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   for (const HistoryLine& line : lines) {
     if (line.kind == kGap) continue;
     const auto& [key, value, deadline] = line.record;
-    if (gaps_ == 0 && (lowest_.empty() || key < lowest_)) lowest_ = key;
-    if (gaps_ == 0 && key > highest_) highest_ = key;
+    if (lowest_.empty() || key < lowest_) lowest_ = key;
+    if (key > highest_) highest_ = key;
     untimed_deadlines_.erase(key);
     if (line.kind == kDelete) {
       txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
@@ -130,8 +130,7 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
   const keep::Floor end = {store_->revision(),
                            micros == 0 ? keep::kUnknownTime : micros};
   const keep::KeySpan keys = {gap.record.key, gap.gap_end};
-  has_rule_ = ++gaps_ > 1 || (!lowest_.empty() && !(keys.Contains(lowest_) &&
-                                                    keys.Contains(highest_)));
+  ++gaps_;
   keep::AddLoss(
       {.keys = keys, .from = Revision(1), .unlisted = end, .until = end},
       &losses_);
@@ -141,6 +140,9 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
 // for those a rule keeps all that the compaction takes.
 Status HistoryBuilder::Finish(Timestamp now) {
   RETURN_IF_ERROR(SetUntimedDeadlines(now));
+  has_rule_ = gaps_ > 1 || (!losses_.empty() && !lowest_.empty() &&
+                            !(losses_[0].keys.Contains(lowest_) &&
+                              losses_[0].keys.Contains(highest_)));
   if (has_rule_) {
     RETURN_IF_ERROR(store_->ChangeKept(
         {.kind = keep::KeepChange::Kind::kSet,

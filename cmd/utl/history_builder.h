@@ -50,7 +50,7 @@ class HistoryBuilder {
   // Of current keys whose last change has no time, as with etcd's leases. The
   // store takes a deadline only from a change that has one.
   std::map<std::string, Timestamp> untimed_deadlines_;
-  std::string lowest_, highest_;  // of the keys before the first gap
+  std::string lowest_, highest_;  // of all keys
   uint64_t changes_ = 0;
   uint64_t absent_deletes_ = 0;
   uint64_t gaps_ = 0;

@@ -97,6 +97,9 @@ Status HistoryImport::Finish() {
               {{"changes", written() - absent}, {"gaps", builder_->gaps()}});
   std::ostream& err = *context_.err;
   if (!reader_.is_export()) err << reader_.records().Warnings();
+  if (const uint64_t nulls = reader_.records().skipped(); nulls > 0)
+    err << "Warning: left out " << text::Counted(nulls, "change")
+        << " to null, so the earlier values remain\n";
   if (absent > 0)
     err << "Warning: left out " << text::Counted(absent, "deletion")
         << " of keys that did not exist; the table may lack the first state\n";

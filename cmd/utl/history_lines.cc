@@ -194,6 +194,7 @@ StatusOr<int64_t> HistoryReader::MicrosOf(
     }
   }
   if (nanos) micros = *nanos / 1000;
+  if (micros == 0) micros = 1;  // a common time for seed rows; 0 is "unknown"
   if (micros && engine::Stamp{*micros}.known()) return *micros;
   return InvalidArgumentError(
       "the field " + QuotedShort(time.name) + " is " + QuotedShort(word) +
@@ -206,7 +207,7 @@ Status HistoryReader::CheckUnusedFields() const {
   const std::string author = layout_.author.value_or("author"),
                     deleted = layout_.deleted.value_or("deleted");
   const auto* const unused = records_.FindUnused(
-      {layout_.time, author, deleted, layout_.revision, "revision"});
+      {layout_.time, author, deleted, layout_.revision, "revision", "value"});
   for (const auto& [name, flag] : {std::pair(&author, "--author-field"),
                                    std::pair(&deleted, "--deleted-field")}) {
     if (name->empty() || row.Find(*name) != nullptr) continue;

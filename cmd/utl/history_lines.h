@@ -60,7 +60,9 @@ class HistoryReader {
 
   RecordReader records_;
   const HistoryLayout layout_;
-  FieldDecoder names_{"author", "text"};
+  FieldDecoder names_{"author", records_.layout().value_encoding == "escaped"
+                                    ? "escaped"
+                                    : "text"};
   bool is_export_ = false;
   bool ended_ = false;  // the export's last line has been read
   uint64_t rows_ = 0;

@@ -13,7 +13,15 @@
 
 namespace strata::utl {
 
+namespace {
+
 using RowField = text::DataRow::Field;
+
+bool IsBinary(std::string_view encoding) {
+  return encoding == "base64" || encoding == "hex";
+}
+
+}  // namespace
 
 void AppendBytesMember(std::string_view name, std::string_view bytes,
                        std::string* line) {
@@ -56,7 +64,9 @@ RecordReader::RecordReader(std::istream* in, const RecordLayout& given)
     : given_(given),
       file_(in, {.max_row_bytes = 2 * given.max_record_bytes + (1 << 20),
                  .strict = true,
-                 .columns = text::ParseList(given.columns)}) {}
+                 .columns = text::ParseList(given.columns),
+                 .escaped = given.key_encoding == "escaped" ||
+                            given.value_encoding == "escaped"}) {}
 
 bool RecordReader::Has(const std::string& name) const {
   return row_.Find(name) != nullptr ||
@@ -65,6 +75,9 @@ bool RecordReader::Has(const std::string& name) const {
 
 StatusOr<bool> RecordReader::Next() {
   ASSIGN_OR_RETURN(const bool found, file_.Next(&row_));
+  if (quoted_tabs_line_ == 0 && file_.has_tabs() &&
+      std::ranges::any_of(row_.fields, &RowField::quoted))
+    quoted_tabs_line_ = file_.line();
   if (std::exchange(has_rows_, true) || found || file_.header().empty())
     return found;
   // It may be the only record of a file without a header.
@@ -83,6 +96,13 @@ Status RecordReader::ChooseKey() {
         "this record has a field \"key\", but the first had only \"id\"; "
         "choose one with --key-field");
   if (Has(layout_.key)) return Status::Ok();
+  if (file_.is_json() &&
+      (Has("Items") || (Has("Item") && row_.fields.size() == 1))) {
+    return InvalidArgumentError("there is no field " +
+                                QuotedShort(layout_.key) +
+                                "; pass --key-field, or take DynamoDB's "
+                                "records with `jq -c '.Item // .Items[]'`");
+  }
   if (Has("kvs")) {
     return InvalidArgumentError(
         "this is a response of etcd; take its records with `jq -c '.kvs[]'`, "
@@ -114,11 +134,36 @@ StatusOr<std::string> RecordReader::Key() {
       "the key is empty; remove the record, or pass a --key-prefix");
 }
 
+StatusOr<std::optional<std::string>> RecordReader::WholeRow() const {
+  const std::string& encoding = given_.value_encoding;
+  if (IsBinary(encoding) || (file_.is_json() && encoding == "escaped"))
+    return InvalidArgumentError(
+        "--value-encoding " + encoding +
+        " is for one field; name it with --value-field");
+  if (file_.is_json()) return std::optional(row_.text);
+  Json object;
+  for (const RowField& field : row_.fields) {
+    ASSIGN_OR_RETURN(const auto text, values_.DecodeMember(file_, field.text));
+    object[field.name] = text ? Json(*text) : Json();
+  }
+  return std::optional(Dump(object));
+}
+
+// In CSV, databases write "" for an empty string and nothing for null. Most
+// other programs do not, so that takes --null.
+bool RecordReader::IsNull(const RowField& field) const {
+  if (file_.is_json()) return field.kind == RowField::Kind::kNull;
+  if (field.quoted) return false;
+  return field.text == "\\N" ||
+         (file_.has_tabs() ? field.text == "NULL"
+                           : field.text.empty() && !given_.null.empty());
+}
+
 StatusOr<std::optional<std::string>> RecordReader::Value() {
   using Result = std::optional<std::string>;
   if (!layout_.whole && layout_.value.empty()) {
-    layout_.whole =
-        !Has("value") && given_.null.empty() && given_.value_encoding.empty();
+    layout_.whole = !Has("value") && given_.null.empty() &&
+                    !IsBinary(given_.value_encoding);
     if (!layout_.whole) layout_.value = "value";
   }
   if (layout_.whole) {
@@ -127,20 +172,16 @@ StatusOr<std::optional<std::string>> RecordReader::Value() {
           "this record has a field \"value\", but the first had none; pass "
           "--null empty or --null skip for those without, or --whole to store "
           "all fields");
-    if (file_.is_json()) return Result(row_.text);
-    Json object;
-    for (const RowField& field : row_.fields) object[field.name] = field.text;
-    return Result(Dump(object));
+    return WholeRow();
   }
   const RowField* const field = row_.Find(layout_.value);
   if (!Has(layout_.value) &&
       (!file_.is_json() || (!given_.value.empty() && given_.null.empty())))
     return row_.Require(layout_.value, "--value-field").status();
   const bool is_null =
-      field == nullptr ? !Has(layout_.value)
-                       : (file_.is_json() ? field->kind == RowField::Kind::kNull
-                                          : field->text == "\\N") &&
-                             IsUnset(row_.Find(layout_.value + kBase64Suffix));
+      field == nullptr
+          ? !Has(layout_.value)
+          : IsNull(*field) && IsUnset(row_.Find(layout_.value + kBase64Suffix));
   if (!is_null) {
     ASSIGN_OR_RETURN(
         std::string value,
@@ -153,7 +194,10 @@ StatusOr<std::optional<std::string>> RecordReader::Value() {
         (field == nullptr ? " is missing" : " is null") +
         "; pass --null with empty, skip or text");
   }
-  if (given_.null == "skip") return Result();
+  if (given_.null == "skip") {
+    ++skipped_;
+    return Result();
+  }
   return Result(given_.null == "text" && field != nullptr ? field->text : "");
 }
 
@@ -209,6 +253,18 @@ StatusOr<std::optional<PlainRecord>> RecordReader::Record() {
 
 std::string RecordReader::Warnings() const {
   std::string lines = keys_.Warning() + values_.Warning();
+  if (quoted_tabs_line_ > 0 && given_.value_encoding != "text") {
+    lines += "Warning: the quotes in line " +
+             std::to_string(quoted_tabs_line_) +
+             " were read as in CSV; for a file of PostgreSQL or MySQL, pass "
+             "--value-encoding escaped\n";
+  }
+  if (const std::string& fit = file_.fitting_separators(); fit.size() > 1) {
+    lines +=
+        "Warning: the columns were split at " + QuotedShort(fit.substr(0, 1)) +
+        ", but " + QuotedShort(fit.substr(1, 1)) +
+        " fits too; to choose, give the file a header instead of --columns\n";
+  }
   if (empty_key_line_ == 0 || given_.key_prefix.empty()) return lines;
   return lines + "Warning: the key in line " + std::to_string(empty_key_line_) +
          " is empty, so its record has the prefix itself as its key\n";

@@ -69,11 +69,14 @@ class RecordReader {
   const text::DataRow::Field* FindUnused(
       std::initializer_list<std::string_view> used) const;
 
-  std::string Warnings() const;  // whole lines
+  uint64_t skipped() const { return skipped_; }  // nulls
+  std::string Warnings() const;                  // whole lines
 
  private:
   bool Has(const std::string& name) const;
   Status ChooseKey();
+  StatusOr<std::optional<std::string>> WholeRow() const;
+  bool IsNull(const text::DataRow::Field& field) const;
 
   const RecordLayout given_;
   RecordLayout layout_ = given_;
@@ -83,6 +86,8 @@ class RecordReader {
   FieldDecoder values_{"value", given_.value_encoding};
   bool has_rows_ = false;
   uint64_t empty_key_line_ = 0;
+  uint64_t quoted_tabs_line_ = 0;  // the first with quotes between tabs
+  uint64_t skipped_ = 0;
 };
 
 // The first line of `db export --history` has this member.

@@ -119,6 +119,26 @@ class RecordsTest(unittest.TestCase):
         self.assertEqual(self.stored(b'{"key":"a","value":null}', "--null=text"), {"a": "null"})
         self.load(lines({"id": "1", "value": ""}, {"id": "2", "key": "a"}), error="line 2: this record has a field")
 
+    def test_the_dialects_of_databases(self) -> None:
+        escaped = "--columns=key,value", "--value-encoding=escaped"
+        self.assertEqual(self.stored(b'a, b\t"open\nc\t""\nd\t1\\\n2\\\t\ne\t\\\\\n\\.\n', *escaped),
+                         {"a, b": '"open', "c": '""', "d": "1\n2\t", "e": "\\"})
+        self.assertEqual(self.stored(b'"a","\\"\\xc3\\xa9\\""\n', *escaped), {"a": '"é"'})
+        whole = b"id\tname\tnote\n1\ta\\nb\t\\N\n"
+        self.load(whole, error="--value-encoding escaped")
+        self.assertEqual(json.loads(self.stored(whole, escaped[1])["1"]), {"id": "1", "name": "a\nb", "note": None})
+        self.assertEqual(self.stored(b'key,value\na,\nb,""\nc,"\\N"\n', "--null=skip"), {"b": "", "c": "\\N"})
+        self.load(b"key\tvalue\na\tNULL\n", error="is null")
+        self.assertEqual(list(self.stored(lines({"id": {"$oid": "65"}}, {"id": {"S": "a"}}))), ["65", "a"])
+
+    def test_a_doubtful_reading_is_named(self) -> None:
+        self.stored(b"key,value\n")
+        file = self.store.with_suffix(".csv")
+        for content, warning in ((b"user|1,ann\n", "fits too"), (b'a\t"b"\n', "read as in CSV"), (b"'a',1\n", "SQL"),
+                                 (b"a,\\xc3\\xa9\n", "Redis"), (b"a,base64:type15:AP8=\n", "base64"), (b"a,b\n", "^$")):
+            file.write_bytes(content)
+            self.assertRegex(run(STRATAUTL, "db", "import", file, self.store, "--columns=key,value").stderr, warning)
+
     def test_its_own_outputs_are_read_or_refused(self) -> None:
         self.assertEqual(self.stored(lines({"key": "\\x00", "value": "\\N"})), {"\\x00": "\\N"})
         store = self.store
