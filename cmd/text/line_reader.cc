@@ -1,7 +1,7 @@
 #include "cmd/text/line_reader.h"
 
-#include <algorithm>
 #include <cerrno>
+#include <cstring>
 
 #include "cmd/text/encoding.h"
 
@@ -46,10 +46,9 @@ StatusOr<std::string_view> LineReader::Head() {
 }
 
 StatusOr<std::string_view> LineReader::Next() {
-  const auto stops = [](char c) { return c == '\n' || c == '\r' || c == '\0'; };
   for (size_t size = 0;;) {
     const std::string_view rest = std::string_view(text_).substr(next_);
-    size = std::find_if(rest.begin() + size, rest.end(), stops) - rest.begin();
+    size += std::strcspn(text_.c_str() + next_ + size, "\r\n");  // or to a NUL
     if (size > max_line_bytes_) {
       return InvalidArgumentError("it is longer than " +
                                   std::to_string(max_line_bytes_) + " bytes");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <set>
 
 #include "base/strings.h"
@@ -36,6 +37,29 @@ size_t ClosingQuote(std::string_view line, size_t at) {
   return at;
 }
 
+// What a backslash and `name` stand for. 0 for a rare or an invalid escape.
+char CommonEscape(char name) {
+  if (name == '"' || name == '\\') return name;
+  return name == 'n' ? '\n' : '\0';
+}
+
+// As ClosingQuote, but nothing unless the string is valid and has only those
+// escapes. The parser takes ten times as long to tell.
+std::optional<size_t> EndOfCommonString(std::string_view line, size_t at) {
+  for (++at; at + 1 < line.size(); ++at) {
+    const auto c = static_cast<unsigned char>(line[at]);
+    if (c > '"' && c < 0x80 && c != '\\') continue;
+    if (c == '"') return at;
+    if (c >= 0x80) {
+      const size_t size = Utf8CharacterSize(line.substr(at));
+      if (size == 0) break;
+      at += size - 1;
+    }
+    if (c < ' ' || (c == '\\' && CommonEscape(line[++at]) == '\0')) break;
+  }
+  return std::nullopt;
+}
+
 // The part of `line` up to where `depth`, the number of open braces, is zero.
 size_t SizeOfObject(std::string_view line, int64_t* depth) {
   for (size_t at = 0; at < line.size(); ++at) {
@@ -49,16 +73,22 @@ size_t SizeOfObject(std::string_view line, int64_t* depth) {
 // Returns the names and values of an object in turn, as they are spelled: a
 // parser would round the numbers. Empty if `line` is not a valid object.
 std::vector<std::string_view> SplitJsonObject(std::string_view line) {
-  std::string standard(line);  // with zeros for Python's NaN and Infinity
+  // For the parser: with zeros for Python's NaN and Infinity, and without the
+  // content of common strings.
+  std::string standard;
   std::vector<std::string_view> parts;
   size_t begin = 1;
   int64_t depth = 0;
   for (size_t at = 0; at < line.size(); ++at) {
     const char c = line[at];
     if (c == '"') {
-      at = ClosingQuote(line, at);
+      const std::optional<size_t> common = EndOfCommonString(line, at);
+      const size_t end = common ? *common : ClosingQuote(line, at);
+      standard += common ? "\"\"" : line.substr(at, end + 1 - at);
+      at = end;
       continue;
     }
+    standard += c;
     if (depth == 1 && (c == ':' || c == ',' || c == '}')) {
       parts.push_back(Unpadded(line.substr(begin, at - begin)));
       begin = at + 1;
@@ -68,7 +98,7 @@ std::vector<std::string_view> SplitJsonObject(std::string_view line) {
     if (c != 'N' && c != 'I' && c != '-') continue;
     for (const std::string_view word : {"NaN", "Infinity", "-Infinity"}) {
       if (!line.substr(at).starts_with(word)) continue;
-      standard.replace(at, word.size(), word.size(), ' ')[at + 1] = '0';
+      standard.replace(standard.size() - 1, 1, " 0 ");
       at += word.size() - 1;
       break;
     }
@@ -79,10 +109,18 @@ std::vector<std::string_view> SplitJsonObject(std::string_view line) {
 
 // REQUIRES: `json` is a valid string
 std::string UnquoteJson(std::string_view json) {
-  if (json.find('\\') == std::string_view::npos) {
-    return std::string(json.substr(1, json.size() - 2));
+  std::string_view rest = json.substr(1, json.size() - 2);
+  std::string text;
+  text.reserve(rest.size());
+  for (;;) {
+    const size_t escape = rest.find('\\');
+    text.append(rest.substr(0, escape));
+    if (escape == std::string_view::npos) return text;
+    text += CommonEscape(rest[escape + 1]);
+    if (text.back() == '\0')
+      return nlohmann::json::parse(json).get<std::string>();
+    rest.remove_prefix(escape + 2);
   }
-  return nlohmann::json::parse(json).get<std::string>();
 }
 
 FieldKind KindOfJson(std::string_view json) {

@@ -122,7 +122,8 @@ StatusOr<std::string> FieldDecoder::Decode(const text::RowReader& file,
   if (encoding.empty()) RETURN_IF_ERROR(CheckIsText(file, row, field->text));
   if (encoding.empty() || encoding == "text") return field->text;
   std::optional<std::string> bytes = FromEncoding(encoding, field->text);
-  if (bytes && field->kind == Field::Kind::kString) return *std::move(bytes);
+  if (bytes && (field->kind == Field::Kind::kString || encoding == "escaped"))
+    return *std::move(bytes);
   return InvalidArgumentError("the field " + QuotedShort(field->name) +
                               " is not " + std::string(encoding) + ": " +
                               QuotedShort(field->text));

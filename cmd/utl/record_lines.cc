@@ -33,7 +33,21 @@ void AppendBytesMember(std::string_view name, std::string_view bytes,
         .append("\"");
     return;
   }
-  line->append("\":").append(Dump(bytes));
+  // Plain text has only these five escapes. Dump takes several times as long.
+  const size_t begin = line->append("\":\"").size();
+  line->resize(begin + 2 * bytes.size());
+  char* out = line->data() + begin;
+  for (char c : bytes) {
+    if (static_cast<unsigned char>(c) < ' ' || c == '"' || c == '\\') {
+      *out++ = '\\';
+      if (c == '\t') c = 't';
+      if (c == '\n') c = 'n';
+      if (c == '\r') c = 'r';
+    }
+    *out++ = c;
+  }
+  line->resize(out - line->data());
+  *line += '"';
 }
 
 void AppendTimeMember(std::string_view name, Timestamp time,

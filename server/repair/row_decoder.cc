@@ -77,7 +77,7 @@ std::optional<std::string_view> RowDecoder::FindInDamagedLeaves(
   auto at = unchecked_.upper_bound(put);
   for (int i = 0; key && i < kElementsTried && at != unchecked_.begin(); ++i) {
     const std::string_view element = (--at)->second;
-    if (at->first == put && crc32c::Value(element) == checksum) return element;
+
     const auto stored = btree::ElementRows::FindUnverified(element, *key);
     if (!stored) continue;
     const auto row = decompressor_->Decompress(*stored, &buffer_);

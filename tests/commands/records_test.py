@@ -1,6 +1,7 @@
 """stratautl db export and db import."""
 import base64
 import datetime
+import itertools
 import json
 import pathlib
 import subprocess
@@ -146,6 +147,15 @@ class RecordsTest(unittest.TestCase):
                                ("export --history", "pass --history"), ("keys", "base64"), ("get \\x00", "base64")):
             output = run(STRATAUTL, "db", *command.split(), "-w", "json", "--data-dir", store).stdout
             self.assertEqual(self.load(output.encode(), error=error)["written"], 0)
+
+    def test_json_strings_are_read_as_python_reads_them(self) -> None:
+        parts = '"', "\\", "\n", "\t", "n", "é", "/", ""
+        values = {str(i): "".join(three) for i, three in enumerate(itertools.product(parts, repeat=3))}
+        for only_ascii in False, True:
+            text = json.dumps([{"key": key, "value": value} for key, value in values.items()], ensure_ascii=only_ascii)
+            self.assertEqual(self.stored(text.encode()), values)
+        for bad in b"\\q", b"\t", b"\xe9", b"\xed\xa0\x80", b"\\ud800", b"\\":
+            self.load(b'{"key":"a","value":"%s"}' % bad, error="line 1: not")
 
     def test_arrays_keep_their_numbers(self) -> None:
         array = b'[{"id":12345678901234567,"value":"}\\""},\n {"id": 2,\r\n"value": [{}]}]\n[]'
