@@ -68,7 +68,8 @@ std::unique_ptr<Printer> NewPrinter(const Screen& screen,
 }
 
 // Whether each selected change that is not compacted has a time after `time`.
-StatusOr<bool> AreAllLater(Db* db, ChangesOptions selected, Timestamp time) {
+StatusOr<bool> AreAllLater(Db* db, const ChangesOptions& selected,
+                           Timestamp time) {
   bool all = true;
   RETURN_IF_ERROR(
       VisitNewestFirst(db, selected, [&](const WatchedChange& change) {
