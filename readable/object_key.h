@@ -19,7 +19,7 @@ inline constexpr std::array kServerLeaseKinds = {"masterleases/",
                                                  "peerserverleases/"};
 
 // The state of running programs and allocators, which nobody writes by hand,
-// and whose past is of no use to them.
+// and whose old versions they cannot use.
 inline constexpr std::array kTransientKinds = {
     "csinodes/",         "csistoragecapacities/",
     "events/",           "ipaddresses/",

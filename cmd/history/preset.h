@@ -14,7 +14,7 @@ namespace strata::history {
 // The rules of `keep set --kubernetes`. Each busy kind has a share of the
 // budget, so that it cannot push out people's edits.
 //
-// A rule does not record who has set it. The preset knows its own by their
+// A rule does not record its creator. The preset knows its own by their
 // budgets, which are odd numbers of bytes; any other under the root is a
 // user's, and stays.
 class Preset {
