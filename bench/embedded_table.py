@@ -54,8 +54,13 @@ class Sheet:
 
 
 def overlap(ours: list[float], theirs: list[float]) -> bool:
-    """Whether their difference is within the spread of the rounds, which makes it a tie."""
+    """Whether their difference is within the spread of the rounds."""
     return min(ours) <= max(theirs) and min(theirs) <= max(ours)
+
+
+def is_tie(ours: list[float], theirs: list[float]) -> bool:
+    low, high = sorted([statistics.median(ours), statistics.median(theirs)])
+    return high <= 1.1 * low and overlap(ours, theirs)
 
 
 def ranked_cells(rounds: Rounds, ranked: bool = True) -> dict[str, str]:
@@ -64,7 +69,7 @@ def ranked_cells(rounds: Rounds, ranked: bool = True) -> dict[str, str]:
     if not ranked or len(rounds) < 2:
         return cells
     best = min(rounds.values(), key=statistics.median)
-    return {store: f"**{text}**" if overlap(rounds[store], best) else text for store, text in cells.items()}
+    return {store: f"**{text}**" if is_tie(rounds[store], best) else text for store, text in cells.items()}
 
 
 def cell(value: float) -> str:

@@ -12,7 +12,7 @@ from typing import Any
 import reads_plot
 import real_records
 import size_plot
-from embedded_table import STORES, Rounds, cell, overlap, ranked_cells, settings_of
+from embedded_table import STORES, Rounds, cell, is_tie, overlap, ranked_cells, settings_of
 from server_tables import stratabench_report
 from tables import parse_table, table
 
@@ -91,17 +91,18 @@ def rounds_by_row(report: Any) -> dict[str, Rounds]:
 
 
 def verdict(rounds: Rounds) -> str:
-    """Strata with default options against the best peer, as in "0.75× LMDB" or "ties LMDB"."""
+    """Strata with default options against the best peer, as in "0.75× LMDB", "1.61× LMDB?" or "ties LMDB"."""
     peers = {store: statistics.median(values) for store, values in rounds.items() if not store.startswith("Strata")}
     if not peers or "Strata" not in rounds:
         return "-"
     best = min(peers, key=lambda store: peers[store])
     ours = statistics.median(rounds["Strata"])
+    if is_tie(rounds["Strata"], rounds[best]):
+        return f"ties {best}"
     # A win must hold against every peer, and a loss only against the best.
-    for peer in sorted(peers, key=lambda store: peers[store]) if ours < peers[best] else [best]:
-        if overlap(rounds["Strata"], rounds[peer]):
-            return f"ties {peer}"
-    return f"{cell(ours / peers[best])}× {best}" if peers[best] else f"above {best}"
+    rivals = list(peers) if ours < peers[best] else [best]
+    uncertain = any(overlap(rounds["Strata"], rounds[peer]) for peer in rivals)
+    return (f"{cell(ours / peers[best])}× {best}" if peers[best] else f"above {best}") + "?" * uncertain
 
 
 def lines_of(report: Any, labels: dict[str, str], stores: list[str]) -> Iterator[list[str]]:

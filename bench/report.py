@@ -25,6 +25,7 @@ import pods_table
 import postgres_compare
 import postgres_kubernetes
 import records_table
+import threads_table
 from server_tables import ServerTables, kubernetes_headline, stratabench
 
 TOP = pathlib.Path(__file__).resolve().parents[1]
@@ -73,6 +74,7 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "low memory": lambda tables: records_table.measure_low_memory(tables.args),
     "edits": lambda tables: records_table.measure_edits(tables.args),
     "value sizes": lambda tables: records_table.measure_sizes(tables.args),
+    "threads": lambda tables: threads_table.measure(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
     "kubernetes on postgres": lambda tables: postgres_kubernetes.measure(tables.args),
@@ -104,6 +106,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--keys", type=int, default=100_000)
     parser.add_argument("--stratad", default=str(TOP / "bazel-bin/cmd/stratad"))
     parser.add_argument("--echo", default=str(TOP / "bazel-bin/bench/echo_server"))
+    parser.add_argument("--threads-bench", default=str(TOP / "bazel-bin/bench/threads_bench"))
     parser.add_argument("--etcd", default=ETCD_3_5, help="'' to leave it out")
     parser.add_argument("--scratch", help="a directory on the disk to be measured; default: TMPDIR")
     parser.add_argument("--note", default="", help="what a reader of the results should know")

@@ -1,4 +1,7 @@
-"""report.py writes its tables from stratabench's results: report_test.py STRATABENCH STRATAD STRATAUTL ECHO_SERVER"""
+"""report.py writes its tables from stratabench's results.
+
+report_test.py STRATABENCH STRATAD STRATAUTL ECHO_SERVER THREADS_BENCH
+"""
 import argparse
 import json
 import os
@@ -23,12 +26,12 @@ import server_tables  # noqa: E402
 import size_plot  # noqa: E402
 
 PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
-            for flag, path in zip(["stratabench", "stratad", "stratautl", "echo"], sys.argv[1:])]
+            for flag, path in zip(["stratabench", "stratad", "stratautl", "echo", "threads-bench"], sys.argv[1:])]
 SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes", *["10"] * 4,
          "--trial-seconds=0.1", "--compact-seconds=0.1", "--pods-size=1MB", "--pods-etcd-size", "--pods-rate=100",
          "--search-steps=1", "--step-seconds=0.2", "--failovers=1"]
 # The other sections with servers use the same code as the cost.
-SECTIONS = ["setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
+SECTIONS = ["threads", "setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
 
 
 class ReportTest(unittest.TestCase):
@@ -46,6 +49,7 @@ class ReportTest(unittest.TestCase):
 
         old, new = sections(before), sections(page.read_text())
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
+        self.assertRegex(new["threads"], r"view and get +(\| +[\d.,]+ ){4}\|\n")
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
@@ -163,8 +167,12 @@ class RecordsTest(unittest.TestCase):
 
     def test_a_win_must_hold_against_every_peer(self) -> None:
         peers = {"LMDB": [4.0, 4.0, 4.0], "SQLite": [1.0, 6.0, 9.0]}
-        self.assertEqual(records_table.verdict({"Strata": [2.0] * 3, **peers}), "ties SQLite")
+        self.assertEqual(records_table.verdict({"Strata": [2.0] * 3, **peers}), "0.50× LMDB?")
         self.assertEqual(records_table.verdict({"Strata": [8.0] * 3, **peers}), "2.00× LMDB")
+
+    def test_a_tie_is_within_a_tenth(self) -> None:
+        for ours, verdict in ((82, "ties LMDB"), (83, "1.11× LMDB?"), (121, "1.61× LMDB?")):
+            self.assertEqual(records_table.verdict({"Strata": [70, ours, 130], "LMDB": [60, 75, 90]}), verdict)
 
     def test_the_plot_has_logarithmic_axes(self) -> None:
         plot = size_plot.draw({"get": {"Strata": {16: 1, 1024: 2, 65536: 4}}})

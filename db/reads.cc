@@ -206,6 +206,12 @@ StatusOr<DbStats> Db::GetStats() const {
                  .leases = static_cast<int64_t>(leases.size())};
 }
 
+StatusOr<std::optional<Record>> ViewSource::ReadKey(
+    std::string_view key) const {
+  return api::FirstRecord(
+      Range({.range = {.key = key}, .revision = revision()}));
+}
+
 Revision ReadView::revision() const {
   return source_ != nullptr ? source_->revision() : Revision();
 }
@@ -221,7 +227,10 @@ Status ReadView::CheckRevision(Revision requested) const {
 }
 
 StatusOr<std::optional<Record>> ReadView::Get(std::string_view key) const try {
-  return api::FirstRecord(Range({.range = {.key = key}}));
+  RETURN_IF_ERROR(CheckRevision(Revision()));
+  // Range decides what the empty key means.
+  return key.empty() ? source_->ViewSource::ReadKey(key)
+                     : source_->ReadKey(key);
 } catch (const std::bad_alloc&) {
   return OutOfMemoryError();
 }

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/loop/lazy_loop.h"
+#include "base/host/threads.h"
 #include "base/status.h"
 #include "db/key_bounds.h"
 #include "engine/stamp.h"
@@ -21,6 +21,14 @@ class TimedView final : public ViewSource {
       : view_(std::move(view)), time_(time) {}
 
   Revision revision() const override { return view_->revision(); }
+  StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override {
+    ASSIGN_OR_RETURN(std::optional<Record> record, view_->ReadKey(key));
+    if (!record) return record;
+    ASSIGN_OR_RETURN(const Deadlines deadlines,
+                     view_->ReadDeadlines({&key, 1}));
+    if (!deadlines.empty() && HasPassed(deadlines[0])) record.reset();
+    return record;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override;
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override;
   StatusOr<Deadlines> ReadDeadlines(
@@ -158,8 +166,7 @@ StatusOr<RangeResult> TimedView::Range(const RangeRequest& request) const {
 }  // namespace
 
 ReadView WithoutExpiredKeys(const ReadView& view, Timestamp time) {
-  const Timestamp now =
-      engine::TimestampOf(NewLazyLoop("strata-clock")->WallNow());
+  const Timestamp now = engine::TimestampOf(SystemWallNow());
   return ReadView(
       std::make_shared<TimedView>(view.source(), std::min(time, now)));
 }

@@ -12,6 +12,10 @@
 // What a backend that compresses offers beyond engine/backend.h.
 namespace strata::engine {
 
+// Of the files beside the index that belong to a compressed backend
+// (engine/btree/zstd/dictionary_files.h).
+inline constexpr std::string_view kDictionarySuffix = ".dictionary";
+
 // A copy of a database that keeps its rows compressed. Only a program that
 // knows the version of its format can open it.
 struct CompressedFile {

@@ -44,6 +44,12 @@ std::vector<HistoryGap> WithoutPrefix(const std::string& prefix,
   return gaps;
 }
 
+Record WithoutPrefix(size_t size, const Record& record) {
+  KeyValue kv = *record;
+  kv.key.remove_prefix(size);
+  return {kv, std::make_shared<const Record>(record)};
+}
+
 // Rewrites the hints of a view, which may outlive its Db.
 struct ViewHints {
   Status operator()(const Status& status, std::string_view begin,
@@ -91,6 +97,13 @@ class PrefixedSource : public ViewSource {
         hints_{std::move(prefixed), view_.revision()} {}
 
   Revision revision() const override { return view_.revision(); }
+  StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override {
+    auto found = view_.Get(AddPrefix(prefix_)(key));
+    if (!found.ok()) return hints_(found.status(), key, api::KeyAfter(key));
+    if (std::optional<Record>& record = *found)
+      record = WithoutPrefix(prefix_.size(), *record);
+    return found;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     StatusOr<RangeResult> result = view_.Range(AddPrefix(prefix_)(request));
     if (result.ok()) return CutPrefix(prefix_.size(), *std::move(result));
@@ -141,12 +154,6 @@ class PrefixedChangeSource : public ChangeSource {
   const std::string prefix_;
   bool started_ = false;
 };
-
-Record WithoutPrefix(size_t size, const Record& record) {
-  KeyValue kv = *record;
-  kv.key.remove_prefix(size);
-  return {kv, std::make_shared<const Record>(record)};
-}
 
 class PrefixedDiffSource : public DiffSource {
  public:

@@ -41,6 +41,9 @@ inline constexpr char kArchiveBookmark[] = "archive-bookmark";  // its writer
 // above, or a suffix of the path that it will become.
 inline constexpr char kRestoring[] = ".restoring";
 
+// In the data directory of a store that a repair has created.
+inline constexpr char kRepairReport[] = "repair-report.json";
+
 // The path of an entry of `data_dir`/member.
 inline std::string InMember(const std::string& data_dir, const char* entry) {
   return JoinPath(JoinPath(data_dir, kMember), entry);

@@ -74,6 +74,11 @@ FaultDomain::~FaultDomain() {
   while (!inherited() && calls_.Sum() > 0) SleepFor(kRetryPause);
 }
 
+std::shared_ptr<FaultDomain> FaultDomain::Share() {
+  if (std::shared_ptr<FaultDomain> copy = self_.Share()) return copy;
+  return shared_from_this();
+}
+
 bool FaultDomain::inherited() const { return forks_ != ForkCount(); }
 
 bool FaultDomain::IsInside() const {

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "base/mutex.h"
+#include "base/sharded_pointer.h"
 #include "base/shortage.h"
 #include "base/thread_shards.h"
 #include "strata/types.h"
@@ -116,6 +117,12 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
 
   FaultDomain();  // only for make_shared
   ~FaultDomain();
+
+  // Like shared_from_this(). While the references are sharded, threads that
+  // call it do not contend, and the domain keeps itself alive.
+  std::shared_ptr<FaultDomain> Share();
+  void ShardReferences() { self_.Exchange(shared_from_this()); }
+  void UnshardReferences() { self_.Exchange(nullptr); }
 
   static FaultDomain* Current() {
     return scope_ == nullptr ? nullptr : scope_->domain_;
@@ -233,6 +240,7 @@ class FaultDomain : public std::enable_shared_from_this<FaultDomain> {
   bool remote_ = false;
 
   ThreadShards calls_;
+  AtomicShardedPointer<FaultDomain> self_;
   std::atomic<int> threads_ = 0;
   std::atomic<int> effects_ = 0;
   std::atomic<bool> abandoned_ = false;

@@ -96,6 +96,10 @@ Duration MonotonicNow() {
   return std::chrono::steady_clock::now().time_since_epoch();
 }
 
+int64_t SystemWallNow() {
+  return Duration(std::chrono::system_clock::now().time_since_epoch()).count();
+}
+
 void SleepFor(Duration duration) { std::this_thread::sleep_for(duration); }
 
 }  // namespace strata

@@ -26,6 +26,7 @@ Status NoThreadError();
 
 // For the code around a store, which has no Loop.
 Duration MonotonicNow();
+int64_t SystemWallNow();  // as Loop::WallNow
 void SleepFor(Duration duration);
 
 }  // namespace strata

@@ -38,10 +38,7 @@ class ThreadedLoop : public Loop {
   Time Now() const override {
     return std::chrono::steady_clock::now().time_since_epoch();
   }
-  int64_t WallNow() const override {
-    return Duration(std::chrono::system_clock::now().time_since_epoch())
-        .count();
-  }
+  int64_t WallNow() const override { return SystemWallNow(); }
   void Post(Function function) override;
   TimerId After(Duration delay, Function function) override;
   void Cancel(TimerId timer) override;

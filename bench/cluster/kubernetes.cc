@@ -7,6 +7,7 @@
 
 #include "bench/cluster/kubernetes_traffic.h"
 #include "bench/measure/format.h"
+#include "cmd/history/preset.h"
 #include "strata/client.h"
 
 namespace strata::bench {
@@ -77,12 +78,14 @@ void CheckLatencies(PaceResult* result) {
 Status SetKeepRules(const Cluster& cluster) {
   ASSIGN_OR_RETURN(const auto db,
                    Client::Connect(cluster.spec().caller.cluster));
-  for (const char* const kind :
-       {"leases/", "masterleases/", "events/", "secrets/"}) {
-    RETURN_IF_ERROR(db->Keep({.prefix = cluster.prefix() + kind}));
+  history::KeepFlags flags;
+  flags.etcd_prefix = "/";
+  flags.rule.age = cluster.spec().history_age;
+  for (KeepRule& rule : history::Preset(flags, {}).Rules()) {
+    rule.prefix.replace(0, 1, cluster.prefix());
+    RETURN_IF_ERROR(db->Keep(rule));
   }
-  return db->Keep(
-      {.prefix = cluster.prefix(), .age = cluster.spec().history_age});
+  return Status::Ok();
 }
 
 Status AddKeptBytes(const Cluster& cluster, Measurement* measurement) {

@@ -91,14 +91,16 @@ Status IndexedVersions::Changes(const ChangeQuery& query, const RowSink& sink) {
   if (query.index == ChangeQuery::kKey) return ChangesOfKey(query, sink);
   int64_t left = query.limit;
   StatusOr<std::string_view> found = std::string_view();
+  const std::string_view index = query.unindexed ? "r" : query.name;
   const auto visit = [&](std::string_view row, std::string_view key) {
-    if (!row.starts_with(query.name)) return false;
+    if (!row.starts_with(index)) return false;
+    if (query.unindexed && !key.starts_with(query.name)) return true;
     found = Find(key, TrailingNumber(row));
     if (!found.ok() || found->empty()) return false;
     sink(key, ValueIn(*found), AuthorIn(*found));
     return --left > 0;
   };
-  RETURN_IF_ERROR(WalkIndex(Numbered(query.name, query.until), visit));
+  RETURN_IF_ERROR(WalkIndex(Numbered(index, query.until), visit));
   return found.status();
 }
 

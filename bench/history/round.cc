@@ -61,6 +61,12 @@ constexpr PastRow kPastRows[] = {
        return store.Changes({ChangeQuery::kFolder, call.folder, 50, call.at},
                             sink);
      }},
+    {"page-floor", kHistoryFolders,
+     [](auto& store, auto& call, auto& sink) {
+       return store.Changes(
+           {ChangeQuery::kFolder, call.folder, 50, call.at, /*unindexed=*/true},
+           sink);
+     }},
     {"author", kHistoryAuthors,
      [](auto& store, auto& call, auto& sink) {
        return store.Changes({ChangeQuery::kAuthor, call.author, 50}, sink);
@@ -252,6 +258,10 @@ class HistoryRunner {
     StartRow(name + "-first");
     ASSIGN_OR_RETURN(const double first, Pass(row, &calls));
     AddTime(name + "-first", first);
+    // A cache may admit a block only at its second read. A slow row would have
+    // no time for a third.
+    StartRow(name);
+    RETURN_IF_ERROR(Pass(row, &calls).status());
     StartRow(name);
     std::vector<double> passes;
     do {

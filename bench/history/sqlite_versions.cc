@@ -48,12 +48,16 @@ class SqliteVersions final : public PeerVersions {
         "ORDER BY rev DESC",
         "SELECT key, value, author FROM history WHERE author = ? AND rev <= ? "
         "ORDER BY rev DESC"};
+    static constexpr const char* kUnindexed =
+        "SELECT key, value, author FROM history NOT INDEXED WHERE folder = ? "
+        "AND rev <= ? ORDER BY rev DESC";
     int64_t left = query.limit;
     const auto visit = [&](sqlite3_stmt* row) {
       sink(Sql::Column(row, 0), Sql::Column(row, 1), Sql::Column(row, 2));
       return --left > 0;
     };
-    return db_.Query(kSql[query.index], {query.name, query.until}, visit);
+    return db_.Query(query.unindexed ? kUnindexed : kSql[query.index],
+                     {query.name, query.until}, visit);
   }
 
   Status Scan(const ScanQuery& query, const RowSink& sink) override {

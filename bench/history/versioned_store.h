@@ -39,6 +39,8 @@ struct ChangeQuery {
   std::string_view name = {};
   int64_t limit = 1;  // at least 1
   int64_t until = kLatestRevision;
+  // A peer filters all changes, as if its writes kept no index of folders.
+  bool unindexed = false;
 };
 
 // Selects the keys that existed at a revision.

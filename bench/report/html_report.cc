@@ -256,9 +256,12 @@ std::string HtmlCell(const WorkloadSummary& workload,
   if (cell == nullptr) return Element("td", "", "-" + TextElement("small", ""));
   const Standing standing = workload.StandingOf(*cell);
   std::string text = standing == Standing::kTied ? "tie: " : "";
-  text += FormatNumber(cell->median()) + TextElement("small", cell->Spread());
-  return Element("td", standing == Standing::kNone ? "" : ClassOf("best"),
-                 text);
+  text += FormatNumber(cell->median());
+  if (standing == Standing::kUncertain)
+    text.append(" (").append(workload.UncertainRatio(*cell)).append(")");
+  const bool leads = standing == Standing::kBest || standing == Standing::kTied;
+  return Element("td", leads ? ClassOf("best") : "",
+                 text + TextElement("small", cell->Spread()));
 }
 
 std::string HtmlTable(const WorkloadSummary& workload) {
@@ -277,10 +280,12 @@ std::string HtmlTable(const WorkloadSummary& workload) {
   }
   std::string html =
       Element("div", ClassOf("scroll"), Element("table", "", rows));
-  if (rows.find(ClassOf("best")) != std::string::npos) {
-    html += TextElement("small",
-                        "Bold: better than the others in every round, or tied "
-                        "within the spread of the rounds.");
+  if (workload.targets.size() > 1 && workload.targets[0].rounds.size() > 1) {
+    html += TextElement(
+        "small",
+        "Bold: better than the others in every round, or tied "
+        "within the spread of the rounds and 10%. A ? is uncertain: further "
+        "from the best, but their rounds overlap.");
   }
   return html;
 }

@@ -89,8 +89,10 @@ ReportJson SummaryToJson(const Report& report) {
                                 {"max", metric.max()}};
         const Standing standing = workload.StandingOf(metric);
         if (standing == Standing::kNone) continue;
-        metrics[metric.name]["standing"] =
-            standing == Standing::kBest ? "best" : "tie";
+        metrics[metric.name]["standing"] = standing == Standing::kBest ? "best"
+                                           : standing == Standing::kTied
+                                               ? "tie"
+                                               : "uncertain";
       }
       array.push_back({{"workload", workload.name},
                        {"target", target.name},

@@ -53,6 +53,27 @@ void AddRound(const Measurement& round, bool several, TargetSummary* target) {
   }
 }
 
+// The results for this metric whose rounds overlap with those of the best
+// median, the best first.
+std::vector<const MetricSummary*> LeadersIn(
+    const MetricSummary& metric, const std::vector<TargetSummary>& targets) {
+  std::vector<const MetricSummary*> row;
+  for (const TargetSummary& target : targets) {
+    const MetricSummary* const cell = target.Find(metric.name);
+    if (cell == nullptr) continue;
+    if (cell->values.size() < 2) return {};
+    row.push_back(cell);
+  }
+  if (row.size() < 2 || metric.better == Better::kNeither) return {};
+  std::ranges::stable_sort(row, {}, [&metric](const MetricSummary* cell) {
+    return metric.better == Better::kHigher ? -cell->median() : cell->median();
+  });
+  std::erase_if(row, [best = row[0]](const MetricSummary* cell) {
+    return cell->min() > best->max() || best->min() > cell->max();
+  });
+  return row;
+}
+
 }  // namespace
 
 double MetricSummary::median() const { return Median(values); }
@@ -88,26 +109,21 @@ std::vector<const MetricSummary*> WorkloadSummary::Metrics() const {
 }
 
 Standing WorkloadSummary::StandingOf(const MetricSummary& metric) const {
-  std::vector<const MetricSummary*> row;
-  for (const TargetSummary& target : targets) {
-    const MetricSummary* const cell = target.Find(metric.name);
-    if (cell == nullptr) continue;
-    if (cell->values.size() < 2) return Standing::kNone;
-    row.push_back(cell);
-  }
-  if (row.size() < 2 || metric.better == Better::kNeither) {
-    return Standing::kNone;
-  }
-  const MetricSummary* const best =
-      metric.better == Better::kHigher
-          ? std::ranges::max(row, {}, &MetricSummary::median)
-          : std::ranges::min(row, {}, &MetricSummary::median);
-  const auto overlaps = [best](const MetricSummary* cell) {
-    return cell->min() <= best->max() && best->min() <= cell->max();
-  };
-  if (!overlaps(&metric)) return Standing::kNone;
-  return std::ranges::count_if(row, overlaps) > 1 ? Standing::kTied
-                                                  : Standing::kBest;
+  constexpr double kTiedRatio = 1.1;
+  const std::vector<const MetricSummary*> leaders = LeadersIn(metric, targets);
+  if (std::ranges::count(leaders, &metric) == 0) return Standing::kNone;
+  if (leaders.size() == 1) return Standing::kBest;
+  const double best = leaders[0]->median();
+  const double other = (&metric == leaders[0] ? leaders[1] : &metric)->median();
+  return std::max(best, other) <= kTiedRatio * std::min(best, other)
+             ? Standing::kTied
+             : Standing::kUncertain;
+}
+
+std::string WorkloadSummary::UncertainRatio(const MetricSummary& metric) const {
+  const MetricSummary* const best = LeadersIn(metric, targets).at(0);
+  if (best == &metric || best->median() == 0) return "?";
+  return FormatNumber(metric.median() / best->median()) + "×?";
 }
 
 std::vector<WorkloadSummary> Summarize(const Report& report) {

@@ -39,7 +39,10 @@ struct TargetSummary {
 enum class Standing {
   kNone,  // behind, or not ranked
   kBest,  // each of its rounds beats every round of the other targets
-  kTied,  // one of several whose rounds overlap with those of the best median
+  // Its rounds overlap with the leader's, and their medians are within a tenth.
+  // The leader, which has the best median, is compared with the runner-up.
+  kTied,
+  kUncertain,  // as kTied, but the medians are further apart
 };
 
 struct WorkloadSummary {
@@ -50,6 +53,9 @@ struct WorkloadSummary {
   std::vector<const MetricSummary*> Metrics() const;
   // Of one target's `metric`. A single round has no spread, and is not ranked.
   Standing StandingOf(const MetricSummary& metric) const;
+  // For kUncertain: its ratio to the best median, as in "1.61×?". The leader
+  // has only "?".
+  std::string UncertainRatio(const MetricSummary& metric) const;
 };
 
 // Groups the measurements, in the order of their first appearance. The result

@@ -73,8 +73,22 @@ std::string TextSettings(std::vector<Setting> settings) {
   return text;
 }
 
+std::string StandingMark(const WorkloadSummary& workload,
+                         const MetricSummary& cell) {
+  switch (workload.StandingOf(cell)) {
+    case Standing::kBest:
+      return " *";
+    case Standing::kTied:
+      return " =";
+    case Standing::kUncertain:
+      return std::string(1, ' ').append(workload.UncertainRatio(cell));
+    case Standing::kNone:
+      break;
+  }
+  return "";
+}
+
 std::string TextTable(const WorkloadSummary& workload) {
-  constexpr const char* kMarks[] = {"", " *", " ="};  // by Standing
   std::vector<TextRow> rows = {{workload.name}};
   std::string alignment = "l";
   for (const TargetSummary& target : workload.targets) {
@@ -86,11 +100,9 @@ std::string TextTable(const WorkloadSummary& workload) {
     for (const TargetSummary& target : workload.targets) {
       const MetricSummary* const cell = target.Find(metric->name);
       row.push_back(cell == nullptr ? "-" : FormatNumber(cell->median()));
-      row.push_back(
-          cell == nullptr
-              ? ""
-              : cell->Spread() +
-                    kMarks[static_cast<int>(workload.StandingOf(*cell))]);
+      row.push_back(cell == nullptr
+                        ? ""
+                        : cell->Spread() + StandingMark(workload, *cell));
     }
   }
   return Aligned(rows, alignment);
@@ -198,7 +210,9 @@ std::string TextReport(const Report& report) {
   }
   if (has_spread) text += "\nMedians of the rounds, ± half their range.\n";
   if (has_spread && compares) {
-    text += "* is the best in every round; = is a tie within that range.\n";
+    text +=
+        "* is the best in every round; = is a tie within that range and 10%.\n"
+        "? is uncertain: further from the best, but their rounds overlap.\n";
   }
   if (!report.conclusions.empty()) text += "\n";
   for (const std::string& conclusion : report.conclusions) {

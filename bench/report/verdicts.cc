@@ -29,7 +29,7 @@ std::string Winner(const std::vector<Contender>& ranked) {
   // The best was chosen after the fact, so every pair counts as a comparison.
   const auto count = static_cast<double>(ranked.size());
   const double threshold = kSignificance / (count * (count - 1) / 2);
-  std::vector<std::string> tied;
+  std::vector<std::string> undecided;
   for (size_t i = 1; i < ranked.size(); ++i) {
     const std::vector<double>& values = ranked[i].metric->values;
     if (values.size() < 2 || best.metric->values.size() < 2) {
@@ -37,12 +37,17 @@ std::string Winner(const std::vector<Contender>& ranked) {
              ", but one round cannot tell a difference from noise.";
     }
     if (RatioTest(best.metric->values, values).p >= threshold) {
-      tied.push_back(ranked[i].name);
+      undecided.push_back(ranked[i].name);
+      if (best.mean() != 0)
+        undecided.back()
+            .append(" (")
+            .append(FormatNumber(ranked[i].mean() / best.mean()))
+            .append("×)");
     }
   }
-  if (!tied.empty()) {
+  if (!undecided.empty()) {
     return "no winner. " + best.name + " had the best mean " + metric +
-           ", but the difference to " + text::Joined(tied, ", ") +
+           ", but the difference to " + text::Joined(undecided, ", ") +
            " is within the noise. More --rounds may decide it.";
   }
   const Contender& second = ranked[1];

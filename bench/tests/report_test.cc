@@ -89,6 +89,20 @@ TEST(Reports, CallADifferenceWithinTheSpreadATie) {
   EXPECT_THAT(HtmlReport(report), HasSubstr(R"("best">500<)"));
 }
 
+TEST(Reports, ShowALargerDifferenceWithinTheSpreadAsUncertain) {
+  using testing::HasSubstr;
+  Report report;
+  for (const double noise : {-30, 30}) {
+    for (const auto& [target, mean] : {std::pair{"a", 75}, {"b", 121}})
+      report.measurements.push_back(
+          {.target = target, .metrics = {{"time", "", mean + noise}}});
+  }
+  EXPECT_THAT(TextReport(report), HasSubstr("±40% ?  121 ±25% 1.61×?\n"));
+  EXPECT_THAT(JsonReport(report), HasSubstr(R"("standing":"uncertain")"));
+  EXPECT_THAT(JsonReport(report), testing::Not(HasSubstr(R"("tie")")));
+  EXPECT_THAT(HtmlReport(report), HasSubstr("<td>121 (1.61×?)<"));
+}
+
 TEST(Statistics, AgreesWithPublishedTables) {
   EXPECT_NEAR(StudentTail(12.706, 1), 0.05, 1e-4);
   EXPECT_NEAR(StudentTail(2.776, 4), 0.05, 1e-4);

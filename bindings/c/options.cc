@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "base/byte_size.h"
-#include "base/loop/lazy_loop.h"
+#include "base/host/threads.h"
 #include "base/posix/stderr_logger.h"
 #include "base/status.h"
 #include "base/strings.h"
@@ -175,9 +175,8 @@ Status Parse(std::string_view text, std::optional<Revision>* field) {
 
 StatusOr<Timestamp> ParseTimeText(std::string_view text, Tense tense) {
   RETURN_IF_ERROR(RefuseCapitalM(text));
-  ASSIGN_OR_RETURN(
-      const PointInTime point,
-      ParsePointInTime(text, NewLazyLoop("strata-clock")->WallNow(), tense));
+  ASSIGN_OR_RETURN(const PointInTime point,
+                   ParsePointInTime(text, SystemWallNow(), tense));
   return Timestamp(
       std::chrono::floor<Timestamp::duration>(Duration(point.nanos)));
 }

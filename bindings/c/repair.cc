@@ -8,6 +8,7 @@
 
 #include "bindings/c/handles.h"
 #include "bindings/c/options.h"
+#include "bindings/c/times.h"
 #include "strata/c_repair.h"
 
 namespace strata::c {
@@ -40,7 +41,15 @@ class OwnedRepairReport : public Object {
                .uncertain_revisions_size = source_.uncertain_revisions.size(),
                .incomplete_tables = Keep(source_.incomplete_tables),
                .warnings = Keep(source_.warnings),
-               .faults = Keep(source_.faults)};
+               .faults = Keep(source_.faults),
+               .complete_revision = source_.complete_revision.value(),
+               .complete_time_us = ToMicroseconds(source_.complete_time),
+               .lost_version_count = source_.lost_version_count,
+               .lost_versions = Keep(source_.lost_versions),
+               .lost_versions_size = source_.lost_versions.size(),
+               .uncertain_deadline_count = source_.uncertain_deadline_count,
+               .uncertain_deadlines = Keep(source_.uncertain_deadlines),
+               .uncertain_deadlines_size = source_.uncertain_deadlines.size()};
   }
 
   const strata_repair_report* report() const { return &report_; }

@@ -65,8 +65,8 @@ Preset::Preset(const KeepFlags& flags, const KeptPrefixes& before)
     const std::string prefix = root_ + std::string(kind);
     const KeepRule& old = FollowedRule(before, prefix).rule;
     const bool is_share = parts > 0 && old.prefix == prefix && IsShare(old);
-    const bool decides =
-        kind == kSecretsKind && flags.parsed->Given("with-secrets");
+    const bool decides = kind == kSecretsKind && flags.parsed != nullptr &&
+                         flags.parsed->Given("with-secrets");
     if (kind == kSecretsKind && !(decides ? flags.with_secrets : is_share))
       parts = 0;
     if (is_share) old_total_ += old.max_bytes;

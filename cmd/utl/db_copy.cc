@@ -35,6 +35,7 @@ struct CopyPlan {
 struct Sizes {
   uint64_t before = 0;
   uint64_t after = 0;
+  bool compressed = false;
 };
 
 bool IsTable(const std::string& bucket) {
@@ -152,6 +153,7 @@ StatusOr<Sizes> Copy(const Context& context, CopyPlan plan,
     return written;
   }
   RETURN_IF_ERROR(finish());
+  sizes.compressed = plan.compression == Compression::kZstd;
   return sizes;
 }
 
@@ -179,7 +181,7 @@ StatusOr<Sizes> CopyInPlace(const Context& context, const std::string& path,
                          .to = path + ".tmp",
                          .mode = OpenMode::kCreate,
                          .compression = compression};
-  return Copy(context, plan, [&]() -> Status {
+  auto sizes = Copy(context, plan, [&]() -> Status {
     if (context.env == Env::Posix()) {
       RETURN_IF_ERROR(KeepOwnerAndMode(path, plan.to));
     }
@@ -187,9 +189,16 @@ StatusOr<Sizes> CopyInPlace(const Context& context, const std::string& path,
       RETURN_IF_ERROR(context.env->RemoveAll(stale_index));
       RETURN_IF_ERROR(context.env->SyncDir(DirName(stale_index)));
     }
-    RETURN_IF_ERROR(context.env->Rename(plan.to, path));
-    return context.env->SyncDir(DirName(path));
+    return engine::ReplaceBtreeFile(context.env, plan.to, path);
   });
+  // An open copies the new dictionaries, also that of a server that was
+  // quicker.
+  if (sizes.ok() && sizes->compressed)
+    engine::OpenBtreeBackend(context.env, path, {.initial_mmap_bytes = 0},
+                             Logger::Null())
+        .status()
+        .IgnoreError();
+  return sizes;
 }
 
 Status CopyFile(const Context& context, const CopyArguments& options) {

@@ -74,8 +74,8 @@ StatusOr<std::unique_ptr<Db>> OpenHistory(const Context& context,
   ASSIGN_OR_RETURN(const auto store, LocateStore(context, target));
   if (store.is_file) {
     const auto current = std::make_shared<embed::CurrentStore>();
-    ASSIGN_OR_RETURN(auto opened, server::ReadOnlyStore::Open(store));
-    current->Set(std::move(opened));
+    ASSIGN_OR_RETURN(const auto opened, server::ReadOnlyStore::Open(store));
+    current->Set(opened);
     return embed::NewReadOnlyDb(store, DbOptions().max_txn_ops, current);
   }
   return embed::OpenGuarded(

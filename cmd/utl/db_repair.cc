@@ -1,13 +1,14 @@
 #include <algorithm>
 
-#include "base/base64.h"
 #include "base/bytes.h"
 #include "base/env.h"
 #include "base/posix/owner.h"
 #include "cmd/utl/commands.h"
 #include "cmd/utl/output.h"
 #include "cmd/utl/progress.h"
+#include "server/layout.h"
 #include "server/repair/repair.h"
+#include "server/repair/report_file.h"
 
 namespace strata::utl {
 namespace {
@@ -22,19 +23,6 @@ struct RepairArguments {
   std::string to;
   RepairOptions repair;
 };
-
-Json ReportJson(const RepairReport::Key& key) {
-  return {{"key", EncodeBase64(key.key)}, {"revision", key.revision.value()}};
-}
-Json ReportJson(const RepairReport::Revisions& range) {
-  return {{"first", range.first.value()}, {"last", range.last.value()}};
-}
-template <typename Item>
-Json ReportJson(const std::vector<Item>& items) {
-  Json list = Json::array();
-  for (const Item& item : items) list.push_back(ReportJson(item));
-  return list;
-}
 
 std::string ReportLine(const RepairReport::Key& key) {
   return Printable(key.key) + " (revision " +
@@ -60,32 +48,11 @@ void PrintReportList(const Context& context, const char* title,
     *context.out << "  and more, which the saved report lists\n";
 }
 
-Json RepairSummary(const std::string& directory, const RepairReport& report) {
-  return {{"data_dir", directory},
-          {"complete", report.complete},
-          {"revision", report.revision.value()},
-          {"keys", report.keys},
-          {"lost_key_count", report.lost_key_count},
-          {"uncertain_key_count", report.uncertain_key_count}};
-}
-
-Json WholeReport(const std::string& directory, const RepairReport& report) {
-  Json json = RepairSummary(directory, report);
-  json["lost_keys"] = ReportJson(report.lost_keys);
-  json["uncertain_keys"] = ReportJson(report.uncertain_keys);
-  json["lost_revisions"] = ReportJson(report.lost_revisions);
-  json["uncertain_revisions"] = ReportJson(report.uncertain_revisions);
-  json["incomplete_tables"] = report.incomplete_tables;
-  json["warnings"] = report.warnings;
-  json["faults"] = report.faults;
-  return json;
-}
-
 void PrintRepairReport(const Context& context, const std::string& directory,
                        const RepairReport& report) {
   if (context.format == Format::kJson)
-    return PrintFields(context, WholeReport(directory, report));
-  PrintFields(context, RepairSummary(directory, report));
+    return PrintFields(context, server::repair::WholeReport(directory, report));
+  PrintFields(context, server::repair::ReportSummary(directory, report));
   PrintReportList(context, "Damage", report.faults);
   PrintReportList(context, "Lost keys, which the new store has as deleted",
                   report.lost_keys);
@@ -94,6 +61,11 @@ void PrintRepairReport(const Context& context, const std::string& directory,
                   report.uncertain_keys);
   PrintReportList(context, "Revisions with a lost value",
                   report.lost_revisions);
+  PrintReportList(context, "Lost versions, which are gaps in the history",
+                  report.lost_versions);
+  PrintReportList(context,
+                  "Keys that have lost their deadline, if they had one",
+                  report.uncertain_deadlines);
   PrintReportList(context, "Revisions that may lack changes of unknown keys",
                   report.uncertain_revisions);
   PrintReportList(context, "Tables that may be incomplete",
@@ -123,13 +95,10 @@ line::Outcome RunRepair(const Context& context,
   ASSIGN_OR_RETURN(const RepairReport report,
                    RepairWithProgress(context, arguments));
   PrintRepairReport(context, arguments.to, report);
-  const std::string path = JoinPath(arguments.to, "repair-report.json");
-  const Status saved = WriteFileAtomically(
-      context.env, path, Dump(WholeReport(arguments.to, report)) + "\n");
-  *context.err << (saved.ok()
-                       ? "The report is saved in " + path
-                       : "Warning: the report is not saved: " + saved.message())
-               << "\n";
+  const std::string path =
+      JoinPath(arguments.to, server::layout::kRepairReport);
+  if (context.env->Exists(path))
+    *context.err << "The report is saved in " << path << "\n";
   *context.err << RootOwnerNote(context.env, arguments.to);
   return line::Outcome::Silently(report.complete ? 0 : kExitIncompleteRepair);
 }

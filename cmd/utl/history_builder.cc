@@ -1,7 +1,6 @@
 #include "cmd/utl/history_builder.h"
 
 #include <algorithm>
-#include <future>
 #include <utility>
 
 #include "base/logger.h"
@@ -10,28 +9,15 @@
 #include "engine/keep_requests.h"
 
 namespace strata::utl {
+
 namespace {
 
 namespace keep = engine::keep;
 
-constexpr uint64_t kUnflushedBytesMax = 32 << 20;
-constexpr uint64_t kIndexResidentBytes = 64 << 20;
-
-using Done = std::function<void(Status)>;
-
-Status AwaitDone(const std::function<void(const Done&)>& start) {
-  // Shared, because the callback may still be returning when this has.
-  const auto result = std::make_shared<std::promise<Status>>();
-  std::future<Status> done = result->get_future();
-  start([result](Status status) { result->set_value(std::move(status)); });
-  return done.get();
-}
+constexpr std::string_view kLostInExport =
+    "\xff lost before an export 51c7e0a98b24d63f";
 
 }  // namespace
-
-HistoryBuilder::~HistoryBuilder() {
-  if (store_ != nullptr) store_->Close().IgnoreError();
-}
 
 StatusOr<std::unique_ptr<engine::Backend>> HistoryBuilder::OpenFile() const {
   return engine::OpenBtreeBackend(
@@ -40,23 +26,9 @@ StatusOr<std::unique_ptr<engine::Backend>> HistoryBuilder::OpenFile() const {
 
 Status HistoryBuilder::Open(const std::string& index_directory) {
   ASSIGN_OR_RETURN(auto backend, OpenFile());
-  const engine::StoreOptions options = {
-      .compaction_batch = 20'000,
-      .index_file = {.env = env_,
-                     .directory = index_directory,
-                     .resident_bytes = kIndexResidentBytes,
-                     .value_bytes = 0},
-      .flusher = flusher_.get(),
-      .helper = flusher_.get(),
-      // Flush and Close return the error.
-      .on_fatal = [](const Status&) {}};
-  ASSIGN_OR_RETURN(
-      store_, engine::Store::Open(std::move(backend), options, Logger::Null()));
-  return Status::Ok();
-}
-
-void HistoryBuilder::EndEntry() {
-  store_->EndEntry(store_->applied() + 1, Term(1));
+  return store_.Open(std::move(backend), env_, index_directory,
+                     engine::StoreOptions().level,
+                     {.lost_value = kLostInExport});
 }
 
 Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
@@ -64,7 +36,7 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   // A transaction has happened when its last row has.
   engine::Stamp stamp = {.micros = lines[0].micros, .by = lines[0].author};
   for (const HistoryLine& line : lines) {
-    if (line.kind != kGap) stamp.micros = line.micros;
+    if (line.is_change()) stamp = {.micros = line.micros, .by = line.author};
   }
   TxnRequest txn;
   for (const HistoryLine& line : lines) {
@@ -73,6 +45,13 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
     if (lowest_.empty() || key < lowest_) lowest_ = key;
     if (key > highest_) highest_ = key;
     untimed_deadlines_.erase(key);
+    if (line.kind == kLost) {
+      lost_.insert(key);
+      txn.success.emplace_back(PutRequest{.key = key, .value = kLostInExport});
+      continue;
+    }
+    ++changes_;
+    if (lost_.erase(key) > 0) lost_until_ = store_->revision() + 1;
     if (line.kind == kDelete) {
       txn.success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
       continue;
@@ -85,7 +64,10 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
     }
     txn.success.emplace_back(put);
   }
-  changes_ += txn.success.size();
+  std::set<std::string> ended;
+  for (const HistoryLine& line : lines) {
+    if (line.kind == kGap) EndLosses(line, &ended, &txn);
+  }
   // A gap needs a revision to end at. Lists of changes hide this key.
   if (txn.success.empty()) {
     txn.success.emplace_back(PutRequest{.key = engine::kPurgeKey});
@@ -94,7 +76,7 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   }
   store_->SetStamp(stamp);
   ASSIGN_OR_RETURN(const TxnResult result, store_->Txn(txn));
-  EndEntry();
+  RETURN_IF_ERROR(store_.EndEntry());
   for (const auto& response : result.responses) {
     const auto* const erased = std::get_if<DeleteRangeResult>(&response);
     if (erased != nullptr && erased->deleted == 0) ++absent_deletes_;
@@ -102,7 +84,7 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   for (const HistoryLine& line : lines) {
     if (line.kind == kGap) AddGap(line, stamp.micros);
   }
-  return FlushIfFull();
+  return Status::Ok();
 }
 
 Status HistoryBuilder::SetUntimedDeadlines(Timestamp now) {
@@ -115,15 +97,22 @@ Status HistoryBuilder::SetUntimedDeadlines(Timestamp now) {
     txn.success.emplace_back(put);
     store_->SetStamp(stamp);
     RETURN_IF_ERROR(store_->Txn(txn).status());
-    EndEntry();
-    RETURN_IF_ERROR(FlushIfFull());
+    RETURN_IF_ERROR(store_.EndEntry());
   }
   return Status::Ok();
 }
 
-Status HistoryBuilder::FlushIfFull() {
-  if (store_->memtable_bytes() <= kUnflushedBytesMax) return Status::Ok();
-  return AwaitDone([this](const Done& done) { store_->Flush(done); });
+// These keys were deleted at an unknown time. The history leaves out a delete
+// that has the revision of a lost version.
+void HistoryBuilder::EndLosses(const HistoryLine& gap,
+                               std::set<std::string>* keys, TxnRequest* txn) {
+  const keep::KeySpan span = {gap.record.key, gap.gap_end};
+  for (auto at = lost_.lower_bound(span.begin);
+       at != lost_.end() && span.EndsAfter(*at);) {
+    const std::string& key = *keys->insert(lost_.extract(at++)).position;
+    txn->success.emplace_back(PutRequest{.key = key, .value = kLostInExport});
+    txn->success.emplace_back(DeleteRangeRequest{.range = {.key = key}});
+  }
 }
 
 void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
@@ -131,6 +120,8 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
                            micros == 0 ? keep::kUnknownTime : micros};
   const keep::KeySpan keys = {gap.record.key, gap.gap_end};
   ++gaps_;
+  // Some changes before it are not the keys' last.
+  has_rule_ |= std::cmp_greater(changes_, store_->stats().keys);
   keep::AddLoss(
       {.keys = keys, .from = Revision(1), .unlisted = end, .until = end},
       &losses_);
@@ -140,36 +131,35 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
 // for those a rule keeps all that the compaction takes.
 Status HistoryBuilder::Finish(Timestamp now) {
   RETURN_IF_ERROR(SetUntimedDeadlines(now));
-  has_rule_ = gaps_ > 1 || (!losses_.empty() && !lowest_.empty() &&
-                            !(losses_[0].keys.Contains(lowest_) &&
-                              losses_[0].keys.Contains(highest_)));
+  has_rule_ |= gaps_ > 1 || (!losses_.empty() && !lowest_.empty() &&
+                             !(losses_[0].keys.Contains(lowest_) &&
+                               losses_[0].keys.Contains(highest_)));
   if (has_rule_) {
     RETURN_IF_ERROR(store_->ChangeKept(
         {.kind = keep::KeepChange::Kind::kSet,
          .rule = {.age = Duration::max(), .max_bytes = INT64_MAX}},
         Revision(), nullptr));
-    EndEntry();
+    RETURN_IF_ERROR(store_.EndEntry());
   }
   Revision last;
   for (const keep::Loss& loss : losses_)
     last = std::max(last, loss.until.revision);
+  if (!lost_.empty() || lost_until_ > last)
+    return InvalidArgumentError("the export has a lost_key outside its gaps");
   if (last != Revision()) {
     RETURN_IF_ERROR(store_->Compact(last, nullptr));
-    EndEntry();
-    RETURN_IF_ERROR(AwaitDone(
-        [this](const Done& done) { store_->AfterCompactions(done); }));
+    RETURN_IF_ERROR(store_.EndEntry());
+    RETURN_IF_ERROR(store_.AwaitCompactions());
   }
-  RETURN_IF_ERROR(std::exchange(store_, nullptr)->Close());
+  RETURN_IF_ERROR(store_.Close());
   ASSIGN_OR_RETURN(const auto file, OpenFile());
   engine::Batch batch;
   batch.Erase(engine::Table::kMeta, engine::meta::kIndexFile);
   if (has_rule_) {
     ASSIGN_OR_RETURN(const auto view, file->NewView());
     ASSIGN_OR_RETURN(keep::Progress progress, keep::ReadProgress(*view));
-    // The disk may have been full for the compaction.
-    if (!progress.losses.empty())
-      return ResourceExhaustedError("the disk is too full to keep the history");
-    progress.losses = losses_;
+    for (const keep::Loss& loss : losses_)
+      keep::AddLoss(loss, &progress.losses);
     keep::PutProgress(std::move(progress), &batch);
   }
   return file->Write(batch);

@@ -3,16 +3,16 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
 
 #include "base/env.h"
-#include "base/loop.h"
 #include "base/status.h"
 #include "cmd/utl/history_lines.h"
 #include "engine/keep/losses.h"
-#include "engine/store/store.h"
+#include "engine/store/scratch_store.h"
 
 namespace strata::utl {
 
@@ -22,7 +22,6 @@ class HistoryBuilder {
  public:
   HistoryBuilder(Env* env, std::string path)
       : env_(env), path_(std::move(path)) {}
-  ~HistoryBuilder();
 
   Status Open(const std::string& index_directory);
   // The changes of one revision, and the gaps that end with it.
@@ -37,19 +36,21 @@ class HistoryBuilder {
 
  private:
   StatusOr<std::unique_ptr<engine::Backend>> OpenFile() const;
+  // `keys` owns the names that this adds to `txn`.
+  void EndLosses(const HistoryLine& gap, std::set<std::string>* keys,
+                 TxnRequest* txn);
   void AddGap(const HistoryLine& gap, int64_t micros);
-  void EndEntry();
-  Status FlushIfFull();
   Status SetUntimedDeadlines(Timestamp now);
 
   Env* const env_;
   const std::string path_;
-  const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("import");
-  std::unique_ptr<engine::Store> store_;
+  engine::ScratchStore store_;
   std::vector<engine::keep::Loss> losses_;
   // Of current keys whose last change has no time, as with etcd's leases. The
   // store takes a deadline only from a change that has one.
   std::map<std::string, Timestamp> untimed_deadlines_;
+  std::set<std::string> lost_;    // keys that now stand for a lost version
+  Revision lost_until_;           // none did after this
   std::string lowest_, highest_;  // of all keys
   uint64_t changes_ = 0;
   uint64_t absent_deletes_ = 0;

@@ -16,14 +16,14 @@
 namespace strata::utl {
 namespace {
 
-// The records with which the gaps end, in the order of their revisions. The
-// store has them by key, so each pass over the keys collects the next ones that
-// fit into memory.
+// The records with which the gaps end, and whatever is left from before a loss,
+// in the order of their revisions. The store has them by key, so each pass over
+// the keys collects the next ones that fit into memory.
 class OldestRecords {
  public:
   using Entry = std::pair<Revision, std::string>;
 
-  OldestRecords(const Db* db, const std::vector<HistoryGap>* gaps)
+  OldestRecords(Db* db, const std::vector<HistoryGap>* gaps)
       : db_(*db), gaps_(*gaps) {}
 
   // Nullopt if the next one is later than `until`.
@@ -40,7 +40,7 @@ class OldestRecords {
   static constexpr size_t kEntryOverhead = 96;
 
   Status Collect() {
-    size_t bytes = 0;
+    bytes_ = 0;
     more_ = false;
     for (const HistoryGap& gap : gaps_) {
       Iterator keys = db_.NewIterator({.begin = gap.begin,
@@ -48,22 +48,81 @@ class OldestRecords {
                                        .revision = gap.oldest_revision,
                                        .keys_only = true});
       for (const KeyValue& kv : keys) {
-        Entry entry(kv.mod_revision, kv.key);
-        if (entry <= taken_ || (more_ && entry > *next_.rbegin())) continue;
-        next_.insert(std::move(entry));
-        for (bytes += kEntryOverhead + kv.key.size();
-             bytes > kBytesMax && next_.size() > 1; more_ = true)
-          bytes -= kEntryOverhead +
-                   next_.extract(std::prev(next_.end())).value().second.size();
+        Add({kv.mod_revision, std::string(kv.key)});
+        if (IsLoss(gap)) RETURN_IF_ERROR(AddPast(kv.key, gap.oldest_revision));
       }
       RETURN_IF_ERROR(keys.status());
+      if (IsLoss(gap)) RETURN_IF_ERROR(AddDeletedKeys(gap));
     }
     return Status::Ok();
   }
 
-  const Db& db_;
+  static bool IsLoss(const HistoryGap& gap) {
+    return gap.cause == HistoryGap::Cause::kLost;
+  }
+
+  void Add(Entry entry) {
+    if (entry <= taken_ || (more_ && entry > *next_.rbegin())) return;
+    const size_t bytes = kEntryOverhead + entry.second.size();
+    if (next_.insert(std::move(entry)).second) bytes_ += bytes;
+    for (; bytes_ > kBytesMax && next_.size() > 1; more_ = true)
+      bytes_ -= kEntryOverhead +
+                next_.extract(std::prev(next_.end())).value().second.size();
+  }
+
+  Status AddDeletedKeys(const HistoryGap& gap) {
+    const Revision end = gap.oldest_revision;
+    ChangeIterator changes = db_.Changes({.begin = gap.begin,
+                                          .end = gap.end,
+                                          .until = end,
+                                          .keys_only = true,
+                                          .skip_gaps = true});
+    for (const WatchedChange& change : changes) {
+      const KeyValue& kv = *change.kv;
+      ASSIGN_OR_RETURN(const auto alive, db_.Get(kv.key, end));
+      if (alive) continue;
+      ASSIGN_OR_RETURN(const auto last, db_.History(kv.key, {1, end}));
+      if (!last.empty() && last[0].kv->mod_revision == kv.mod_revision)
+        RETURN_IF_ERROR(AddPast(kv.key, end));
+    }
+    return changes.status();
+  }
+
+  // Each known change of the key, and each revision at which a version gives
+  // way to an unknown one.
+  Status AddPast(std::string_view key, Revision until) {
+    constexpr int64_t kPageChanges = 16;
+    for (bool more = true; more;) {
+      const auto page = db_.History(key, {kPageChanges, until});
+      if (page.status().reason() == Reason::kCompacted) break;
+      RETURN_IF_ERROR(page.status());
+      for (const WatchedChange& change : *page) {
+        const Revision at = change.kv->mod_revision;
+        Add({at, std::string(key)});
+        if (!change.is_delete) RETURN_IF_ERROR(AddEarlyEnd(key, at, until));
+        until = at - 1;
+      }
+      more = std::ssize(*page) == kPageChanges;
+    }
+    return Status::Ok();
+  }
+
+  Status AddEarlyEnd(std::string_view key, Revision known, Revision until) {
+    Revision end = until + 1;
+    for (Revision at = until; at > known; at = known + (end - known) / 2) {
+      const auto found = db_.Get(key, at);
+      if (found.status().reason() != Reason::kCompacted)
+        RETURN_IF_ERROR(found.status());
+      (found.ok() && found->has_value() ? known : end) = at;
+    }
+    if (end <= until) Add({end, std::string(key)});
+    return Status::Ok();
+  }
+
+  Db& db_;
   const std::vector<HistoryGap>& gaps_;
   std::set<Entry> next_;
+  size_t bytes_ = 0;
   Entry taken_;
   bool more_ = true;
 };
@@ -75,6 +134,7 @@ Status ListLastGaps(const Db& db, const HistoryGap& outer,
     if (outer.oldest_revision > Revision(1))
       gaps->push_back({.begin = keys.begin,
                        .end = keys.end,
+                       .cause = outer.cause,
                        .oldest_revision = outer.oldest_revision,
                        .oldest_time = outer.oldest_time});
     return Status::Ok();
@@ -142,7 +202,11 @@ class HistoryExport {
                          db_.History(oldest->second,
                                      {.limit = 1, .revision = oldest->first}));
         if (found.empty()) return InternalError("a key has no history");
-        RETURN_IF_ERROR(PrintChange(found[0]));
+        if (found[0].kv->mod_revision == oldest->first) {
+          RETURN_IF_ERROR(PrintChange(found[0]));
+        } else {
+          PrintLost(oldest->second, oldest->first);
+        }
         continue;
       }
       if (gap.oldest_revision > until) break;
@@ -153,6 +217,21 @@ class HistoryExport {
       ends_.pop_back();
     }
     return Status::Ok();
+  }
+
+  // No change shows its time, so this finds the first at which the store may
+  // have had the revision.
+  void PrintLost(std::string_view key, Revision revision) {
+    using std::chrono::microseconds;
+    Timestamp time = time_;
+    for (int64_t step = int64_t{1} << 50; step > 0; step /= 2) {
+      const auto then = db_.RevisionAt(time + microseconds(step - 1));
+      if (then.ok() && *then < revision) time += microseconds(step);
+    }
+    BeginLine(revision,
+              time_ == Timestamp() ? std::nullopt : std::optional(time));
+    AppendBytesMember("lost_key", key, &line_);
+    out_ << line_ << "}\n";
   }
 
   void BeginLine(Revision revision, std::optional<Timestamp> time) {

@@ -51,7 +51,7 @@ StatusOr<bool> HistoryImport::ContinuesRevision(const HistoryLine& line) {
   if (bytes_ > kRevisionBytesMax)
     return InvalidArgumentError("the revision " + QuotedShort(line.revision) +
                                 " takes more than 1 GiB of memory");
-  if (line.author == first.author || line.kind == HistoryLine::Kind::kGap)
+  if (line.author == first.author || !line.is_change() || !first.is_change())
     return true;
   return InvalidArgumentError("the revision " + QuotedShort(line.revision) +
                               " has two authors; check --revision-field");

@@ -40,7 +40,7 @@ StatusOr<std::optional<HistoryLine>> HistoryReader::Next() {
     if (!has_content) continue;
     HistoryLine line;
     if (is_export_) RETURN_IF_ERROR(ReadGap(&line));
-    if (line.kind != HistoryLine::Kind::kGap) {
+    if (line.is_change()) {
       ASSIGN_OR_RETURN(has_content, ReadChange(&line));
     }
     RETURN_IF_ERROR(ReadStamp(&line));
@@ -82,6 +82,11 @@ StatusOr<std::string> HistoryReader::BytesOf(const std::string& name) {
 }
 
 Status HistoryReader::ReadGap(HistoryLine* line) {
+  ASSIGN_OR_RETURN(const std::string lost, BytesOf("lost_key"));
+  if (!lost.empty()) {
+    line->kind = HistoryLine::Kind::kLost;
+    line->record.key = records_.layout().key_prefix + lost;
+  }
   ASSIGN_OR_RETURN(const std::string begin, BytesOf("gap_begin"));
   if (begin.empty()) return Status::Ok();
   ASSIGN_OR_RETURN(const std::string end, BytesOf("gap_end"));

@@ -19,7 +19,9 @@ struct HistoryLayout {
 };
 
 struct HistoryLine {
-  enum class Kind { kPut, kDelete, kGap };
+  // kLost: the key is unknown until its next change, or the end of its gap.
+  enum class Kind { kPut, kDelete, kLost, kGap };
+  bool is_change() const { return kind == Kind::kPut || kind == Kind::kDelete; }
 
   Kind kind = Kind::kPut;
   std::string revision = {};  // any text that tells it from its neighbors

@@ -19,10 +19,7 @@ using engine::keep::KeySpan;
 class PastStore::View final : public ViewSource {
  public:
   View(std::shared_ptr<const PastStore> past, Revision revision)
-      : past_(std::move(past)),
-        all_(std::make_shared<embed::CallGate>(),
-             std::make_shared<embed::ViewPins>(), past_->store().Pin(),
-             revision) {}
+      : past_(std::move(past)), all_(&pins_, past_->store().Pin(), revision) {}
 
   Revision revision() const override { return all_.revision(); }
 
@@ -51,6 +48,7 @@ class PastStore::View final : public ViewSource {
 
  private:
   const std::shared_ptr<const PastStore> past_;
+  embed::ViewPins pins_{std::make_shared<embed::CallGate>()};
   const embed::LocalView all_;
 };
 

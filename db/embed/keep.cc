@@ -42,7 +42,7 @@ StatusOr<EraseResult> NodeDb::Forget(const PurgeRequest& request) {
 
 StatusOr<EraseResult> NodeDb::Purge(const PurgeRequest& request,
                                     const EraseWatch& progress) {
-  const auto waits = pins_->WatchForIdle();
+  const auto waits = pins_.WatchForIdle();
   return api::EraseAfterPurge(this, Forget(request), progress, waits);
 }
 

@@ -46,7 +46,7 @@ void NodeDb::Detach(Closing closing) {
   gate_.Close();
   calls_->Drain();
   readers_.Close();
-  pins_->Close();
+  pins_.Close();
   if (auto_compaction_ != nullptr) {
     auto_compaction_->Finish(closing == Closing::kThoroughly);
   }
@@ -129,7 +129,7 @@ void NodeDb::AwaitCompaction() {
   constexpr auto kPatience = std::chrono::seconds(30);
   const auto freed = WhenCompacted(node_->store()->compact_revision());
   for (auto polls = kPatience / kPoll; polls > 0; --polls) {
-    if (calls_->closed() || !pins_->empty()) return;
+    if (calls_->closed() || !pins_.empty()) return;
     if (freed->WaitFor(kPoll)) return;
   }
 }

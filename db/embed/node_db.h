@@ -244,7 +244,7 @@ class NodeDb : public Db {
   ReusedRequest::Slot put_request_;
   ReusedRequest::Slot txn_request_;
   WatchReaders readers_;
-  const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
+  mutable ViewPins pins_{calls_};
   // The last compaction that the quota has waited for at all, and to its end.
   std::atomic<int64_t> awaited_compaction_ = 0;
   std::atomic<int64_t> freed_compaction_ = 0;

@@ -27,7 +27,8 @@ void ExpectEncodes(const PlainWrite& write,
   for (const uint64_t id : {UINT64_MAX, uint64_t{0}, uint64_t{200}}) {
     message->mutable_header()->set_id(id);
     message->mutable_header()->set_time_micros(1234);
-    write.Encode(id, 1234, &encoded);
+    message->mutable_header()->set_known_revision(300);
+    write.Encode({id, 1234, Revision(300)}, &encoded);
     EXPECT_EQ(encoded, message->SerializeAsString());
   }
   message->Clear();

@@ -68,6 +68,11 @@ class IntactView final : public ViewSource {
       : view_(std::move(view)), store_(std::move(store)) {}
 
   Revision revision() const override { return view_->revision(); }
+  StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override {
+    StatusOr<std::optional<Record>> record = view_->ReadKey(key);
+    RETURN_IF_ERROR(CheckIntact(store_));
+    return record;
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     StatusOr<RangeResult> result = view_->Range(request);
     RETURN_IF_ERROR(CheckIntact(store_));
@@ -123,7 +128,7 @@ class ReadOnlyDb final : public Db {
         current_(std::move(current)) {}
   ~ReadOnlyDb() override { Close().IgnoreError(); }
 
-  ViewPins* pins() const { return pins_.get(); }
+  ViewPins* pins() const { return &pins_; }
 
   Status Refresh() override;
   StatusOr<std::optional<Record>> Get(std::string_view key,
@@ -205,8 +210,7 @@ class ReadOnlyDb final : public Db {
                                    std::shared_ptr<engine::PinnedReader> reader,
                                    Revision revision) const {
     reader->KeepAlive(state);
-    return std::make_unique<LocalView>(calls_, pins_, std::move(reader),
-                                       revision);
+    return std::make_unique<LocalView>(&pins_, std::move(reader), revision);
   }
 
   // Returns read(current state), which must own its memory.
@@ -224,8 +228,9 @@ class ReadOnlyDb final : public Db {
   const int64_t max_txn_ops_;
   // Shared with views and watches, which may outlive the Db.
   const std::shared_ptr<CallGate> calls_ = std::make_shared<CallGate>();
-  const std::shared_ptr<ViewPins> pins_ = std::make_shared<ViewPins>();
   const std::shared_ptr<CurrentStore> current_;
+
+  mutable ViewPins pins_{calls_};
 
   Mutex refresh_mutex_;   // keeps a slow Refresh from undoing a later one
   Mutex snapshot_mutex_;  // snapshots to one path share a temporary file
@@ -236,9 +241,9 @@ Status ReadOnlyDb::Refresh() {
   const CallGate::Call call(calls_.get());
   if (call.refused()) return StoreClosedError();
   const MutexLock lock(&refresh_mutex_);
-  ASSIGN_OR_RETURN(CurrentStore::Pointer next,
+  ASSIGN_OR_RETURN(const CurrentStore::Pointer next,
                    server::ReadOnlyStore::Open(options_, current_->Get()));
-  current_->Set(std::move(next));
+  current_->Set(next);
   return Status::Ok();
 }
 
@@ -325,7 +330,7 @@ DiffIterator ReadOnlyDb::Diff(const DiffOptions& options) const {
   std::shared_ptr<engine::PinnedReader> reader = (*state)->store().Pin();
   reader->KeepAlive(*state);
   return NewStoredDiff(
-      calls_, pins_, std::move(reader), options,
+      &pins_, std::move(reader), options,
       [weak = WeakStore(*state)] { return CheckIntact(weak); });
 }
 
@@ -427,7 +432,7 @@ Status ReadOnlyDb::Close() {
   if (closed()) return Status::Ok();
   calls_->Close();
   calls_->Drain();
-  pins_->Close();
+  pins_.Close();
   current_->Set(nullptr);
   return Status::Ok();
 }

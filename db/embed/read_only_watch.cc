@@ -14,20 +14,18 @@
 
 namespace strata::embed {
 
-CurrentStore::Pointer CurrentStore::Get() const {
+void CurrentStore::Set(const Pointer& store) {
+  Pointer old;  // freed after the lock is released
   const MutexLock lock(&mutex_);
-  return store_;
-}
-
-void CurrentStore::Set(Pointer store) {
-  const MutexLock lock(&mutex_);
-  if (store == store_ && (!store || store->store().revision() == revision_))
+  if (store != Get()) {
+    old = store_.Exchange(store);
+  } else if (!store || store->store().revision() == revision_) {
     return;
+  }
   if (store == nullptr || store->store().revision() != revision_) {
     for (const auto& waiter : std::exchange(waiting_, {})) waiter.second();
   }
   if (store != nullptr) revision_ = store->store().revision();
-  store_.swap(store);  // the old one is freed after the lock is released
   changed_.NotifyAll();
 }
 
@@ -39,7 +37,7 @@ Revision CurrentStore::revision() const {
 void CurrentStore::Wait(Revision wanted, const std::atomic<bool>& stopped,
                         Duration timeout) {
   const MutexLock lock(&mutex_);
-  if (store_ != nullptr && revision_ < wanted && !stopped) {
+  if (Get() != nullptr && revision_ < wanted && !stopped) {
     changed_.WaitFor(&mutex_, timeout);
   }
 }
@@ -54,7 +52,7 @@ void CurrentStore::Notify(const WatchReader* reader, Revision wanted,
   const MutexLock lock(&mutex_);
   waiting_.erase(reader);
   if (on_ready == nullptr) return;
-  if (store_ == nullptr || revision_ >= wanted) return on_ready();
+  if (Get() == nullptr || revision_ >= wanted) return on_ready();
   waiting_.emplace(reader, on_ready);
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/loop.h"
 #include "base/mutex.h"
+#include "base/sharded_pointer.h"
 #include "base/status.h"
 #include "db/embed/call_gate.h"
 #include "server/directory/read_only_store.h"
@@ -32,8 +33,8 @@ class CurrentStore {
   }
 
   // Null once the Db is closed.
-  Pointer Get() const;
-  void Set(Pointer store);
+  Pointer Get() const { return store_.Share(); }
+  void Set(const Pointer& store);
   // The revision of the last store that was set.
   Revision revision() const;
 
@@ -48,11 +49,11 @@ class CurrentStore {
               const std::function<void()>& on_ready);
 
  private:
+  AtomicShardedPointer<const server::ReadOnlyStore> store_;  // set under mutex_
   const std::function<StatusOr<Pointer>()> latest_;
 
   mutable Mutex mutex_;
   CondVar changed_;
-  Pointer store_ GUARDED_BY(mutex_);
   Revision revision_ GUARDED_BY(mutex_);
   std::map<const WatchReader*, std::function<void()>> waiting_
       GUARDED_BY(mutex_);

@@ -80,7 +80,7 @@ StatusOr<ReadView> NodeDb::PinView(Revision revision) const {
   if (revision <= Revision()) revision = reader->revision();
   RETURN_IF_ERROR(engine::CheckViewRevision(*reader, revision));
   return ReadView(
-      std::make_shared<LocalView>(calls_, pins_, std::move(reader), revision));
+      std::make_shared<LocalView>(&pins_, std::move(reader), revision));
 }
 
 StatusOr<Revision> NodeDb::RevisionAt(Timestamp time) const {
@@ -115,7 +115,7 @@ DiffIterator NodeDb::Diff(const DiffOptions& options) const {
   if (Status read = BeforeRead(server::Expirer::kAllKeys, options.to);
       !read.ok())
     return DiffIterator(read);
-  return NewStoredDiff(calls_, pins_, node_->store()->Pin(), options,
+  return NewStoredDiff(&pins_, node_->store()->Pin(), options,
                        /*check=*/nullptr);
 }
 

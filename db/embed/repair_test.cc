@@ -2,254 +2,13 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
-#include <chrono>
-#include <map>
-#include <memory>
-#include <set>
-#include <string>
-#include <vector>
-
-#include "base/random.h"
-#include "base/testing/fake_env.h"
-#include "engine/btree/inspect.h"
-#include "engine/btree/zstd/catalog.h"
-#include "engine/key_value.h"
-#include "strata/db.h"
-#include "strata/restore.h"
+#include "db/embed/testing/repair_model.h"
+#include "engine/btree/zstd/dictionary_files.h"
+#include "engine/store/lease_table.h"
 #include "tests/harness/eventually.h"
 
-namespace strata {
+namespace strata::repair_model {
 namespace {
-
-namespace btree = engine::btree;
-
-constexpr char kDamagedDb[] = "/old/member/snap/db";
-constexpr size_t kPage = 1024;  // so that small trees have three levels
-
-// All that a program can read.
-struct Contents {
-  static StatusOr<Contents> Of(Db* db) {
-    Contents all;
-    Iterator records = db->NewIterator();
-    for (const KeyValue& kv : records) {
-      all.values.emplace(kv.key, kv.value);
-      all.history += std::to_string(kv.mod_revision.value()) + " ";
-    }
-    RETURN_IF_ERROR(records.status());
-    ASSIGN_OR_RETURN(const DbStats stats, db->GetStats());
-    ChangeIterator changes = db->Changes({.after = stats.oldest_revision});
-    for (const WatchedChange& change : changes) {
-      all.history += EncodeKeyValue(*change.kv);
-      for (const auto& time : {change.time, change.deadline}) {
-        all.history += std::to_string(
-            time.value_or(Timestamp()).time_since_epoch().count());
-      }
-    }
-    RETURN_IF_ERROR(changes.status());
-    for (const LeaseId id : db->Leases()) all.leases.insert(id);
-    return all;
-  }
-  bool operator==(const Contents&) const = default;
-
-  std::map<std::string, std::string> values;
-  std::string history;
-  std::set<LeaseId> leases;
-};
-
-StatusOr<std::unique_ptr<Db>> OpenOn(Env* env, const std::string& path,
-                                     DbOptions options = {}) {
-  options.env = env;
-  options.btree.initial_mmap_bytes = 0;
-  options.btree.page_size = kPage;
-  options.batch_interval = std::chrono::hours(1);
-  return Db::Open(path, options);
-}
-
-std::string BytesOf(Env* env, const std::string& path) {
-  return ReadFile(env, path, 1 << 30).value();
-}
-
-void Patch(Env* env, const std::string& path, uint64_t at,
-           std::string_view bytes) {
-  const auto file = env->Open(path, OpenMode::kReadWrite).value();
-  CHECK_OK(file->WriteAt(at, bytes));
-  CHECK_OK(file->Sync());
-}
-
-struct Shape {
-  bool compressed = false;
-  bool compacted = false;
-  bool crashed = false;    // with writes that only the log has
-  bool indexed = true;     // its index files exist
-  bool whole_log = false;  // from the first write on
-};
-
-// A store with random contents, and the truth about it.
-class Victim {
- public:
-  Victim(uint64_t seed, const Shape& shape) : random_(seed), shape_(shape) {
-    FakeEnv env;
-    auto db = Open(&env, shape.whole_log ? "/old" : "/first");
-    Write(db.get(), 150);
-    if (!shape.whole_log) {
-      CHECK_OK(db->Snapshot("/backup"));
-      CHECK_OK(RestoreBackup("/backup", "/old",
-                             {.env = &env, .compression = compression()})
-                   .status());
-      db = Open(&env, "/old");
-    }
-    for (int round = 0; round < 8; ++round) {
-      Write(db.get(), random_.Below(round < 5 ? 60 : 8) + 1);
-      if (shape.compacted && round % 3 == 0)
-        CHECK_OK(db->Compact(db->revision() - 1));
-      CHECK_OK(db->Snapshot("/backup"));  // flushes
-      images.push_back(BytesOf(&env, kDamagedDb));
-      if (round != 4) continue;
-      db = nullptr;  // writes the index
-      db = Open(&env, "/old");
-    }
-    Write(db.get(), 6);
-    truth = Contents::Of(db.get()).value();
-    if (!shape.crashed) CHECK_OK(db->Close());
-    disk_ = env.AfterPowerLoss(PowerLoss::Everything());
-    if (!shape.indexed) CHECK_OK(disk_->RemoveAll("/old/member/index"));
-    MapPages();
-  }
-
-  std::unique_ptr<FakeEnv> Copy() const {
-    return disk_->AfterPowerLoss(PowerLoss::Everything());
-  }
-  std::unique_ptr<Db> Open(Env* env, const std::string& path) const {
-    return OpenOn(env, path, {.compression = compression()}).value();
-  }
-
-  // The pages of `bucket` that have this role.
-  std::vector<uint64_t> Pages(
-      std::string_view bucket,
-      btree::PageRole role = btree::PageRole::kLeaf) const {
-    std::vector<uint64_t> ids;
-    for (uint64_t id = 0; id < map.pages.size(); ++id) {
-      const btree::PageUse& use = map.pages[id];
-      if (use.role == role && map.buckets[use.bucket] == bucket)
-        ids.push_back(id);
-    }
-    return ids;
-  }
-
-  Contents truth;
-  std::vector<std::string> images;  // earlier versions of the file
-  btree::PageMap map;
-  // The pages of each key's last row: [first, end).
-  std::map<std::string, std::pair<uint64_t, uint64_t>> places;
-
- private:
-  Compression compression() const {
-    return shape_.compressed ? Compression::kZstd : Compression::kNone;
-  }
-  std::string Key() { return "key" + std::to_string(random_.Below(600)); }
-  std::string Value() {
-    std::string value = std::to_string(random_.Next());
-    for (uint64_t i = random_.Below(random_.Below(50) == 0 ? 200 : 20); i > 0;
-         --i) {
-      value += " word" + std::to_string(random_.Below(20) * 987654321);
-    }
-    return value;
-  }
-
-  void Write(Db* db, uint64_t count) {
-    for (; count > 0; --count) {
-      WriteBatch batch;
-      const uint64_t kind = random_.Below(8);
-      if (kind == 0) batch.Put(Key(), Value(), db->GrantLease(9000).value());
-      if (kind == 1) batch.Put(Key(), Value(), std::chrono::hours(9));
-      if (kind == 2) batch.Delete(Key());
-      if (kind == 3) CHECK_OK(db->Increment("counter").status());
-      for (uint64_t i = kind < 4 ? 0 : random_.Below(24); i > 0; --i) {
-        i % 5 == 0 ? batch.Delete(Key()) : batch.Put(Key(), Value());
-      }
-      CHECK_OK(db->Write(batch).status());
-    }
-  }
-
-  void MapPages() {
-    const auto file = btree::Inspection::Open(disk_.get(), kDamagedDb).value();
-    const btree::Tree tree = file->TreeOf(file->metas().Newest());
-    btree::RowDecoder decoder(tree.raw, tree.meta);
-    const auto note = [&](const btree::Checker::Visit& visit) {
-      if (!visit.page.is_leaf() || visit.bucket.empty() ||
-          visit.bucket[0] != "key")
-        return;
-      const uint64_t id = visit.id.value();
-      btree::Item item;
-      for (int i = 0; i < visit.page.count() && visit.page.Get(i, &item); ++i) {
-        CHECK_OK(decoder.ForEachRow(item.key, item.value, [&](auto, auto row) {
-          places[std::string(DecodeKeyValue(row)->key)] = {
-              id, id + visit.page.bytes() / kPage};
-          return true;
-        }));
-      }
-    };
-    map = btree::MapPages(
-        tree, [](const Status&) { return true; }, note);
-    CHECK_EQ(map.faults, 0u);
-  }
-
-  Random random_;
-  const Shape shape_;
-  std::unique_ptr<FakeEnv> disk_;
-};
-
-bool Lists(const std::vector<RepairReport::Key>& keys, const std::string& key) {
-  return std::ranges::binary_search(keys, key, {}, &RepairReport::Key::key);
-}
-
-bool Warns(const RepairReport& report, std::string_view words) {
-  return std::ranges::any_of(report.warnings, [words](const std::string& text) {
-    return text.find(words) != std::string::npos;
-  });
-}
-
-struct Repaired {
-  RepairReport report;
-  Contents contents;
-};
-
-// Repairs the store, and checks the promises that hold after any damage.
-Repaired RepairAndCheck(FakeEnv* env, const Contents& truth) {
-  env->SetObserver([](const DiskAccess& access) {
-    EXPECT_TRUE(access.operation == DiskOperation::kRead ||
-                !access.path.starts_with("/old"));
-  });
-  const auto report = RepairStore("/old", "/new", {.env = env});
-  env->SetObserver(nullptr);
-  EXPECT_EQ(report.status(), Status::Ok());
-  if (!report.ok()) return {};
-  env->Crash(PowerLoss::Nothing());
-  const auto db = OpenOn(env, "/new").value();
-  const Contents got = Contents::Of(db.get()).value();
-  EXPECT_EQ(report->revision, db->revision());
-  EXPECT_EQ(report->keys, got.values.size());
-  EXPECT_TRUE(!report->complete || got == truth);
-  std::vector<std::string> unreported;
-  for (const auto& [key, value] : got.values) {
-    const bool right =
-        truth.values.contains(key) && truth.values.at(key) == value;
-    if (!right && !Lists(report->uncertain_keys, key))
-      unreported.push_back(key);
-  }
-  for (const auto& [key, value] : truth.values) {
-    if (got.values.contains(key) || Lists(report->lost_keys, key)) continue;
-    if (report->uncertain_revisions.empty() ||
-        !Warns(*report, "more keys may be missing"))
-      unreported.push_back("no " + key);
-  }
-  EXPECT_EQ(unreported, std::vector<std::string>());
-  EXPECT_EQ(db->Put("later", "write").status(), Status::Ok());
-  EXPECT_EQ(db->Compact(db->revision()), Status::Ok());
-  EXPECT_EQ(db->Close(), Status::Ok());
-  return {*report, got};
-}
 
 // A reader walks no pages when it opens, like a writer of a large file.
 void ExpectNoticedOrRight(FakeEnv* env, const Contents& truth) {
@@ -263,80 +22,6 @@ void ExpectNoticedOrRight(FakeEnv* env, const Contents& truth) {
               got.status().hint().find("db repair") == std::string::npos)
         << got.status();
   }
-}
-
-enum class Harm {
-  kHead,
-  kRoot,
-  kBranch,
-  kBranchBit,
-  kLeaf,
-  kTable,
-  kEnd,
-  kStalePage,
-  kLiveCopy,
-  kScattered,
-  kCount
-};
-
-void Inflict(Harm harm, const Victim& victim, Random* random, FakeEnv* env) {
-  std::string file = BytesOf(env, kDamagedDb);
-  const size_t bytes = victim.map.pages.size() * kPage;
-  const auto any = [random](const auto& all) {
-    return all[random->Below(all.size())];
-  };
-  const auto wipe = [&file](uint64_t page) {
-    file.replace(page * kPage, kPage, kPage, '\0');
-  };
-  const auto flip = [&](uint64_t page) {
-    file[page * kPage + random->Below(kPage)] ^= 4;
-  };
-  std::string old = any(victim.images);
-  old.resize(file.size());
-  std::vector<uint64_t> others;
-  std::vector<uint64_t> changed = {0};
-  for (uint64_t id = 2; id < victim.map.pages.size(); ++id) {
-    const btree::PageUse& use = victim.map.pages[id];
-    if (use.role == btree::PageRole::kFree) continue;
-    if (victim.map.buckets[use.bucket] != "key") others.push_back(id);
-    if (old[id * kPage] != 0 &&
-        old.compare(id * kPage, kPage, file, id * kPage, kPage) != 0)
-      changed.push_back(id);
-  }
-  const uint64_t branch = any(victim.Pages("key", btree::PageRole::kBranch));
-  const size_t stale = any(changed) * kPage;
-  if (harm == Harm::kHead) file.replace(0, 2 * kPage, 2 * kPage, 'x');
-  if (harm == Harm::kRoot) flip(any(victim.Pages("")));
-  if (harm == Harm::kBranch) wipe(branch);
-  if (harm == Harm::kBranchBit) flip(branch);
-  if (harm == Harm::kLeaf) flip(any(victim.Pages("key")));
-  if (harm == Harm::kTable) wipe(any(others));
-  if (harm == Harm::kEnd) file.resize(bytes - 1 - random->Below(bytes / 20));
-  if (harm == Harm::kStalePage) file.replace(stale, kPage, old, stale, kPage);
-  if (harm == Harm::kLiveCopy) file.replace(0, stale, old, 0, stale);
-  for (int i = 0; harm == Harm::kScattered && i < 60; ++i)
-    flip(random->Below(bytes / kPage));
-  CHECK_OK(env->Open(kDamagedDb, OpenMode::kReadWrite).value()->Resize(0));
-  Patch(env, kDamagedDb, 0, file);
-}
-
-// The keys that did not come back, although their pages are unchanged.
-std::vector<std::string> NeedlesslyLost(const Victim& victim, FakeEnv* env,
-                                        const Contents& got) {
-  const std::string before = BytesOf(victim.Copy().get(), kDamagedDb);
-  std::string after = BytesOf(env, kDamagedDb);
-  after.resize(before.size(), 'x');
-  std::vector<std::string> keys;
-  for (const auto& [key, value] : victim.truth.values) {
-    if (got.values.contains(key) && got.values.at(key) == value) continue;
-    const auto [first, end] = victim.places.contains(key)
-                                  ? victim.places.at(key)
-                                  : std::pair<uint64_t, uint64_t>();
-    const size_t size = (end - first) * kPage;
-    if (before.substr(first * kPage, size) == after.substr(first * kPage, size))
-      keys.push_back(key);
-  }
-  return keys;
 }
 
 class RepairModelTest : public testing::TestWithParam<int> {
@@ -363,9 +48,12 @@ TEST_P(RepairModelTest, DamageOfTheDatabase) {
     Inflict(harm, victim_, &random_, env.get());
     const Repaired repaired = RepairAndCheck(env.get(), victim_.truth);
     EXPECT_TRUE(harm > Harm::kRoot || repaired.report.complete);
-    // These may take both copies of a dictionary.
-    const bool is_wide = harm == Harm::kEnd || harm >= Harm::kLiveCopy;
-    if (!is_wide || (seed_ & 1) == 0) {
+    // These may take both copies of a dictionary that are in the file.
+    const bool is_wide = (harm >= Harm::kEnd && harm <= Harm::kFirstRun) ||
+                         harm >= Harm::kLiveCopy;
+    const bool indexed = seed_ % 3 != 0;
+    if (indexed) ExpectNoNeedlessDoubt(victim_, env.get(), repaired);
+    if (!is_wide || (seed_ & 1) == 0 || indexed) {
       EXPECT_EQ(NeedlesslyLost(victim_, env.get(), repaired.contents),
                 std::vector<std::string>());
     }
@@ -446,7 +134,30 @@ TEST(RepairTest, TheIndexNamesExactlyTheLostKeys) {
             report.keys);
 }
 
-TEST(RepairTest, EitherCopyOfADictionaryIsEnough) {
+void RemoveDictionaryFiles(Env* env) {
+  CHECK_OK(btree::DictionaryFiles(env, kDamagedDb).RemoveAllBut({}));
+}
+
+TEST(RepairTest, TheCopiesOfDictionariesFollowAShrinkAndARestore) {
+  const Victim victim(2, {.compressed = true, .indexed = false});
+  const auto env = victim.Copy();
+  const btree::DictionaryFiles copies(env.get(), kDamagedDb);
+  const auto db = victim.Open(env.get(), "/old");
+  const auto before = copies.Read();
+  ASSERT_FALSE(before.empty());
+  CHECK_OK(db->Compact(db->revision()));
+  CHECK_OK(db->Shrink());
+  ASSERT_EQ(copies.Read().size(), 1u);
+  EXPECT_FALSE(before.contains(copies.Read().begin()->first));
+  CHECK_OK(db->Snapshot("/backup"));
+  CHECK_OK(
+      RestoreBackup("/backup", "/copy",
+                    {.env = env.get(), .compression = Compression::kZstd}));
+  EXPECT_FALSE(
+      btree::DictionaryFiles(env.get(), "/copy/member/snap/db").Read().empty());
+}
+
+TEST(RepairTest, AnyCopyOfADictionaryIsEnough) {
   const Victim victim(2, {.compressed = true});
   const std::vector<uint64_t> copies = victim.Pages(btree::kDictionaryBucket);
   ASSERT_GE(copies.size(), 2u);
@@ -455,22 +166,29 @@ TEST(RepairTest, EitherCopyOfADictionaryIsEnough) {
     const auto env = victim.Copy();
     for (FakeEnv* disk : {env.get(), all.get()})
       disk->FlipBit(kDamagedDb, page * kPage + 500, 0);
+    RemoveDictionaryFiles(env.get());
     EXPECT_TRUE(RepairAndCheck(env.get(), victim.truth).report.complete);
   }
+  EXPECT_TRUE(RepairAndCheck(all.get(), victim.truth).report.complete);
+  CHECK_OK(all->RemoveAll("/new"));
+  RemoveDictionaryFiles(all.get());
   EXPECT_GT(RepairAndCheck(all.get(), victim.truth).report.lost_key_count, 0u);
 }
 
 TEST(RepairTest, TimesDeadlinesAndLeasesOutliveTheirBranches) {
-  const Victim victim(3, {});
+  // The times of quick writes take fewer bytes. This many need a branch on any
+  // machine.
+  const Victim victim(3, {.first_writes = 1500});
   const auto env = victim.Copy();
   ASSERT_EQ(env->RemoveAll("/old/member/wal"), Status::Ok());
   for (const char* table : {"lease", "strataTimes", "strataDeadlines"}) {
-    for (const uint64_t page : victim.Pages(table, btree::PageRole::kBranch)) {
+    const auto branches = victim.Pages(table, btree::PageRole::kBranch);
+    ASSERT_FALSE(branches.empty()) << table;
+    for (const uint64_t page : branches)
       Patch(env.get(), kDamagedDb, page * kPage, std::string(kPage, '\0'));
-    }
   }
   const Repaired repaired = RepairAndCheck(env.get(), victim.truth);
-  EXPECT_GT(repaired.report.faults.size(), 1u);
+  EXPECT_GE(repaired.report.faults.size(), 3u);
   EXPECT_TRUE(repaired.contents == victim.truth);
 }
 
@@ -526,7 +244,8 @@ TEST(RepairTest, ATruncationLosesNoRepeatedPut) {
   Patch(&env, kDamagedDb, 0, WithoutRootPages(&env));
   const auto [report, contents] = RepairAndCheck(&env, truth);
   EXPECT_TRUE(contents.values == truth.values);
-  EXPECT_TRUE(Warns(report, "may repeat earlier writes"));
+  EXPECT_EQ(report.revision, truth.deeds.rbegin()->first);
+  EXPECT_EQ(report.uncertain_key_count, 0u);
 }
 
 TEST(RepairTest, ALaterEqualPutDoesNotHideTheWritesBeforeIt) {
@@ -548,9 +267,119 @@ TEST(RepairTest, ALaterEqualPutDoesNotHideTheWritesBeforeIt) {
     CHECK_OK(env.RemoveAll("/old/member/index"));
     CHECK_OK(WriteFileAtomically(&env, kDamagedDb, first_run));
     const Repaired repaired = RepairAndCheck(&env, truth);
-    EXPECT_TRUE(earlier_writes == 10 ||
-                repaired.contents.values == truth.values);
+    EXPECT_TRUE(repaired.contents.values == truth.values);
   }
+}
+
+TEST(RepairTest, ALogWithoutWritesStillShowsTheEnd) {
+  for (const bool restored : {false, true}) {
+    FakeEnv env;
+    auto db = OpenOn(&env, restored ? "/first" : "/old").value();
+    for (int i = 0; i < 2500; ++i)  // so that Close removes the log
+      CHECK_OK(db->Put(std::to_string(i), std::string(1800, 'v')));
+    if (restored) {
+      CHECK_OK(db->Snapshot("/backup"));
+      CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+      db = OpenOn(&env, "/old").value();
+    }
+    const Contents truth = Contents::Of(db.get()).value();
+    CHECK_OK(db->Close());
+    CHECK_OK(WriteFileAtomically(&env, kDamagedDb,
+                                 WithoutRootPages(&env).substr(0, 4 << 20)));
+    const RepairReport report = RepairAndCheck(&env, truth).report;
+    EXPECT_GT(report.lost_key_count, 0u);
+    EXPECT_EQ(report.uncertain_key_count, 0u);
+  }
+}
+
+// Zeroes each page that has `text`.
+void WipePagesWith(Env* env, std::string_view text) {
+  const std::string file = BytesOf(env, kDamagedDb);
+  for (size_t at = 0; (at = file.find(text, at + 1)) != std::string::npos;)
+    Patch(env, kDamagedDb, at / kPage * kPage, std::string(kPage, '\0'));
+}
+
+TEST(RepairTest, ARevocationReachesTheKeysFromBeforeTheReplay) {
+  const Victim victim(9, {});
+  const auto env = victim.Copy();
+  const auto db = victim.Open(env.get(), "/old");
+  const LeaseId lease = db->GrantLease(9000).value();
+  for (const char* key : {"early", "late"}) {
+    CHECK_OK(db->Compact(db->revision()));
+    WriteBatch batch;
+    batch.Put(key, "", lease);
+    CHECK_OK(db->Write(batch));
+  }
+  CHECK_OK(db->Snapshot("/backup"));  // flushes
+  const std::string before = WithoutRootPages(env.get());
+  CHECK_OK(db->RevokeLease(lease));
+  const Contents truth = Contents::Of(db.get()).value();
+  const auto crashed = env->AfterPowerLoss(PowerLoss::Everything());
+  CHECK_OK(WriteFileAtomically(crashed.get(), kDamagedDb, before));
+  WipePagesWith(crashed.get(), engine::LeaseRecordKey(lease));
+  EXPECT_FALSE(
+      RepairAndCheck(crashed.get(), truth).contents.values.contains("early"));
+}
+
+TEST(RepairTest, LoggedWritesComeBackWithoutAnIndex) {
+  for (const bool compacted : {false, true}) {
+    const Victim victim(8, {});
+    const auto env = victim.Copy();
+    const auto db = victim.Open(env.get(), "/old");
+    for (int i = 0; i < 60; ++i)
+      CHECK_OK(db->Put("new" + std::to_string(i), std::string(100, 'n')));
+    CHECK_OK(db->Delete("new31"));
+    if (compacted) CHECK_OK(db->Compact(db->revision()));
+    CHECK_OK(db->Shrink());  // leaves no older state
+    const Contents truth = Contents::Of(db.get()).value();
+    CHECK_OK(db->Close());
+    CHECK_OK(env->RemoveAll("/old/member/index"));
+    WipePagesWith(env.get(), "new30");
+    const auto [report, got] = RepairAndCheck(env.get(), truth);
+    EXPECT_TRUE(got.values == truth.values);
+    EXPECT_EQ(report.complete, !compacted);
+  }
+}
+
+TEST(RepairTest, ALostVersionIsAGapAndNoUndoDeletesForIt) {
+  FakeEnv env;
+  auto db = OpenOn(&env, "/first").value();
+  CHECK_OK(db->Keep({"conf", Duration::max()}));
+  for (const std::string by : {"joe", "ann", "bob"})
+    CHECK_OK(db->By(by)->Put("conf", by + "'s" + std::string(900, '.')));
+  for (int i = 0; i < 2500; ++i) CHECK_OK(db->Put("other", ""));
+  const auto first_time = db->History("conf").value().back().time;
+  CHECK_OK(db->Snapshot("/backup"));
+  CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+  CHECK_OK(OpenOn(&env, "/old").value()->Close());
+  WipePagesWith(&env, "ann's");
+  const auto report = RepairStore("/old", "/new", {.env = &env}).value();
+  ASSERT_EQ(report.lost_versions.size(), 1u);
+  EXPECT_EQ(report.lost_versions[0].key, "conf");
+  EXPECT_EQ(report.complete_revision, Revision(2));
+  EXPECT_EQ(report.complete_time, first_time);
+  db = OpenOn(&env, "/new").value();
+  for (const bool compacted : {false, true}) {
+    if (compacted) CHECK_OK(db->Compact(db->revision()));
+    EXPECT_EQ(db->History("conf").value().size(), 2u);
+    EXPECT_TRUE(db->Get("conf", Revision(2)).value().has_value());
+    EXPECT_EQ(db->Get("conf", Revision(3)).status().reason(),
+              Reason::kCompacted);
+    const auto undone = db->Undo(Revision(3), {.prefix = "conf"});
+    EXPECT_TRUE(!undone.ok() || undone->written == 0);
+    EXPECT_TRUE(db->Get("conf").value().has_value());
+  }
+
+  // A purge removes the versions around the gap, and names the report.
+  CHECK_OK(db->Delete("conf"));
+  const auto remnants = db->Purge({"conf"}).value().remnants;
+  ASSERT_EQ(remnants.size(), 1u);
+  EXPECT_TRUE(remnants[0].description.starts_with("/new/repair-report.json"));
+  EXPECT_FALSE(db->Get("conf", Revision(2)).value().has_value());
+  db = nullptr;
+  CHECK_OK(RepairStore("/new", "/whole", {.env = &env}));
+  db = OpenOn(&env, "/whole").value();
+  EXPECT_TRUE(db->Purge({"other"}).value().remnants.empty());
 }
 
 TEST(RepairTest, ABackupFileIsRepairedWithoutALog) {
@@ -591,7 +420,7 @@ TEST(RepairTest, WhatADamagedLeafStillServesComesBack) {
     const Victim victim(1, {.compressed = compressed});
     const auto env = victim.Copy();
     const std::vector<uint64_t> leaves = victim.Pages("key");
-    for (size_t i = leaves.size() / 8; i < leaves.size() / 3; ++i)
+    for (size_t i = 0; i < leaves.size() / 2; ++i)
       env->FlipBit(kDamagedDb, leaves[i] * kPage + 400, 0);
     const RepairReport report = RepairAndCheck(env.get(), victim.truth).report;
     ASSERT_FALSE(report.lost_keys.empty());
@@ -628,8 +457,9 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
   for (const uint64_t page : {pages[0], pages[1], pages[2], pages.back()}) {
     const auto env = source.AfterPowerLoss(PowerLoss::Everything());
     Patch(env.get(), kDamagedDb, page * kPage, std::string(64, 'x'));
-    EXPECT_FALSE(
-        RepairStore("/old", "/new", {.env = env.get()}).value().complete);
+    const auto report = RepairStore("/old", "/new", {.env = env.get()}).value();
+    EXPECT_FALSE(report.complete);
+    EXPECT_EQ(report.complete_revision, Revision(1));
     const auto db = OpenOn(env.get(), "/new").value();
     EXPECT_TRUE(db->ListKeepRules().value().at(0).lost);
     int lost = 0;
@@ -713,4 +543,4 @@ TEST(RepairTest, ARefusedOrFailedRepairLeavesNoStore) {
 }
 
 }  // namespace
-}  // namespace strata
+}  // namespace strata::repair_model

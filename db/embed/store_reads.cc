@@ -14,6 +14,7 @@
 #include "db/key_bounds.h"
 #include "engine/errors.h"
 #include "engine/key_value.h"
+#include "engine/keyspace/key_copy.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/store/key_count.h"
 #include "engine/store/key_with_deadline.h"
@@ -88,6 +89,12 @@ class StoredChanges : public api::SelectedChanges {
   engine::PastChanges reader_;
 };
 
+[[gnu::always_inline]] inline std::optional<Record> RecordOf(
+    engine::KeyCopy* copy) {
+  if (copy->bytes == nullptr) return std::nullopt;
+  return std::optional<Record>(std::in_place, copy->kv, std::move(copy->bytes));
+}
+
 [[gnu::noinline]] StatusOr<std::optional<Record>> ReadKeptRecord(
     const engine::PinnedReader& reader, std::string_view key,
     Revision revision) {
@@ -133,8 +140,19 @@ StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
     if (copy.status().reason() != Reason::kCompacted) return copy.status();
     return ReadKeptRecord(*store.Pin(), key, revision);
   }
-  if (copy->bytes == nullptr) return std::optional<Record>();
-  return std::optional<Record>(std::in_place, copy->kv, std::move(copy->bytes));
+  return RecordOf(&*copy);
+}
+
+StatusOr<std::optional<Record>> ReadRecord(const engine::PinnedReader& reader,
+                                           std::string_view key,
+                                           Revision revision) {
+  reader.CountRanges(1);
+  if (revision < reader.compacted())
+    return ReadKeptRecord(reader, key, revision);
+  StatusOr<engine::KeyCopy> copy = engine::ReadKeyCopy(
+      *reader.keyspace(), key, revision, reader.compacted());
+  if (!copy.ok()) return copy.status();
+  return RecordOf(&*copy);
 }
 
 StatusOr<Revision> ReadRevisionAt(const engine::Store& store, Timestamp time,

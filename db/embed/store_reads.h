@@ -20,6 +20,9 @@ namespace strata::embed {
 StatusOr<std::optional<Record>> ReadRecord(const engine::Store& store,
                                            std::string_view key,
                                            Revision revision);
+StatusOr<std::optional<Record>> ReadRecord(const engine::PinnedReader& reader,
+                                           std::string_view key,
+                                           Revision revision);
 StatusOr<std::vector<WatchedChange>> ReadHistory(const engine::Store& store,
                                                  std::string_view key,
                                                  const HistoryOptions& options);

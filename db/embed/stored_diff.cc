@@ -14,12 +14,10 @@ namespace {
 
 class StoredDiff : public DiffSource {
  public:
-  StoredDiff(std::shared_ptr<CallGate> calls, std::shared_ptr<ViewPins> pins,
-             std::shared_ptr<engine::PinnedReader> reader,
+  StoredDiff(ViewPins* pins, std::shared_ptr<engine::PinnedReader> reader,
              std::unique_ptr<engine::DiffReader> diff,
              std::function<Status()> check)
-      : calls_(std::move(calls)),
-        hold_(calls_, std::move(pins), std::move(reader), diff->to()),
+      : hold_(pins, std::move(reader)),
         diff_(std::move(diff)),
         check_(std::move(check)) {}
 
@@ -38,7 +36,7 @@ class StoredDiff : public DiffSource {
   // Each step is a call of its own, so that Close waits for at most one.
   Status Step() {
     constexpr size_t kStepWork = 1024;
-    const CallGate::Call call(calls_.get());
+    const CallGate::Call call(hold_.calls());
     if (call.refused()) return StoreClosedError();
     hold_.Touch();
     Status stepped = diff_->Step(kStepWork).status();
@@ -46,16 +44,14 @@ class StoredDiff : public DiffSource {
     return stepped;
   }
 
-  const std::shared_ptr<CallGate> calls_;  // the Db may be destroyed first
-  const LocalView hold_;
+  ViewPins::Hold hold_;
   const std::unique_ptr<engine::DiffReader> diff_;
   const std::function<Status()> check_;
 };
 
 }  // namespace
 
-DiffIterator NewStoredDiff(std::shared_ptr<CallGate> calls,
-                           std::shared_ptr<ViewPins> pins,
+DiffIterator NewStoredDiff(ViewPins* pins,
                            std::shared_ptr<engine::PinnedReader> reader,
                            const DiffOptions& options,
                            std::function<Status()> check) {
@@ -68,9 +64,8 @@ DiffIterator NewStoredDiff(std::shared_ptr<CallGate> calls,
   if (!diff.ok()) return DiffIterator(diff.status());
   const Revision from = (*diff)->from();
   const Revision to = (*diff)->to();
-  return {std::make_unique<StoredDiff>(std::move(calls), std::move(pins),
-                                       std::move(reader), *std::move(diff),
-                                       std::move(check)),
+  return {std::make_unique<StoredDiff>(pins, std::move(reader),
+                                       *std::move(diff), std::move(check)),
           from, to};
 }
 

@@ -13,9 +13,8 @@ namespace strata::embed {
 
 // Db::Diff on a store. The iterator keeps `reader` in `pins`, as a view does.
 // `check`, unless null, runs after each read and may fail it.
-// REQUIRES: a Call of `calls`
-DiffIterator NewStoredDiff(std::shared_ptr<CallGate> calls,
-                           std::shared_ptr<ViewPins> pins,
+// REQUIRES: a Call
+DiffIterator NewStoredDiff(ViewPins* pins,
                            std::shared_ptr<engine::PinnedReader> reader,
                            const DiffOptions& options,
                            std::function<Status()> check);

@@ -1,11 +1,15 @@
 #include "db/embed/views.h"
 
+#include <array>
 #include <memory>
 #include <string_view>
 #include <utility>
 
 #include "base/host/threads.h"
+#include "base/mutex.h"
+#include "base/thread_shards.h"
 #include "db/embed/own_result.h"
+#include "db/embed/store_reads.h"
 #include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/keyspace/range_cursor.h"
@@ -20,23 +24,21 @@ namespace {
 // Close does not wait for an iterator.
 class CursorPageReader : public PageReader {
  public:
-  CursorPageReader(CallGate* calls, ViewPins::Hold* hold,
-                   const engine::Keyspace* keyspace, Revision revision,
-                   bool keys_only)
-      : calls_(calls),
-        hold_(hold),
+  CursorPageReader(ViewPins::Hold* hold, const engine::Keyspace* keyspace,
+                   Revision revision, bool keys_only)
+      : hold_(hold),
         keyspace_(keyspace),
         revision_(revision),
         keys_only_(keys_only) {}
   ~CursorPageReader() override {
-    const CallGate::Call call(calls_);
+    const CallGate::Call call(hold_->calls());
     if (call.refused() || cursor_ == nullptr) return;
     keyspace_->cursors.Return(std::move(cursor_));
   }
 
   Status Read(const Request& request, Page* page) override {
     constexpr std::string_view kNoEnd("\0", 1);
-    const CallGate::Call call(calls_);
+    const CallGate::Call call(hold_->calls());
     if (call.refused()) return StoreClosedError();
     hold_->Touch();
     if (cursor_ == nullptr) {
@@ -51,7 +53,6 @@ class CursorPageReader : public PageReader {
   }
 
  private:
-  CallGate* const calls_;
   ViewPins::Hold* const hold_;
   const engine::Keyspace* const keyspace_;  // valid only inside a Call
   const Revision revision_;
@@ -62,18 +63,16 @@ class CursorPageReader : public PageReader {
 // The same for a kept revision, where a row costs more, so pages grow slowly.
 class KeptPageReader : public PageReader {
  public:
-  KeptPageReader(CallGate* calls, ViewPins::Hold* hold,
-                 const engine::PinnedReader* reader, Revision revision,
-                 bool keys_only)
-      : calls_(calls),
-        hold_(hold),
+  KeptPageReader(ViewPins::Hold* hold, const engine::PinnedReader* reader,
+                 Revision revision, bool keys_only)
+      : hold_(hold),
         reader_(reader),
         revision_(revision),
         keys_only_(keys_only) {}
 
   Status Read(const Request& request, Page* page) override {
     constexpr size_t kFirstPageKeys = 10;
-    const CallGate::Call call(calls_);
+    const CallGate::Call call(hold_->calls());
     if (call.refused()) return StoreClosedError();
     hold_->Touch();
     if (!request.continues || keys_ == nullptr) {
@@ -101,7 +100,6 @@ class KeptPageReader : public PageReader {
   }
 
  private:
-  CallGate* const calls_;
   ViewPins::Hold* const hold_;
   const engine::PinnedReader* const reader_;  // valid only inside a Call
   const Revision revision_;
@@ -115,57 +113,83 @@ class KeptPageReader : public PageReader {
 
 std::unique_ptr<PageReader> LocalView::NewPageReader(bool keys_only) const {
   if (is_kept_)
-    return std::make_unique<KeptPageReader>(calls_.get(), &hold_, reader_,
-                                            revision_, keys_only);
-  return std::make_unique<CursorPageReader>(calls_.get(), &hold_, keyspace_,
-                                            revision_, keys_only);
+    return std::make_unique<KeptPageReader>(&hold_, reader_, revision_,
+                                            keys_only);
+  return std::make_unique<CursorPageReader>(&hold_, keyspace_, revision_,
+                                            keys_only);
 }
 
-ViewPins::Hold::Hold(std::shared_ptr<ViewPins> pins,
+struct alignas(64) ViewPins::List {
+  Mutex mutex;
+  Hold* first GUARDED_BY(mutex) = nullptr;
+};
+
+struct ViewPins::State {
+  std::array<List, ThreadShards::kShards> lists;
+  std::shared_ptr<CallGate> calls;
+};
+
+ViewPins::Hold::Hold(ViewPins* pins,
                      std::shared_ptr<engine::PinnedReader> reader)
-    : pins_(std::move(pins)), reader_(std::move(reader)) {
-  const MutexLock lock(&pins_->mutex_);
-  link_ = &pins_->first_;
+    : calls_(pins->state_->calls.get()),
+      list_(&pins->state_->lists[ThreadShards::ThreadNumber()]),
+      reader_(std::move(reader)) {
+  const MutexLock lock(&list_->mutex);
+  link_ = &list_->first;
   next_ = std::exchange(*link_, this);
   if (next_ != nullptr) next_->link_ = &next_;
 }
 
-// The reader is released under the mutex, so that Close waits for that.
 ViewPins::Hold::~Hold() {
-  const MutexLock lock(&pins_->mutex_);
+  const MutexLock lock(&list_->mutex);
   if (reader_ == nullptr) return;
   *link_ = next_;
   if (next_ != nullptr) next_->link_ = link_;
   reader_.reset();
 }
 
+ViewPins::ViewPins(std::shared_ptr<CallGate> calls)
+    : state_(std::make_shared<State>()) {
+  state_->calls = std::move(calls);
+}
+
+bool ViewPins::AnyHold(const std::function<bool(Hold*)>& test) const {
+  for (List& list : state_->lists) {
+    const MutexLock lock(&list.mutex);
+    for (Hold* hold = list.first; hold != nullptr; hold = hold->next_) {
+      if (test(hold)) return true;
+    }
+  }
+  return false;
+}
+
 bool ViewPins::empty() const {
-  const MutexLock lock(&mutex_);
-  return first_ == nullptr;
+  return !AnyHold([](Hold* /*hold*/) { return true; });
 }
 
 std::function<bool()> ViewPins::WatchForIdle() {
-  constexpr Duration kIdleTime = std::chrono::seconds(1);
-  {
-    const MutexLock lock(&mutex_);
-    for (Hold* hold = first_; hold != nullptr; hold = hold->next_)
-      hold->idle_since_ = hold->idle_since_.value_or(MonotonicNow());
-  }
-  return [this, kIdleTime] {
-    const Time now = MonotonicNow();
-    const MutexLock lock(&mutex_);
-    for (Hold* hold = first_; hold != nullptr; hold = hold->next_) {
+  static constexpr Duration kIdleTime = std::chrono::seconds(1);
+  AnyHold([](Hold* hold) {
+    hold->idle_since_ = hold->idle_since_.value_or(MonotonicNow());
+    return false;
+  });
+  return [this] {
+    return AnyHold([now = MonotonicNow()](Hold* hold) {
       if (hold->idle_since_ && hold->used_.exchange(false))
         hold->idle_since_ = now;
-      if (now - hold->idle_since_.value_or(now) >= kIdleTime) return true;
-    }
-    return false;
+      return now - hold->idle_since_.value_or(now) >= kIdleTime;
+    });
   };
 }
 
 void ViewPins::Close() {
-  const MutexLock lock(&mutex_);
-  for (; first_ != nullptr; first_ = first_->next_) first_->reader_.reset();
+  for (List& list : state_->lists) {
+    const MutexLock lock(&list.mutex);
+    for (; list.first != nullptr; list.first = list.first->next_) {
+      list.first->orphaned_ = state_;
+      list.first->reader_.reset();
+    }
+  }
 }
 
 Status CheckRangeRequest(const RangeRequest& request) {
@@ -179,10 +203,17 @@ Status CheckRangeRequest(const RangeRequest& request) {
   return Status::Ok();
 }
 
+StatusOr<std::optional<Record>> LocalView::ReadKey(std::string_view key) const {
+  hold_.Touch();
+  const CallGate::Call call(hold_.calls());
+  if (call.refused()) return StoreClosedError();
+  return ReadRecord(*reader_, key, revision_);
+}
+
 StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
-  Touch();
+  hold_.Touch();
   RETURN_IF_ERROR(CheckRangeRequest(request));
-  const CallGate::Call call(calls_.get());
+  const CallGate::Call call(hold_.calls());
   if (call.refused()) return StoreClosedError();
   StatusOr<RangeResult> result = engine::ReadPastRange(*reader_, request);
   if (result.ok()) OwnBytes(&*result);
@@ -191,7 +222,7 @@ StatusOr<RangeResult> LocalView::Range(const RangeRequest& request) const {
 
 StatusOr<ViewSource::Deadlines> LocalView::ReadDeadlines(
     std::span<const std::string_view> keys) const {
-  const CallGate::Call call(calls_.get());
+  const CallGate::Call call(hold_.calls());
   if (call.refused()) return StoreClosedError();
   Deadlines deadlines;
   while (reader_->has_deadlines() && deadlines.size() < keys.size()) {

@@ -79,7 +79,7 @@ void Dispose(FaultDomain* domain, Pointer pointer) {
   if (domain->inherited() || domain->broken()) return Leak(std::move(pointer));
   const FaultDomain::Call call(domain);
   const FaultDomain::Scope scope(domain, FaultDomain::Role::kCritical);
-  pointer.reset();
+  const Pointer last = std::move(pointer);
 }
 
 }  // namespace strata::api

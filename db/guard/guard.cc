@@ -96,7 +96,6 @@ Status Guard::OpenInstance() {
   // For the files and sockets that other libraries open.
   const StandardDescriptorGuard standard_descriptors;
   const auto next = std::make_shared<Instance>();
-  next->domain = std::make_shared<FaultDomain>();
   next->options = options_;
   next->logger =
       std::make_unique<DomainLogger>(next->domain.get(), options_->logger);
@@ -116,6 +115,7 @@ Status Guard::OpenInstance() {
     if (next->db != nullptr || next->domain.use_count() > 1) Leak(next);
     return opened;
   }
+  next->domain->ShardReferences();
   instance_ = next;
   current_ = next.get();
   return opened;

@@ -57,7 +57,9 @@ class Guard {
 
  private:
   struct Instance {
-    std::shared_ptr<FaultDomain> domain;
+    ~Instance() { domain->UnshardReferences(); }
+
+    const std::shared_ptr<FaultDomain> domain = std::make_shared<FaultDomain>();
     std::shared_ptr<const Options> options;
     std::unique_ptr<Logger> logger;
     std::unique_ptr<Db> db;

@@ -17,7 +17,7 @@ namespace {
 constexpr Duration kWatchSlice = std::chrono::milliseconds(500);
 
 std::shared_ptr<FaultDomain> ShareCurrentDomain() {
-  return FaultDomain::Current()->shared_from_this();
+  return FaultDomain::Current()->Share();
 }
 
 class GuardedPageReader final : public PageReader {
@@ -42,28 +42,33 @@ class GuardedPageReader final : public PageReader {
 
 class GuardedView final : public ViewSource {
  public:
-  explicit GuardedView(std::shared_ptr<const ViewSource> view)
-      : view_(std::move(view)) {}
+  explicit GuardedView(ReadView view) : view_(std::move(view)) {}
   ~GuardedView() override { Dispose(domain_.get(), std::move(view_)); }
 
-  Revision revision() const override { return view_->revision(); }
+  Revision revision() const override { return source().revision(); }
+  StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override {
+    return RunCall(domain_.get(), CallKind::kGet,
+                   [&] { return source().ReadKey(key); });
+  }
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     return RunCall(domain_.get(), CallKind::kGet,
-                   [&] { return view_->Range(request); });
+                   [&] { return source().Range(request); });
   }
   StatusOr<Deadlines> ReadDeadlines(
       std::span<const std::string_view> keys) const override {
     return RunCall(domain_.get(), CallKind::kRead,
-                   [&] { return view_->ReadDeadlines(keys); });
+                   [&] { return source().ReadDeadlines(keys); });
   }
   std::unique_ptr<PageReader> NewPageReader(bool keys_only) const override {
-    return std::make_unique<GuardedPageReader>(domain_.get(), view_.get(),
+    return std::make_unique<GuardedPageReader>(domain_.get(), &source(),
                                                keys_only);
   }
 
  private:
+  const ViewSource& source() const { return *view_.source(); }
+
   const std::shared_ptr<FaultDomain> domain_ = ShareCurrentDomain();
-  std::shared_ptr<const ViewSource> view_;
+  ReadView view_;
 };
 
 // Wraps a ChangeIterator or a DiffIterator. One item at a time, so that nothing
@@ -180,9 +185,9 @@ class GuardedWatch final : public WatchReader {
 
 }  // namespace
 
-StatusOr<ReadView> GuardReader(const StatusOr<ReadView>& view) {
+StatusOr<ReadView> GuardReader(StatusOr<ReadView> view) {
   RETURN_IF_ERROR(view.status());
-  return ReadView(std::make_shared<GuardedView>(view->source()));
+  return ReadView(std::make_shared<GuardedView>(*std::move(view)));
 }
 
 ChangeIterator GuardReader(ChangeIterator changes) {

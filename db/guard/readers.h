@@ -10,7 +10,7 @@
 // REQUIRES: called inside RunCall
 namespace strata::api {
 
-StatusOr<ReadView> GuardReader(const StatusOr<ReadView>& view);
+StatusOr<ReadView> GuardReader(StatusOr<ReadView> view);
 ChangeIterator GuardReader(ChangeIterator changes);
 DiffIterator GuardReader(DiffIterator diff);
 StatusOr<std::unique_ptr<WatchReader>> GuardReader(

@@ -120,7 +120,7 @@ class Applier {
       in_doubt_ = false;
     }
     if (options_.deletes_depend) HoldBackDeletes(batch);
-    const TxnRequest request = GuardedTxn(batch, WallTime());
+    const TxnRequest request = GuardedTxn(batch, SystemWallNow());
     if (request.success.empty()) return Commit(batch);
     if (std::exchange(batch.front().change.pause, false)) {
       SleepFor(kOwnerPause);

@@ -5,6 +5,7 @@
 #include <memory>
 #include <unordered_map>
 
+#include "base/host/threads.h"
 #include "db/attempt.h"
 #include "db/key_intervals.h"
 #include "db/undo/key_rules.h"
@@ -167,7 +168,7 @@ StatusOr<bool> AtomicWrite::Run(const std::function<Status()>& replan) {
   for (const auto& [keys, count] : ranges_) work += count / kGuardedPerChange;
   int left = work > kLargeUndoChanges ? kLargeUndoAttempts : kUndoAttempts;
   while (obstacle_.empty() && left-- > 0) {
-    const int64_t now = WallTime();
+    const int64_t now = SystemWallNow();
     if (!DropEndedWrites(now)) {
       if (replan == nullptr || left == 0) break;
       RETURN_IF_ERROR(replan());

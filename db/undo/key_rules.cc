@@ -1,7 +1,5 @@
 #include "db/undo/key_rules.h"
 
-#include "base/loop/lazy_loop.h"
-
 namespace strata::undo {
 namespace {
 
@@ -36,8 +34,6 @@ StatusOr<Deadlines> DeadlinesIn(const StatusOr<ReadView>& view,
   }
   return deadlines;
 }
-
-int64_t WallTime() { return NewLazyLoop("strata-clock")->WallNow(); }
 
 StatusOr<bool> HasLease(const Db& db, int64_t id) {
   const Status found = db.GetLease(LeaseId(id)).status();
@@ -101,7 +97,7 @@ Status KeyRules::Flush() {
                    DeadlinesIfAny(options_.past_deadlines, put_keys));
   ASSIGN_OR_RETURN(Deadlines now,
                    DeadlinesIfAny(options_.present_deadlines, same_keys));
-  const int64_t wall_time = past.empty() ? 0 : WallTime();
+  const int64_t wall_time = past.empty() ? 0 : SystemWallNow();
   for (auto& [change, same] : batch_) {
     change.deadline = past[change.key];
     if (same && change.deadline == now[change.key]) continue;

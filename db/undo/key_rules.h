@@ -21,7 +21,7 @@ namespace strata::undo {
 using Deadlines = std::map<std::string, int64_t>;
 StatusOr<Deadlines> DeadlinesIn(const StatusOr<ReadView>& view,
                                 const std::vector<std::string>& keys);
-int64_t WallTime();  // likewise
+
 StatusOr<bool> HasLease(const Db& db, int64_t id);
 
 // A deleted lock would get a second holder, and a restored one has none. Unlike

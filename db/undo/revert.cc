@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "base/host/threads.h"
 #include "base/limits.h"
 #include "base/shortage.h"
 #include "base/text.h"
@@ -100,7 +101,7 @@ class Reversal {
 
   void Buffer() {
     const bool expires = std::ranges::any_of(changes_, &Change::deadline);
-    const int64_t now = expires ? WallTime() : 0;
+    const int64_t now = expires ? SystemWallNow() : 0;
     for (const Change& change : changes_) {
       if (change.action == Action::kDelete) txn_.Delete(change.key);
       if (!IsPut(change.action)) continue;

@@ -125,9 +125,10 @@ class RevisionReader {
       if (at == first || (at - 1)->kv->key != at->kv->key) {
         if (!at->prev && (at->is_delete || at->kv->version != 1)) {
           return UnknownPast(
-              revision, "the earlier value of " + QuotedShort(at->kv->key) +
-                            " was purged or compacted; pass a prefix without "
-                            "that key, or write the value yourself");
+              revision,
+              "the earlier value of " + QuotedShort(at->kv->key) +
+                  " was purged or compacted, or is lost; pass a prefix without "
+                  "that key, or write the value yourself");
         }
         keys.push_back({at->prev, std::nullopt});
       }

@@ -29,6 +29,12 @@ StatusOr<std::unique_ptr<Backend>> OpenBtreeBackend(
     Env* env, const std::string& path, const BtreeOptions& options,
     Logger* logger, Compression compression = Compression::kNone);
 
+// Durably renames the database `from` over `to`. It first removes the copies of
+// the old one's dictionaries, which would give wrong rows in a repair. The next
+// open writes the new ones.
+Status ReplaceBtreeFile(Env* env, const std::string& from,
+                        const std::string& to);
+
 }  // namespace strata::engine
 
 // The names under which strata.h offers these to existing programs.

@@ -106,6 +106,11 @@ class SortedRun::ReadAhead {
     if (at < last_ || at - last_ > kMaxWindow) {
       start_ = requested_ = at;
       skipped_ = 0;
+      // Cursors are reused, and the file may be cached by now.
+      if (std::exchange(cold_, false)) {
+        asked_ = 0;
+        disk_bytes_ = UINT64_MAX;
+      }
     } else if (at - last_ > std::min(kLongStride, leaf.size * kLongKeyStride)) {
       skipped_ += at - last_;
     }

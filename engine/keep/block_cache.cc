@@ -1,6 +1,8 @@
 #include "engine/keep/block_cache.h"
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <string>
 #include <type_traits>
 #include <utility>
@@ -11,10 +13,14 @@ namespace strata::engine::keep {
 namespace {
 
 constexpr uint64_t kBudgetShares = 4;
-constexpr uint64_t kSeenMax = 1 << 16;
-constexpr uint64_t kBudgetPerSeen = 16 << 10;
+constexpr uint64_t kSeenMax = 1 << 14;
+constexpr uint64_t kBudgetPerSeen = 32 << 10;
 constexpr uint64_t kEntryOverhead = 384;
 constexpr int kRefusalsPerEviction = 16;
+
+uint64_t SeenCount(const CacheBudget& budget) {
+  return std::min(kSeenMax, budget.limit() / kBudgetPerSeen);
+}
 
 // A tag has the entry's type above a checksum.
 template <typename Kind>
@@ -23,8 +29,18 @@ constexpr uint64_t kTag = uint64_t{std::is_same_v<Kind, Version>} << 32 |
 
 template <typename Item>
 struct CachedBlock : Block<Item> {
+  uint64_t bytes() const {
+    return kEntryOverhead + this->key().size() + row.size() +
+           this->plain_bytes() + this->key_words().bytes() +
+           this->items().size() * sizeof(Item);
+  }
+
   std::string row;
+  Revision narrowed_to;  // 0: it is whole
 };
+
+constexpr uint64_t kNarrowedTag = uint64_t{1} << 34;
+constexpr uint64_t kAnyRangeTag = uint64_t{1} << 35;  // only for `seen_`
 
 }  // namespace
 
@@ -45,9 +61,7 @@ StatusOr<std::shared_ptr<const Block<Item>>> BlockCache::Load(
   RETURN_IF_ERROR(block->Load(key, value));
   if (admits) {
     block->row = value;
-    Add(tag, {block, kEntryOverhead + key.size() + value.size() +
-                         block->plain_bytes() + block->key_words().bytes() +
-                         block->items().size() * sizeof(Item)});
+    Add(tag, {block, block->bytes()});
   }
   return Result(std::move(block));
 }
@@ -55,6 +69,45 @@ template StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::Load(
     std::string_view, std::string_view);
 template StatusOr<std::shared_ptr<const Block<JournalEntry>>> BlockCache::Load(
     std::string_view, std::string_view);
+
+// Fresh memory for a whole block costs more than its decompression. So a range
+// that is repeated keeps only its own versions, and a whole block enters only
+// when ranges of several revisions have read it.
+StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::LoadAt(
+    std::string_view key, std::string_view value, Revision at) {
+  using Result = std::shared_ptr<const Block<Version>>;
+  if (budget_ == nullptr || value.size() < sizeof(uint32_t))
+    return Load<Version>(key, value);
+  const uint32_t checksum = LoadLittle32(value.data());
+  bool has_room = false;
+  bool whole = false;
+  {
+    const ReaderLock lock(&lock_);
+    has_room = bytes_ < budget_->limit() / kBudgetShares / 2;
+    whole = entries_.contains(kTag<Version> | checksum);
+  }
+  if (whole) return Load<Version>(key, value);
+  constexpr uint32_t kOddMixer = 0x9e3779b1;
+  const uint64_t tag =
+      kNarrowedTag | (checksum ^ static_cast<uint32_t>(at.value()) * kOddMixer);
+  bool admits = false;
+  auto found =
+      std::static_pointer_cast<const CachedBlock<Version>>(Find(tag, &admits));
+  if (found != nullptr && found->narrowed_to == at && found->row == value)
+    return Result(std::move(found));
+  bool read_before = false;
+  if (has_room && !admits) Find(kAnyRangeTag | ~checksum, &read_before);
+  if (read_before) return Load<Version>(key, value);
+  auto block = std::make_shared<CachedBlock<Version>>();
+  RETURN_IF_ERROR(block->Load(key, value));
+  if (admits) {
+    block->Narrow(at);
+    block->row = value;
+    block->narrowed_to = at;
+    Add(tag, {block, block->bytes()});
+  }
+  return Result(std::move(block));
+}
 
 std::shared_ptr<const TimeBlock> BlockCache::FindTimes(Revision base,
                                                        std::string_view value) {
@@ -74,22 +127,33 @@ std::shared_ptr<const TimeBlock> BlockCache::FindTimes(Revision base,
 }
 
 std::shared_ptr<const void> BlockCache::Find(uint64_t tag, bool* admits) {
-  const MutexLock lock(&mutex_);
-  if (const auto found = entries_.find(tag); found != entries_.end())
-    return found->second.block;
-  if (seen_.empty()) {
-    const uint64_t count =
-        std::min(kSeenMax, budget_->limit() / kBudgetPerSeen);
-    if (count == 0 || !TryTake(count * sizeof(uint16_t))) return nullptr;
-    seen_.resize(count);
+  const uint64_t count = SeenCount(*budget_);
+  if (count == 0) return nullptr;
+  for (;;) {
+    if (const ReaderLock shared(&lock_); seen_ != nullptr) {
+      if (const auto found = entries_.find(tag); found != entries_.end())
+        return found->second.block;
+      *admits = NoteMiss(tag);
+      return nullptr;
+    }
+    const WriterLock alone(&lock_);
+    if (seen_ != nullptr) continue;
+    if (!TryTake(count * sizeof(Seen))) return nullptr;
+    seen_ = std::make_unique<Seen[]>(count);
   }
+}
+
+// Returns whether the block should enter. A race only makes that a read earlier
+// or later.
+bool BlockCache::NoteMiss(uint64_t tag) {
   const auto bits = static_cast<uint16_t>(tag >> 16);
-  *admits = std::exchange(seen_[tag % seen_.size()], bits) == bits;
-  if (*admits && to_refuse_ > 0) {
-    --to_refuse_;
-    *admits = false;
-  }
-  return nullptr;
+  Seen& seen = seen_[tag % SeenCount(*budget_)];
+  const uint64_t recent = seen.load(std::memory_order_relaxed);
+  if (std::ranges::count(std::bit_cast<std::array<uint16_t, 4>>(recent), bits) >
+      0)
+    return to_refuse_ <= 0 || --to_refuse_ < 0;
+  seen.store(recent << 16 | bits, std::memory_order_relaxed);
+  return false;
 }
 
 bool BlockCache::TryTake(uint64_t bytes) {
@@ -102,7 +166,7 @@ bool BlockCache::TryTake(uint64_t bytes) {
 }
 
 void BlockCache::Add(uint64_t tag, Entry entry) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   if (entry.bytes > budget_->limit() / kBudgetShares / 2 ||
       entries_.contains(tag))
     return;
@@ -121,7 +185,7 @@ void BlockCache::Add(uint64_t tag, Entry entry) {
 }
 
 uint64_t BlockCache::bytes() const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   return bytes_;
 }
 

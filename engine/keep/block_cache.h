@@ -1,15 +1,15 @@
 #ifndef STRATA_ENGINE_KEEP_BLOCK_CACHE_H_
 #define STRATA_ENGINE_KEEP_BLOCK_CACHE_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <unordered_map>
-#include <vector>
 
-#include "base/mutex.h"
+#include "base/rw_lock.h"
 #include "base/status.h"
 #include "engine/cache_budget.h"
 #include "engine/index/time_block.h"
@@ -18,12 +18,13 @@ namespace strata::engine::keep {
 
 template <typename Item>
 class Block;  // engine/keep/blocks.h
+struct Version;
 
 // Saves repeated reads of history the decompression and the parsing. It finds a
 // block by the bytes of its row, so nothing invalidates an entry. A block
 // enters at its second read, and the oldest leaves first. A full cache admits
 // few, or reads that exceed it would replace all of it without a hit.
-// Thread-safe.
+// Thread-safe; only the admission of a block makes other threads wait.
 class BlockCache {
  public:
   // Call before Load, or nothing is cached. It takes up to a quarter of
@@ -35,6 +36,12 @@ class BlockCache {
   template <typename Item>
   StatusOr<std::shared_ptr<const Block<Item>>> Load(std::string_view key,
                                                     std::string_view value);
+  // For a range, which needs only the versions that were current at `at`. It
+  // caches only those, which may be a thirtieth. The whole block enters if
+  // ranges of several revisions read it while the cache is less than half full.
+  StatusOr<std::shared_ptr<const Block<Version>>> LoadAt(std::string_view key,
+                                                         std::string_view value,
+                                                         Revision at);
   // A row of the time table. Null at its first read, when TimeBlock::Find is
   // quicker.
   std::shared_ptr<const TimeBlock> FindTimes(Revision base,
@@ -46,21 +53,25 @@ class BlockCache {
     std::shared_ptr<const void> block;
     uint64_t bytes;
   };
+  // 16 bits of each of four recent tags. With one place, two blocks that are
+  // read in turn would keep each other out.
+  using Seen = std::atomic<uint64_t>;
 
   // If the result is null, sets `admits` to whether Add should follow.
   std::shared_ptr<const void> Find(uint64_t tag, bool* admits);
+  bool NoteMiss(uint64_t tag) REQUIRES_SHARED(lock_);
   void Add(uint64_t tag, Entry entry);
-  bool TryTake(uint64_t bytes) REQUIRES(mutex_);
+  bool TryTake(uint64_t bytes) REQUIRES(lock_);
 
   CacheBudget* budget_ = nullptr;
 
-  mutable Mutex mutex_;
-  std::optional<CacheBudget::Share> share_ GUARDED_BY(mutex_);
-  uint64_t bytes_ GUARDED_BY(mutex_) = 0;
-  int to_refuse_ GUARDED_BY(mutex_) = 0;
-  std::vector<uint16_t> seen_ GUARDED_BY(mutex_);  // bits of recent tags
-  std::unordered_map<uint64_t, Entry> entries_ GUARDED_BY(mutex_);
-  std::deque<uint64_t> order_ GUARDED_BY(mutex_);
+  mutable RwLock lock_;
+  std::optional<CacheBudget::Share> share_ GUARDED_BY(lock_);
+  uint64_t bytes_ GUARDED_BY(lock_) = 0;
+  std::atomic<int> to_refuse_ = 0;
+  std::unique_ptr<Seen[]> seen_ GUARDED_BY(lock_);
+  std::unordered_map<uint64_t, Entry> entries_ GUARDED_BY(lock_);
+  std::deque<uint64_t> order_ GUARDED_BY(lock_);
 };
 
 }  // namespace strata::engine::keep

@@ -67,6 +67,39 @@ TEST(BlockCacheTest, ReadsThatExceedItStillHitSome) {
   EXPECT_GT(hits, blocks.size() / 4);
 }
 
+TEST(BlockCacheTest, ARangeOfLongHistoriesFitsAsItsVersions) {
+  CacheBudget budget(16 << 20);
+  BlockCache cache;
+  cache.ShareBudget(&budget);
+  const std::string value(1000, 'v');
+  std::vector<std::string> rows;  // of three times the cache's share
+  BlockEncoder encoder;
+  for (int i = 0; i < 400; ++i) {
+    const std::string key = std::to_string(i);
+    std::vector<Version> versions;
+    for (Revision at(33); at > Revision(1); at = at - 1)
+      versions.push_back({{.key = key, .value = value}, {at, 0}, {at + 1, 0}});
+    rows.push_back(encoder.Encode(versions, /*owner=*/1).value());
+  }
+  const auto count_cached = [&](Revision at) {
+    return std::ranges::count_if(rows, [&](const std::string& row) {
+      const auto block = cache.LoadAt("row", row, at).value();
+      const auto found =
+          std::ranges::find(block->items(), ChangeId{at, 0}, &Version::begin);
+      EXPECT_TRUE(found != block->items().end() && found->kv.value == value);
+      return block.use_count() > 1;
+    });
+  };
+  count_cached(Revision(9));
+  count_cached(Revision(9));
+  EXPECT_GT(count_cached(Revision(9)), 380);
+  EXPECT_LT(cache.bytes(), 1u << 20);
+  EXPECT_LT(count_cached(Revision(10)), 100);
+  count_cached(Revision(11));
+  count_cached(Revision(12));
+  EXPECT_GT(count_cached(Revision(13)), 10);  // whole blocks
+}
+
 struct ListedKey {
   std::string key;
 };

@@ -5,11 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <atomic>
 #include <type_traits>
 #include <utility>
 
 #include "base/shortage.h"
+#include "base/thread_spares.h"
 #include "engine/index/key_record.h"
 #include "engine/index/read_probe.h"
 
@@ -146,18 +146,19 @@ void AddExtension(const JournalRow& row, std::span<JournalEntry> items) {
 }
 
 // Creating a context asks the processor for its features, which in a virtual
-// machine takes as long as a block does. So a few stay, for all stores.
+// machine takes as long as a block does. So they stay, for all stores.
 size_t Decompress(std::string_view frame, char* out, size_t size) {
-  static std::array<std::atomic<ZSTD_DCtx*>, 4> spare;
-  ZSTD_DCtx* context = nullptr;
-  for (size_t i = 0; i < spare.size() && context == nullptr; ++i)
-    context = spare[i].exchange(nullptr);
-  if (context == nullptr) context = ZSTD_createDCtx();
-  if (context == nullptr) return 0 - size_t{ZSTD_error_memory_allocation};
-  size = ZSTD_decompressDCtx(context, out, size, frame.data(), frame.size());
-  for (size_t i = 0; i < spare.size() && context != nullptr; ++i)
-    context = spare[i].exchange(context);
-  ZSTD_freeDCtx(context);
+  using Context = std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)>;
+  static auto* const spares =
+      new ThreadSpares<Context>;  // outlives all threads
+  std::unique_ptr<Context> context = spares->Take();
+  if (context == nullptr)
+    context =
+        std::make_unique<Context>(Context(ZSTD_createDCtx(), ZSTD_freeDCtx));
+  if (*context == nullptr) return 0 - size_t{ZSTD_error_memory_allocation};
+  size = ZSTD_decompressDCtx(context->get(), out, size, frame.data(),
+                             frame.size());
+  spares->Return(std::move(context));
   return size;
 }
 
@@ -269,6 +270,20 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
   usage_ = {row.owner, std::ssize(key) + std::ssize(value), row.count};
   return Status::Ok();
 }
+
+template <>
+void Block<Version>::Narrow(Revision at) {
+  std::erase_if(items_, [at](const Version& version) {
+    return version.begin.main > at || version.end.main <= at;
+  });
+  std::string plain;
+  WriteItems<Version>(items_, &plain);
+  plain_ = std::make_unique_for_overwrite<char[]>(plain.size());
+  plain_bytes_ = plain.copy(plain_.get(), plain.size());
+  items_ = std::vector<Version>(items_.size());
+  ReadItems<Version>({plain_.get(), plain_bytes_}, items_);
+}
+
 template class Block<Version>;
 template class Block<JournalEntry>;
 

@@ -117,6 +117,9 @@ class Block {
   // Copies what it needs. After an error the block is empty.
   Status Load(std::string_view key, std::string_view value);
 
+  // Drops the versions that were not current at `at`, and their bytes.
+  void Narrow(Revision at);
+
   const std::string& key() const { return key_; }
   // Valid until the next Load.
   const std::vector<Item>& items() const { return items_; }
@@ -133,6 +136,9 @@ class Block {
   KeyWords key_words_;
   Usage usage_;
 };
+
+template <>
+void Block<Version>::Narrow(Revision at);
 
 class BlockEncoder {
  public:

@@ -6,7 +6,8 @@
 
 #include "engine/keep/policy.h"
 
-// What compactions have discarded while the disk was too full to save it. A
+// What compactions have discarded while the disk was too full to save it, and
+// what a repair has not found. A
 // list of losses is bounded, sorted and disjoint in its keys. To stay so, it
 // calls more unknown than was lost, and never less.
 namespace strata::engine::keep {

@@ -19,6 +19,10 @@ constexpr size_t kListedVersionWork = 16;
 // Of one run for one page. It bounds the blocks that the page holds, too.
 constexpr size_t kListWorkMax = 2048;
 
+size_t LoadWork(const BlockRow& row) {
+  return kVersionsLoadWork + row.plain_bytes / kPlainBytesPerWork;
+}
+
 }  // namespace
 
 void KeyPage::Add(std::string_view key,
@@ -36,13 +40,6 @@ void KeyPage::EndAt(std::string_view end) {
   if (!span.EndsAfter(end)) return;
   span.end = end;
   keys.erase(keys.lower_bound(span.end), keys.end());
-}
-
-Status VersionReader::Load(size_t run) {
-  ASSIGN_OR_RETURN(blocks_[run],
-                   cache_.Load<Version>(row_->key(), row_->value()));
-  work_ += kVersionsLoadWork + blocks_[run]->plain_bytes() / kPlainBytesPerWork;
-  return Status::Ok();
 }
 
 // --- one key ---
@@ -67,7 +64,9 @@ StatusOr<const Version*> VersionReader::Seek(size_t run, std::string_view key,
                        DecodeRow<VersionsRow>(row_->key(), row_->value()));
       if (row.born > at.main || row.died < ended || !row.MayHave(key))
         return kNone;
-      RETURN_IF_ERROR(Load(run));
+      work_ += LoadWork(row);
+      ASSIGN_OR_RETURN(blocks_[run],
+                       cache_.Load<Version>(row_->key(), row_->value()));
     }
   }
   const auto found = std::ranges::lower_bound(block->items(), wanted, Precedes);
@@ -119,12 +118,16 @@ Status VersionReader::List(Revision low, Revision high, KeyPage* page) {
   return Status::Ok();
 }
 
-size_t VersionReader::ListBlock(size_t run, Revision low, Revision high,
-                                KeyPage* page) {
+StatusOr<size_t> VersionReader::ListBlock(Revision low, Revision high,
+                                          KeyPage* page) {
+  ASSIGN_OR_RETURN(const auto block,
+                   low == high
+                       ? cache_.LoadAt(row_->key(), row_->value(), low)
+                       : cache_.Load<Version>(row_->key(), row_->value()));
   size_t added = 0;
-  std::span<const Version> items = blocks_[run]->items();
+  std::span<const Version> items = block->items();
   // Of one key, only the newest version up to `high` can matter.
-  if (items.front().kv.key == items.back().kv.key) {
+  if (!items.empty() && items.front().kv.key == items.back().kv.key) {
     const auto at = std::ranges::partition_point(
         items, [high](const Version& each) { return each.begin.main > high; });
     items = {at, at == items.end() ? at : at + 1};
@@ -132,7 +135,7 @@ size_t VersionReader::ListBlock(size_t run, Revision low, Revision high,
   for (const Version& version : items) {
     if (version.begin.main > high || version.end.main <= low) continue;
     if (!page->Wants(version.kv.key)) break;
-    page->Add(version.kv.key, {blocks_[run], &version});
+    page->Add(version.kv.key, {block, &version});
     ++added;
   }
   return added;
@@ -154,8 +157,8 @@ Status VersionReader::ListRun(size_t run, Revision low, Revision high,
                      DecodeRow<VersionsRow>(key, row_->value()));
     work_ += 1 + row.frame.size() / kPlainBytesPerWork;
     if (row.born <= high && row.died > low) {
-      RETURN_IF_ERROR(Load(run));
-      const size_t added = ListBlock(run, low, high, page);
+      work_ += LoadWork(row);
+      ASSIGN_OR_RETURN(const size_t added, ListBlock(low, high, page));
       earned = added > 0 ? work_ - began + added * kListedVersionWork : earned;
     }
     const std::string head = HeadOfName(key.substr(prefix.size()));

@@ -64,14 +64,13 @@ class VersionReader {
   size_t work() const { return work_; }
 
  private:
-  Status Load(size_t run);
   // The newest version of one run that began up to `at`. May be null if it has
   // ended before `ended`.
   StatusOr<const Version*> Seek(size_t run, std::string_view key, ChangeId at,
                                 Revision ended);
   Status ListRun(size_t run, Revision low, Revision high, KeyPage* page);
-  // Returns the number of versions that it has added.
-  size_t ListBlock(size_t run, Revision low, Revision high, KeyPage* page);
+  // Of the current row. Returns the number of versions that it has added.
+  StatusOr<size_t> ListBlock(Revision low, Revision high, KeyPage* page);
   StatusOr<std::string> LastRow(const std::string& begin,
                                 const std::string& end);
 

@@ -138,7 +138,7 @@ StatusOr<HashKvResult> HashUpTo(const Keyspace& keyspace, Revision revision) {
     const ReaderLock lock(&keyspace.lock);
     result.current = keyspace.revision();
     result.compact_revision = keyspace.compacted;
-    state = keyspace.state;
+    state = keyspace.state.Share();
     for (const CompactionHash& hash : keyspace.compaction_hashes) {
       if (revision == hash.at()) return AnswerOf(hash, result.current);
     }

@@ -21,9 +21,9 @@ std::optional<Timestamp> ShownTime(const keep::Floor& floor) {
 KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
   {
     const ReaderLock lock(&keyspace.lock);
-    plan_ = keyspace.kept_plan;
-    progress_ = keyspace.kept_progress;
-    state_ = keyspace.state;
+    plan_ = keyspace.kept_plan.Share();
+    progress_ = keyspace.kept_progress.Share();
+    state_ = keyspace.state.Share();
     compacted_ = keyspace.compacted;
     revision_ = keyspace.revision();
     pin_.emplace(&keyspace.pins, std::min(keyspace.saved, compacted_));

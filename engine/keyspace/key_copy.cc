@@ -28,7 +28,8 @@ struct SharedRow final : RowMemory {
 };
 
 StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
-                          Revision revision, bool may_guess) {
+                          Revision revision, std::optional<Revision> compacted,
+                          bool may_guess) {
   using Found = KeyIndex::Found;
   RecordBuffer buffer;
   KeyRecord record;
@@ -38,7 +39,8 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
     const ReaderLock lock(&keyspace.lock);
     const Revision current = keyspace.revision();
     const Revision at = revision > Revision(0) ? revision : current;
-    RETURN_IF_ERROR(CheckRevision(at, current, keyspace.compacted));
+    RETURN_IF_ERROR(
+        CheckRevision(at, current, compacted.value_or(keyspace.compacted)));
     const KeyIndex& index = keyspace.index;
     if (may_guess && keyspace.state->view->mapped() != nullptr) {
       ASSIGN_OR_RETURN(found, index.FindOrGuess(key, at, &buffer, &record));
@@ -53,7 +55,7 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
         return KeyCopy::Of(record.ToKeyValue(/*keys_only=*/false));
       }
     }
-    state = keyspace.state;
+    state = keyspace.state.Share();
   }
   WantedRow row(key, record);
   SharedRow memory;
@@ -62,7 +64,7 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
   if (!reader.ReadOneFromItsPlace(&kv)) {
     // A wrong guess is another key's row, which a compaction may have erased.
     if (found == Found::kGuess)
-      return CopyOne(keyspace, key, revision, /*may_guess=*/false);
+      return CopyOne(keyspace, key, revision, compacted, /*may_guess=*/false);
     RETURN_IF_ERROR(reader.Read({&kv, 1}, /*max_bytes=*/SIZE_MAX).status());
   }
   return memory.Release(kv);
@@ -71,9 +73,12 @@ StatusOr<KeyCopy> CopyOne(const Keyspace& keyspace, std::string_view key,
 }  // namespace
 
 StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
-                              Revision revision) {
+                              Revision revision,
+                              std::optional<Revision> compacted) {
   return keyspace.damage->Run(
-      [&] { return CopyOne(keyspace, key, revision, /*may_guess=*/true); },
+      [&] {
+        return CopyOne(keyspace, key, revision, compacted, /*may_guess=*/true);
+      },
       DamageRecovery::Wait::kIfShort);
 }
 

@@ -1,6 +1,7 @@
 #ifndef STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
 #define STRATA_ENGINE_KEYSPACE_KEY_COPY_H_
 
+#include <optional>
 #include <string_view>
 
 #include "base/status.h"
@@ -10,9 +11,11 @@
 namespace strata::engine {
 
 // The library's get; see Store::CopyKey. Uses and fills the keyspace's
-// RowCache. Any thread, without the keyspace's lock.
+// RowCache. Any thread, without the keyspace's lock. `compacted`: see
+// ReadPoint.
 StatusOr<KeyCopy> ReadKeyCopy(const Keyspace& keyspace, std::string_view key,
-                              Revision revision);
+                              Revision revision,
+                              std::optional<Revision> compacted = {});
 
 }  // namespace strata::engine
 

@@ -10,6 +10,8 @@
 #include <string_view>
 
 #include "base/loop.h"
+#include "base/rw_lock.h"
+#include "base/sharded_pointer.h"
 #include "base/thread_annotations.h"
 #include "base/types.h"
 #include "engine/index/key_index.h"
@@ -21,7 +23,6 @@
 #include "engine/keyspace/history_pins.h"
 #include "engine/keyspace/place_list.h"
 #include "engine/keyspace/row_cache.h"
-#include "engine/keyspace/rw_lock.h"
 #include "engine/keyspace/spare_cursors.h"
 #include "engine/keyspace/time_tree.h"
 
@@ -59,7 +60,7 @@ struct Keyspace {
   }
   std::shared_ptr<const ReadState> CurrentState() const {
     const ReaderLock shared(&lock);
-    return state;
+    return state.Share();
   }
 
   void CountRanges(uint64_t count) const {
@@ -83,11 +84,11 @@ struct Keyspace {
   // is set.
   bool rebuilding GUARDED_BY(lock) = false;
   KeyIndex index GUARDED_BY(lock);
-  std::shared_ptr<const ReadState> state GUARDED_BY(lock);
+  ShardedPointer<const ReadState> state GUARDED_BY(lock);
   Revision compacted GUARDED_BY(lock){-1};  // -1: never
   // Kept history. Null, and all is saved, if there has never been any.
-  std::shared_ptr<const keep::Plan> kept_plan GUARDED_BY(lock);
-  std::shared_ptr<const keep::Progress> kept_progress GUARDED_BY(lock);
+  ShardedPointer<const keep::Plan> kept_plan GUARDED_BY(lock);
+  ShardedPointer<const keep::Progress> kept_progress GUARDED_BY(lock);
   Revision saved GUARDED_BY(lock){INT64_MAX};  // as in `kept_progress`
   // The hashes recorded by recent compactions, oldest first.
   std::deque<CompactionHash> compaction_hashes GUARDED_BY(lock);

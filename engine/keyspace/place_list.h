@@ -9,10 +9,10 @@
 #include <span>
 #include <vector>
 
+#include "base/rw_lock.h"
 #include "base/thread_annotations.h"
 #include "engine/cache_budget.h"
 #include "engine/keyspace/row_place.h"
-#include "engine/keyspace/rw_lock.h"
 
 namespace strata::engine {
 

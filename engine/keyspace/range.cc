@@ -72,7 +72,7 @@ StatusOr<RangeResult> ReadOne(const Keyspace& keyspace,
       result.pin = std::move(row);
       return result;
     }
-    state = keyspace.state;
+    state = keyspace.state.Share();
   }
   state = ForOneRange(std::move(state));
   ASSIGN_OR_RETURN(std::string_view bytes, state->Value(record.newest));

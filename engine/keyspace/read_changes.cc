@@ -86,7 +86,7 @@ StatusOr<ChangeList> ReadChanges(const Keyspace& keyspace,
     if (!request.held && request.from < keyspace.compacted) {
       return errors::Compacted();
     }
-    state = keyspace.state;
+    state = keyspace.state.Share();
     end = std::min(request.end, keyspace.revision() + 1);
   }
   ChangeList list;
@@ -120,7 +120,7 @@ StatusOr<std::optional<std::string>> ReadBefore(const Keyspace& keyspace,
     if (!held && revision - 1 < keyspace.compacted) return errors::Compacted();
     ASSIGN_OR_RETURN(found, keyspace.index.Get(key, revision - 1));
     if (!found.has_value()) return std::optional<std::string>();
-    state = keyspace.state;
+    state = keyspace.state.Share();
   }
   state = ForOneRange(std::move(state));
   ASSIGN_OR_RETURN(const std::string_view value, state->Value(*found));

@@ -11,10 +11,10 @@
 
 #include "base/memory.h"
 #include "base/mutex.h"
+#include "base/rw_lock.h"
 #include "base/thread_annotations.h"
 #include "engine/cache_budget.h"
 #include "engine/keyspace/row_place.h"
-#include "engine/keyspace/rw_lock.h"
 
 namespace strata::engine {
 

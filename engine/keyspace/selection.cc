@@ -121,7 +121,7 @@ Status Selection::Begin() {
   at_ = request_.revision > Revision(0) ? request_.revision : current_;
   RETURN_IF_ERROR(CheckRevision(
       at_, current_, point_.compacted.value_or(keyspace_.compacted)));
-  state_ = ForOneRange(keyspace_.state);
+  state_ = ForOneRange(keyspace_.state.Share());
   counted_ = false;
   count_ = 0;
   // The counts of the index are those after its last change.

@@ -6,19 +6,12 @@
 
 namespace strata::engine {
 
-SpareCursors::~SpareCursors() {
-  for (const Slot& slot : slots_) delete slot.cursor.load();
-}
-
-inline std::unique_ptr<RangeCursor> SpareCursors::Exchange(
-    std::unique_ptr<RangeCursor> cursor) {
-  Slot& slot = slots_[ThreadShards::ThreadNumber()];
-  return std::unique_ptr<RangeCursor>(slot.cursor.exchange(cursor.release()));
-}
+SpareCursors::SpareCursors(const Keyspace* keyspace) : keyspace_(keyspace) {}
+SpareCursors::~SpareCursors() = default;
 
 std::unique_ptr<RangeCursor> SpareCursors::Take(Revision revision,
                                                 bool keys_only) {
-  std::unique_ptr<RangeCursor> cursor = Exchange(nullptr);
+  std::unique_ptr<RangeCursor> cursor = spares_.Take();
   if (cursor == nullptr) {
     return std::make_unique<RangeCursor>(keyspace_, revision, keys_only);
   }
@@ -27,7 +20,7 @@ std::unique_ptr<RangeCursor> SpareCursors::Take(Revision revision,
 }
 
 void SpareCursors::Return(std::unique_ptr<RangeCursor> cursor) {
-  if (cursor->reusable()) Exchange(std::move(cursor));
+  if (cursor->reusable()) spares_.Return(std::move(cursor));
 }
 
 }  // namespace strata::engine

@@ -1,11 +1,9 @@
 #ifndef STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
 #define STRATA_ENGINE_KEYSPACE_SPARE_CURSORS_H_
 
-#include <array>
-#include <atomic>
 #include <memory>
 
-#include "base/thread_shards.h"
+#include "base/thread_spares.h"
 #include "base/types.h"
 
 namespace strata::engine {
@@ -17,7 +15,7 @@ class RangeCursor;  // engine/keyspace/range_cursor.h
 // more than a short walk does. A spare holds nothing of the store. Thread-safe.
 class SpareCursors {
  public:
-  explicit SpareCursors(const Keyspace* keyspace) : keyspace_(keyspace) {}
+  explicit SpareCursors(const Keyspace* keyspace);
   ~SpareCursors();
   SpareCursors(const SpareCursors&) = delete;
   SpareCursors& operator=(const SpareCursors&) = delete;
@@ -28,13 +26,7 @@ class SpareCursors {
   void Return(std::unique_ptr<RangeCursor> cursor);
 
  private:
-  struct alignas(64) Slot {
-    std::atomic<RangeCursor*> cursor = nullptr;  // owned
-  };
-
-  std::unique_ptr<RangeCursor> Exchange(std::unique_ptr<RangeCursor> cursor);
-
-  std::array<Slot, ThreadShards::kShards> slots_;
+  ThreadSpares<RangeCursor> spares_;
   const Keyspace* const keyspace_;
 };
 

@@ -26,7 +26,7 @@ struct TimedRevisions {
   explicit TimedRevisions(const Keyspace& keyspace)
       : tree(&keyspace.recent_times) {
     const ReaderLock lock(&keyspace.lock);
-    state = keyspace.state;
+    state = keyspace.state.Share();
     compacted = std::max(keyspace.compacted, Revision());
     first = std::max(compacted, Revision(2));
     last = keyspace.revision();

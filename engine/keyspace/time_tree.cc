@@ -23,6 +23,7 @@ void AddChild(size_t number, const TimeSpan& child,
 
 struct TimeTree::Levels {
   std::weak_ptr<const void> state;           // a view would hold its pages
+  const void* address = nullptr;             // of the state
   std::vector<std::vector<TimeSpan>> nodes;  // the leaves first
   bool single = false;                       // each leaf is one summary
 };
@@ -87,14 +88,14 @@ class TimeTree::Walk {
 
 StatusOr<std::shared_ptr<const TimeTree::Levels>> TimeTree::LevelsOf(
     const Source& source) {
-  {
-    const MutexLock lock(&mutex_);
-    if (levels_ != nullptr && !levels_->state.owner_before(source.state) &&
-        !source.state.owner_before(levels_->state))
-      return levels_;
-  }
+  // While the state lives, no other has its address.
+  if (auto known = levels_.Share(); known != nullptr &&
+                                    known->address == source.state.get() &&
+                                    !known->state.expired())
+    return known;
   const auto built = std::make_shared<Levels>();
   built->state = source.state;
+  built->address = source.state.get();
   built->nodes.emplace_back();
   size_t count = 0;
   std::vector<TimeSpan> summaries;
@@ -113,8 +114,8 @@ StatusOr<std::shared_ptr<const TimeTree::Levels>> TimeTree::LevelsOf(
       AddChild(count++, child, &parents);
     built->nodes.push_back(std::move(parents));
   }
-  const MutexLock lock(&mutex_);
-  return levels_ = built;
+  levels_.Exchange(built);
+  return std::shared_ptr<const Levels>(built);
 }
 
 Status TimeTree::Search(const Source& source, Revision first, Revision last,

@@ -4,7 +4,7 @@
 #include <functional>
 #include <memory>
 
-#include "base/mutex.h"
+#include "base/sharded_pointer.h"
 #include "base/status.h"
 #include "base/types.h"
 
@@ -42,9 +42,8 @@ class TimeTree {
   class Walk;
   StatusOr<std::shared_ptr<const Levels>> LevelsOf(const Source& source);
 
-  Mutex mutex_;
   // Searches share it, and may still read it when it is replaced.
-  std::shared_ptr<const Levels> levels_ GUARDED_BY(mutex_);
+  AtomicShardedPointer<const Levels> levels_;
 };
 
 }  // namespace strata::engine

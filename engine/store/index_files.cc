@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "engine/convertible.h"
 #include "engine/key_value.h"
 #include "engine/meta.h"
 
@@ -149,7 +150,9 @@ void IndexDirectory::RemoveAllBut(const std::vector<uint64_t>& ids,
   const auto names = options_.env->List(options_.directory);
   if (!names.ok()) return;  // there are none
   for (const std::string& name : *names) {
-    if (std::ranges::count(ids, name, run_format::FileName) > 0) continue;
+    if (std::ranges::count(ids, name, run_format::FileName) > 0 ||
+        name.ends_with(kDictionarySuffix))
+      continue;
     const std::string path = JoinPath(options_.directory, name);
     auto file = options_.env->Open(path, OpenMode::kReadWrite);
     if (options_.env->Remove(path).ok() && file.ok() && !urgent)

@@ -70,7 +70,8 @@ Status KeptHistory::Open(const Restored& restored) {
   Publish(std::move(progress));
   {
     const WriterLock lock(&keyspace_->lock);
-    keyspace_->kept_plan = std::make_shared<keep::Plan>(*std::move(plan));
+    keyspace_->kept_plan.Exchange(
+        std::make_shared<keep::Plan>(*std::move(plan)));
   }
   CountHeld();
   Wake();
@@ -111,7 +112,7 @@ void KeptHistory::Publish(keep::Progress progress) {
   auto shared = std::make_shared<const keep::Progress>(std::move(progress));
   const WriterLock lock(&keyspace_->lock);
   keyspace_->saved = shared->saved;
-  keyspace_->kept_progress.swap(shared);
+  shared = keyspace_->kept_progress.Exchange(std::move(shared));
 }
 
 // --- the plan ---
@@ -180,7 +181,7 @@ void KeptHistory::SetPlan(const KeptState& old, keep::Policy policy,
                     keep::EncodeRow(policy));
   plan->policy = std::move(policy);
   const WriterLock lock(&keyspace_->lock);
-  keyspace_->kept_plan = plan;
+  keyspace_->kept_plan.Exchange(plan);
 }
 
 // --- tidying ---
@@ -209,7 +210,8 @@ KeptStep::Options KeptHistory::StepOptions() const {
           .merges_first = saved_last_,
           .lacks_space = no_space_ > 0,
           .since_full =
-              full_at_ ? worker_->loop()->Now() - *full_at_ : Duration::max()};
+              full_at_ ? worker_->loop()->Now() - *full_at_ : Duration::max(),
+          .lost_value = lost_value_};
 }
 
 void KeptHistory::AnswerRequests(bool all) {
@@ -240,7 +242,7 @@ void KeptHistory::Wake() {
   if (posted_) return;
   {
     const ReaderLock lock(&keyspace_->lock);
-    if (keyspace_->kept_plan == nullptr) return;
+    if (keyspace_->kept_plan.get() == nullptr) return;
   }
   const KeptState kept(*keyspace_);
   posted_ = unrecorded_gap_ || kept.intact() < kept.compacted() ||
@@ -312,6 +314,8 @@ StatusOr<bool> KeptHistory::RunStep() {
     return true;
   }
   if (failed_saves_ >= kSaveAttemptsMax && saved_last_) {
+    if (!lost_value_.empty())
+      return FailedPreconditionError("the disk is too full for the history");
     ASSIGN_OR_RETURN(keep::Progress progress, step.Lose());
     RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
     logger_->Warn(

@@ -13,6 +13,7 @@
 #include "engine/keyspace/keyspace.h"
 #include "engine/store/applied_state.h"
 #include "engine/store/kept_step.h"
+#include "engine/store/open_store.h"
 #include "engine/store/restore.h"
 #include "engine/work/worker.h"
 
@@ -26,16 +27,17 @@ namespace strata::engine {
 // nothing.
 class KeptHistory {
  public:
-  // `yields`: WorkOptions::yields_disk. `on_idle` is called, as work, when all
+  // `on_idle` is called, as work, when all
   // is saved and swept. The pointers outlive this object.
   KeptHistory(Worker* worker, Backend* backend, AppliedState* state,
-              bool yields, int64_t rewrite_bytes, std::function<void()> on_idle,
-              Logger* logger)
+              const WorkOptions& work, int64_t rewrite_bytes,
+              std::function<void()> on_idle, Logger* logger)
       : worker_(worker),
         backend_(backend),
         state_(state),
         keyspace_(state->keyspace()),
-        yields_(yields),
+        yields_(work.yields_disk),
+        lost_value_(work.lost_value),
         rewrite_bytes_(rewrite_bytes),
         on_idle_(std::move(on_idle)),
         logger_(logger) {}
@@ -108,6 +110,7 @@ class KeptHistory {
   AppliedState* const state_;
   Keyspace* const keyspace_;
   const bool yields_;
+  const std::string_view lost_value_;
   const int64_t rewrite_bytes_;
   const std::function<void()> on_idle_;
   Logger* const logger_;

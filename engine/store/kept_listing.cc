@@ -82,7 +82,10 @@ Status KeptDiffKeys::Search(PastReader* past) {
   // The journal lacks the changes of a loss.
   if (credit_ <= 0 || changed_bytes_ > kListedBytesMax ||
       past->FindLoss(rest_, after_, until_) != nullptr) {
-    ASSIGN_OR_RETURN(listed_, past->NextKeys(&rest_, after_, until_));
+    // A key that differs exists at one of the two revisions. If the index has
+    // the later one, the versions in between need not be read.
+    const Revision high = until_ >= past->kept().intact() ? after_ : until_;
+    ASSIGN_OR_RETURN(listed_, past->NextKeys(&rest_, after_, high));
     // Comparing the keys takes twice as much again.
     credit_ += 3 * static_cast<int64_t>(past->work() - before);
     return Status::Ok();

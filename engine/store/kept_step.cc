@@ -41,8 +41,8 @@ size_t DueAged(const keep::Policy& policy, const keep::Progress& progress,
   return std::ranges::find_if(progress.aged, is_due) - progress.aged.begin();
 }
 
-// Whether `next` can be the change after `previous`. A repair puts a delete in
-// the place of a lost value, so anything may follow one.
+// Whether `next` can be the change after `previous`. The repair of 1.2 puts a
+// delete in the place of a lost value, so anything may follow one.
 bool Continues(const std::optional<KeyState>& previous, const KeyState& next) {
   if (!previous) return next.version == 1;
   return previous->tombstone() || next.tombstone() ||
@@ -185,9 +185,17 @@ StatusOr<bool> KeptStep::SaveKey(std::string_view key, Revision after) {
     at_.journal_from = std::min(at_.journal_from, next->id.main);
     ASSIGN_OR_RETURN(const std::optional<KeyState> previous,
                      rows_.Last(key, ChangeBefore(next->id)));
-    if (!Continues(previous, *next)) return errors::Compacted();
+    KeyState end = *next;
+    if (!Continues(previous, *next)) {
+      if (options_.lost_value.empty()) return errors::Compacted();
+      // The first missing version may have followed at once.
+      const Revision known =
+          std::max(after, previous ? previous->id.main : after);
+      end.id = std::min(end.id, {known + 1, 0});
+      LoseVersions(key, known, next->id.main);
+    }
     if (previous && !previous->tombstone())
-      RETURN_IF_ERROR(SaveVersion(key, *previous, *next));
+      RETURN_IF_ERROR(SaveVersion(key, *previous, end));
     next = previous;
   }
   return true;
@@ -205,8 +213,23 @@ Status KeptStep::SaveVersion(std::string_view key, const KeyState& put,
   }
   ASSIGN_OR_RETURN(version.stamp, rows_.StampOf(put.id.main));
   ASSIGN_OR_RETURN(version.kv, rows_.Value(put));
+  if (!options_.lost_value.empty() && version.kv.value == options_.lost_value) {
+    LoseVersions(key, put.id.main, next.id.main);
+    if (!version.deleted || put.id.main == next.id.main) return Status::Ok();
+    // A version without a lifetime carries only its delete.
+    version.begin = version.end;
+    version.kv.value = {};
+    version.stamp = {};
+  }
   ASSIGN_OR_RETURN(version.deadline_millis, rows_.DeadlineAt(key, put.id.main));
   return editor_.AddVersion(progress_.saving_into, version);
+}
+
+// The journal still has their times.
+void KeptStep::LoseVersions(std::string_view key, Revision from,
+                            Revision until) {
+  const keep::Floor end = kept_.WithTime(until);
+  keep::AddLoss({keep::LostKeys(key), from, end, end}, &progress_.losses);
 }
 
 StatusOr<bool> KeptStep::SaveJournal() {

@@ -31,6 +31,7 @@ class KeptStep {
     bool merges_first = false;              // otherwise saves come first
     bool lacks_space = false;               // it does nothing that can wait
     Duration since_full = Duration::max();  // since a commit did not fit
+    std::string_view lost_value = {};       // as in WorkOptions
   };
   // Whether there is work apart from saves and sweeps.
   static bool HasUpkeep(const KeptState& kept, const Options& options);
@@ -87,6 +88,7 @@ class KeptStep {
 
   Status SaveVersion(std::string_view key, const KeyState& put,
                      const KeyState& next);
+  void LoseVersions(std::string_view key, Revision from, Revision until);
   Status LoseKey(std::string_view key, keep::Loss loss,
                  std::vector<keep::Loss>* losses);
   // Whether the sweep leaves its versions for later; it records that.

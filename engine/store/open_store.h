@@ -2,6 +2,7 @@
 #define STRATA_ENGINE_STORE_OPEN_STORE_H_
 
 #include <memory>
+#include <string_view>
 
 #include "engine/store/store.h"
 
@@ -14,6 +15,9 @@ struct WorkOptions {
   // Writers wait for syncs of the log, so compactions and merges leave the disk
   // free between short steps.
   bool yields_disk = true;
+  // For a repair: a version with this value, or a missing one, is saved as a
+  // loss of its key. It outlives the store.
+  std::string_view lost_value = {};
 };
 
 // Store::Open, with other WorkOptions than the default ones.

@@ -329,7 +329,8 @@ Status PastReader::ForEachKeptChange(std::string_view key, ChangeId from,
     if (version.end.main > kept_.intact()) return true;
     return (!version.deleted || version.end > from ||
             visit(version.end, DeleteOf(version))) &&
-           visit(version.begin, PutOf(version));
+           (version.begin == version.end ||
+            visit(version.begin, PutOf(version)));
   });
 }
 

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "engine/convertible.h"
 #include "engine/index/run_format.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/kept_state.h"
@@ -188,7 +189,9 @@ Status Purger::BeginMerge(Request* request) {
   if (finished > Revision() && env_->Exists(directory_)) {
     ASSIGN_OR_RETURN(const auto names, env_->List(directory_));
     for (const std::string& name : names) {
-      if (std::ranges::count(newer, name, run_format::FileName) > 0) continue;
+      if (std::ranges::count(newer, name, run_format::FileName) > 0 ||
+          name.ends_with(kDictionarySuffix))
+        continue;
       request->stale.push_back(JoinPath(directory_, name));
     }
   }

@@ -102,8 +102,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
           },
           options, logger),
       kept_(
-          &worker_, backend_.get(), &state_, work.yields_disk,
-          options.kept_rewrite_bytes,
+          &worker_, backend_.get(), &state_, work, options.kept_rewrite_bytes,
           [this]() REQUIRES(kWork) { compactor_.Resume(); }, logger),
       scrub_(&worker_, backend_.get(), options.scrub, logger,
              [this](const Status& fault) { damage()->ReportBackend(fault); }),
@@ -232,7 +231,7 @@ Revision StoreImpl::retained_revision() const {
   const Keyspace& space = keyspace();
   const ReaderLock lock(&space.lock);
   const bool holds =
-      space.kept_plan != nullptr && space.kept_plan->policy.holds();
+      space.kept_plan.get() != nullptr && space.kept_plan->policy.holds();
   return holds ? space.kept_plan->policy.held.revision : space.compacted;
 }
 
@@ -300,7 +299,7 @@ Status StoreImpl::Compact(Revision revision, std::function<void()> done) {
 
 Status StoreImpl::ChangeKept(const keep::KeepChange& change, Revision purge_at,
                              const std::function<void()>& done) {
-  if (change.kind != keep::KeepChange::Kind::kPurge)
+  if (change.kind != keep::KeepChange::Kind::kPurge && purge_at == Revision())
     return kept_.Apply(change, compact_revision());
   if (purge_at > revision()) return errors::FutureRevision();
   RETURN_IF_ERROR(kept_.Apply(change, std::max(purge_at, compact_revision())));

@@ -171,8 +171,9 @@ class Store {
   // freed in bounded steps on the flusher. `done`, which may be null, is called
   // there when the compaction is physically finished.
   virtual Status Compact(Revision revision, std::function<void()> done) = 0;
-  // Changes which history is kept. A purge also compacts, as Compact does with
-  // the other arguments, unless that revision has been compacted.
+  // Changes which history is kept. With `purge_at`, which a purge needs, it
+  // also compacts as Compact does, unless that revision has been compacted. The
+  // history before it is then held until users compact.
   virtual Status ChangeKept(const keep::KeepChange& /*change*/,
                             Revision /*purge_at*/,
                             const std::function<void()>& /*done*/) {

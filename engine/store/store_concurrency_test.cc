@@ -7,6 +7,7 @@
 #include "engine/backends/btree_backend.h"
 #include "engine/backends/mem_backend.h"
 #include "engine/key_value.h"
+#include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 
 // Readers on threads of their own while one thread writes, the flusher moves
@@ -172,9 +173,14 @@ void ReadWhileWriting(std::unique_ptr<Backend> backend) {
     readers.emplace_back([&, seed] {
       Random random(seed);
       while (!stop.load()) {
+        const auto pinned = store->Pin();
         ReadTwice(*store, &random);
         for (int i = 0; i < 100; ++i) ReadOne(*store, &random);
         CountAll(*store);
+        CheckRange(
+            pinned
+                ->Range({.range = {kAll, kAll}, .revision = pinned->revision()})
+                .value());
         if (seed == 1) HashTwice(*store);
         store->memtable_bytes();
         reads.fetch_add(1);

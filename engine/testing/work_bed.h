@@ -93,7 +93,7 @@ class WorkBed {
     const engine::ChangeId id{keyspace.revision() + 1, 0};
     engine::KeyState state;
     {
-      const engine::WriterLock lock(&keyspace.lock);
+      const WriterLock lock(&keyspace.lock);
       state = *keyspace.index.Put(key, id);
     }
     const KeyValue kv{.key = key,

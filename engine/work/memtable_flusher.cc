@@ -37,8 +37,8 @@ void MemtableFlusher::Open(std::shared_ptr<const View> view, LogIndex applied) {
   active_ =
       std::make_shared<Memtable>(/*sequence=*/1, keyspace_->revision() + 1);
   const WriterLock alone(&keyspace_->lock);
-  keyspace_->state =
-      std::make_shared<ReadState>(ReadState{active_, {}, std::move(view)});
+  keyspace_->state.Exchange(
+      std::make_shared<ReadState>(ReadState{active_, {}, std::move(view)}));
 }
 
 // --- entries ---
@@ -125,7 +125,7 @@ void MemtableFlusher::Freeze() {
   next->frozen = keyspace_->state->frozen;
   next->frozen.push_back(frozen_.back());
   next->view = keyspace_->state->view;
-  keyspace_->state = std::move(next);
+  keyspace_->state.Exchange(std::move(next));
 }
 
 void MemtableFlusher::OnTimer() {
@@ -214,7 +214,7 @@ Status MemtableFlusher::SwapView(bool drop_frozen) {
   next->active = now.active;
   next->frozen.assign(now.frozen.begin() + (drop_frozen ? 1 : 0),
                       now.frozen.end());
-  old = std::exchange(keyspace_->state, std::move(next));
+  old = keyspace_->state.Exchange(std::move(next));
   return Status::Ok();
 }
 

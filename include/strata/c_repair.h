@@ -37,6 +37,15 @@ typedef struct strata_repair_report {
   const char* const* incomplete_tables;
   const char* const* warnings;
   const char* const* faults;
+  // From 1.3 on.
+  int64_t complete_revision;
+  int64_t complete_time_us;  // 0: unknown
+  uint64_t lost_version_count;
+  const strata_repair_key* lost_versions;
+  size_t lost_versions_size;
+  uint64_t uncertain_deadline_count;
+  const strata_repair_key* uncertain_deadlines;
+  size_t uncertain_deadlines_size;
 } strata_repair_report;
 
 // Returns 0 to cancel the call. It runs on another thread.

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -69,7 +70,7 @@ struct RepairReport {
   std::vector<Key> uncertain_keys = {};
 
   // Revisions with a put whose value is lost. The new store's history has a
-  // delete in its place. In both lists, the last range that max_listed allows
+  // gap in its place. In both lists, the last range that max_listed allows
   // extends over the further ones.
   std::vector<Revisions> lost_revisions = {};
   // Revisions that may lack changes of unknown keys. Only if there are any can
@@ -82,13 +83,26 @@ struct RepairReport {
   // For people: what the losses mean, and the first faults that were found.
   std::vector<std::string> warnings = {};
   std::vector<std::string> faults = {};
+
+  // No change up to this revision is lost or uncertain. It is 1 if kept history
+  // was lost. The time is that of its write, if it is known.
+  Revision complete_revision = {};
+  std::optional<Timestamp> complete_time = std::nullopt;
+  // The puts of lost_revisions, current or not, in the order of their
+  // revisions.
+  uint64_t lost_version_count = 0;
+  std::vector<Key> lost_versions = {};
+  // Keys that have lost their deadline if they had one, and then do not expire.
+  uint64_t uncertain_deadline_count = 0;
+  std::vector<Key> uncertain_deadlines = {};
 };
 
 // Creates a store in `directory` from all that is intact in the database, the
 // index files and the log of the closed store `damaged`, which is only read.
 // That may also be a backup file.
 // The result is a new lineage, as after a restore, and is compressed if the
-// source is. Read the report before you use it.
+// source is. Read the report before you use it; a copy is in its file
+// repair-report.json.
 //
 // The store appears complete and durable, or not at all. Returns AlreadyExists
 // unless `directory` is missing or empty, NotFound if `damaged` has neither a

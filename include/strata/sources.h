@@ -70,6 +70,8 @@ class ViewSource {
       const GapOptions& /*options*/) const {
     return std::vector<HistoryGap>();
   }
+  // `key` is not empty. The default calls Range.
+  virtual StatusOr<std::optional<Record>> ReadKey(std::string_view key) const;
 };
 
 // Supplies the changes of one ChangeIterator. Used by one thread at a time.

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "engine/backends/backend_dir.h"
+#include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "engine/store/store.h"
 #include "server/directory/check_log.h"
@@ -46,8 +47,7 @@ Status InstallDatabase(const NodeOptions& options, const NodeDeps& world,
   const std::string came = IncomingDatabasePath(paths.snap, index);
   if (!world.env->Exists(came)) return Status::Ok();
   dir->backend.reset();
-  RETURN_IF_ERROR(world.env->Rename(came, paths.database));
-  RETURN_IF_ERROR(world.env->SyncDir(paths.snap));
+  RETURN_IF_ERROR(engine::ReplaceBtreeFile(world.env, came, paths.database));
   world.logger->Info("installed the database from a snapshot",
                      {{"index", index.value()}});
   return OpenDatabase(options, world, paths, dir);

@@ -133,7 +133,10 @@ Status CopyDatabase(Env* env, const RestoreOptions& options,
   const bool has_hash = size % kSectorBytes == snapshot::kSha256Bytes;
   if (!has_hash && !options.skip_hash_check) {
     return InvalidArgumentError(
-        "snapshot missing hash but --skip-hash-check=false");
+               "snapshot missing hash but --skip-hash-check=false")
+        .WithHint(
+            "if the backup is cut short, `stratautl db repair --data-dir FILE "
+            "--to DIR` saves what is intact");
   }
   const uint64_t bytes = has_hash ? size - snapshot::kSha256Bytes : size;
   ASSIGN_OR_RETURN(const std::unique_ptr<File> file,

@@ -71,7 +71,7 @@ Status Keeper::CheckSpaceToSave() const {
   const engine::Keyspace& keyspace = *reader->keyspace();
   double old_share = 0;
   {
-    const engine::ReaderLock lock(&keyspace.lock);
+    const ReaderLock lock(&keyspace.lock);
     const engine::KeyIndex& index = keyspace.index;
     const uint64_t changes =
         Total(index.frozen()).changes + index.delta().summary().changes;

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/shortage.h"
+#include "engine/convertible.h"
 #include "server/directory/data_dir.h"
 #include "server/layout.h"
 
@@ -67,6 +68,14 @@ Status OverwriteWithZeros(Env* env, const std::string& path) {
   return file->Sync();
 }
 
+// A repair's report has no values, but it names the keys that have lost any.
+bool ReportMayNameKeys(Env* env, const std::string& path) {
+  constexpr uint64_t kReadBytesMax = 1 << 20;
+  if (!env->Exists(path)) return false;
+  const auto report = ReadFile(env, path, kReadBytesMax);
+  return !report.ok() || report->find("\"key\":") != std::string::npos;
+}
+
 }  // namespace
 
 StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
@@ -79,9 +88,6 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   std::vector<std::string> left;
 
   const Judge in_member = [&](std::string_view, const std::string& path) {
-    if (path == paths.index && options.index_file.changes == 0) {
-      return Fate::kRemove;
-    }
     const bool used = path == paths.snap || path == paths.index ||
                       path == processes ||
                       (has_log && (wal + "/").starts_with(path + "/"));
@@ -98,6 +104,13 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
   RETURN_IF_ERROR(Sweep(env, paths.member, in_member, &left));
   RETURN_IF_ERROR(Sweep(env, paths.snap, in_snap, &left));
   RETURN_IF_ERROR(Sweep(env, paths.wal, in_wal, &left));
+  if (options.index_file.changes == 0) {
+    const Judge in_index = [](std::string_view name, const std::string&) {
+      return name.ends_with(engine::kDictionarySuffix) ? Fate::kKeep
+                                                       : Fate::kRemove;
+    };
+    RETURN_IF_ERROR(Sweep(env, paths.index, in_index, &left));
+  }
 
   // The processes of a shared store clear these files themselves.
   if (world.apply_hook == nullptr) {
@@ -114,6 +127,8 @@ StatusOr<std::vector<std::string>> RemoveLeftovers(const NodeOptions& options,
        {layout::NextToLog(wal, layout::kSetAside), StandbyPath(options)}) {
     if (HasEntries(env, path)) left.push_back(path);
   }
+  const std::string report = JoinPath(options.data_dir, layout::kRepairReport);
+  if (ReportMayNameKeys(env, report)) left.push_back(report);
   return left;
 }
 

@@ -171,7 +171,9 @@ void MemberMachine::EndBatch() {
   }
   if (IsHalted()) return;
   applied_.MendTablesOrFail();
-  if (applier_.damage().ok()) applied_.NotifySnapshotter();
+  if (!applier_.damage().ok()) return;
+  proposals_->NotePlace();
+  applied_.NotifySnapshotter();
 }
 
 // Decodes all entries first, to give the store their keys.

@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/limits.h"
+#include "base/wire.h"
 #include "server/errors.h"
 #include "server/space/disk_space.h"
 #include "server/space/space_cost.h"
@@ -48,12 +49,17 @@ void Proposals::Propose(Term required_term,
   } else {
     request->mutable_header()->set_id(id);
   }
-  // The time and the certificate's name do not count toward the request's
-  // limit, which is etcd's.
+  // The time, the place and the certificate's name do not count toward the
+  // request's limit, which is etcd's.
   const uint64_t name = request->header().certificate_name().size();
-  const uint64_t name_bytes = name == 0 ? 0 : 3 + VarintSize(name) + name;
-  const uint64_t time_bytes = NeedsTime(*request) ? kEntryTimeBytes : 0;
-  if (time_bytes != 0) SetEntryTime(member_->wall.WallNow(), request);
+  uint64_t uncounted = name == 0 ? 0 : 3 + VarintSize(name) + name;
+  if (NeedsTime(*request) || request->has_compaction() ||
+      request->has_alarm() || request->has_lease_grant()) {
+    const uint64_t before = wire::BytesSize(request->header().ByteSizeLong());
+    if (NeedsTime(*request)) SetEntryTime(member_->wall.WallNow(), request);
+    place_.AddTo(request->mutable_header());
+    uncounted += wire::BytesSize(request->header().ByteSizeLong()) - before;
+  }
   auto proposal = std::make_unique<Proposal>();
   proposal->request = request;
   proposal->bytes = request->ByteSizeLong();
@@ -65,8 +71,7 @@ void Proposals::Propose(Term required_term,
   proposal->proposed = loop_->Now();
   proposal->reply = std::move(reply);
   const uint64_t memtable_bytes = store_->memtable_bytes();
-  if (proposal->bytes - time_bytes - name_bytes > max_request_bytes_ &&
-      !IsExpiry(*request)) {
+  if (proposal->bytes - uncounted > max_request_bytes_ && !IsExpiry(*request)) {
     proposal->reply(errors::RequestTooLarge());
   } else if (Status author = engine::CheckAuthor(AuthorOf(*request));
              !author.ok()) {
@@ -119,8 +124,9 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
   if (quota_.bytes() >= 0 || max_memtable_bytes_ != UINT64_MAX) {
     return std::nullopt;
   }
-  const uint64_t id = ids_.Next();
-  const uint64_t bytes = write.EncodedBytes(id);
+  const PlainWrite::Header header = {ids_.Next(), time_micros,
+                                     store_->revision()};
+  const uint64_t bytes = write.EncodedBytes(header);
   if (bytes > max_request_bytes_ || bytes > limits::kMaxLogBatchBytes ||
       space_ == nullptr || !space_->CheckStall().ok()) {
     return std::nullopt;
@@ -129,7 +135,7 @@ std::optional<SpaceClaim> Proposals::TryAdmit(const PlainWrite& write,
   std::optional<SpaceClaim> claim =
       cost == 0 ? SpaceClaim() : space_->TryClaim(cost);
   try {
-    if (claim.has_value()) write.Encode(id, time_micros, data);
+    if (claim.has_value()) write.Encode(header, data);
   } catch (const std::bad_alloc&) {
     // An exception would stop the loop. The caller copies the request for
     // Propose instead, outside the loop, where a failure does no harm.

@@ -22,6 +22,7 @@
 #include "server/space/space_gate.h"
 #include "server/state/alarms.h"
 #include "server/state/apply_result.h"
+#include "server/state/log_place.h"
 #include "server/state/plain_write.h"
 
 namespace strata::server {
@@ -47,6 +48,9 @@ class Proposals final : public Consensus {
   // Must be called before any other method except ids(), and on the loop when
   // another replicator takes over.
   void Start(Replicator* replicator) { replicator_ = replicator; }
+
+  // Call on the loop, between two entries. Later proposals carry that place.
+  void NotePlace() { place_.Set({store_->applied(), store_->revision()}); }
 
   // Node::Propose. `required_term`: as for ProposeOwn; 0 for client requests.
   void Propose(Term required_term, etcdserverpb::InternalRaftRequest* request,
@@ -118,6 +122,7 @@ class Proposals final : public Consensus {
 
   std::function<void()> on_no_space_;
   IdGenerator ids_;
+  LastPlace place_;
   std::atomic<Replicator*> replicator_{nullptr};
 };
 

@@ -38,17 +38,12 @@ void KeepStore(const std::shared_ptr<engine::Store>& store, TxnResult* result) {
 
 }  // namespace
 
-std::shared_ptr<engine::Store> ReplaceableStore::get() const {
-  const MutexLock lock(&mutex_);
-  return store_;
-}
-
 void ReplaceableStore::Replace(std::shared_ptr<engine::Store> next) {
   const MutexLock lock(&mutex_);
   next->HoldChanges(held_from_);
   gone_before_ = next->compact_revision();
   current_ = std::move(next);
-  old_ = std::exchange(store_, current_);
+  old_ = store_.Exchange(current_);
 }
 
 void ReplaceableStore::DropOld() {
@@ -65,7 +60,7 @@ bool ReplaceableStore::Held(bool held, Revision from) const {
 void ReplaceableStore::HoldChanges(Revision from) {
   const MutexLock lock(&mutex_);
   held_from_ = from;
-  store_->HoldChanges(from);
+  get()->HoldChanges(from);
 }
 
 StatusOr<RangeResult> ReplaceableStore::Range(

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/sharded_pointer.h"
 #include "base/thread_annotations.h"
 #include "engine/store/store.h"
 
@@ -21,7 +22,9 @@ namespace strata::server {
 class ReplaceableStore : public engine::Store {
  public:
   explicit ReplaceableStore(std::shared_ptr<engine::Store> store)
-      : current_(std::move(store)), store_(current_) {}
+      : current_(std::move(store)) {
+    store_.Exchange(current_);
+  }
 
   // Cancels the old content's background work, and notifies its waiters. Call
   // before that content's files are touched.
@@ -132,7 +135,7 @@ class ReplaceableStore : public engine::Store {
   Status Close() override { return get()->Close(); }
 
  private:
-  std::shared_ptr<engine::Store> get() const;
+  std::shared_ptr<engine::Store> get() const { return store_.Share(); }
   // Whether a reader's hold (`held`) still covers the changes from `from` on.
   // Revisions that were compacted in the new content are gone for all readers.
   bool Held(bool held, Revision from) const;
@@ -140,9 +143,10 @@ class ReplaceableStore : public engine::Store {
   // Bound to the apply thread, which needs no lock for it.
   std::shared_ptr<engine::Store> current_;
 
+  // current_, for other threads. It changes under the mutex.
+  AtomicShardedPointer<engine::Store> store_;
+
   mutable Mutex mutex_;
-  std::shared_ptr<engine::Store> store_
-      GUARDED_BY(mutex_);  // current_, for other threads
   std::shared_ptr<engine::Store> old_ GUARDED_BY(mutex_);
   Revision held_from_ GUARDED_BY(mutex_);
   Revision gone_before_ GUARDED_BY(mutex_);

@@ -88,6 +88,7 @@ Status Replicators::Start(DataDir* dir) {
 }
 
 void Replicators::Use(Replicator* replicator) {
+  parts_.proposals->NotePlace();
   parts_.proposals->Start(replicator);
   member_->log = replicator;
 }
@@ -147,6 +148,10 @@ Status Replicators::StartAlone(DataDir* dir) {
                                            member_->world.loop->WallNow()));
   for (auto& request : parts_.version->DecideAlone())
     opening.Add(std::move(request), parts_.proposals->ids()->Next());
+  // The log of a restore says nothing of its revisions.
+  if (const Revision revision = parts_.store->revision();
+      dir->last_term == Term(1) && revision > Revision(1))
+    opening.Add(PlaceRequest(revision), parts_.proposals->ids()->Next());
   if (MayDeferOpening(*dir)) opening.Defer();
   RETURN_IF_ERROR(opening.WriteTo(dir->wal.get(), member_->world.logger));
   if (member_->options.force_new_cluster && opening.entries().empty()) {
@@ -363,8 +368,8 @@ void Replicators::PrepareCheckpoint() {
   if (local_ == nullptr || !HasPrivateLog() || member_->damage.halted()) return;
   // The flusher may still sync the log on the loop.
   const auto prepare = [this] {
-    checkpoint_prepared_ =
-        wal_->TotalBytes() > kKeptLogBytes && local_->StartSegment().ok();
+    checkpoint_prepared_ = wal_->TotalBytes() > kKeptLogBytes &&
+                           local_->StartSegment(parts_.store->revision()).ok();
   };
   // Avoids starting the loop's thread.
   auto* const loop = dynamic_cast<CombiningLoop*>(member_->world.loop);

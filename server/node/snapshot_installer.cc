@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "engine/backends/backend_dir.h"
+#include "engine/backends/btree_backend.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/stored_cluster.h"
 #include "server/node/member_store.h"
@@ -59,9 +60,8 @@ StatusOr<std::unique_ptr<engine::Store>> SnapshotInstaller::Open(
   const LogIndex index = snapshot->metadata.index;
   const NodeDeps& world = member_->world;
   const DataPaths paths(member_->options);
-  RETURN_IF_ERROR(world.env->Rename(IncomingDatabasePath(paths.snap, index),
-                                    paths.database));
-  RETURN_IF_ERROR(world.env->SyncDir(paths.snap));
+  RETURN_IF_ERROR(engine::ReplaceBtreeFile(
+      world.env, IncomingDatabasePath(paths.snap, index), paths.database));
   ASSIGN_OR_RETURN(auto backend, OpenTables(member_->options, world, paths));
   engine::StoreOptions options = MakeStoreOptions(member_);
   // This runs on the flusher, which cannot be its own helper.

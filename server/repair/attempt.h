@@ -1,13 +1,13 @@
 #ifndef STRATA_SERVER_REPAIR_ATTEMPT_H_
 #define STRATA_SERVER_REPAIR_ATTEMPT_H_
 
-#include <string>
-
+#include "server/directory/data_dir.h"
 #include "server/repair/damaged_file.h"
 #include "server/repair/damaged_log.h"
 #include "server/repair/draft.h"
 #include "server/repair/file_state.h"
 #include "server/repair/findings.h"
+#include "server/repair/log_places.h"
 #include "server/repair/page_search.h"
 
 namespace strata::server::repair {
@@ -18,11 +18,15 @@ struct Attempt {
   const DamagedFile& file;
   const FoundPages& found;  // empty if the newest state is whole
   const DamagedLog& log;
-  const std::string& index_directory;
+  const DataPaths& paths;
   const FileState& state;
   // Later commits may have added rows to the key table that the log lacks.
   bool is_outdated;
 
+  // A replay from this revision has contradicted the intact rows.
+  Revision failed_rewind;
+
+  LogPlaces places;
   Draft draft;
   Findings findings;
 };

@@ -179,6 +179,11 @@ bool DamagedLog::Has(LogIndex index, Term term) const {
   return span != spans_.end() && span->first <= index && span->term == term;
 }
 
+bool DamagedLog::ResumesAfter(LogIndex index) const {
+  const auto span = std::ranges::upper_bound(spans_, index, {}, &Span::last);
+  return span == spans_.end() || span->first <= index + 1;
+}
+
 bool DamagedLog::MayEndEarly(LogIndex applied) const {
   const LogIndex read = spans_.empty() ? LogIndex() : spans_.back().last;
   return ends_in_damage_ || (last_ < applied && !unsynced_) ||

@@ -37,6 +37,8 @@ class DamagedLog {
   bool MayEndEarly(LogIndex applied) const;
   // Whether the log has all changes since the database's state at `applied`.
   bool Continues(LogIndex applied) const;
+  // Whether the entry after `index` is intact, or there is none.
+  bool ResumesAfter(LogIndex index) const;
 
   // Visits the entries after `after` that no later one has replaced, in order.
   // Some may be uncommitted.

@@ -18,9 +18,20 @@ StatusOr<std::unique_ptr<Backend>> Draft::Release() {
 }
 
 Status Draft::Put(Table table, std::string_view key, std::string_view value) {
-  constexpr size_t kBatchBytes = 8 << 20;
   batch_.Put(table, key, value);
-  batch_bytes_ += sizeof(Batch::Change) + key.size() + value.size();
+  return CommitIfFull(key.size() + value.size());
+}
+
+Status Draft::Erase(Table table, std::string_view key) {
+  batch_.Erase(table, key);
+  // The commit also holds the pages that it changes.
+  constexpr size_t kErasedRowBytes = 512;
+  return CommitIfFull(kErasedRowBytes);
+}
+
+Status Draft::CommitIfFull(size_t added_bytes) {
+  constexpr size_t kBatchBytes = 8 << 20;
+  batch_bytes_ += sizeof(Batch::Change) + added_bytes;
   return batch_bytes_ < kBatchBytes ? Status::Ok() : Commit().status();
 }
 

@@ -27,6 +27,7 @@ class Draft {
   StatusOr<std::unique_ptr<engine::Backend>> Release();
 
   Status Put(engine::Table table, std::string_view key, std::string_view value);
+  Status Erase(engine::Table table, std::string_view key);
   // For a bounded number of other changes.
   engine::Batch* batch() { return &batch_; }
   // Writes the changes so far, and returns a view that has them.
@@ -38,6 +39,8 @@ class Draft {
   Status Scan(engine::Table table, std::string_view from, const Visit& visit);
 
  private:
+  Status CommitIfFull(size_t added_bytes);
+
   Env* const env_;
   const std::string path_;
   const Compression compression_;

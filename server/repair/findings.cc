@@ -40,8 +40,24 @@ void Findings::DoubtAfter(Revision revision) {
   doubted_up_to_ = std::max(doubted_up_to_, revision);
 }
 
-void Findings::LoseValueAt(Revision revision) {
+void Findings::DoubtLastWrites(Revision first, Revision last) {
+  AddRange({first, last}, &report_.uncertain_revisions);
+  doubted_from_ = first;
+}
+
+Revision Findings::CompleteUpTo(Revision last) const {
+  if (lost_kept_history_) return Revision(1);
+  for (const auto* ranges :
+       {&report_.lost_revisions, &report_.uncertain_revisions}) {
+    for (const auto& range : *ranges) last = std::min(last, range.first - 1);
+  }
+  return last;
+}
+
+void Findings::LoseVersion(std::string_view key, Revision revision) {
   AddRange({revision, revision}, &report_.lost_revisions);
+  if (++report_.lost_version_count > max_listed_) return;
+  report_.lost_versions.push_back({std::string(key), revision});
 }
 
 void Findings::AddRange(RepairReport::Revisions range,
@@ -64,6 +80,11 @@ void Findings::DoubtKey(std::string_view key, Revision revision) {
   report_.uncertain_keys.push_back({std::string(key), revision});
 }
 
+void Findings::DoubtDeadline(std::string_view key, Revision revision) {
+  if (++report_.uncertain_deadline_count > max_listed_) return;
+  report_.uncertain_deadlines.push_back({std::string(key), revision});
+}
+
 void Findings::LoseUnknownBucket(const std::string& name) {
   report_.incomplete_tables.push_back(Printable(name));
   Warn("this release does not know the bucket " + Printable(name) +
@@ -73,6 +94,14 @@ void Findings::LoseUnknownBucket(const std::string& name) {
 void Findings::Warn(std::string warning) {
   if (std::ranges::count(report_.warnings, warning) > 0) return;
   report_.warnings.push_back(std::move(warning));
+}
+
+void Findings::SetResult(Revision revision, uint64_t keys,
+                         std::optional<Timestamp> complete_time) {
+  report_.revision = revision;
+  report_.keys = keys;
+  report_.complete_revision = CompleteUpTo(revision);
+  report_.complete_time = complete_time;
 }
 
 RepairReport Findings::Report() const {

@@ -37,19 +37,30 @@ class Findings {
   // `revision` and before the next one of the new store.
   void DoubtRevisions(Revision first, Revision last);
   void DoubtAfter(Revision revision);
-  // A key whose last change is not after this revision is uncertain.
-  Revision doubted_up_to() const { return doubted_up_to_; }
+  // The last writes of the new store may have been refused the first time.
+  void DoubtLastWrites(Revision first, Revision last);
+  // Whether a key with this last change is uncertain.
+  bool Doubts(Revision revision) const {
+    return revision <= doubted_up_to_ || revision >= doubted_from_;
+  }
+  bool has_doubts() const { return !report_.uncertain_revisions.empty(); }
+  // The revision before the first that is lost or uncertain, or else `last`.
+  Revision CompleteUpTo(Revision last) const;
   // Whether the history lacks a value, or may lack a change.
   bool lost_history() const;
 
   // REQUIRES: ascending revisions
-  void LoseValueAt(Revision revision);
+  void LoseVersion(std::string_view key, Revision revision);
   void LoseKey(std::string_view key, Revision revision);
   void DoubtKey(std::string_view key, Revision revision);
+  void DoubtDeadline(std::string_view key, Revision revision);
+  void LoseKeptHistory() { lost_kept_history_ = true; }
   void LoseUnknownBucket(const std::string& name);
   void Warn(std::string warning);
 
-  // Without the revision, the number of keys and the faults.
+  void SetResult(Revision revision, uint64_t keys,
+                 std::optional<Timestamp> complete_time);
+  // Without the faults.
   RepairReport Report() const;
 
  private:
@@ -59,6 +70,8 @@ class Findings {
   const uint64_t max_listed_;
   std::bitset<engine::kTableCount> tables_;
   Revision doubted_up_to_;
+  Revision doubted_from_{INT64_MAX};
+  bool lost_kept_history_ = false;
   RepairReport report_;
 };
 

@@ -52,6 +52,8 @@ Status ReconcileKeptHistory(Revision last, Attempt* attempt) {
       }));
   if (!checker.Finish().ok()) findings.LoseRowsOf(Table::kKept);
   if (!findings.LostRowsOf(Table::kKept)) return Status::Ok();
+  if (has_rows || attempt->state.buckets.contains(TableName(Table::kKept)))
+    findings.LoseKeptHistory();
   if (!has_rows) {
     findings.Warn(
         "kept history and its rules may be lost, if there were any; set the "

@@ -8,35 +8,15 @@
 
 #include "base/crc32c.h"
 #include "engine/index/time_table.h"
+#include "engine/keep_requests.h"
 #include "engine/meta.h"
+#include "server/directory/restore.h"
 #include "server/repair/requests.h"
 #include "server/repair/row_decoder.h"
 #include "server/repair/saved_index.h"
-#include "server/state/command.h"
-#include "server/state/entry_stamp.h"
 
 namespace strata::server::repair {
 namespace {
-
-constexpr ChangeId kFirstChange = {Revision(2), 0};
-constexpr ChangeId kNoEnd = {Revision(INT64_MAX), 0};
-// Its delete holds the place of a last revision that has lost all its rows.
-constexpr std::string_view kFillerKey = "lost-in-repair";
-
-ChangeId ChangeAt(std::string_view key, ChangeId otherwise) {
-  ChangeId id;
-  bool tombstone = false;
-  return ParseRevisionKey(key.substr(0, RevisionKey::kBytes), &id, &tombstone)
-             ? id
-             : otherwise;
-}
-
-// Whether a gap has a change from `first` to `last`.
-bool Overlaps(const std::vector<ChangeRange>& gaps, ChangeId first,
-              ChangeId last) {
-  const auto gap = std::ranges::upper_bound(gaps, first, {}, &ChangeRange::end);
-  return gap != gaps.end() && gap->begin <= last;
-}
 
 std::vector<ChangeRange> MergeRanges(std::vector<ChangeRange> ranges) {
   std::ranges::sort(ranges, {}, &ChangeRange::begin);
@@ -82,19 +62,21 @@ class KeyCopier {
         compacted_(state_.compacted) {}
 
   StatusOr<CopiedKeys> Run() {
-    keys_.applied = state_.applied;
-    RETURN_IF_ERROR(decoder_.Load(attempt_->file, state_, attempt_->found));
+    RETURN_IF_ERROR(decoder_.Load(*attempt_));
     if (!state_.GapsOf(Table::kKey).empty() || state_.lacks_dictionaries ||
         attempt_->is_outdated) {
       std::optional<std::string_view> manifest;
       if (state_.newest() && !attempt_->is_outdated)
         manifest = state_.index_manifest;
       RETURN_IF_ERROR(
-          index_.Open(attempt_->index_directory, manifest, attempt_->options));
+          index_.Open(attempt_->paths.index, manifest, attempt_->options));
     }
     RETURN_IF_ERROR(CopyTree());
     if (!keys_.gaps.empty()) RETURN_IF_ERROR(FillGaps());
-    keys_.last = std::max({keys_.last, compacted_, Revision(1)});
+    keys_.reached =
+        std::max({keys_.reached, last_row_, compacted_, Revision(1)});
+    RETURN_IF_ERROR(ChoosePlace());
+    RETURN_IF_ERROR(EndAtPlace());
     if (compacted_ > Revision()) {
       draft_.batch()->Put(
           Table::kMeta, engine::meta::kScheduledCompact,
@@ -104,9 +86,6 @@ class KeyCopier {
   }
 
  private:
-  using VisitPut = std::function<Status(LogIndex, int64_t micros,
-                                        const etcdserverpb::PutRequest&)>;
-
   Status CopyTree() {
     std::vector<ChangeRange> gaps;
     ChangeId position = kFirstChange;
@@ -135,7 +114,7 @@ class KeyCopier {
       const bool trusted =
           state_.has_links || state_.origin != FileState::Origin::kSearch;
       gaps.push_back(
-          {std::max(kFirstChange, {trusted ? keys_.last + 1 : Revision(), 0}),
+          {std::max(kFirstChange, {trusted ? last_row_ + 1 : Revision(), 0}),
            kNoEnd});
     }
     keys_.gaps = MergeRanges(std::move(gaps));
@@ -148,17 +127,9 @@ class KeyCopier {
                        index_.IsObsolete(row.kv.key, row.id, compacted_));
       if (obsolete) return Status::Ok();
     }
-    NoteChange(row.kv.key, {row.id, row.kv.create_revision, row.kv.version,
-                            crc32c::Value(row.bytes)});
+    last_row_ = std::max(last_row_, row.id.main);
     return draft_.Put(Table::kKey, RevisionKey(row.id, row.tombstone).view(),
                       row.bytes);
-  }
-
-  void NoteChange(std::string_view key, const engine::KeyState& change) {
-    keys_.last = std::max(keys_.last, change.id.main);
-    if (change.tombstone() || change.id < last_put_.id) return;
-    last_put_ = change;
-    last_put_key_ = key;
   }
 
   Status FillGaps() {
@@ -168,18 +139,11 @@ class KeyCopier {
     RETURN_IF_ERROR(draft_.Commit().status());
     RETURN_IF_ERROR(
         index_.ForEachChange(std::bind_front(&KeyCopier::CopyFromIndex, this)));
-    const Revision last = std::max(
-        {keys_.last, sealed, compacted_, index_.complete_up_to(), Revision(1)});
-    const bool is_open = keys_.gaps.back().end == kNoEnd;
-    if (is_open) keys_.gaps.back().end = {last + 1, 0};
-    for (const ChangeRange& gap : keys_.gaps) RETURN_IF_ERROR(JudgeGap(gap));
+    keys_.reached = std::max(sealed, index_.complete_up_to());
+    if (attempt_->is_outdated) RETURN_IF_ERROR(InferCompaction());
     if (compacted_ > index_.complete_up_to())
       keys_.maybe_deleted_up_to = compacted_;
-    if (last > std::max({keys_.last, compacted_, Revision(1)})) {
-      RETURN_IF_ERROR(PutTombstone({last, 0}, kFillerKey, &draft_));
-    }
-    keys_.last = last;
-    return is_open ? FindPlaceInLog() : Status::Ok();
+    return Status::Ok();
   }
 
   // The time table names the state's last revision; 0 if it does not. A row
@@ -220,21 +184,6 @@ class KeyCopier {
     return Status::Ok();
   }
 
-  Status ForEachLoggedPut(const VisitPut& visit) const {
-    Command command;
-    return attempt_->log.ForEach(
-        {}, "searching", [&](const raft::Entry& entry) -> Status {
-          if (!DecodeCommand(entry, &command).ok()) return Status::Ok();
-          const auto* request =
-              std::get_if<etcdserverpb::InternalRaftRequest>(&command);
-          if (request == nullptr) return Status::Ok();
-          const KeyWrites writes(*request);
-          for (const auto* put : writes.puts)
-            RETURN_IF_ERROR(visit(entry.index, StampOf(*request).micros, *put));
-          return Status::Ok();
-        });
-  }
-
   // Whether a change that the index lists is needed, and was not copied.
   StatusOr<bool> IsMissing(std::string_view key,
                            const engine::KeyState& change) {
@@ -248,25 +197,34 @@ class KeyCopier {
     return !obsolete;
   }
 
-  Status AddPut(std::string_view key, const engine::KeyState& change,
-                std::string_view row) {
-    NoteChange(key, change);
+  Status AddPut(const engine::KeyState& change, std::string_view row) {
+    last_row_ = std::max(last_row_, change.id.main);
     return draft_.Put(Table::kKey,
                       RevisionKey(change.id, /*tombstone=*/false).view(), row);
   }
 
   Status CopyFromLog() {
     RETURN_IF_ERROR(draft_.Commit().status());
-    return ForEachLoggedPut(
-        [this](LogIndex, int64_t,
-               const etcdserverpb::PutRequest& put) -> Status {
-          for (const engine::KeyState& change : index_.LastChanges(put.key())) {
-            ASSIGN_OR_RETURN(const bool missing, IsMissing(put.key(), change));
-            const auto row = missing ? RowFromPut(put, change) : std::nullopt;
-            if (row) RETURN_IF_ERROR(AddPut(put.key(), change, *row));
-          }
+    return ForEachRequest(
+        attempt_->log, {},
+        [this](LogIndex entry, const auto& request) -> Status {
+          const auto made = attempt_->places.RevisionMadeBy(entry);
+          if (made && !Overlaps(keys_.gaps, *made)) return Status::Ok();
+          const KeyWrites writes(request);
+          for (const auto* put : writes.puts)
+            RETURN_IF_ERROR(CopyLoggedPut(*put, made.value_or(compacted_)));
           return Status::Ok();
         });
+  }
+
+  Status CopyLoggedPut(const etcdserverpb::PutRequest& put, Revision likely) {
+    for (const engine::KeyState& change :
+         index_.LastChanges(put.key(), likely)) {
+      ASSIGN_OR_RETURN(const bool missing, IsMissing(put.key(), change));
+      const auto row = missing ? RowFromPut(put, change) : std::nullopt;
+      if (row) RETURN_IF_ERROR(AddPut(change, *row));
+    }
+    return Status::Ok();
   }
 
   Status CopyFromIndex(const engine::KeyRecord& record,
@@ -280,29 +238,29 @@ class KeyCopier {
     ASSIGN_OR_RETURN(const bool missing, IsMissing(record.key, change));
     if (!missing) return Status::Ok();
     if (change.tombstone()) {
-      NoteChange(record.key, change);
+      last_row_ = std::max(last_row_, change.id.main);
       return PutTombstone(change.id, record.key, &draft_);
     }
     std::string row = RowOf(record.key, change, record.value, record.lease);
     if (crc32c::Value(row) != change.checksum) {
       if (const auto intact =
               decoder_.FindInDamagedLeaves(change.id, change.checksum))
-        return AddPut(record.key, change, *intact);
+        return AddPut(change, *intact);
       row = RowOf(record.key, change, kLostValue, record.lease);
       keys_.has_lost_values = true;
     }
-    return AddPut(record.key, change, row);
+    return AddPut(change, row);
   }
 
-  // The last revision of the range that visibly lacks a change, or 0. The last
+  // From the first to the last change that the range visibly lacks. The last
   // changes of a revision can be missing without a sign.
-  StatusOr<Revision> LastIncompleteRevision(const ChangeRange& range) {
+  StatusOr<std::optional<ChangeRange>> FindHole(const ChangeRange& range) {
     ChangeId next = range.begin;
-    Revision incomplete;
+    std::optional<ChangeRange> hole;
     const auto reach = [&](ChangeId id) {
       const bool follows = id == next || (next != range.begin &&
                                           id == ChangeId{next.main + 1, 0});
-      if (!follows) incomplete = id.sub == 0 ? id.main - 1 : id.main;
+      if (!follows) hole = {hole ? hole->begin : next, id};
       next = {id.main, id.sub + 1};
     };
     RETURN_IF_ERROR(draft_.Scan(
@@ -313,7 +271,7 @@ class KeyCopier {
           return id < range.end;
         }));
     reach(range.end);
-    return incomplete;
+    return hole;
   }
 
   // Whether the file's only damage is one branch, so that no leaf is lost.
@@ -325,63 +283,101 @@ class KeyCopier {
                state_.pages + 1;
   }
 
-  // The index has accounted for the changes up to its revision.
-  Status JudgeGap(const ChangeRange& gap) {
-    const ChangeId unindexed = {index_.complete_up_to() + 1, 0};
-    if (attempt_->is_outdated && gap.begin < std::min(gap.end, unindexed)) {
-      ASSIGN_OR_RETURN(
-          const Revision erased,
-          LastIncompleteRevision({gap.begin, std::min(gap.end, unindexed)}));
-      compacted_ = std::max(compacted_, erased);
+  // The index has accounted for the changes before this one.
+  ChangeId Unindexed() const { return {index_.complete_up_to() + 1, 0}; }
+
+  Status InferCompaction() {
+    for (const ChangeRange& gap : keys_.gaps) {
+      if (gap.begin >= Unindexed()) break;
+      ASSIGN_OR_RETURN(const auto erased,
+                       FindHole({gap.begin, std::min(gap.end, Unindexed())}));
+      if (erased) compacted_ = std::max(compacted_, erased->last());
     }
-    const ChangeRange rest = {std::max(gap.begin, unindexed), gap.end};
-    if (rest.begin >= rest.end) return Status::Ok();
-    if (LostOnlyOneBranch()) {
-      ASSIGN_OR_RETURN(const Revision incomplete, LastIncompleteRevision(rest));
-      if (incomplete == Revision()) return Status::Ok();
-    }
-    attempt_->findings.DoubtRevisions(
-        rest.begin.main, rest.end.sub == 0 ? rest.end.main - 1 : rest.end.main);
     return Status::Ok();
   }
 
-  // 0 if it had none, or that is lost.
-  StatusOr<int64_t> MicrosOfLastPut() {
-    if (last_put_key_.empty()) return int64_t{0};
-    ASSIGN_OR_RETURN(const auto view, draft_.Commit());
-    engine::TimeBlock block;
-    RETURN_IF_ERROR(ReadTimeBlock(*view, last_put_.id.main, &block));
-    return block[last_put_.id.main].micros;
+  // The revisions after which a replay would bring something back, the most
+  // useful first.
+  std::vector<Revision> WantedPlaces() const {
+    std::vector<Revision> wanted;
+    if (attempt_->findings.LostRowsOf(Table::kTimes) ||
+        attempt_->findings.LostRowsOf(Table::kDeadlines))
+      wanted.emplace_back();
+    for (const ChangeId from :
+         {kFirstChange, Unindexed(), ChangeId{keys_.reached, 0},
+          ChangeId{keys_.reached + 1, 0}}) {
+      const auto gap =
+          std::ranges::upper_bound(keys_.gaps, from, {}, &ChangeRange::end);
+      if (gap != keys_.gaps.end())
+        wanted.push_back(std::max(gap->begin, from).main - 1);
+    }
+    return wanted;
   }
 
-  // Nothing says at which entry the rows end, so this looks for the last put
-  // in the log. Only its time proves the place: a job may end each run with the
-  // same put, and the log may begin between two runs. If it is not there, the
-  // entries are probably later. Of several equal puts it takes the first: to
-  // repeat writes loses less than to skip them.
-  Status FindPlaceInLog() {
-    ASSIGN_OR_RETURN(const int64_t time, MicrosOfLastPut());
-    keys_.applied = {};
-    uint64_t matches = 0;
-    RETURN_IF_ERROR(ForEachLoggedPut([&](LogIndex entry, int64_t micros,
-                                         const etcdserverpb::PutRequest& put) {
-      if ((time == 0 || micros == time) && put.key() == last_put_key_ &&
-          RowFromPut(put, last_put_)) {
-        if (++matches == 1) keys_.applied = entry;
-      }
+  // An outdated state may not know of a compaction. One that the index files do
+  // not reach has erased nothing.
+  Revision OldestState() {
+    if (!attempt_->is_outdated) return compacted_;
+    const LogPlaces& places = attempt_->places;
+    if (index_.complete_up_to() > Revision())
+      return std::max(compacted_,
+                      places.LastCompaction(index_.complete_up_to()));
+    keys_.may_lack_versions =
+        places.LastCompaction(kNoEnd.main) > keys_.reached;
+    return std::max(compacted_, places.LastCompaction(keys_.reached));
+  }
+
+  Status ChoosePlace() {
+    const bool knows_end =
+        keys_.gaps.empty() || keys_.gaps.back().end != kNoEnd;
+    keys_.place = {state_.applied, keys_.reached};
+    if (knows_end && state_.applied != LogIndex())
+      attempt_->places.Add(keys_.place);
+    const Revision oldest = OldestState();
+    for (const Revision wanted : WantedPlaces()) {
+      ASSIGN_OR_RETURN(const auto place, FindPlace(wanted, oldest, attempt_));
+      if (!place || place->revision <= attempt_->failed_rewind) continue;
+      // A later place would skip the writes of an older release before it.
+      if (place->revision > keys_.reached &&
+          attempt_->places.has_unplaced_writes())
+        continue;
+      if (knows_end && place->revision >= keys_.reached) continue;
+      keys_.place = *place;
       return Status::Ok();
-    }));
-    if (matches != 1 || time == 0) attempt_->findings.DoubtAfter(keys_.last);
-    if (matches > 1) {
-      attempt_->findings.Warn("the history after revision " +
-                              std::to_string(keys_.last.value()) +
-                              " may repeat earlier writes, because the log has "
-                              "the last intact one several times");
     }
-    keys_.log_may_be_older = matches != 1 && !last_put_key_.empty();
-    if (keys_.log_may_be_older && attempt_->log.last() < state_.applied)
-      keys_.applied = state_.applied;
-    keys_.may_be_ahead = keys_.last > last_put_.id.main;
+    if (knows_end) return Status::Ok();
+    // To repeat writes loses less than to skip them.
+    keys_.is_proved = false;
+    if (attempt_->log.last() >= state_.applied)
+      keys_.place.index = attempt_->places.LastEntryWithin(keys_.reached);
+    return Status::Ok();
+  }
+
+  Status EndAtPlace() {
+    const Revision last = keys_.place.revision;
+    const ChangeId end = {last + 1, 0};
+    RETURN_IF_ERROR(keys_.rewound.TakeAfter(last, &draft_));
+    std::erase_if(keys_.gaps,
+                  [end](const auto& gap) { return gap.begin >= end; });
+    for (ChangeRange& gap : keys_.gaps) {
+      gap.end = std::min(gap.end, end);
+      RETURN_IF_ERROR(JudgeGap({std::max(gap.begin, Unindexed()), gap.end}));
+    }
+    RETURN_IF_ERROR(CopyLastPuts(keys_.holes, keys_.place.index, attempt_));
+    if (last <= std::max(compacted_, Revision(1))) return Status::Ok();
+    ASSIGN_OR_RETURN(const auto view, draft_.Commit());
+    ASSIGN_OR_RETURN(const Revision newest, NewestRevision(*view));
+    // The last row sets the store's revision. Lists of changes hide this key.
+    return newest < last ? PutTombstone({last, 0}, engine::kPurgeKey, &draft_)
+                         : Status::Ok();
+  }
+
+  Status JudgeGap(const ChangeRange& gap) {
+    if (gap.begin >= gap.end) return Status::Ok();
+    ASSIGN_OR_RETURN(const auto hole, FindHole(gap));
+    if (hole) keys_.holes.push_back(*hole);
+    if (hole || !LostOnlyOneBranch())
+      attempt_->findings.DoubtRevisions(gap.begin.main, gap.last());
     return Status::Ok();
   }
 
@@ -392,43 +388,13 @@ class KeyCopier {
   RowDecoder decoder_;
   SavedIndex index_;
   CopiedKeys keys_;
-  engine::KeyState last_put_;
-  std::string last_put_key_;
+  Revision last_row_;
 };
 
 }  // namespace
 
-bool CopiedKeys::IsInGap(Revision revision) const {
-  return Overlaps(gaps, {revision, 0}, engine::EndOf(revision));
-}
-
 StatusOr<CopiedKeys> CopyKeys(Attempt* attempt) {
   return KeyCopier(attempt).Run();
-}
-
-Status DeleteLostValues(const CopiedKeys& keys, Attempt* attempt) {
-  if (!keys.has_lost_values) return Status::Ok();
-  Draft& draft = attempt->draft;
-  std::vector<ChangeRange> ranges = keys.gaps;
-  // A replayed put may have kept its key's value.
-  ranges.push_back({{keys.last + 1, 0}, kNoEnd});
-  for (const ChangeRange& range : ranges) {
-    const auto replace = [&](std::string_view key,
-                             std::string_view row) -> StatusOr<bool> {
-      const ChangeId id = ChangeAt(key, kNoEnd);
-      if (id >= range.end) return false;
-      ASSIGN_OR_RETURN(const KeyValue kv, DecodeKeyValue(row));
-      if (kv.value != kLostValue) return true;
-      attempt->findings.LoseValueAt(id.main);
-      draft.batch()->Erase(Table::kKey, key);
-      RETURN_IF_ERROR(PutTombstone(id, kv.key, &draft));
-      return true;
-    };
-    RETURN_IF_ERROR(draft.Scan(
-        Table::kKey, RevisionKey(range.begin, /*tombstone=*/false).view(),
-        replace));
-  }
-  return Status::Ok();
 }
 
 }  // namespace strata::server::repair

@@ -9,13 +9,17 @@
 
 #include "engine/backends/backend_dir.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/dictionary_files.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/restore.h"
 #include "server/layout.h"
 #include "server/repair/identity.h"
 #include "server/repair/kept_table.h"
 #include "server/repair/key_table.h"
+#include "server/repair/losses.h"
 #include "server/repair/replay.h"
+#include "server/repair/report_file.h"
+#include "server/repair/saved_index.h"
 #include "server/repair/tables.h"
 
 namespace strata::server::repair {
@@ -91,7 +95,13 @@ class Repair {
       for (const std::string& fault : *faults)
         NoteFault(DataLossError(fault), &faults_);
     }
+    if (is_file_) {
+      report.warnings.emplace_back(
+          "a single file has no log, so writes after it was copied or saved "
+          "are missing; if its data directory remains, repair that instead");
+    }
     report.faults = std::move(faults_);
+    SaveReport(env_, directory, &report);
     return report;
   }
 
@@ -240,27 +250,45 @@ class Repair {
           report.revision >= std::max(found_.newest, best.compacted))
         return report;
     }
-    // A log that begins later shows that the metas are older than the file.
-    const bool is_current = best.newest() ? log_->first() <= best.applied + 1
-                                          : best.applied == log_->last() &&
-                                                log_->Continues(best.applied) &&
-                                                best.has_links;
+    // A later log or index shows that the metas are older than the file.
+    const bool is_current =
+        best.newest() ? log_->first() <= best.applied + 1 &&
+                            !SavedIndex::HasReplaced(env_, paths_.index,
+                                                     best.index_manifest)
+                      : best.applied == log_->last() &&
+                            log_->Continues(best.applied) && best.has_links;
     return Build(best, !is_current);
   }
 
+  // Each try rewinds less than the one before, and the last one not at all.
   StatusOr<RepairReport> Build(const FileState& state, bool is_outdated) {
+    for (Revision failed_rewind;;) {
+      ASSIGN_OR_RETURN(auto report,
+                       TryBuild(state, is_outdated, &failed_rewind));
+      if (report) return *std::move(report);
+    }
+  }
+
+  StatusOr<std::optional<RepairReport>> TryBuild(const FileState& state,
+                                                 bool is_outdated,
+                                                 Revision* failed_rewind) {
     const ScratchDir& scratch = staging_->scratch();
     RETURN_IF_ERROR(env_->RemoveAll(scratch.Path("db")));
-    const bool compressed = !found_.dictionary_leaves.empty() ||
-                            states_[0].buckets.contains(btree::kUsageBucket);
+    const bool compressed =
+        !found_.dictionary_leaves.empty() ||
+        states_[0].buckets.contains(btree::kUsageBucket) ||
+        !btree::DictionaryFiles(env_, paths_.database).Read().empty();
+    ASSIGN_OR_RETURN(LogPlaces places, LogPlaces::Read(*log_));
     Attempt attempt = {
         .options = options_,
         .file = *file_,
         .found = found_,
         .log = *log_,
-        .index_directory = paths_.index,
+        .paths = paths_,
         .state = state,
         .is_outdated = is_outdated,
+        .failed_rewind = *failed_rewind,
+        .places = std::move(places),
         .draft = Draft(env_, scratch.Path("db"),
                        compressed ? Compression::kZstd : Compression::kNone),
         .findings = Findings(options_.max_listed)};
@@ -273,20 +301,49 @@ class Repair {
     RETURN_IF_ERROR(attempt.draft.Open());
     RETURN_IF_ERROR(CopyTables(&attempt));
     ASSIGN_OR_RETURN(const CopiedKeys keys, CopyKeys(&attempt));
-    RETURN_IF_ERROR(ReconcileTables(keys.last, &attempt));
-    RETURN_IF_ERROR(ReconcileKeptHistory(keys.last, &attempt));
-    ASSIGN_OR_RETURN(
-        const Replayed replayed,
-        ReplayLog(keys, identity_.level, scratch.Path("index"), &attempt));
-    RETURN_IF_ERROR(DeleteLostValues(keys, &attempt));
-    RETURN_IF_ERROR(ReconcileTables(replayed.revision, &attempt));
+    RETURN_IF_ERROR(ReconcileTables(keys.place.revision, &attempt));
+    RETURN_IF_ERROR(ReconcileKeptHistory(keys.place.revision, &attempt));
+    ASSIGN_OR_RETURN(const auto last, Replay(keys, &attempt));
+    if (!last) {
+      if (std::exchange(*failed_rewind, keys.place.revision) >=
+          keys.place.revision)
+        return InternalError(
+            "the repaired store does not reach the revision of its rows");
+      return std::optional<RepairReport>();
+    }
+    RETURN_IF_ERROR(ReconcileTables(*last, &attempt));
     RETURN_IF_ERROR(
         SettleAuth(identity_.has_logins || found_.has_accounts, &attempt));
     RETURN_IF_ERROR(attempt.draft.Release().status());
-    RepairReport report = attempt.findings.Report();
-    report.revision = replayed.revision;
-    report.keys = replayed.keys;
-    return report;
+    return std::optional(attempt.findings.Report());
+  }
+
+  // Returns the new store's revision, unless the replay contradicts the rows.
+  StatusOr<std::optional<Revision>> Replay(const CopiedKeys& keys,
+                                           Attempt* attempt) {
+    RETURN_IF_ERROR(ShowProgress(options_, {"replaying"}));
+    ASSIGN_OR_RETURN(auto deadlines,
+                     FindLostDeadlines(keys.place.revision, attempt));
+    ASSIGN_OR_RETURN(auto leases, AddStandInLeases(keys, attempt));
+    engine::ScratchStore store;
+    Losses losses(&keys, std::move(deadlines), std::move(leases), &store,
+                  attempt);
+    ASSIGN_OR_RETURN(auto backend, attempt->draft.Release());
+    {
+      ASSIGN_OR_RETURN(const auto draft, backend->NewView());
+      RETURN_IF_ERROR(store.Open(std::move(backend), env_,
+                                 staging_->scratch().Path("index"),
+                                 identity_.level,
+                                 {.hashes_compactions = false,
+                                  .yields_disk = false,
+                                  .lost_value = kLostValue}));
+      ASSIGN_OR_RETURN(const bool agrees, ReplayLog(keys, identity_.level,
+                                                    *draft, &store, attempt));
+      if (!agrees) return std::optional<Revision>();
+      RETURN_IF_ERROR(losses.ListVersions(*draft));
+    }
+    ASSIGN_OR_RETURN(const Revision last, losses.Settle());
+    return std::optional(last);
   }
 
   const RepairOptions& options_;

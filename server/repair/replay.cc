@@ -7,13 +7,11 @@
 #include <variant>
 
 #include "base/limits.h"
-#include "base/loop.h"
-#include "base/mutex.h"
-#include "engine/store/key_count.h"
 #include "engine/store/lease_table.h"
 #include "server/auth/password.h"
 #include "server/auth/simple_tokens.h"
 #include "server/directory/stored_cluster.h"
+#include "server/repair/losses.h"
 #include "server/repair/requests.h"
 #include "server/state/applier.h"
 #include "server/state/command.h"
@@ -21,152 +19,207 @@
 namespace strata::server::repair {
 namespace {
 
-constexpr uint64_t kUnflushedBytesMax = 32 << 20;
-constexpr uint64_t kIndexResidentBytes = 128 << 20;
-constexpr std::string_view kLowestKey("\0", 1);
+using LoggedRequest = etcdserverpb::InternalRaftRequest;
 
+bool MayLackLeases(const Attempt& attempt) {
+  return attempt.findings.LostRowsOf(Table::kLease) ||
+         !attempt.log.Continues(attempt.state.applied);
+}
+
+// The key table and the other tables may be at different entries. Where the
+// users or leases of an entry's time are unknown, it is admitted, and the log's
+// next place shows whether that was right.
 class LogReplay {
  public:
-  LogReplay(const CopiedKeys* keys, Level level, Attempt* attempt)
+  LogReplay(const CopiedKeys* keys, Level level, engine::ScratchStore* store,
+            Attempt* attempt)
       : keys_(*keys),
         level_(level),
+        store_(*store),
         attempt_(attempt),
         findings_(attempt->findings),
-        position_(std::min(keys->applied, attempt->state.applied)) {}
-  // The flusher's callbacks use the other members.
-  ~LogReplay() {
-    if (store_ != nullptr) store_->Close().IgnoreError();
-  }
+        tables_at_(attempt->state.applied),
+        lacks_leases_(MayLackLeases(*attempt)),
+        position_(std::min(keys->place.index, tables_at_)),
+        confirmed_(keys->place.revision) {}
 
-  StatusOr<Replayed> Run(const std::string& index_directory) {
-    RETURN_IF_ERROR(OpenStore(index_directory));
+  StatusOr<bool> Run(const engine::View& draft) {
+    RETURN_IF_ERROR(Restore(draft));
+    if (!keys_.is_proved) findings_.DoubtAfter(keys_.reached);
     const DamagedLog& log = attempt_->log;
-    RETURN_IF_ERROR(log.ForEach(position_, "replaying",
-                                std::bind_front(&LogReplay::Apply, this)));
-    if (log.MayEndEarly(attempt_->state.applied))
-      LoseEntriesUpTo(LogIndex(UINT64_MAX));
-    if (keys_.log_may_be_older) findings_.DoubtAfter(store_->revision());
-    ASSIGN_OR_RETURN(const uint64_t lost, ListKeys());
-    const Replayed replayed = {store_->revision(),
-                               engine::CountKeys(*store_) - lost};
-    RETURN_IF_ERROR(std::exchange(store_, nullptr)->Close());
-    return replayed;
+    const Status replayed = log.ForEach(
+        position_, "replaying", std::bind_front(&LogReplay::Visit, this));
+    if (diverged_) return false;
+    RETURN_IF_ERROR(replayed);
+    if (log.MayEndEarly(tables_at_)) LoseEntriesUpTo(LogIndex(UINT64_MAX));
+    const Revision last = store_->revision();
+    if (unconfirmed_) findings_.DoubtLastWrites(*unconfirmed_, last);
+    if (read_unconfirmed_) DoubtResultsAfter(confirmed_);
+    if (!keys_.is_proved && last > keys_.reached) {
+      findings_.DoubtRevisions(keys_.reached + 1, last);
+      findings_.Warn("the history after revision " +
+                     std::to_string(keys_.reached.value()) +
+                     " may repeat earlier writes, because nothing shows which "
+                     "of the log's writes the database had");
+    }
+    return last >= keys_.reached;
   }
 
  private:
-  Status OpenStore(const std::string& index_directory) {
-    RETURN_IF_ERROR(ShowProgress(attempt_->options, {"replaying"}));
-    ASSIGN_OR_RETURN(auto backend, attempt_->draft.Release());
-    {
-      ASSIGN_OR_RETURN(const auto view, backend->NewView());
-      ASSIGN_OR_RETURN(const auto members, StoredMembership(*view));
-      ASSIGN_OR_RETURN(const auto voters, StoredConfState(*view, members));
-      cluster_.emplace(members, voters, /*max_learners=*/SIZE_MAX);
-    }
-    StoreOptions options = {
-        .level = level_,
-        .compaction_batch = 20'000,
-        .index_file = {.env = attempt_->options.env,
-                       .directory = index_directory,
-                       .resident_bytes = kIndexResidentBytes,
-                       .value_bytes = 0},
-        .flusher = flusher_.get(),
-        .helper = flusher_.get(),
-        // Flush and Close return the error.
-        .on_fatal = [](const Status&) {}};
-    options.shrink.free_fraction = 1;
-    ASSIGN_OR_RETURN(store_,
-                     Store::Open(std::move(backend), options, Logger::Null()));
+  Status Restore(const engine::View& draft) {
+    ASSIGN_OR_RETURN(const auto members, StoredMembership(draft));
+    ASSIGN_OR_RETURN(const auto voters, StoredConfState(draft, members));
+    cluster_.emplace(members, voters, /*max_learners=*/SIZE_MAX);
     AppliedTo parts = {.store = store_.get(),
                        .cluster = &*cluster_,
                        .alarms = &alarms_,
                        .lessor = &lessor_,
                        .auth = &auth_,
                        .counters = &counters_};
-    applier_.emplace(parts, [](Revision) {});
+    applier_.emplace(parts, /*compacted=*/nullptr);
     parts.auth = &no_auth_;
-    trusting_applier_.emplace(parts, [](Revision) {});
-    RETURN_IF_ERROR(cluster_->Restore(*store_));
-    RETURN_IF_ERROR(alarms_.Restore(*store_));
-    return auth_.Restore(*store_);
+    trusting_applier_.emplace(parts, /*compacted=*/nullptr);
+    RETURN_IF_ERROR(cluster_->Restore(*store_.get()));
+    return auth_.Restore(*store_.get());
   }
 
-  // The key table and the other tables may each have the entry already.
-  Status Apply(const raft::Entry& entry) {
+  Status Visit(const raft::Entry& entry) {
     if (!DecodeCommand(entry, &command_).ok()) {
       LoseEntriesUpTo(entry.index);
       return Status::Ok();
     }
     RETURN_IF_ERROR(CheckCommand(command_, entry.index));
     if (entry.index > position_ + 1) LoseEntriesUpTo(entry.index - 1);
+    if (position_ <= tables_at_ && entry.index > tables_at_)
+      RETURN_IF_ERROR(alarms_.Restore(*store_.get()));
     position_ = entry.index;
-    const auto* request =
-        std::get_if<etcdserverpb::InternalRaftRequest>(&command_);
     // The new store gets a membership of its own.
-    if (request == nullptr) return Status::Ok();
-    const KeyWrites writes(*request);
-    const bool tables_have_it = entry.index <= attempt_->state.applied;
-    if (writes.any ? entry.index <= keys_.applied : tables_have_it)
+    if (auto* request = std::get_if<LoggedRequest>(&command_)) {
+      if (request->has_txn()) RETURN_IF_ERROR(ImposeOutcome(request));
+      RETURN_IF_ERROR(Apply(*request, entry.term));
+    }
+    CheckPlace();
+    return diverged_ ? Status(Code::kCanceled, "the replay has diverged")
+                     : store_.FlushIfFull();
+  }
+
+  // A transaction that has made a revision does so again, whatever is lost of
+  // the keys that it reads.
+  Status ImposeOutcome(LoggedRequest* request) {
+    if (position_ <= keys_.place.index || !keys_.is_proved ||
+        !KeyWrites(*request).has_one_outcome ||
+        attempt_->places.RevisionMadeBy(position_) <= Revision())
       return Status::Ok();
-    const bool knows_users = !tables_have_it && !findings_.lost_auth_rows();
-    const bool knows_leases =
-        !tables_have_it && !findings_.LostRowsOf(Table::kLease);
+    request->mutable_txn()->clear_compare();
+    for (auto& op : *request->mutable_txn()->mutable_success()) {
+      if (!op.request_put().ignore_lease()) continue;
+      bool exists = false;
+      RETURN_IF_ERROR(
+          store_->Visit(op.request_put().key(), {},
+                        [&exists](const KeyValue&) { exists = true; }));
+      if (exists) continue;
+      op.mutable_request_put()->clear_ignore_lease();
+      findings_.DoubtRevisions(store_->revision() + 1, store_->revision() + 1);
+    }
+    return Status::Ok();
+  }
+
+  Status Apply(const LoggedRequest& request, Term term) {
+    const KeyWrites writes(request);
+    const bool is_past = position_ <= tables_at_;
+    const bool may_write = writes.any || request.has_lease_revoke();
+    const bool is_needed =
+        writes.any
+            ? position_ > keys_.place.index &&
+                  attempt_->places.RevisionMadeBy(position_) != Revision()
+            : !is_past || may_write || request.has_lease_grant();
+    if (!is_needed) return Status::Ok();
+    if (request.has_lease_grant()) granted_.insert(request.lease_grant().id());
+    const bool knows_users =
+        !findings_.lost_auth_rows() &&
+        (!is_past || position_ > attempt_->places.last_auth_change());
     ASSIGN_OR_RETURN(const bool compares_lost, ComparesLostValue(writes));
     const bool may_differ =
-        compares_lost || (writes.reads_keys && !KeysAreExact()) ||
-        (writes.needs_lease && !knows_leases) ||
-        (!knows_users &&
-         (auth_.enabled() || !request->header().username().empty()));
+        compares_lost || (writes.reads_keys && !KeysAreExact());
 
     Applier& applier =
-        writes.any && !knows_users ? *trusting_applier_ : *applier_;
+        may_write && !knows_users ? *trusting_applier_ : *applier_;
     const Revision before = store_->revision();
     // A request that was refused the first time is refused again.
-    applier.Apply(*request, entry.index, entry.term, Waiter::kNone)
+    applier.Apply(request, position_, term, Waiter::kNone)
         .status()
         .IgnoreError();
     RETURN_IF_ERROR(applier.damage());
-    if (writes.any && may_differ) {
-      findings_.DoubtAfter(before);
-      if (store_->revision() > before)
-        findings_.DoubtRevisions(before + 1, before + 1);
-      findings_.Warn(
-          "writes in the log depend on lost data, and may have had another "
-          "result");
+    read_unconfirmed_ |= unconfirmed_ && writes.reads_keys;
+    if (store_->revision() > before) {
+      ASSIGN_OR_RETURN(const auto check, keys_.rewound.Compare(*store_.get()));
+      diverged_ |= check == RewoundRows::Check::kDifferent;
+      if (check == RewoundRows::Check::kSame) return Status::Ok();
+      if ((!writes.deletes.empty() || !writes.any) && !KeysAreExact())
+        findings_.Warn(
+            "a delete in the log may now remove a key that a lost change had "
+            "removed first");
+      const bool has_login =
+          auth_.enabled() || !request.header().username().empty();
+      if (!KnowsLeases(writes) || (!knows_users && has_login))
+        unconfirmed_ = unconfirmed_.value_or(before + 1);
     }
-    return store_->memtable_bytes() > kUnflushedBytesMax ? Flush()
-                                                         : Status::Ok();
+    if (writes.any && may_differ) DoubtResultsAfter(before);
+    return Status::Ok();
+  }
+
+  bool KnowsLeases(const KeyWrites& writes) const {
+    if (position_ > tables_at_ && !lacks_leases_) return true;
+    return std::ranges::all_of(writes.puts, [this](const auto* put) {
+      return put->lease() == 0 || granted_.contains(put->lease());
+    });
+  }
+
+  void CheckPlace() {
+    const auto logged = attempt_->places.RevisionAfter(position_);
+    if (!logged || position_ <= keys_.place.index || !keys_.is_proved) return;
+    const int64_t behind = *logged - store_->revision();
+    if (std::exchange(behind_, behind) != behind) {
+      diverged_ |= confirmed_ < keys_.reached && *logged <= keys_.reached;
+      DoubtResultsAfter(confirmed_);
+    }
+    confirmed_ = store_->revision();
+    unconfirmed_.reset();
+    read_unconfirmed_ = false;
+  }
+
+  void DoubtResultsAfter(Revision revision) {
+    findings_.DoubtAfter(revision);
+    if (store_->revision() > revision)
+      findings_.DoubtRevisions(revision + 1, store_->revision());
+    findings_.Warn(
+        "writes in the log depend on lost data, and may have had another "
+        "result");
   }
 
   // Whether the keys and their revisions are those that the entry first met.
   bool KeysAreExact() const {
-    return findings_.doubted_up_to() == Revision() &&
-           keys_.maybe_deleted_up_to == Revision() && !keys_.may_be_ahead &&
-           keys_.applied >= attempt_->state.applied &&
-           !findings_.LostRowsOf(Table::kLease);
+    return !findings_.has_doubts() && !keys_.may_lack_versions &&
+           !Overlaps(keys_.gaps, kFirstChange,
+                     engine::EndOf(keys_.maybe_deleted_up_to));
   }
 
   StatusOr<bool> ComparesLostValue(const KeyWrites& writes) const {
     if (!keys_.has_lost_values) return false;
     for (const etcdserverpb::Compare* compare : writes.compares) {
       if (compare->target() != etcdserverpb::Compare::VALUE) continue;
-      ASSIGN_OR_RETURN(const bool lost, HasLostValue(compare->key()));
+      ASSIGN_OR_RETURN(const bool lost,
+                       HasLostValue(*store_.get(), compare->key()));
       if (lost || !compare->range_end().empty()) return true;
     }
     return false;
   }
 
-  StatusOr<bool> HasLostValue(std::string_view key) const {
-    bool lost = false;
-    RETURN_IF_ERROR(store_->Visit(key, {}, [&lost](const KeyValue& kv) {
-      lost = kv.value == kLostValue;
-    }));
-    return lost;
-  }
-
   // A lost entry may have been any request.
   void LoseEntriesUpTo(LogIndex last) {
-    if (last > keys_.applied) {
+    granted_.clear();
+    if (last > keys_.place.index) {
+      diverged_ |= store_->revision() < keys_.reached;
       findings_.DoubtAfter(store_->revision());
       findings_.Warn(
           "writes after revision " +
@@ -176,82 +229,38 @@ class LogReplay {
           "rule since then");
       if (!first_loss_) first_loss_ = store_->revision();
     }
-    if (last <= attempt_->state.applied) return;
+    if (last <= tables_at_) return;
     for (const Table table : {Table::kLease, Table::kAuth, Table::kAuthUsers,
                               Table::kAuthRoles, Table::kLimits}) {
       findings_.LoseRowsOf(table);
     }
   }
 
-  Status Flush() {
-    store_->Flush([this](Status status) {
-      const MutexLock lock(&mutex_);
-      flushed_ = std::move(status);
-      changed_.NotifyAll();
-    });
-    const MutexLock lock(&mutex_);
-    while (!flushed_) changed_.Wait(&mutex_);
-    return *std::exchange(flushed_, std::nullopt);
-  }
-
-  bool IsUncertain(const KeyValue& kv) const {
-    return kv.mod_revision <= findings_.doubted_up_to() ||
-           (kv.mod_revision <= keys_.maybe_deleted_up_to &&
-            keys_.IsInGap(kv.mod_revision)) ||
-           (kv.lease != LeaseId() && !store_->leases().Find(kv.lease));
-  }
-
-  // Returns the number of lost keys.
-  StatusOr<uint64_t> ListKeys() {
-    constexpr int64_t kKeysPerRange = 4096;
-    uint64_t lost_keys = 0;
-    if (!keys_.has_lost_values && KeysAreExact()) return lost_keys;
-    RepairProgress progress = {"finishing", 0, engine::CountKeys(*store_)};
-    for (std::string from(kLowestKey);;) {
-      RETURN_IF_ERROR(ShowProgress(attempt_->options, progress));
-      ASSIGN_OR_RETURN(const RangeResult page,
-                       store_->Range({.range = {from, kLowestKey},
-                                      .limit = kKeysPerRange,
-                                      .keys_only = true,
-                                      .uncounted = true}));
-      if (page.empty()) return lost_keys;
-      for (const KeyValue& kv : page) {
-        const bool suspect =
-            keys_.has_lost_values &&
-            (kv.mod_revision > keys_.last || keys_.IsInGap(kv.mod_revision));
-        ASSIGN_OR_RETURN(const bool lost,
-                         suspect ? HasLostValue(kv.key) : false);
-        if (lost) {
-          ++lost_keys;
-          findings_.LoseKey(kv.key, kv.mod_revision);
-        } else if (IsUncertain(kv)) {
-          findings_.DoubtKey(kv.key, kv.mod_revision);
-        }
-      }
-      progress.done += page.size();
-      from = std::string(page[page.size() - 1].key) + '\0';
-    }
-  }
-
   const CopiedKeys& keys_;
   const Level level_;
+  engine::ScratchStore& store_;
   Attempt* const attempt_;
   Findings& findings_;
+  const LogIndex tables_at_;
+  const bool lacks_leases_;
   LogIndex position_;
-  std::optional<Revision> first_loss_;
   Command command_;
+  std::optional<Revision> first_loss_;
+  std::set<int64_t> granted_;  // since the last lost entry
 
-  Mutex mutex_;
-  CondVar changed_;
-  std::optional<Status> flushed_ GUARDED_BY(mutex_);
+  // The store's revision at the last place, and by how much it was behind then.
+  Revision confirmed_;
+  int64_t behind_ = 0;
+  // The first revision since then whose request may have been refused.
+  std::optional<Revision> unconfirmed_;
+  bool read_unconfirmed_ = false;
+  bool diverged_ = false;
 
-  const std::unique_ptr<Loop> flusher_ = NewThreadedLoop("repair");
-  std::unique_ptr<Store> store_;
   std::optional<Cluster> cluster_;
   Alarms alarms_;
-  Lessor lessor_{flusher_.get(), /*revoke=*/nullptr, /*checkpoint=*/nullptr,
+  Lessor lessor_{store_.loop(), /*revoke=*/nullptr, /*checkpoint=*/nullptr,
                  limits::kMinLeaseTtlSeconds};
-  SimpleTokens tokens_{level_, Duration::zero(), flusher_.get(),
+  SimpleTokens tokens_{level_, Duration::zero(), store_.loop(),
                        /*secrets=*/nullptr};
   AuthStore auth_{level_, kDefaultBcryptCost, &tokens_, Logger::Null()};
   AuthStore no_auth_{level_, kDefaultBcryptCost, &tokens_, Logger::Null()};
@@ -263,13 +272,53 @@ class LogReplay {
 
 }  // namespace
 
-StatusOr<Replayed> ReplayLog(const CopiedKeys& keys, Level level,
-                             const std::string& index_directory,
-                             Attempt* attempt) {
-  ASSIGN_OR_RETURN(const Replayed replayed,
-                   LogReplay(&keys, level, attempt).Run(index_directory));
-  RETURN_IF_ERROR(attempt->draft.Open());
-  return replayed;
+StatusOr<std::set<LeaseId>> AddStandInLeases(const CopiedKeys& keys,
+                                             Attempt* attempt) {
+  const bool lacks_leases = MayLackLeases(*attempt);
+  const LogIndex tables_at = attempt->state.applied;
+  std::set<int64_t> granted = {0};
+  std::set<LeaseId> added;
+  if (!lacks_leases && keys.place.index == tables_at) return added;
+  ASSIGN_OR_RETURN(const auto view, attempt->draft.Commit());
+  const auto add = [&](int64_t id, std::optional<int64_t> ttl = {}) -> Status {
+    if (!granted.insert(id).second) return Status::Ok();
+    const std::string key = engine::LeaseRecordKey(LeaseId(id));
+    ASSIGN_OR_RETURN(const auto stored, view->Get(Table::kLease, key));
+    if (stored) return Status::Ok();
+    if (!ttl) added.emplace(id);
+    return attempt->draft.Put(
+        Table::kLease, key,
+        engine::EncodeLeaseRecord(
+            {LeaseId(id),
+             std::max<int64_t>(ttl.value_or(0), limits::kMinLeaseTtlSeconds)}));
+  };
+  RETURN_IF_ERROR(ForEachRequest(
+      attempt->log, std::min(keys.place.index, tables_at),
+      [&](LogIndex entry, const LoggedRequest& request) -> Status {
+        const auto& grant = request.lease_grant();
+        // The open attaches the rows' keys only to the leases that it finds.
+        if (entry <= keys.place.index)
+          return grant.ttl() > limits::kMaxLeaseTtlSeconds
+                     ? Status::Ok()
+                     : add(grant.id(), grant.ttl());
+        granted.insert(grant.id());
+        if (lacks_leases) {
+          const KeyWrites writes(request);
+          for (const auto* put : writes.puts)
+            RETURN_IF_ERROR(add(put->lease()));
+        }
+        const int64_t revoked = request.lease_revoke().id();
+        if (lacks_leases || entry <= tables_at) RETURN_IF_ERROR(add(revoked));
+        added.erase(LeaseId(revoked));
+        return Status::Ok();
+      }));
+  return added;
+}
+
+StatusOr<bool> ReplayLog(const CopiedKeys& keys, Level level,
+                         const engine::View& draft, engine::ScratchStore* store,
+                         Attempt* attempt) {
+  return LogReplay(&keys, level, store, attempt).Run(draft);
 }
 
 }  // namespace strata::server::repair

@@ -1,25 +1,27 @@
 #ifndef STRATA_SERVER_REPAIR_REPLAY_H_
 #define STRATA_SERVER_REPAIR_REPLAY_H_
 
-#include <string>
+#include <set>
 
+#include "engine/store/scratch_store.h"
 #include "server/repair/attempt.h"
 #include "server/repair/key_table.h"
 #include "strata/level.h"
 
 namespace strata::server::repair {
 
-struct Replayed {
-  Revision revision = {};
-  uint64_t keys = 0;  // without the lost ones
-};
+// Adds the leases to the draft that the log's writes need, and that it lacks
+// because they are lost, revoked since or not yet granted. Returns the lost
+// ones that the log does not revoke.
+StatusOr<std::set<LeaseId>> AddStandInLeases(const CopiedKeys& keys,
+                                             Attempt* attempt);
 
-// Opens the draft as a store, applies the entries that it lacks, and adds the
-// lost and the uncertain keys to the findings. The store's index files go into
-// `index_directory`. No timer runs, so nothing expires.
-StatusOr<Replayed> ReplayLog(const CopiedKeys& keys, Level level,
-                             const std::string& index_directory,
-                             Attempt* attempt);
+// Applies the entries that the store lacks; `draft` is what it was opened with.
+// No timer runs, so nothing expires. False if the result contradicts the
+// rewound rows.
+StatusOr<bool> ReplayLog(const CopiedKeys& keys, Level level,
+                         const engine::View& draft, engine::ScratchStore* store,
+                         Attempt* attempt);
 
 }  // namespace strata::server::repair
 

@@ -1,9 +1,12 @@
 #include "server/repair/requests.h"
 
+#include "server/state/command.h"
+
 namespace strata::server::repair {
 
 KeyWrites::KeyWrites(const etcdserverpb::InternalRaftRequest& request)
     : any(request.has_delete_range()) {
+  if (any) deletes.push_back(&request.delete_range());
   if (request.has_put()) Add(request.put());
   if (request.has_txn()) Add(request.txn());
 }
@@ -12,7 +15,7 @@ void KeyWrites::Add(const etcdserverpb::PutRequest& put) {
   any = true;
   puts.push_back(&put);
   reads_keys |= put.ignore_value() || put.ignore_lease();
-  needs_lease |= put.lease() != 0;
+  has_one_outcome &= !put.ignore_value();
 }
 
 void KeyWrites::Add(const etcdserverpb::TxnRequest& txn) {
@@ -23,9 +26,24 @@ void KeyWrites::Add(const etcdserverpb::TxnRequest& txn) {
       if (op.has_request_put()) Add(op.request_put());
       if (op.has_request_txn()) Add(op.request_txn());
       any |= op.has_request_delete_range();
+      if (op.has_request_delete_range())
+        deletes.push_back(&op.request_delete_range());
+      has_one_outcome &= op.has_request_range() ||
+                         (branch == &txn.success() && !op.has_request_txn());
       reads_keys |= op.request_range().revision() > 0;
     }
   }
+}
+
+Status ForEachRequest(const DamagedLog& log, LogIndex after,
+                      const VisitRequest& visit) {
+  Command command;
+  return log.ForEach(after, "searching", [&](const raft::Entry& entry) {
+    if (!DecodeCommand(entry, &command).ok()) return Status::Ok();
+    const auto* request =
+        std::get_if<etcdserverpb::InternalRaftRequest>(&command);
+    return request == nullptr ? Status::Ok() : visit(entry.index, *request);
+  });
 }
 
 }  // namespace strata::server::repair

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "proto/raft_internal.pb.h"
+#include "server/repair/damaged_log.h"
 
 namespace strata::server::repair {
 
@@ -14,15 +15,23 @@ struct KeyWrites {
 
   bool any = false;
   std::vector<const etcdserverpb::PutRequest*> puts;
+  std::vector<const etcdserverpb::DeleteRangeRequest*> deletes;
   std::vector<const etcdserverpb::Compare*> compares;
-  // Whether it takes effect depends on the keys, or on the leases.
+  // If the request has made a revision, it has made exactly these puts.
+  bool has_one_outcome = true;
+  // Whether it takes effect depends on the keys.
   bool reads_keys = false;
-  bool needs_lease = false;
 
  private:
   void Add(const etcdserverpb::PutRequest& put);
   void Add(const etcdserverpb::TxnRequest& txn);
 };
+
+// Visits the requests after the entry `after` that can be decoded.
+using VisitRequest =
+    std::function<Status(LogIndex, const etcdserverpb::InternalRaftRequest&)>;
+Status ForEachRequest(const DamagedLog& log, LogIndex after,
+                      const VisitRequest& visit);
 
 }  // namespace strata::server::repair
 

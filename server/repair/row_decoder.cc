@@ -5,6 +5,7 @@
 
 #include "base/crc32c.h"
 #include "engine/btree/zstd/catalog.h"
+#include "engine/btree/zstd/dictionary_files.h"
 
 namespace strata::server::repair {
 namespace {
@@ -31,16 +32,17 @@ bool IsPlausible(const Row& row) {
 
 }  // namespace
 
-Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
-                        const FoundPages& found) {
+Status RowDecoder::Load(const Attempt& attempt) {
+  const DamagedFile& file = attempt.file;
+  const FoundPages& found = attempt.found;
   DictionaryBytes own;
   const auto add = [&own](const btree::Item& row) {
     AddDictionary(row, &own);
     return Status::Ok();
   };
-  RETURN_IF_ERROR(
-      file.Walk(state.BucketOf(btree::kDictionaryBucket), "checking", add)
-          .status());
+  RETURN_IF_ERROR(file.Walk(attempt.state.BucketOf(btree::kDictionaryBucket),
+                            "checking", add)
+                      .status());
   DictionaryBytes others;
   for (const btree::PageId id : found.dictionary_leaves) {
     const StatusOr<btree::Page> leaf = file.Read({id});
@@ -48,6 +50,14 @@ Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
       AddDictionary(ItemAt(*leaf, i), &others);
   }
   own.merge(others);
+  DictionaryBytes copies =
+      btree::DictionaryFiles(attempt.options.env, attempt.paths.database)
+          .Read();
+  // Someone may have put another database into the directory.
+  const bool foreign = std::ranges::any_of(own, [&copies](const auto& one) {
+    return copies.contains(one.first) && copies[one.first] != one.second;
+  });
+  if (!foreign) own.merge(copies);
   btree::RowDecompressor::Dictionaries loaded;
   for (const auto& [id, bytes] : own) {
     auto dictionary = btree::RowDecompressor::LoadDictionary(bytes);
@@ -60,8 +70,18 @@ Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
     for (int i = 0; leaf && i < leaf->count(); ++i) {
       btree::Item item;
       Row first;
-      if (leaf->Get(i, &item) &&
-          ParseRevisionKey(item.key, &first.id, &first.tombstone))
+      if (!leaf->Get(i, &item)) continue;
+      // The element's key may be what is damaged. A group repeats it, and a row
+      // has its revision.
+      if (!btree::IsCompressedElement(item.value)) {
+        if (const auto kv = DecodeKeyValue(item.value); kv.ok())
+          unchecked_rows_[{kv->mod_revision, crc32c::Value(item.value)}] =
+              item.value;
+        continue;
+      }
+      const auto rows = btree::ElementRows::OfGroup(item.value);
+      if (ParseRevisionKey(rows.Valid() ? rows.key() : item.key, &first.id,
+                           &first.tombstone))
         unchecked_.emplace(first.id, item.value);
     }
   }
@@ -70,6 +90,9 @@ Status RowDecoder::Load(const DamagedFile& file, const FileState& state,
 
 std::optional<std::string_view> RowDecoder::FindInDamagedLeaves(
     ChangeId put, uint32_t checksum) {
+  if (const auto plain = unchecked_rows_.find({put.main, checksum});
+      plain != unchecked_rows_.end())
+    return plain->second;
   // Free pages and damaged keys may put other elements in between.
   constexpr int kElementsTried = 8;
   const auto key =

@@ -8,8 +8,7 @@
 
 #include "engine/btree/zstd/codec.h"
 #include "engine/key_value.h"
-#include "server/repair/file_state.h"
-#include "server/repair/page_search.h"
+#include "server/repair/attempt.h"
 
 namespace strata::server::repair {
 
@@ -25,8 +24,7 @@ struct Row {
 // intact. Used by one thread.
 class RowDecoder {
  public:
-  Status Load(const DamagedFile& file, const FileState& state,
-              const FoundPages& found);
+  Status Load(const Attempt& attempt);
 
   // Visits the rows that can be decoded, and returns whether all can.
   StatusOr<bool> ForEachRow(const btree::Item& element,
@@ -38,7 +36,9 @@ class RowDecoder {
 
  private:
   std::optional<btree::RowDecompressor> decompressor_;
-  // The elements of damaged leaves, by their first change.
+  // Of damaged leaves: plain rows by their checksum, and groups by their first
+  // change.
+  std::map<std::pair<Revision, uint32_t>, std::string_view> unchecked_rows_;
   std::multimap<engine::ChangeId, std::string_view> unchecked_;
   std::string buffer_;
 };

@@ -31,6 +31,16 @@ std::vector<uint64_t> ListIndexFiles(Env* env, const std::string& directory) {
 
 }  // namespace
 
+bool SavedIndex::HasReplaced(Env* env, const std::string& directory,
+                             std::string_view manifest) {
+  std::vector<uint64_t> others = ListIndexFiles(env, directory);
+  const auto named =
+      engine::IndexManifest::Decode(manifest).value_or(engine::IndexManifest());
+  bool lacks = named.files.empty();
+  for (const uint64_t id : named.files) lacks |= std::erase(others, id) == 0;
+  return lacks && !others.empty();
+}
+
 Status SavedIndex::Open(const std::string& directory,
                         std::optional<std::string_view> manifest,
                         const RepairOptions& options) {
@@ -117,14 +127,18 @@ StatusOr<bool> SavedIndex::IsObsolete(std::string_view key, ChangeId put,
   return !listed && put.main <= complete_up_to_;
 }
 
-std::vector<engine::KeyState> SavedIndex::LastChanges(
-    std::string_view key) const {
+std::vector<engine::KeyState> SavedIndex::LastChanges(std::string_view key,
+                                                      Revision revision) const {
   const engine::HashedKey hashed(key);
   std::vector<engine::KeyState> changes;
   for (const auto& run : runs_) {
     engine::RecordBuffer buffer;
     engine::KeyRecord record;
-    if (FindListed(*run, hashed, &buffer, &record))
+    if (!FindListed(*run, hashed, &buffer, &record)) continue;
+    changes.push_back(record.newest);
+    if (record.newest.id.main <= revision) continue;
+    if (const auto found = record.Rewind(engine::EndOf(revision));
+        found.ok() && *found)
       changes.push_back(record.newest);
   }
   return changes;

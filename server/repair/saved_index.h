@@ -18,6 +18,10 @@ class SavedIndex {
   using Visit =
       std::function<Status(const engine::KeyRecord&, const engine::KeyState&)>;
 
+  // Whether the directory has other files in place of those of `manifest`.
+  static bool HasReplaced(Env* env, const std::string& directory,
+                          std::string_view manifest);
+
   // Verifies the files that `manifest` names or, without one, all.
   Status Open(const std::string& directory,
               std::optional<std::string_view> manifest,
@@ -30,8 +34,9 @@ class SavedIndex {
   // has made this put obsolete.
   StatusOr<bool> IsObsolete(std::string_view key, engine::ChangeId put,
                             Revision compacted) const;
-  // The last change of the key in each file.
-  std::vector<engine::KeyState> LastChanges(std::string_view key) const;
+  // The last change of the key in each file, and the last up to `revision`.
+  std::vector<engine::KeyState> LastChanges(std::string_view key,
+                                            Revision revision) const;
   Status ForEachChange(const Visit& visit) const;
 
  private:

@@ -119,14 +119,47 @@ Status ReconcileTables(Revision last, Attempt* attempt) {
   if (findings.LostRowsOf(Table::kTimes))
     findings.Warn("some revisions may have lost their time and user");
   if (findings.LostRowsOf(Table::kDeadlines))
-    findings.Warn("keys with a TTL may have lost it, and then do not expire");
+    findings.Warn(
+        "keys with a TTL, if there were any, may have lost it, and then do not "
+        "expire");
   if (findings.LostRowsOf(Table::kLease))
     findings.Warn(
-        "leases may be lost; their keys are listed as uncertain, and do not "
-        "expire");
+        "leases may be lost, if there were any; their keys are listed as "
+        "uncertain, and do not expire");
   if (findings.LostRowsOf(Table::kLimits))
-    findings.Warn("limits of prefixes may be lost or outdated");
+    findings.Warn(
+        "limits of prefixes may be lost or outdated, if there were any");
   return Status::Ok();
+}
+
+StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt) {
+  ChangeRanges lost;
+  if (!attempt->findings.LostRowsOf(Table::kDeadlines)) return lost;
+  ChangeId next = kFirstChange;
+  const auto reach = [&](ChangeId put) {
+    const std::string low = engine::DeadlineBlockKey(next),
+                      high = engine::DeadlineBlockKey(put);
+    const auto is_between = [&](const Gap& gap) {
+      return gap.low < high && (gap.high.empty() || low < gap.high);
+    };
+    if (next < put &&
+        (attempt->is_outdated ||
+         std::ranges::any_of(attempt->state.GapsOf(Table::kDeadlines),
+                             is_between)))
+      lost.push_back({next, put});
+  };
+  RETURN_IF_ERROR(attempt->draft.Scan(
+      Table::kDeadlines, engine::DeadlineBlockKey(next),
+      [&](std::string_view key, std::string_view value) -> StatusOr<bool> {
+        ChangeId name;
+        if (!engine::ParseDeadlineBlockKey(key, &name)) return false;
+        ASSIGN_OR_RETURN(const auto block, engine::DecodeDeadlineBlock(value));
+        reach(block.empty() ? name : block.front().put);
+        next = {name.main, name.sub + 1};
+        return true;
+      }));
+  reach({last + 1, 0});
+  return lost;
 }
 
 Status SettleAuth(bool was_used, Attempt* attempt) {

@@ -2,6 +2,7 @@
 #define STRATA_SERVER_REPAIR_TABLES_H_
 
 #include "server/repair/attempt.h"
+#include "server/repair/change_range.h"
 
 // The repair of all tables but the key table.
 namespace strata::server::repair {
@@ -13,6 +14,9 @@ Status CopyTables(Attempt* attempt);
 // `last`, whatever Attempt::findings has lost. Runs before the log is replayed,
 // and again when the findings are final.
 Status ReconcileTables(Revision last, Attempt* attempt);
+
+// The puts up to `last` whose block of deadlines, if they had one, is lost.
+StatusOr<ChangeRanges> FindLostDeadlines(Revision last, Attempt* attempt);
 
 // Decides whether the new store has authentication on. `was_used`: the damaged
 // store shows signs of it outside the tables that were copied.

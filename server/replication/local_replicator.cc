@@ -12,6 +12,7 @@
 #include "server/errors.h"
 #include "server/run_and_wait.h"
 #include "server/state/command.h"
+#include "server/state/log_place.h"
 #include "wal/format.h"
 
 namespace strata::server {
@@ -175,14 +176,15 @@ std::optional<Status> LocalReplicator::CommitNow(raft::Entry* entry,
   return Status::Ok();
 }
 
-Status LocalReplicator::StartSegment() {
+Status LocalReplicator::StartSegment(Revision revision) {
   CHECK(successor() == nullptr);
   RETURN_IF_ERROR(InBurst() ? failed_ : SyncNow());
   RETURN_IF_ERROR(wal_->StartSegment());
-  raft::Entry empty;
-  RETURN_IF_ERROR(*CommitNow(&empty, /*sync=*/!InBurst()));
+  raft::Entry entry;
+  entry.data = PlaceRequest(revision).SerializeAsString();
+  RETURN_IF_ERROR(*CommitNow(&entry, /*sync=*/!InBurst()));
   const CommittedEntry committed{
-      .index = empty.index, .term = empty.term, .entry = &empty};
+      .index = entry.index, .term = entry.term, .entry = &entry};
   state_machine_->Apply({&committed, 1});
   return Status::Ok();
 }

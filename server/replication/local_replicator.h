@@ -66,10 +66,11 @@ class LocalReplicator : public Replicator {
   // after Stop, which does not end a burst.
   Status EndBurst() { return InBurst() ? SyncNow() : Status::Ok(); }
 
-  // Continues the log in a new segment, and commits and applies an empty entry
-  // there. From a snapshot of that entry, even etcd reads no earlier segment.
-  // Bound to the loop; may be called after Stop.
-  Status StartSegment();
+  // Continues the log in a new segment, and commits and applies an entry there
+  // that only records the store's `revision`. From a snapshot of that entry,
+  // even etcd reads no earlier segment. Bound to the loop; may be called after
+  // Stop.
+  Status StartSegment(Revision revision);
 
   // Creates the replicator that takes over the log. Every entry in the log is
   // durable, applied and answered.

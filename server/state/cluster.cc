@@ -138,7 +138,7 @@ Status Cluster::ApplyV2(const etcdserverpb::Request& request,
 
 Status Cluster::ApplyConfChange(const raft::ConfChange& change,
                                 engine::Store* store) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   if (!CheckLocked(change).ok()) return Status::Ok();
   StatusOr<raft::Configuration> counted =
       raft::ChangedBy(counted_, raft::AsV2(change));
@@ -203,7 +203,7 @@ bool Cluster::CountsAsLearner(MemberId id) const {
 }
 
 void Cluster::SetStored(std::optional<raft::ConfState> stored) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   stored_ = std::move(stored);
 }
 
@@ -217,7 +217,7 @@ bool Cluster::UpdateReplacesMark() const {
 Status Cluster::SetAttributes(MemberId id, const std::string& name,
                               const std::vector<std::string>& client_urls,
                               engine::Store* store) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   auto at = membership_.members.find(id);
   if (at == membership_.members.end()) return Status::Ok();  // removed since
   // Replace invalid UTF-8, to match what the tables and a snapshot would
@@ -232,7 +232,7 @@ Status Cluster::SetAttributes(MemberId id, const std::string& name,
 }
 
 void Cluster::SetVersion(const std::string& version, engine::Store* store) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   if (downgrade_.enabled ||
       (HasV2Requests(membership_.cluster_version) && !HasV2Requests(version))) {
     ++snapshots_wanted_;
@@ -248,7 +248,7 @@ void Cluster::SetVersion(const std::string& version, engine::Store* store) {
 void Cluster::SetDowngrade(const Downgrade& downgrade, engine::Store* store) {
   ++snapshots_wanted_;
   if (store == nullptr) return;  // Restore has loaded the downgrade
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   downgrade_ = downgrade;
   if (!downgrade.enabled) downgrade_.target.clear();
   const snapshot::OrderedJson json = {{"target-version", downgrade_.target},
@@ -259,7 +259,7 @@ void Cluster::SetDowngrade(const Downgrade& downgrade, engine::Store* store) {
 
 Status Cluster::Restore(const engine::Store& store) {
   ASSIGN_OR_RETURN(const auto records, store.List(engine::Table::kCluster));
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   downgrade_ = {};
   for (const auto& [key, value] : records) {
     if (key != kDowngradeKey) continue;
@@ -286,49 +286,49 @@ void Cluster::SaveMember(const snapshot::MemberRecord& member,
 
 void Cluster::Replace(snapshot::Membership membership,
                       const raft::ConfState& counted) {
-  const MutexLock lock(&mutex_);
+  const WriterLock lock(&lock_);
   counted_ = raft::Configuration::From(counted);
   membership_ = std::move(membership);
   std::sort(membership_.removed.begin(), membership_.removed.end());
 }
 
 std::optional<snapshot::MemberRecord> Cluster::Find(MemberId id) const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   const auto at = membership_.members.find(id);
   if (at == membership_.members.end()) return std::nullopt;
   return at->second;
 }
 
 bool Cluster::IsLearner(MemberId id) const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   const auto found = membership_.members.find(id);
   return found != membership_.members.end() && found->second.is_learner &&
          !found->second.becomes_voter;
 }
 
 bool Cluster::IsRemoved(MemberId id) const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   const auto& removed = membership_.removed;
   return std::find(removed.begin(), removed.end(), id) != removed.end();
 }
 
 snapshot::Membership Cluster::membership() const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   return membership_;
 }
 
 Downgrade Cluster::downgrade() const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   return downgrade_;
 }
 
 raft::ConfState Cluster::conf_state() const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   return counted_.ToConfState();
 }
 
 bool Cluster::IsAlone(MemberId self) const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   const raft::Configuration alone =
       raft::Configuration::From({.voters = {self}});
   return counted_ == alone && membership_.members.size() == 1 &&
@@ -351,7 +351,7 @@ bool IsPromotion(const raft::ConfChange& change) {
 }
 
 Status Cluster::Check(const raft::ConfChange& change) const {
-  const MutexLock lock(&mutex_);
+  const ReaderLock lock(&lock_);
   return CheckLocked(change);
 }
 

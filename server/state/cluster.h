@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "base/mutex.h"
+#include "base/rw_lock.h"
 #include "base/status.h"
 #include "base/types.h"
 #include "engine/store/store.h"
@@ -105,16 +105,18 @@ class Cluster {
 
  private:
   Status ApplyConfChange(const raft::ConfChange& change, engine::Store* store);
-  Status CheckLocked(const raft::ConfChange& change) const REQUIRES(mutex_);
-  Status CheckAdd(const raft::ConfChange& change) const REQUIRES(mutex_);
+  Status CheckLocked(const raft::ConfChange& change) const
+      REQUIRES_SHARED(lock_);
+  Status CheckAdd(const raft::ConfChange& change) const REQUIRES_SHARED(lock_);
   // `with_new_voters` includes learners that are promoted automatically.
-  size_t CountLearners(bool with_new_voters) const REQUIRES(mutex_);
-  Status CheckUrls(const snapshot::MemberRecord& member) const REQUIRES(mutex_);
+  size_t CountLearners(bool with_new_voters) const REQUIRES_SHARED(lock_);
+  Status CheckUrls(const snapshot::MemberRecord& member) const
+      REQUIRES_SHARED(lock_);
   Status ApplyV2(const etcdserverpb::Request& request, engine::Store* store);
   void Update(const snapshot::MemberRecord& update,
-              snapshot::MemberRecord* member) const REQUIRES(mutex_);
-  bool UpdateReplacesMark() const REQUIRES(mutex_);
-  bool CountsAsLearner(MemberId id) const REQUIRES(mutex_);
+              snapshot::MemberRecord* member) const REQUIRES_SHARED(lock_);
+  bool UpdateReplacesMark() const REQUIRES_SHARED(lock_);
+  bool CountsAsLearner(MemberId id) const REQUIRES_SHARED(lock_);
   Status SetAttributes(MemberId id, const std::string& name,
                        const std::vector<std::string>& client_urls,
                        engine::Store* store);
@@ -123,11 +125,11 @@ class Cluster {
   void SaveMember(const snapshot::MemberRecord& member, engine::Store* store);
 
   const size_t max_learners_ = kMaxLearners;
-  mutable Mutex mutex_;
-  snapshot::Membership membership_ GUARDED_BY(mutex_);
-  raft::Configuration counted_ GUARDED_BY(mutex_);
-  std::optional<raft::ConfState> stored_ GUARDED_BY(mutex_);
-  Downgrade downgrade_ GUARDED_BY(mutex_);
+  mutable RwLock lock_;  // each request asks whether this is a learner
+  snapshot::Membership membership_ GUARDED_BY(lock_);
+  raft::Configuration counted_ GUARDED_BY(lock_);
+  std::optional<raft::ConfState> stored_ GUARDED_BY(lock_);
+  Downgrade downgrade_ GUARDED_BY(lock_);
   std::atomic<uint64_t> snapshots_wanted_ = 0;
 };
 

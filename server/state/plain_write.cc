@@ -24,6 +24,15 @@ constexpr uint64_t kTimeTag =
     uint64_t{etcdserverpb::RequestHeader::kTimeMicrosFieldNumber} << 3 |
     static_cast<uint64_t>(wire::Type::kFixed64);
 
+constexpr uint32_t kPlaceField =
+    etcdserverpb::RequestHeader::kKnownRevisionFieldNumber;
+
+uint64_t HeaderBytes(const PlainWrite::Header& header) {
+  return wire::NonZeroSize(header.id) + kEntryTimeBytes +
+         VarintSize(uint64_t{kPlaceField} << 3) +
+         VarintSize(header.before.value());
+}
+
 static_assert(engine::kTtlField == LoggedPut::kStrataTtlFieldNumber);
 constexpr uint64_t kTtlTagBytes = VarintSize(uint64_t{engine::kTtlField} << 3);
 
@@ -153,15 +162,14 @@ bool PlainWrite::AddToBatch(const Op& op) {
   return IsPlain(*erase) && erase->range.single();
 }
 
-uint64_t PlainWrite::EncodedBytes(uint64_t id) const {
+uint64_t PlainWrite::EncodedBytes(const Header& header) const {
   // The header's tag takes a second byte.
   return wire::BytesSize(body_bytes_) + 1 +
-         wire::BytesSize(wire::NonZeroSize(id) + kEntryTimeBytes);
+         wire::BytesSize(HeaderBytes(header));
 }
 
-void PlainWrite::Encode(uint64_t id, int64_t time_micros,
-                        std::string* out) const {
-  out->resize(EncodedBytes(id));
+void PlainWrite::Encode(const Header& header, std::string* out) const {
+  out->resize(EncodedBytes(header));
   const auto store = [&](uint32_t field, const auto& request) {
     return StoreBody(wire::StoreLength(out->data(), field, body_bytes_),
                      request);
@@ -176,11 +184,14 @@ void PlainWrite::Encode(uint64_t id, int64_t time_micros,
   }
   at = wire::StoreNonEmpty(at, engine::kAuthorField, by_);
   at = wire::StoreLength(at, LoggedRequest::kHeaderFieldNumber,
-                         wire::NonZeroSize(id) + kEntryTimeBytes);
-  at = wire::StoreNonZero(at, etcdserverpb::RequestHeader::kIDFieldNumber, id);
+                         HeaderBytes(header));
+  at = wire::StoreNonZero(at, etcdserverpb::RequestHeader::kIDFieldNumber,
+                          header.id);
   at = wire::StoreVarint(at, kTimeTag);
-  StoreLittle64(at, static_cast<uint64_t>(time_micros));
-  CHECK(at + sizeof time_micros == out->data() + out->size());
+  StoreLittle64(at, static_cast<uint64_t>(header.time_micros));
+  at = wire::StoreNonZero(at + sizeof header.time_micros, kPlaceField,
+                          header.before.value());
+  CHECK(at == out->data() + out->size());
 }
 
 }  // namespace strata::server

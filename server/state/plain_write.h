@@ -22,6 +22,12 @@ class PlainWrite {
     int64_t deleted = 0;  // of a batch, 1 if it has changed anything
   };
 
+  struct Header {
+    uint64_t id = 0;
+    int64_t time_micros = 0;  // not 0
+    Revision before = {};     // of the store; not 0
+  };
+
   explicit PlainWrite(const PutRequest& put, std::string_view by = {});
   explicit PlainWrite(const DeleteRangeRequest& erase,
                       std::string_view by = {});
@@ -42,10 +48,10 @@ class PlainWrite {
   int64_t puts() const { return puts_; }
   uint64_t quota_cost() const { return quota_cost_; }  // as QuotaCost
 
-  // The InternalRaftRequest whose header has `id` and a time that is not 0,
-  // byte for byte as protobuf encodes it. Encode overwrites `out`.
-  uint64_t EncodedBytes(uint64_t id) const;
-  void Encode(uint64_t id, int64_t time_micros, std::string* out) const;
+  // The InternalRaftRequest, byte for byte as protobuf encodes it. Encode
+  // overwrites `out`.
+  uint64_t EncodedBytes(const Header& header) const;
+  void Encode(const Header& header, std::string* out) const;
 
  private:
   void Count(const PutRequest& put);

@@ -33,6 +33,8 @@ class RepairTest(stores.Case):
         self.assertEqual({"checking", "searching", "copying", "replaying", "finishing"}, set(steps))
         self.assertEqual((False, {}), (report.complete, report.uncertain_keys))
         self.assertIn(report.lost_keys[b"0500"], report.lost_revisions[0])
+        self.assertIn((b"0500", report.lost_keys[b"0500"]), report.lost_versions)
+        self.assertEqual((report.lost_revisions[0][0] - 1, {}), (report.complete_revision, report.uncertain_deadlines))
         self.assertIn("checksum mismatch", report.faults[0])
         with strata.open(new) as db:
             self.assertEqual({key: value for key, value in data.items() if key not in report.lost_keys},

@@ -73,6 +73,23 @@ class TransferTest(unittest.TestCase):
                                          8: "keep set b/ --age 1y", 15: "compaction {} --physical",
                                          18: "purge a/1 b/1 b/2 -y"})
 
+    def test_what_a_repair_has_left_before_a_loss_travels(self) -> None:
+        changes = [("a", "first"), ("b", "only"), ("a", "SPOIL" * 99), ("b", "SPOIL" * 99), ("b", ""), ("a", "last")]
+        changes += [("other", "for an index file")] * 3000
+        damaged = self.load(HEADER + "".join(f"{key},{value},{1700000000 + 2 * i},ann,{not value}\n"
+                                             for i, (key, value) in enumerate(changes)))
+        run(STRATAUTL, "db", "put", "opened", "", "--data-dir", damaged)
+        file, repaired = damaged / "member/snap/db", damaged.with_name("repaired")
+        file.write_bytes(file.read_bytes().replace(b"SPOIL", b"spoil"))
+        self.assertEqual(run(STRATAUTL, "db", "repair", "--data-dir", damaged, "--to", repaired).returncode, 7)
+        copy = self.load(self.export(repaired))
+        self.assertEqual(self.rows(copy)[:12], self.rows(repaired)[:12])
+        for key, second, value in (("a", 23, "first"), ("a", 24, None), ("a", 30, "last"),
+                                   ("b", 25, "only"), ("b", 27, None), ("b", 28, "")):
+            for store in repaired, copy:
+                done = run(STRATAUTL, "db", "get", key, store, "--at", f"2023-11-14T22:13:{second}Z")
+                self.assertEqual((done.stdout[2:-1], "were lost" in done.stderr), (value or "", value is None))
+
     def test_rows_of_one_transaction_stay_together(self) -> None:
         table = ("key,value,time,author,deleted,tx\na,1,1700000000,ann,,7\nb,1,1700000000000,ann,0.0,7\n"
                  "a,2,2023-11-14 23:13:20+01,ann,f,8\nb,,1700000000.5,ann,DELETE,8\n")

@@ -139,6 +139,51 @@ class KeptHistory(unittest.TestCase):
         self.utl(NEW, "db", "repair", f"--data-dir={self.member.data_dir}", f"--to={repaired}")
         self.check_copy(repaired)
 
+    def test_a_repair_finds_the_writes_of_the_old_release_by_their_times(self):
+        backup, old, new = (self.member.root / name for name in ("backup", "old", "new"))
+        self.must("snapshot", "save", backup)
+        self.utl(OLD, "snapshot", "restore", backup, f"--data-dir={old}")
+        self.member = self.enterContext(server.Server(OLD / "stratad", old, level=None))
+        for number in range(9):
+            self.must("put", f"late/{number}", "done" * 800)
+        self.must("defrag")
+        self.member.stop()
+        file = old / "member/snap/db"
+        file.write_bytes(file.read_bytes().replace(b"late/4", b"LATE/4"))
+        self.utl(NEW, "db", "repair", f"--data-dir={old}", f"--to={new}")
+        self.assertIn("done", self.utl(NEW, "db", "get", f"--data-dir={new}", "late/4"))
+
+    def test_the_old_release_refuses_a_version_that_a_repair_has_lost(self):
+        backup, old, new = (self.member.root / name for name in ("backup", "old", "new"))
+        for value in "first", "SPOIL" * 800, "last":
+            self.must("put", "conf", value)
+        puts = [{"request_put": {"key": encoded(f"indexed/{number}")}} for number in range(100)]
+        for _ in range(30):
+            self.member.ask("kv/txn", {"success": puts})
+        self.must("snapshot", "save", backup)
+        self.utl(NEW, "snapshot", "restore", backup, f"--data-dir={old}")
+        self.utl(NEW, "db", "put", "opened", "", f"--data-dir={old}")
+        file = old / "member/snap/db"
+        file.write_bytes(file.read_bytes().replace(b"SPOIL", b"spoil"))
+        self.assertEqual(7, run(NEW / "stratautl", "db", "repair", f"--data-dir={old}", f"--to={new}").returncode)
+        self.check_copy(new)
+        self.switch(OLD)
+        first, lost, last = (self.ctl("get", "conf", f"--at={max(self.states) + later}") for later in (1, 2, 3))
+        self.assertEqual("" if first.returncode else "conf\nfirst\n", first.stdout)
+        self.assertEqual((True, ""), (lost.returncode != 0, lost.stdout))
+        self.assertEqual("conf\nlast\n", last.stdout)
+
+    def test_the_old_release_removes_the_copies_of_dictionaries_that_it_would_not_purge(self):
+        for number in range(60):
+            self.must("put", f"text/{number}", random.Random(1).randbytes(1500).hex() + str(number))
+        self.member.stop()
+        self.utl(NEW, "db", "rewrite", f"--data-dir={self.member.data_dir}", "--compression=zstd")
+        index = pathlib.Path(self.member.data_dir) / "member/index"
+        self.assertTrue(list(index.glob("*.dictionary")))
+        self.member.start()
+        self.switch(OLD)
+        self.assertFalse(list(index.glob("*.dictionary")))
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1], verbosity=2)

@@ -1,11 +1,13 @@
 """strata.repair: its progress and its report."""
 import dataclasses
+import datetime
 from collections.abc import Callable
 from typing import Any
 
 from ._blocking import interruptibly
 from ._native import Path, c_string, ffi, lib, owned
 from ._open import _settings
+from ._times import from_microseconds
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -31,10 +33,17 @@ class RepairReport:
     incomplete_tables: list[str]
     warnings: list[str]
     faults: list[str]
+    complete_revision: int = 0  # no change up to here is lost or uncertain
+    complete_time: datetime.datetime | None = None
+    lost_version_count: int = 0
+    lost_versions: list[tuple[bytes, int]] = dataclasses.field(repr=False, default_factory=list)  # current or not
+    uncertain_deadline_count: int = 0
+    # If they had a deadline, it is lost.
+    uncertain_deadlines: dict[bytes, int] = dataclasses.field(repr=False, default_factory=dict)
 
 
-def _keys(array: Any, size: int) -> dict[bytes, int]:
-    return {ffi.unpack(one.key.data, one.key.size): one.revision for one in array[0:size]}
+def _keys(array: Any, size: int) -> list[tuple[bytes, int]]:
+    return [(ffi.unpack(one.key.data, one.key.size), one.revision) for one in array[0:size]]
 
 
 def _ranges(array: Any, size: int) -> list[range]:
@@ -82,8 +91,11 @@ def repair(damaged: Path, path: Path, *,
     if raised:
         raise raised[0]
     return RepairReport(bool(c.complete), c.revision, c.keys,
-                        c.lost_key_count, _keys(c.lost_keys, c.lost_keys_size),
-                        c.uncertain_key_count, _keys(c.uncertain_keys, c.uncertain_keys_size),
+                        c.lost_key_count, dict(_keys(c.lost_keys, c.lost_keys_size)),
+                        c.uncertain_key_count, dict(_keys(c.uncertain_keys, c.uncertain_keys_size)),
                         _ranges(c.lost_revisions, c.lost_revisions_size),
                         _ranges(c.uncertain_revisions, c.uncertain_revisions_size),
-                        _texts(c.incomplete_tables), _texts(c.warnings), _texts(c.faults))
+                        _texts(c.incomplete_tables), _texts(c.warnings), _texts(c.faults),
+                        c.complete_revision, from_microseconds(c.complete_time_us),
+                        c.lost_version_count, _keys(c.lost_versions, c.lost_versions_size),
+                        c.uncertain_deadline_count, dict(_keys(c.uncertain_deadlines, c.uncertain_deadlines_size)))

@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "base/host/threads.h"
 #include "db/undo/key_rules.h"
 
 namespace strata::ctl::undo {
@@ -15,7 +16,7 @@ constexpr size_t kSkippedBytesMax = 64 << 20;
 // A key whose deadline or lease has ended is absent whether or not it was
 // written.
 StatusOr<Fate> FateOfAbsent(const Db& db, const Change& change) {
-  if (strata::undo::ChangeView::Of(change).HasExpired(strata::undo::WallTime()))
+  if (strata::undo::ChangeView::Of(change).HasExpired(SystemWallNow()))
     return Fate::kExpired;
   if (change.lease == 0) return Fate::kPending;
   ASSIGN_OR_RETURN(const bool exists, strata::undo::HasLease(db, change.lease));

@@ -22,8 +22,6 @@ constexpr size_t kMinCompressedBytes = 24;
 // From this size on a row keeps the checksum of its plain bytes, so that a
 // compaction's hash need not decompress it. That takes five bytes.
 constexpr size_t kMinSummedBytes = 1024;
-// A context has about 100 KiB.
-constexpr size_t kMaxIdleContexts = 16;
 // The samples of one training, and the most that one row adds to them.
 constexpr size_t kTrainingBytes = 1 << 20;
 constexpr size_t kSampleBytes = 16 << 10;
@@ -265,7 +263,8 @@ Status RowDecompressor::DecompressTo(const StoredRow& row, char* plain) const {
     }
     dictionary = found->second.get();
   }
-  std::unique_ptr<Context> context = TakeContext();
+  std::unique_ptr<Context> context = idle_.Take();
+  if (context == nullptr) context = std::make_unique<Context>();
   if (context->zstd == nullptr) return ZstdOutOfMemory();
   const std::string_view frame = row.codec == RowCodec::kBlock
                                      ? FrameOfBlock(row.bytes, &context->frame)
@@ -273,25 +272,12 @@ Status RowDecompressor::DecompressTo(const StoredRow& row, char* plain) const {
   const size_t bytes = ZSTD_decompress_usingDDict(
       context->zstd.get(), plain + (size - row.size), row.size, frame.data(),
       frame.size(), dictionary);
-  ReturnContext(std::move(context));
+  idle_.Return(std::move(context));
   if (bytes == row.size && PasteRevisions(row.revisions, {plain, size})) {
     return Status::Ok();
   }
   return DataLossError("a row does not decompress to its recorded size of " +
                        std::to_string(size) + " bytes");
-}
-
-std::unique_ptr<RowDecompressor::Context> RowDecompressor::TakeContext() const {
-  const MutexLock lock(&mutex_);
-  if (idle_.empty()) return std::make_unique<Context>();
-  std::unique_ptr<Context> context = std::move(idle_.back());
-  idle_.pop_back();
-  return context;
-}
-
-void RowDecompressor::ReturnContext(std::unique_ptr<Context> context) const {
-  const MutexLock lock(&mutex_);
-  if (idle_.size() < kMaxIdleContexts) idle_.push_back(std::move(context));
 }
 
 size_t Samples::Stride(size_t rows, uint64_t bytes) {

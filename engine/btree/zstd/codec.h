@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "base/mutex.h"
 #include "base/status.h"
+#include "base/thread_spares.h"
 
 // Compresses and decompresses single rows (format.md, "Compression").
 namespace strata::engine::btree {
@@ -122,12 +122,8 @@ class RowDecompressor {
     std::string frame;
   };
 
-  std::unique_ptr<Context> TakeContext() const;
-  void ReturnContext(std::unique_ptr<Context> context) const;
-
+  mutable ThreadSpares<Context> idle_;  // about 100 KiB each
   const Dictionaries dictionaries_;
-  mutable Mutex mutex_;
-  mutable std::vector<std::unique_ptr<Context>> idle_ GUARDED_BY(mutex_);
 };
 
 // The rows on which a dictionary is trained: about 1 MiB of them.

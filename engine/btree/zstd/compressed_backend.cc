@@ -121,10 +121,11 @@ class CompressedBackend final : public Backend, public Convertible {
 
   CompressedBackend(std::unique_ptr<FileBackend> file, Compression compression,
                     const CompressionCatalog& catalog, const View& stored,
-                    Logger* logger)
+                    DictionaryFiles copies, Logger* logger)
       : file_(std::move(file)),
         enabled_(compression == Compression::kZstd),
         logger_(logger),
+        copies_(std::move(copies)),
         has_catalog_(catalog.usage.has_value()),
         upgraded_(has_catalog_ &&
                   StateOf(stored).meta().version == kCompressedVersion),
@@ -134,7 +135,9 @@ class CompressedBackend final : public Backend, public Convertible {
         newest_(catalog.newest),
         compressor_(catalog.newest, catalog.newest_dictionary),
         decompressor_(catalog.decompressor),
-        saved_bytes_(usage_.saved_bytes) {}
+        saved_bytes_(usage_.saved_bytes) {
+    UpdateCopies().IgnoreError();
+  }
 
   StatusOr<std::shared_ptr<const View>> NewView() override {
     ASSIGN_OR_RETURN(std::shared_ptr<const View> view, NewPlainView());
@@ -191,13 +194,17 @@ class CompressedBackend final : public Backend, public Convertible {
   StatusOr<StoredRow> Encode(const Change& row);
   Status Commit(const Batch& stored, CompressionUsage usage);
   void PublishDictionaries();
+  Status UpdateCopies();
 
   const std::unique_ptr<FileBackend> file_;
   const bool enabled_;
   Logger* const logger_;
+  const DictionaryFiles copies_;
 
   // Used by the writing thread.
   Status failed_;
+  bool copied_ = false;  // `copies_` has the dictionaries
+  bool warned_of_copies_ = false;
   const bool has_catalog_;  // when the file was opened
   bool upgraded_;           // both metas have kCompressedVersion
   CompressionUsage usage_;
@@ -369,6 +376,7 @@ Status CompressedBackend::Commit(const Batch& stored, CompressionUsage usage) {
   if (std::erase_if(dictionaries_, unused) > 0) PublishDictionaries();
   std::erase_if(retired_, [&](auto id) { return !dictionaries_.contains(id); });
   usage_ = std::move(usage);
+  UpdateCopies().IgnoreError();
   const MutexLock lock(&mutex_);
   saved_bytes_ = usage_.saved_bytes;
   return Status::Ok();
@@ -381,6 +389,7 @@ StatusOr<ShrinkProgress> CompressedBackend::PurgeStep(uint64_t max_bytes) {
     recompress_from_.emplace();
   }
   if (retired_.empty() && RevisionsToConvert() == 0) {
+    RETURN_IF_ERROR(UpdateCopies());
     ASSIGN_OR_RETURN(ShrinkProgress progress, file_->PurgeStep(max_bytes));
     if (progress.done) EndShrink();
     return progress;
@@ -481,7 +490,35 @@ Status CompressedBackend::ConvertStep(uint64_t max_bytes) {
   return Commit(stored, std::move(usage));
 }
 
+// After any failure the next commit tries again. Only a purge must know of one,
+// and only if an old copy remains.
+Status CompressedBackend::UpdateCopies() {
+  if (copied_) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto view, file_->NewView());
+  const PageSource& source = StateOf(*view).verifying_source();
+  ASSIGN_OR_RETURN(const Bucket bucket,
+                   FindBucket(source, PageId(StateOf(*view).meta().root.root),
+                              kDictionaryBucket));
+  DictionaryFiles::Dictionaries all;
+  RETURN_IF_ERROR(WalkItems(
+      source, bucket, WalkOrder::kDescending, [&all](PageId, const Item& item) {
+        if (auto stored = StoredDictionary::Parse(item.key, item.value))
+          all[stored->id] = std::move(stored->bytes);
+        return Status::Ok();
+      }));
+  Status removed = copies_.RemoveAllBut(all);
+  const Status added = removed.ok() ? copies_.AddMissing(all) : removed;
+  copied_ = added.ok();
+  if (!std::exchange(warned_of_copies_, !copied_) && !copied_) {
+    logger_->Warn(
+        "cannot copy the compression dictionaries for a repair; will try again",
+        {{"error", added}});
+  }
+  return removed;
+}
+
 void CompressedBackend::PublishDictionaries() {
+  copied_ = false;
   const MutexLock lock(&mutex_);
   decompressor_ = std::make_shared<const RowDecompressor>(dictionaries_);
 }
@@ -524,10 +561,12 @@ Status CompressedBackend::Check(const Report& report) {
 }  // namespace
 
 StatusOr<std::unique_ptr<Backend>> WithCompression(
-    std::unique_ptr<Backend> file, Compression compression, Logger* logger) {
+    std::unique_ptr<Backend> file, Compression compression,
+    const DictionaryFiles& copies, Logger* logger) {
   ASSIGN_OR_RETURN(const auto view, file->NewView());
   const State& state = StateOf(*view);
   if (compression == Compression::kNone && !state.meta().compressed()) {
+    copies.RemoveAllBut({}).IgnoreError();  // of a file that was replaced
     return file;
   }
   ASSIGN_OR_RETURN(
@@ -535,7 +574,7 @@ StatusOr<std::unique_ptr<Backend>> WithCompression(
       CompressionCatalog::Read(state.verifying_source(), state.meta()));
   std::unique_ptr<FileBackend> owned(static_cast<FileBackend*>(file.release()));
   return std::make_unique<CompressedBackend>(std::move(owned), compression,
-                                             catalog, *view, logger);
+                                             catalog, *view, copies, logger);
 }
 
 }  // namespace strata::engine::btree

@@ -5,6 +5,7 @@
 
 #include "base/logger.h"
 #include "engine/backend.h"
+#include "engine/btree/zstd/dictionary_files.h"
 #include "strata/storage_options.h"
 
 namespace strata::engine::btree {
@@ -14,9 +15,11 @@ namespace strata::engine::btree {
 // itself if it is plain and stays so. With kZstd it is Convertible, and a purge
 // finishes the conversion; the first commit changes the file's version, and
 // etcd then refuses it. DataLoss if a dictionary is damaged.
+// It keeps `copies` up to date.
 // REQUIRES: OpenDatabase() returned `file`
 StatusOr<std::unique_ptr<Backend>> WithCompression(
-    std::unique_ptr<Backend> file, Compression compression, Logger* logger);
+    std::unique_ptr<Backend> file, Compression compression,
+    const DictionaryFiles& copies, Logger* logger);
 
 }  // namespace strata::engine::btree
 

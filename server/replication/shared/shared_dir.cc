@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
+#include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
 #include "server/directory/stored_cluster.h"
 #include "server/replication/incoming_snapshot.h"
@@ -178,9 +179,9 @@ Status SharedDirOpener::Copy() {
       FetchDatabase(&log_, world_, paths_.snap, options_.compression);
   if (fetched.ok()) {
     dir_.backend.reset();
-    RETURN_IF_ERROR(world_.env->Rename(
-        IncomingDatabasePath(paths_.snap, fetched->index()), paths_.database));
-    RETURN_IF_ERROR(world_.env->SyncDir(paths_.snap));
+    RETURN_IF_ERROR(engine::ReplaceBtreeFile(
+        world_.env, IncomingDatabasePath(paths_.snap, fetched->index()),
+        paths_.database));
     return OpenDatabase();
   }
   if (fetched.status().code() != Code::kNotFound) return fetched.status();

@@ -1,6 +1,6 @@
-#include "engine/keyspace/rw_lock.h"
+#include "base/rw_lock.h"
 
-namespace strata::engine {
+namespace strata {
 namespace {
 
 // Some microseconds, which is longer than a put or a get holds the lock.
@@ -58,4 +58,4 @@ void RwLock::AwaitReaders() {
   }
 }
 
-}  // namespace strata::engine
+}  // namespace strata

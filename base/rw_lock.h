@@ -1,5 +1,5 @@
-#ifndef STRATA_ENGINE_KEYSPACE_RW_LOCK_H_
-#define STRATA_ENGINE_KEYSPACE_RW_LOCK_H_
+#ifndef STRATA_BASE_RW_LOCK_H_
+#define STRATA_BASE_RW_LOCK_H_
 
 #include <atomic>
 
@@ -7,7 +7,7 @@
 #include "base/thread_annotations.h"
 #include "base/thread_shards.h"
 
-namespace strata::engine {
+namespace strata {
 
 // A reader-writer lock in which a waiting writer goes before later readers:
 // std::shared_mutex would let a stream of readers keep a writer out for ever.
@@ -86,6 +86,6 @@ class SCOPED_CAPABILITY ReaderLock {
   RwLock* const lock_;
 };
 
-}  // namespace strata::engine
+}  // namespace strata
 
-#endif  // STRATA_ENGINE_KEYSPACE_RW_LOCK_H_
+#endif  // STRATA_BASE_RW_LOCK_H_

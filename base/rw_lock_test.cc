@@ -1,11 +1,11 @@
-#include "engine/keyspace/rw_lock.h"
+#include "base/rw_lock.h"
 
 #include <gtest/gtest.h>
 
 #include <thread>
 #include <vector>
 
-namespace strata::engine {
+namespace strata {
 namespace {
 
 // More threads than shards, and holders that yield, so that waiters sleep.
@@ -35,4 +35,4 @@ TEST(RwLockTest, WritersExcludeAllOthers) {
 }
 
 }  // namespace
-}  // namespace strata::engine
+}  // namespace strata

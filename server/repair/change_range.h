@@ -1,0 +1,46 @@
+#ifndef STRATA_SERVER_REPAIR_CHANGE_RANGE_H_
+#define STRATA_SERVER_REPAIR_CHANGE_RANGE_H_
+
+#include <algorithm>
+#include <vector>
+
+#include "engine/index/key_record.h"
+#include "engine/key_value.h"
+
+namespace strata::server::repair {
+
+inline constexpr ChangeId kFirstChange = {Revision(2), 0};
+inline constexpr ChangeId kNoEnd = {Revision(INT64_MAX), 0};
+
+// The changes in [begin, end).
+struct ChangeRange {
+  Revision last() const { return end.sub == 0 ? end.main - 1 : end.main; }
+
+  ChangeId begin;
+  ChangeId end;
+};
+using ChangeRanges = std::vector<ChangeRange>;  // in order
+
+// Whether they have a change from `first` to `last`.
+inline bool Overlaps(const ChangeRanges& ranges, ChangeId first,
+                     ChangeId last) {
+  const auto at =
+      std::ranges::upper_bound(ranges, first, {}, &ChangeRange::end);
+  return at != ranges.end() && at->begin <= last;
+}
+inline bool Overlaps(const ChangeRanges& ranges, Revision revision) {
+  return Overlaps(ranges, {revision, 0}, engine::EndOf(revision));
+}
+
+// Of a row's key in the key table.
+inline ChangeId ChangeAt(std::string_view key, ChangeId otherwise) {
+  ChangeId id;
+  bool tombstone = false;
+  return ParseRevisionKey(key.substr(0, RevisionKey::kBytes), &id, &tombstone)
+             ? id
+             : otherwise;
+}
+
+}  // namespace strata::server::repair
+
+#endif  // STRATA_SERVER_REPAIR_CHANGE_RANGE_H_
