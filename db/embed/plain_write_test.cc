@@ -8,8 +8,10 @@
 #include <cstdint>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "base/testing/fake_env.h"
+#include "server/node/entry_clock.h"
 #include "server/state/convert.h"
 #include "server/state/quota.h"
 #include "strata/db.h"
@@ -109,6 +111,45 @@ TEST(PlainWriteTest, ReplayGivesTheSameHistory) {
     ASSERT_TRUE(replayed->Range(all).value().kvs == db->Range(all).value().kvs)
         << at.value();
   }
+}
+
+// An unsynced delete can take less than a microsecond, the unit of its time.
+TEST(PlainWriteTest, ItsTimeIsBetweenTheReadingsOfTheClockAroundIt) {
+  FakeEnv env;
+  const auto db = Db::Open("data", {.btree = {.initial_mmap_bytes = 1 << 20},
+                                    .durability = {DurabilityMode::kNone},
+                                    .env = &env})
+                      .value();
+  std::vector<Timestamp> readings = {std::chrono::system_clock::now()};
+  for (int i = 0; i < 20'000; ++i) {
+    CHECK_OK(i % 2 == 0 ? db->Put("k", "").status() : db->Delete("k").status());
+    readings.push_back(std::chrono::system_clock::now());
+  }
+  for (int64_t i = 0; i < std::ssize(readings); ++i)
+    ASSERT_EQ(db->RevisionAt(readings[i]).value(), Revision(i + 1));
+}
+
+TEST(EntryClockTest, AWriteEndsAfterItsTimeUnlessTheClockStalls) {
+  struct Ticking : Loop {
+    Time Now() const override { return {}; }
+    int64_t WallNow() const override { return nanos += step; }
+    void Post(Function /*function*/) override {}
+    TimerId After(Duration /*delay*/, Function /*function*/) override {
+      return {};
+    }
+    void Cancel(TimerId /*timer*/) override {}
+    bool InLoop() const override { return true; }
+
+    mutable int64_t nanos = 5'000'000;
+    int64_t step = 20;
+  } loop;
+  server::EntryClock clock(&loop);
+  const int64_t micros = clock.MicrosAt(loop.Now());
+  ASSERT_EQ(micros, 5001);
+  clock.AwaitStamp(micros);
+  EXPECT_EQ(loop.nanos, 5'001'000);
+  loop.step = 0;
+  clock.AwaitStamp(micros + 1);
 }
 
 }  // namespace

@@ -28,7 +28,16 @@ class EntryClock {
     return engine::Stamp::MicrosOf(wall_);
   }
 
+  // A stamp is rounded up, and an unsynced write can take less time than that
+  // adds. The caller's next reading of the clock would then be earlier than its
+  // own write, and a read at that time would miss it. So a write waits here.
+  void AwaitStamp(int64_t micros) const {
+    for (int i = 0; i < kMaxReadings && loop_->WallNow() / 1000 < micros;) ++i;
+  }
+
  private:
+  // Over a microsecond. The clock may have stepped back, or be simulated.
+  static constexpr int kMaxReadings = 200;
   static constexpr Duration kReuse = std::chrono::microseconds(100);
   static constexpr Duration kMaxError = std::chrono::nanoseconds(250);
 

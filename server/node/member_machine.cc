@@ -149,6 +149,7 @@ std::optional<StatusOr<PlainWrite::Result>> MemberMachine::WriteNow(
     const Duration took = loop_->Now() - began;
     if (slow_log_.IsSlow(took)) LogSlowWrite(took);
   }
+  clock_.AwaitStamp(micros);
   return result;
 }
 
