@@ -13,7 +13,7 @@ namespace strata::engine::keep {
 namespace {
 
 constexpr uint64_t kBudgetShares = 4;
-constexpr uint64_t kSeenMax = 1 << 14;
+constexpr uint64_t kSeenMax = 1 << 15;
 constexpr uint64_t kBudgetPerSeen = 32 << 10;
 constexpr uint64_t kEntryOverhead = 384;
 constexpr int kRefusalsPerEviction = 16;
@@ -36,11 +36,12 @@ struct CachedBlock : Block<Item> {
   }
 
   std::string row;
-  Revision narrowed_to;  // 0: it is whole
 };
 
 constexpr uint64_t kNarrowedTag = uint64_t{1} << 34;
-constexpr uint64_t kAnyRangeTag = uint64_t{1} << 35;  // only for `seen_`
+// These two are only for `seen_`.
+constexpr uint64_t kAnyRangeTag = uint64_t{1} << 35;
+constexpr uint64_t kRowTag = uint64_t{1} << 36;
 
 }  // namespace
 
@@ -83,7 +84,7 @@ StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::LoadAt(
   bool whole = false;
   {
     const ReaderLock lock(&lock_);
-    has_room = bytes_ < budget_->limit() / kBudgetShares / 2;
+    has_room = bytes_ < limit() / 2;
     whole = entries_.contains(kTag<Version> | checksum);
   }
   if (whole) return Load<Version>(key, value);
@@ -93,7 +94,7 @@ StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::LoadAt(
   bool admits = false;
   auto found =
       std::static_pointer_cast<const CachedBlock<Version>>(Find(tag, &admits));
-  if (found != nullptr && found->narrowed_to == at && found->row == value)
+  if (found != nullptr && found->narrowed_to() == at && found->row == value)
     return Result(std::move(found));
   bool read_before = false;
   if (has_room && !admits) Find(kAnyRangeTag | ~checksum, &read_before);
@@ -103,7 +104,6 @@ StatusOr<std::shared_ptr<const Block<Version>>> BlockCache::LoadAt(
   if (admits) {
     block->Narrow(at);
     block->row = value;
-    block->narrowed_to = at;
     Add(tag, {block, block->bytes()});
   }
   return Result(std::move(block));
@@ -133,7 +133,7 @@ std::shared_ptr<const void> BlockCache::Find(uint64_t tag, bool* admits) {
     if (const ReaderLock shared(&lock_); seen_ != nullptr) {
       if (const auto found = entries_.find(tag); found != entries_.end())
         return found->second.block;
-      *admits = NoteMiss(tag);
+      *admits = NoteMiss(tag) && (to_refuse_ <= 0 || --to_refuse_ < 0);
       return nullptr;
     }
     const WriterLock alone(&lock_);
@@ -143,7 +143,7 @@ std::shared_ptr<const void> BlockCache::Find(uint64_t tag, bool* admits) {
   }
 }
 
-// Returns whether the block should enter. A race only makes that a read earlier
+// Returns whether it has missed recently. A race only makes that a read earlier
 // or later.
 bool BlockCache::NoteMiss(uint64_t tag) {
   const auto bits = static_cast<uint16_t>(tag >> 16);
@@ -151,37 +151,60 @@ bool BlockCache::NoteMiss(uint64_t tag) {
   const uint64_t recent = seen.load(std::memory_order_relaxed);
   if (std::ranges::count(std::bit_cast<std::array<uint16_t, 4>>(recent), bits) >
       0)
-    return to_refuse_ <= 0 || --to_refuse_ < 0;
+    return true;
   seen.store(recent << 16 | bits, std::memory_order_relaxed);
   return false;
 }
 
+bool BlockCache::NoteRow(std::string_view key) {
+  const ReaderLock lock(&lock_);
+  return seen_ != nullptr && NoteMiss(kRowTag | crc32c::Value(key));
+}
+
 bool BlockCache::TryTake(uint64_t bytes) {
   if (!share_) share_.emplace(budget_);
-  if (bytes_ + bytes > budget_->limit() / kBudgetShares ||
-      !share_->TryTake(bytes))
-    return false;
+  if (bytes_ + bytes > limit() || !share_->TryTake(bytes)) return false;
   bytes_ += bytes;
   return true;
 }
 
-void BlockCache::Add(uint64_t tag, Entry entry) {
-  const WriterLock lock(&lock_);
-  if (entry.bytes > budget_->limit() / kBudgetShares / 2 ||
-      entries_.contains(tag))
-    return;
-  while (!TryTake(entry.bytes)) {
+bool BlockCache::TakeOrEvict(uint64_t bytes) {
+  while (!TryTake(bytes)) {
     to_refuse_ = kRefusalsPerEviction;
-    if (order_.empty()) return;
-    if (const auto oldest = entries_.extract(order_.front());
-        oldest && share_) {
-      bytes_ -= oldest.mapped().bytes;
-      share_->Return(oldest.mapped().bytes);
-    }
+    if (order_.empty()) return false;
+    if (const auto oldest = entries_.extract(order_.front()))
+      Return(oldest.mapped().bytes);
     order_.pop_front();
   }
+  return true;
+}
+
+void BlockCache::Return(uint64_t bytes) {
+  bytes_ -= bytes;
+  if (share_) share_->Return(bytes);
+}
+
+void BlockCache::Add(uint64_t tag, Entry entry) {
+  const WriterLock lock(&lock_);
+  if (entry.bytes > limit() / 2 || entries_.contains(tag) ||
+      !TakeOrEvict(entry.bytes))
+    return;
   order_.push_back(tag);
   entries_.emplace(tag, std::move(entry));
+}
+
+bool BlockCache::Reserve(uint64_t bytes) {
+  const WriterLock lock(&lock_);
+  return TakeOrEvict(bytes);
+}
+
+void BlockCache::Release(uint64_t bytes) {
+  const WriterLock lock(&lock_);
+  Return(bytes);
+}
+
+uint64_t BlockCache::limit() const {
+  return budget_ == nullptr ? 0 : budget_->limit() / kBudgetShares;
 }
 
 uint64_t BlockCache::bytes() const {

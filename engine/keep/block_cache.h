@@ -47,6 +47,14 @@ class BlockCache {
   std::shared_ptr<const TimeBlock> FindTimes(Revision base,
                                              std::string_view value);
   uint64_t bytes() const;
+  uint64_t limit() const;
+
+  // For KnownRows. Returns whether this row was reached recently too.
+  bool NoteRow(std::string_view key);
+  // Counts its memory in bytes(), and may evict blocks for it.
+  // REQUIRES: bytes <= limit()
+  bool Reserve(uint64_t bytes);
+  void Release(uint64_t bytes);
 
  private:
   struct Entry {
@@ -62,6 +70,8 @@ class BlockCache {
   bool NoteMiss(uint64_t tag) REQUIRES_SHARED(lock_);
   void Add(uint64_t tag, Entry entry);
   bool TryTake(uint64_t bytes) REQUIRES(lock_);
+  bool TakeOrEvict(uint64_t bytes) REQUIRES(lock_);
+  void Return(uint64_t bytes) REQUIRES(lock_);
 
   CacheBudget* budget_ = nullptr;
 

@@ -24,18 +24,6 @@ constexpr uint64_t kDeletedFlag = 1;
 constexpr uint64_t kAuthorFlag = 2;
 constexpr uint64_t kDeleteAuthorFlag = 4;
 
-// Stores a number as its difference from `base`, which the reader already has.
-void Relative(FieldWriter& write, int64_t& number, int64_t base) {
-  const uint64_t step =
-      static_cast<uint64_t>(number) - static_cast<uint64_t>(base);
-  write(step << 1 ^ (0 - (step >> 63)));
-}
-void Relative(FieldReader& read, int64_t& number, int64_t base) {
-  uint64_t zigzag = 0;
-  read(zigzag);
-  number = static_cast<int64_t>(static_cast<uint64_t>(base) +
-                                (zigzag >> 1 ^ (0 - (zigzag & 1))));
-}
 void Relative(auto& io, ChangeId& id, const ChangeId& base) {
   int64_t main = id.main.value();
   Relative(io, main, base.main.value());
@@ -120,6 +108,20 @@ size_t PlaceOf(WriterHash writer, std::string* writers) {
   StoreLittle32(&(*writers)[place * kWriterBytes],
                 writer.by | uint32_t{writer.user} << 16);
   return place;
+}
+
+std::string TimesOf(std::span<const JournalEntry> items) {
+  std::string times;
+  FieldWriter write(&times);
+  JournalEntry previous;
+  for (JournalEntry item : items) {
+    if (item.id.main == previous.id.main) continue;
+    int64_t revision = item.id.main.value();
+    Relative(write, revision, previous.id.main.value());
+    Relative(write, item.micros, previous.micros);
+    previous = item;
+  }
+  return times;
 }
 
 std::string KeyHash(std::string_view key) {
@@ -273,6 +275,7 @@ Status Block<Item>::Load(std::string_view key, std::string_view value) {
 
 template <>
 void Block<Version>::Narrow(Revision at) {
+  narrowed_to_ = at;
   std::erase_if(items_, [at](const Version& version) {
     return version.begin.main > at || version.end.main <= at;
   });
@@ -329,6 +332,8 @@ StatusOr<std::string> BlockEncoder::Encode(
   row.writers = writers;
   if (writers.size() > kWriterBytes) row.places = places;
   row.lives = lives;
+  const std::string times = TimesOf(items);
+  row.times = times;
   return Compress(row);
 }
 

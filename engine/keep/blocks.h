@@ -86,16 +86,29 @@ void Fields(auto& io, VersionsRow& m) {
 }
 struct JournalRow : BlockRow {
   bool MayHave(WriterHash writer) const;
+  // Calls visit(revision, micros) for each revision in `times`, in order.
+  // Returns false if they are malformed.
+  [[gnu::flatten]] bool ForEachTime(const auto& visit) const {
+    FieldReader read(times);
+    for (int64_t revision = 0, micros = 0; read.more();) {
+      Relative(read, revision, revision);
+      Relative(read, micros, micros);
+      if (read.ok()) visit(Revision(revision), micros);
+    }
+    return read.ok();
+  }
 
   std::string_view ends = {};
   std::string_view writers = {};
   std::string_view places = {};
   Revision born = {};  // as in Epoch
   std::string_view lives = {};
+  std::string_view times = {};  // so that a search of times needs no frame
 };
 void Fields(auto& io, JournalRow& m) {
   io(static_cast<BlockRow&>(m));
   if (io.more()) io(m.ends, m.writers, m.places, m.born, m.lives);
+  if (io.more()) io(m.times);
 }
 
 // Summaries are small and adjacent, so a search for a writer reads them first.
@@ -119,6 +132,7 @@ class Block {
 
   // Drops the versions that were not current at `at`, and their bytes.
   void Narrow(Revision at);
+  Revision narrowed_to() const { return narrowed_to_; }  // 0: it is whole
 
   const std::string& key() const { return key_; }
   // Valid until the next Load.
@@ -129,10 +143,11 @@ class Block {
   size_t plain_bytes() const { return plain_bytes_; }
 
  private:
+  std::vector<Item> items_;  // first, next to a shared_ptr's counts
+  Revision narrowed_to_;
   std::string key_;
   std::unique_ptr<char[]> plain_;
   size_t plain_bytes_ = 0;
-  std::vector<Item> items_;
   KeyWords key_words_;
   Usage usage_;
 };

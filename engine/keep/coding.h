@@ -88,6 +88,19 @@ class FieldReader {
   bool ok_ = true;
 };
 
+// Stores a number as its difference from `base`, which the reader already has.
+inline void Relative(FieldWriter& write, int64_t& number, int64_t base) {
+  const uint64_t step =
+      static_cast<uint64_t>(number) - static_cast<uint64_t>(base);
+  write(step << 1 ^ (0 - (step >> 63)));
+}
+inline void Relative(FieldReader& read, int64_t& number, int64_t base) {
+  uint64_t zigzag = 0;
+  read(zigzag);
+  number = static_cast<int64_t>(static_cast<uint64_t>(base) +
+                                (zigzag >> 1 ^ (0 - (zigzag & 1))));
+}
+
 inline Status InvalidRow(std::string_view key) {
   return DataLossError("the table of kept history has an invalid row: " +
                        Printable(key));

@@ -18,26 +18,18 @@ std::span<const JournalEntry> EntriesFrom(const Block<JournalEntry>& block,
 
 }  // namespace
 
-Status JournalReader::Load(std::string_view key, std::string_view value) {
-  ASSIGN_OR_RETURN(block_, cache_.Load<JournalEntry>(key, value));
+Status JournalReader::Load() {
+  ASSIGN_OR_RETURN(block_, row_.Load<JournalEntry>());
   work_ += kJournalLoadWork + block_->items().size() / kEntriesPerWork;
   return Status::Ok();
-}
-
-View::Iterator* JournalReader::row() {
-  if (row_ == nullptr) row_ = view_.NewIterator(Table::kKept);
-  return row_.get();
 }
 
 StatusOr<std::span<const JournalEntry>> JournalReader::From(ChangeId from) {
   if (block_ == nullptr || from < block_->items().front().id ||
       block_->items().back().id < from) {
     block_ = nullptr;
-    RETURN_IF_ERROR(ForEachRow(row(), JournalRowKey(kJournalRow, from),
-                               [this](auto key, auto value) -> StatusOr<bool> {
-                                 RETURN_IF_ERROR(Load(key, value));
-                                 return false;
-                               }));
+    RETURN_IF_ERROR(row_.Seek(JournalRowKey(kJournalRow, from)));
+    if (row_.key().starts_with(kJournalRow)) RETURN_IF_ERROR(Load());
   }
   if (block_ == nullptr) return std::span<const JournalEntry>();
   return EntriesFrom(*block_, from);
@@ -53,7 +45,7 @@ StatusOr<Revision> JournalReader::SkipOthers(Revision after, Revision until,
   const size_t work_max = work_ + kJournalScanWork;
   Revision skipped = until;
   RETURN_IF_ERROR(ForEachRow(
-      row(), JournalRowKey(kSummaryRow, {after + 1, 0}),
+      view_, JournalRowKey(kSummaryRow, {after + 1, 0}),
       [&](auto key, auto value) -> StatusOr<bool> {
         ASSIGN_OR_RETURN(const auto row, DecodeRow<SummaryRow>(key, value));
         if (row.first <= until && ++work_ < work_max && !row.MayHave(writer))
@@ -75,31 +67,30 @@ StatusOr<Revision> JournalReader::Scan(Revision after, Revision until,
   }
   const ChangeId from = {after + 1, 0};
   const size_t work_max = ++work_ + kJournalScanWork;
-  RETURN_IF_ERROR(ForEachRow(
-      row(), JournalRowKey(kJournalRow, from),
-      [&](auto key, auto value) -> StatusOr<bool> {
-        ASSIGN_OR_RETURN(const auto row, DecodeRow<JournalRow>(key, value));
-        // The block's first revision may have begun in the one before.
-        if (work_ >= work_max) until = std::min(until, row.oldest);
-        if (row.oldest > until) return false;
-        work_ += kSkippedJournalWork;
-        if (!row.MayHave(filter.writer)) {
-          // The next call goes back to the summaries.
-          if (skips && row.oldest > from.main) until = row.oldest - 1;
-          return row.oldest <= until;
-        }
-        if (row.born > filter.created) return true;
-        RETURN_IF_ERROR(Load(key, value));
-        const std::vector<JournalEntry>& entries = block_->items();
-        block_->key_words().ForEachCandidate(filter.keys, [&](size_t i) {
-          const JournalEntry& entry = entries[i];
-          if (filter.writer.MayBe(entry.writer) && from <= entry.id &&
-              entry.id.main <= until && entry.created <= filter.created &&
-              filter.keys.Contains(entry.key))
-            visit(entry.id, entry.key);
-        });
-        return entries.back().id.main <= until;
-      }));
+  RETURN_IF_ERROR(row_.Seek(JournalRowKey(kJournalRow, from)));
+  while (row_.key().starts_with(kJournalRow)) {
+    ASSIGN_OR_RETURN(const auto* const row, row_.Header<JournalRow>());
+    // The block's first revision may have begun in the one before.
+    if (work_ >= work_max) until = std::min(until, row->oldest);
+    if (row->oldest > until) break;
+    work_ += kSkippedJournalWork;
+    if (!row->MayHave(filter.writer)) {
+      // The next call goes back to the summaries.
+      if (skips && row->oldest > from.main) return row->oldest - 1;
+    } else if (row->born <= filter.created) {
+      RETURN_IF_ERROR(Load());
+      const std::vector<JournalEntry>& entries = block_->items();
+      block_->key_words().ForEachCandidate(filter.keys, [&](size_t i) {
+        const JournalEntry& entry = entries[i];
+        if (filter.writer.MayBe(entry.writer) && from <= entry.id &&
+            entry.id.main <= until && entry.created <= filter.created &&
+            filter.keys.Contains(entry.key))
+          visit(entry.id, entry.key);
+      });
+      if (entries.back().id.main > until) break;
+    }
+    RETURN_IF_ERROR(row_.Next());
+  }
   return until;
 }
 

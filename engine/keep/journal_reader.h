@@ -4,9 +4,10 @@
 #include <functional>
 #include <memory>
 #include <span>
+#include <utility>
 
-#include "engine/keep/block_cache.h"
 #include "engine/keep/blocks.h"
+#include "engine/keep/row_cursor.h"
 
 namespace strata::engine::keep {
 
@@ -14,8 +15,8 @@ namespace strata::engine::keep {
 // by one thread; the arguments outlive it.
 class JournalReader {
  public:
-  JournalReader(const View* view, BlockCache* cache)
-      : view_(*view), cache_(*cache) {}
+  JournalReader(const View* view, RowCursor row)
+      : view_(*view), row_(std::move(row)) {}
 
   // The rest of the first block that has entries from `from` on; empty at the
   // end. Valid until the next call.
@@ -32,6 +33,30 @@ class JournalReader {
         return Status::Ok();
       from = {entries.back().id.main, entries.back().id.sub + 1};
     }
+  }
+
+  // Calls visit(revision, micros) for the revisions from `first` to `last` that
+  // it has, in order, and perhaps repeatedly.
+  template <typename Visit>
+  Status ForEachTime(Revision first, Revision last, const Visit& visit) {
+    Revision reached;
+    const auto select = [&](Revision revision, int64_t micros) {
+      if (first <= revision && revision <= last) visit(revision, micros);
+      reached = revision;
+    };
+    RETURN_IF_ERROR(row_.Seek(JournalRowKey(kJournalRow, {first, 0})));
+    while (row_.key().starts_with(kJournalRow)) {
+      ASSIGN_OR_RETURN(const auto* const row, row_.Header<JournalRow>());
+      if (!row->ForEachTime(select)) return InvalidRow(row_.key());
+      if (row->times.empty()) {  // Strata 1.2 has written it
+        RETURN_IF_ERROR(Load());
+        for (const JournalEntry& entry : block_->items())
+          select(entry.id.main, entry.micros);
+      }
+      if (reached >= last) break;
+      RETURN_IF_ERROR(row_.Next());
+    }
+    return Status::Ok();
   }
 
   // Which entries a scan visits. It also visits those of which that is unknown.
@@ -53,12 +78,10 @@ class JournalReader {
   // Returns the last revision before those that `writer` may have made.
   StatusOr<Revision> SkipOthers(Revision after, Revision until,
                                 WriterHash writer);
-  Status Load(std::string_view key, std::string_view value);
-  View::Iterator* row();
+  Status Load();  // the current row
 
   const View& view_;
-  BlockCache& cache_;
-  std::unique_ptr<View::Iterator> row_;  // created when it is first needed
+  RowCursor row_;
   std::shared_ptr<const Block<JournalEntry>> block_;
   size_t work_ = 0;
 };

@@ -63,23 +63,9 @@ StatusOr<std::optional<Plan>> ReadPlan(const View& view) {
   return std::optional(Plan{std::move(policy.front()), std::move(sweeps)});
 }
 
-StatusOr<Floor> ReadMark(const View& view, std::string_view key) {
-  const std::string name = RowKeyOf(kMarkRow, key);
-  const auto row = view.NewIterator(Table::kKept);
-  row->Seek(name);
-  RETURN_IF_ERROR(row->status());
-  if (!row->Valid() || row->key() != name) return Floor();
-  ASSIGN_OR_RETURN(const Mark mark, DecodeRow<Mark>(name, row->value()));
-  return mark.floor;
-}
-
 Status ForEachRow(const View& view, std::string_view from,
                   const VisitRow& visit) {
-  return ForEachRow(view.NewIterator(Table::kKept).get(), from, visit);
-}
-
-Status ForEachRow(View::Iterator* row, std::string_view from,
-                  const VisitRow& visit) {
+  const auto row = view.NewIterator(Table::kKept);
   const char kind = from.front();
   for (row->Seek(from); row->Valid() && row->key().starts_with(kind);
        row->Next()) {

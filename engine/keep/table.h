@@ -55,17 +55,12 @@ struct Plan {
 
 // Nothing if the store has never had a rule or a purge.
 StatusOr<std::optional<Plan>> ReadPlan(const View& view);
-// The revision is 0 if the key has no mark.
-StatusOr<Floor> ReadMark(const View& view, std::string_view key);
 
 // Visits the rows from `from` on that have its first byte, while `visit`
 // returns true. The bytes are valid during that call.
 using VisitRow =
     std::function<StatusOr<bool>(std::string_view key, std::string_view value)>;
 Status ForEachRow(const View& view, std::string_view from,
-                  const VisitRow& visit);
-// With an iterator of the table, which seeks faster than a new one.
-Status ForEachRow(View::Iterator* row, std::string_view from,
                   const VisitRow& visit);
 
 }  // namespace strata::engine::keep

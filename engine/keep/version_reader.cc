@@ -54,19 +54,15 @@ StatusOr<const Version*> VersionReader::Seek(size_t run, std::string_view key,
       Precedes(block->items().back(), wanted)) {
     ProbeRead();
     work_ += kRowSeekWork;
-    row_->Seek(VersionRowKey(runs_[run].id, key, at));
-    RETURN_IF_ERROR(row_->status());
-    if (!row_->Valid() || !row_->key().starts_with(RunPrefix(runs_[run].id)))
-      return kNone;
-    if (block == nullptr || block->key() != row_->key() ||
+    RETURN_IF_ERROR(row_.Seek(VersionRowKey(runs_[run].id, key, at)));
+    if (!row_.key().starts_with(RunPrefix(runs_[run].id))) return kNone;
+    if (block == nullptr || block->key() != row_.key() ||
         Precedes(block->items().back(), wanted)) {
-      ASSIGN_OR_RETURN(const auto row,
-                       DecodeRow<VersionsRow>(row_->key(), row_->value()));
-      if (row.born > at.main || row.died < ended || !row.MayHave(key))
+      ASSIGN_OR_RETURN(const auto* const row, row_.Header<VersionsRow>());
+      if (row->born > at.main || row->died < ended || !row->MayHave(key))
         return kNone;
-      work_ += LoadWork(row);
-      ASSIGN_OR_RETURN(blocks_[run],
-                       cache_.Load<Version>(row_->key(), row_->value()));
+      work_ += LoadWork(*row);
+      ASSIGN_OR_RETURN(blocks_[run], row_.Load<Version>());
     }
   }
   const auto found = std::ranges::lower_bound(block->items(), wanted, Precedes);
@@ -121,9 +117,7 @@ Status VersionReader::List(Revision low, Revision high, KeyPage* page) {
 StatusOr<size_t> VersionReader::ListBlock(Revision low, Revision high,
                                           KeyPage* page) {
   ASSIGN_OR_RETURN(const auto block,
-                   low == high
-                       ? cache_.LoadAt(row_->key(), row_->value(), low)
-                       : cache_.Load<Version>(row_->key(), row_->value()));
+                   low == high ? row_.LoadAt(low) : row_.Load<Version>());
   size_t added = 0;
   std::span<const Version> items = block->items();
   // Of one key, only the newest version up to `high` can matter.
@@ -150,14 +144,14 @@ Status VersionReader::ListRun(size_t run, Revision low, Revision high,
   size_t earned = 0;
   std::string next =
       VersionRowKey(runs_[run].id, HeadOf(page->span.begin), EndOf(high));
-  for (row_->Seek(next); row_->Valid() && row_->key().starts_with(prefix);) {
+  RETURN_IF_ERROR(row_.Seek(next));
+  while (row_.key().starts_with(prefix)) {
     ProbeRead();
-    const std::string_view key = row_->key();
-    ASSIGN_OR_RETURN(const auto row,
-                     DecodeRow<VersionsRow>(key, row_->value()));
-    work_ += 1 + row.frame.size() / kPlainBytesPerWork;
-    if (row.born <= high && row.died > low) {
-      work_ += LoadWork(row);
+    const std::string_view key = row_.key();
+    ASSIGN_OR_RETURN(const auto* const row, row_.Header<VersionsRow>());
+    work_ += 1 + row_.value_bytes() / kPlainBytesPerWork;
+    if (row->born <= high && row->died > low) {
+      work_ += LoadWork(*row);
       ASSIGN_OR_RETURN(const size_t added, ListBlock(low, high, page));
       earned = added > 0 ? work_ - began + added * kListedVersionWork : earned;
     }
@@ -177,10 +171,10 @@ Status VersionReader::ListRun(size_t run, Revision low, Revision high,
       next.replace(next.size() - kRowChangeBytes, kRowChangeBytes,
                    kRowChangeBytes + 1, '\xff');
     // After a block of one key, the next row is rarely the wanted one.
-    if (row.hashes.size() != sizeof(uint16_t)) row_->Next();
-    if (row_->Valid() && row_->key() < next) row_->Seek(next);
+    if (row->hashes.size() != sizeof(uint16_t)) RETURN_IF_ERROR(row_.Next());
+    if (row_.key() < next) RETURN_IF_ERROR(row_.Seek(next));
   }
-  return row_->status();
+  return Status::Ok();
 }
 
 StatusOr<std::string> VersionReader::LastBlockHead(const KeySpan& keys) {
@@ -208,10 +202,9 @@ StatusOr<std::string> VersionReader::LastRow(const std::string& begin,
   std::string best;
   const auto reaches = [&](const std::string& from) {
     work_ += kRowSeekWork;
-    row_->Seek(from);
-    if (status.ok()) status = row_->status();
-    if (!status.ok() || !row_->Valid() || row_->key() >= end) return false;
-    best = row_->key();
+    if (status.ok()) status = row_.Seek(from);
+    if (!status.ok() || row_.key() >= end) return false;
+    best = row_.key();
     return true;
   };
   reaches(begin);

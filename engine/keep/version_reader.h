@@ -7,10 +7,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "engine/keep/block_cache.h"
 #include "engine/keep/blocks.h"
+#include "engine/keep/row_cursor.h"
 
 namespace strata::engine::keep {
 
@@ -39,11 +40,8 @@ struct KeyPage {
 // Used by one thread; the arguments outlive it.
 class VersionReader {
  public:
-  VersionReader(const View* view, std::span<const Run> runs, BlockCache* cache)
-      : row_(view->NewIterator(Table::kKept)),
-        runs_(runs),
-        cache_(*cache),
-        blocks_(runs.size()) {}
+  VersionReader(RowCursor row, std::span<const Run> runs)
+      : row_(std::move(row)), runs_(runs), blocks_(runs.size()) {}
 
   // The version that was current after the change `at`, or else one that a
   // delete of that revision has ended; or null.
@@ -74,9 +72,8 @@ class VersionReader {
   StatusOr<std::string> LastRow(const std::string& begin,
                                 const std::string& end);
 
-  const std::unique_ptr<View::Iterator> row_;
+  RowCursor row_;
   const std::span<const Run> runs_;
-  BlockCache& cache_;
   std::vector<std::shared_ptr<const Block<Version>>> blocks_;
   size_t work_ = 0;
 };

@@ -24,6 +24,7 @@ KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
     plan_ = keyspace.kept_plan.Share();
     progress_ = keyspace.kept_progress.Share();
     state_ = keyspace.state.Share();
+    rows_ = keyspace.kept_rows.Share();
     compacted_ = keyspace.compacted;
     revision_ = keyspace.revision();
     pin_.emplace(&keyspace.pins, std::min(keyspace.saved, compacted_));
@@ -34,8 +35,12 @@ KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
   progress_ = std::make_shared<keep::Progress>();
 }
 
+keep::RowCursor KeptState::NewCursor() const {
+  return {&view(), &keyspace_.history_blocks, rows_.get()};
+}
+
 keep::JournalReader KeptState::NewJournalReader() const {
-  return {&view(), &keyspace_.history_blocks};
+  return {&view(), NewCursor()};
 }
 
 std::span<const keep::Sweep> KeptState::sweeps() const {
@@ -159,13 +164,12 @@ Status KeptState::AddJournalTimes(keep::JournalReader* journal,
   };
   const auto add_each = [&](Revision first, Revision last) {
     TimeSearch::Feeder feeder(search);
-    return journal->ForEach(first - 1, [&](const keep::JournalEntry& entry) {
-      if (entry.id.main <= last) feeder.Add(entry.id.main, entry.micros);
-      return entry.id.main < last;
+    return journal->ForEachTime(first, last, [&](Revision at, int64_t micros) {
+      feeder.Add(at, micros);
     });
   };
   return keyspace_.kept_times.Search({progress_, for_each, add_each},
-                                     Revision(), intact() - 1, search);
+                                     Revision(), intact(), search);
 }
 
 // The journal lacks a key's changes up to its floor. So the result may reach a
@@ -179,7 +183,7 @@ Status KeptState::Narrow(int64_t micros, keep::JournalReader* journal,
     }
   };
   reach(policy().held);
-  reach(progress_->gap);
+  if (progress_->gap.micros != 0) reach(progress_->gap);  // a repair sets none
   for (const keep::Loss& loss : progress_->losses) {
     reach(loss.until);
     if (micros < loss.unlisted.micros &&
@@ -193,14 +197,20 @@ Status KeptState::Narrow(int64_t micros, keep::JournalReader* journal,
     return loss.unlisted.revision <= bounds->latest &&
            bounds->earliest < loss.until.revision;
   };
-  bool changed = bounds->latest > intact() ||
-                 std::ranges::any_of(progress_->losses, is_unlisted);
-  RETURN_IF_ERROR(
-      journal->ForEach(bounds->earliest, [&](const keep::JournalEntry& entry) {
-        changed = changed || entry.id.main <= bounds->latest;
-        return false;
-      }));
-  if (!changed) bounds->latest = bounds->earliest;
+  if (bounds->latest > intact() ||
+      std::ranges::any_of(progress_->losses, is_unlisted))
+    return Status::Ok();
+  // A repair may have lost whole blocks, so within a gap one block must have
+  // the changes on both sides.
+  const bool in_gap = bounds->earliest < progress_->gap.revision;
+  ASSIGN_OR_RETURN(const auto entries,
+                   journal->From({bounds->earliest + (in_gap ? 0 : 1), 0}));
+  const auto next = std::ranges::upper_bound(entries, EndOf(bounds->earliest),
+                                             {}, &keep::JournalEntry::id);
+  if (in_gap && (next == entries.begin() || next == entries.end()))
+    return Status::Ok();
+  if (next == entries.end() || next->id.main > bounds->latest)
+    bounds->latest = bounds->earliest;
   return Status::Ok();
 }
 

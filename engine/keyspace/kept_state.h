@@ -17,6 +17,7 @@ namespace strata::engine {
 
 namespace keep {
 class JournalReader;  // engine/keep/journal_reader.h
+class RowCursor;      // engine/keep/row_cursor.h
 }  // namespace keep
 
 // Which history a store has at one moment:
@@ -47,7 +48,8 @@ class KeptState {
     return std::max(policy().Purged(compacted_), Revision());
   }
 
-  // Not valid after this object.
+  // Neither is valid after this object.
+  keep::RowCursor NewCursor() const;
   keep::JournalReader NewJournalReader() const;
 
   // The sweeps that have not finished.
@@ -61,7 +63,8 @@ class KeptState {
   HistoryGap GapOf(std::string_view key) const;
   std::vector<KeptPrefix> ListRules() const;
 
-  // Adds the journal's times before the intact revision.
+  // Adds the journal's times up to the intact revision, with which its last
+  // summary usually ends. A search may be given that revision's time again.
   Status AddJournalTimes(keep::JournalReader* journal,
                          TimeSearch* search) const;
   // Makes the result of that search exact, if no kept key has changed within
@@ -78,6 +81,7 @@ class KeptState {
   std::shared_ptr<const keep::Plan> plan_;
   std::shared_ptr<const keep::Progress> progress_;
   std::shared_ptr<const ReadState> state_;
+  std::shared_ptr<keep::KnownRows> rows_;
   std::optional<HistoryPins::Pin> pin_;  // always set
   Revision compacted_;
   Revision revision_;

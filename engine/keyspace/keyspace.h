@@ -29,6 +29,7 @@
 namespace strata::engine {
 
 namespace keep {
+class KnownRows;  // engine/keep/row_cursor.h
 struct Plan;      // engine/keep/table.h
 struct Progress;  // engine/keep/progress.h
 }  // namespace keep
@@ -95,6 +96,8 @@ struct Keyspace {
   mutable HistoryPins pins;
   std::optional<CacheBudget> own_budget;  // of the three caches
   mutable keep::BlockCache history_blocks;
+  // Null while a commit changes the blocks or marks of kept history.
+  ShardedPointer<keep::KnownRows> kept_rows GUARDED_BY(lock);
   // A store uses one of these two, depending on whether it is compressed.
   mutable PlaceList places;
   mutable RowCache cache{[this] {

@@ -3,9 +3,12 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
+
+#include "engine/keyspace/time_tree.h"
 
 namespace strata::engine {
 namespace {
@@ -127,6 +130,40 @@ TEST(TimeSearchTest, RefusesIfEitherOfTwoClocksMayHaveBeenWrong) {
   }
   EXPECT_EQ(Search(times, 51.5), "ambiguous 2-53");
   EXPECT_EQ(Search(times, 150.5), "151");
+}
+
+// Revision R has the time 10 R, and a summary has four revisions.
+TEST(TimeTreeTest, ASearchReadsFewSummariesHoweverManyThereAre) {
+  for (const int64_t summaries : {100, 40'000}) {
+    TimeTree tree;
+    const auto state = std::make_shared<int>();
+    const Revision last(4 * summaries + 1);
+    for (const int64_t wanted : {int64_t{2}, int64_t{37}, last.value() - 2}) {
+      TimeSearch search(10 * wanted + 5, std::nullopt);
+      int64_t read = 0;
+      const auto time_of = [](Revision at) {
+        return TimeSpan::Of(at, 10 * at.value());
+      };
+      const auto for_each = [&](Revision from, const TimeTree::Visit& visit) {
+        for (Revision at(2 + (std::max<int64_t>(from.value(), 2) - 2) / 4 * 4);
+             at < last; at = at + 4) {
+          TimeSpan span = time_of(at);
+          span.Extend(time_of(at + 3));
+          ++read;
+          if (!visit(span).value()) break;
+        }
+        return Status::Ok();
+      };
+      const auto add_each = [&](Revision first, Revision until) {
+        for (; first <= until; ++first, ++read) search.Add(time_of(first));
+        return Status::Ok();
+      };
+      CHECK_OK(tree.Search({state, for_each, add_each}, {}, last, &search));
+      EXPECT_EQ(search.Finish(Revision(1), last).Exact().value(),
+                Revision(wanted));
+      EXPECT_LE(read, 12 + (wanted == 2 ? summaries : 0));
+    }
+  }
 }
 
 }  // namespace

@@ -11,7 +11,7 @@ namespace strata::engine {
 namespace {
 
 constexpr size_t kTimeFanout = 8;
-constexpr size_t kSingleLeavesMax = 4096;
+constexpr size_t kSingleLeavesMax = 16 << 10;
 
 void AddChild(size_t number, const TimeSpan& child,
               std::vector<TimeSpan>* nodes) {

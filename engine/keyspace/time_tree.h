@@ -14,10 +14,10 @@ struct TimeSpan;   // engine/index/time_block.h
 class TimeSearch;  // engine/keyspace/time_search.h
 
 // Summarizes the stored summaries of times, so that a search reads only those
-// around its time. A leaf has 8 of them, and a node 8 children: 2 million
-// revisions take 64 KiB. Up to 4,096 summaries are leaves themselves, which
-// saves reading them. With good clocks, a search enters one node on each
-// level for its time, and one for each end of its revisions.
+// around its time. Up to 16,384 summaries are leaves themselves, which saves
+// reading them, and takes 1 MiB for 4 million revisions. With more, a leaf has
+// 8 of them. A node has 8 children. With good clocks, a search enters one node
+// on each level for its time, and one for each end of its revisions.
 //
 // A tree is of one state. The first search of another state builds it again,
 // from all summaries. Thread-safe.

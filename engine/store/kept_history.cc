@@ -68,6 +68,7 @@ Status KeptHistory::Open(const Restored& restored) {
         {{"advice", "repeat the purge"}});
   }
   Publish(std::move(progress));
+  ResetKnownRows(/*is_stable=*/true);
   {
     const WriterLock lock(&keyspace_->lock);
     keyspace_->kept_plan.Exchange(
@@ -113,6 +114,14 @@ void KeptHistory::Publish(keep::Progress progress) {
   const WriterLock lock(&keyspace_->lock);
   keyspace_->saved = shared->saved;
   shared = keyspace_->kept_progress.Exchange(std::move(shared));
+}
+
+void KeptHistory::ResetKnownRows(bool is_stable) {
+  std::shared_ptr<keep::KnownRows> rows;
+  if (is_stable && keyspace_->history_blocks.limit() > 0)
+    rows = std::make_shared<keep::KnownRows>(&keyspace_->history_blocks);
+  const WriterLock lock(&keyspace_->lock);
+  rows = keyspace_->kept_rows.Exchange(std::move(rows));
 }
 
 // --- the plan ---
@@ -349,6 +358,7 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   // The backend's size grows before the commit's pages can be measured.
   page_bytes_ +=
       kPageBytesPerByteMax * std::max<int64_t>(bytes - before.Total().bytes, 0);
+  ResetKnownRows(/*is_stable=*/false);
   if (Status written = backend_->Write(batch); !written.ok()) {
     ExemptFromQuota(before);
     return written;
@@ -367,6 +377,7 @@ Status KeptHistory::Commit(Batch batch, keep::Progress progress,
   }
   grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
   Publish(std::move(progress));
+  ResetKnownRows(/*is_stable=*/true);
   CountHeld();
   state_->flusher()->ResetRetry();
   no_space_ = failed_saves_ = 0;

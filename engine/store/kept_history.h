@@ -89,6 +89,9 @@ class KeptHistory {
   void SetPlan(const KeptState& old, keep::Policy policy,
                std::vector<keep::Sweep> added);
   void Publish(keep::Progress progress);
+  // Readers forget where the rows are. If the table `is_stable`, they learn it
+  // again.
+  void ResetKnownRows(bool is_stable);
   void ExemptFromQuota(const keep::Progress& progress);
   void RecordGap(const keep::Floor& gap, const char* cause,
                  keep::Progress* progress) const;

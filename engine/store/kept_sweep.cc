@@ -20,8 +20,8 @@ constexpr Duration kAgedWaitMin = std::chrono::hours(1);
 // show. So this looks up a sample, about a thousand for all versions.
 class EndedVersions {
  public:
-  EndedVersions(const KeptState& kept, keep::BlockCache* cache, int64_t all)
-      : versions_(&kept.view(), kept.progress().runs, cache),
+  EndedVersions(const KeptState& kept, int64_t all)
+      : versions_(kept.NewCursor(), kept.progress().runs),
         one_in_(1 + all / 1024) {}
 
   // Damage counts, so that a sweep reports it.
@@ -101,7 +101,7 @@ StatusOr<bool> KeptStep::Defers(const keep::Sweep& sweep) {
   const int64_t wait = std::max(rule.rule.age / kAgedShare, kAgedWaitMin) /
                        std::chrono::microseconds(1);
   bool defers = false;
-  EndedVersions ended(kept_, &keyspace_.history_blocks, usage.versions);
+  EndedVersions ended(kept_, usage.versions);
   int64_t entries = 0;  // beyond some number, the rewrite is the lesser work
   RETURN_IF_ERROR(
       journal_.ForEach(sweep.after, [&](const keep::JournalEntry& entry) {
@@ -162,8 +162,9 @@ StatusOr<bool> KeptStep::WasPurged(const keep::Version& version) {
   editor_.AddWork(16 * kLookupWork);
   ASSIGN_OR_RETURN(const auto* const listed, journal_.Find(version.end));
   if (listed == nullptr) return true;
+  keep::RowCursor marks = kept_.NewCursor();
   ASSIGN_OR_RETURN(const keep::Floor marked,
-                   keep::ReadMark(kept_.view(), version.kv.key));
+                   keep::ReadMark(&marks, version.kv.key));
   return version.end.main <= marked.revision;
 }
 

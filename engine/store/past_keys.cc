@@ -63,8 +63,10 @@ StatusOr<keep::KeyPage> PastKeys::NextPage(PastReader* past, size_t count,
     if (!walks && std::ranges::advance(key, -static_cast<ptrdiff_t>(count),
                                        deleted_.begin()) == 0)
       page.span.begin = *key;
-    ASSIGN_OR_RETURN(page.span.begin, past->KeyFromEnd(at_, page.span, count,
-                                                       walks && crowded_));
+    // Some keys did not exist then, and a few more cost less than another page.
+    ASSIGN_OR_RETURN(
+        page.span.begin,
+        past->KeyFromEnd(at_, page.span, count + count / 5, walks && crowded_));
     page.max = crowded_ ? SIZE_MAX : 4 * kPageKeysMax;
     if (crowded_) page.patience = SIZE_MAX;
   }

@@ -52,8 +52,7 @@ void AppendGap(HistoryGap gap, std::vector<HistoryGap>* gaps) {
 
 keep::VersionReader& PastReader::versions() {
   if (versions_) return *versions_;
-  return versions_.emplace(&kept_.view(), kept_.progress().readable_runs(),
-                           &keyspace_.history_blocks);
+  return versions_.emplace(kept_.NewCursor(), kept_.progress().readable_runs());
 }
 
 size_t PastReader::work() const {
@@ -122,7 +121,7 @@ StatusOr<std::optional<HistoryGap>> PastReader::PurgeGap(std::string_view key,
     if (record && at < purged && at < record->id.main)
       floor = kept_.WithTime(record->id.main);
   } else if (at < kept_.intact()) {
-    ASSIGN_OR_RETURN(floor, keep::ReadMark(kept_.view(), key));
+    ASSIGN_OR_RETURN(floor, keep::ReadMark(&marks_, key));
   }
   if (floor.revision <= at) return std::optional<HistoryGap>();
   return std::optional(
@@ -135,17 +134,18 @@ StatusOr<std::optional<HistoryGap>> PastReader::PurgeGap(std::string_view key,
 }
 
 Status PastReader::ListMarks(Revision at, keep::KeyPage* page) {
-  return keep::ForEachRow(
-      kept_.view(),
-      keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(page->span.begin)),
-      [&](auto key, auto value) -> StatusOr<bool> {
-        ASSIGN_OR_RETURN(const auto mark,
-                         keep::DecodeRow<keep::Mark>(key, value));
-        if (mark.floor.revision > at &&
-            kept_.PendingPurge(mark.key) == Revision())
-          page->Add(mark.key);
-        return page->Wants(mark.key);
-      });
+  RETURN_IF_ERROR(marks_.Seek(
+      keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(page->span.begin))));
+  while (marks_.key().starts_with(keep::kMarkRow)) {
+    ASSIGN_OR_RETURN(const std::string_view value, marks_.Value());
+    ASSIGN_OR_RETURN(const auto mark,
+                     keep::DecodeRow<keep::Mark>(marks_.key(), value));
+    if (mark.floor.revision > at && kept_.PendingPurge(mark.key) == Revision())
+      page->Add(mark.key);
+    if (!page->Wants(mark.key)) break;
+    RETURN_IF_ERROR(marks_.Next());
+  }
+  return Status::Ok();
 }
 
 Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,

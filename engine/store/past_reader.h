@@ -28,6 +28,7 @@ class PastReader {
         kept_(keyspace_),
         rows_(&keyspace_, pinned.deadlines(), &kept_,
               &keyspace_.history_blocks),
+        marks_(kept_.NewCursor()),
         journal_(kept_.NewJournalReader()) {}
 
   const KeptState& kept() const { return kept_; }
@@ -110,6 +111,7 @@ class PastReader {
   const Keyspace& keyspace_;
   const KeptState kept_;
   RecentRows rows_;
+  keep::RowCursor marks_;
   keep::JournalReader journal_;
   std::optional<keep::VersionReader> versions_;
   ChangeId unsaved_end_;  // what EndsRevision has read last
