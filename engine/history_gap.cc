@@ -62,7 +62,8 @@ std::string HistoryGap::ToString() const {
 
 Status errors::NotKept(const HistoryGap& gap) {
   std::string hint = gap.ToString();
-  if (gap.cause != HistoryGap::Cause::kPurged)
+  if (gap.cause != HistoryGap::Cause::kPurged &&
+      gap.cause != HistoryGap::Cause::kLost)
     hint +=
         "; to keep more, set a rule with `stratactl keep set` or the library's "
         "keep";

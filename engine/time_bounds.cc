@@ -28,7 +28,7 @@ StatusOr<Revision> TimeBounds::Exact() const {
       ambiguous
           ? "ambiguous, because a clock jumped or members' clocks differed"
           : "unknown, because etcd or an older Strata wrote without times, "
-            "or a restore skipped revisions";
+            "a restore skipped revisions, or a repair lost their times";
   return FailedPreconditionError("the revision at that time is " + why +
                                  ": it is " + DescribeCandidates(*this))
       .WithReason(ambiguous ? Reason::kAmbiguousTime

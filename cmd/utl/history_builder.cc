@@ -36,7 +36,7 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   // A transaction has happened when its last row has.
   engine::Stamp stamp = {.micros = lines[0].micros, .by = lines[0].author};
   for (const HistoryLine& line : lines) {
-    if (line.is_change()) stamp = {.micros = line.micros, .by = line.author};
+    if (line.has_stamp()) stamp = {.micros = line.micros, .by = line.author};
   }
   TxnRequest txn;
   for (const HistoryLine& line : lines) {

@@ -99,11 +99,22 @@ class OldestRecords {
       for (const WatchedChange& change : *page) {
         const Revision at = change.kv->mod_revision;
         Add({at, std::string(key)});
-        if (!change.is_delete) RETURN_IF_ERROR(AddEarlyEnd(key, at, until));
+        RETURN_IF_ERROR(change.is_delete ? AddUnknownAfter(key, at, until)
+                                         : AddEarlyEnd(key, at, until));
         until = at - 1;
       }
       more = std::ssize(*page) == kPageChanges;
     }
+    return Status::Ok();
+  }
+
+  // A lost put may have followed the delete at once.
+  Status AddUnknownAfter(std::string_view key, Revision erased,
+                         Revision until) {
+    if (erased == until) return Status::Ok();
+    const Status next = db_.Get(key, erased + 1).status();
+    if (next.reason() != Reason::kCompacted) return next;
+    Add({erased + 1, std::string(key)});
     return Status::Ok();
   }
 

@@ -51,8 +51,7 @@ StatusOr<bool> HistoryImport::ContinuesRevision(const HistoryLine& line) {
   if (bytes_ > kRevisionBytesMax)
     return InvalidArgumentError("the revision " + QuotedShort(line.revision) +
                                 " takes more than 1 GiB of memory");
-  if (line.author == first.author || !line.is_change() || !first.is_change())
-    return true;
+  if (!line.has_stamp() || !author_ || line.author == *author_) return true;
   return InvalidArgumentError("the revision " + QuotedShort(line.revision) +
                               " has two authors; check --revision-field");
 }
@@ -60,6 +59,7 @@ StatusOr<bool> HistoryImport::ContinuesRevision(const HistoryLine& line) {
 Status HistoryImport::WriteRevision() {
   if (!revision_.empty()) RETURN_IF_ERROR(builder_->Add(revision_));
   revision_.clear();
+  author_.reset();
   if (!keys_.empty()) keys_ = std::unordered_set<std::string>();
   bytes_ = 0;
   return Status::Ok();
@@ -77,6 +77,7 @@ StatusOr<bool> HistoryImport::Step() try {
       return InvalidArgumentError("the record has " + std::to_string(bytes) +
                                   " bytes; raise --max-request-bytes");
     bytes_ += bytes + kLineOverhead;
+    if (!author_ && line->has_stamp()) author_ = line->author;
     revision_.push_back(*std::move(line));
   }
   return true;

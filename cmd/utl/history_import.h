@@ -3,6 +3,7 @@
 
 #include <istream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -44,6 +45,7 @@ class HistoryImport {
   std::unique_ptr<HistoryBuilder> builder_;
   std::vector<HistoryLine> revision_;     // not written yet
   std::unordered_set<std::string> keys_;  // of those, once there are several
+  std::optional<std::string> author_;     // of the first that has a stamp
   uint64_t bytes_ = 0;
 };
 

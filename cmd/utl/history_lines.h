@@ -22,6 +22,10 @@ struct HistoryLine {
   // kLost: the key is unknown until its next change, or the end of its gap.
   enum class Kind { kPut, kDelete, kLost, kGap };
   bool is_change() const { return kind == Kind::kPut || kind == Kind::kDelete; }
+  // After a repair, only some changes of a revision may have theirs.
+  bool has_stamp() const {
+    return is_change() && (micros != 0 || !author.empty());
+  }
 
   Kind kind = Kind::kPut;
   std::string revision = {};  // any text that tells it from its neighbors

@@ -434,11 +434,13 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
   constexpr int kVersions = 3000;
   const auto key_of = [](int i) { return "key" + std::to_string(i % 100); };
   FakeEnv source;
+  std::vector<Timestamp> times(2);
   {
     const auto db = OpenOn(&source, "/first").value();
     CHECK_OK(db->Keep({"key", Duration::max()}));
     for (int i = 2; i < kVersions; ++i)
       CHECK_OK(db->Put(key_of(i), std::to_string(i) + std::string(300, '.')));
+    for (const WatchedChange& put : db->Changes({})) times.push_back(*put.time);
     CHECK_OK(db->Compact(db->revision()));
     CHECK_OK(db->Shrink());
     CHECK_OK(db->Snapshot("/backup"));
@@ -454,7 +456,8 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
           pages.push_back(visit.id.value());
       });
   ASSERT_GT(pages.size(), 8U);
-  for (const uint64_t page : {pages[0], pages[1], pages[2], pages.back()}) {
+  for (const uint64_t page :
+       {pages[0], pages[1], pages[2], pages[3], pages.back()}) {
     const auto env = source.AfterPowerLoss(PowerLoss::Everything());
     Patch(env.get(), kDamagedDb, page * kPage, std::string(64, 'x'));
     const auto report = RepairStore("/old", "/new", {.env = env.get()}).value();
@@ -462,18 +465,51 @@ TEST(RepairTest, KeptVersionsComeBackAndALostOneIsNotAnAbsentKey) {
     EXPECT_EQ(report.complete_revision, Revision(1));
     const auto db = OpenOn(env.get(), "/new").value();
     EXPECT_TRUE(db->ListKeepRules().value().at(0).lost);
-    int lost = 0;
+    size_t lost = 0;
     for (int i = 2; i < kVersions; ++i) {
+      const auto then = db->RevisionAt(times.at(i));
+      ASSERT_TRUE(!then.ok() || *then == Revision(i)) << i << ", " << page;
       const auto found = db->Get(key_of(i), Revision(i));
-      lost += found.ok() ? 0 : 1;
+      if (!found.ok()) {
+        const RepairReport::Key& named = report.lost_versions.at(lost++);
+        ASSERT_TRUE(named.key == key_of(i) && named.revision == Revision(i));
+      }
       ASSERT_TRUE(
           found.ok() ? found->has_value() &&
                            (**found)->value.starts_with(std::to_string(i) + ".")
                      : found.status().reason() == Reason::kCompacted)
           << i;
     }
-    EXPECT_LT(lost, kVersions / 5) << "page " << page;
+    EXPECT_EQ(lost, report.lost_version_count);
+    EXPECT_LT(lost, kVersions / 5U) << "page " << page;
   }
+}
+
+TEST(RepairTest, WithoutAnIndexTheJournalNamesALostKey) {
+  FakeEnv env;
+  auto db = OpenOn(&env, "/first").value();
+  CHECK_OK(db->Keep({"", Duration::max()}));
+  const std::string padding(900, '.');
+  for (const std::string value : {"old", "current"}) {
+    for (const std::string key : {"a", "b", "c", "d", "e", "f", "g"})
+      CHECK_OK(db->Put(key, key + "'s " + value + padding));
+  }
+  CHECK_OK(db->Delete("c"));
+  CHECK_OK(db->Compact(db->revision()));
+  CHECK_OK(db->Shrink());
+  CHECK_OK(db->Snapshot("/backup"));
+  CHECK_OK(RestoreBackup("/backup", "/old", {.env = &env}));
+  CHECK_OK(env.RemoveAll("/old/member/index"));
+  WipePagesWith(&env, "d's current");
+  const auto report = RepairStore("/old", "/new", {.env = &env}).value();
+  EXPECT_TRUE(Lists(report.lost_keys, "d"));
+  EXPECT_FALSE(Lists(report.lost_keys, "c"));
+  EXPECT_EQ(report.keys + report.lost_key_count, 6U);
+  db = OpenOn(&env, "/new").value();
+  EXPECT_EQ(db->History("d").value().at(0).by, "strata-repair");
+  EXPECT_EQ(db->Get("d", Revision(11)).value().value()->value,
+            "d's old" + padding);
+  EXPECT_EQ(db->Get("d", Revision(16)).status().reason(), Reason::kCompacted);
 }
 
 TEST(RepairTest, BufferedVersionsComeBackWithoutTheirLayout) {

@@ -62,12 +62,18 @@ void Findings::LoseVersion(std::string_view key, Revision revision) {
 
 void Findings::AddRange(RepairReport::Revisions range,
                         std::vector<RepairReport::Revisions>* ranges) const {
-  if (ranges->empty() ||
-      (range.first > ranges->back().last + 1 && ranges->size() < max_listed_)) {
-    return ranges->push_back(range);
+  auto at = std::ranges::partition_point(
+      *ranges, [&](const auto& each) { return each.last + 1 < range.first; });
+  const bool is_apart = at == ranges->end() || range.last + 1 < at->first;
+  if (ranges->empty() || (is_apart && ranges->size() < max_listed_)) {
+    ranges->insert(at, range);
+    return;
   }
-  ranges->back() = {std::min(ranges->back().first, range.first),
-                    std::max(ranges->back().last, range.last)};
+  if (at == ranges->end()) --at;
+  *at = {std::min(at->first, range.first), std::max(at->last, range.last)};
+  for (; at + 1 != ranges->end() && at[1].first <= at->last + 1;
+       ranges->erase(at + 1))
+    at->last = std::max(at->last, at[1].last);
 }
 
 void Findings::LoseKey(std::string_view key, Revision revision) {
@@ -106,6 +112,8 @@ void Findings::SetResult(Revision revision, uint64_t keys,
 
 RepairReport Findings::Report() const {
   RepairReport report = report_;
+  std::ranges::stable_sort(report.lost_versions, {},
+                           &RepairReport::Key::revision);
   for (int i = 0; i < kTableCount; ++i) {
     if (!tables_[i]) continue;
     report.incomplete_tables.emplace_back(TableName(static_cast<Table>(i)));

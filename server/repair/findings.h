@@ -49,7 +49,6 @@ class Findings {
   // Whether the history lacks a value, or may lack a change.
   bool lost_history() const;
 
-  // REQUIRES: ascending revisions
   void LoseVersion(std::string_view key, Revision revision);
   void LoseKey(std::string_view key, Revision revision);
   void DoubtKey(std::string_view key, Revision revision);

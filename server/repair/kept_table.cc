@@ -1,9 +1,13 @@
 #include "server/repair/kept_table.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <string>
 #include <utility>
 
 #include "engine/keep/check.h"
+#include "engine/keep/journal_reader.h"
 #include "engine/meta.h"
 #include "engine/store/restore.h"
 
@@ -32,7 +36,62 @@ void KeepEverything(Revision compacted, Attempt* attempt) {
       "keeps everything; set yours again, and then remove that one");
 }
 
+// A put from the log may be at another place of its revision.
+StatusOr<bool> HasPut(const engine::View& view, std::string_view key,
+                      ChangeId put) {
+  const auto row = view.NewIterator(Table::kKey);
+  for (row->Seek(RevisionKey({put.main, 0}, /*tombstone=*/false).view());
+       row->Valid() && ChangeAt(row->key(), kNoEnd).main == put.main;
+       row->Next()) {
+    if (std::string_view changed;
+        ChangeAt(row->key(), kNoEnd) == put ||
+        (DecodeKey(row->value(), &changed) && changed == key))
+      return true;
+  }
+  RETURN_IF_ERROR(row->status());
+  return false;
+}
+
 }  // namespace
+
+Status FillHolesFromJournal(CopiedKeys* keys, Attempt* attempt) {
+  if (keys->holes.empty() || attempt->findings.LostRowsOf(Table::kKept))
+    return Status::Ok();
+  ASSIGN_OR_RETURN(const auto view, attempt->draft.Commit());
+  ASSIGN_OR_RETURN(const auto plan, keep::ReadPlan(*view));
+  if (!plan) return Status::Ok();
+  ASSIGN_OR_RETURN(const keep::Progress progress, keep::ReadProgress(*view));
+  // The journal has all changes after this, and after their keys' floors.
+  Revision listed =
+      std::max(progress.gap.revision, keys->holes[0].begin.main - 1);
+  for (const keep::Loss& loss : progress.losses)
+    listed = std::max(listed, loss.until.revision);
+  std::map<std::string, ChangeId, std::less<>> last_puts;
+  keep::BlockCache no_cache;
+  keep::JournalReader journal(view.get(), {view.get(), &no_cache, nullptr});
+  RETURN_IF_ERROR(journal.ForEach(listed, [&](const keep::JournalEntry& entry) {
+    if (const auto at = last_puts.find(entry.key); at != last_puts.end())
+      last_puts.erase(at);
+    if (entry.created == keep::kNever &&
+        Overlaps(keys->holes, entry.id, entry.id) &&
+        entry.id.main > plan->policy.FloorOf(entry.key, progress.saved))
+      last_puts.emplace(entry.key, entry.id);
+    return true;
+  }));
+  for (const auto& [key, put] : last_puts) {
+    ASSIGN_OR_RETURN(const bool exists, HasPut(*view, key, put));
+    if (exists) continue;
+    keys->has_lost_values = true;
+    RETURN_IF_ERROR(attempt->draft.Put(
+        Table::kKey, RevisionKey(put, /*tombstone=*/false).view(),
+        EncodeKeyValue({.key = key,
+                        .create_revision = put.main,
+                        .mod_revision = put.main,
+                        .version = 1,
+                        .value = kLostValue})));
+  }
+  return Status::Ok();
+}
 
 Status ReconcileKeptHistory(Revision last, Attempt* attempt) {
   Draft& draft = attempt->draft;

@@ -1,6 +1,7 @@
 #ifndef STRATA_SERVER_REPAIR_KEPT_TABLE_H_
 #define STRATA_SERVER_REPAIR_KEPT_TABLE_H_
 
+#include "server/repair/key_table.h"
 #include "server/repair/tables.h"
 
 namespace strata::server::repair {
@@ -9,6 +10,11 @@ namespace strata::server::repair {
 // so that a lost version never looks like an absent key. `last` is the key
 // table's last revision. Runs before the log is replayed.
 Status ReconcileKeptHistory(Revision last, Attempt* attempt);
+
+// Without index files, only the journal of kept history names the keys of a
+// hole. Gives kLostValue to each key whose last listed change is a missing put.
+// REQUIRES: ReconcileKeptHistory has run
+Status FillHolesFromJournal(CopiedKeys* keys, Attempt* attempt);
 
 }  // namespace strata::server::repair
 

@@ -4,6 +4,7 @@
 #include "engine/keyspace/stamps.h"
 #include "engine/store/key_count.h"
 #include "engine/store/lease_table.h"
+#include "engine/store/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::server::repair {
@@ -26,7 +27,35 @@ StatusOr<bool> HasLostValue(const engine::Store& store, std::string_view key,
   return lost;
 }
 
+// The puts that the journal still lists, and that no block has.
+Status Losses::ListKeptVersions() {
+  const auto pinned = store_->Pin();
+  engine::PastReader past(*pinned);
+  const engine::KeptState& kept = past.kept();
+  if (kept.progress().unchecked) return Status::Ok();  // a part is unreadable
+  keep::JournalReader journal = kept.NewJournalReader();
+  for (ChangeId from;;) {
+    RETURN_IF_ERROR(
+        ShowProgress(attempt_->options,
+                     {"finishing", static_cast<uint64_t>(from.main.value()),
+                      static_cast<uint64_t>(kept.revision().value())}));
+    ASSIGN_OR_RETURN(const auto entries, journal.From(from));
+    if (entries.empty()) return Status::Ok();
+    for (const keep::JournalEntry& entry : entries) {
+      const Revision at = entry.id.main;
+      const bool is_delete = entry.created > Revision() && entry.created <= at;
+      if (is_delete || at <= kept.PendingPurge(entry.key) ||
+          at <= kept.policy().FloorOf(entry.key, kept.compacted()))
+        continue;
+      ASSIGN_OR_RETURN(const auto put, past.FindChange(entry.key, entry.id));
+      if (!put) findings_.LoseVersion(entry.key, at);
+    }
+    from = {entries.back().id.main, entries.back().id.sub + 1};
+  }
+}
+
 Status Losses::ListVersions(const engine::View& draft) {
+  if (findings_.LostRowsOf(Table::kKept)) RETURN_IF_ERROR(ListKeptVersions());
   if (!keys_.has_lost_values) return Status::Ok();
   const auto row = draft.NewIterator(Table::kKey);
   for (const ChangeRange& gap : keys_.gaps) {

@@ -300,9 +300,10 @@ class Repair {
     RETURN_IF_ERROR(ShowProgress(options_, {"copying"}));
     RETURN_IF_ERROR(attempt.draft.Open());
     RETURN_IF_ERROR(CopyTables(&attempt));
-    ASSIGN_OR_RETURN(const CopiedKeys keys, CopyKeys(&attempt));
+    ASSIGN_OR_RETURN(CopiedKeys keys, CopyKeys(&attempt));
     RETURN_IF_ERROR(ReconcileTables(keys.place.revision, &attempt));
     RETURN_IF_ERROR(ReconcileKeptHistory(keys.place.revision, &attempt));
+    RETURN_IF_ERROR(FillHolesFromJournal(&keys, &attempt));
     ASSIGN_OR_RETURN(const auto last, Replay(keys, &attempt));
     if (!last) {
       if (std::exchange(*failed_rewind, keys.place.revision) >=

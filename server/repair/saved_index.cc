@@ -67,6 +67,8 @@ Status SavedIndex::Open(const std::string& directory,
 Status SavedIndex::AddFile(const std::string& directory, uint64_t id) {
   const std::string path =
       JoinPath(directory, engine::run_format::FileName(id));
+  // For a backup, the path leads through a file, which is another error.
+  if (!options_->env->Exists(path)) return NotFoundError(path);
   ASSIGN_OR_RETURN(const auto file,
                    options_->env->Open(path, OpenMode::kReadOnly));
   ASSIGN_OR_RETURN(auto run, engine::SortedRun::Open(file.get(), id));

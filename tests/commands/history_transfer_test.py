@@ -90,6 +90,34 @@ class TransferTest(unittest.TestCase):
                 done = run(STRATAUTL, "db", "get", key, store, "--at", f"2023-11-14T22:13:{second}Z")
                 self.assertEqual((done.stdout[2:-1], "were lost" in done.stderr), (value or "", value is None))
 
+    def test_a_key_may_be_unknown_right_after_its_delete(self) -> None:
+        def line(revision: int, **fields: Any) -> str:
+            return json.dumps({"revision": revision, "time": f"2024-01-01T00:00:0{revision}Z", **fields}) + "\n"
+
+        source = self.load("".join(['{"strata_history":1}\n', line(2, key="a", value="1"), line(3, key="a", deleted=True),
+                                    line(4, lost_key="a"), line(5, key="a", value="2"),
+                                    line(6, gap_begin="a", gap_end="b"), '{"changes":3}\n']))
+        for store in source, self.load(self.export(source)):
+            for second, is_lost in (3, False), (5.5, False), (4.5, True):
+                done = run(STRATAUTL, "db", "get", "a", store, "--at", f"2024-01-01T00:00:0{second}Z")
+                self.assertEqual("were lost" in done.stderr, is_lost, second)
+
+    def test_a_change_whose_stamp_a_repair_has_lost_gets_that_of_its_revision(self) -> None:
+        stamp = {"time": "2024-01-01T00:00:00.000000Z", "author": "ann"}
+        rows = [{"revision": 2, **stamp, "key": key, "value": ""} for key in "abc"]
+        lines = [{"strata_history": 1}, *(row if row["key"] == "b" else {name: row[name] for name in row.keys() - stamp}
+                                          for row in rows), {"changes": 3}]
+        self.assertEqual(self.rows(self.load("".join(json.dumps(line) + "\n" for line in lines))), rows)
+
+    def test_a_backup_of_a_store_with_index_files_is_repaired(self) -> None:
+        store = self.load(HEADER + "".join(f"k{i},{'SPOIL' * (i == 9)},{1700000000 + i},ann,\n" for i in range(3000)))
+        run(STRATAUTL, "db", "put", "opened", "", "--data-dir", store)
+        backup = store.with_name("backup")
+        run(STRATAUTL, "snapshot", "save", backup, "--data-dir", store)
+        backup.write_bytes(backup.read_bytes().replace(b"SPOIL", b"spoil"))
+        done = run(STRATAUTL, "db", "repair", "--data-dir", backup, "--to", store.with_name("repaired"))
+        self.assertEqual(done.returncode, 7, done.stderr)
+
     def test_rows_of_one_transaction_stay_together(self) -> None:
         table = ("key,value,time,author,deleted,tx\na,1,1700000000,ann,,7\nb,1,1700000000000,ann,0.0,7\n"
                  "a,2,2023-11-14 23:13:20+01,ann,f,8\nb,,1700000000.5,ann,DELETE,8\n")

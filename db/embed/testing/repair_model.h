@@ -284,6 +284,9 @@ inline void CheckPast(Db* db, const Repaired& repaired, const Contents& truth) {
   for (const auto& [revision, deed] : truth.deeds) {
     done.insert(deed);
     if (revision >= doubted) continue;
+    const auto then = db->RevisionAt(deed.time.value());
+    EXPECT_TRUE(!then.ok() || *then == revision)
+        << *then << " for " << revision;
     const auto found = db->Get(deed.key, revision);
     if (found.ok()) {
       EXPECT_EQ(
