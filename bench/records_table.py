@@ -50,25 +50,29 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--value-sizes", type=int, nargs="+", default=VALUE_SIZES, metavar="BYTES")
     parser.add_argument("--records-memory", metavar="SIZE", help="for the section low memory; by default 128MiB")
     parser.add_argument("--reuse-reports", action="store_true",
-                        help="in the sections on real records, measure only what has no report in --out")
+                        help="in the sections on real records and history, measure only what has no report in --out")
 
 
 def data_set(args: argparse.Namespace, name: str) -> pathlib.Path:
     return real_records.make(args.records or args.out / "records", name, args.records_limit)
 
 
-def report_of(args: argparse.Namespace, name: str, make_data: Callable[[], pathlib.Path], engines: Iterable[str],
-              rows: Iterable[str], *flags: str) -> Any:
-    """Runs stratabench, and keeps its report in --out."""
+def saved_report(args: argparse.Namespace, name: str, make_words: Callable[[], list[str]]) -> Any:
+    """Runs `stratabench run` with those words, and keeps its report in --out."""
     path = args.out / f"{name}.json"
     if not (args.reuse_reports and path.exists()):
-        report = stratabench_report(args, "run", "embedded", f"--data={make_data()}", "--data-value=value",
-                                    f"--engine={','.join(engines)}", f"--rows={','.join(rows)}",
-                                    f"--rounds={args.rounds}", *flags)
+        report = stratabench_report(args, "run", *make_words())
         if not any(one["metrics"] for one in report["measurements"]):
             raise Skipped(" ".join(report["conclusions"]))
         path.write_text(json.dumps(report), encoding="utf-8")
     return json.loads(path.read_text(encoding="utf-8"))
+
+
+def report_of(args: argparse.Namespace, name: str, make_data: Callable[[], pathlib.Path], engines: Iterable[str],
+              rows: Iterable[str], *flags: str) -> Any:
+    return saved_report(args, name, lambda: [
+        "embedded", f"--data={make_data()}", "--data-value=value", f"--engine={','.join(engines)}",
+        f"--rows={','.join(rows)}", f"--rounds={args.rounds}", *flags])
 
 
 def records_in(report: Any) -> str:

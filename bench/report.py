@@ -21,6 +21,7 @@ from collections.abc import Callable
 import backup_table
 import cost_plot
 import embedded_table
+import history_table
 import pods_table
 import postgres_compare
 import postgres_kubernetes
@@ -74,7 +75,8 @@ SECTIONS: dict[str, Callable[[ServerTables], str]] = {
     "low memory": lambda tables: records_table.measure_low_memory(tables.args),
     "edits": lambda tables: records_table.measure_edits(tables.args),
     "value sizes": lambda tables: records_table.measure_sizes(tables.args),
-    "threads": lambda tables: threads_table.measure(tables.args),
+    "threads": lambda tables: threads_table.measure(tables.args, describe_machine()),
+    "history": lambda tables: history_table.measure(tables.args),
     "embedded": lambda tables: embedded_table.measure(tables.args),
     "postgres": lambda tables: postgres_compare.measure(tables.args),
     "kubernetes on postgres": lambda tables: postgres_kubernetes.measure(tables.args),
@@ -118,6 +120,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--large-keys", type=int, default=1_000_000, help="keys for memory and restart time")
     records_table.add_arguments(parser)
     embedded_table.add_arguments(parser)
+    history_table.add_arguments(parser)
     parser.add_argument("--nodes", type=int, nargs=4, default=[20_000, 4000, 8000, 1600],
                         help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
     parser.add_argument("--search-steps", type=int, default=6, help="the most trials, and long runs, of one search")

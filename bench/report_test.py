@@ -29,9 +29,9 @@ PROGRAMS = [f"--{flag}={os.path.abspath(path)}"
             for flag, path in zip(["stratabench", "stratad", "stratautl", "echo", "threads-bench"], sys.argv[1:])]
 SMALL = ["--rounds=1", "--seconds=0.05", "--keys=20", "--large-keys=100", "--nodes", *["10"] * 4,
          "--trial-seconds=0.1", "--compact-seconds=0.1", "--pods-size=1MB", "--pods-etcd-size", "--pods-rate=100",
-         "--search-steps=1", "--step-seconds=0.2", "--failovers=1"]
+         "--search-steps=1", "--step-seconds=0.2", "--failovers=1", "--history-changes=20"]
 # The other sections with servers use the same code as the cost.
-SECTIONS = ["threads", "setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
+SECTIONS = ["threads", "history", "setup", "cost", "kubernetes", "pods", "failover", "large store", "backup"]
 
 
 class ReportTest(unittest.TestCase):
@@ -50,6 +50,7 @@ class ReportTest(unittest.TestCase):
         old, new = sections(before), sections(page.read_text())
         self.assertEqual([name for name in new if new[name] != old[name]], SECTIONS)
         self.assertRegex(new["threads"], r"view and get +(\| +[\d.,]+ ){4}\|\n")
+        self.assertRegex(new["history"], r"`get-time` +(\| +[\d.,]+/[\d.,]+/[\d.,]+ ){6}\|\n")
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")

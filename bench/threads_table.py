@@ -11,7 +11,7 @@ from server_tables import number
 from tables import table
 
 
-def measure(args: argparse.Namespace) -> str:
+def measure(args: argparse.Namespace, machine: str) -> str:
     """Many short runs in random order, so that a change of the machine's speed reaches all rows alike."""
     with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
         report = json.loads(subprocess.check_output(
@@ -27,4 +27,5 @@ def measure(args: argparse.Namespace) -> str:
     for read, setups in times.items():
         single, shared, separate = (statistics.median(values) for values in setups.values())
         rows.append([read, *map(number, (single, single / shared, single / separate, separate / shared))])
-    return table(rows, ["Read", "One thread, µs", "Speedup of two", "With two stores", "Ratio"])
+    return (table(rows, ["Read", "One thread, µs", "Speedup of two", "With two stores", "Ratio"])
+            + f"\n\n- Medians of {5 * args.rounds} runs: {machine}.")

@@ -1,7 +1,5 @@
 #include "bench/history/round.h"
 
-#include <zstd.h>
-
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -9,6 +7,7 @@
 
 #include "bench/engines/engines.h"
 #include "bench/engines/suite_reads.h"
+#include "bench/history/block_floor.h"
 #include "bench/measure/process_stat.h"
 #include "bench/measure/statistics.h"
 
@@ -123,7 +122,7 @@ class HistoryRunner {
       if (!Wants(row.name)) continue;
       RETURN_IF_ERROR(MeasureRead(row, seed).WithContext(row.name));
     }
-    if (Wants("zstd-floor")) RETURN_IF_ERROR(MeasureFloor());
+    if (Wants("block-floor")) RETURN_IF_ERROR(MeasureFloor());
     if (Wants("undo")) RETURN_IF_ERROR(MeasureUndo().WithContext("undo"));
     return result_;
   }
@@ -272,43 +271,11 @@ class HistoryRunner {
     return Status::Ok();
   }
 
-  // The least that an uncached read costs where versions share their bytes:
-  // zstd alone, on one block.
   Status MeasureFloor() {
-    constexpr size_t kBlocks = 100;
-    constexpr int64_t kBlockVersions = 32;
-    Random random(round_.seed);
-    std::vector<std::string> frames(kBlocks);
-    std::string plain;
-    for (std::string& frame : frames) {
-      std::string block;
-      int64_t left = kBlockVersions;
-      const auto add = [&](auto key, auto value, auto author) {
-        CopyRowsTo (&block)(key, value, author);
-        --left;
-      };
-      while (left > 0) {
-        const auto at = kFirstChange + random.Below(changes_);
-        RETURN_IF_ERROR(model_.Changes(
-            {ChangeQuery::kKey, model_.ChangeAt(at).key, left}, add));
-      }
-      frame.resize(ZSTD_compressBound(block.size()));
-      const size_t size =
-          ZSTD_compress(frame.data(), frame.size(), block.data(), block.size(),
-                        ZSTD_CLEVEL_DEFAULT);
-      if (ZSTD_isError(size) != 0)
-        return InternalError(ZSTD_getErrorName(size));
-      frame.resize(size);
-      plain.resize(std::max(plain.size(), block.size()));
-    }
-    const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> context(
-        ZSTD_createDCtx(), ZSTD_freeDCtx);
-    const CostMeter meter;
-    for (const std::string& frame : frames) {
-      ZSTD_decompressDCtx(context.get(), plain.data(), plain.size(),
-                          frame.data(), frame.size());
-    }
-    AddTime("zstd-floor", meter.Per(kBlocks).cpu_seconds);
+    ASSIGN_OR_RETURN(
+        const double seconds,
+        BlockFloor(&model_, round_.options.directory + "/floor", round_.seed));
+    AddTime("block-floor", seconds);
     return Status::Ok();
   }
 
@@ -368,7 +335,7 @@ class HistoryRunner {
 }  // namespace
 
 std::vector<std::string> HistoryRowNames() {
-  std::vector<std::string> names = {"write", "zstd-floor", "undo"};
+  std::vector<std::string> names = {"write", "block-floor", "undo"};
   for (const PastRow& row : kPastRows) names.emplace_back(row.name);
   return names;
 }

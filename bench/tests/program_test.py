@@ -98,7 +98,7 @@ class ProgramTest(unittest.TestCase):
         table = MANUAL[MANUAL.index("| Row of `history` |"):].split("\n\n")[0]
         listed = {name for line in table.splitlines()[1:] for name in re.findall("`(.+?)`", line.split("|")[1])}
         writes = {"write", "write-late", "plain", "written", "space"}
-        reads = listed - writes - {"zstd-floor", "undo"}
+        reads = listed - writes - {"block-floor", "undo"}
         line = "run history --operations 100 --keys 10 --rounds 1"
         rows = self.summary(f"{line} --rows deep") | self.summary(f"{line} --rows wide,jobs --engine strata")
         self.assertEqual(set(rows.pop(("deep", "forgetful"))), writes)
