@@ -112,7 +112,7 @@ class OldestRecords {
   Status AddUnknownAfter(std::string_view key, Revision erased,
                          Revision until) {
     if (erased == until) return Status::Ok();
-    const Status next = db_.Get(key, erased + 1).status();
+    Status next = db_.Get(key, erased + 1).status();
     if (next.reason() != Reason::kCompacted) return next;
     Add({erased + 1, std::string(key)});
     return Status::Ok();

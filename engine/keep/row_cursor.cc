@@ -24,8 +24,8 @@ std::string FieldsWithoutFrame(std::string_view key, std::string_view value) {
 
 KnownRows::Place KnownRows::Find(std::string_view from, Place near) {
   const ReaderLock lock(&lock_);
-  const auto is_found = [&](Rows::iterator row) {
-    return row != rows_.end() && row->second.from <= from && from <= row->first;
+  const auto is_found = [from, end = rows_.end()](Rows::iterator row) {
+    return row != end && row->second.from <= from && from <= row->first;
   };
   if (near && is_found(std::next(*near))) return std::next(*near);
   const auto row = rows_.lower_bound(from);

@@ -94,8 +94,8 @@ class TransferTest(unittest.TestCase):
         def line(revision: int, **fields: Any) -> str:
             return json.dumps({"revision": revision, "time": f"2024-01-01T00:00:0{revision}Z", **fields}) + "\n"
 
-        source = self.load("".join(['{"strata_history":1}\n', line(2, key="a", value="1"), line(3, key="a", deleted=True),
-                                    line(4, lost_key="a"), line(5, key="a", value="2"),
+        source = self.load("".join(['{"strata_history":1}\n', line(2, key="a", value="1"),
+                                    line(3, key="a", deleted=True), line(4, lost_key="a"), line(5, key="a", value="2"),
                                     line(6, gap_begin="a", gap_end="b"), '{"changes":3}\n']))
         for store in source, self.load(self.export(source)):
             for second, is_lost in (3, False), (5.5, False), (4.5, True):
