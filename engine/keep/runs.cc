@@ -16,6 +16,10 @@ constexpr int64_t kMergedRuns = 6;
 constexpr int64_t kBasePerBuffer = 3;
 constexpr int64_t kBasePerOpenRun = 16;
 constexpr size_t kRunsMax = 48;
+// A commit needs new pages before it frees the old ones. On a full disk, a trim
+// frees a tenth of the table, so one commit of a merge must move far less.
+constexpr int64_t kTablePerCommit = 32;
+constexpr int64_t kMergedBytesMin = 128 << 10;
 
 bool IsMerging(const Progress& progress) {
   return std::ranges::any_of(progress.runs, &Run::merging);
@@ -68,6 +72,9 @@ class MergeInput {
   }
   bool done() const { return rest_.empty(); }
   const Version& front() const { return rest_.front(); }
+  int64_t FreedByPop() const {
+    return rest_.size() == 1 ? block_.usage().bytes : 0;
+  }
   Status Pop() {
     rest_ = rest_.subspan(1);
     if (!done()) return Status::Ok();
@@ -117,13 +124,16 @@ Status MergeSome(const View& view, bool drains, Editor* editor,
     RETURN_IF_ERROR(inputs.emplace_back(view, run.id, editor).Load());
     if (inputs.back().done()) return InvalidRow({&kLayoutRow, 1});
   }
+  int64_t bytes_left =
+      std::max(progress->Total().bytes / kTablePerCommit, kMergedBytesMin);
   // After a repair, two runs may have the same version.
-  for (ChangeId last; !inputs.empty() && !editor->full();) {
+  for (ChangeId last; !inputs.empty() && !editor->full() && bytes_left > 0;) {
     const auto next =
         std::ranges::min_element(inputs, Precedes, &MergeInput::front);
     if (std::exchange(last, next->front().begin) != next->front().begin)
       RETURN_IF_ERROR(
           editor->AddVersion(progress->merging_into, next->front()));
+    bytes_left -= next->FreedByPop();
     RETURN_IF_ERROR(next->Pop());
     if (next->done()) inputs.erase(next);
   }

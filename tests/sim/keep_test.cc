@@ -389,14 +389,15 @@ TEST(KeepSimTest, AFullDiskHidesOnlyTheVersionsThatItHasLost) {
 }
 
 TEST(KeepSimTest, TheOldestGoesBeforeAFullDiskRefusesAWrite) {
-  for (const size_t members : {1, 3}) {
-    KeepBed bed(members);
+  for (const uint64_t seed : {1, 4, 5}) {
+    const size_t members = seed == 1 ? 1 : 3;
+    KeepBed bed(members, seed);
     for (size_t i = 0; i < members; ++i)
       bed.cluster.member(i).env()->SetCapacity(6 << 20);
     CHECK_OK(bed.Keep({"a", Duration::max()}));
     for (int round = 0; round < 150; ++round) {
       ASSERT_EQ(bed.Write("a", 10, 5000), Status::Ok())
-          << round << " with " << members;
+          << "round " << round << ", seed " << seed;
       bed.Compact();
       bed.Rest(2);
       ASSERT_TRUE(round < 70 || bed.FirstRule().bytes > 3U << 20) << round;
