@@ -47,7 +47,9 @@ TEST_P(RepairModelTest, DamageOfTheDatabase) {
     const auto env = victim_.Copy();
     Inflict(harm, victim_, &random_, env.get());
     const Repaired repaired = RepairAndCheck(env.get(), victim_.truth);
-    EXPECT_TRUE(harm > Harm::kRoot || repaired.report.complete);
+    EXPECT_TRUE(harm > Harm::kRoot || repaired.report.complete)
+        << testing::PrintToString(repaired.report.warnings)
+        << testing::PrintToString(repaired.report.faults);
     // These may take both copies of a dictionary that are in the file.
     const bool is_wide = (harm >= Harm::kEnd && harm <= Harm::kFirstRun) ||
                          harm >= Harm::kLiveCopy;

@@ -1,6 +1,7 @@
 #include "server/repair/repair.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <tuple>
@@ -28,7 +29,7 @@ namespace {
 using Origin = FileState::Origin;
 
 // Each costs a walk through the file.
-constexpr size_t kStatesTried = 4;
+constexpr size_t kStatesTried = 8;
 constexpr int64_t kSkippedRevisions = 1'000'000'000;
 
 Status RejoinInstead(const std::string& advice) {
@@ -179,8 +180,13 @@ class Repair {
     return member;
   }
 
-  // Keeps the best few. A root that is ahead of the log may be from before a
-  // restore.
+  // A root that is ahead of the log may be from before a restore.
+  std::tuple<bool, bool, LogIndex, size_t> RankOf(const FileState& one) const {
+    return {one.newest(), !log_->MayEndEarly(one.applied), one.applied,
+            one.buckets.size()};
+  }
+
+  // Keeps the best few.
   Status AddState(const btree::PageRef& root, Origin origin) {
     StatusOr<FileState> state =
         FileState::Read(*file_, root, origin, found_.last_bucket);
@@ -189,11 +195,8 @@ class Repair {
       return IsDamage(state.status()) ? Status::Ok() : state.status();
     }
     states_.push_back(*std::move(state));
-    std::ranges::stable_sort(
-        states_, std::greater(), [this](const FileState& one) {
-          return std::tuple(one.newest(), !log_->MayEndEarly(one.applied),
-                            one.applied, one.buckets.size());
-        });
+    std::ranges::stable_sort(states_, std::greater(),
+                             std::bind_front(&Repair::RankOf, this));
     if (states_.size() > kStatesTried) states_.pop_back();
     return Status::Ok();
   }
@@ -227,7 +230,25 @@ class Repair {
         RETURN_IF_ERROR(AddState({root}, Origin::kSearch));
     }
     if (states_.empty()) states_.push_back(FileState::Unknown());
-    return states_[0].newest() ? Status::Ok() : states_[0].Check(*file_);
+    return states_[0].newest() ? Status::Ok() : CheckBestStates();
+  }
+
+  // A compaction or a shrink leaves several roots of one entry, and reuses the
+  // pages of the older ones. Only a walk tells which is whole.
+  Status CheckBestStates() {
+    FileState& best = states_[0];
+    RETURN_IF_ERROR(best.Check(*file_));
+    for (auto at = states_.begin() + 1;
+         at != states_.end() && !best.whole() && RankOf(*at) == RankOf(best);
+         ++at) {
+      FileState tied = *at;
+      RETURN_IF_ERROR(tied.Check(*file_));
+      if (!tied.whole()) continue;
+      best = std::move(tied);
+      states_.erase(at);
+      break;
+    }
+    return Status::Ok();
   }
 
   // Any whole state that the log continues gives the exact store, even the

@@ -13,12 +13,15 @@
 
 #include "base/random.h"
 #include "base/testing/fake_env.h"
+#include "engine/btree/cursor.h"
 #include "engine/btree/inspect.h"
 #include "engine/btree/zstd/catalog.h"
 #include "engine/key_value.h"
+#include "engine/meta.h"
 #include "strata/db.h"
 #include "strata/repair.h"
 #include "strata/restore.h"
+#include "tests/harness/eventually.h"
 
 // Random stores, kinds of damage, and what a repair promises after any of them.
 namespace strata::repair_model {
@@ -125,6 +128,9 @@ class Victim {
       if (shape.compacted && round % 3 == 0)
         CHECK_OK(db->Compact(db->revision() - 1));
       CHECK_OK(db->Snapshot("/backup"));  // flushes
+      // Otherwise the file depends on timing. Shuffled runs race on purpose.
+      CHECK(GTEST_FLAG_GET(shuffle) ||
+            Eventually([&env] { return HasCompacted(env); }));
       images.push_back(BytesOf(&env, kDamagedDb));
       if (round != 4) continue;
       db = nullptr;  // writes the index
@@ -210,6 +216,21 @@ class Victim {
       CHECK_OK(db->By(random_.OneIn(2) ? "ann" : "bob")->Write(batch).status());
       if (random_.OneIn(8)) CHECK_OK(db->Put("job", "done"));
     }
+  }
+
+  static bool HasCompacted(const FakeEnv& env) {
+    const auto disk = env.AfterPowerLoss(PowerLoss::Everything());
+    const auto file = btree::Inspection::Open(disk.get(), kDamagedDb).value();
+    const btree::Tree tree = file->TreeOf(file->metas().Newest());
+    const btree::Bucket meta =
+        btree::FindBucket(tree.raw, btree::RootOf(tree.meta, {}).id, "meta")
+            .value();
+    const auto read = [&](std::string_view key) {
+      const auto row = btree::Find(tree.raw, meta, key).value();
+      return row ? row->value : std::string_view();
+    };
+    return read(engine::meta::kScheduledCompact) ==
+           read(engine::meta::kFinishedCompact);
   }
 
   // Whether the previous state is intact, and shares no root page with the last
