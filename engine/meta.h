@@ -34,7 +34,7 @@ inline constexpr std::string_view kIndexFile = "strataIndexFile";
 inline constexpr std::string_view kCompactionProgress = "strataCompaction";
 inline constexpr std::string_view kRowCounts = "strataRowCounts";
 // Strata only: the history's identity and the running checksum
-// (server/history/README.md).
+// (server/lineage/README.md).
 inline constexpr std::string_view kHistory = "strataHistory";
 inline constexpr std::string_view kChecksum = "strataChecksum";
 

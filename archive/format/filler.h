@@ -7,7 +7,7 @@
 #include <string_view>
 
 // A filler is archived in place of an entry of a shared log that applies no
-// request. A replay reads it as a mark (server/history/history.h).
+// request. A replay reads it as a mark (server/lineage/history.h).
 //
 // Each instance builds its fillers itself, and compares their checksums with
 // those that other releases have archived. So these bytes must never change,

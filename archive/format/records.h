@@ -49,7 +49,7 @@ struct Timeline {
   bool recovered() const { return forced && parent.end != LogIndex(); }
 };
 
-// Identifies a log up to one entry (server/history). 0 is unknown.
+// Identifies a log up to one entry (server/lineage). 0 is unknown.
 struct Fingerprint {
   uint64_t checksum = 0;  // the running checksum after the entry
   uint64_t epoch = 0;     // the nonce of its term

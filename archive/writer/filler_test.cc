@@ -8,7 +8,7 @@
 
 #include "archive/format/cursor.h"
 #include "archive/writer/testing/sim_fixture.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 
 namespace strata::archive {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "archive/format/segment.h"
 #include "archive/writer/log_range.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "server/state/command.h"
 
 namespace strata::archive {

@@ -15,7 +15,7 @@
 
 namespace strata::archive {
 
-// The identity of a member's history (server/history).
+// The identity of a member's history (server/lineage).
 struct HistoryIdentity {
   uint64_t id = 0;  // 0: unknown
   bool forced = false;

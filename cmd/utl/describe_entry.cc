@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "cmd/utl/describe.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "server/message_text.h"
 #include "server/state/command.h"
 #include "server/tenants/stored_limits.h"

@@ -7,7 +7,7 @@
 
 #include "base/text.h"
 #include "engine/keep/blocks.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 

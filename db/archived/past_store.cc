@@ -7,8 +7,8 @@
 #include "db/embed/views.h"
 #include "db/timed_view.h"
 #include "engine/history_gap.h"
-#include "engine/store/past_range.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_range.h"
+#include "engine/keep/read/past_reader.h"
 
 namespace strata::archived {
 

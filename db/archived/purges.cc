@@ -6,7 +6,7 @@
 #include "archive/format/cursor.h"
 #include "db/key_bounds.h"
 #include "engine/keep/coding.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_reader.h"
 #include "server/state/command.h"
 #include "server/tenants/stored_limits.h"
 

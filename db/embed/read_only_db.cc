@@ -23,7 +23,7 @@
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/store/lease_table.h"
-#include "engine/store/past_range.h"
+#include "engine/keep/read/past_range.h"
 #include "engine/txn_writes.h"
 #include "server/directory/read_only_store.h"
 #include "server/errors.h"

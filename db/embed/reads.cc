@@ -9,7 +9,7 @@
 #include "db/embed/stored_diff.h"
 #include "db/embed/views.h"
 #include "engine/errors.h"
-#include "engine/store/past_range.h"
+#include "engine/keep/read/past_range.h"
 #include "server/node/expirer.h"
 #include "server/replication/lost_log.h"
 

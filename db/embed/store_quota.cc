@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/posix/stderr_logger.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/store/pinned_reader.h"
 #include "server/node/quota_room.h"

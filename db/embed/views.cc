@@ -13,8 +13,8 @@
 #include "engine/arena.h"
 #include "engine/errors.h"
 #include "engine/keyspace/range_cursor.h"
-#include "engine/store/past_range.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_range.h"
+#include "engine/keep/read/past_reader.h"
 #include "server/errors.h"
 
 namespace strata::embed {

@@ -12,7 +12,7 @@
 #include "db/embed/write_limits.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/txn_writes.h"
 #include "server/node/quota_room.h"

@@ -9,7 +9,7 @@
 
 #include "engine/index/time_table.h"
 #include "engine/keep/journal_reader.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/keyspace/time_search.h"
 
 namespace strata::engine {

@@ -9,7 +9,7 @@
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/selection.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {

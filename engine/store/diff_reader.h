@@ -11,7 +11,7 @@
 #include "base/status.h"
 #include "engine/keyspace/changed_keys.h"
 #include "engine/requests.h"
-#include "engine/store/kept_listing.h"
+#include "engine/keep/read/kept_listing.h"
 
 namespace strata::engine {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/status.h"
-#include "engine/store/past_range.h"
+#include "engine/keep/read/past_range.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 

@@ -110,7 +110,7 @@ StoreImpl::StoreImpl(std::unique_ptr<Backend> backend,
                   logger),
       index_keeper_(&worker_, backend_.get(), state_.keyspace(),
                     state_.flusher(), &pacer_, options.index_file, logger),
-      purger_(&worker_, state_.keyspace(), state_.flusher(), &index_keeper_,
+      eraser_(&worker_, state_.keyspace(), state_.flusher(), &index_keeper_,
               options.index_file),
       hash_(kHashBounds),
       hash_revision_(kHashBounds),
@@ -361,7 +361,7 @@ Status StoreImpl::Close() {
     state_.flusher()->Close(status);
     kept_.EndRequests();
     shrinker_.Close();
-    purger_.Close();
+    eraser_.Close();
   }
   // The caller destroys what on_fatal and the other callbacks use.
   worker_.AwaitCallbacks();
@@ -376,7 +376,7 @@ void StoreImpl::Abandon() {
   state_.flusher()->Close(UnavailableError("the store was replaced"));
   kept_.EndRequests();
   shrinker_.Close();
-  purger_.Close();
+  eraser_.Close();
 }
 
 }  // namespace strata::engine

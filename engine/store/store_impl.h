@@ -14,10 +14,10 @@
 #include "engine/keyspace/read_changes.h"
 #include "engine/store/applied_state.h"
 #include "engine/store/index_keeper.h"
-#include "engine/store/kept_history.h"
+#include "engine/keep/work/kept_history.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/open_store.h"
-#include "engine/store/purger.h"
+#include "engine/store/eraser.h"
 #include "engine/store/store.h"
 #include "engine/work/compactor.h"
 #include "engine/work/conversion.h"
@@ -148,10 +148,10 @@ class StoreImpl final : public Store {
     });
   }
   void AfterCompactions(const std::function<void(Status)>& done) override {
-    purger_.AfterCompactions(done);
+    eraser_.AfterCompactions(done);
   }
   void PurgeIndex(const std::function<void(Status)>& done) override {
-    purger_.PurgeIndex(done);
+    eraser_.PurgeIndex(done);
   }
   std::vector<OldReader> OldReaders(Duration age) const override {
     return shrinker_.OldReaders(age);
@@ -182,7 +182,7 @@ class StoreImpl final : public Store {
   Scrub scrub_;
   RowConversion conversion_;
   IndexKeeper index_keeper_;
-  Purger purger_;
+  Eraser eraser_;
 
   std::atomic<uint64_t> txns_{0};  // written by the apply thread
   // Updated by any thread.

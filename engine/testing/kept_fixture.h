@@ -14,9 +14,9 @@
 #include "engine/keep/check.h"
 #include "engine/meta.h"
 #include "engine/store/diff_reader.h"
-#include "engine/store/past_range.h"
-#include "engine/store/past_reader.h"
-#include "engine/store/past_tally.h"
+#include "engine/keep/read/past_range.h"
+#include "engine/keep/read/past_reader.h"
+#include "engine/keep/read/past_tally.h"
 #include "engine/testing/index_bed.h"
 #include "engine/testing/kept_model.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_reader.h"
 #include "member/console/change_filter.h"
 #include "member/console/key_change.h"
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_reader.h"
 #include "readable/object.h"
 #include "readable/object_change.h"
 #include "readable/patch.h"

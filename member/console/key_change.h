@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/status.h"
-#include "engine/store/past_changes.h"
+#include "engine/keep/read/past_changes.h"
 #include "member/console/answer.h"
 #include "readable/object_change.h"
 #include "readable/object_selector.h"

@@ -18,7 +18,7 @@
 #include "base/time_text.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/stamp.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
 #include "member/console/change_list.h"

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/base64.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
 #include "rpc/api/local_copy.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "rpc/api/keep_call.h"
 #include "server/node/keeper.h"

@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/posix/process_stats.h"
 #include "base/status.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "proto/rpc.pb.h"
 #include "rpc/monitor/certificate_monitor.h"

@@ -11,7 +11,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "base/types.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 
 namespace strata::server {
 

@@ -10,7 +10,7 @@
 #include "base/testing/fake_env.h"
 #include "proto/raft_internal.pb.h"
 #include "server/directory/first_log.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "wal/wal.h"
 
 namespace strata::server {

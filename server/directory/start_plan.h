@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/log_summary.h"
-#include "server/history/data_summary.h"
+#include "server/lineage/data_summary.h"
 
 // What the start of a member does with its data directory. The rule: data is
 // set aside only if it is damaged, or if an operator's command gave it up.

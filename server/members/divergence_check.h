@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "engine/store/store.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "server/members/key_comparison.h"
 #include "server/members/member_context.h"
 #include "server/members/peer_gate.h"

@@ -9,7 +9,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/data_dir.h"
-#include "server/history/tracker.h"
+#include "server/lineage/tracker.h"
 #include "server/members/cluster_clock.h"
 #include "server/members/damage_alarms.h"
 #include "server/members/timers.h"

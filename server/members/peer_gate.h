@@ -11,7 +11,7 @@
 
 #include "base/mutex.h"
 #include "engine/store/store.h"
-#include "server/history/greeting.h"
+#include "server/lineage/greeting.h"
 #include "server/members/member_context.h"
 #include "server/members/peer_report.h"
 #include "server/members/quorum_witness.h"

@@ -7,7 +7,7 @@
 
 #include "raft/options.h"
 #include "server/directory/data_dir.h"
-#include "server/history/quorum_record.h"
+#include "server/lineage/quorum_record.h"
 #include "server/members/member_context.h"
 
 namespace strata::server {

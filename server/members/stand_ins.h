@@ -8,7 +8,7 @@
 
 #include "base/loop.h"
 #include "base/types.h"
-#include "server/history/greeting.h"
+#include "server/lineage/greeting.h"
 
 namespace strata::server {
 

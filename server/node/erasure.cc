@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "server/directory/snapshotter.h"
 #include "server/members/member_context.h"

@@ -16,7 +16,7 @@
 #include "strata/erase.h"
 
 namespace strata::engine {
-class KeptState;     // engine/keyspace/kept_state.h
+class KeptState;     // engine/keep/state/kept_state.h
 class PinnedReader;  // engine/store/pinned_reader.h
 class Store;         // engine/store/store.h
 }  // namespace strata::engine

@@ -13,7 +13,7 @@
 #include "engine/store/store.h"
 #include "engine/watch/watch_hub.h"
 #include "server/auth/auth.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "server/members/leader_client.h"
 #include "server/members/peer_report.h"
 #include "server/options.h"

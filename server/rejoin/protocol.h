@@ -10,7 +10,7 @@
 #include "base/status.h"
 #include "base/types.h"
 #include "server/directory/log_summary.h"
-#include "server/history/data_summary.h"
+#include "server/lineage/data_summary.h"
 #include "server/options.h"
 #include "snapshot/snap_file.h"
 #include "strata/level.h"

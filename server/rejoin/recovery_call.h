@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 #include "base/types.h"
-#include "server/history/data_summary.h"
+#include "server/lineage/data_summary.h"
 #include "snapshot/snap_file.h"
 
 // The gRPC method behind `stratactl cluster recover`. It needs no quorum, and

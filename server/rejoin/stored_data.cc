@@ -5,7 +5,7 @@
 #include "engine/meta.h"
 #include "server/directory/data_dir.h"
 #include "server/directory/read_only_store.h"
-#include "server/history/tracker.h"
+#include "server/lineage/tracker.h"
 
 namespace strata::server::rejoin {
 namespace {

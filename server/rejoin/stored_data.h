@@ -3,7 +3,7 @@
 
 #include "base/status.h"
 #include "server/directory/log_summary.h"
-#include "server/history/data_summary.h"
+#include "server/lineage/data_summary.h"
 #include "server/rejoin/context.h"
 
 // Describes the data of a member that runs no node. Changes no file.

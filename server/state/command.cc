@@ -16,7 +16,7 @@
 #include "base/utf8.h"
 #include "base/wire.h"
 #include "server/auth/auth_store.h"
-#include "server/history/history.h"
+#include "server/lineage/history.h"
 #include "strata/level.h"
 
 namespace strata::server {

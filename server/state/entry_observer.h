@@ -16,7 +16,7 @@ struct AppliedPoint {
   // 0 if it is not known, because the store already had a later entry.
   Revision revision = {};
   // The history's id, the nonce of the entry's term, and the running checksum
-  // (server/history/README.md). Each is 0 if it is not known.
+  // (server/lineage/README.md). Each is 0 if it is not known.
   uint64_t history = 0;
   uint64_t epoch = 0;
   uint64_t checksum = 0;

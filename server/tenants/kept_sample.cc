@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "engine/keep/byte_sampler.h"
-#include "engine/keyspace/kept_state.h"
+#include "engine/keep/state/kept_state.h"
 #include "server/tenants/prefix_scan.h"
 
 namespace strata::server {

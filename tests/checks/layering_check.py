@@ -65,7 +65,7 @@ def order_problem(name, included):
     if is_test_code(name) or name in layers.FORWARDS:
         return None
     order = layers.FOLDERS.get(folder_of(name), [])
-    here, there = os.path.dirname(name), os.path.dirname(included)
+    here, there = (layers.SAME_LAYER.get(folder, folder) for folder in map(os.path.dirname, (name, included)))
     if here not in order:
         return f"{here}/ is not among the FOLDERS of tests/checks/layers.py"
     if there in order and order.index(there) > order.index(here):

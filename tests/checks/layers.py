@@ -51,7 +51,7 @@ FOLDERS = {
     "readable": ["readable"],
     "recipes": ["recipes"],
     "server": ["server", "server/stats", "server/auth", "server/callers", "server/load",
-               "server/tenants", "server/history", "server/state", "server/space",
+               "server/tenants", "server/lineage", "server/state", "server/space",
                "server/replication/leadership", "server/replication",
                "server/directory", "server/replication/shared", "server/replication/standby",
                "server/replication/seed", "server/repair",
@@ -76,6 +76,9 @@ FOLDERS = {
             "cmd/ctl/concurrency", "cmd/ctl/undo", "cmd/ctl/cluster", "cmd/ctl/access",
             "cmd/ctl/tools", "cmd"],
 }
+# The parts of kept history that use one of those folders, and that it uses.
+SAME_LAYER = {"engine/keep/state": "engine/keyspace", "engine/keep/read": "engine/store",
+              "engine/keep/work": "engine/store"}
 # Headers that moved, under the names by which embedding programs may include
 # them. Nothing here does.
 FORWARDS = ["engine/backend_dir.h", "engine/store.h", "engine/watch_hub.h",

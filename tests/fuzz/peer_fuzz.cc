@@ -11,7 +11,7 @@
 #include "rpc/peer/codec.h"
 #include "rpc/peer/identity.h"
 #include "rpc/peer/zstd_stream.h"
-#include "server/history/greeting.h"
+#include "server/lineage/greeting.h"
 #include "server/rejoin/protocol.h"
 #include "server/rejoin/recovery_call.h"
 #include "tests/fuzz/input.h"

@@ -8,8 +8,8 @@
 
 #include "engine/backends/btree_backend.h"
 #include "engine/meta.h"
-#include "server/history/greeting.h"
-#include "server/history/quorum_record.h"
+#include "server/lineage/greeting.h"
+#include "server/lineage/quorum_record.h"
 #include "server/state/removed.h"
 #include "tests/plants/planted.h"
 #include "tests/sim/operator.h"

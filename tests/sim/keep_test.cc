@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/random.h"
-#include "engine/store/past_range.h"
-#include "engine/store/past_reader.h"
+#include "engine/keep/read/past_range.h"
+#include "engine/keep/read/past_reader.h"
 #include "server/node/keeper.h"
 #include "server/node/quota_room.h"
 #include "server/testing/requests.h"

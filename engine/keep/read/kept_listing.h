@@ -1,0 +1,101 @@
+#ifndef STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_
+#define STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_
+
+#include <deque>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/status.h"
+#include "engine/keep/policy.h"
+#include "engine/keep/writer_hash.h"
+#include "engine/key_value.h"
+
+// Finds what has changed in a span of keys and of kept revisions. There are two
+// ways: scan the changes of all keys, or walk the span's keys. As for recent
+// history, the cheaper one is not known, so each gets the work that the other
+// has wasted. Both classes hold nothing of the store between calls, whose work
+// is bounded, and are used by one thread at a time.
+namespace strata::engine {
+
+class PastReader;  // engine/keep/read/past_reader.h
+
+// In revision order.
+class KeptChanges {
+ public:
+  struct Listed {
+    ChangeId id;
+    std::string key;
+  };
+
+  KeptChanges(keep::KeySpan keys, Revision after, keep::WriterHash writer,
+              bool deletes)
+      : keys_(std::move(keys)),
+        writer_(writer),
+        deletes_(deletes),
+        until_(after) {}
+
+  // Visits the changes of further revisions, if any, and perhaps purged ones
+  // and those of other writers.
+  // REQUIRES: until() < `limit`
+  using Visit = std::function<void(ChangeId id, std::string_view key)>;
+  Status ListMore(PastReader* past, Revision limit, const Visit& visit);
+  Revision until() const { return until_; }
+
+ private:
+  // A walk of the keys. It is given up when its work or memory runs out.
+  struct Walk {
+    keep::KeySpan rest;
+    Revision limit;
+    size_t work_left;
+    std::set<std::string> next = {};  // before `rest`
+    std::deque<Listed> found = {};
+    size_t bytes = 0;
+  };
+  Status WalkSome(PastReader* past, const Visit& visit);
+
+  const keep::KeySpan keys_;
+  const keep::WriterHash writer_;
+  const bool deletes_;  // puts may be left out
+  std::optional<Walk> walk_;
+  Revision until_;
+  size_t wasted_ = 0;  // by the scan
+  size_t tried_ = 0;   // the work of the last walk that failed
+};
+
+// In key order: the keys that may differ between two revisions.
+class KeptDiffKeys {
+ public:
+  KeptDiffKeys(keep::KeySpan keys, Revision after, Revision until)
+      : rest_(std::move(keys)), after_(after), until_(until), scanned_(after) {}
+
+  // As in ChangedKeys.
+  Status Search(PastReader* past);
+  bool ready() const { return !listed_.empty(); }
+  std::string Take() {
+    return std::move(listed_.extract(listed_.begin()).value());
+  }
+  bool done() const { return !ready() && rest_.empty(); }
+  const std::string& position() const {
+    return ready() ? *listed_.begin() : rest_.begin;
+  }
+  size_t memory_bytes() const { return changed_bytes_; }
+
+ private:
+  keep::KeySpan rest_;  // not listed yet
+  const Revision after_;
+  const Revision until_;
+  std::set<std::string> listed_;
+
+  // The scan. It gives up when it has found too many keys.
+  Revision scanned_;
+  std::set<std::string> changed_;
+  size_t changed_bytes_ = 0;
+  int64_t credit_ = until_ - after_ <= 1000 ? 1 : 0;  // a short one goes first
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEEP_READ_KEPT_LISTING_H_

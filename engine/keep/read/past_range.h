@@ -1,0 +1,70 @@
+#ifndef STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_
+#define STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/status.h"
+#include "engine/requests.h"
+#include "engine/keep/read/past_keys.h"
+
+// Gets, ranges and views at revisions that may be compacted, but kept.
+namespace strata::engine {
+
+class PinnedReader;  // engine/store/pinned_reader.h
+
+// A range with etcd's limits, filters and sorting, in steps of bounded work.
+// Holds nothing of the store between them. Used by one thread at a time.
+class PastRange {
+ public:
+  // Gets the size that the rows will have, before one is copied. An error ends
+  // the read.
+  using Charge = std::function<Status(uint64_t bytes, uint64_t keys)>;
+
+  // Copies the keys. REQUIRES: the request has a revision and a key
+  explicit PastRange(const RangeRequest& request, Charge charge = nullptr);
+
+  // Returns true when the result is complete.
+  StatusOr<bool> Step(const PinnedReader& reader);
+  // Owns its bytes. Call once.
+  RangeResult Take();
+
+ private:
+  bool sorts() const;
+  Status Add(KeyValue kv);
+  // The limit of bytes applies only if no later row can precede these.
+  void SortAndCut(bool is_final);
+
+  RangeRequest request_;
+  const std::string single_;  // the key, unless it is a range
+  const Charge charge_;
+  PastKeys keys_;
+  std::vector<std::string> rows_;
+  size_t filtered_ = 0;  // the records that gave no row
+  uint64_t bytes_ = 0;
+  RangeResult result_;
+};
+
+// Like the methods of `reader`, and also for kept revisions.
+StatusOr<RangeResult> ReadPastRange(const PinnedReader& reader,
+                                    const RangeRequest& request);
+StatusOr<std::optional<Timestamp>> ReadPastDeadline(const PinnedReader& reader,
+                                                    std::string_view key,
+                                                    Revision revision);
+// One slice of that for many keys: appends the results of at least one more.
+Status ReadPastDeadlines(const PinnedReader& reader,
+                         std::span<const std::string_view> keys,
+                         Revision revision,
+                         std::vector<std::optional<Timestamp>>* deadlines);
+
+// OK if any key can be read at `revision`.
+Status CheckViewRevision(const PinnedReader& reader, Revision revision);
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEEP_READ_PAST_RANGE_H_

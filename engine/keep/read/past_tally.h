@@ -1,0 +1,58 @@
+#ifndef STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_
+#define STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_
+
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "engine/keep/policy.h"
+#include "engine/keep_requests.h"
+#include "engine/key_value.h"
+#include "strata/erase.h"
+
+namespace strata::engine {
+
+class PastReader;    // engine/keep/read/past_reader.h
+class PinnedReader;  // engine/store/pinned_reader.h
+
+inline keep::KeySpan SpanOf(const PurgedName& purged) {
+  return purged.is_prefix ? keep::KeySpan::OfPrefix(purged.name)
+                          : keep::KeySpan::OfKey(purged.name);
+}
+
+// Counts what a purge at the revision `at` would remove, in slices. Used by one
+// thread at a time.
+class PastTally {
+ public:
+  // REQUIRES: NamesOf has returned `names`
+  PastTally(std::vector<PurgedName> names, Revision at)
+      : names_(std::move(names)), at_(at), rest_(SpanOf(names_.front())) {}
+
+  // The counts are exact after the last step.
+  Status Step(const PinnedReader& reader);
+  const PurgeCounts& counts() const { return counts_; }
+  // The purge removes no later change.
+  Revision last_removed() const { return counts_.exact ? last_removed_ : at_; }
+
+ private:
+  Status CountKey(PastReader* past);
+  void EndName(const PastReader& past);
+
+  const std::vector<PurgedName> names_;
+  const Revision at_;
+  PurgeCounts counts_;
+  Revision last_removed_;
+
+  size_t name_ = 0;
+  keep::KeySpan rest_;            // of that name
+  std::set<std::string> keys_;    // before the rest
+  std::optional<ChangeId> next_;  // of the first key, once it has begun
+  bool name_has_past_ = false;
+  bool key_has_past_ = false;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEEP_READ_PAST_TALLY_H_

@@ -1,0 +1,217 @@
+#include "engine/keep/state/kept_state.h"
+
+#include <algorithm>
+
+#include "engine/keep/journal_reader.h"
+#include "engine/keyspace/stamps.h"
+
+namespace strata::engine {
+namespace {
+
+// The time of a revision before which all changes have been purged.
+constexpr int64_t kEarliestMicros = 1;
+
+std::optional<Timestamp> ShownTime(const keep::Floor& floor) {
+  return floor.micros > kEarliestMicros ? Stamp{.micros = floor.micros}.time()
+                                        : std::nullopt;
+}
+
+}  // namespace
+
+KeptState::KeptState(const Keyspace& keyspace) : keyspace_(keyspace) {
+  {
+    const ReaderLock lock(&keyspace.lock);
+    plan_ = keyspace.kept_plan.Share();
+    progress_ = keyspace.kept_progress.Share();
+    state_ = keyspace.state.Share();
+    rows_ = keyspace.kept_rows.Share();
+    compacted_ = keyspace.compacted;
+    revision_ = keyspace.revision();
+    pin_.emplace(&keyspace.pins, std::min(keyspace.saved, compacted_));
+  }
+  used_ = plan_ != nullptr;
+  if (used_) return;
+  plan_ = std::make_shared<keep::Plan>();
+  progress_ = std::make_shared<keep::Progress>();
+}
+
+keep::RowCursor KeptState::NewCursor() const {
+  return {&view(), &keyspace_.history_blocks, rows_.get()};
+}
+
+keep::JournalReader KeptState::NewJournalReader() const {
+  return {&view(), NewCursor()};
+}
+
+std::span<const keep::Sweep> KeptState::sweeps() const {
+  return {std::ranges::upper_bound(plan_->sweeps, progress_->swept, {},
+                                   &keep::Sweep::id),
+          plan_->sweeps.end()};
+}
+
+Revision KeptState::PendingPurge(std::string_view key) const {
+  Revision last;
+  for (const keep::Sweep& sweep : sweeps()) {
+    if (sweep.kind == keep::Sweep::Kind::kPurge && sweep.keys.Contains(key))
+      last = sweep.until;
+  }
+  return last;
+}
+
+// If the journal lacks the revision, the next entry's time is late enough. But
+// what a purge holds lacks only purged changes, so there the state was reached
+// with the previous entry, and the times in between can be read too.
+StatusOr<int64_t> KeptState::JournalTime(Revision revision) const {
+  keep::JournalReader journal = NewJournalReader();
+  const keep::Floor& held = policy().held;
+  if (!policy().holds() || revision < held.revision || revision > intact() ||
+      progress_->gap.revision > held.revision || !progress_->losses.empty()) {
+    ASSIGN_OR_RETURN(const auto next, journal.From({revision, 0}));
+    return next.empty() ? 0 : next.front().micros;
+  }
+  std::optional<int64_t> last;
+  for (Revision after = revision; !last && after > held.revision;) {
+    after = std::max(after - (revision - after) - 1, held.revision);
+    RETURN_IF_ERROR(
+        journal.ForEach(after, [&](const keep::JournalEntry& entry) {
+          if (entry.id.main <= revision) last = entry.micros;
+          return entry.id.main < revision;
+        }));
+  }
+  return last.value_or(std::max(held.micros, kEarliestMicros));
+}
+
+// Damage leaves the time unknown. The reads that need those rows report it.
+keep::Floor KeptState::WithTime(Revision revision) const {
+  if (revision <= Revision(1)) return {revision, 0};
+  if (revision == policy().held.revision) return policy().held;
+  StampReader stamps(keyspace_);
+  const StatusOr<Stamp> stamp = stamps.At(revision);
+  Stamp found = stamp.ok() ? *stamp : Stamp();
+  if (!found.known() && used_) {
+    const StatusOr<int64_t> listed = JournalTime(revision);
+    if (listed.ok()) found.micros = *listed;
+  }
+  return {revision, found.known() ? found.micros : keep::kUnknownTime};
+}
+
+HistoryGap KeptState::GapOf(std::string_view key) const {
+  using enum HistoryGap::Cause;
+  const keep::Region& region = policy().RegionOf(key);
+  HistoryGap gap = {.cause = region.owner != 0 ? kTooOld : kNoRule,
+                    .prefix = policy().RuleOf(key).rule.prefix};
+  keep::Floor floor =
+      region.owner != 0 ? region.floor : WithTime(policy().Base(compacted_));
+  if (region.floor.revision == policy().missed) gap.cause = kLost;
+  if (progress_->ReadersGap().revision > floor.revision) {
+    floor = progress_->ReadersGap();
+    gap.cause = kLost;
+  }
+  gap.oldest_revision = floor.revision;
+  gap.oldest_time = ShownTime(floor);
+  return gap;
+}
+
+KeptPrefix KeptState::Describe(const keep::Region& rule) const {
+  const HistoryGap gap = GapOf(rule.rule.prefix);
+  KeptPrefix kept = {.rule = rule.rule,
+                     .oldest_revision = gap.oldest_revision,
+                     .oldest_time = gap.oldest_time,
+                     .cut_short = rule.cut_short,
+                     .lost = gap.cause == HistoryGap::Cause::kLost,
+                     .counted = sweeps().empty()};
+  if (gap.oldest_revision == Revision(1))
+    kept.oldest_time = ShownTime(WithTime(Revision(2)));
+  if (rule.owner == 0) return kept;
+  const keep::Usage usage = progress_->UsageOf(rule.owner);
+  kept.bytes = usage.bytes;
+  kept.versions = usage.versions;
+  const auto raise = [&kept](const keep::Floor& floor, bool* cause) {
+    if (floor.revision <= kept.oldest_revision) return;
+    kept.oldest_revision = floor.revision;
+    kept.oldest_time = ShownTime(floor);
+    *cause = true;
+  };
+  const keep::KeySpan keys = rule.keys();
+  for (const keep::Loss& loss : progress_->losses) {
+    if (!loss.keys.Within(keys).empty()) raise(loss.until, &kept.lost);
+  }
+  for (const keep::Region& region : policy().regions) {
+    if (region.owner == rule.owner && region.is_cut())
+      raise(region.floor, &kept.cut_short);
+  }
+  return kept;
+}
+
+std::vector<KeptPrefix> KeptState::ListRules() const {
+  std::vector<KeptPrefix> rules;
+  for (const keep::Region& region : policy().regions) {
+    if (!region.removed) rules.push_back(Describe(region));
+  }
+  return rules;
+}
+
+Status KeptState::AddJournalTimes(keep::JournalReader* journal,
+                                  TimeSearch* search) const {
+  const auto for_each = [this](Revision from, const TimeTree::Visit& visit) {
+    return keep::ForEachRow(
+        view(), keep::JournalRowKey(keep::kSummaryRow, {from, 0}),
+        [&](auto key, auto value) -> StatusOr<bool> {
+          ASSIGN_OR_RETURN(const TimeSpan span,
+                           keep::DecodeRow<TimeSpan>(key, value));
+          return visit(span);
+        });
+  };
+  const auto add_each = [&](Revision first, Revision last) {
+    TimeSearch::Feeder feeder(search);
+    return journal->ForEachTime(first, last, [&](Revision at, int64_t micros) {
+      feeder.Add(at, micros);
+    });
+  };
+  return keyspace_.kept_times.Search({progress_, for_each, add_each},
+                                     Revision(), intact(), search);
+}
+
+// The journal lacks a key's changes up to its floor. So the result may reach a
+// floor only if the time has, and then it must.
+Status KeptState::Narrow(int64_t micros, keep::JournalReader* journal,
+                         TimeBounds* bounds) const {
+  if (bounds->ambiguous) return Status::Ok();
+  const auto reach = [&](const keep::Floor& floor) {
+    if (floor.micros <= micros && floor.revision <= bounds->latest) {
+      bounds->earliest = std::max(bounds->earliest, floor.revision);
+    }
+  };
+  reach(policy().held);
+  if (progress_->gap.micros != 0) reach(progress_->gap);  // a repair sets none
+  for (const keep::Loss& loss : progress_->losses) {
+    reach(loss.until);
+    if (micros < loss.unlisted.micros &&
+        loss.unlisted.micros != keep::kUnknownTime)
+      bounds->latest = std::clamp(loss.unlisted.revision - 1, bounds->earliest,
+                                  bounds->latest);
+  }
+  for (const keep::Region& region : policy().regions) reach(region.floor);
+  if (bounds->earliest == bounds->latest) return Status::Ok();
+  const auto is_unlisted = [bounds](const keep::Loss& loss) {
+    return loss.unlisted.revision <= bounds->latest &&
+           bounds->earliest < loss.until.revision;
+  };
+  if (bounds->latest > intact() ||
+      std::ranges::any_of(progress_->losses, is_unlisted))
+    return Status::Ok();
+  // A repair may have lost whole blocks, so within a gap one block must have
+  // the changes on both sides.
+  const bool in_gap = bounds->earliest < progress_->gap.revision;
+  ASSIGN_OR_RETURN(const auto entries,
+                   journal->From({bounds->earliest + (in_gap ? 0 : 1), 0}));
+  const auto next = std::ranges::upper_bound(entries, EndOf(bounds->earliest),
+                                             {}, &keep::JournalEntry::id);
+  if (in_gap && (next == entries.begin() || next == entries.end()))
+    return Status::Ok();
+  if (next == entries.end() || next->id.main > bounds->latest)
+    bounds->latest = bounds->earliest;
+  return Status::Ok();
+}
+
+}  // namespace strata::engine

@@ -1,0 +1,92 @@
+#ifndef STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_
+#define STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_
+
+#include <memory>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "engine/keep/progress.h"
+#include "engine/keyspace/keyspace.h"
+#include "engine/keyspace/time_search.h"
+#include "engine/time_bounds.h"
+#include "strata/keep.h"
+
+namespace strata::engine {
+
+namespace keep {
+class JournalReader;  // engine/keep/journal_reader.h
+class RowCursor;      // engine/keep/row_cursor.h
+}  // namespace keep
+
+// Which history a store has at one moment:
+//
+//            floor of a key        intact       compacted      revision
+//   ..............|------------------|--------------|--------------|
+//       gone        Table::kKept       index, key table and memtables
+//
+// It pins a state of the backend and delays compactions, so keep it briefly.
+// Thread-safe. The keyspace must outlive it.
+class KeptState {
+ public:
+  explicit KeptState(const Keyspace& keyspace);
+
+  // Whether the store has ever had a rule or a purge.
+  bool used() const { return used_; }
+  const keep::Policy& policy() const { return plan_->policy; }
+  const keep::Progress& progress() const { return *progress_; }
+  const std::shared_ptr<const ReadState>& state() const { return state_; }
+  const View& view() const { return *state_->view; }
+  Revision intact() const { return pin_->compacted(); }
+  Revision compacted() const { return compacted_; }
+  Revision revision() const { return revision_; }
+  // At which any key can be read.
+  Revision oldest() const { return policy().LowestFloor(compacted_); }
+  // As Db::PurgedRevision.
+  Revision purged() const {
+    return std::max(policy().Purged(compacted_), Revision());
+  }
+
+  // Neither is valid after this object.
+  keep::RowCursor NewCursor() const;
+  keep::JournalReader NewJournalReader() const;
+
+  // The sweeps that have not finished.
+  std::span<const keep::Sweep> sweeps() const;
+  // The revision of the last purge of `key` among them, or 0.
+  Revision PendingPurge(std::string_view key) const;
+
+  // Adds a time, if any is known, by which the store had reached `revision`.
+  keep::Floor WithTime(Revision revision) const;
+  // The floor of a region's keys, and its cause. Without the keys.
+  HistoryGap GapOf(std::string_view key) const;
+  std::vector<KeptPrefix> ListRules() const;
+
+  // Adds the journal's times up to the intact revision, with which its last
+  // summary usually ends. A search may be given that revision's time again.
+  Status AddJournalTimes(keep::JournalReader* journal,
+                         TimeSearch* search) const;
+  // Makes the result of that search exact, if no kept key has changed within
+  // it.
+  Status Narrow(int64_t micros, keep::JournalReader* journal,
+                TimeBounds* bounds) const;
+
+ private:
+  StatusOr<int64_t> JournalTime(Revision revision) const;
+  KeptPrefix Describe(const keep::Region& rule) const;
+
+  const Keyspace& keyspace_;
+  bool used_ = false;
+  std::shared_ptr<const keep::Plan> plan_;
+  std::shared_ptr<const keep::Progress> progress_;
+  std::shared_ptr<const ReadState> state_;
+  std::shared_ptr<keep::KnownRows> rows_;
+  std::optional<HistoryPins::Pin> pin_;  // always set
+  Revision compacted_;
+  Revision revision_;
+};
+
+}  // namespace strata::engine
+
+#endif  // STRATA_ENGINE_KEEP_STATE_KEPT_STATE_H_

@@ -1,0 +1,388 @@
+#include "engine/keep/work/kept_history.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/shortage.h"
+#include "engine/keep/state/kept_state.h"
+#include "engine/meta.h"
+#include "engine/work/compactor.h"
+#include "engine/work/write_pacer.h"
+
+namespace strata::engine {
+namespace {
+
+constexpr Duration kRebuildPoll = std::chrono::milliseconds(50);
+// The steps bound it on a clock that does not advance.
+constexpr Duration kKeptCloseTime = std::chrono::seconds(1);
+constexpr int kKeptCloseSteps = 64;
+// A compaction may be what ends a full disk, so a save gives way after this
+// many attempts, which take a few seconds.
+constexpr int kSaveAttemptsMax = 7;
+// A leaf is at least a quarter full.
+constexpr int64_t kPageBytesPerByteMax = 4;
+constexpr Duration kUnbufferedPeriod = std::chrono::minutes(10);
+
+void LogAdoption(const keep::Adoption& adoption, const keep::Policy& before,
+                 const keep::Policy& after, Logger* logger) {
+  const auto agrees = [&](const keep::Policy& policy) {
+    return std::ranges::equal(policy.ListRules(), adoption.rules, {},
+                              &keep::Trim::rule, &keep::Trim::rule);
+  };
+  if (agrees(before)) return;
+  if (agrees(after)) {
+    return logger->Warn(
+        "adopted the other members' rules, which changed while etcd or an "
+        "older Strata served this database",
+        {{"advice",
+          "if `keep list` shows a gap, replace this member to get the others' "
+          "kept history"}});
+  }
+  logger->Warn(
+      "another member has different rules for kept history",
+      {{"advice",
+        "compare their `keep list`, and replace the member that is wrong"}});
+}
+
+}  // namespace
+
+Status KeptHistory::Open(const Restored& restored) {
+  const std::shared_ptr<const View> view = keyspace_->CurrentState()->view;
+  ASSIGN_OR_RETURN(std::optional<keep::Plan> plan, keep::ReadPlan(*view));
+  if (!plan) return Status::Ok();
+  ASSIGN_OR_RETURN(keep::Progress progress, keep::ReadProgress(*view));
+  progress.saved =
+      std::max(progress.saved, plan->policy.LowestFloor(restored.compacted()));
+  ASSIGN_OR_RETURN(const Revision begun, Compactor::ErasingUpTo(*view));
+  const WorkScope work(worker_);
+  unrecorded_gap_ =
+      std::max(begun, restored.finished_compaction) > progress.saved;
+  if (unrecorded_gap_) {
+    RecordGap(KeptState(*keyspace_).WithTime(restored.compacted()),
+              "etcd or an older Strata has compacted this database", &progress);
+  }
+  if (progress.unchecked && progress.purges != plan->policy.purges) {
+    logger_->Warn(
+        "a purge by Strata 1.2 has not reached all of the kept history; those "
+        "versions are removed now, but their bytes may stay in the file",
+        {{"advice", "repeat the purge"}});
+  }
+  Publish(std::move(progress));
+  ResetKnownRows(/*is_stable=*/true);
+  {
+    const WriterLock lock(&keyspace_->lock);
+    keyspace_->kept_plan.Exchange(
+        std::make_shared<keep::Plan>(*std::move(plan)));
+  }
+  CountHeld();
+  Wake();
+  return Status::Ok();
+}
+
+void KeptHistory::RecordGap(const keep::Floor& gap, const char* cause,
+                            keep::Progress* progress) const {
+  logger_->Warn(
+      "kept history has a gap; before its end, only single versions can be "
+      "read",
+      {{"after-revision", progress->saved.value()},
+       {"up-to-revision", gap.revision.value()},
+       {"cause", cause}});
+  progress->gap = gap;
+  progress->saved = gap.revision;
+  progress->position = {};
+}
+
+// What a purge holds counts for the quota, because a compaction frees it. But
+// it must not count twice while its originals wait to be erased.
+void KeptHistory::ExemptFromQuota(const keep::Progress& progress) {
+  held_bytes_ = std::min(held_bytes_.load(), progress.UsageOf(0).bytes);
+  page_bytes_ = std::max<int64_t>(progress.page_bytes - held_bytes_, 0);
+}
+
+void KeptHistory::CountHeld() {
+  const KeptState kept(*keyspace_);
+  const int64_t held = kept.progress().UsageOf(0).bytes;
+  if (held > held_bytes_) {
+    const auto finished = ReadCompaction(kept.view(), meta::kFinishedCompact);
+    if (finished.ok() && *finished >= kept.compacted()) held_bytes_ = held;
+  }
+  ExemptFromQuota(kept.progress());
+}
+
+void KeptHistory::Publish(keep::Progress progress) {
+  auto shared = std::make_shared<const keep::Progress>(std::move(progress));
+  const WriterLock lock(&keyspace_->lock);
+  keyspace_->saved = shared->saved;
+  shared = keyspace_->kept_progress.Exchange(std::move(shared));
+}
+
+void KeptHistory::ResetKnownRows(bool is_stable) {
+  std::shared_ptr<keep::KnownRows> rows;
+  if (is_stable && keyspace_->history_blocks.limit() > 0)
+    rows = std::make_shared<keep::KnownRows>(&keyspace_->history_blocks);
+  const WriterLock lock(&keyspace_->lock);
+  rows = keyspace_->kept_rows.Exchange(std::move(rows));
+}
+
+// --- the plan ---
+
+Status KeptHistory::Apply(const keep::KeepChange& change, Revision compacted) {
+  const KeptState kept(*keyspace_);
+  keep::Policy policy = kept.policy();
+  keep::Floor base = kept.WithTime(policy.Base(kept.compacted()));
+  if (base.micros == keep::kUnknownTime) base.micros = change.micros;
+  ASSIGN_OR_RETURN(auto sweeps, policy.Apply(change, base, compacted));
+  if (!kept.used()) {
+    keep::Progress first;
+    first.saved = base.revision;
+    Publish(std::move(first));
+  }
+  if (change.purges > kept.policy().purges) {
+    logger_->Warn(
+        "discarding kept history, because this database has missed a purge "
+        "while etcd or an older Strata served it",
+        {{"advice", "repeat the purge, to erase this member's files"}});
+  }
+  if (change.kind == keep::KeepChange::Kind::kAdopt)
+    LogAdoption(change.adoption, kept.policy(), policy, logger_);
+  SetPlan(kept, std::move(policy), std::move(sweeps));
+  if (change.kind == keep::KeepChange::Kind::kPurge)
+    worker_->Post(this, &KeptHistory::FlushPlan);
+  return Status::Ok();
+}
+
+// Steps follow the plan in the backend, and a purge's caller waits for them.
+void KeptHistory::FlushPlan() {
+  MemtableFlusher* const flusher = state_->flusher();
+  flusher->HasFlushed(flusher->newest_sequence());
+}
+
+bool KeptHistory::Release(Revision revision) {
+  const KeptState kept(*keyspace_);
+  if (!kept.policy().holds() || revision <= kept.policy().held.revision)
+    return false;
+  keep::Policy policy = kept.policy();
+  auto sweeps = policy.Release(kept.WithTime(revision), kept.compacted());
+  SetPlan(kept, std::move(policy), std::move(sweeps));
+  return true;
+}
+
+// A trim absorbs a waiting one of the same owner, which bounds the queue.
+void KeptHistory::SetPlan(const KeptState& old, keep::Policy policy,
+                          std::vector<keep::Sweep> added) {
+  const auto plan = std::make_shared<keep::Plan>();
+  std::vector<keep::Sweep>& sweeps = plan->sweeps;
+  sweeps.assign(old.sweeps().begin(), old.sweeps().end());
+  for (keep::Sweep& sweep : added) {
+    constexpr auto kTrim = keep::Sweep::Kind::kTrim;
+    if (sweep.kind == kTrim && sweeps.size() > 1 &&
+        sweeps.back().kind == kTrim && sweeps.back().owner == sweep.owner &&
+        sweeps.back().keys == sweep.keys) {
+      sweep.after = sweeps.back().after;
+      state_->EraseRecord(Table::kKept, keep::SweepRowKey(sweeps.back().id));
+      sweeps.pop_back();
+    }
+    state_->PutRecord(Table::kKept, keep::SweepRowKey(sweep.id),
+                      keep::EncodeRow(sweep));
+    sweeps.push_back(std::move(sweep));
+  }
+  state_->PutRecord(Table::kKept, {&keep::kPolicyRow, 1},
+                    keep::EncodeRow(policy));
+  plan->policy = std::move(policy);
+  const WriterLock lock(&keyspace_->lock);
+  keyspace_->kept_plan.Exchange(plan);
+}
+
+// --- tidying ---
+
+void KeptHistory::Tidy(bool drains, std::function<void()> next) {
+  Request request = {drains, std::move(next)};
+  const bool is_met = request.IsMetBy(KeptState(*keyspace_).progress());
+  {
+    const MutexLock lock(&mutex_);
+    if (drains) drained_at_ = worker_->loop()->Now();
+    if (!is_met && !closed_) {
+      requests_.push_back(std::move(request));
+      return worker_->Post(this, &KeptHistory::Wake);
+    }
+  }
+  request.next();
+}
+
+KeptStep::Options KeptHistory::StepOptions() const {
+  const MutexLock lock(&mutex_);
+  return {.rewrite_bytes = rewrite_bytes_,
+          .drains = std::ranges::any_of(requests_, &Request::drains) ||
+                    (drained_at_ &&
+                     worker_->loop()->Now() - *drained_at_ < kUnbufferedPeriod),
+          .removes_aged = !requests_.empty(),
+          .merges_first = saved_last_,
+          .lacks_space = no_space_ > 0,
+          .since_full =
+              full_at_ ? worker_->loop()->Now() - *full_at_ : Duration::max(),
+          .lost_value = lost_value_};
+}
+
+void KeptHistory::AnswerRequests(bool all) {
+  const KeptState kept(*keyspace_);
+  std::vector<Request> answered;
+  {
+    const MutexLock lock(&mutex_);
+    for (Request& request : std::exchange(requests_, {})) {
+      if (request.drains) drained_at_ = worker_->loop()->Now();
+      (all || request.IsMetBy(kept.progress()) ? answered : requests_)
+          .push_back(std::move(request));
+    }
+  }
+  for (const Request& request : answered) request.next();
+}
+
+void KeptHistory::EndRequests() {
+  {
+    const MutexLock lock(&mutex_);
+    closed_ = true;
+  }
+  AnswerRequests(/*all=*/true);
+}
+
+// --- work ---
+
+void KeptHistory::Wake() {
+  if (posted_) return;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->kept_plan.get() == nullptr) return;
+  }
+  const KeptState kept(*keyspace_);
+  posted_ = unrecorded_gap_ || kept.intact() < kept.compacted() ||
+            !kept.sweeps().empty() || KeptStep::HasUpkeep(kept, StepOptions());
+  posted_ ? worker_->Post(this, &KeptHistory::Step)
+          : AnswerRequests(/*all=*/false);
+}
+
+void KeptHistory::Step() {
+  const std::optional<Duration> pause = Advance();
+  posted_ = pause.has_value();
+  AnswerRequests(/*all=*/no_space_ > 0 || !state_->flusher()->broken().ok());
+  if (!pause) return on_idle_();
+  worker_->Post(this, &KeptHistory::Step, *pause);
+}
+
+void KeptHistory::Close() {
+  const Time deadline = worker_->loop()->Now() + kKeptCloseTime;
+  for (int i = 0; posted_ && i < kKeptCloseSteps; ++i) {
+    if (!Advance() || no_space_ > 0 || worker_->loop()->Now() >= deadline)
+      return;
+  }
+}
+
+std::optional<Duration> KeptHistory::Advance() {
+  MemtableFlusher* const flusher = state_->flusher();
+  if (!flusher->broken().ok()) return std::nullopt;
+  {
+    const ReaderLock lock(&keyspace_->lock);
+    if (keyspace_->rebuilding) return kRebuildPoll;
+  }
+  const Time began = worker_->loop()->Now();
+  const StatusOr<bool> worked = RunStep();
+  if (worked.ok()) {
+    if (!*worked) {
+      // A later flush tries a merge again.
+      AnswerRequests(/*all=*/std::exchange(no_space_, 0) > 0);
+      return std::nullopt;
+    }
+    return yields_ ? (worker_->loop()->Now() - began) / 2 : Duration::zero();
+  }
+  if (IsDamage(worked.status()) && keyspace_->damage->NoteIndexDamage())
+    return kRebuildPoll;
+  if (!flusher->Survives(worked.status())) return std::nullopt;
+  if (!IsShortage(worked.status())) {
+    ++no_space_;
+    full_at_ = worker_->loop()->Now();
+    if (saved_last_) ++failed_saves_;
+  }
+  return flusher->NextRetry();
+}
+
+StatusOr<bool> KeptHistory::RunStep() {
+  const KeptState kept(*keyspace_);
+  ASSIGN_OR_RETURN(const std::optional<keep::Plan> plan,
+                   keep::ReadPlan(kept.view()));
+  if (!plan) return false;
+  ASSIGN_OR_RETURN(const Revision compacted,
+                   ReadCompaction(kept.view(), meta::kScheduledCompact));
+  KeptStep step(keyspace_, state_->deadlines(), &kept, &*plan, compacted,
+                StepOptions());
+  StatusOr<Batch> batch = step.Run();
+  saved_last_ = step.target() > Revision();
+  if (batch.status().reason() == Reason::kCompacted) {
+    keep::Progress progress = kept.progress();
+    RecordGap(kept.WithTime(compacted),
+              "another program has begun to compact this database", &progress);
+    RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
+    return true;
+  }
+  if (failed_saves_ >= kSaveAttemptsMax && saved_last_) {
+    if (!lost_value_.empty())
+      return FailedPreconditionError("the disk is too full for the history");
+    ASSIGN_OR_RETURN(keep::Progress progress, step.Lose());
+    RETURN_IF_ERROR(Commit(Batch(), std::move(progress), kept.progress()));
+    logger_->Warn(
+        "kept history has a gap; the versions that ended in it are lost",
+        {{"after-revision", kept.progress().saved.value()},
+         {"up-to-revision", step.target().value()},
+         {"cause", "the disk is full"}});
+    return true;
+  }
+  RETURN_IF_ERROR(batch.status());
+  if (step.worked() || unrecorded_gap_) {
+    RETURN_IF_ERROR(
+        Commit(*std::move(batch), step.progress(), kept.progress()));
+  } else {
+    Publish(step.progress());  // Open computes the same
+  }
+  return step.worked();
+}
+
+// The row has an estimate of this commit's pages, which the next one corrects.
+Status KeptHistory::Commit(Batch batch, keep::Progress progress,
+                           const keep::Progress& before) {
+  const int64_t bytes = std::max<int64_t>(progress.Total().bytes, 0);
+  const auto grow = [&](int64_t by) {
+    progress.page_bytes =
+        std::clamp(before.page_bytes + by, bytes, bytes * kPageBytesPerByteMax);
+  };
+  grow(2 * (bytes - before.Total().bytes));
+  keep::PutProgress(progress, &batch);
+  const uint64_t size = RowBytes(backend_->Sizes());
+  // The backend's size grows before the commit's pages can be measured.
+  page_bytes_ +=
+      kPageBytesPerByteMax * std::max<int64_t>(bytes - before.Total().bytes, 0);
+  ResetKnownRows(/*is_stable=*/false);
+  if (Status written = backend_->Write(batch); !written.ok()) {
+    ExemptFromQuota(before);
+    return written;
+  }
+  // Readers may get the new view before the new progress. These runs cover
+  // both views, because a step only widens them.
+  keep::Progress between = before;
+  between.runs = progress.runs;
+  Publish(std::move(between));
+  progress.ForgetEmptyRuns();
+  // If the view stayed behind, the next step would replace blocks that are
+  // gone.
+  if (const Status shown = state_->flusher()->ShowBackend(); !shown.ok()) {
+    return InternalError("cannot read kept history after a commit: " +
+                         shown.message());
+  }
+  grow(static_cast<int64_t>(RowBytes(backend_->Sizes()) - size));
+  Publish(std::move(progress));
+  ResetKnownRows(/*is_stable=*/true);
+  CountHeld();
+  state_->flusher()->ResetRetry();
+  no_space_ = failed_saves_ = 0;
+  unrecorded_gap_ = false;
+  return Status::Ok();
+}
+
+}  // namespace strata::engine

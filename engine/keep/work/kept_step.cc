@@ -1,0 +1,304 @@
+#include "engine/keep/work/kept_step.h"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+#include <vector>
+
+#include "engine/errors.h"
+#include "engine/keep/runs.h"
+#include "engine/keyspace/read_changes.h"
+
+namespace strata::engine {
+namespace {
+
+constexpr size_t kWalkedKeys = 128;  // under one hold of the lock
+
+// A commit that does not fit takes all free space for a moment, so the snapshot
+// that would release the log fails. Merges then pause, and go on in small
+// steps.
+constexpr Duration kMergePause = std::chrono::minutes(1);
+constexpr Duration kSmallMergesPeriod = std::chrono::hours(24);
+
+bool WantsMerge(const keep::Progress& progress,
+                const KeptStep::Options& options) {
+  const bool is_awaited = options.drains && options.removes_aged;
+  return (is_awaited || options.since_full >= kMergePause) &&
+         keep::MergeIsDue(progress, options.drains);
+}
+
+// The first rule whose aged versions cannot wait, because they count toward its
+// budget; or the end.
+size_t DueAged(const keep::Policy& policy, const keep::Progress& progress,
+               bool all) {
+  const auto is_due = [&](const keep::Aged& aged) {
+    const auto rule =
+        std::ranges::find(policy.regions, aged.owner, &keep::Region::owner);
+    return all || rule == policy.regions.end() ||
+           std::cmp_greater(progress.UsageOf(aged.owner).bytes,
+                            keep::BudgetOf(rule->rule));
+  };
+  return std::ranges::find_if(progress.aged, is_due) - progress.aged.begin();
+}
+
+// Whether `next` can be the change after `previous`. The repair of 1.2 puts a
+// delete in the place of a lost value, so anything may follow one.
+bool Continues(const std::optional<KeyState>& previous, const KeyState& next) {
+  if (!previous) return next.version == 1;
+  return previous->tombstone() || next.tombstone() ||
+         next.version == previous->version + 1;
+}
+
+}  // namespace
+
+KeptStep::KeptStep(const Keyspace* keyspace, const Deadlines* deadlines,
+                   const KeptState* kept, const keep::Plan* plan,
+                   Revision compacted, const Options& options)
+    : keyspace_(*keyspace),
+      kept_(*kept),
+      plan_(*plan),
+      compacted_(compacted),
+      options_(options),
+      rows_(keyspace, deadlines, kept),
+      journal_(kept->NewJournalReader()),
+      progress_(kept->progress()),
+      editor_(&kept->view(), &plan->policy, compacted, &progress_) {}
+
+bool KeptStep::HasUpkeep(const KeptState& kept, const Options& options) {
+  const keep::Progress& progress = kept.progress();
+  return progress.unchecked || !progress.resume.empty() ||
+         DueAged(kept.policy(), progress, options.removes_aged) <
+             progress.aged.size() ||
+         WantsMerge(progress, options);
+}
+
+// A merge could move a version behind the position of a sweep, of the check or
+// of a removal. So those come first, and each finishes before another begins.
+StatusOr<Batch> KeptStep::Run() {
+  const Revision lowest = plan_.policy.LowestFloor(compacted_);
+  progress_.saved = std::max(progress_.saved, lowest);
+  std::erase_if(progress_.epochs,
+                [&](const auto& epoch) { return epoch.until <= lowest; });
+  std::erase_if(progress_.losses, [&](const auto& loss) {
+    return loss.until.revision <= lowest;
+  });
+  const keep::Sweep* const sweep =
+      plan_.sweeps.empty() ? nullptr : &plan_.sweeps.front();
+  const bool unsaved = progress_.saved < compacted_;
+  const bool upkeeps =
+      !options_.lacks_space &&
+      (!unsaved || options_.merges_first || keep::BufferIsFull(progress_));
+  const size_t due = DueAged(plan_.policy, progress_, options_.removes_aged);
+  // Not a save: it would use up the reserve piece by piece.
+  if (options_.lacks_space &&
+      (!unsaved || (sweep != nullptr && at_.target <= progress_.saved)))
+    editor_.Shorten();
+  worked_ = true;
+  if (!progress_.unchecked) {
+    progress_.purges =
+        plan_.policy.purges - std::ranges::count_if(plan_.sweeps, IsPurge);
+  }
+  // The compaction that waits for the save may be what frees the disk.
+  const bool hurries = options_.lacks_space && unsaved;
+  if (hurries) progress_.resume.clear();
+  if (progress_.unchecked && !hurries) {
+    RETURN_IF_ERROR(CheckBuffer());
+  } else if (!progress_.resume.empty()) {
+    RETURN_IF_ERROR(RemoveAged());
+  } else if (sweep != nullptr && at_.target <= progress_.saved &&
+             (!IsPurge(*sweep) || sweep->until <= progress_.saved)) {
+    return RunSweep(*sweep);
+  } else if (due < progress_.aged.size() && (upkeeps || !unsaved)) {
+    std::swap(progress_.aged.front(), progress_.aged[due]);
+    RETURN_IF_ERROR(RemoveAged());
+  } else if (upkeeps && WantsMerge(progress_, options_)) {
+    if (options_.since_full < kSmallMergesPeriod) editor_.Shorten();
+    RETURN_IF_ERROR(
+        keep::MergeSome(kept_.view(), options_.drains, &editor_, &progress_));
+  } else if (unsaved) {
+    return RunSave(sweep != nullptr ? sweep->until : compacted_);
+  } else {
+    worked_ = false;
+  }
+  return editor_.Finish();
+}
+
+StatusOr<bool> KeptStep::WalkKeys(
+    keep::KeySpan span, Revision since,
+    const std::function<StatusOr<bool>(std::string_view key)>& visit) {
+  for (;;) {
+    span.begin = std::max(span.begin, at_.key);
+    ASSIGN_OR_RETURN(const auto keys, rows_.Keys(span, since, kWalkedKeys));
+    for (const std::string& key : keys) {
+      if (at_.key != key) at_.change = {};
+      at_.key = key;
+      if (editor_.full()) return false;
+      editor_.AddWork(kLookupWork + key.size());
+      ASSIGN_OR_RETURN(const bool done, visit(key));
+      if (!done) return false;
+      at_.key += '\0';
+      at_.change = {};
+    }
+    if (keys.size() < kWalkedKeys) return true;
+  }
+}
+
+// --- saving ---
+
+StatusOr<Batch> KeptStep::RunSave(Revision target) {
+  if (at_.target <= progress_.saved) {
+    at_ = {.target = target};
+    progress_.saving_into =
+        options_.drains ? keep::kBaseRun
+                        : keep::ChooseRun(options_.rewrite_bytes, &progress_);
+  }
+  target_ = at_.target;
+  ASSIGN_OR_RETURN(const bool done, Save());
+  if (done) progress_.saved = std::exchange(at_, {}).target;
+  return editor_.Finish();
+}
+
+StatusOr<bool> KeptStep::Save() {
+  if (at_.phase != Phase::kVersions) return SaveJournal();
+  for (const keep::KeySpan& span : plan_.policy.Split({})) {
+    const Revision after = std::max(progress_.saved, FloorOf(span.begin));
+    if (after >= at_.target || !span.EndsAfter(at_.key)) continue;
+    ASSIGN_OR_RETURN(const bool done,
+                     WalkKeys(span, after + 1, [&](std::string_view key) {
+                       return SaveKey(key, after);
+                     }));
+    if (!done) return false;
+  }
+  at_.phase = Phase::kJournal;
+  at_.key.clear();
+  return SaveJournal();
+}
+
+StatusOr<bool> KeptStep::SaveKey(std::string_view key, Revision after) {
+  if (!editor_.Accepts(key)) return false;
+  ASSIGN_OR_RETURN(std::optional<KeyState> next,
+                   rows_.Last(key, at_.change == ChangeId() ? EndOf(at_.target)
+                                                            : at_.change));
+  while (next && next->id.main > after) {
+    at_.change = next->id;
+    if (editor_.full()) return false;
+    at_.journal_from = std::min(at_.journal_from, next->id.main);
+    ASSIGN_OR_RETURN(const std::optional<KeyState> previous,
+                     rows_.Last(key, ChangeBefore(next->id)));
+    KeyState end = *next;
+    if (!Continues(previous, *next)) {
+      if (options_.lost_value.empty()) return errors::Compacted();
+      // The first missing version may have followed at once.
+      const Revision known =
+          std::max(after, previous ? previous->id.main : after);
+      end.id = std::min(end.id, {known + 1, 0});
+      LoseVersions(key, known, next->id.main);
+    }
+    if (previous && !previous->tombstone())
+      RETURN_IF_ERROR(SaveVersion(key, *previous, end));
+    next = previous;
+  }
+  return true;
+}
+
+Status KeptStep::SaveVersion(std::string_view key, const KeyState& put,
+                             const KeyState& next) {
+  keep::Version version = {
+      .begin = put.id, .end = next.id, .deleted = next.tombstone()};
+  std::string user, by;  // the next StampOf invalidates its names
+  if (version.deleted) {
+    ASSIGN_OR_RETURN(version.delete_stamp, rows_.StampOf(next.id.main));
+    version.delete_stamp.user = user.assign(version.delete_stamp.user);
+    version.delete_stamp.by = by.assign(version.delete_stamp.by);
+  }
+  ASSIGN_OR_RETURN(version.stamp, rows_.StampOf(put.id.main));
+  ASSIGN_OR_RETURN(version.kv, rows_.Value(put));
+  if (!options_.lost_value.empty() && version.kv.value == options_.lost_value) {
+    LoseVersions(key, put.id.main, next.id.main);
+    if (!version.deleted || put.id.main == next.id.main) return Status::Ok();
+    // A version without a lifetime carries only its delete.
+    version.begin = version.end;
+    version.kv.value = {};
+    version.stamp = {};
+  }
+  ASSIGN_OR_RETURN(version.deadline_millis, rows_.DeadlineAt(key, put.id.main));
+  return editor_.AddVersion(progress_.saving_into, version);
+}
+
+// The journal still has their times.
+void KeptStep::LoseVersions(std::string_view key, Revision from,
+                            Revision until) {
+  const keep::Floor end = kept_.WithTime(until);
+  keep::AddLoss({keep::LostKeys(key), from, end, end}, &progress_.losses);
+}
+
+StatusOr<bool> KeptStep::SaveJournal() {
+  std::vector<keep::JournalEntry> entries;
+  Arena keys;
+  while (at_.journal_from <= at_.target && !editor_.full()) {
+    ASSIGN_OR_RETURN(const ChangeList list,
+                     ReadChanges(keyspace_, {.from = at_.journal_from,
+                                             .end = at_.target + 1,
+                                             .held = true}));
+    for (const Change& change : list.changes) {
+      editor_.AddWork(kRowWork + change.kv.size() / 4);
+      std::string_view key;
+      // The row with which a restore skips revisions has no key.
+      if (DecodeKey(change.kv, &key) && !key.empty() &&
+          change.id.main > FloorOf(key)) {
+        const bool ends = &change == &list.changes.back() ||
+                          (&change + 1)->id.main != change.id.main;
+        entries.push_back(
+            {change.id, change.stamp.micros, keys.Copy(key), ends,
+             keep::WriterHash::Of(change.stamp.by, change.stamp.user),
+             keep::kNever});
+        if (!change.tombstone) continue;
+        ASSIGN_OR_RETURN(const auto put,
+                         rows_.Last(key, ChangeBefore(change.id)));
+        entries.back().created = put ? put->create_revision : Revision();
+      }
+    }
+    at_.journal_from = list.next;
+  }
+  RETURN_IF_ERROR(editor_.AppendToJournal(std::move(entries)));
+  return at_.journal_from > at_.target;
+}
+
+// --- giving up ---
+
+StatusOr<keep::Progress> KeptStep::Lose() {
+  keep::Progress progress = kept_.progress();
+  const Revision after =
+      std::max(progress.saved, plan_.policy.LowestFloor(compacted_));
+  keep::Loss loss = {.from = after + 1,
+                     .unlisted = kept_.WithTime(after + 1),
+                     .until = kept_.WithTime(target_)};
+  for (keep::KeySpan& rest : plan_.policy.Split({})) {
+    for (bool more = FloorOf(rest.begin) < target_; more;) {
+      ASSIGN_OR_RETURN(const auto keys,
+                       rows_.Keys(rest, after + 1, kWalkedKeys));
+      for (const std::string& key : keys)
+        RETURN_IF_ERROR(LoseKey(key, loss, &progress.losses));
+      more = !keys.empty();
+      if (more) rest.begin = keys.back() + '\0';
+    }
+  }
+  progress.saved = target_;
+  progress.position = {};
+  return progress;
+}
+
+// The first version that is lost may have begun long before.
+Status KeptStep::LoseKey(std::string_view key, keep::Loss loss,
+                         std::vector<keep::Loss>* losses) {
+  ASSIGN_OR_RETURN(const auto last, rows_.Last(key, EndOf(target_)));
+  if (!last || last->id.main < loss.unlisted.revision) return Status::Ok();
+  ASSIGN_OR_RETURN(const auto first,
+                   rows_.RecordAt(key, loss.unlisted.revision - 1));
+  if (first) loss.from = std::min(loss.from, first->id.main);
+  loss.keys = keep::LostKeys(key);
+  keep::AddLoss(loss, losses);
+  return Status::Ok();
+}
+
+}  // namespace strata::engine

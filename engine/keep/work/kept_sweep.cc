@@ -1,0 +1,322 @@
+// The part of KeptStep that removes what can no longer be read.
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "engine/keep/work/kept_step.h"
+
+namespace strata::engine {
+namespace {
+
+// Blocks mix all ages, so a trim may rewrite them all. It waits until this part
+// of a rule's versions has aged, or of its age has passed.
+constexpr int64_t kAgedShare = 8;
+constexpr Duration kAgedWaitMin = std::chrono::hours(1);
+
+// A change that creates its key ends no version, which the journal does not
+// show. So this looks up a sample, about a thousand for all versions.
+class EndedVersions {
+ public:
+  EndedVersions(const KeptState& kept, int64_t all)
+      : versions_(kept.NewCursor(), kept.progress().runs),
+        one_in_(1 + all / 1024) {}
+
+  // Damage counts, so that a sweep reports it.
+  int64_t Estimate(const keep::JournalEntry& change) {
+    if (crc32c::Value(RevisionKey(change.id, /*tombstone=*/false).view()) %
+            one_in_ !=
+        0)
+      return 0;
+    const auto found = versions_.Find(change.key, ChangeBefore(change.id));
+    return !found.ok() || (*found != nullptr && (*found)->end == change.id)
+               ? one_in_
+               : 0;
+  }
+
+ private:
+  keep::VersionReader versions_;
+  const int64_t one_in_;
+};
+
+}  // namespace
+
+// The purges of one request have the same revision, and are in key order. They
+// share their passes over the table. The position has the last one's ID, so
+// Strata 1.2 would begin again with the first.
+std::span<const keep::Sweep> KeptStep::NextSweeps() const {
+  const auto last = std::ranges::adjacent_find(
+      plan_.sweeps, [this](const auto& one, const auto& next) {
+        return one.id == at_.sweep || !IsPurge(one) || !IsPurge(next) ||
+               one.until != next.until || one.keys.EndsAfter(next.keys.begin);
+      });
+  return {plan_.sweeps.begin(), last == plan_.sweeps.end() ? last : last + 1};
+}
+
+bool KeptStep::Purges(std::string_view key, Revision revision) const {
+  const auto sweep = std::ranges::partition_point(
+      sweeps_, [key](const auto& each) { return !each.keys.EndsAfter(key); });
+  return sweep != sweeps_.end() && IsPurge(*sweep) &&
+         revision <= sweep->until && sweep->keys.Contains(key);
+}
+
+StatusOr<Batch> KeptStep::RunSweep(const keep::Sweep& sweep) {
+  sweeps_ = NextSweeps();
+  if (at_.sweep != sweeps_.back().id) {
+    ASSIGN_OR_RETURN(const bool defers, Defers(sweep));
+    at_ = {.sweep = sweeps_.back().id,
+           .phase = defers ? Phase::kJournal : Phase::kVersions};
+    for (const keep::Sweep& each : sweeps_) {
+      if (IsPurge(each))
+        keep::ForgetNames(each.keys, plan_.policy, &progress_.losses);
+    }
+  }
+  ASSIGN_OR_RETURN(const bool done, Sweep(sweep));
+  ASSIGN_OR_RETURN(Batch batch, editor_.Finish());
+  if (done) {
+    for (const keep::Sweep& each : sweeps_)
+      batch.Erase(Table::kKept, keep::SweepRowKey(each.id));
+    progress_.swept = std::exchange(at_, {}).sweep;
+  }
+  return batch;
+}
+
+// The next trim comes when the journal's next entry reaches the rule's age.
+StatusOr<bool> KeptStep::Defers(const keep::Sweep& sweep) {
+  const keep::Region& rule = plan_.policy.RuleOf(sweep.keys.begin);
+  if (sweep.kind != keep::Sweep::Kind::kTrim || sweep.owner == 0 ||
+      sweep.owner != rule.owner || sweep.keys != rule.keys())
+    return false;
+  keep::Aged aged = {rule.owner, 0, keep::kUnknownTime};
+  if (const auto old =
+          std::ranges::find(progress_.aged, rule.owner, &keep::Aged::owner);
+      old != progress_.aged.end()) {
+    aged = *old;
+    progress_.aged.erase(old);
+  }
+  const keep::Usage usage = progress_.UsageOf(rule.owner);
+  if (rule.cut_short || usage.bytes <= options_.rewrite_bytes) return false;
+  const int64_t wait = std::max(rule.rule.age / kAgedShare, kAgedWaitMin) /
+                       std::chrono::microseconds(1);
+  bool defers = false;
+  EndedVersions ended(kept_, usage.versions);
+  int64_t entries = 0;  // beyond some number, the rewrite is the lesser work
+  RETURN_IF_ERROR(
+      journal_.ForEach(sweep.after, [&](const keep::JournalEntry& entry) {
+        aged.since_micros = std::min(aged.since_micros, entry.micros);
+        if (entry.id.main > sweep.until) {
+          defers = entry.micros - aged.since_micros <= wait;
+          return false;
+        }
+        if (plan_.policy.RegionOf(entry.key).owner == rule.owner)
+          aged.changes += ended.Estimate(entry);
+        return aged.changes * kAgedShare < usage.versions &&
+               ++entries < usage.versions * kAgedShare;
+      }));
+  if (defers) progress_.aged.push_back(aged);
+  return defers;
+}
+
+Status KeptStep::RemoveAged() {
+  if (progress_.aged.empty()) return keep::InvalidRow({&keep::kLayoutRow, 1});
+  const std::vector<keep::Region>& regions = plan_.policy.regions;
+  const auto rule = std::ranges::find(regions, progress_.aged.front().owner,
+                                      &keep::Region::owner);
+  if (rule != regions.end()) {
+    const keep::Sweep trim = {.keys = rule->keys(),
+                              .owner = rule->owner,
+                              .until = rule->floor.revision};
+    ASSIGN_OR_RETURN(const bool done, SweepRuns({&trim, 1}, &progress_.resume));
+    if (!done) return Status::Ok();
+  }
+  progress_.resume.clear();
+  progress_.aged.erase(progress_.aged.begin());
+  return Status::Ok();
+}
+
+Status KeptStep::CheckBuffer() {
+  const auto check = [this](auto key, auto value) -> StatusOr<bool> {
+    RETURN_IF_ERROR(
+        SweepVersions(key, value, std::bind_front(&KeptStep::WasPurged, this)));
+    return true;
+  };
+  ASSIGN_OR_RETURN(const bool done, WalkRows(std::string(1, keep::kBufferedRow),
+                                             &progress_.resume, check));
+  if (!done) return Status::Ok();
+  if (progress_.purges != plan_.policy.purges)
+    keep::ForgetNames({}, plan_.policy, &progress_.losses);
+  progress_.resume.clear();
+  progress_.unchecked = false;
+  return Status::Ok();
+}
+
+// A purge has removed the change that ended the version from the journal, or
+// else has marked the key. Within a gap, it may have done neither.
+StatusOr<bool> KeptStep::WasPurged(const keep::Version& version) {
+  if (progress_.purges == plan_.policy.purges ||
+      version.end.main > progress_.saved)
+    return false;
+  if (version.end.main <= progress_.gap.revision) return true;
+  editor_.AddWork(16 * kLookupWork);
+  ASSIGN_OR_RETURN(const auto* const listed, journal_.Find(version.end));
+  if (listed == nullptr) return true;
+  keep::RowCursor marks = kept_.NewCursor();
+  ASSIGN_OR_RETURN(const keep::Floor marked,
+                   keep::ReadMark(&marks, version.kv.key));
+  return version.end.main <= marked.revision;
+}
+
+StatusOr<bool> KeptStep::Sweep(const keep::Sweep& sweep) {
+  for (;;) {
+    ASSIGN_OR_RETURN(const bool done, SweepPhase(sweep));
+    if (!done || at_.phase >= Phase::kNewMarks) return done;
+    at_.phase = static_cast<Phase>(static_cast<int>(at_.phase) + 1);
+    at_.key.clear();
+  }
+}
+
+StatusOr<bool> KeptStep::SweepPhase(const keep::Sweep& sweep) {
+  if (at_.phase == Phase::kVersions) return SweepRuns(sweeps_, &at_.key);
+  if (at_.phase == Phase::kJournal) {
+    return WalkRows(
+        keep::JournalRowKey(keep::kJournalRow, EndOf(sweep.after)), &at_.key,
+        [&](auto key, auto value) { return SweepJournal(sweep, key, value); });
+  }
+  for (const keep::Sweep& each : sweeps_) {
+    ASSIGN_OR_RETURN(const bool done, SweepMarks(each));
+    if (!done) return false;
+  }
+  return true;
+}
+
+StatusOr<bool> KeptStep::SweepMarks(const keep::Sweep& sweep) {
+  if (at_.phase == Phase::kOldMarks) {
+    return WalkRows(
+        keep::RowKeyOf(keep::kMarkRow, keep::HeadOf(sweep.keys.begin)),
+        &at_.key, [&](auto key, auto value) {
+          at_.key.assign(key).push_back('\0');
+          return SweepMark(sweep, key, value);
+        });
+  }
+  if (!sweep.keys.EndsAfter(at_.key)) return true;
+  // A save passes a purge only if a floor or a gap has, which hides as much.
+  if (!IsPurge(sweep) || progress_.saved > sweep.until) return true;
+  return WalkKeys(sweep.keys, Revision(), [&](std::string_view key) {
+    return AddMark(key, sweep.until);
+  });
+}
+
+StatusOr<bool> KeptStep::WalkRows(const std::string& first,
+                                  std::string* position,
+                                  const keep::VisitRow& visit) {
+  bool done = true;
+  const std::string from = std::max(first, *position);
+  RETURN_IF_ERROR(keep::ForEachRow(kept_.view(), from,
+                                   [&](auto key, auto value) -> StatusOr<bool> {
+                                     if (editor_.full()) {
+                                       *position = key;
+                                       return done = false;
+                                     }
+                                     editor_.AddWork(kRowWork + value.size());
+                                     return visit(key, value);
+                                   }));
+  return done;
+}
+
+// In the order of their rows, so that one row's key is the position. It
+// also keeps two sweeps from replacing the same block.
+StatusOr<bool> KeptStep::SweepRuns(std::span<const keep::Sweep> sweeps,
+                                   std::string* position) {
+  std::set<std::string> prefixes;
+  for (const keep::Run& run : progress_.runs)
+    prefixes.insert(keep::RunPrefix(run.id));
+  const auto purged = [&](const keep::Version& version) {
+    return Purges(version.kv.key, version.end.main);
+  };
+  for (const std::string& prefix : prefixes) {
+    if (*position > prefix && !position->starts_with(prefix)) continue;
+    for (const keep::Sweep& sweep : sweeps) {
+      const auto visit = [&](auto key, auto value) -> StatusOr<bool> {
+        if (!key.starts_with(prefix)) return false;
+        position->assign(key).push_back('\0');
+        ASSIGN_OR_RETURN(const auto row,
+                         keep::DecodeRow<keep::BlockRow>(key, value));
+        if (sweep.kind != keep::Sweep::Kind::kTrim ||
+            (row.owner == sweep.owner && row.oldest <= sweep.until))
+          RETURN_IF_ERROR(SweepVersions(key, value, purged));
+        return sweep.keys.EndsAfter(
+            keep::HeadOfName(key.substr(prefix.size())));
+      };
+      const std::string first = keep::VersionRowKey(
+          keep::RunOf(prefix), keep::HeadOf(sweep.keys.begin),
+          EndOf(keep::kNever));
+      ASSIGN_OR_RETURN(const bool done, WalkRows(first, position, visit));
+      if (!done) return false;
+    }
+  }
+  return true;
+}
+
+Status KeptStep::SweepVersions(
+    std::string_view key, std::string_view value,
+    const std::function<StatusOr<bool>(const keep::Version&)>& purged) {
+  keep::Block<keep::Version> block;
+  RETURN_IF_ERROR(block.Load(key, value));
+  editor_.AddWork(block.plain_bytes());
+  std::vector<keep::Version> left;
+  bool moves = false;
+  for (const keep::Version& version : block.items()) {
+    const std::string_view name = version.kv.key;
+    moves = moves || plan_.policy.RegionOf(name).owner != block.usage().owner;
+    if (version.end.main <= FloorOf(name)) continue;
+    ASSIGN_OR_RETURN(const bool gone, purged(version));
+    if (!gone) left.push_back(version);
+  }
+  if (!moves && left.size() == block.items().size()) return Status::Ok();
+  return editor_.Replace(block, left);
+}
+
+StatusOr<bool> KeptStep::SweepJournal(const keep::Sweep& sweep,
+                                      std::string_view key,
+                                      std::string_view value) {
+  keep::Block<keep::JournalEntry> block;
+  RETURN_IF_ERROR(block.Load(key, value));
+  editor_.AddWork(4 * block.plain_bytes());
+  std::vector<keep::JournalEntry> left;
+  for (const keep::JournalEntry& entry : block.items()) {
+    if (entry.id.main <= FloorOf(entry.key)) continue;
+    if (Purges(entry.key, entry.id.main)) {
+      editor_.AddWork(kLookupWork);
+      ASSIGN_OR_RETURN(const auto record,
+                       rows_.RecordAt(entry.key, sweep.until));
+      if (!record || record->id != entry.id) continue;
+    }
+    left.push_back(entry);
+  }
+  if (left.size() < block.items().size())
+    RETURN_IF_ERROR(editor_.Replace(block, left));
+  return block.items().back().id.main <= sweep.until;
+}
+
+StatusOr<bool> KeptStep::SweepMark(const keep::Sweep& sweep,
+                                   std::string_view key,
+                                   std::string_view value) {
+  ASSIGN_OR_RETURN(const auto mark, keep::DecodeRow<keep::Mark>(key, value));
+  if (mark.floor.revision <= FloorOf(mark.key) ||
+      Purges(mark.key, mark.floor.revision)) {
+    editor_.EraseMark(key, value);
+  }
+  return sweep.keys.EndsAfter(keep::HeadOf(mark.key));
+}
+
+StatusOr<bool> KeptStep::AddMark(std::string_view key, Revision purged) {
+  ASSIGN_OR_RETURN(const auto record, rows_.RecordAt(key, purged));
+  if (!record || record->id.main <= FloorOf(key)) return true;
+  ASSIGN_OR_RETURN(const Stamp stamp, rows_.StampOf(record->id.main));
+  editor_.PutMark({key, {record->id.main, stamp.micros}});
+  return true;
+}
+
+}  // namespace strata::engine
