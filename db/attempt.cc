@@ -19,7 +19,7 @@ Status MissingKey() {
 }
 
 KeyBounds IntervalUnder(const std::string& prefix, const KeyBounds& keys) {
-  KeyBounds stored = KeyBounds::Of(IteratorOptions{.prefix = prefix});
+  KeyBounds stored = KeyBounds::OfPrefix(prefix);
   stored.begin = prefix + keys.begin;
   if (!keys.end.empty()) stored.end = prefix + keys.end;
   return stored;
@@ -133,7 +133,7 @@ StatusOr<std::vector<Record>> Attempt::Range(const TransactionRange& request) {
   if (request.limit < 0) {
     return InvalidArgumentError("the limit of a range must not be negative");
   }
-  KeyBounds bounds = IntervalOf(request.range);
+  KeyBounds bounds = KeyBounds::Of(request.range);
   std::vector<Record> records;
   if (bounds.empty()) return records;
   const auto apply_limit = [&](std::vector<Record>* found) {
@@ -189,7 +189,7 @@ Status Attempt::Put(const PutRequest& request) {
 
 Status Attempt::Delete(const KeyRange& range) {
   if (range.key.empty()) return MissingKey();
-  const KeyBounds bounds = IntervalOf(range);
+  const KeyBounds bounds = KeyBounds::Of(range);
   if (bounds.empty()) return Status::Ok();
   const auto erase_from = [&](auto* writes) {
     const auto [first, last] = EntriesIn(*writes, bounds);
@@ -239,7 +239,7 @@ Status Attempt::DeleteExceptLocks(const KeyRange& range) {
   using Kind = LockSpans::Kind;
   if (range.key.empty()) return MissingKey();
   ASSIGN_OR_RETURN(const std::vector<LockSpans::Span> spans,
-                   FindLocks(IntervalOf(range)));
+                   FindLocks(KeyBounds::Of(range)));
   for (const LockSpans::Span& span : spans) {
     // No data belongs under a lock's name.
     if (span.kind != Kind::kOneLock) cleared_.push_back(span);

@@ -12,10 +12,10 @@
 #include "base/crc32c.h"
 #include "base/shortage.h"
 #include "db/emulated_changes.h"
-#include "db/key_bounds.h"
 #include "db/key_intervals.h"
 #include "db/reads.h"
 #include "engine/errors.h"
+#include "engine/key_bounds.h"
 #include "strata/db.h"
 #include "strata/sources.h"
 
@@ -40,7 +40,7 @@ class WatchReplay : public ChangeSource {
               api::RevisionSpan span, const ChangesOptions& options)
       : db_(std::move(db)),
         reader_(std::move(reader)),
-        keys_(api::KeyBounds::Of(options)),
+        keys_(KeyBounds::Of(options)),
         left_(span) {}
 
   StatusOr<std::vector<WatchedChange>> Read() override {
@@ -73,7 +73,7 @@ class WatchReplay : public ChangeSource {
 
   const api::WeakDb db_;
   const std::unique_ptr<WatchReader> reader_;
-  const api::KeyBounds keys_;
+  const KeyBounds keys_;
   api::RevisionSpan left_;
 };
 
@@ -84,11 +84,11 @@ StatusOr<ChangeIterator> Replay(Db* db, api::WeakDb weak_db,
                                 const ChangesOptions& options) {
   ASSIGN_OR_RETURN(const Revision current, db->CurrentRevision());
   ASSIGN_OR_RETURN(const auto span, api::RevisionSpan::Of(options, current));
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const KeyBounds keys = KeyBounds::Of(options);
   RETURN_IF_ERROR(api::CheckReadable(*db, keys.begin, span.after));
   if (span.empty() || keys.empty()) return ChangeIterator(nullptr, span.until);
 
-  KeyRange watched = {api::kZeroKey, api::kZeroKey};
+  KeyRange watched = {kZeroKey, kZeroKey};
   Revision last = span.until;
   if (api::IsOneKey(keys)) {
     ASSIGN_OR_RETURN(const auto record, db->Get(keys.begin, span.until));
@@ -120,10 +120,8 @@ StatusOr<std::vector<WatchedChange>> ReplayHistory(
   ASSIGN_OR_RETURN(std::optional<Record> first, db->Get(key, oldest));
   std::deque<WatchedChange> history;
   if (first.has_value()) history.push_front({false, *std::move(first), {}});
-  ChangeIterator changes = db->Changes({.begin = key,
-                                        .end = api::KeyAfter(key),
-                                        .after = oldest,
-                                        .until = until});
+  ChangeIterator changes = db->Changes(
+      {.begin = key, .end = KeyAfter(key), .after = oldest, .until = until});
   for (const WatchedChange& change : changes) {
     // A copy, which does not keep the changes of other keys in memory.
     history.push_front({change.is_delete,

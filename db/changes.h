@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "engine/change_selection.h"
 #include "engine/errors.h"
+#include "engine/key_bounds.h"
 #include "strata/changes.h"
 #include "strata/sources.h"
 

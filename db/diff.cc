@@ -68,7 +68,7 @@ class PartialDiff : public DiffSource {
  public:
   PartialDiff(api::WeakDb db, const DiffOptions& options, Revision to)
       : db_(std::move(db)),
-        keys_(api::KeyBounds::Of(options)),
+        keys_(KeyBounds::Of(options)),
         form_{.from = api::FromRevision(options),
               .to = to,
               .rewritten = options.rewritten},
@@ -79,11 +79,11 @@ class PartialDiff : public DiffSource {
     while (!parts_.empty()) {
       Advance(*db);
       if (diff_->Valid()) {
-        parts_.front().begin = api::KeyAfter((*diff_)->key());
+        parts_.front().begin = KeyAfter((*diff_)->key());
         return std::vector{**diff_};
       }
       const Status ended = std::exchange(diff_, std::nullopt)->status();
-      const api::KeyBounds rest = std::move(parts_.front());
+      const KeyBounds rest = std::move(parts_.front());
       parts_.pop_front();
       if (!ended.ok()) RETURN_IF_ERROR(Split(*db, rest, ended));
     }
@@ -106,7 +106,7 @@ class PartialDiff : public DiffSource {
     diff_ = db.Diff(options);
   }
 
-  Status Split(const Db& db, const api::KeyBounds& keys, const Status& error) {
+  Status Split(const Db& db, const KeyBounds& keys, const Status& error) {
     if (error.reason() != Reason::kCompacted) return error;
     // Changes only reads, although it is not const.
     const auto changes =
@@ -121,9 +121,9 @@ class PartialDiff : public DiffSource {
   }
 
   const api::WeakDb db_;
-  const api::KeyBounds keys_;
+  const KeyBounds keys_;
   const DiffOptions form_;            // without keys
-  std::deque<api::KeyBounds> parts_;  // unread
+  std::deque<KeyBounds> parts_;       // unread
   std::optional<DiffIterator> diff_;  // of the first part
   bool skipped_ = false;
   std::vector<HistoryGap> gaps_;

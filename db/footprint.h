@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/types.h"
 
 namespace strata::api {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/changes.h"
 #include "strata/keep.h"
 

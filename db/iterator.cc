@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/shortage.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/sources.h"
 
 namespace strata {
@@ -23,7 +23,7 @@ struct Iterator::State {
   State(std::shared_ptr<const ViewSource> view, const IteratorOptions& options)
       : source(std::move(view)),
         reader(source->NewPageReader(options.keys_only)),
-        bounds(api::KeyBounds::Of(options)) {}
+        bounds(KeyBounds::Of(options)) {}
 
   // Call when the iterator leaves its page from `at`.
   void CountKeys(const KeyValue* at) {
@@ -34,7 +34,7 @@ struct Iterator::State {
 
   std::shared_ptr<const ViewSource> source;
   std::unique_ptr<PageReader> reader;
-  api::KeyBounds bounds;
+  KeyBounds bounds;
   PageReader::Page page;
   std::string from;      // a copy of the bound, which may point into the page
   bool reverse = false;  // the direction in which the page was read
@@ -87,7 +87,7 @@ void Iterator::Seek(std::string_view key) {
 }
 
 void Iterator::SeekForPrev(std::string_view key) try {
-  Load(api::KeyAfter(key), /*reverse=*/true, /*continues=*/false);
+  Load(KeyAfter(key), /*reverse=*/true, /*continues=*/false);
 } catch (const std::bad_alloc&) {
   *this = Iterator(OutOfMemoryError());
 }

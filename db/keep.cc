@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "db/key_bounds.h"
 #include "db/reads.h"
+#include "engine/key_bounds.h"
 
 namespace strata {
 namespace {
@@ -35,7 +35,7 @@ StatusOr<EraseResult> Db::Purge(const PurgeRequest& /*request*/,
 }
 
 StatusOr<std::vector<HistoryGap>> Db::Gaps(const GapOptions& options) const {
-  api::KeyBounds keys = api::KeyBounds::Of(options);
+  KeyBounds keys = KeyBounds::Of(options);
   const Status read = api::CheckReadable(
       *this, keys.begin, std::max(options.revision, Revision(1)));
   if (read.reason() != Reason::kCompacted) RETURN_IF_ERROR(read);

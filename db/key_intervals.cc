@@ -19,12 +19,6 @@ bool IsUpToEnd(std::string_view key, std::string_view end) {
 
 }  // namespace
 
-KeyBounds IntervalOf(const KeyRange& range) {
-  if (range.single()) return {std::string(range.key), KeyAfter(range.key)};
-  return {std::string(range.key),
-          range.open_ended() ? std::string() : std::string(range.end)};
-}
-
 bool Overlap(const KeyBounds& a, const KeyBounds& b) {
   return IsBelowEnd(a.begin, b.end) && IsBelowEnd(b.begin, a.end);
 }

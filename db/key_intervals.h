@@ -7,12 +7,10 @@
 #include <string_view>
 #include <vector>
 
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 
 namespace strata::api {
 
-// REQUIRES: the key is not empty.
-KeyBounds IntervalOf(const KeyRange& range);
 bool Overlap(const KeyBounds& a, const KeyBounds& b);
 bool IsOneKey(const KeyBounds& keys);
 // A prefix of all of `keys`: the key of a single one, and the prefix that

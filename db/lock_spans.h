@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 
 namespace strata::api {
 

@@ -68,7 +68,7 @@ void OpenAttempts::Add(uint64_t id, const KeyRange& range, bool is_delete,
   const MutexLock lock(&mutex_);
   const auto at = open_.find(id);
   if (at != open_.end() && at->second.writes.size() < kOutsideWritesMax) {
-    at->second.writes.push_back({IntervalOf(range), is_delete, revision});
+    at->second.writes.push_back({KeyBounds::Of(range), is_delete, revision});
   }
 }
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/db.h"
 
 // Notices the writes that a transaction's function makes through the Db, and

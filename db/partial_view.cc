@@ -118,11 +118,10 @@ class PartialView final : public ViewSource {
   StatusOr<std::vector<HistoryGap>> SkippedGaps(
       const GapOptions& options) const override {
     ASSIGN_OR_RETURN(const Db* const db, db_.Get());
-    return api::GapsAt(*db, revision_)(api::KeyBounds::Of(options));
+    return api::GapsAt(*db, revision_)(KeyBounds::Of(options));
   }
 
-  StatusOr<std::vector<api::KeyBounds>> PartsOf(
-      const api::KeyBounds& keys) const {
+  StatusOr<std::vector<KeyBounds>> PartsOf(const KeyBounds& keys) const {
     ASSIGN_OR_RETURN(const Db* const db, db_.Get());
     return api::ListParts(api::GapsAt(*db, revision_), keys);
   }
@@ -158,12 +157,12 @@ class PartialView final : public ViewSource {
   }
 
   StatusOr<RangeResult> ReadParts(const RangeRequest& request) const {
-    ASSIGN_OR_RETURN(const auto parts, PartsOf(api::IntervalOf(request.range)));
+    ASSIGN_OR_RETURN(const auto parts, PartsOf(KeyBounds::Of(request.range)));
     JoinedRange joined(request);
     RangeRequest one = request;
     if (joined.sorts()) one.max_bytes = 0;
     if (request.sort_target == SortTarget::kValue) one.keys_only = false;
-    for (const api::KeyBounds& part : parts) {
+    for (const KeyBounds& part : parts) {
       one.range = part.range();
       ASSIGN_OR_RETURN(const RangeResult read, view_->Range(one));
       joined.Add(read);
@@ -186,13 +185,12 @@ class PartialPages final : public PageReader {
 
   Status Read(const Request& request, Page* page) override {
     // The request may point into the previous page.
-    api::KeyBounds rest = {std::string(request.begin),
-                           std::string(request.end)};
+    KeyBounds rest = {std::string(request.begin), std::string(request.end)};
     for (bool continues = request.continues && within_part_;;
          continues = false) {
       const auto part = FirstPart(rest, request.reverse);
       if (part == parts_.end()) return Status::Ok();
-      api::KeyBounds keys = {std::max(rest.begin, part->begin), rest.end};
+      KeyBounds keys = {std::max(rest.begin, part->begin), rest.end};
       keys.LowerEnd(part->end);
       if (keys.empty()) return Status::Ok();
       *page = {};
@@ -214,11 +212,11 @@ class PartialPages final : public PageReader {
   }
 
  private:
-  using Part = std::vector<api::KeyBounds>::iterator;
+  using Part = std::vector<KeyBounds>::iterator;
 
-  Part FirstPart(const api::KeyBounds& keys, bool reverse) {
+  Part FirstPart(const KeyBounds& keys, bool reverse) {
     const auto found =
-        std::ranges::partition_point(parts_, [&](const api::KeyBounds& part) {
+        std::ranges::partition_point(parts_, [&](const KeyBounds& part) {
           return reverse ? keys.end.empty() || part.begin < keys.end
                          : !part.end.empty() && part.end <= keys.begin;
         });
@@ -227,7 +225,7 @@ class PartialPages final : public PageReader {
   }
 
   // Asks only for the gaps of `keys`, as the caller may not read the others.
-  Status Split(Part part, const api::KeyBounds& keys, const Status& error) {
+  Status Split(Part part, const KeyBounds& keys, const Status& error) {
     if (error.reason() != Reason::kCompacted) return error;
     ASSIGN_OR_RETURN(auto known, view_->PartsOf(keys));
     if (known == std::vector{keys}) return error;
@@ -240,8 +238,7 @@ class PartialPages final : public PageReader {
 
   const PartialView* const view_;
   const std::unique_ptr<PageReader> pages_;
-  std::vector<api::KeyBounds> parts_ = {
-      api::KeyBounds{std::string(api::kZeroKey)}};
+  std::vector<KeyBounds> parts_ = {KeyBounds()};
   bool within_part_ = false;  // the last page has left some of its part
 };
 

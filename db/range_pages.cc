@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "db/key_intervals.h"
+#include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "strata/iterator.h"
 #include "strata/sources.h"
@@ -55,9 +55,8 @@ class RangePageReader : public PageReader {
       shared_bytes_ = window_keys_ = 0;
       read_up_to_.clear();
     }
-    const api::KeyBounds all{std::string(request.begin),
-                             std::string(request.end)};
-    api::KeyBounds bounds = all;
+    const KeyBounds all{std::string(request.begin), std::string(request.end)};
+    KeyBounds bounds = all;
     if (request.reverse) RETURN_IF_ERROR(Narrow(&bounds));
     RETURN_IF_ERROR(request.reverse ? Fetch(bounds, SortOrder::kDescend)
                                     : FetchWindow(&bounds));
@@ -68,7 +67,7 @@ class RangePageReader : public PageReader {
   }
 
  private:
-  Status Fetch(const api::KeyBounds& bounds, SortOrder order) {
+  Status Fetch(const KeyBounds& bounds, SortOrder order) {
     for (;; limit_ = std::max<int64_t>(limit_ / kPageGrowthMax, 1)) {
       auto read = source_->Range({.range = bounds.range(),
                                   .limit = limit_,
@@ -88,19 +87,19 @@ class RangePageReader : public PageReader {
   }
 
   // Narrows `bounds` to the first window that has keys, or to the last.
-  Status FetchWindow(api::KeyBounds* bounds) {
+  Status FetchWindow(KeyBounds* bounds) {
     const std::string end = bounds->end;
     bounds->begin = std::max(bounds->begin, read_up_to_);
     for (;; *bounds = {read_up_to_, end}) {
       const std::string stem = bounds->begin.substr(0, shared_bytes_);
-      bounds->LowerEnd(api::KeyBounds::Of(IteratorOptions{.prefix = stem}).end);
+      bounds->LowerEnd(KeyBounds::OfPrefix(stem).end);
       RETURN_IF_ERROR(Fetch(*bounds, SortOrder::kNone));
       AdaptWindow(*bounds);
       if (!result_.empty() || bounds->end == end) return Status::Ok();
     }
   }
 
-  void AdaptWindow(const api::KeyBounds& window) {
+  void AdaptWindow(const KeyBounds& window) {
     window_keys_ += std::ssize(result_);
     if (!result_.more || result_.empty()) {
       read_up_to_ = window.end;
@@ -139,7 +138,7 @@ class RangePageReader : public PageReader {
   }
 
   // Raises bounds->begin to the nearest split key.
-  Status Narrow(api::KeyBounds* bounds) {
+  Status Narrow(KeyBounds* bounds) {
     while (!splits_.empty() && splits_.back() >= bounds->end) {
       splits_.pop_back();
     }
@@ -154,7 +153,7 @@ class RangePageReader : public PageReader {
   }
 
   // Appends evenly spaced keys of `bounds`, which has at most `count` keys.
-  Status Split(api::KeyBounds bounds, int64_t count) {
+  Status Split(KeyBounds bounds, int64_t count) {
     const int64_t stride = count / kPageKeysMax / kSplitKeysMax + 1;
     for (int64_t read = 1;; ++read) {
       ASSIGN_OR_RETURN(const RangeResult keys,
@@ -167,7 +166,7 @@ class RangePageReader : public PageReader {
       ASSIGN_OR_RETURN(const KeyValue last,
                        engine::DecodeKeyValue(keys.kvs.back()));
       if (read % stride == 0) splits_.emplace_back(last.key);
-      bounds.begin = api::KeyAfter(last.key);
+      bounds.begin = KeyAfter(last.key);
     }
   }
 

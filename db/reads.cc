@@ -6,8 +6,8 @@
 
 #include "base/etcd_errors.h"
 #include "base/shortage.h"
-#include "db/key_bounds.h"
 #include "db/timed_view.h"
+#include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "strata/sources.h"
 
@@ -154,7 +154,7 @@ StatusOr<ReadView> Db::NewView(Revision revision) const {
     ASSIGN_OR_RETURN(revision, CurrentRevision());
   } else {
     // A user who may not read this key learns of a bad revision on first use.
-    const Status status = api::CheckReadable(*this, api::kZeroKey, revision);
+    const Status status = api::CheckReadable(*this, kZeroKey, revision);
     if (status.code() != Code::kPermissionDenied) RETURN_IF_ERROR(status);
   }
   return ReadView(std::make_shared<UnpinnedView>(
@@ -180,9 +180,8 @@ Status Db::WaitArchived(Revision /*revision*/, Duration /*timeout*/) {
 }
 
 StatusOr<Revision> Db::CurrentRevision() const {
-  ASSIGN_OR_RETURN(
-      const RangeResult result,
-      Range({.range = {.key = api::kZeroKey}, .count_only = true}));
+  ASSIGN_OR_RETURN(const RangeResult result,
+                   Range({.range = {.key = kZeroKey}, .count_only = true}));
   return result.revision;
 }
 
@@ -194,11 +193,10 @@ StatusOr<std::vector<LeaseId>> Db::ListLeases() const {
 }
 
 StatusOr<DbStats> Db::GetStats() const {
-  ASSIGN_OR_RETURN(
-      const RangeResult all,
-      Range({.range = {api::kZeroKey, api::kZeroKey}, .count_only = true}));
+  ASSIGN_OR_RETURN(const RangeResult all,
+                   Range({.range = {kZeroKey, kZeroKey}, .count_only = true}));
   ASSIGN_OR_RETURN(const Revision oldest,
-                   api::FindOldestRevision(*this, api::kZeroKey, all.revision));
+                   api::FindOldestRevision(*this, kZeroKey, all.revision));
   ASSIGN_OR_RETURN(const std::vector<LeaseId> leases, ListLeases());
   return DbStats{.revision = all.revision,
                  .oldest_revision = oldest,

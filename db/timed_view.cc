@@ -8,7 +8,7 @@
 
 #include "base/host/threads.h"
 #include "base/status.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "engine/stamp.h"
 #include "strata/sources.h"
 

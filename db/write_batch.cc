@@ -23,8 +23,8 @@ constexpr uint32_t kBatchEndField = 5;
 constexpr uint32_t kBatchLeaseField = 6;
 constexpr uint32_t kBatchTtlField = 7;
 
-api::KeyBounds KeysOf(const WriteBatch::Operation& op) {
-  return api::IntervalOf({op.key, op.end});
+KeyBounds KeysOf(const WriteBatch::Operation& op) {
+  return KeyBounds::Of({op.key, op.end});
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ WriteBatch& WriteBatch::DeleteRange(std::string_view begin,
 }
 
 WriteBatch& WriteBatch::DeletePrefix(std::string_view prefix) {
-  return DeleteRange(std::max(prefix, api::kZeroKey), PrefixEnd(prefix));
+  return DeleteRange(std::max(prefix, kZeroKey), PrefixEnd(prefix));
 }
 
 void WriteBatch::Clear() {
@@ -125,7 +125,7 @@ WriteBatch WriteBatch::WithoutOverlaps() const {
     } else if (op->kind != Kind::kDeleteRange) {
       if (!intervals.Add(KeysOf(*op)).empty()) reversed.Add(*op);
     } else {
-      const std::vector<api::KeyBounds> parts = intervals.Add(KeysOf(*op));
+      const std::vector<KeyBounds> parts = intervals.Add(KeysOf(*op));
       for (auto part = parts.rbegin(); part != parts.rend(); ++part) {
         reversed.DeleteRange(part->begin, part->range().end);
       }

@@ -7,8 +7,8 @@
 
 #include "base/status.h"
 #include "db/forwarding_db.h"
-#include "db/key_bounds.h"
 #include "engine/keep_requests.h"
+#include "engine/key_bounds.h"
 #include "recipes/at_once.h"
 #include "recipes/prefix_codec.h"
 #include "recipes/prefixed_reads.h"
@@ -199,7 +199,7 @@ class PrefixedDb : public api::KeylessForwardingDb<PrefixedDb, Db>,
   StatusOr<T> Explain(StatusOr<T> result, std::string_view key,
                       Revision at) const {
     if (result.ok()) return result;
-    const std::string end = key.empty() ? "" : api::KeyAfter(key);
+    const std::string end = key.empty() ? "" : KeyAfter(key);
     return WithOwnHint(result.status(), *this,
                        {.begin = key, .end = end, .revision = at});
   }
@@ -246,9 +246,8 @@ StatusOr<WriteResult> PrefixedDb::Write(const WriteBatch& batch,
 
 StatusOr<DbStats> PrefixedDb::GetStats() const {
   ASSIGN_OR_RETURN(DbStats stats, db_->GetStats());
-  ASSIGN_OR_RETURN(
-      const RangeResult all,
-      Range({.range = {api::kZeroKey, api::kZeroKey}, .count_only = true}));
+  ASSIGN_OR_RETURN(const RangeResult all,
+                   Range({.range = {kZeroKey, kZeroKey}, .count_only = true}));
   stats.keys = all.count;
   return stats;
 }

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "db/key_intervals.h"
 #include "engine/history_gap.h"
+#include "engine/key_bounds.h"
 #include "recipes/prefix_codec.h"
 #include "strata/sources.h"
 
@@ -17,12 +17,12 @@ namespace strata {
 namespace {
 
 // The stored keys of [begin, end), where an empty `end` is no bound.
-api::KeyBounds BoundsUnder(const std::string& prefix, std::string_view begin,
-                           std::string_view end) {
+KeyBounds BoundsUnder(const std::string& prefix, std::string_view begin,
+                      std::string_view end) {
   const std::string full_begin = std::string(prefix).append(begin);
   const std::string full_end =
       end.empty() ? std::string() : std::string(prefix).append(end);
-  return api::KeyBounds::Of(
+  return KeyBounds::Of(
       IteratorOptions{.prefix = prefix, .begin = full_begin, .end = full_end});
 }
 
@@ -72,8 +72,7 @@ class PrefixedPages : public PageReader {
       : pages_(std::move(pages)), prefix_(prefix), hints_(*hints) {}
 
   Status Read(const Request& request, Page* page) override {
-    const api::KeyBounds bounds =
-        BoundsUnder(prefix_, request.begin, request.end);
+    const KeyBounds bounds = BoundsUnder(prefix_, request.begin, request.end);
     Request stored = request;
     stored.begin = bounds.begin;
     stored.end = bounds.end;
@@ -99,7 +98,7 @@ class PrefixedSource : public ViewSource {
   Revision revision() const override { return view_.revision(); }
   StatusOr<std::optional<Record>> ReadKey(std::string_view key) const override {
     auto found = view_.Get(AddPrefix(prefix_)(key));
-    if (!found.ok()) return hints_(found.status(), key, api::KeyAfter(key));
+    if (!found.ok()) return hints_(found.status(), key, KeyAfter(key));
     if (std::optional<Record>& record = *found)
       record = WithoutPrefix(prefix_.size(), *record);
     return found;
@@ -107,7 +106,7 @@ class PrefixedSource : public ViewSource {
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
     StatusOr<RangeResult> result = view_.Range(AddPrefix(prefix_)(request));
     if (result.ok()) return CutPrefix(prefix_.size(), *std::move(result));
-    const api::KeyBounds keys = api::IntervalOf(request.range);
+    const KeyBounds keys = KeyBounds::Of(request.range);
     return hints_(result.status(), keys.begin, keys.end);
   }
   StatusOr<Deadlines> ReadDeadlines(
@@ -190,8 +189,8 @@ ReadView PrefixedView(ReadView view, std::string_view prefix,
 
 ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
                                const ChangesOptions& options) {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
-  const api::KeyBounds bounds =
+  const KeyBounds keys = KeyBounds::Of(options);
+  const KeyBounds bounds =
       BoundsUnder(std::string(prefix), keys.begin, keys.end);
   ChangesOptions stored = options;
   stored.prefix = {};
@@ -205,8 +204,8 @@ ChangeIterator PrefixedChanges(Db* db, std::string_view prefix,
 
 DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
                           const DiffOptions& options) {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
-  const api::KeyBounds bounds =
+  const KeyBounds keys = KeyBounds::Of(options);
+  const KeyBounds bounds =
       BoundsUnder(std::string(prefix), keys.begin, keys.end);
   DiffOptions stored = options;
   stored.prefix = {};
@@ -222,8 +221,8 @@ DiffIterator PrefixedDiff(const Db& db, std::string_view prefix,
 StatusOr<std::vector<HistoryGap>> PrefixedGaps(const Db& db,
                                                const std::string& prefix,
                                                const GapOptions& options) {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
-  const api::KeyBounds bounds = BoundsUnder(prefix, keys.begin, keys.end);
+  const KeyBounds keys = KeyBounds::Of(options);
+  const KeyBounds bounds = BoundsUnder(prefix, keys.begin, keys.end);
   ASSIGN_OR_RETURN(std::vector<HistoryGap> gaps,
                    db.Gaps({.begin = bounds.begin,
                             .end = bounds.end,

@@ -19,11 +19,11 @@
 #include "client/waiter.h"
 #include "db/author.h"
 #include "db/keep.h"
-#include "db/key_bounds.h"
 #include "db/reads.h"
 #include "db/txn_shape.h"
 #include "engine/errors.h"
 #include "engine/keep_requests.h"
+#include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "engine/stamp.h"
 #include "engine/ttl.h"
@@ -379,8 +379,8 @@ class RemoteDb : public Base {
       return client::RemoteView(Reads(), options_.serializable,
                                 recent->revision());
     }
-    const auto kept = client::ListGaps(Reads(), {.key = api::kZeroKey},
-                                       revision, 1, options_.serializable);
+    const auto kept = client::ListGaps(Reads(), {.key = kZeroKey}, revision, 1,
+                                       options_.serializable);
     if (kept.status().code() != Code::kUnimplemented)
       RETURN_IF_ERROR(kept.status());
     if (!kept.ok()) return recent.status();
@@ -465,7 +465,7 @@ class RemoteDb : public Base {
   }
   StatusOr<std::vector<HistoryGap>> Gaps(
       const GapOptions& options) const override {
-    auto list = client::ListGaps(Reads(), api::KeyBounds::Of(options).range(),
+    auto list = client::ListGaps(Reads(), KeyBounds::Of(options).range(),
                                  options.revision, 0, options_.serializable,
                                  options.until);
     if (list.status().code() == Code::kUnimplemented) return Db::Gaps(options);

@@ -10,7 +10,7 @@
 #include "client/store/deadlines.h"
 #include "client/store/keep.h"
 #include "db/diff.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "rpc/api/diff_call.h"
 #include "strata/sources.h"
 
@@ -21,7 +21,7 @@ namespace {
 class DiffPager {
  public:
   // `form` has all fields but the range.
-  DiffPager(ReadCall call, api::KeyBounds keys, const rpc::DiffCall& form)
+  DiffPager(ReadCall call, KeyBounds keys, const rpc::DiffCall& form)
       : call_(std::move(call)), left_(std::move(keys)), form_(form) {}
 
   // The reply is valid until the next call. REQUIRES: !done()
@@ -48,12 +48,12 @@ class DiffPager {
 
   bool done() const { return done_; }
   const ReadCall& call() const { return call_; }
-  const api::KeyBounds& left() const { return left_; }
+  const KeyBounds& left() const { return left_; }
   const rpc::DiffCall& form() const { return form_; }
 
  private:
   ReadCall call_;
-  api::KeyBounds left_;
+  KeyBounds left_;
   rpc::DiffCall form_;
   std::string response_;
   bool done_ = false;
@@ -153,7 +153,7 @@ DiffIterator Diff(ReadCall call, const DiffOptions& options,
                   bool serializable) {
   const Revision from = api::FromRevision(options);
   auto diff = std::make_unique<RemoteDiff>(
-      DiffPager(std::move(call), api::KeyBounds::Of(options),
+      DiffPager(std::move(call), KeyBounds::Of(options),
                 {.from = from,
                  .to = std::max(options.to, Revision()),
                  .rewritten = options.rewritten,

@@ -9,7 +9,7 @@
 #include "client/store/keep.h"
 #include "client/store/watches.h"
 #include "db/changes.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "rpc/api/history_call.h"
 #include "strata/sources.h"
 

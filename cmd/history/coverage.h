@@ -7,7 +7,7 @@
 
 #include "base/status.h"
 #include "db/gaps.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/keep.h"
 
 namespace strata {

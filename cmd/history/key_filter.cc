@@ -33,13 +33,12 @@ StatusOr<KeyFilter> KeyFilter::Of(const CommonArguments& arguments,
   if (key.empty() && !is_prefix) {
     return InvalidArgumentError("the key is empty; add --prefix for all keys");
   }
-  filter.keys_ = is_prefix ? api::KeyBounds::Of(ChangesOptions{.prefix = key})
-                           : api::KeyBounds{key, api::KeyAfter(key)};
+  filter.keys_ = is_prefix ? KeyBounds::OfPrefix(key) : KeyBounds::OfKey(key);
   return filter;
 }
 
-StatusOr<std::vector<api::KeyBounds>> KeyFilter::Ranges(Db* db, Revision from,
-                                                        Revision to) const {
+StatusOr<std::vector<KeyBounds>> KeyFilter::Ranges(Db* db, Revision from,
+                                                   Revision to) const {
   if (!objects_) return std::vector{keys_};
   return intent::RangesOf({&*objects_, 1}, {db, from}, {db, to});
 }

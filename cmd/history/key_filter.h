@@ -10,7 +10,7 @@
 
 #include "base/status.h"
 #include "cmd/history/show.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "readable/object_change.h"
 
 namespace strata::history {
@@ -24,10 +24,10 @@ class KeyFilter {
   static StatusOr<KeyFilter> Of(const CommonArguments& arguments,
                                 bool complete);
 
-  const api::KeyBounds& keys() const { return keys_; }
+  const KeyBounds& keys() const { return keys_; }
   // The parts of keys() that a diff must read.
-  StatusOr<std::vector<api::KeyBounds>> Ranges(Db* db, Revision from,
-                                               Revision to) const;
+  StatusOr<std::vector<KeyBounds>> Ranges(Db* db, Revision from,
+                                          Revision to) const;
   // VisitNewestFirst, with the keys selected by the server.
   Status VisitChanges(Db* db, ChangesOptions options,
                       const std::function<bool(const WatchedChange&)>& visit);
@@ -53,7 +53,7 @@ class KeyFilter {
 
   const CommonArguments* arguments_;
   bool complete_;
-  api::KeyBounds keys_;
+  KeyBounds keys_;
   std::optional<readable::ObjectSelector> objects_;
   bool matched_ = false;
   uint64_t folded_status_ = 0;

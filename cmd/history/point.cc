@@ -33,8 +33,7 @@ std::string WhereHistoryBegins(const Db& db,
          "; " + HowToKeepMore(db);
 }
 
-Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
-                     Revision revision) {
+Status CheckAnyKnown(const Db& db, const KeyBounds& keys, Revision revision) {
   ASSIGN_OR_RETURN(const auto gaps, GapsAt(db, revision)(keys));
   if (gaps.empty() || gaps.back().end != keys.end) return Status::Ok();
   std::string_view next = keys.begin;
@@ -53,8 +52,7 @@ Status CheckAnyKnown(const Db& db, const api::KeyBounds& keys,
 // The version with which a key's history begins is known for all of its life,
 // although the times of the revisions in between are gone. Returns its revision
 // if it had been written by `time`, and otherwise 0.
-Revision OldestVersionAt(const Db& db, const api::KeyBounds& key,
-                         Timestamp time) {
+Revision OldestVersionAt(const Db& db, const KeyBounds& key, Timestamp time) {
   const auto gaps = GapsAt(db, Revision(1), Revision(INT64_MAX))(key);
   if (!gaps.ok() || gaps->empty()) return {};
   // History only reads, but a released signature cannot become const.
@@ -67,7 +65,7 @@ Revision OldestVersionAt(const Db& db, const api::KeyBounds& key,
 }
 
 Status ExplainPoint(const Status& error, const Db& db, const Point& point,
-                    const api::KeyBounds& keys) {
+                    const KeyBounds& keys) {
   const std::string subject =
       point.time ? "the state at " + text::LocalTimeText(*point.time)
                  : "revision " + std::to_string(point.revision.value());
@@ -137,7 +135,7 @@ line::Flag* AddPointFlag(const std::string& name, Point* point,
 }
 
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
-                                const api::KeyBounds& keys) {
+                                const KeyBounds& keys) {
   if (!point.given()) return NewestRevision(db, keys.begin);
   StatusOr<Revision> revision =
       point.time ? db.RevisionAt(*point.time) : point.revision;
@@ -155,7 +153,7 @@ StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
                           const KeyRange& range) {
   ASSIGN_OR_RETURN(const Revision revision,
-                   ResolvePoint(db, point, api::IntervalOf(range)));
+                   ResolvePoint(db, point, KeyBounds::Of(range)));
   ASSIGN_OR_RETURN(ReadView view, db.NewPartialView(revision));
   return point.time ? api::WithoutExpiredKeys(view, *point.time) : view;
 }

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "base/time_text.h"
 #include "cmd/line/flags.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/db.h"
 
 namespace strata::history {
@@ -35,7 +35,7 @@ Point EndOfSpan(const Point& begin, Point end);
 // The revision at `point`, at which some of `keys` can be read now. An error
 // keeps its reason, and says what to pass instead.
 StatusOr<Revision> ResolvePoint(const Db& db, const Point& point,
-                                const api::KeyBounds& keys);
+                                const KeyBounds& keys);
 // A partial view at `point`: at a time, without the keys that had expired.
 StatusOr<ReadView> ViewAt(const Db& db, const Point& point,
                           const KeyRange& range);

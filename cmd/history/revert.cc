@@ -23,8 +23,8 @@ StatusOr<RevertOptions> SelectRevisions(const Db& db,
   options.prefix = arguments.prefix;
   if (arguments.revision)
     options.revision = Revision(*ParseInteger<int64_t>(*arguments.revision));
-  const auto keys = api::KeyBounds::Of(
-      IteratorOptions{.prefix = options.prefix.value_or("")});
+  const auto keys =
+      KeyBounds::Of(IteratorOptions{.prefix = options.prefix.value_or("")});
   if (arguments.since.given()) {
     ASSIGN_OR_RETURN(options.after, ResolvePoint(db, arguments.since, keys));
   }

@@ -10,8 +10,8 @@
 #include "cmd/history/log.h"
 #include "cmd/history/printer.h"
 #include "cmd/history/value_search.h"
-#include "db/key_bounds.h"
 #include "db/key_intervals.h"
+#include "engine/key_bounds.h"
 #include "readable/object_change.h"
 #include "readable/object_key.h"
 
@@ -97,8 +97,7 @@ ChangesOptions SelectionOf(ChangesOptions span, const LogArguments& arguments,
 StatusOr<Revision> ResolveSince(Db* db, const Point& since,
                                 const ChangesOptions& selected) {
   if (!since.given()) return Revision();
-  StatusOr<Revision> after =
-      ResolvePoint(*db, since, api::KeyBounds::Of(selected));
+  StatusOr<Revision> after = ResolvePoint(*db, since, KeyBounds::Of(selected));
   const Reason reason = after.status().reason();
   if (reason == Reason::kCompacted) return Revision();
   // A restore by etcd or Strata 1.2 skips to a revision without a time, so an
@@ -143,7 +142,7 @@ Status VisitOldestChanges(
 Status NoteGaps(const Db& db, const KeyFilter& filter, Revision revision,
                 Revision until, const Screen& screen) {
   screen.out->flush();
-  const api::KeyBounds& keys = filter.keys();
+  const KeyBounds& keys = filter.keys();
   bool avoidable = false;
   const auto note = [&](const HistoryGap& gap) {
     avoidable = avoidable || IsAvoidable(gap);
@@ -238,10 +237,9 @@ Status PrintDiffs(const std::vector<KeyDiff>& batch, const ReadView& from,
   return Status::Ok();
 }
 
-Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
-                      const ReadView& from, const ReadView& to,
-                      KeyFilter* filter, const Screen& screen,
-                      Printer* printer) {
+Status PrintRangeDiff(const Db& db, const KeyBounds& keys, const ReadView& from,
+                      const ReadView& to, KeyFilter* filter,
+                      const Screen& screen, Printer* printer) {
   // Gets also find the versions that the log lists in a gap.
   if (api::IsOneKey(filter->keys())) {
     KeyDiff key;
@@ -276,7 +274,7 @@ Status PrintRangeDiff(const Db& db, const api::KeyBounds& keys,
   return diff.status();
 }
 
-Status ListDeadlines(Db* db, const api::KeyBounds& bounds, Printer* printer) {
+Status ListDeadlines(Db* db, const KeyBounds& bounds, Printer* printer) {
   // A view of etcd would only seem to have no deadlines.
   RETURN_IF_ERROR(db->GetWithDeadline(bounds.begin).status());
   ASSIGN_OR_RETURN(const ReadView view, db->NewView());
@@ -372,7 +370,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(ValueSearch search, ValueSearch::Of(arguments, screen));
   const bool complete = screen.format != Format::kText || search.active();
   ASSIGN_OR_RETURN(KeyFilter filter, KeyFilter::Of(arguments, complete));
-  const api::KeyBounds& keys = filter.keys();
+  const KeyBounds& keys = filter.keys();
   const bool managers = WantsManagers(arguments, screen);
   ChangesOptions span = {.begin = keys.begin,
                          .end = keys.end,
@@ -436,7 +434,7 @@ Status ShowLog(Db* db, const LogArguments& arguments, const Screen& screen) {
 Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   ASSIGN_OR_RETURN(KeyFilter filter,
                    KeyFilter::Of(arguments, screen.format != Format::kText));
-  const api::KeyBounds& keys = filter.keys();
+  const KeyBounds& keys = filter.keys();
   const Point end = EndOfSpan(arguments.from, arguments.to);
   const auto side = [&](const Point& point) -> StatusOr<ReadView> {
     ASSIGN_OR_RETURN(const Revision at, ResolvePoint(*db, point, keys));
@@ -447,7 +445,7 @@ Status ShowDiff(Db* db, const DiffArguments& arguments, const Screen& screen) {
   const auto printer = NewPrinter(screen, arguments, !arguments.keys_only);
   ASSIGN_OR_RETURN(const auto ranges,
                    filter.Ranges(db, from.revision(), to.revision()));
-  for (const api::KeyBounds& range : ranges) {
+  for (const KeyBounds& range : ranges) {
     RETURN_IF_ERROR(ShowingHint(
         PrintRangeDiff(*db, range, from, to, &filter, screen, printer.get())));
   }

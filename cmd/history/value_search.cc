@@ -65,8 +65,7 @@ bool ValueSearch::Has(const KeyValue& kv) const {
   return true;
 }
 
-Status ValueSearch::Begin(const Db& db, const api::KeyBounds& keys,
-                          Revision until) {
+Status ValueSearch::Begin(const Db& db, const KeyBounds& keys, Revision until) {
   if (!active()) return Status::Ok();
   ASSIGN_OR_RETURN(const ReadView view, db.NewPartialView(until));
   Iterator records = view.NewIterator({.begin = keys.begin, .end = keys.end});

@@ -9,7 +9,7 @@
 
 #include "base/status.h"
 #include "cmd/history/show.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 
 namespace strata::history {
 
@@ -24,7 +24,7 @@ class ValueSearch {
   bool active() const { return !lines_.empty(); }
 
   // Call these in order. Reads the state at the log's end.
-  Status Begin(const Db& db, const api::KeyBounds& keys, Revision until);
+  Status Begin(const Db& db, const KeyBounds& keys, Revision until);
   // Takes each change, with its previous value, the newest revision first.
   bool Matches(const WatchedChange& change);
   // Visits the older versions, while `visit` returns true.

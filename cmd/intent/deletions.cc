@@ -62,12 +62,13 @@ Status Deletions::Read(Revision past, State now) {
       // A webhook names a Service, and a binding an account.
       if (scope.second.contains("") ||
           (!kind.is_definition() && kinds.cluster_scoped.contains(prefix))) {
-        RETURN_IF_ERROR(ForEachValue(now, KeysOf(prefix), inspect));
+        RETURN_IF_ERROR(
+            ForEachValue(now, KeyBounds::OfPrefix(prefix), inspect));
         continue;
       }
       for (const std::string& space : scope.second)
-        RETURN_IF_ERROR(
-            ForEachValue(now, KeysOf(prefix + space + "/"), inspect));
+        RETURN_IF_ERROR(ForEachValue(
+            now, KeyBounds::OfPrefix(prefix + space + "/"), inspect));
     }
   }
   return Status::Ok();

@@ -100,10 +100,11 @@ StatusOr<std::optional<bool>> Facts::HasForm(const std::string& kind,
   if (const auto known = forms_.find({kind, form}); known != forms_.end())
     return known->second;
   std::optional<bool> found;
-  RETURN_IF_ERROR(ForEachValue(now_, KeysOf(kind), [&](const KeyValue& kv) {
-    found = FormOf(kv.value) == form;
-    return !*found;
-  }));
+  RETURN_IF_ERROR(
+      ForEachValue(now_, KeyBounds::OfPrefix(kind), [&](const KeyValue& kv) {
+        found = FormOf(kv.value) == form;
+        return !*found;
+      }));
   return forms_[{kind, form}] = found;
 }
 
@@ -160,12 +161,13 @@ StatusOr<std::string> Facts::WhyTaken(const Object& gone) {
   const std::string kind(gone.place.kind_prefix);
   if (!addresses_.contains(kind)) {
     std::map<std::string, std::string> holders;
-    RETURN_IF_ERROR(ForEachValue(now_, KeysOf(kind), [&](const KeyValue& kv) {
-      for (const std::string& address :
-           AddressesOf(readable::DecodeStored(kv.value)))
-        holders[address] = kv.key;
-      return true;
-    }));
+    RETURN_IF_ERROR(
+        ForEachValue(now_, KeyBounds::OfPrefix(kind), [&](const KeyValue& kv) {
+          for (const std::string& address :
+               AddressesOf(readable::DecodeStored(kv.value)))
+            holders[address] = kv.key;
+          return true;
+        }));
     addresses_[kind] = std::move(holders);
   }
   for (const std::string& address : AddressesOf(gone.tree)) {

@@ -27,7 +27,7 @@ Status AddKindPrefixes(State state, const std::string& root, KeyBounds rest,
       if (key) kinds->prefixes.emplace(key->kind_prefix);
       if (key && key->space.empty())
         kinds->cluster_scoped.emplace(key->kind_prefix);
-      rest.begin = key ? PrefixEnd(key->kind_prefix) : api::KeyAfter(kv.key);
+      rest.begin = key ? PrefixEnd(key->kind_prefix) : KeyAfter(kv.key);
     }
     if (!page.more || page.empty()) break;
   }
@@ -35,7 +35,7 @@ Status AddKindPrefixes(State state, const std::string& root, KeyBounds rest,
 }
 
 KeyBounds KeyOrFolder(const std::string& key) {
-  return key.ends_with('/') ? KeysOf(key) : KeyBounds{key, api::KeyAfter(key)};
+  return key.ends_with('/') ? KeyBounds::OfPrefix(key) : KeyBounds::OfKey(key);
 }
 
 }  // namespace
@@ -65,7 +65,8 @@ StatusOr<Kinds> Kinds::In(const std::string& root,
       return AddKindPrefixes(state, root, keys, &kinds);
     };
     RETURN_IF_ERROR(api::ForEachPart(api::GapsAt(*state.db, state.revision),
-                                     KeysOf(root), add_known, add_gap));
+                                     KeyBounds::OfPrefix(root), add_known,
+                                     add_gap));
   }
   return kinds;
 }

@@ -7,21 +7,17 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "db/undo/planner.h"
+#include "engine/key_bounds.h"
 #include "readable/object_selector.h"
 
 // Finds the keys of objects. They are sorted by kind, so a namespace is one
 // range in each kind.
 namespace strata::intent {
 
-using api::KeyBounds;
 using readable::ObjectSelector;
 using undo::State;
 
-inline KeyBounds KeysOf(std::string_view prefix) {
-  return KeyBounds::Of(IteratorOptions{.prefix = prefix});
-}
 // The kind that has all keys in [begin, end), if there is one. Borrows `begin`.
 std::optional<readable::ObjectKey> KindOf(std::string_view root,
                                           std::string_view begin,

@@ -139,7 +139,7 @@ Status Related::AddNamespace(const std::string& space) {
   api::KeyIntervals kinds;
   for (const std::string& kind : readable::ClusterScopedKinds()) {
     if (kind != "minions/" && kind != "namespaces/")
-      kinds.Add(KeysOf(root_ + kind));
+      kinds.Add(KeyBounds::OfPrefix(root_ + kind));
   }
   std::vector<std::string> keys;
   RETURN_IF_ERROR(ForEachDifference(
@@ -151,7 +151,7 @@ Status Related::AddNamespace(const std::string& space) {
       }));
   for (const std::string& key : keys) {
     released_.insert(key);
-    ranges_.Add({key, api::KeyAfter(key)});
+    ranges_.Add({key, KeyAfter(key)});
     if (readable::ParseObjectKey(root_, key)->is_definition())
       RETURN_IF_ERROR(AddObject(key));
   }
@@ -167,15 +167,15 @@ Status Related::AddObject(const std::string& key) {
         uid != readable::UidOf(readable::DecodeStored(now->value)))
       uids.push_back(std::move(uid));
   };
-  KeyBounds keys = {key, api::KeyAfter(key)};
+  KeyBounds keys = {key, KeyAfter(key)};
   RETURN_IF_ERROR(ForEachDifference({&keys, 1}, add));
   const auto place = readable::ParseObjectKey(root_, key);
   if (uids.empty() || !place) return Status::Ok();
   if (place->is_definition()) {
     const std::string name(place->name);  // PLURAL.GROUP
     const size_t dot = name.find('.');
-    keys =
-        KeysOf(root_ + name.substr(dot + 1) + "/" + name.substr(0, dot) + "/");
+    keys = KeyBounds::OfPrefix(root_ + name.substr(dot + 1) + "/" +
+                               name.substr(0, dot) + "/");
     ranges_.Add(keys);
     RETURN_IF_ERROR(ForEachDifference({&keys, 1}, add));
   }
@@ -217,7 +217,7 @@ Status Related::AddDependents(std::string_view space,
   for (size_t i = 0; i < uids.size(); ++i) {
     while (const auto dependent = deleted.extract(uids[i])) {
       const auto& [key, uid] = dependent.mapped();
-      ranges_.Add({key, api::KeyAfter(key)});
+      ranges_.Add({key, KeyAfter(key)});
       uids.push_back(uid);
     }
   }

@@ -106,7 +106,7 @@ Status HistoryBuilder::SetUntimedDeadlines(Timestamp now) {
 // that has the revision of a lost version.
 void HistoryBuilder::EndLosses(const HistoryLine& gap,
                                std::set<std::string>* keys, TxnRequest* txn) {
-  const keep::KeySpan span = {gap.record.key, gap.gap_end};
+  const KeyBounds span = {gap.record.key, gap.gap_end};
   for (auto at = lost_.lower_bound(span.begin);
        at != lost_.end() && span.EndsAfter(*at);) {
     const std::string& key = *keys->insert(lost_.extract(at++)).position;
@@ -118,7 +118,7 @@ void HistoryBuilder::EndLosses(const HistoryLine& gap,
 void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
   const keep::Floor end = {store_->revision(),
                            micros == 0 ? keep::kUnknownTime : micros};
-  const keep::KeySpan keys = {gap.record.key, gap.gap_end};
+  const KeyBounds keys = {gap.record.key, gap.gap_end};
   ++gaps_;
   // Some changes before it are not the keys' last.
   has_rule_ |= std::cmp_greater(changes_, store_->stats().keys);

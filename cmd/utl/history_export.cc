@@ -141,7 +141,7 @@ class OldestRecords {
 // A gap hides the later ones of its keys, such as that of a purge.
 Status ListLastGaps(const Db& db, const HistoryGap& outer,
                     std::vector<HistoryGap>* gaps) {
-  const auto known = [&](const api::KeyBounds& keys) {
+  const auto known = [&](const KeyBounds& keys) {
     if (outer.oldest_revision > Revision(1))
       gaps->push_back({.begin = keys.begin,
                        .end = keys.end,
@@ -170,7 +170,7 @@ class HistoryExport {
 
   // Returns the summary.
   StatusOr<std::string> Run(const std::string& prefix) {
-    const auto keys = api::KeyBounds::Of(IteratorOptions{.prefix = prefix});
+    const auto keys = KeyBounds::OfPrefix(prefix);
     RETURN_IF_ERROR(ListLastGaps(
         db_,
         {.begin = keys.begin, .end = keys.end, .oldest_revision = Revision(1)},

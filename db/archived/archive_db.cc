@@ -124,7 +124,7 @@ class LineageChanges final : public ChangeSource {
  public:
   LineageChanges(StretchCache* cache, const ChangesOptions& options)
       : cache_(*cache),
-        keys_(api::KeyBounds::Of(options)),
+        keys_(KeyBounds::Of(options)),
         prev_kv_(options.prev_kv),
         rest_{options.after, options.until} {}
 
@@ -178,7 +178,7 @@ class LineageChanges final : public ChangeSource {
   }
 
   StretchCache& cache_;
-  const api::KeyBounds keys_;
+  const KeyBounds keys_;
   const bool prev_kv_;
   api::RevisionSpan rest_;  // after those of current_
   std::unique_ptr<ChangeSource> current_;
@@ -211,7 +211,7 @@ class ArchiveDb final : public Db {
       const GapOptions& options) const override {
     const Revision at = std::max(options.revision, Revision(1));
     ASSIGN_OR_RETURN(const auto store, cache_.Having(at));
-    return store->Gaps(api::KeyBounds::Of(options), at, options.until);
+    return store->Gaps(KeyBounds::Of(options), at, options.until);
   }
   StatusOr<std::vector<WatchedChange>> History(
       std::string_view key, const HistoryOptions& options) override {

@@ -12,8 +12,6 @@
 
 namespace strata::archived {
 
-using engine::keep::KeySpan;
-
 // Gives the purged keys a deadline in 1970, so that api::WithoutExpiredKeys
 // removes them, and corrects limits and counts.
 class PastStore::View final : public ViewSource {
@@ -24,8 +22,9 @@ class PastStore::View final : public ViewSource {
   Revision revision() const override { return all_.revision(); }
 
   StatusOr<RangeResult> Range(const RangeRequest& request) const override {
-    ASSIGN_OR_RETURN(const auto gaps,
-                     past_->PurgeGaps(KeySpan::Of(request.range), revision()));
+    ASSIGN_OR_RETURN(
+        const auto gaps,
+        past_->PurgeGaps(KeyBounds::Of(request.range), revision()));
     if (!gaps.empty()) return errors::NotKept(gaps.front());
     return all_.Range(request);
   }
@@ -39,7 +38,7 @@ class PastStore::View final : public ViewSource {
       const ArchivedPurge* const purge = past_->LastPurgeOf(keys[i]);
       if (purge == nullptr) continue;
       RETURN_IF_ERROR(
-          past_->finder_.Load(past_->purges_, KeySpan::OfKey(keys[i])));
+          past_->finder_.Load(past_->purges_, KeyBounds::OfKey(keys[i])));
       if (past_->Survivor(*purge, keys[i]) == nullptr)
         deadlines[i] = Timestamp();
     }
@@ -99,14 +98,13 @@ StatusOr<ReadView> PastStore::NewView(Revision revision) const {
                               : api::WithoutExpiredKeys(view, Timestamp());
 }
 
-StatusOr<std::vector<HistoryGap>> PastStore::Gaps(const api::KeyBounds& keys,
+StatusOr<std::vector<HistoryGap>> PastStore::Gaps(const KeyBounds& keys,
                                                   Revision revision,
                                                   Revision until) const {
-  const KeySpan span = {keys.begin, keys.end};
   ASSIGN_OR_RETURN(
       std::vector<HistoryGap> all,
-      engine::PastReader(*store().Pin()).Gaps(span, revision, kGapsMax, until));
-  ASSIGN_OR_RETURN(const auto purged, PurgeGaps(span, revision));
+      engine::PastReader(*store().Pin()).Gaps(keys, revision, kGapsMax, until));
+  ASSIGN_OR_RETURN(const auto purged, PurgeGaps(keys, revision));
   all.insert(all.end(), purged.begin(), purged.end());
   std::ranges::stable_sort(all, {}, &HistoryGap::begin);
   std::vector<HistoryGap> gaps;
@@ -122,7 +120,7 @@ StatusOr<std::vector<HistoryGap>> PastStore::Gaps(const api::KeyBounds& keys,
 
 StatusOr<std::vector<WatchedChange>> PastStore::History(
     std::string_view key, const HistoryOptions& options) const {
-  RETURN_IF_ERROR(finder_.Load(purges_, KeySpan::OfKey(key)));
+  RETURN_IF_ERROR(finder_.Load(purges_, KeyBounds::OfKey(key)));
   ASSIGN_OR_RETURN(auto changes, embed::ReadHistory(store(), key, options));
   RemovePurged(&changes);
   return changes;
@@ -130,11 +128,11 @@ StatusOr<std::vector<WatchedChange>> PastStore::History(
 
 StatusOr<std::unique_ptr<ChangeSource>> PastStore::Changes(
     const ChangesOptions& options) const {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const KeyBounds keys = KeyBounds::Of(options);
   ASSIGN_OR_RETURN(auto all,
                    embed::NewStoredChanges(std::make_shared<embed::CallGate>(),
                                            &store(), options));
-  RETURN_IF_ERROR(finder_.Load(purges_, {keys.begin, keys.end}));
+  RETURN_IF_ERROR(finder_.Load(purges_, keys));
   return std::unique_ptr<ChangeSource>(
       std::make_unique<UnpurgedChanges>(shared_from_this(), std::move(all)));
 }
@@ -174,10 +172,10 @@ void PastStore::RemovePurged(std::vector<WatchedChange>* changes) const {
 }
 
 StatusOr<std::vector<HistoryGap>> PastStore::PurgeGaps(
-    const KeySpan& keys, Revision revision) const {
+    const KeyBounds& keys, Revision revision) const {
   RETURN_IF_ERROR(finder_.Load(purges_, keys));
   std::vector<HistoryGap> gaps;
-  const auto add = [&gaps](const KeySpan& span, engine::keep::Floor floor) {
+  const auto add = [&gaps](const KeyBounds& span, engine::keep::Floor floor) {
     gaps.push_back(
         {.begin = span.begin,
          .end = span.end,
@@ -186,7 +184,7 @@ StatusOr<std::vector<HistoryGap>> PastStore::PurgeGaps(
          .oldest_time = engine::Stamp{.micros = floor.micros}.time()});
   };
   for (const ArchivedPurge* const purge : purges_.list) {
-    const KeySpan span = purge->keys.Within(keys);
+    const KeyBounds span = purge->keys.Within(keys);
     if (span.empty()) continue;
     if (purges_.branched || !purge->survivors) {
       add(span, {purge->position.revision, purge->position.time / 1000});
@@ -195,7 +193,7 @@ StatusOr<std::vector<HistoryGap>> PastStore::PurgeGaps(
     for (auto at = purge->survivors->lower_bound(span.begin);
          at != purge->survivors->end() && span.EndsAfter(at->first); ++at) {
       if (at->second.revision > revision && LastPurgeOf(at->first) == purge)
-        add(KeySpan::OfKey(at->first), at->second);
+        add(KeyBounds::OfKey(at->first), at->second);
     }
   }
   return gaps;

@@ -8,7 +8,7 @@
 #include "base/status.h"
 #include "db/archived/purges.h"
 #include "db/archived/replays.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "strata/db.h"
 
 namespace strata::archived {
@@ -34,7 +34,7 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
   // As the calls of Db, with explicit revisions.
   StatusOr<Revision> RevisionAt(Timestamp time) const;
   StatusOr<ReadView> NewView(Revision revision) const;
-  StatusOr<std::vector<HistoryGap>> Gaps(const api::KeyBounds& keys,
+  StatusOr<std::vector<HistoryGap>> Gaps(const KeyBounds& keys,
                                          Revision revision,
                                          Revision until) const;
   StatusOr<std::vector<WatchedChange>> History(
@@ -55,7 +55,7 @@ class PastStore : public std::enable_shared_from_this<PastStore> {
                                       std::string_view key) const;
   void RemovePurged(std::vector<WatchedChange>* changes) const;
   // In no order. They may overlap.
-  StatusOr<std::vector<HistoryGap>> PurgeGaps(const engine::keep::KeySpan& keys,
+  StatusOr<std::vector<HistoryGap>> PurgeGaps(const KeyBounds& keys,
                                               Revision revision) const;
 
   PurgeFinder& finder_;

@@ -4,9 +4,9 @@
 #include <variant>
 
 #include "archive/format/cursor.h"
-#include "db/key_bounds.h"
 #include "engine/keep/coding.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/key_bounds.h"
 #include "server/state/command.h"
 #include "server/tenants/stored_limits.h"
 
@@ -160,8 +160,7 @@ Status PurgeFinder::ResumeAt(const archive::BaseName& base, uint64_t* count) {
   return Status::Ok();
 }
 
-Status PurgeFinder::Load(const LaterPurges& purges,
-                         const engine::keep::KeySpan& keys) {
+Status PurgeFinder::Load(const LaterPurges& purges, const KeyBounds& keys) {
   std::unique_ptr<archive::ScratchStore> scratch;
   std::optional<archive::BaseName> base;  // of `scratch`
   for (ArchivedPurge* const purge : purges.list) {
@@ -188,7 +187,7 @@ Status PurgeFinder::ReadSurvivors(const engine::Store& store,
   const engine::KeptState kept(*pinned->keyspace());
   auto& survivors = purge->survivors.emplace();
   size_t bytes = survivor_bytes_;
-  api::KeyBounds rest = {purge->keys.begin, purge->keys.end};
+  KeyBounds rest = purge->keys;
   for (bool more = true; more && bytes <= kSurvivorBytesMax;) {
     ASSIGN_OR_RETURN(
         const RangeResult page,
@@ -201,7 +200,7 @@ Status PurgeFinder::ReadSurvivors(const engine::Store& store,
     for (const KeyValue& kv : page) {
       survivors.emplace(kv.key, kept.WithTime(kv.mod_revision));
       bytes += kBytesPerSurvivor + kv.key.size();
-      rest.begin = api::KeyAfter(kv.key);
+      rest.begin = KeyAfter(kv.key);
     }
     more = page.more;
   }

@@ -18,7 +18,7 @@ namespace strata::archived {
 struct ArchivedPurge {
   const archive::TimelineInfo* timeline = nullptr;
   archive::Position position = {};
-  engine::keep::KeySpan keys = {};
+  KeyBounds keys = {};
   // The keys that existed then, each with the one version that has stayed.
   // Unset until they are loaded, and if they are too many.
   std::optional<std::map<std::string, engine::keep::Floor, std::less<>>>
@@ -47,7 +47,7 @@ class PurgeFinder {
   StatusOr<LaterPurges> After(archive::TimelineId timeline,
                               const archive::ScratchStore& point);
   // Loads the survivors of those that concern `keys`.
-  Status Load(const LaterPurges& purges, const engine::keep::KeySpan& keys);
+  Status Load(const LaterPurges& purges, const KeyBounds& keys);
 
  private:
   using Place = std::pair<archive::TimelineId, LogIndex>;

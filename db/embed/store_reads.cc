@@ -11,17 +11,17 @@
 #include <vector>
 
 #include "db/changes.h"
-#include "db/key_bounds.h"
 #include "engine/errors.h"
+#include "engine/keep/read/past_changes.h"
+#include "engine/keep/read/past_range.h"
+#include "engine/keep/read/past_reader.h"
+#include "engine/key_bounds.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/key_copy.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/store/key_count.h"
 #include "engine/store/key_with_deadline.h"
 #include "engine/store/lease_table.h"
-#include "engine/keep/read/past_changes.h"
-#include "engine/keep/read/past_range.h"
-#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "server/errors.h"
 #include "strata/sources.h"
@@ -114,8 +114,7 @@ StatusOr<std::unique_ptr<api::SelectedChanges>> NewStoredChanges(
   if (!options.skip_gaps && !options.reverse &&
       after < store->compact_revision()) {
     RETURN_IF_ERROR(engine::PastReader(*store->Pin())
-                        .CheckFloors({query.keys.begin, query.keys.end}, after,
-                                     query.position.until));
+                        .CheckFloors(query.keys, after, query.position.until));
   }
   return std::make_unique<StoredChanges>(std::move(calls), store, query);
 }
@@ -184,9 +183,9 @@ Revision ReadPurgedRevision(const engine::Store& store) {
 
 StatusOr<std::vector<HistoryGap>> ReadGaps(const engine::Store& store,
                                            const GapOptions& options) {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const KeyBounds keys = KeyBounds::Of(options);
   return engine::PastReader(*store.Pin())
-      .Gaps({keys.begin, keys.end}, options.revision, kGapsMax, options.until);
+      .Gaps(keys, options.revision, kGapsMax, options.until);
 }
 
 DbStats StatsOf(const engine::Store& store) {

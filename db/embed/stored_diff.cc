@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "db/diff.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 #include "engine/store/diff_reader.h"
 #include "server/errors.h"
 #include "strata/sources.h"
@@ -55,7 +55,7 @@ DiffIterator NewStoredDiff(ViewPins* pins,
                            std::shared_ptr<engine::PinnedReader> reader,
                            const DiffOptions& options,
                            std::function<Status()> check) {
-  const api::KeyBounds keys = api::KeyBounds::Of(options);
+  const KeyBounds keys = KeyBounds::Of(options);
   auto diff =
       engine::DiffReader::New(*reader, {.range = keys.range(),
                                         .from = options.from,

@@ -12,9 +12,9 @@
 #include "db/embed/store_reads.h"
 #include "engine/arena.h"
 #include "engine/errors.h"
-#include "engine/keyspace/range_cursor.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/keyspace/range_cursor.h"
 #include "server/errors.h"
 
 namespace strata::embed {
@@ -77,8 +77,7 @@ class KeptPageReader : public PageReader {
     hold_->Touch();
     if (!request.continues || keys_ == nullptr) {
       keys_ = std::make_unique<engine::PastKeys>(
-          engine::keep::KeySpan{std::string(request.begin),
-                                std::string(request.end)},
+          KeyBounds{std::string(request.begin), std::string(request.end)},
           revision_, request.reverse);
       read_ = 0;
     }

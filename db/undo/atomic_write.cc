@@ -77,7 +77,7 @@ Status AtomicWrite::CountRanges() {
   ASSIGN_OR_RETURN(const ReadView view, db_.NewView(plan_.from));
   TxnSize size = SizeOfWrites(plan_);
   std::vector<Compare> guards;
-  for (const api::KeyBounds& keys : plan_.ranges) {
+  for (const KeyBounds& keys : plan_.ranges) {
     const bool is_one = api::IsOneKey(keys);
     const KeyRange range = is_one ? KeyRange{.key = keys.begin} : keys.range();
     ASSIGN_OR_RETURN(
@@ -254,7 +254,7 @@ StatusOr<bool> AtomicWrite::FindConflicts(Revision until) {
   for (size_t i = 0; i < plan_.changes.size(); ++i)
     places.emplace(plan_.changes[i].key, i);
   bool changed = false;
-  for (const api::KeyBounds& keys : plan_.ranges) {
+  for (const KeyBounds& keys : plan_.ranges) {
     DiffIterator diff = db_.Diff({.begin = keys.begin,
                                   .end = keys.end,
                                   .from = plan_.from,

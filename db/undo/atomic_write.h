@@ -10,16 +10,16 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "db/undo/change.h"
+#include "engine/key_bounds.h"
 #include "strata/transaction.h"
 
 namespace strata::undo {
 
 // A plan in memory. It borrows the bytes of its changes.
 struct WholePlan {
-  Revision from = {};                       // the present that it has compared
-  std::vector<api::KeyBounds> ranges = {};  // as PlanChanges returns them
+  Revision from = {};                  // the present that it has compared
+  std::vector<KeyBounds> ranges = {};  // as PlanChanges returns them
   std::vector<ChangeView> changes = {};
   bool keep_new = false;
 };
@@ -76,7 +76,7 @@ class AtomicWrite {
   bool guarded_ = false;  // the last Guard has succeeded
   bool counts_ = true;    // as far as is known, the store has count guards
   // The arguments of Attempt::NoteRange and NoteKey.
-  std::vector<std::pair<api::KeyBounds, int64_t>> ranges_;
+  std::vector<std::pair<KeyBounds, int64_t>> ranges_;
   std::vector<std::pair<std::string, Revision>> keys_;
   std::set<std::string, std::less<>> new_keys_;  // since the plan, and spared
   Outcome outcome_;

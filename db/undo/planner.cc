@@ -31,7 +31,7 @@ class Planner {
                 .past_time = states.past_time,
                 .add = add}) {}
 
-  Status AddRange(const api::KeyBounds& keys) {
+  Status AddRange(const KeyBounds& keys) {
     read_.push_back(keys);
     // A get also finds the versions that History lists in a gap.
     if (api::IsOneKey(keys)) {
@@ -52,8 +52,8 @@ class Planner {
             : nullptr);
   }
 
-  StatusOr<std::vector<api::KeyBounds>> Finish() {
-    std::erase_if(read_, std::mem_fn(&api::KeyBounds::empty));
+  StatusOr<std::vector<KeyBounds>> Finish() {
+    std::erase_if(read_, std::mem_fn(&KeyBounds::empty));
     RETURN_IF_ERROR(read_.empty() ? first_gap_ : rules_.Flush());
     return std::move(read_);
   }
@@ -70,7 +70,7 @@ class Planner {
     return rules_.Add(OrNull(key.before), OrNull(key.after));
   }
 
-  Status AddKnown(const api::KeyBounds& keys) {
+  Status AddKnown(const KeyBounds& keys) {
     ASSIGN_OR_RETURN(DiffIterator diff, Diff({.begin = keys.begin,
                                               .end = keys.end,
                                               .from = past_.revision(),
@@ -103,21 +103,21 @@ class Planner {
   const ReadView past_;
   const ReadView present_;
   KeyRules rules_;
-  std::vector<api::KeyBounds> read_;
+  std::vector<KeyBounds> read_;
   Status first_gap_;
 };
 
 }  // namespace
 
-StatusOr<std::vector<api::KeyBounds>> PlanChanges(
-    const Comparison& states, std::span<const api::KeyBounds> ranges,
+StatusOr<std::vector<KeyBounds>> PlanChanges(
+    const Comparison& states, std::span<const KeyBounds> ranges,
     const std::function<Status(Change)>& add) {
   ASSIGN_OR_RETURN(ReadView past,
                    states.past.db->NewPartialView(states.past.revision));
   ASSIGN_OR_RETURN(ReadView present,
                    states.present.db->NewView(states.present.revision));
   Planner planner(states, std::move(past), std::move(present), add);
-  for (const api::KeyBounds& keys : ranges) {
+  for (const KeyBounds& keys : ranges) {
     if (!keys.empty()) RETURN_IF_ERROR(planner.AddRange(keys));
   }
   return planner.Finish();
@@ -131,7 +131,7 @@ Status PurgeCheck::Check(const std::string& key) {
   bool purged = past.ok() && !past->has_value();
   if (past.status().reason() == Reason::kCompacted) {
     ASSIGN_OR_RETURN(const auto gaps,
-                     api::GapsAt(db_, past_)({key, api::KeyAfter(key)}));
+                     api::GapsAt(db_, past_)({key, KeyAfter(key)}));
     purged = !gaps.empty() && gaps[0].cause == HistoryGap::Cause::kPurged;
   } else {
     RETURN_IF_ERROR(past.status());

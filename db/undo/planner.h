@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "db/key_bounds.h"
 #include "db/undo/change.h"
+#include "engine/key_bounds.h"
 #include "strata/db.h"
 
 // Compares a past with the present, for Db::Undo and for `stratactl undo`.
@@ -37,8 +37,8 @@ struct Comparison {
 // `ranges` back to the past. Each gap in the history is one Action::kUnknown.
 // Returns the ranges on whose present the plan depends, or Reason::kCompacted
 // if none of the keys was kept.
-StatusOr<std::vector<api::KeyBounds>> PlanChanges(
-    const Comparison& states, std::span<const api::KeyBounds> ranges,
+StatusOr<std::vector<KeyBounds>> PlanChanges(
+    const Comparison& states, std::span<const KeyBounds> ranges,
     const std::function<Status(Change)>& add);
 
 // Notices a purge while a plan of one store waited for its confirmation.

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "db/key_bounds.h"
 #include "db/reads.h"
+#include "engine/key_bounds.h"
 
 namespace strata::undo {
 namespace {
@@ -143,7 +143,7 @@ class RevisionReader {
   // A purge compacts, so a revision that is not compacted is whole.
   Status CheckWhole() const {
     if (unproven_ == Revision()) return Status::Ok();
-    Status recent = api::CheckReadable(db_, api::kZeroKey, unproven_ - 1);
+    Status recent = api::CheckReadable(db_, kZeroKey, unproven_ - 1);
     if (recent.reason() != Reason::kCompacted) return recent;
     return UnknownPast(
         unproven_,

@@ -94,7 +94,7 @@ class DbJob final : public Job {
     ASSIGN_OR_RETURN(const ReadView past, db_.NewPartialView(result_.to));
     ASSIGN_OR_RETURN(const ReadView present, db_.NewView());
     result_.from = present.revision();
-    const api::KeyBounds keys = api::KeyBounds::Of(options_);
+    const KeyBounds keys = KeyBounds::Of(options_);
     auto ranges = PlanChanges({.past = {&db_, result_.to},
                                .present = {&db_, result_.from},
                                .keep_new = options_.keep_new,
@@ -104,12 +104,12 @@ class DbJob final : public Job {
     const Status& error = ranges.status();
     if (error.reason() != Reason::kCompacted) return error;
     // The store's own error knows whether it is an embedded one.
-    const Status own = db_.Get(api::KeyAfter(keys.begin), result_.to).status();
+    const Status own = db_.Get(KeyAfter(keys.begin), result_.to).status();
     return own.reason() == Reason::kCompacted ? own.WithHint(error.hint())
                                               : error;
   }
 
-  Status Prepare(std::vector<api::KeyBounds> ranges) {
+  Status Prepare(std::vector<KeyBounds> ranges) {
     if (options_.atomic == false) return Status::Ok();
     WholePlan plan = {.from = result_.from,
                       .ranges = std::move(ranges),

@@ -105,7 +105,7 @@ struct ListedKey {
 };
 
 std::set<size_t> Candidates(const std::vector<ListedKey>& list,
-                            const KeySpan& keys) {
+                            const KeyBounds& keys) {
   KeyWords words;
   words.Assign(list);
   std::set<size_t> places;
@@ -115,7 +115,7 @@ std::set<size_t> Candidates(const std::vector<ListedKey>& list,
 
 TEST(KeyWordsTest, SkipsOtherFoldersAfterALongPrefix) {
   EXPECT_EQ(Candidates({{"/registry/pods/web/1"}, {"/registry/pods/db/7"}},
-                       KeySpan::OfPrefix("/registry/pods/db/")),
+                       KeyBounds::OfPrefix("/registry/pods/db/")),
             std::set<size_t>{1});
 }
 
@@ -133,7 +133,7 @@ TEST(KeyWordsTest, MissesNoKeyOfASpan) {
     const auto bound = [&] {
       return extended(list[0].key.substr(0, random.Below(20)));
     };
-    const KeySpan keys = {bound(), bound()};
+    const KeyBounds keys = {bound(), bound()};
     const std::set<size_t> places = Candidates(list, keys);
     for (size_t i = 0; i < list.size(); ++i)
       ASSERT_TRUE(places.contains(i) || !keys.Contains(list[i].key)) << round;

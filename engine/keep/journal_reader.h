@@ -61,7 +61,7 @@ class JournalReader {
 
   // Which entries a scan visits. It also visits those of which that is unknown.
   struct Filter {
-    KeySpan keys = {};
+    KeyBounds keys = {};
     WriterHash writer = {};
     Revision created = kNever;  // deletes of the keys created up to here
   };

@@ -32,7 +32,7 @@ class KeyWords {
   }
 
   // Calls visit(place) for each key that may be in `keys`, in the list's order.
-  void ForEachCandidate(const KeySpan& keys, const auto& visit) const {
+  void ForEachCandidate(const KeyBounds& keys, const auto& visit) const {
     const uint64_t low = BoundOf(keys.begin);
     const uint64_t high = keys.end.empty() ? UINT64_MAX : BoundOf(keys.end);
     size_t place = 0;

@@ -29,7 +29,7 @@ auto SharedWithNext(LossAt loss) {
 }
 
 // Apart from its last byte, a bound is a key, or the beginning of a long one.
-bool Shows(std::string_view bound, const KeySpan& purged) {
+bool Shows(std::string_view bound, const KeyBounds& purged) {
   const std::string_view stem = bound.substr(0, bound.size() - 1);
   return purged.Contains(bound) || purged.Contains(stem) ||
          (bound.size() == kLostKeyBytesMax && purged.begin.starts_with(stem));
@@ -37,10 +37,10 @@ bool Shows(std::string_view bound, const KeySpan& purged) {
 
 }  // namespace
 
-KeySpan LostKeys(std::string_view key) {
+KeyBounds LostKeys(std::string_view key) {
   return key.size() <= kLostKeyBytesMax
-             ? KeySpan::OfKey(key)
-             : KeySpan::OfPrefix(key.substr(0, kLostKeyBytesMax));
+             ? KeyBounds::OfKey(key)
+             : KeyBounds::OfPrefix(key.substr(0, kLostKeyBytesMax));
 }
 
 void AddLoss(const Loss& loss, std::vector<Loss>* losses) {
@@ -60,13 +60,13 @@ void AddLoss(const Loss& loss, std::vector<Loss>* losses) {
   AbsorbNext(closest, losses);
 }
 
-void ForgetNames(const KeySpan& purged, const Policy& policy,
+void ForgetNames(const KeyBounds& purged, const Policy& policy,
                  std::vector<Loss>* losses) {
   const auto ruled = [&](std::string_view key) {
-    return KeySpan::OfPrefix(policy.RuleOf(key).rule.prefix);
+    return KeyBounds::OfPrefix(policy.RuleOf(key).rule.prefix);
   };
   for (Loss& loss : std::exchange(*losses, {})) {
-    KeySpan& keys = loss.keys;
+    KeyBounds& keys = loss.keys;
     if (Shows(keys.begin, purged)) keys.begin = ruled(keys.begin).begin;
     if (Shows(keys.end, purged) && keys.end != ruled(keys.begin).end)
       keys.end = ruled(keys.end).end;

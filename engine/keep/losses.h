@@ -19,7 +19,7 @@ struct Loss {
     return from <= high && low < until.revision;
   }
 
-  KeySpan keys = {};
+  KeyBounds keys = {};
   Revision from = {};
   Floor unlisted = {};  // the first revision that the journal lacks
   Floor until = {};
@@ -27,10 +27,10 @@ struct Loss {
 void Fields(auto& io, Loss& m) { io(m.keys, m.from, m.unlisted, m.until); }
 
 // A span with short bounds that has `key`.
-KeySpan LostKeys(std::string_view key);
+KeyBounds LostKeys(std::string_view key);
 void AddLoss(const Loss& loss, std::vector<Loss>* losses);
 // Widens each loss whose bounds could show a purged key to its rules' prefixes.
-void ForgetNames(const KeySpan& purged, const Policy& policy,
+void ForgetNames(const KeyBounds& purged, const Policy& policy,
                  std::vector<Loss>* losses);
 
 }  // namespace strata::engine::keep

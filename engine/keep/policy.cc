@@ -132,7 +132,7 @@ void FollowParents(Policy* policy) {
   }
 }
 
-Sweep RaiseFloors(const Region& rule, const KeySpan& keys, const Floor& floor,
+Sweep RaiseFloors(const Region& rule, const KeyBounds& keys, const Floor& floor,
                   Policy* policy) {
   const Revision oldest = policy->OldestOf(rule).revision;
   for (Region& region : policy->regions) {
@@ -250,22 +250,6 @@ Sweep ApplyPurge(const KeepChange& change, Revision compacted, Policy* policy) {
 
 }  // namespace
 
-KeySpan KeySpan::Of(const KeyRange& range) {
-  KeySpan span = {std::string(range.key), std::string(range.end)};
-  if (range.single()) span.end = span.begin + '\0';
-  if (range.open_ended()) span.end.clear();
-  return span;
-}
-
-KeySpan KeySpan::OfPrefix(std::string_view prefix) {
-  return prefix.empty() ? KeySpan() : Of({prefix, PrefixEnd(prefix)});
-}
-
-KeySpan KeySpan::Within(const KeySpan& other) const {
-  return {std::max(begin, other.begin),
-          !other.end.empty() && EndsAfter(other.end) ? other.end : end};
-}
-
 Status CheckRule(const KeepRule& rule) {
   if (rule.age < Duration::zero())
     return InvalidArgumentError("the age of a rule must not be negative");
@@ -322,8 +306,8 @@ std::vector<Trim> Policy::ListRules() const {
   return rules;
 }
 
-std::vector<KeySpan> Policy::Split(const KeySpan& keys,
-                                   std::vector<KeySpan> more) const {
+std::vector<KeyBounds> Policy::Split(const KeyBounds& keys,
+                                     std::vector<KeyBounds> more) const {
   if (keys.empty()) return {};
   std::set<std::string> bounds = {keys.begin};
   for (const Region& region : regions) {
@@ -331,12 +315,12 @@ std::vector<KeySpan> Policy::Split(const KeySpan& keys,
         keys.begin.starts_with(PrefixOf(region)))
       more.push_back(region.keys());
   }
-  for (KeySpan& span : more) {
+  for (KeyBounds& span : more) {
     if (keys.Contains(span.begin)) bounds.insert(std::move(span.begin));
     if (!span.end.empty() && keys.Contains(span.end))
       bounds.insert(std::move(span.end));
   }
-  std::vector<KeySpan> parts;
+  std::vector<KeyBounds> parts;
   for (const std::string& bound : bounds) {
     if (!parts.empty()) parts.back().end = bound;
     parts.push_back({bound, keys.end});
@@ -352,7 +336,7 @@ StatusOr<std::vector<Sweep>> Policy::Apply(const KeepChange& change,
   std::vector<Sweep> sweeps;
   if (reassigns) {
     sweeps.push_back({.kind = Sweep::Kind::kAssign,
-                      .keys = KeySpan::OfPrefix(change.rule.prefix),
+                      .keys = KeyBounds::OfPrefix(change.rule.prefix),
                       .until = compacted});
   }
   for (const Trim& trim : change.trims) ApplyTrim(trim, base, this, &sweeps);

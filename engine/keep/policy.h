@@ -10,37 +10,13 @@
 
 #include "base/status.h"
 #include "base/types.h"
+#include "engine/key_bounds.h"
 #include "engine/requests.h"
 #include "strata/keep.h"
 
 // Which history is kept. Only log entries change it, so all members agree.
 // These are values, and do no I/O.
 namespace strata::engine::keep {
-
-// The keys in [begin, end).
-struct KeySpan {
-  static KeySpan Of(const KeyRange& range);
-  static KeySpan OfKey(std::string_view key) { return Of({.key = key}); }
-  static KeySpan OfPrefix(std::string_view prefix);
-  friend bool operator==(const KeySpan&, const KeySpan&) = default;
-
-  bool EndsAfter(std::string_view key) const {
-    return end.empty() || key < end;
-  }
-  bool Contains(std::string_view key) const {
-    return key >= begin && EndsAfter(key);
-  }
-  bool empty() const { return !EndsAfter(begin); }
-  KeySpan Within(const KeySpan& other) const;
-  // REQUIRES: `front` is the first part of this span
-  void RemoveFront(const KeySpan& front) {
-    *this = front.end == end ? KeySpan{begin, begin} : KeySpan{front.end, end};
-  }
-
-  std::string begin = std::string(1, '\0');
-  std::string end = {};  // empty: no bound
-};
-void Fields(auto& io, KeySpan& m) { io(m.begin, m.end); }
 
 inline constexpr Revision kNever(INT64_MAX);
 inline constexpr int64_t kUnknownTime = INT64_MAX;
@@ -63,9 +39,9 @@ struct Region {
   static constexpr Duration kOneKeyAge{-1};
   bool is_one_key() const { return rule.age == kOneKeyAge; }
   bool is_cut() const { return removed && cut_short; }
-  KeySpan keys() const {
-    return is_one_key() ? KeySpan::OfKey(rule.prefix)
-                        : KeySpan::OfPrefix(rule.prefix);
+  KeyBounds keys() const {
+    return is_one_key() ? KeyBounds::OfKey(rule.prefix)
+                        : KeyBounds::OfPrefix(rule.prefix);
   }
 
   KeepRule rule = {};
@@ -127,7 +103,7 @@ struct KeepChange {
 
   Kind kind = Kind::kTrim;
   KeepRule rule = {};
-  KeySpan purged = {};
+  KeyBounds purged = {};
   std::vector<Trim> trims = {};   // for any kind; they are applied last
   uint64_t purges = 0;            // the proposer's Policy::purges
   int64_t micros = kUnknownTime;  // when it was proposed
@@ -154,7 +130,7 @@ struct Sweep {
 
   uint64_t id = 0;
   Kind kind = Kind::kTrim;
-  KeySpan keys = {};
+  KeyBounds keys = {};
   uint64_t owner = 0;
   Revision after = {};  // it concerns the changes in (after, until]
   Revision until = {};
@@ -197,8 +173,8 @@ struct Policy {
   Digest ToDigest() const;
   std::vector<Trim> ListRules() const;  // for an Adoption
   // Splits `keys` where the region changes, and at the bounds of `more`.
-  std::vector<KeySpan> Split(const KeySpan& keys,
-                             std::vector<KeySpan> more = {}) const;
+  std::vector<KeyBounds> Split(const KeyBounds& keys,
+                               std::vector<KeyBounds> more = {}) const;
 
   // Both return the sweeps that must follow. `base` is Base() with its time,
   // and `compacted` includes the compaction of a purge. After an error,

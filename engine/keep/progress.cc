@@ -169,7 +169,7 @@ StatusOr<Progress> ReadProgress(const View& view) {
   ASSIGN_OR_RETURN(const std::optional<Plan> plan, ReadPlan(view));
   for (const Region& region : plan.value_or(Plan()).policy.regions) {
     if (!region.is_one_key()) continue;
-    AddLoss({.keys = KeySpan::OfPrefix(region.rule.prefix),
+    AddLoss({.keys = KeyBounds::OfPrefix(region.rule.prefix),
              .unlisted = region.floor,
              .until = region.floor},
             &progress.losses);

@@ -177,17 +177,17 @@ Status VersionReader::ListRun(size_t run, Revision low, Revision high,
   return Status::Ok();
 }
 
-StatusOr<std::string> VersionReader::LastBlockHead(const KeySpan& keys) {
+StatusOr<std::string> VersionReader::LastBlockHead(const KeyBounds& keys) {
   std::string head = keys.begin;
   for (const Run& run : runs_) {
     const std::string prefix = RunPrefix(run.id);
     const auto first_of = [&](std::string_view key) {
       return VersionRowKey(run.id, HeadOf(key), EndOf(kNever));
     };
-    ASSIGN_OR_RETURN(
-        const std::string last,
-        LastRow(first_of(head), keys.end.empty() ? KeySpan::OfPrefix(prefix).end
-                                                 : first_of(keys.end)));
+    ASSIGN_OR_RETURN(const std::string last,
+                     LastRow(first_of(head),
+                             keys.end.empty() ? KeyBounds::OfPrefix(prefix).end
+                                              : first_of(keys.end)));
     if (last.size() > prefix.size())
       head = std::max(head, HeadOfName(last.substr(prefix.size())));
   }

@@ -26,7 +26,7 @@ struct KeyPage {
   // REQUIRES: span.begin < end
   void EndAt(std::string_view end);
 
-  KeySpan span;
+  KeyBounds span;
   size_t max = SIZE_MAX;
   // A run ends the page once it has taken this much work without a result.
   size_t patience = SIZE_MAX;
@@ -56,7 +56,7 @@ class VersionReader {
   Status List(Revision low, Revision high, KeyPage* page);
   // A key from which on `keys` have at most a block or two of each run, or else
   // their beginning. It decompresses nothing.
-  StatusOr<std::string> LastBlockHead(const KeySpan& keys);
+  StatusOr<std::string> LastBlockHead(const KeyBounds& keys);
 
   // So far, in units of about one row that is skipped.
   size_t work() const { return work_; }

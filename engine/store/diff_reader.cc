@@ -6,10 +6,10 @@
 #include <utility>
 
 #include "engine/errors.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/key_value.h"
 #include "engine/keyspace/range.h"
 #include "engine/keyspace/selection.h"
-#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -31,7 +31,7 @@ StatusOr<std::unique_ptr<DiffReader>> DiffReader::New(
     if (at > reader.revision()) return errors::FutureRevision();
     if (at >= reader.compacted()) continue;
     RETURN_IF_ERROR(
-        PastReader(reader).CheckFloors(keep::KeySpan::Of(request.range), at));
+        PastReader(reader).CheckFloors(KeyBounds::Of(request.range), at));
   }
   reader.CountRanges(1);
   return std::unique_ptr<DiffReader>(new DiffReader(reader, request));
@@ -48,8 +48,7 @@ DiffReader::DiffReader(const PinnedReader& reader, const DiffRequest& request)
       keys_(keyspace_, request.range, std::min(from_, to_),
             std::max(from_, to_), max_bytes_) {
   const auto [low, high] = std::minmax(from_, to_);
-  if (low < compacted_)
-    kept_.emplace(keep::KeySpan::Of(request.range), low, high);
+  if (low < compacted_) kept_.emplace(KeyBounds::Of(request.range), low, high);
 }
 
 StatusOr<size_t> DiffReader::Step(size_t work) {

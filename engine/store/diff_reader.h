@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/status.h"
+#include "engine/keep/read/kept_listing.h"
 #include "engine/keyspace/changed_keys.h"
 #include "engine/requests.h"
-#include "engine/keep/read/kept_listing.h"
 
 namespace strata::engine {
 

@@ -6,8 +6,8 @@
 
 #include "engine/convertible.h"
 #include "engine/index/run_format.h"
-#include "engine/key_value.h"
 #include "engine/keep/state/kept_state.h"
+#include "engine/key_value.h"
 #include "engine/meta.h"
 
 namespace strata::engine {

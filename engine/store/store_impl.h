@@ -10,14 +10,14 @@
 #include <vector>
 
 #include "base/histogram.h"
+#include "engine/keep/work/kept_history.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/keyspace/read_changes.h"
 #include "engine/store/applied_state.h"
+#include "engine/store/eraser.h"
 #include "engine/store/index_keeper.h"
-#include "engine/keep/work/kept_history.h"
 #include "engine/store/lease_table.h"
 #include "engine/store/open_store.h"
-#include "engine/store/eraser.h"
 #include "engine/store/store.h"
 #include "engine/work/compactor.h"
 #include "engine/work/conversion.h"

@@ -12,11 +12,11 @@
 #include "base/strings.h"
 #include "base/testing/fake_env.h"
 #include "engine/keep/check.h"
-#include "engine/meta.h"
-#include "engine/store/diff_reader.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
 #include "engine/keep/read/past_tally.h"
+#include "engine/meta.h"
+#include "engine/store/diff_reader.h"
 #include "engine/testing/index_bed.h"
 #include "engine/testing/kept_model.h"
 
@@ -327,13 +327,12 @@ class KeptTest : public ::testing::Test {
       std::ranges::reverse(forwards->kvs);
       EXPECT_EQ(backwards->kvs, forwards->kvs);
     }
-    const auto gaps =
-        PastReader(*reader)
-            .Gaps(keep::KeySpan::Of(range), Revision(at), kGapsMax)
-            .value();
+    const auto gaps = PastReader(*reader)
+                          .Gaps(KeyBounds::Of(range), Revision(at), kGapsMax)
+                          .value();
     for (const auto& entry : model_.keys) {
       const bool listed = std::ranges::any_of(gaps, [&](const HistoryGap& gap) {
-        return keep::KeySpan{gap.begin, gap.end}.Contains(entry.first);
+        return KeyBounds{gap.begin, gap.end}.Contains(entry.first);
       });
       ASSERT_EQ(listed, range.Contains(entry.first) &&
                             !KeptModel::Knows(entry.second, at));

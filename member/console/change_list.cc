@@ -56,7 +56,7 @@ class ChangeListStep {
                  {"gaps", Json::array()}};
     for (auto& [place, change] : changes_)
       json["changes"].push_back(std::move(change.second));
-    const auto keys = engine::keep::KeySpan::Of({request_.key, request_.end});
+    const auto keys = KeyBounds::Of({request_.key, request_.end});
     ASSIGN_OR_RETURN(const auto gaps,
                      engine::PastReader(*store_.Pin())
                          .Gaps(keys, since, kStepGaps, engine::keep::kNever));

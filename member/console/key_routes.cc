@@ -16,9 +16,9 @@
 #include "base/numbers.h"
 #include "base/strings.h"
 #include "base/time_text.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/stamp.h"
-#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 #include "member/console/answer.h"
 #include "member/console/change_list.h"
@@ -188,7 +188,7 @@ StatusOr<Json> ReadHistory(const engine::Store& store, const KeyQuery& query) {
                {"more", rest.ok() && *rest > Revision()}};
   ASSIGN_OR_RETURN(const auto gaps,
                    engine::PastReader(*store.Pin())
-                       .Gaps(engine::keep::KeySpan::OfKey(key), Revision(), 1));
+                       .Gaps(KeyBounds::OfKey(key), Revision(), 1));
   if (!gaps.empty()) json["gap"] = DescribeGap(gaps.front());
   return json;
 }

@@ -11,12 +11,12 @@
 
 #include "base/wire.h"
 #include "engine/errors.h"
-#include "engine/key_value.h"
-#include "engine/keyspace/stamps.h"
-#include "engine/stamp.h"
 #include "engine/keep/read/past_changes.h"
 #include "engine/keep/read/past_range.h"
 #include "engine/keep/read/past_reader.h"
+#include "engine/key_value.h"
+#include "engine/keyspace/stamps.h"
+#include "engine/stamp.h"
 #include "engine/store/pinned_reader.h"
 #include "proto/kv.pb.h"
 #include "rpc/api/deadline_call.h"
@@ -102,10 +102,9 @@ class HistoryRead {
                         past.kept().used() ? past.kept().oldest() : Revision()};
     const size_t max =
         call_.limit > 0 ? std::min<size_t>(call_.limit, kGapsMax) : kGapsMax;
-    ASSIGN_OR_RETURN(
-        list.gaps,
-        past.Gaps(engine::keep::KeySpan::Of({call_.key, call_.range_end}),
-                  call_.after, max, call_.until));
+    ASSIGN_OR_RETURN(list.gaps,
+                     past.Gaps(KeyBounds::Of({call_.key, call_.range_end}),
+                               call_.after, max, call_.until));
     response_ = list.Encode();
     return Status::Ok();
   }

@@ -9,20 +9,14 @@ namespace strata::server {
 
 void KeyPermissions::Grant(const KeyRange& range) {
   if (range.key.empty()) return;
-  Interval interval{.begin = std::string(range.key), .end = {}};
-  if (range.single()) {
-    interval.end = interval.begin + '\0';  // the smallest next key
-  } else if (!range.open_ended()) {
-    interval.end = range.end;
-    if (interval.end <= interval.begin) return;
-  }
-  granted_.push_back(std::move(interval));
+  KeyBounds keys = KeyBounds::Of(range);
+  if (!keys.empty()) granted_.push_back(std::move(keys));
 }
 
 void KeyPermissions::Merge() {
-  std::ranges::sort(granted_, {}, &Interval::begin);
+  std::ranges::sort(granted_, {}, &KeyBounds::begin);
   merged_.clear();
-  for (const Interval& next : granted_) {
+  for (const KeyBounds& next : granted_) {
     const bool touches =
         !merged_.empty() && (merged_.back().EndsAfter(next.begin) ||
                              merged_.back().end == next.begin);
@@ -35,17 +29,16 @@ void KeyPermissions::Merge() {
   granted_.clear();
 }
 
-const KeyPermissions::Interval* KeyPermissions::FindAt(
-    std::string_view key) const {
+const KeyBounds* KeyPermissions::FindAt(std::string_view key) const {
   const auto after = std::ranges::upper_bound(
       merged_, key, {},
-      [](const Interval& each) { return std::string_view(each.begin); });
+      [](const KeyBounds& each) { return std::string_view(each.begin); });
   return after == merged_.begin() ? nullptr : &*std::prev(after);
 }
 
 bool KeyPermissions::Covers(const KeyRange& range) const {
   if (range.key.empty()) return false;
-  const Interval* const found = FindAt(range.key);
+  const KeyBounds* const found = FindAt(range.key);
   if (found == nullptr || !found->EndsAfter(range.key)) return false;
   if (range.single() || found->end.empty()) return true;
   return !range.open_ended() && range.end <= found->end;

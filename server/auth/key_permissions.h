@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/requests.h"
+#include "engine/key_bounds.h"
 
 namespace strata::server {
 
@@ -31,20 +31,11 @@ class KeyPermissions {
 
  private:
   // [begin, end). An empty end is the end of the key space.
-  struct Interval {
-    std::string begin;
-    std::string end;
-
-    bool EndsAfter(std::string_view key) const {
-      return end.empty() || key < end;
-    }
-  };
-
   // The last of merged_ that begins at `key` or before; null: there is none.
-  const Interval* FindAt(std::string_view key) const;
+  const KeyBounds* FindAt(std::string_view key) const;
 
-  std::vector<Interval> granted_;  // since the last Merge
-  std::vector<Interval> merged_;   // in order, with gaps between them
+  std::vector<KeyBounds> granted_;  // since the last Merge
+  std::vector<KeyBounds> merged_;   // in order, with gaps between them
 };
 
 }  // namespace strata::server

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/text.h"
-#include "engine/keep_requests.h"
 #include "engine/keep/state/kept_trims.h"
+#include "engine/keep_requests.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "server/directory/data_dir.h"

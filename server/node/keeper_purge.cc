@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "engine/keep/state/kept_state.h"
 #include "engine/keep/read/past_tally.h"
+#include "engine/keep/state/kept_state.h"
 #include "engine/store/pinned_reader.h"
 #include "engine/store/store.h"
 #include "server/auth/auth.h"

@@ -1,10 +1,10 @@
 #include "server/repair/losses.h"
 
+#include "engine/keep/read/past_reader.h"
 #include "engine/keep/state/kept_state.h"
 #include "engine/keyspace/stamps.h"
 #include "engine/store/key_count.h"
 #include "engine/store/lease_table.h"
-#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::server::repair {

@@ -20,8 +20,7 @@ using LoggedPuts = std::map<std::string, LoggedPut>;
 void ForgetReplaced(const KeyWrites& writes, LoggedPuts* puts) {
   for (const auto* put : writes.puts) puts->erase(put->key());
   for (const auto* erase : writes.deletes) {
-    const auto keys =
-        engine::keep::KeySpan::Of({erase->key(), erase->range_end()});
+    const auto keys = KeyBounds::Of({erase->key(), erase->range_end()});
     auto at = puts->lower_bound(keys.begin);
     while (at != puts->end() && keys.EndsAfter(at->first)) at = puts->erase(at);
   }

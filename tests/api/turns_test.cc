@@ -201,9 +201,9 @@ TEST(TurnsIndexTest, IntervalsAgreeWithAList) {
   for (int round = 0; round < 200; ++round) {
     api::IntervalMap<std::set<size_t>> map;
     api::KeyIntervals merged;
-    std::vector<api::KeyBounds> list;
+    std::vector<KeyBounds> list;
     while (list.size() < 20) {
-      const auto keys = api::IntervalOf({key(), random.OneIn(2) ? "" : key()});
+      const auto keys = KeyBounds::Of({key(), random.OneIn(2) ? "" : key()});
       if (keys.empty()) continue;
       const std::string probe = key();
       std::set<size_t> expected, found;

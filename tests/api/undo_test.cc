@@ -222,7 +222,7 @@ TEST_P(UndoTest, ReadsOnlyTheChangedPartsBetweenPurgedKeys) {
   Put(Key(20), "");
   const Revision now = Delete(between);
   int parts = 0;
-  const auto count = [&parts](const api::KeyBounds&) {
+  const auto count = [&parts](const KeyBounds&) {
     ++parts;
     return Status::Ok();
   };

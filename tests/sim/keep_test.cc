@@ -87,7 +87,7 @@ class KeepBed {
           return true;
         }));
     const auto gaps = engine::PastReader(*store.Pin())
-                          .Gaps(engine::keep::KeySpan::OfKey(key), {}, 1)
+                          .Gaps(KeyBounds::OfKey(key), {}, 1)
                           .value();
     return gaps.empty() ? text : text + gaps[0].ToString() + "\n";
   }
@@ -190,9 +190,8 @@ TEST(KeepSimTest, AMemberThatHasMissedAPurgeForgetsItsKey) {
   CHECK_OK(bed.Keep({"a", Duration::max()}));
   CHECK_OK(bed.Write("a", 5, 8));
   bed.Rest();
-  bed.ChangeWithout(bed.leader(),
-                    {.kind = ChangeKind::kPurge,
-                     .purged = engine::keep::KeySpan::OfKey("a")});
+  bed.ChangeWithout(bed.leader(), {.kind = ChangeKind::kPurge,
+                                   .purged = KeyBounds::OfKey("a")});
   EXPECT_EQ(bed.Lines("a"), 5);
   bed.Rest();
   EXPECT_EQ(bed.Lines("a"), 2);
@@ -336,7 +335,6 @@ TEST(KeepSimTest, AnotherProgramDoesNotGetTheSpaceOfAllHistory) {
 }
 
 TEST(KeepSimTest, AFullDiskHidesOnlyTheVersionsThatItHasLost) {
-  using engine::keep::KeySpan;
   KeepBed bed(1);
   bed.leader()->env()->SetCapacity(6 << 20);
   CHECK_OK(bed.Keep({"a/", Duration::max()}));
@@ -363,7 +361,7 @@ TEST(KeepSimTest, AFullDiskHidesOnlyTheVersionsThatItHasLost) {
     std::string keys;
     for (const HistoryGap& gap :
          engine::PastReader(*store.Pin())
-             .Gaps(KeySpan::OfPrefix("a/"), Revision(at), 9, Revision(until))
+             .Gaps(KeyBounds::OfPrefix("a/"), Revision(at), 9, Revision(until))
              .value())
       keys += gap.begin + " ";
     return keys;

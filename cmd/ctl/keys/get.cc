@@ -78,7 +78,7 @@ Status ReportGaps(Context& context, const Db& db, const RangeRequest& request,
   };
   const KeyRange range = {request.key(), request.range_end()};
   RETURN_IF_ERROR(AsEtcdctl(history::ForEachPart(
-      history::GapsAt(db, revision), api::IntervalOf(range), nullptr, note)));
+      history::GapsAt(db, revision), KeyBounds::Of(range), nullptr, note)));
   if (!partial) return Status::Ok();
   return errors::Compacted().WithMessage(
       "the result is incomplete: for the keys in the notes, revision " +

@@ -55,7 +55,7 @@ StatusOr<Revision> LastArchivedDeletion(const std::string& key, State at) {
   ASSIGN_OR_RETURN(const Revision listed, LastListedDeletion(key, at));
   if (listed != Revision()) return listed;
   const ChangeIterator last = at.db->Changes({.begin = key,
-                                              .end = api::KeyAfter(key),
+                                              .end = KeyAfter(key),
                                               .until = at.revision,
                                               .reverse = true,
                                               .limit = 1,

@@ -24,7 +24,7 @@ StatusOr<etcdserverpb::RangeResponse> FirstKeys(const Db& cluster,
                                                 int64_t revision,
                                                 const std::string& prefix) {
   ASSIGN_OR_RETURN(const RangeResult read,
-                   cluster.Range({.range = KeysOf(prefix).range(),
+                   cluster.Range({.range = KeyBounds::OfPrefix(prefix).range(),
                                   .limit = kFingerprintKeys,
                                   .revision = Revision(revision),
                                   .keys_only = true}));

@@ -56,7 +56,7 @@ std::string EncodeHeader(const PlanHeader& header) {
   if (header.spares_locks) wire::AppendUint(&bytes, kSparesLocksField, 1);
   if (header.must_be_atomic) wire::AppendUint(&bytes, kMustBeAtomicField, 1);
   if (header.keep_new) wire::AppendUint(&bytes, kKeepNewField, 1);
-  for (const api::KeyBounds& keys : header.ranges) {
+  for (const KeyBounds& keys : header.ranges) {
     wire::AppendBytes(&bytes, kRangeBeginField, keys.begin);
     wire::AppendBytes(&bytes, kRangeEndField, keys.end);
   }

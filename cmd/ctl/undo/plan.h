@@ -11,7 +11,7 @@
 #include "base/env.h"
 #include "base/status.h"
 #include "cmd/ctl/undo/change_file.h"
-#include "db/key_bounds.h"
+#include "engine/key_bounds.h"
 
 namespace strata::ctl::undo {
 
@@ -32,7 +32,7 @@ struct PlanHeader {
   bool only_deleted = false;
   bool must_be_atomic = false;
   // As in WholePlan. Without them, the plan is written key by key.
-  std::vector<api::KeyBounds> ranges = {};
+  std::vector<KeyBounds> ranges = {};
   // Selection::root, if the plan restores the intent of objects.
   std::string intent_root = {};
   bool leaves_objects = false;  // it has an Action::kLeave

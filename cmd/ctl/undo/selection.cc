@@ -32,7 +32,8 @@ Status Selection::ParseObjects() {
 std::string Selection::AnyKey() const {
   if (!whole_spaces().empty()) return NamespaceKey(spaces.front());
   if (!objects.empty()) return objects.front().prefix();
-  return keys.empty() ? KeysOf(prefixes.front()).begin : keys.front();
+  return keys.empty() ? KeyBounds::OfPrefix(prefixes.front()).begin
+                      : keys.front();
 }
 
 std::string Selection::Arguments() const {
@@ -56,7 +57,7 @@ StatusOr<std::vector<KeyBounds>> Selection::Intervals(State past,
     intervals.Add({.begin = key, .end = key + '\0'});
   }
   for (const std::string& prefix : prefixes) {
-    intervals.Add(KeysOf(prefix));
+    intervals.Add(KeyBounds::OfPrefix(prefix));
   }
   ASSIGN_OR_RETURN(const auto ranges, intent::RangesOf(objects, past, now));
   for (const KeyBounds& range : ranges) intervals.Add(range);

@@ -7,13 +7,11 @@
 
 #include "base/status.h"
 #include "cmd/intent/keys.h"
-#include "db/key_bounds.h"
 #include "db/undo/planner.h"
+#include "engine/key_bounds.h"
 
 namespace strata::ctl::undo {
 
-using api::KeyBounds;
-using intent::KeysOf;
 using strata::undo::State;
 
 // The keys that an undo covers: the named ones, those with one of the prefixes,

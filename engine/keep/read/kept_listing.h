@@ -30,7 +30,7 @@ class KeptChanges {
     std::string key;
   };
 
-  KeptChanges(keep::KeySpan keys, Revision after, keep::WriterHash writer,
+  KeptChanges(KeyBounds keys, Revision after, keep::WriterHash writer,
               bool deletes)
       : keys_(std::move(keys)),
         writer_(writer),
@@ -47,7 +47,7 @@ class KeptChanges {
  private:
   // A walk of the keys. It is given up when its work or memory runs out.
   struct Walk {
-    keep::KeySpan rest;
+    KeyBounds rest;
     Revision limit;
     size_t work_left;
     std::set<std::string> next = {};  // before `rest`
@@ -56,7 +56,7 @@ class KeptChanges {
   };
   Status WalkSome(PastReader* past, const Visit& visit);
 
-  const keep::KeySpan keys_;
+  const KeyBounds keys_;
   const keep::WriterHash writer_;
   const bool deletes_;  // puts may be left out
   std::optional<Walk> walk_;
@@ -68,7 +68,7 @@ class KeptChanges {
 // In key order: the keys that may differ between two revisions.
 class KeptDiffKeys {
  public:
-  KeptDiffKeys(keep::KeySpan keys, Revision after, Revision until)
+  KeptDiffKeys(KeyBounds keys, Revision after, Revision until)
       : rest_(std::move(keys)), after_(after), until_(until), scanned_(after) {}
 
   // As in ChangedKeys.
@@ -84,7 +84,7 @@ class KeptDiffKeys {
   size_t memory_bytes() const { return changed_bytes_; }
 
  private:
-  keep::KeySpan rest_;  // not listed yet
+  KeyBounds rest_;  // not listed yet
   const Revision after_;
   const Revision until_;
   std::set<std::string> listed_;

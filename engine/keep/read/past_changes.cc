@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "engine/errors.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/keep_requests.h"
 #include "engine/key_value.h"
-#include "engine/keep/read/past_reader.h"
 #include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
@@ -42,7 +42,7 @@ Status CheckHistoryAt(PastReader* past, std::string_view key, Revision at) {
   if (at >= kept.compacted() && at <= kept.revision()) return Status::Ok();
   // Before a gap, the versions that remain are still listed.
   if ((at < kept.progress().ReadersGap().revision ||
-       past->FindLoss(keep::KeySpan::OfKey(key), at, at) != nullptr) &&
+       past->FindLoss(KeyBounds::OfKey(key), at, at) != nullptr) &&
       at >= kept.policy().FloorOf(key, kept.compacted()))
     return Status::Ok();
   Status known = past->Find(key, at).status();
@@ -77,7 +77,7 @@ StatusOr<Revision> ReadKeyHistory(const Store& store, std::string_view key,
 
 PastChanges::PastChanges(const KeyRange& range, ChangeSelection selection,
                          ChangePosition start, MayHold may_hold)
-    : keys_(keep::KeySpan::Of(range)),
+    : keys_(KeyBounds::Of(range)),
       selection_(std::move(selection)),
       may_hold_(std::move(may_hold)),
       start_(start),
@@ -89,7 +89,7 @@ PastChanges::PastChanges(const KeyRange& range, ChangeSelection selection,
 Revision PastChanges::Floor(const PastReader& past) const {
   std::vector<Revision> floors;
   if (position_.after < past.kept().compacted()) {
-    for (const keep::KeySpan& part : past.kept().policy().Split(keys_))
+    for (const KeyBounds& part : past.kept().policy().Split(keys_))
       floors.push_back(past.FloorOf(part.begin));
   }
   if (const auto* loss = past.FindLoss(keys_, position_.after, position_.until);

@@ -11,10 +11,10 @@
 
 #include "base/status.h"
 #include "engine/change_selection.h"
+#include "engine/keep/read/kept_listing.h"
 #include "engine/requests.h"
 #include "engine/stamp.h"
 #include "engine/store/change_reader.h"
-#include "engine/keep/read/kept_listing.h"
 #include "engine/store/store.h"
 
 // Db's History and Changes on a store, for the library and the server.
@@ -90,7 +90,7 @@ class PastChanges {
   StatusOr<bool> OfferListed(PastReader* past, const Listed& listed,
                              const TakeChange& take);
 
-  const keep::KeySpan keys_;
+  const KeyBounds keys_;
   const size_t stem_ = StemSize(keys_.begin, keys_.end);
   const ChangeSelection selection_;
   MayHold may_hold_;

@@ -105,8 +105,8 @@ Status PastKeys::ReadSome(PastReader* past, size_t count, const Visit& visit) {
       break;
     }
     if (past->work() > work_max) {
-      page.span = reverse_ ? keep::KeySpan{key, rest_.end}
-                           : keep::KeySpan{rest_.begin, key + '\0'};
+      page.span = reverse_ ? KeyBounds{key, rest_.end}
+                           : KeyBounds{rest_.begin, key + '\0'};
       break;
     }
   }

@@ -27,7 +27,7 @@ class PastReader;  // engine/keep/read/past_reader.h
 // Holds nothing of the store between calls. Used by one thread at a time.
 class PastKeys {
  public:
-  PastKeys(keep::KeySpan keys, Revision at, bool reverse)
+  PastKeys(KeyBounds keys, Revision at, bool reverse)
       : rest_(std::move(keys)), at_(at), reverse_(reverse), searched_(at) {}
 
   // Visits about the next `count` records, or fewer to bound its work. The read
@@ -42,7 +42,7 @@ class PastKeys {
   Status List(PastReader* past, bool walks, keep::KeyPage* page);
   StatusOr<keep::KeyPage> NextPage(PastReader* past, size_t count, bool walks);
 
-  keep::KeySpan rest_;
+  KeyBounds rest_;
   const Revision at_;
   const bool reverse_;
   size_t missed_ = 0;     // records that earlier calls should have found

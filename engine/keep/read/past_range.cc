@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "engine/errors.h"
+#include "engine/keep/read/past_reader.h"
 #include "engine/keyspace/selection.h"
 #include "engine/sort_order.h"
-#include "engine/keep/read/past_reader.h"
 
 namespace strata::engine {
 
@@ -15,7 +15,7 @@ PastRange::PastRange(const RangeRequest& request, Charge charge)
     : request_(request),
       single_(request.range.single() ? request.range.key : ""),
       charge_(std::move(charge)),
-      keys_(keep::KeySpan::Of(request.range), request.revision,
+      keys_(KeyBounds::Of(request.range), request.revision,
             !sorts() && request.sort_order == SortOrder::kDescend) {
   request_.range = {};
   if (request_.limit <= 0) request_.limit = INT64_MAX;
@@ -168,10 +168,10 @@ Status CheckViewRevision(const PinnedReader& reader, Revision revision) {
   const auto furthest = std::ranges::find(
       regions, oldest,
       [](const keep::Region& region) { return region.floor.revision; });
-  return past.CheckFloors(keep::KeySpan::OfPrefix(furthest == regions.end()
-                                                      ? ""
-                                                      : furthest->rule.prefix),
-                          revision);
+  return past.CheckFloors(
+      KeyBounds::OfPrefix(furthest == regions.end() ? ""
+                                                    : furthest->rule.prefix),
+      revision);
 }
 
 }  // namespace strata::engine

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/status.h"
-#include "engine/requests.h"
 #include "engine/keep/read/past_keys.h"
+#include "engine/requests.h"
 
 // Gets, ranges and views at revisions that may be compacted, but kept.
 namespace strata::engine {

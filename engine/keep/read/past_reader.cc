@@ -69,14 +69,14 @@ Revision PastReader::FloorOf(std::string_view key) const {
       std::min(kept_.progress().ReadersGap().revision, kept_.compacted()));
 }
 
-Status PastReader::Refusal(const keep::KeySpan& keys) const {
+Status PastReader::Refusal(const KeyBounds& keys) const {
   HistoryGap gap = kept_.GapOf(keys.begin);
   gap.begin = keys.begin;
   gap.end = keys.end;
   return errors::NotKept(gap);
 }
 
-const keep::Loss* PastReader::FindLoss(const keep::KeySpan& keys, Revision at,
+const keep::Loss* PastReader::FindLoss(const KeyBounds& keys, Revision at,
                                        Revision until) const {
   const keep::Loss* last = nullptr;
   for (const keep::Loss& loss : kept_.progress().losses) {
@@ -89,8 +89,8 @@ const keep::Loss* PastReader::FindLoss(const keep::KeySpan& keys, Revision at,
 }
 
 HistoryGap PastReader::LostGap(const keep::Loss& loss,
-                               const keep::KeySpan& keys) const {
-  const keep::KeySpan lost = loss.keys.Within(keys);
+                               const KeyBounds& keys) const {
+  const KeyBounds lost = loss.keys.Within(keys);
   return {.begin = lost.begin,
           .end = lost.end,
           .cause = HistoryGap::Cause::kLost,
@@ -99,11 +99,11 @@ HistoryGap PastReader::LostGap(const keep::Loss& loss,
           .oldest_time = Stamp{.micros = loss.until.micros}.time()};
 }
 
-Status PastReader::CheckFloors(const keep::KeySpan& keys, Revision at,
+Status PastReader::CheckFloors(const KeyBounds& keys, Revision at,
                                Revision until) const {
   if (at > kept_.revision()) return errors::FutureRevision();
   if (at >= kept_.compacted()) return Status::Ok();
-  for (const keep::KeySpan& part : kept_.policy().Split(keys)) {
+  for (const KeyBounds& part : kept_.policy().Split(keys)) {
     if (at < FloorOf(part.begin)) return Refusal(part);
   }
   if (const keep::Loss* const loss = FindLoss(keys, at, until))
@@ -148,14 +148,13 @@ Status PastReader::ListMarks(Revision at, keep::KeyPage* page) {
   return Status::Ok();
 }
 
-Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
-                                size_t max, std::vector<HistoryGap>* gaps) {
+Status PastReader::AddPurgeGaps(const KeyBounds& keys, Revision at, size_t max,
+                                std::vector<HistoryGap>* gaps) {
   keep::KeyPage purged = {keys, max};
   RETURN_IF_ERROR(ListMarks(at, &purged));
   for (const keep::Sweep& sweep : kept_.sweeps()) {
     if (sweep.kind != keep::Sweep::Kind::kPurge) continue;
-    for (keep::KeySpan rest = keys.Within(sweep.keys);
-         purged.Wants(rest.begin);) {
+    for (KeyBounds rest = keys.Within(sweep.keys); purged.Wants(rest.begin);) {
       ASSIGN_OR_RETURN(const auto page,
                        rows_.Keys(rest, at + 1, kPastPageKeys));
       if (page.empty()) break;
@@ -173,19 +172,19 @@ Status PastReader::AddPurgeGaps(const keep::KeySpan& keys, Revision at,
   return Status::Ok();
 }
 
-StatusOr<std::vector<HistoryGap>> PastReader::Gaps(const keep::KeySpan& keys,
+StatusOr<std::vector<HistoryGap>> PastReader::Gaps(const KeyBounds& keys,
                                                    Revision at, size_t max,
                                                    Revision until) {
   if (at > kept_.revision()) return errors::FutureRevision();
   if (at <= Revision()) until = keep::kNever;
   at = std::max(at, Revision(1));
-  std::vector<keep::KeySpan> lost;
+  std::vector<KeyBounds> lost;
   for (const keep::Loss& loss : kept_.progress().losses) {
     if (loss.Hides(at, std::max(at, until))) lost.push_back(loss.keys);
   }
   return Recover([&]() -> StatusOr<std::vector<HistoryGap>> {
     std::vector<HistoryGap> gaps;
-    for (keep::KeySpan& part : kept_.policy().Split(keys, lost)) {
+    for (KeyBounds& part : kept_.policy().Split(keys, lost)) {
       if (at >= kept_.compacted() || gaps.size() >= max) break;
       HistoryGap gap = kept_.GapOf(part.begin);
       if (const keep::Loss* const loss = FindLoss(part, at, until);
@@ -244,7 +243,7 @@ StatusOr<std::optional<PastChange>> PastReader::FindStored(std::string_view key,
       return version->end.main > at ? std::optional(PutOf(*version))
                                     : std::nullopt;
   }
-  const keep::KeySpan keys = keep::KeySpan::OfKey(key);
+  const KeyBounds keys = KeyBounds::OfKey(key);
   if (at < kept_.progress().ReadersGap().revision) return Refusal(keys);
   if (const keep::Loss* const loss = FindLoss(keys, at, at))
     return errors::NotKept(LostGap(*loss, keys));
@@ -263,7 +262,7 @@ StatusOr<std::optional<PastChange>> PastReader::Find(std::string_view key,
   });
   if (at >= floor || !found.ok() || (*found && (*found)->kv.mod_revision <= at))
     return found;
-  return Refusal(keep::KeySpan::OfKey(key));
+  return Refusal(KeyBounds::OfKey(key));
 }
 
 StatusOr<std::optional<PastChange>> PastReader::FindListed(
@@ -343,7 +342,7 @@ Status PastReader::ListRecent(Revision since, keep::KeyPage* page) {
   return Status::Ok();
 }
 
-StatusOr<std::set<std::string>> PastReader::NextKeys(keep::KeySpan* rest,
+StatusOr<std::set<std::string>> PastReader::NextKeys(KeyBounds* rest,
                                                      Revision low,
                                                      Revision high) {
   keep::KeyPage page = {*rest, kPastPageKeys, kWalkPatience};
@@ -373,7 +372,7 @@ Status PastReader::ListAt(Revision at, bool walks, keep::KeyPage* page) {
   });
 }
 
-StatusOr<std::string> PastReader::KeyFromEnd(Revision at, keep::KeySpan keys,
+StatusOr<std::string> PastReader::KeyFromEnd(Revision at, KeyBounds keys,
                                              size_t count, bool walks) {
   return Recover([&]() -> StatusOr<std::string> {
     ASSIGN_OR_RETURN(keys.begin, rows_.KeyFromEnd(at, keys, count));

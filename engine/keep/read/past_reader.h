@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "engine/keep/journal_reader.h"
-#include "engine/keep/version_reader.h"
 #include "engine/keep/read/past_changes.h"
-#include "engine/store/pinned_reader.h"
 #include "engine/keep/read/recent_rows.h"
+#include "engine/keep/version_reader.h"
+#include "engine/store/pinned_reader.h"
 
 namespace strata::engine {
 
@@ -37,13 +37,13 @@ class PastReader {
   Revision FloorOf(std::string_view key) const;
   // OK if `at` is not in the future, and no key's floor is above it. Find
   // reports the purged keys. No loss may hide them from `at` up to `until`.
-  Status CheckFloors(const keep::KeySpan& keys, Revision at,
+  Status CheckFloors(const KeyBounds& keys, Revision at,
                      Revision until = {}) const;
   // The last loss that hides any of them in that span, or null.
-  const keep::Loss* FindLoss(const keep::KeySpan& keys, Revision at,
+  const keep::Loss* FindLoss(const KeyBounds& keys, Revision at,
                              Revision until) const;
   // As Db::Gaps.
-  StatusOr<std::vector<HistoryGap>> Gaps(const keep::KeySpan& keys, Revision at,
+  StatusOr<std::vector<HistoryGap>> Gaps(const KeyBounds& keys, Revision at,
                                          size_t max, Revision until = {});
 
   // The record at a revision, without its stamp. Valid until the next call. The
@@ -65,15 +65,15 @@ class PastReader {
 
   // Returns the next few keys that may have changed in (low, high], and
   // removes them from `rest`, which is empty after the last.
-  StatusOr<std::set<std::string>> NextKeys(keep::KeySpan* rest, Revision low,
+  StatusOr<std::set<std::string>> NextKeys(KeyBounds* rest, Revision low,
                                            Revision high);
   // Adds the keys that may have existed at `at`. Without `walks`, it lacks
   // those that a kept change has deleted.
   Status ListAt(Revision at, bool walks, keep::KeyPage* page);
   // A key from which on the index has `count` of `keys` and, with `walks`, the
   // kept versions have few blocks; or else their beginning.
-  StatusOr<std::string> KeyFromEnd(Revision at, keep::KeySpan keys,
-                                   size_t count, bool walks);
+  StatusOr<std::string> KeyFromEnd(Revision at, KeyBounds keys, size_t count,
+                                   bool walks);
   // As JournalReader::Scan, also for recent changes, which only the filter's
   // keys select. Changes that are not kept may be missing.
   StatusOr<Revision> ScanChanges(Revision after, Revision until,
@@ -93,13 +93,13 @@ class PastReader {
     return keyspace_.damage->Run(read);
   }
   keep::VersionReader& versions();
-  HistoryGap LostGap(const keep::Loss& loss, const keep::KeySpan& keys) const;
+  HistoryGap LostGap(const keep::Loss& loss, const KeyBounds& keys) const;
   Status ListMarks(Revision at, keep::KeyPage* page);
   Status ListRecent(Revision since, keep::KeyPage* page);
-  Status Refusal(const keep::KeySpan& keys) const;
+  Status Refusal(const KeyBounds& keys) const;
   StatusOr<std::optional<HistoryGap>> PurgeGap(std::string_view key,
                                                Revision at);
-  Status AddPurgeGaps(const keep::KeySpan& keys, Revision at, size_t max,
+  Status AddPurgeGaps(const KeyBounds& keys, Revision at, size_t max,
                       std::vector<HistoryGap>* gaps);
   StatusOr<std::optional<PastChange>> FindStored(std::string_view key,
                                                  Revision at, bool may_be_kept);

@@ -17,9 +17,9 @@ namespace strata::engine {
 class PastReader;    // engine/keep/read/past_reader.h
 class PinnedReader;  // engine/store/pinned_reader.h
 
-inline keep::KeySpan SpanOf(const PurgedName& purged) {
-  return purged.is_prefix ? keep::KeySpan::OfPrefix(purged.name)
-                          : keep::KeySpan::OfKey(purged.name);
+inline KeyBounds SpanOf(const PurgedName& purged) {
+  return purged.is_prefix ? KeyBounds::OfPrefix(purged.name)
+                          : KeyBounds::OfKey(purged.name);
 }
 
 // Counts what a purge at the revision `at` would remove, in slices. Used by one
@@ -46,7 +46,7 @@ class PastTally {
   Revision last_removed_;
 
   size_t name_ = 0;
-  keep::KeySpan rest_;            // of that name
+  KeyBounds rest_;                // of that name
   std::set<std::string> keys_;    // before the rest
   std::optional<ChangeId> next_;  // of the first key, once it has begun
   bool name_has_past_ = false;

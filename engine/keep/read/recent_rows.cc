@@ -11,7 +11,7 @@
 
 namespace strata::engine {
 
-StatusOr<std::vector<std::string>> RecentRows::Keys(const keep::KeySpan& span,
+StatusOr<std::vector<std::string>> RecentRows::Keys(const KeyBounds& span,
                                                     Revision since,
                                                     size_t max) const {
   std::vector<std::string> keys;
@@ -47,8 +47,7 @@ StatusOr<size_t> RecentRows::ListAt(Revision at, size_t live_max,
   return seen;
 }
 
-StatusOr<std::string> RecentRows::KeyFromEnd(Revision at,
-                                             const keep::KeySpan& span,
+StatusOr<std::string> RecentRows::KeyFromEnd(Revision at, const KeyBounds& span,
                                              size_t count) const {
   const ReaderLock lock(&keyspace_.lock);
   KeyCursor cursor(keyspace_.index, EndOf(std::max(at, kept_.intact())),

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "engine/keep/version_reader.h"
 #include "engine/keep/state/kept_state.h"
+#include "engine/keep/version_reader.h"
 #include "engine/keyspace/stamps.h"
 
 namespace strata::engine {
@@ -29,15 +29,15 @@ class RecentRows {
         cache_(cache) {}
 
   // The first `max` keys that may have a change from `since` on.
-  StatusOr<std::vector<std::string>> Keys(const keep::KeySpan& span,
-                                          Revision since, size_t max) const;
+  StatusOr<std::vector<std::string>> Keys(const KeyBounds& span, Revision since,
+                                          size_t max) const;
   // Adds the keys that were created up to `at`, and exist then or at the intact
   // revision, whichever is later. It ends the page after about `live_max`
   // keys, counting younger ones. Returns how many it has looked at.
   StatusOr<size_t> ListAt(Revision at, size_t live_max,
                           keep::KeyPage* page) const;
   // The key from which on that looks at about `count` keys, or else the first.
-  StatusOr<std::string> KeyFromEnd(Revision at, const keep::KeySpan& span,
+  StatusOr<std::string> KeyFromEnd(Revision at, const KeyBounds& span,
                                    size_t count) const;
   // The last change up to `at`, which may be a delete.
   StatusOr<std::optional<KeyState>> Last(std::string_view key,

@@ -132,7 +132,7 @@ KeptPrefix KeptState::Describe(const keep::Region& rule) const {
     kept.oldest_time = ShownTime(floor);
     *cause = true;
   };
-  const keep::KeySpan keys = rule.keys();
+  const KeyBounds keys = rule.keys();
   for (const keep::Loss& loss : progress_->losses) {
     if (!loss.keys.Within(keys).empty()) raise(loss.until, &kept.lost);
   }

@@ -10,9 +10,9 @@
 
 #include "base/mutex.h"
 #include "engine/keep/policy.h"
+#include "engine/keep/work/kept_step.h"
 #include "engine/keyspace/keyspace.h"
 #include "engine/store/applied_state.h"
-#include "engine/keep/work/kept_step.h"
 #include "engine/store/open_store.h"
 #include "engine/store/restore.h"
 #include "engine/work/worker.h"

@@ -124,7 +124,7 @@ StatusOr<Batch> KeptStep::Run() {
 }
 
 StatusOr<bool> KeptStep::WalkKeys(
-    keep::KeySpan span, Revision since,
+    KeyBounds span, Revision since,
     const std::function<StatusOr<bool>(std::string_view key)>& visit) {
   for (;;) {
     span.begin = std::max(span.begin, at_.key);
@@ -160,7 +160,7 @@ StatusOr<Batch> KeptStep::RunSave(Revision target) {
 
 StatusOr<bool> KeptStep::Save() {
   if (at_.phase != Phase::kVersions) return SaveJournal();
-  for (const keep::KeySpan& span : plan_.policy.Split({})) {
+  for (const KeyBounds& span : plan_.policy.Split({})) {
     const Revision after = std::max(progress_.saved, FloorOf(span.begin));
     if (after >= at_.target || !span.EndsAfter(at_.key)) continue;
     ASSIGN_OR_RETURN(const bool done,
@@ -273,7 +273,7 @@ StatusOr<keep::Progress> KeptStep::Lose() {
   keep::Loss loss = {.from = after + 1,
                      .unlisted = kept_.WithTime(after + 1),
                      .until = kept_.WithTime(target_)};
-  for (keep::KeySpan& rest : plan_.policy.Split({})) {
+  for (KeyBounds& rest : plan_.policy.Split({})) {
     for (bool more = FloorOf(rest.begin) < target_; more;) {
       ASSIGN_OR_RETURN(const auto keys,
                        rows_.Keys(rest, after + 1, kWalkedKeys));

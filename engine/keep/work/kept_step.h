@@ -81,7 +81,7 @@ class KeptStep {
                            std::string* position);
   StatusOr<bool> SweepMarks(const keep::Sweep& sweep);
   StatusOr<bool> WalkKeys(
-      keep::KeySpan span, Revision since,
+      KeyBounds span, Revision since,
       const std::function<StatusOr<bool>(std::string_view key)>& visit);
   StatusOr<bool> WalkRows(const std::string& first, std::string* position,
                           const keep::VisitRow& visit);
