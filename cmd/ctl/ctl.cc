@@ -25,11 +25,13 @@ void AddCommands(Command* root) {
   AddPut(root);
   AddDel(root);
   AddTxn(root);
-  AddCompaction(root);
   AddWatch(root);
   AddHistory(root);
   AddRevert(root);
   AddUndo(root);
+  AddKeep(root);
+  AddCompaction(root);
+  AddErase(root);
   AddLease(root);
   AddLock(root);
   AddElect(root);
@@ -42,9 +44,7 @@ void AddCommands(Command* root) {
   AddAlarm(root);
   AddUsage(root);
   AddLimit(root);
-  AddKeep(root);
   AddDefrag(root);
-  AddErase(root);
   AddDowngrade(root);
   AddAuth(root);
   AddUser(root);

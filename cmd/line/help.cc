@@ -135,10 +135,9 @@ std::string Help(const Command& command) {
     sections.Add("Arguments", name, positional.help);
   }
   for (const auto& below : command.commands()) {
+    const std::string names = text::Joined(below->SubcommandNames(), ", ");
     sections.Add(root ? below->group() : "Commands", below->name(),
-                 below->commands().empty()
-                     ? below->about()
-                     : text::Joined(below->SubcommandNames(), ", "));
+                 below->about() + (names.empty() ? "" : ": " + names));
   }
   return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
          sections.Text() +

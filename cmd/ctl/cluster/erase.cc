@@ -42,7 +42,7 @@ line::Outcome EraseCompacted(Context& context) {
 void AddErase(Command* root) {
   Command* const erase = root->Add(
       "erase", "Removes compacted keys and values from all members' files",
-      Group::kCluster);
+      Group::kHistory);
   erase->notes =
       "Delete or overwrite the keys and compact first. The members keep\n"
       "serving, and are erased one at a time. The exit status is 1 if a place\n"

@@ -96,7 +96,7 @@ void AddPurge(Command* root) {
   const auto flags = std::make_shared<history::PurgeFlags>();
   Command* const purge = root->Add(
       "purge <key>...", "Removes a key's past from the history and all files",
-      Group::kCluster);
+      Group::kHistory);
   purge->yields_abbreviations = true;
   AddPurgeFlags(flags.get(), &purge->flags);
   purge->notes = std::string(history::kPurgeNotes) +
@@ -113,7 +113,7 @@ void AddPurge(Command* root) {
 void AddKeep(Command* root) {
   Command* const group =
       root->Add("keep <command>", "Keeps a prefix's history past compactions",
-                Group::kCluster);
+                Group::kHistory);
   group->yields_abbreviations = true;
   AddKeepSet(group);
 

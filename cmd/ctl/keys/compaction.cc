@@ -61,7 +61,7 @@ void AddCompaction(Command* root) {
   Command* const compaction =
       root->Add("compaction <revision|time>",
                 "Discards the history before a revision, or a time such as 30d",
-                Group::kKeys);
+                Group::kHistory);
   compaction->flags.Add("physical", physical.get(),
                         "Wait until the old revisions are removed from disk");
   compaction->run = [physical](Context& context) {

@@ -71,7 +71,7 @@ void AddHistoryCommand(Command* root) {
   const auto arguments = std::make_shared<history::LogArguments>();
   Command* const command =
       root->Add("history [key]", "Lists changes, with their times and users",
-                Group::kKeys);
+                Group::kHistory);
   command->yields_abbreviations = true;
   history::AddLogFlags(arguments.get(), &command->flags);
   const auto set_user = [root, arguments](const std::string& name) {
@@ -108,7 +108,7 @@ void AddDiffCommand(Command* root) {
   const auto arguments = std::make_shared<history::DiffArguments>();
   Command* const command = root->Add(
       "diff [key]", "Shows what differs between two times or revisions",
-      Group::kKeys);
+      Group::kHistory);
   command->yields_abbreviations = true;
   history::AddDiffFlags(arguments.get(), &command->flags);
   const auto source = std::make_shared<PastSource>();

@@ -40,7 +40,7 @@ void AddRevert(Command* root) {
   const auto arguments = std::make_shared<history::RevertArguments>();
   Command* const command = root->Add(
       "revert [revision]", "Takes back one revision, or those of one author",
-      Group::kKeys);
+      Group::kHistory);
   command->yields_abbreviations = true;
   history::AddRevertFlags(arguments.get(), &command->flags);
   command->notes =

@@ -273,7 +273,7 @@ void AddUndo(Command* root) {
   const auto undo = std::make_shared<UndoFlags>();
   Command* const command = root->Add(
       "undo [key]", "Puts keys back to their state at a revision or time",
-      Group::kKeys);
+      Group::kHistory);
   AddSelectionFlags(undo.get(), &command->flags);
   AddPointFlags(undo.get(), &command->flags);
   AddRunFlags(undo.get(), &command->flags);
