@@ -9,6 +9,7 @@
 #include <new>
 #include <unordered_map>
 
+#include "base/etcd_errors.h"
 #include "base/host/interrupt.h"
 #include "base/mutex.h"
 #include "base/shortage.h"
@@ -231,11 +232,13 @@ const strata_error* ToError(const Status& status) noexcept {
   if (IsOutOfMemory(status)) return &kOutOfMemory;
   try {
     const bool compacted = status.reason() == Reason::kCompacted;
+    // Programs compare etcd's messages, so their hints are only in the text.
+    const bool is_plain =
+        status.hint().empty() || IsEtcdReason(status.reason());
     return NewError(
         compacted ? STRATA_COMPACTED : static_cast<int>(status.code()),
-        WithOptionNames(status.hint().empty()
-                            ? status.message()
-                            : status.message() + ": " + status.hint()),
+        WithOptionNames(is_plain ? status.message()
+                                 : status.message() + ": " + status.hint()),
         WithOptionNames(TextOf(status)), status.reason());
   } catch (const std::bad_alloc&) {
     return &kOutOfMemory;

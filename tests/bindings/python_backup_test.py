@@ -137,6 +137,16 @@ class ReportTest(stores.Case):
                 self.assertEqual(prefix + text, str(error))
                 self.assertEqual(2 * ["etcdserver: " + text], [error.message, *error.args])
 
+    def test_a_hint_is_only_in_the_text(self):
+        with strata.open(self.folder / "db") as db:
+            for value in b"1", b"2":
+                db.put(b"k", value)
+            db.compact(3)
+            with self.assertRaises(strata.CompactedError) as raised:
+                db.get(b"k", revision=2)
+        self.assertEqual("etcdserver: mvcc: required revision has been compacted", raised.exception.message)
+        self.assertRegex(str(raised.exception), "has been compacted: .*revision 3")
+
 
 class FileOptionsTest(stores.Case):
 

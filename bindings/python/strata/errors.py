@@ -10,7 +10,7 @@ class Error(Exception):
 
     @property
     def message(self) -> str:
-        """etcd's message, where etcd has this error. For an embedded store, str() omits its mention of etcd."""
+        """etcd's message, where etcd has this error. str() adds any hint, and is the one to print."""
         return super().__str__()
 
     def __str__(self) -> str:
