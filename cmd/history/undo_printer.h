@@ -15,6 +15,12 @@ namespace strata::history {
 // Some keys are not as they were asked to be.
 inline constexpr auto kExitIncomplete = static_cast<line::Exit>(7);
 
+// For an undo that deletes keys to reach revision 1. A time may select that by
+// mistake, as "10m" does in a store that is five minutes old.
+inline constexpr char kEmptyPastWarning[] =
+    "Warning: that time is before the first write, so this deletes all "
+    "selected keys\n";
+
 inline constexpr char kRawHelp[] =
     "Copy Kubernetes' objects as bytes, with their status and without checks";
 inline Status ObjectsLeftError() {

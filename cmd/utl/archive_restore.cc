@@ -89,6 +89,10 @@ constexpr char kClusterOfOneNote[] =
     "--initial-cluster, and its own --name and "
     "--initial-advertise-peer-urls.\n";
 
+constexpr char kRehearsalNote[] =
+    "note: if this is a rehearsal, start stratad without --archive-url. With\n"
+    "this archive's URL it counts as having replaced the original cluster.\n";
+
 // One run of the command.
 class ArchiveRestore {
  public:
@@ -111,10 +115,11 @@ class ArchiveRestore {
     if (!options_.dry_run) RETURN_IF_ERROR(Restore());
     session_.HideProgress();
     Print();
-    if (options_.snapshot.empty() && !flags_.Given("initial-cluster")) {
-      context_.out->flush();
-      *context_.err << kClusterOfOneNote;
-    }
+    if (!options_.snapshot.empty()) return Status::Ok();
+    context_.out->flush();
+    if (!flags_.Given("initial-cluster")) *context_.err << kClusterOfOneNote;
+    if (!options_.dry_run && context_.format == Format::kSimple)
+      *context_.err << kRehearsalNote;
     return Status::Ok();
   }
 

@@ -74,6 +74,10 @@ Status PrintUndoPlan(const Context& context, const UndoArguments& arguments,
         << "Warning: this copies Kubernetes' objects as bytes, which can harm "
            "the cluster; `stratactl undo` restores only their intent\n";
   }
+  if (arguments.to_time && plan.to == Revision(1) &&
+      std::ranges::any_of(plan.changes, WritesKey)) {
+    out << history::kEmptyPastWarning;
+  }
   if (!plan.atomic) out << "This undo is not atomic.\n" << std::flush;
   return Status::Ok();
 }

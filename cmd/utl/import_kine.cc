@@ -111,6 +111,8 @@ Status ImportKine(const Context& context, const ImportKineOptions& options,
                   Transfer* transfer) {
   ASSIGN_OR_RETURN(const auto table,
                    KineTable::Open(options.url, transfer->stop()));
+  if (const std::string warning = table->Warning(); !warning.empty())
+    *context.err << "warning: " << warning << "\n";
   const auto until = postgres::DeadlineAfter(options.quiet_period);
   while (!postgres::HasPassed(until)) {
     RETURN_IF_ERROR(transfer->Report("checking that kine has stopped", 0, 0));

@@ -26,6 +26,14 @@ class SqliteKineTable final : public KineTable {
  public:
   explicit SqliteKineTable(std::string path) : path_(std::move(path)) {}
 
+  // kine always has a write-ahead log, which only a clean exit removes.
+  std::string Warning() const override {
+    if (HasSqliteLog(path_)) return "";
+    return "there is no " + path_ +
+           "-wal. If the file was copied without it, the latest writes are "
+           "missing; import a copy of the whole directory then";
+  }
+
  private:
   Status Connect() override {
     RETURN_IF_ERROR(CheckNoSessions());

@@ -38,6 +38,9 @@ class KineTable {
   // The highest revision that kine may have given out, as of Open.
   Revision revision() const { return opened_.revision; }
 
+  // Why the table may be outdated; usually empty.
+  virtual std::string Warning() const { return ""; }
+
   // FailedPrecondition if the table has changed since Open, a transaction is
   // changing it, or a kine uses it.
   Status CheckUnused();

@@ -90,9 +90,7 @@ StatusOr<std::string> SqliteUriOf(const std::string& path) {
   if (error) return ErrnoError("open " + path, error.value());
   std::string uri = "file:";
   for (const char& c : real) uri += c == '/' ? "/" : "%" + ToHex({&c, 1});
-  const bool has_log = access((real + "-wal").c_str(), F_OK) == 0 ||
-                       access((real + "-journal").c_str(), F_OK) == 0;
-  return has_log ? uri : uri + "?immutable=1";
+  return HasSqliteLog(real) ? uri : uri + "?immutable=1";
 }
 
 bool LacksLogIndex(const std::string& path) {
@@ -125,6 +123,13 @@ Status QuerySqlite(const std::string& path, const std::string& sql,
            ? ". It has a -wal file, for which SQLite must create a -shm file; "
              "copy the whole directory to a place where you can write"
            : ""));
+}
+
+bool HasSqliteLog(const std::string& path) {
+  std::error_code error;  // SQLite follows a link to the file
+  const std::string real = std::filesystem::canonical(path, error);
+  return !error && (access((real + "-wal").c_str(), F_OK) == 0 ||
+                    access((real + "-journal").c_str(), F_OK) == 0);
 }
 
 StatusOr<bool> IsSqliteInUse(const std::string& path) {

@@ -25,6 +25,9 @@ class SqliteRow {
 Status QuerySqlite(const std::string& path, const std::string& sql,
                    const std::function<Status(const SqliteRow&)>& visit);
 
+// Whether a write-ahead log or a journal is next to the file.
+bool HasSqliteLog(const std::string& path);
+
 // Whether another process has the file open in WAL mode, or has a transaction
 // in it. REQUIRES: no QuerySqlite is in progress, whose locks this would end
 StatusOr<bool> IsSqliteInUse(const std::string& path);

@@ -325,6 +325,15 @@ void Applicant::Found(const std::vector<uint64_t>& founders,
     context_->deps.logger->Info(
         "auto-rejoin: all listed members were empty; founding the cluster",
         {{"members", founders.size()}});
+    if (listed_.empty()) {
+      context_->deps.logger->Warn(
+          "--initial-cluster lists no other member, so this is a new, empty "
+          "cluster",
+          {{"advice",
+            "if this member has lost its data, stop it, empty its directory, "
+            "and start it with --initial-cluster-state=existing. Set that once "
+            "a cluster runs"}});
+    }
   }
   done_(saved);
 }

@@ -126,6 +126,7 @@ class TimelinesTest(unittest.TestCase):
         done = run(STRATAUTL, "archive", "restore", self.destination.url, f"--data-dir={self.root}/alone",
                    f"--initial-advertise-peer-urls={server.ADVERTISED_PEER}")
         self.assertIn("a cluster of one member", done.stdout)
+        self.assertIn("if this is a rehearsal", done.stdout)
         with self.single("alone", f"--initial-cluster=default={server.ADVERTISED_PEER},b=http://127.0.0.1:1") as member:
             self.assertIn("restored as a cluster of one member", member.log())
 

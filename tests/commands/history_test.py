@@ -86,6 +86,7 @@ class OnStrata(Case):
         self.assertEqual(self.ctl("get", "k", "--at", when, TZ=zone), "k\ngood\n")
         self.assertRegex(self.ctl("undo", "--all", "--to-time", when, "--dry-run", TZ=zone),
                          f"The state at {TIME} is revision 2\n")
+        self.assertIn("before the first write", self.ctl("undo", "--all", "--to", "1h", "--dry-run"))
         self.assertIn("added", self.ctl("history", "--since", "yesterday", "--until", "yesterday", TZ=zone))
         self.assertNotIn("changed", self.ctl("history", "--since", "23:00", "--until", when, TZ=zone))
         self.assertEqual(len(self.log("--since", "1y", "--until", "2200-01-01")), 2)
@@ -346,6 +347,7 @@ class Writing(Case):
             self.assertIn("needs", self.utl(*undo, *wrong, status=128))
         self.assertIn("Restored 2 keys", self.utl(*undo, "--prefix=a", "--yes", "--by=ann"))
         self.assertRegex(self.utl("history", "a", data, "--by=ann"), f"^5  {TIME}  - +by ann  changed  a\n$")
+        self.assertIn("before the first write", self.utl("undo", data, "--all", "--to-time=1h", "--dry-run"))
         self.assertEqual(json.loads(self.utl("undo", data, "--all", "--to-time=1h", "-y", "-w", "json"))["changes"],
                          [{"action": "delete", "key": "YQ==", "outcome": "written"}])
         self.utl("put", "jobs/1", "", data)

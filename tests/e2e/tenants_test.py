@@ -157,7 +157,8 @@ class OneMember(Case):
             self.must(member, ROOT, "role", "grant-permission", "a", *grant.split())
             self.fails(member, "permission denied", ANN, "compaction", "3")
         self.must(member, ROOT, "role", "revoke-permission", "a", "--prefix", "c")
-        self.must(member, ROOT, "role", "grant-permission", "a", "readwrite", "compact_rev_key")
+        self.assertIn("may now compact",
+                      self.must(member, ROOT, "role", "grant-permission", "a", "readwrite", "compact_rev_key"))
         self.must(member, ANN, "compaction", "3")
 
     def test_a_name_that_matches_nobody_gets_a_warning(self):

@@ -355,6 +355,7 @@ class Kine(Case):
         for source in (f"sqlite://{path}?_journal=WAL&cache=shared", self.folder / "killed" / path.name):
             result = self.succeeds("import-kine", source, "--quiet-period=0s", "--to-prefix=/tenant")
             self.assertEqual((result["keys"], result["revision"], result["leases"]), (2, 7, 1))
+            self.assertEqual("latest writes are missing" in self.stderr, "killed" not in str(source))
         self.assertEqual(files_of(path.parent), before)
         self.assertEqual(harness.live_keys(self.instance().ask("kv/range", EVERYTHING)), {
             encoded("/tenant/pod"): (encoded(b"\0\xff"), 2, 3, 2, 600), encoded("/bootstrap/1"): ("", 4, 4, 1, 0)})

@@ -2,6 +2,7 @@
 import dataclasses
 import functools
 import inspect
+import warnings
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -132,10 +133,15 @@ def undo(db: "Db", to: int | Moment, keys: tuple[Bytes, Bytes | None, Bytes | No
 
     callback = ffi.NULL if confirm is None else ffi.callback("strata_undo_confirm", ask)
     try:
-        return _undo_result(db._run(lambda: owned("strata_undo_result", lib.strata_undo_confirmed, db._handle,
-                                                  scan.pointer, time, limit, callback, ffi.NULL)))
+        result = _undo_result(db._run(lambda: owned("strata_undo_result", lib.strata_undo_confirmed, db._handle,
+                                                    scan.pointer, time, limit, callback, ffi.NULL)))
     except BaseException as error:
         raised.append(error)
+    else:
+        if is_moment(to) and result.to_revision == 1 and result.written:
+            warnings.warn(f"{to} is before the first write, so the undo has deleted the selected keys; an undo to "
+                          f"revision {result.from_revision} brings them back", RuntimeWarning, stacklevel=3)
+        return result
     raise raised[0]
 
 

@@ -128,6 +128,12 @@ line::Outcome Grant(Context& context, const RangeOptions& options) {
       const auto answer,
       Call<etcdserverpb::AuthRoleGrantPermissionResponse>(
           context, "/etcdserverpb.Auth/RoleGrantPermission", request));
+  const auto& granted = request.perm();
+  if (granted.key() == "compact_rev_key" && granted.range_end().empty() &&
+      *type != authpb::Permission::READ) {
+    *context.err << "Warning: on Strata, this role may now compact the history "
+                    "of all keys; `keep set` protects a prefix\n";
+  }
   return context.output->Confirm("Role " + arguments[0] + " updated", answer);
 }
 

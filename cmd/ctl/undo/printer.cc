@@ -103,7 +103,12 @@ class TextPrinter : public Printer {
       summary += (i == 0 ? "" : ", ") + std::to_string(counts.by_action[i]) +
                  " " + kActionWords[i].count;
     }
-    out_ << summary << "\n" << std::flush;
+    out_ << summary << "\n";
+    if (!header.time.empty() && header.target == 1 &&
+        counts.by_action[static_cast<size_t>(Action::kDelete)] > 0) {
+      out_ << history::kEmptyPastWarning;
+    }
+    out_ << std::flush;
     return Status::Ok();
   }
 
