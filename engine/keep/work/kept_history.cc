@@ -7,7 +7,6 @@
 #include "engine/keep/state/kept_state.h"
 #include "engine/meta.h"
 #include "engine/work/compactor.h"
-#include "engine/work/write_pacer.h"
 
 namespace strata::engine {
 namespace {
@@ -276,6 +275,23 @@ void KeptHistory::Close() {
   }
 }
 
+// Kubernetes compacts five minutes of changes at once. Saving them at full
+// speed takes most of a core from the clients, and there are five minutes until
+// the next compaction. So while the store is written, the work takes a quarter
+// of the time, unless a purge, a shrink or a later compaction waits for it.
+bool KeptHistory::CanWait() const {
+  const KeptState kept(*keyspace_);
+  const keep::Progress& progress = kept.progress();
+  const bool is_overtaken = progress.position.target > progress.saved &&
+                            progress.position.target < kept.compacted();
+  const auto is_trim = [](const keep::Sweep& sweep) {
+    return sweep.kind == keep::Sweep::Kind::kTrim;
+  };
+  const MutexLock lock(&mutex_);
+  return !is_overtaken && !full_at_ && requests_.empty() &&
+         std::ranges::all_of(kept.sweeps(), is_trim);
+}
+
 std::optional<Duration> KeptHistory::Advance() {
   MemtableFlusher* const flusher = state_->flusher();
   if (!flusher->broken().ok()) return std::nullopt;
@@ -284,6 +300,7 @@ std::optional<Duration> KeptHistory::Advance() {
     if (keyspace_->rebuilding) return kRebuildPoll;
   }
   const Time began = worker_->loop()->Now();
+  const Revision revision = keyspace_->revision();
   const StatusOr<bool> worked = RunStep();
   if (worked.ok()) {
     if (!*worked) {
@@ -291,7 +308,9 @@ std::optional<Duration> KeptHistory::Advance() {
       AnswerRequests(/*all=*/std::exchange(no_space_, 0) > 0);
       return std::nullopt;
     }
-    return yields_ ? (worker_->loop()->Now() - began) / 2 : Duration::zero();
+    if (!yields_) return Duration::zero();
+    const Duration took = worker_->loop()->Now() - began;
+    return keyspace_->revision() > revision && CanWait() ? 3 * took : took / 2;
   }
   if (IsDamage(worked.status()) && keyspace_->damage->NoteIndexDamage())
     return kRebuildPoll;

@@ -27,8 +27,8 @@ namespace strata::engine {
 // nothing.
 class KeptHistory {
  public:
-  // `on_idle` is called, as work, when all
-  // is saved and swept. The pointers outlive this object.
+  // `on_idle` is called, as work, when all is saved and swept. The pointers
+  // outlive this object.
   KeptHistory(Worker* worker, Backend* backend, AppliedState* state,
               const WorkOptions& work, int64_t rewrite_bytes,
               std::function<void()> on_idle, Logger* logger)
@@ -101,6 +101,7 @@ class KeptHistory {
   void AnswerRequests(bool all) REQUIRES(kWork);
   void FlushPlan() REQUIRES(kWork);
   void Step() REQUIRES(kWork);
+  bool CanWait() const REQUIRES(kWork);
   // Returns the pause before the next step, or nothing if none is needed.
   std::optional<Duration> Advance() REQUIRES(kWork);
   // Returns whether there was work.
