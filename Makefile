@@ -38,7 +38,7 @@ targets_in = $(shell grep '^//' $1)
 # The checks that read the sources, and compile nothing.
 CHECKS := $(patsubst %,//tests/checks:%_test,ban definition docs format layering length override python replicator)
 
-.PHONY: help setup server programs build install uninstall deb wheel dist image release run cluster
+.PHONY: help setup server programs build install uninstall deb wheel docs dist image release run cluster
 .PHONY: check test test-all test-upgrade test-arm64 bench bench-processes bench-python stratabench install-stratabench deb-stratabench
 .PHONY: soak asan ubsan tsan coverage compdb format
 
@@ -91,6 +91,11 @@ else
 	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
 	@/usr/bin/python3 -B packaging/make_wheel.py '$(OUT)' $(LIBRARY)
 endif
+
+docs: ## Build the manual as a site, with the API references, in dist/manual/.
+	@tools/setup programs library docs
+	@$(BAZEL) build $(CALM) $(FLAGS) -c opt //packaging:libstrata
+	@/usr/bin/python3 -B tools/docs/build_site.py '$(OUT)/manual' $(LIBRARY)
 
 dist: PACKED_TARGET := //cmd:static_programs
 dist: PACKED := $(STATIC_PROGRAMS)

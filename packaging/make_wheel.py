@@ -70,11 +70,17 @@ def pack(out: pathlib.Path, folder: pathlib.Path, platform: str, licenses: dict[
         files[f"{info}/licenses/{name}"] = path.read_bytes()
     files[f"{info}/METADATA"] = metadata(external).encode()
     files[f"{info}/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: strata\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
+    return write(out, "strata", tag, files)
+
+
+def write(out: pathlib.Path, distribution: str, tag: str, files: dict[str, bytes]) -> pathlib.Path:
+    """Adds the list of the files."""
+    info = f"{distribution}-{version()}.dist-info"
     record = "".join(record_line(name, content) for name, content in files.items())
     files[f"{info}/RECORD"] = f"{record}{info}/RECORD,,\n".encode()
 
     out.mkdir(parents=True, exist_ok=True)
-    path = out / f"strata-{version()}-{tag}.whl"
+    path = out / f"{distribution}-{version()}-{tag}.whl"
     with zipfile.ZipFile(path, "w") as wheel:
         for name, content in files.items():
             entry = zipfile.ZipInfo(name)  # a fixed date, so that the wheel is reproducible

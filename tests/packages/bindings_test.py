@@ -108,6 +108,14 @@ class BindingsTest(unittest.TestCase):
             printed = self.run_here("venv/bin/python", "quickstart.py", one.endpoint)
         self.assertEqual("b'blue'\n" + 2 * TOUR_OUTPUT, printed)
 
+        renamed = self.run_here("python3", "-B", ROOT / "packaging/publishable_wheel.py", wheel).strip()
+        pip = "venv/bin/python", "-m", "pip", "--isolated"
+        self.run_here(*pip, "uninstall", "--yes", "strata")
+        self.run_here(*pip, "install", "--no-index", "--no-cache-dir", "--find-links", os.path.dirname(renamed),
+                      "strata-kv")
+        self.run_here("venv/bin/python", "-c", "import importlib.metadata as installed, strata\n"
+                      "assert installed.version('strata-kv') == strata.__version__")
+
 
 if __name__ == "__main__":
     unittest.main(argv=sys.argv[:1])
