@@ -29,6 +29,8 @@ LOW_MEMORY_ROWS = {"get-uniform": "uniform get, µs", "get-skewed": "skewed get,
 FLOORS = {"read-floor": "a first verified read", "zstd-floor": "decompression alone"}
 READ_ENGINES = [engine for engine in STORES if engine != "rocksdb-history"]
 VERDICT = "Strata / best peer"
+# The index and the tree outgrow the CPU's caches between these multiples of the set "files".
+SCALES = [2.5, 10]
 
 READS_PLOT = "reads.svg"
 PLOT = "value-sizes.svg"
@@ -136,6 +138,30 @@ def table_of_modes(reports: dict[str, Any]) -> str:
     return table(lines, ["First get / seek / scan", *reports])
 
 
+def copies(path: pathlib.Path, scale: float) -> Iterator[real_records.Record]:
+    """`scale` times the records, each copy under a prefix of its own."""
+    records = list(real_records.read(path))
+    for number in range(round(scale * len(records))):
+        copy, place = divmod(number, len(records))
+        yield f"/{copy}{records[place][0]}", records[place][1]
+
+
+def table_of_scales(args: argparse.Namespace) -> str:
+    rows, lines = [f"{read}-first" for read in READS], []
+    with tempfile.TemporaryDirectory(dir=args.scratch) as folder:
+        def make_data(scale: float) -> pathlib.Path:
+            path = pathlib.Path(folder, "files.jsonl")
+            real_records.write(path, copies(data_set(args, "files"), scale))
+            return path
+
+        for scale in SCALES:
+            report = report_of(args, f"scale-{scale}", lambda: make_data(scale), ["strata", "lmdb"], rows)
+            found = [rounds_by_row(report)[row] for row in rows]
+            lines.append([records_in(report).split()[0],
+                          *(f"{cell(statistics.median(one['Strata']))} ({verdict(one)})" for one in found)])
+    return table(lines, ["Copies of files, records", *(f"first {read}" for read in READS)])
+
+
 def notes_of(reports: Iterable[Any]) -> list[str]:
     return list(dict.fromkeys(note for report in reports for one in report["measurements"] for note in one["notes"]))
 
@@ -157,7 +183,8 @@ def measure(args: argparse.Namespace) -> str:
                                f"--duration={args.seconds / 2}s") for name in real_records.MAKERS}
     notes = [*(f"{name}: {records_in(report)}." for name, report in reports.items()),
              circumstances(reports["packages"]), versions(reports["packages"]), *notes_of(reports.values())]
-    return "\n\n".join([table_of_sets(reports, READ_ROWS, READ_ENGINES), table_of_modes(reports), bullets(notes)])
+    return "\n\n".join([table_of_sets(reports, READ_ROWS, READ_ENGINES), table_of_modes(reports), table_of_scales(args),
+                        bullets(notes)])
 
 
 def measure_edits(args: argparse.Namespace) -> str:

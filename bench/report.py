@@ -87,6 +87,8 @@ def headline(tables: ServerTables, name: str, text: str) -> str:
     """What the README says about a section, if anything."""
     if name == "records":
         return records_table.headline(text)
+    if name == "history":
+        return history_table.headline(text)
     if name == "kubernetes":
         return kubernetes_headline(text)
     return tables.cost_headline(etcd_version(tables.args)) if name == "cost" and tables.args.etcd else ""
@@ -122,7 +124,8 @@ def parse() -> argparse.Namespace:
     embedded_table.add_arguments(parser)
     history_table.add_arguments(parser)
     parser.add_argument("--nodes", type=int, nargs=4, default=[20_000, 4000, 8000, 1600],
-                        help="where the Kubernetes searches start: Strata and etcd with one member, then with three")
+                        help="where the Kubernetes searches start: Strata and etcd with one member, then with three; "
+                             "0 0 leaves those out")
     parser.add_argument("--search-steps", type=int, default=6, help="the most trials, and long runs, of one search")
     parser.add_argument("--trial-seconds", type=float, default=30, help="the length of a trial; 0: only long runs")
     parser.add_argument("--step-seconds", type=float, default=900, help="the length of a long run")

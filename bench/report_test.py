@@ -19,6 +19,7 @@ TOP = pathlib.Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(TOP / "bench"))
 import backup_table  # noqa: E402
 import cost_plot  # noqa: E402
+import history_table  # noqa: E402
 import pods_table  # noqa: E402
 import real_records  # noqa: E402
 import records_table  # noqa: E402
@@ -54,14 +55,16 @@ class ReportTest(unittest.TestCase):
         self.assertRegex(new["cost"], r"put, three members +(\| +[\d.,]+ ){4}\|\n")
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
-        self.assertRegex(sections(readme.read_text())["kubernetes"], r"and etcd \S+,\nin single runs of 0\.2 s\.\n")
+        self.assertRegex(sections(readme.read_text())["kubernetes"],
+                         r"and etcd \S+\.\n.*30 days.*\n.* runs of 0\.2 s\.\n")
 
     def test_a_round_without_measurable_cpu_time_is_left_out(self) -> None:
         self.assertEqual(backup_table.added_percent([(0, 9), (20, 23), (9, 0)]), "15.0")
         self.assertEqual(backup_table.added_percent([(0, 0)]), "-")
 
     def test_the_readme_shows_the_tables_of_the_page(self) -> None:
-        for name, headline in (("records", records_table.headline), ("kubernetes", server_tables.kubernetes_headline)):
+        for name, headline in (("records", records_table.headline), ("history", history_table.headline),
+                               ("kubernetes", server_tables.kubernetes_headline)):
             page, readme = ((TOP / path).read_text().split(f"<!-- begin {name} -->\n")[1].split("\n<!-- end")[0]
                             for path in ("docs/benchmarks.md", "README.md"))
             self.assertEqual(readme, headline(page))
@@ -93,11 +96,14 @@ class ReportTest(unittest.TestCase):
             def try_nodes(name, members, nodes, load):
                 if "--preload-history" in load:
                     runs.append(nodes)
-                return {"nodes": nodes <= (long_limit if runs else 1300), "generator limit": 0}
+                return {"nodes": nodes <= (long_limit if runs else 1300), "generator limit": 0, "CPU time": 9}
 
             tables.try_nodes = try_nodes
             found = tables.search("Strata", 1, 1000)
             self.assertEqual((runs, found.passed, found.failed), (long_runs, long_runs[-1], failed))
+            runs.clear()
+            self.assertEqual(tables.search_with_rules(server_tables.Search(passed=1200)).passed, long_runs[-1])
+            self.assertEqual(runs, long_runs)
 
     def test_it_merges_embedded_reports(self) -> None:
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -139,6 +145,7 @@ class RecordsTest(unittest.TestCase):
         self.assertNotIn("Low memory", printed)
         self.assertNotIn("`get`, µs", page.read_text())
         self.assertIn("- files: 20 records, keys of 3 B, values of 8 B.", page.read_text())
+        self.assertRegex(page.read_text(), r"\n\| 200 +(\| +[\d.,]+ \(.*?LMDB\??\) ){3}\|\n")
         self.assertIn("values of 64 KiB", (self.folder / "value-size-65536.json").read_text())
         self.assertEqual((self.folder / "value-sizes.svg").read_text().count("<circle"), 2 * 2 * 5)
 

@@ -18,6 +18,7 @@ CLIENTS = {"grpc": "stock", "strata": "Strata's"}
 CLIENTS_OF_HEADLINE = 64
 PODS_PER_NODE = 30
 NODES_STEP = 1.25
+KEPT_DAYS = 30
 
 
 def stratabench_report(args: argparse.Namespace, *words: str) -> Any:
@@ -100,10 +101,11 @@ class Search:
     passed: int = 0
     failed: int = 0
     generator_was_limit: bool = False
+    cpu_time: float = 0  # µs per request, in the run that has passed
 
     def cells(self) -> list[str]:
         passed, failed = (f"{nodes:,}" if nodes else "-" for nodes in (self.passed, self.failed))
-        return [passed, failed + ("*" if self.generator_was_limit else "")]
+        return [passed, failed + "*" * self.generator_was_limit, number(self.cpu_time) if self.passed else "-"]
 
     def ratio_to(self, peer: "Search") -> str:
         return f"{self.passed / peer.passed:.1f}" if self.passed and peer.passed else "-"
@@ -114,12 +116,14 @@ def next_nodes(nodes: float) -> int:
 
 
 def kubernetes_headline(section: str) -> str:
-    """For the README: the row of one member in what ServerTables.kubernetes returned."""
-    head, _, row, _ = parse_table(section.split("\n\n")[0])
-    cells = dict(zip(head, row))
+    """For the README: the rows of one member in what ServerTables.kubernetes returned."""
+    head, _, plain, kept, *_ = parse_table(section.split("\n\n")[0])
+    nodes, cpu_time, etcd = (head.index(title) for title in ("Strata", "CPU time, µs", "etcd"))
     flags = "".join(re.findall(r" (?:Both servers have|Strata has) `.*?`\.", section))
-    return (f"One member serves {cells['Strata']} [simulated Kubernetes nodes](docs/benchmarks.md#kubernetes) with a "
-            f"p99 under 50 ms, and etcd {cells['etcd']},\nin single runs of {head[0].split(' for ')[1]}.{flags}")
+    return (f"One member serves {plain[nodes]} [simulated Kubernetes nodes](docs/benchmarks.md#kubernetes) with a "
+            f"p99 under 50 ms, and etcd {plain[etcd]}.\nWith the rules for {KEPT_DAYS} days of history it serves "
+            f"{kept[nodes]}, and a request takes {kept[cpu_time]} µs of CPU time in place of {plain[cpu_time]}.\n"
+            f"These are single runs of {head[0].split(' for ')[1]}.{flags}")
 
 
 class ServerTables:
@@ -151,15 +155,16 @@ class ServerTables:
                          f"--members={members}", "--find-max", "--max-steps=1", f"--nodes={nodes}",
                          f"--pods-per-node={PODS_PER_NODE}", *load)["kubernetes"]
 
-    def bracket(self, name: str, members: int, nodes: int, load: list[str], found: Search) -> Search:
+    def bracket(self, name: str, members: int, nodes: int, load: list[str], found: Search,
+                upward: bool = True) -> Search:
         """Moves up or down from `nodes` until one run has passed and one has failed."""
         for _ in range(self.args.search_steps):
             result = self.try_nodes(name, members, nodes, load)
             if result["nodes"]:
-                found.passed = nodes
+                found.passed, found.cpu_time = nodes, result["CPU time"]
             else:
                 found.failed, found.generator_was_limit = nodes, bool(result["generator limit"])
-            if found.passed and found.failed:
+            if found.passed and (found.failed or not upward):
                 break
             nodes = next_nodes(nodes * NODES_STEP if found.passed else nodes / NODES_STEP)
         return found
@@ -170,13 +175,21 @@ class ServerTables:
         if args.trial_seconds:
             self.bracket(name, members, nodes, [f"--duration={args.trial_seconds}s", "--compact-every=0s"], found)
             nodes, found.passed = found.passed or next_nodes(found.failed / NODES_STEP), 0
+        return self.bracket(name, members, nodes, self.long_run(), found)
+
+    def long_run(self) -> list[str]:
+        args = self.args
         # The warm-up lets a server finish the background work of a history that was written at full speed.
-        load = [f"--duration={args.step_seconds}s", f"--compact-every={args.compact_seconds}s", "--preload-history",
+        return [f"--duration={args.step_seconds}s", f"--compact-every={args.compact_seconds}s", "--preload-history",
                 f"--warm-up={round(args.compact_seconds * 1000 / 30)}ms"]
-        return self.bracket(name, members, nodes, load, found)
+
+    def search_with_rules(self, plain: Search) -> Search:
+        """Moves down from the most nodes that pass without kept history."""
+        load = [*self.long_run(), f"--keep-history={KEPT_DAYS}d", "--baseline=false"]
+        return self.bracket("Strata", 1, plain.passed, load, Search(), upward=False) if plain.passed else Search()
 
     def load_table(self, loads: list[Load]) -> str:
-        columns = {"throughput": "Requests/s", "p50": "p50, µs", "p99": "p99, µs", "CPU time": "CPU time, µs"}
+        columns = {"throughput": "Requests/s", "p99": "p99, µs", "CPU time": "CPU time, µs"}
         names = servers(self.args)
         header = [title if name == "Strata" else name for title in columns.values() for name in names]
         rows = [[load.label(), CLIENTS[load.client],
@@ -208,15 +221,19 @@ class ServerTables:
         rows = []
         first = self.args.nodes
         for title, members, starts in (("One member", 1, first[:2]), ("Three members", 3, first[2:])):
-            found = {name: self.search(name, members, nodes)
-                     for name, nodes in zip(servers(self.args), starts)}
-            ours, theirs = found["Strata"], found.get("etcd", Search())
-            rows.append([title, *ours.cells(), *theirs.cells(), ours.ratio_to(theirs)])
+            if not any(starts):
+                continue
+            found = {name: self.search(name, members, nodes) for name, nodes in zip(servers(self.args), starts)}
+            variants = {title: found["Strata"]}
+            if members == 1:
+                variants[f"and {KEPT_DAYS} days kept"] = self.search_with_rules(found["Strata"])
+            theirs = found.get("etcd", Search())
+            rows += [[label, *ours.cells(), *theirs.cells(), ours.ratio_to(theirs)] for label, ours in variants.items()]
         args = self.args
         flags = [f" {who} `{text}`." for who, text in (("Both servers have", args.kubernetes_flags),
                                                        ("Strata has", args.kubernetes_strata_flags)) if text]
-        return (table(rows, [f"Most nodes for {args.step_seconds:g} s", "Strata", "Failed at", "etcd", "Failed at",
-                             "Ratio"])
+        return (table(rows, [f"Most nodes for {args.step_seconds:g} s", "Strata", "Failed at", "CPU time, µs",
+                             "etcd", "Failed at", "CPU time, µs", "Ratio"])
                 + f"\n\nThe pods compress as real ones do. The load compacts every {args.compact_seconds:g} s, and "
                 + "begins with a compaction of two\nintervals of history." + "".join(flags))
 

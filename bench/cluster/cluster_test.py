@@ -160,6 +160,9 @@ class Measuring(Case):
         report = self.measure(*KUBERNETES, "--keep-history=30d", "--dir=data", f"--server=strata={STRATAD}")
         self.assertEqual({one["target"]: "kept" in self.metrics(one) for one in report["measurements"]},
                          {"strata": False, "strata-keep": True})
+        report = self.measure(*KUBERNETES, "--keep-history=30d", "--baseline=false", "--dir=data",
+                              f"--server=strata={STRATAD}")
+        self.assertEqual([one["target"] for one in report["measurements"]], ["strata-keep"])
 
     def test_kubernetes_on_local_clusters(self):
         for client, members in (("strata", 3), ("grpc", 1)):

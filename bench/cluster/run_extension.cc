@@ -97,6 +97,8 @@ class ClusterRun {
     flags->Add("keep-history", &history_age_,
                "Also run each --server with the rules of 'stratactl keep set "
                "--kubernetes' and this age");
+    flags->Add("baseline", &baseline_,
+               "With --keep-history, false leaves out the run without rules");
     flags->Add("find-max", &find_max_,
                "Search for the most nodes that pass, starting at --nodes");
     flags->Add("max-steps", &max_steps_, "The most runs of one --find-max");
@@ -138,9 +140,10 @@ class ClusterRun {
   line::Outcome Kubernetes(const Context& context, RunOptions options) {
     ASSIGN_OR_RETURN(auto specs, Prepare(context, &options));
     RETURN_IF_ERROR(AddSpecsWithRules(&specs));
-    context.flags->Use({"keep-history", "nodes", "api-servers", "pods-per-node",
-                        "compact-every", "relist", "find-max", "duration",
-                        "warm-up", "concurrency", "seed", "preload-history"});
+    context.flags->Use({"keep-history", "baseline", "nodes", "api-servers",
+                        "pods-per-node", "compact-every", "relist", "find-max",
+                        "duration", "warm-up", "concurrency", "seed",
+                        "preload-history"});
     if (kubernetes_.preload_history &&
         kubernetes_.compact_every == Duration::zero()) {
       return InvalidArgumentError("--preload-history needs --compact-every");
@@ -276,7 +279,9 @@ class ClusterRun {
 
   Status AddSpecsWithRules(std::vector<ClusterSpec>* specs) const {
     if (history_age_ == Duration::zero()) return Status::Ok();
-    for (ClusterSpec& spec : std::vector(*specs)) {
+    std::vector<ClusterSpec> plain = *specs;
+    if (!baseline_) specs->clear();
+    for (ClusterSpec& spec : plain) {
       if (!spec.servers) {
         return InvalidArgumentError(
             "--keep-history changes a cluster's rules, so it needs --server, "
@@ -458,6 +463,7 @@ class ClusterRun {
   ClusterFlags clusters_;
   KubernetesOptions kubernetes_;
   Duration history_age_ = {};
+  bool baseline_ = true;
   bool find_max_ = false;
   uint32_t max_steps_ = 8;
   uint64_t large_bytes_ = 1'000'000'000;
