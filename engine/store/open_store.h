@@ -15,6 +15,9 @@ struct WorkOptions {
   // Writers wait for syncs of the log, so compactions and merges leave the disk
   // free between short steps.
   bool yields_disk = true;
+  // History is saved slowly while the store is written. Not for an embedded
+  // store, whose writers wait for that at the quota.
+  bool spares_cpu = false;
   // For a repair: a version with this value, or a missing one, is saved as a
   // loss of its key. It outlives the store.
   std::string_view lost_value = {};

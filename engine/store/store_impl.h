@@ -148,6 +148,7 @@ class StoreImpl final : public Store {
     });
   }
   void AfterCompactions(const std::function<void(Status)>& done) override {
+    kept_.Hurry(compact_revision());
     eraser_.AfterCompactions(done);
   }
   void PurgeIndex(const std::function<void(Status)>& done) override {

@@ -32,7 +32,8 @@ engine::WorkOptions WorkOf(const MemberContext& member) {
   return {
       .hashes_compactions = !embedded_alone || member.world.observer != nullptr,
       .yields_disk = !embedded_alone ||
-                     member.options.durability.mode != DurabilityMode::kNone};
+                     member.options.durability.mode != DurabilityMode::kNone,
+      .spares_cpu = !member.options.checkpoint_on_stop};
 }
 
 }  // namespace

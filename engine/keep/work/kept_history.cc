@@ -20,7 +20,12 @@ constexpr int kKeptCloseSteps = 64;
 constexpr int kSaveAttemptsMax = 7;
 // A leaf is at least a quarter full.
 constexpr int64_t kPageBytesPerByteMax = 4;
+constexpr Duration kFullDiskHurry = std::chrono::hours(1);
 constexpr Duration kUnbufferedPeriod = std::chrono::minutes(10);
+
+bool IsPurgeSweep(const keep::Sweep& sweep) {
+  return sweep.kind == keep::Sweep::Kind::kPurge;
+}
 
 void LogAdoption(const keep::Adoption& adoption, const keep::Policy& before,
                  const keep::Policy& after, Logger* logger) {
@@ -278,18 +283,21 @@ void KeptHistory::Close() {
 // Kubernetes compacts five minutes of changes at once. Saving them at full
 // speed takes most of a core from the clients, and there are five minutes until
 // the next compaction. So while the store is written, the work takes a quarter
-// of the time, unless a purge, a shrink or a later compaction waits for it.
+// of the time, unless a caller or a later compaction waits for it.
 bool KeptHistory::CanWait() const {
   const KeptState kept(*keyspace_);
   const keep::Progress& progress = kept.progress();
-  const bool is_overtaken = progress.position.target > progress.saved &&
-                            progress.position.target < kept.compacted();
-  const auto is_trim = [](const keep::Sweep& sweep) {
-    return sweep.kind == keep::Sweep::Kind::kTrim;
-  };
+  // The next step is a sweep, or a save that a later compaction has overtaken.
+  const bool is_behind = progress.position.target > progress.saved
+                             ? progress.position.target < kept.compacted()
+                             : !kept.sweeps().empty();
+  const bool is_awaited = progress.saved.value() < awaited_.load() ||
+                          std::ranges::any_of(kept.sweeps(), IsPurgeSweep);
+  const bool lacks_space =
+      full_at_ && worker_->loop()->Now() - *full_at_ < kFullDiskHurry;
   const MutexLock lock(&mutex_);
-  return !is_overtaken && !full_at_ && requests_.empty() &&
-         std::ranges::all_of(kept.sweeps(), is_trim);
+  return spares_cpu_ && !is_behind && !is_awaited && !lacks_space &&
+         requests_.empty();
 }
 
 std::optional<Duration> KeptHistory::Advance() {

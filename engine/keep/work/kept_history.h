@@ -37,6 +37,7 @@ class KeptHistory {
         state_(state),
         keyspace_(state->keyspace()),
         yields_(work.yields_disk),
+        spares_cpu_(work.spares_cpu),
         lost_value_(work.lost_value),
         rewrite_bytes_(rewrite_bytes),
         on_idle_(std::move(on_idle)),
@@ -59,6 +60,10 @@ class KeptHistory {
   uint64_t page_bytes() const {
     return page_bytes_.load(std::memory_order_relaxed);
   }
+
+  // A caller waits for the compaction at `revision`, so it is saved at full
+  // speed.
+  void Hurry(Revision revision) { awaited_.store(revision.value()); }
 
   // Removes the aged versions, as far as the disk allows, and then calls
   // `next`, perhaps as work. With `drains` it also empties the write buffer,
@@ -114,11 +119,13 @@ class KeptHistory {
   AppliedState* const state_;
   Keyspace* const keyspace_;
   const bool yields_;
+  const bool spares_cpu_;
   const std::string_view lost_value_;
   const int64_t rewrite_bytes_;
   const std::function<void()> on_idle_;
   Logger* const logger_;
   std::atomic<uint64_t> page_bytes_ = 0;
+  std::atomic<int64_t> awaited_ = 0;  // see Hurry
   // What purges held when the key table last had no second copy of it.
   std::atomic<int64_t> held_bytes_ = 0;
 
