@@ -117,7 +117,10 @@ def next_nodes(nodes: float) -> int:
 
 def kubernetes_headline(section: str) -> str:
     """For the README: the rows of one member in what ServerTables.kubernetes returned."""
-    head, _, plain, kept, *_ = parse_table(section.split("\n\n")[0])
+    head, _, *rows = parse_table(section.split("\n\n")[0])
+    if len(rows) < 2:
+        return ""
+    plain, kept = rows[:2]
     nodes, cpu_time, etcd = (head.index(title) for title in ("Strata", "CPU time, µs", "etcd"))
     flags = "".join(re.findall(r" (?:Both servers have|Strata has) `.*?`\.", section))
     return (f"One member serves {plain[nodes]} [simulated Kubernetes nodes](docs/benchmarks.md#kubernetes) with a "

@@ -19,13 +19,14 @@ LINK = re.compile(r"^```.*?^```$|`[^`\n]*`|\]\((?![a-z]+:|#)(?P<path>[^)\s#]+)(?
 IMAGES = (".png", ".svg")
 LANGUAGES = {".h": "cpp", ".cc": "cpp", ".c": "c", ".py": "python", ".proto": "protobuf", ".yaml": "yaml"}
 REFERENCES = {
-    "cpp": "# C++\n\n"
+    "cpp": "# C++ reference\n\n"
            'The <a href="../headers/annotated.html">classes</a> and <a href="../headers/files.html">headers</a>, '
            "with a search of their own. Begin with `strata::Db`.\n",
-    "c": "# C\n\n" + "".join(f'- <a href="../headers/{path.stem.replace("_", "__")}_8h.html">strata/{path.name}</a>\n'
-                             for path in sorted(TOP.glob("include/strata/c*.h")) if re.match(r"c[._]", path.name)),
-    "python": "# Python\n\n```{eval-rst}\n.. automodule:: strata\n```\n",
-    "asyncio": "# asyncio\n\n```{eval-rst}\n.. automodule:: strata.aio\n```\n",
+    "c": "# C reference\n\n" + "".join(
+        f'- <a href="../headers/{path.stem.replace("_", "__")}_8h.html">strata/{path.name}</a>\n'
+        for path in sorted(TOP.glob("include/strata/c*.h")) if re.match(r"c[._]", path.name)),
+    "python": "# Python reference\n\n```{eval-rst}\n.. automodule:: strata\n```\n",
+    "asyncio": "# asyncio reference\n\n```{eval-rst}\n.. automodule:: strata.aio\n```\n",
 }
 
 
@@ -101,6 +102,8 @@ def check_links(site: pathlib.Path) -> None:
 
 
 def build(out: pathlib.Path, library: pathlib.Path) -> None:
+    if any(out.glob("*")) and not (out / "searchindex.js").exists():
+        sys.exit(f"{out} has other files than an earlier site, which this would delete; choose another folder")
     with tempfile.TemporaryDirectory() as name:
         source, site = pathlib.Path(name, "source"), pathlib.Path(name, "site")
         pages = Pages(TOP, source)

@@ -15,6 +15,7 @@ highlight_language = "text"
 
 default_role = "code"
 autodoc_default_options = {"members": True, "undoc-members": True}
+autodoc_typehints = "description"
 autodoc_member_order = "bysource"
 python_use_unqualified_type_names = True
 
