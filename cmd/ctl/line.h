@@ -16,9 +16,8 @@ using line::ParsedLine;
 
 // The headings under which the help lists commands.
 struct Group {
-  static constexpr char kKeys[] = "Keys";
+  static constexpr char kKeys[] = "Keys, leases and locks";
   static constexpr char kHistory[] = "History";
-  static constexpr char kConcurrency[] = "Leases, locks and elections";
   static constexpr char kCluster[] = "Members";
   static constexpr char kAccess[] = "Authentication";
   static constexpr char kTools[] = "Tools";

@@ -58,6 +58,16 @@ std::string Columns(const Rows& rows) {
   return out;
 }
 
+// A command's line in its parent's help. If both do not fit into it, the names
+// of the subcommands say more than the description.
+std::string SummaryOf(const Command& command) {
+  constexpr size_t kSummaryColumns = 64;
+  if (command.commands().empty()) return command.about();
+  const std::string names = text::Joined(command.SubcommandNames(), ", ");
+  const std::string both = command.about() + ": " + names;
+  return both.size() <= kSummaryColumns ? both : names;
+}
+
 // Rows under headings, which keep the order of their first use.
 class Sections {
  public:
@@ -135,9 +145,8 @@ std::string Help(const Command& command) {
     sections.Add("Arguments", name, positional.help);
   }
   for (const auto& below : command.commands()) {
-    const std::string names = text::Joined(below->SubcommandNames(), ", ");
     sections.Add(root ? below->group() : "Commands", below->name(),
-                 below->about() + (names.empty() ? "" : ": " + names));
+                 SummaryOf(*below));
   }
   return Wrapped(command.about(), 0) + "\n\nUsage: " + usage + "\n" +
          sections.Text() +

@@ -88,10 +88,9 @@ line::Outcome Elect(Context& context, bool listen) {
 
 void AddElect(Command* root) {
   const auto listen = std::make_shared<bool>(false);
-  Command* const elect =
-      root->Add("elect <name> [proposal]",
-                "Campaigns in an election and leads until interrupted",
-                Group::kConcurrency);
+  Command* const elect = root->Add(
+      "elect <name> [proposal]",
+      "Campaigns in an election and leads until interrupted", Group::kKeys);
   elect->flags.Add(
       "listen,l", listen.get(),
       "Observe the election: print the current leader and each new one");

@@ -137,10 +137,9 @@ line::Outcome KeepAlive(Context& context, bool once) {
 }  // namespace
 
 void AddLease(Command* root) {
-  Command* const lease =
-      root->Add("lease <command>",
-                "Manages leases, which delete their keys when they expire",
-                Group::kConcurrency);
+  Command* const lease = root->Add(
+      "lease <command>",
+      "Manages leases, which delete their keys when they expire", Group::kKeys);
   lease->Add("grant <ttl>", "Grants a lease with a TTL in seconds")->run =
       Grant;
   lease->Add("revoke <id>", "Revokes a lease and deletes its keys")->run =

@@ -36,10 +36,9 @@ line::Outcome Lock(Context& context, int64_t ttl_seconds) {
 
 void AddLock(Command* root) {
   const auto ttl_seconds = std::make_shared<int64_t>(10);
-  Command* const lock =
-      root->Add("lock <name> [-- program arguments...]",
-                "Holds a lock until interrupted, or while a program runs",
-                Group::kConcurrency);
+  Command* const lock = root->Add(
+      "lock <name> [-- program arguments...]",
+      "Holds a lock until interrupted, or while a program runs", Group::kKeys);
   lock->flags.Add("ttl", ttl_seconds.get(),
                   "Seconds until the lock is released if this process dies");
   lock->notes =
