@@ -56,7 +56,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual((folder / "cost.svg").read_text().count("<rect"), 1 + 2 * new["cost"].count("CPU time"))
         self.assertRegex(sections(readme.read_text())["cost"], r"stock gRPC clients(.|\n)*etcd 3\.5")
         self.assertRegex(sections(readme.read_text())["kubernetes"],
-                         r"and etcd \S+\.\n.*30 days.*\n.* runs of 0\.2 s\.\n")
+                         r"etcd (serves|fails with) \S+\.\n.*30 days.*\n.* runs of 0\.2 s\.\n")
 
     def test_a_round_without_measurable_cpu_time_is_left_out(self) -> None:
         self.assertEqual(backup_table.added_percent([(0, 9), (20, 23), (9, 0)]), "15.0")

@@ -123,8 +123,10 @@ def kubernetes_headline(section: str) -> str:
     plain, kept = rows[:2]
     nodes, cpu_time, etcd = (head.index(title) for title in ("Strata", "CPU time, µs", "etcd"))
     flags = "".join(re.findall(r" (?:Both servers have|Strata has) `.*?`\.", section))
+    peer = (f" etcd serves {plain[etcd]}." if plain[etcd] != "-"
+            else f" etcd fails with {plain[etcd + 1]}." if plain[etcd + 1] != "-" else "")
     return (f"One member serves {plain[nodes]} [simulated Kubernetes nodes](docs/benchmarks.md#kubernetes) with a "
-            f"p99 under 50 ms, and etcd {plain[etcd]}.\nWith the rules for {KEPT_DAYS} days of history it serves "
+            f"p99 under 50 ms.{peer}\nWith the rules for {KEPT_DAYS} days of history, Strata serves "
             f"{kept[nodes]}, and a request takes {kept[cpu_time]} µs of CPU time in place of {plain[cpu_time]}.\n"
             f"These are single runs of {head[0].split(' for ')[1]}.{flags}")
 
