@@ -57,7 +57,7 @@ std::string HistoryGap::ToString() const {
   }
   return text +
          ": earlier versions were lost to a compaction by etcd or an older "
-         "Strata, a full disk, or damage";
+         "Strata, a full disk, or damage, or before an import";
 }
 
 Status errors::NotKept(const HistoryGap& gap) {

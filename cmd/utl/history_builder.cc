@@ -40,7 +40,7 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   }
   TxnRequest txn;
   for (const HistoryLine& line : lines) {
-    if (line.kind == kGap) continue;
+    if (line.kind == kGap || line.kind == kPartial) continue;
     const auto& [key, value, deadline] = line.record;
     if (lowest_.empty() || key < lowest_) lowest_ = key;
     if (key > highest_) highest_ = key;
@@ -68,8 +68,12 @@ Status HistoryBuilder::Add(std::span<const HistoryLine> lines) {
   for (const HistoryLine& line : lines) {
     if (line.kind == kGap) EndLosses(line, &ended, &txn);
   }
-  // A gap needs a revision to end at. Lists of changes hide this key.
-  if (txn.success.empty()) {
+  // Lists of changes hide this key. It gives a gap a revision to end at, and
+  // shows a revert that a compacted revision has more changes than it lists.
+  const bool is_partial =
+      std::ranges::count(lines, kPartial, &HistoryLine::kind) > 0;
+  if (is_partial) last_partial_ = store_->revision() + 1;
+  if (txn.success.empty() || is_partial) {
     txn.success.emplace_back(PutRequest{.key = engine::kPurgeKey});
     txn.success.emplace_back(
         DeleteRangeRequest{.range = {.key = engine::kPurgeKey}});
@@ -128,9 +132,11 @@ void HistoryBuilder::AddGap(const HistoryLine& gap, int64_t micros) {
 }
 
 // One gap of all keys is a compaction. Only kept history can have others, so
-// for those a rule keeps all that the compaction takes.
+// for those a rule keeps all that the compaction takes. Partial revisions need
+// both too.
 Status HistoryBuilder::Finish(Timestamp now) {
   RETURN_IF_ERROR(SetUntimedDeadlines(now));
+  has_rule_ |= last_partial_ != Revision();
   has_rule_ |= gaps_ > 1 || (!losses_.empty() && !lowest_.empty() &&
                              !(losses_[0].keys.Contains(lowest_) &&
                                losses_[0].keys.Contains(highest_)));
@@ -146,6 +152,7 @@ Status HistoryBuilder::Finish(Timestamp now) {
     last = std::max(last, loss.until.revision);
   if (!lost_.empty() || lost_until_ > last)
     return InvalidArgumentError("the export has a lost_key outside its gaps");
+  last = std::max(last, last_partial_);
   if (last != Revision()) {
     RETURN_IF_ERROR(store_->Compact(last, nullptr));
     RETURN_IF_ERROR(store_.EndEntry());

@@ -31,7 +31,7 @@ class HistoryBuilder {
   uint64_t changes() const { return changes_; }
   uint64_t absent_deletes() const { return absent_deletes_; }
   uint64_t gaps() const { return gaps_; }
-  // Whether the gaps differ by key, which takes a rule for all keys.
+  // Whether gaps or partial revisions take a rule for all keys.
   bool has_rule() const { return has_rule_; }
 
  private:
@@ -49,8 +49,9 @@ class HistoryBuilder {
   // Of current keys whose last change has no time, as with etcd's leases. The
   // store takes a deadline only from a change that has one.
   std::map<std::string, Timestamp> untimed_deadlines_;
-  std::set<std::string> lost_;    // keys that now stand for a lost version
-  Revision lost_until_;           // none did after this
+  std::set<std::string> lost_;  // keys that now stand for a lost version
+  Revision lost_until_;         // none did after this
+  Revision last_partial_;
   std::string lowest_, highest_;  // of all keys
   uint64_t changes_ = 0;
   uint64_t absent_deletes_ = 0;

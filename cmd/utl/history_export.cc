@@ -16,6 +16,10 @@
 namespace strata::utl {
 namespace {
 
+bool IsLoss(const HistoryGap& gap) {
+  return gap.cause == HistoryGap::Cause::kLost;
+}
+
 // The records with which the gaps end, and whatever is left from before a loss,
 // in the order of their revisions. The store has them by key, so each pass over
 // the keys collects the next ones that fit into memory.
@@ -55,10 +59,6 @@ class OldestRecords {
       if (IsLoss(gap)) RETURN_IF_ERROR(AddDeletedKeys(gap));
     }
     return Status::Ok();
-  }
-
-  static bool IsLoss(const HistoryGap& gap) {
-    return gap.cause == HistoryGap::Cause::kLost;
   }
 
   void Add(Entry entry) {
@@ -179,13 +179,30 @@ class HistoryExport {
     std::ranges::stable_sort(ends_, std::greater(),
                              &HistoryGap::oldest_revision);
     out_ << "{\"" << kHistoryMark << "\":1}\n";
-    ChangeIterator changes = db_.Changes({.prefix = prefix, .skip_gaps = true});
+    // Most revisions of a prefix are parts. That is what the user has asked
+    // for, unless a purge or a gap within the prefix may be the cause.
+    ASSIGN_OR_RETURN(const DbStats stats, db_.GetStats());
+    Revision doubt = stats.oldest_revision;
+    if (!prefix.empty() && gaps_.empty()) {
+      ASSIGN_OR_RETURN(doubt, db_.PurgedRevision());
+    }
+    ChangeIterator changes = db_.Changes(
+        {.prefix = prefix, .prev_kv = doubt > Revision(1), .skip_gaps = true});
     for (const WatchedChange& change : changes) {
-      if (IsInGap(*change.kv)) continue;
-      RETURN_IF_ERROR(PrintUpTo(change.kv->mod_revision - 1));
+      const Revision revision = change.kv->mod_revision;
+      if (revision != listed_.revision) RETURN_IF_ERROR(EndListed());
+      const HistoryGap* const gap = GapOf(*change.kv);
+      listed_.revision = revision;
+      listed_.time = change.time ? change.time : listed_.time;
+      listed_.is_whole =
+          ++listed_.changes == change.sequence && change.ends_revision;
+      listed_.matters |= revision <= doubt && (gap == nullptr || IsLoss(*gap));
+      if (gap != nullptr) continue;
+      RETURN_IF_ERROR(PrintUpTo(revision - 1));
       RETURN_IF_ERROR(PrintChange(change));
     }
     RETURN_IF_ERROR(changes.status());
+    RETURN_IF_ERROR(EndListed());
     RETURN_IF_ERROR(PrintUpTo(changes.until()));
     if (!(out_ << "{\"changes\":" << changes_ << "}\n").flush())
       return UnavailableError("cannot write the output");
@@ -194,13 +211,34 @@ class HistoryExport {
   }
 
  private:
-  bool IsInGap(const KeyValue& kv) const {
+  // The revision whose changes are being listed.
+  struct Listed {
+    Revision revision = {};
+    std::optional<Timestamp> time = std::nullopt;
+    uint32_t changes = 0;
+    bool is_whole = false;
+    bool matters = false;  // it is compacted, and a copy could revert it
+  };
+
+  // Say a revision has moved money from a to b, and b was purged. Without this
+  // line, the copy would revert a alone.
+  Status EndListed() {
+    const Listed listed = std::exchange(listed_, {});
+    if (!listed.matters || listed.is_whole) return Status::Ok();
+    RETURN_IF_ERROR(PrintUpTo(listed.revision - 1));
+    BeginLine(listed.revision, listed.time);
+    out_ << line_ << ",\"partial\":true}\n";
+    return Status::Ok();
+  }
+
+  const HistoryGap* GapOf(const KeyValue& kv) const {
     const auto next = std::ranges::partition_point(
         gaps_, [&](const HistoryGap& gap) { return gap.begin <= kv.key; });
-    if (next == gaps_.begin()) return false;
+    if (next == gaps_.begin()) return nullptr;
     const HistoryGap& gap = next[-1];
-    return (gap.end.empty() || kv.key < gap.end) &&
-           kv.mod_revision <= gap.oldest_revision;
+    const bool covers = (gap.end.empty() || kv.key < gap.end) &&
+                        kv.mod_revision <= gap.oldest_revision;
+    return covers ? &gap : nullptr;
   }
 
   Status PrintUpTo(Revision until) {
@@ -273,11 +311,17 @@ class HistoryExport {
                : UnavailableError("cannot write the output");
   }
 
-  // The end of a past lease is among the changes.
+  // A version whose lease has ended expires now, so that no undo in the copy
+  // brings it back for good.
   StatusOr<std::optional<Timestamp>> DeadlineOf(const WatchedChange& put) {
     if (put.kv->lease == LeaseId()) return put.deadline;
-    const StatusOr<Timestamp> end = leases_.Of(put.kv->lease);
-    if (end.status().code() == Code::kNotFound) return put.deadline;
+    StatusOr<Timestamp> end = leases_.Of(put.kv->lease);
+    if (end.status().code() == Code::kNotFound) {
+      ASSIGN_OR_RETURN(const auto current, db_.Get(put.kv->key));
+      if (current && (*current)->mod_revision == put.kv->mod_revision)
+        return put.deadline;
+      end = now_;
+    }
     RETURN_IF_ERROR(end.status());
     return std::optional(std::min(*end, put.deadline.value_or(*end)));
   }
@@ -285,7 +329,9 @@ class HistoryExport {
   std::ostream& out_;
   Db& db_;
   Progress progress_;
-  LeaseDeadlines leases_{&db_, engine::TimestampOf(text::SystemNanos())};
+  const Timestamp now_ = engine::TimestampOf(text::SystemNanos());
+  LeaseDeadlines leases_{&db_, now_};
+  Listed listed_;
   std::vector<HistoryGap> gaps_;         // by key
   std::vector<const HistoryGap*> ends_;  // not printed yet; the next is last
   OldestRecords oldest_{&db_, &gaps_};

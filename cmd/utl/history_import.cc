@@ -105,7 +105,7 @@ Status HistoryImport::Finish() {
     err << "Warning: left out " << text::Counted(absent, "deletion")
         << " of keys that did not exist; the table may lack the first state\n";
   if (builder_->has_rule())
-    err << "Note: the keys' histories begin at different times, so the new "
+    err << "Note: parts of the history are unknown, so the new "
            "store has a rule that keeps all keys forever; see `db keep`\n";
   return Status::Ok();
 }

@@ -82,6 +82,8 @@ StatusOr<std::string> HistoryReader::BytesOf(const std::string& name) {
 }
 
 Status HistoryReader::ReadGap(HistoryLine* line) {
+  if (records_.row().Find("partial") != nullptr)
+    line->kind = HistoryLine::Kind::kPartial;
   ASSIGN_OR_RETURN(const std::string lost, BytesOf("lost_key"));
   if (!lost.empty()) {
     line->kind = HistoryLine::Kind::kLost;

@@ -20,7 +20,8 @@ struct HistoryLayout {
 
 struct HistoryLine {
   // kLost: the key is unknown until its next change, or the end of its gap.
-  enum class Kind { kPut, kDelete, kLost, kGap };
+  // kPartial: the revision may have had more changes than the export has.
+  enum class Kind { kPut, kDelete, kLost, kGap, kPartial };
   bool is_change() const { return kind == Kind::kPut || kind == Kind::kDelete; }
   // After a repair, only some changes of a revision may have theirs.
   bool has_stamp() const {

@@ -60,7 +60,7 @@ class RevisionReader {
     if (read.reason() == Reason::kCompacted && is_one() && !options_.prefix) {
       selection.skip_gaps = true;
       RETURN_IF_ERROR(Collect(selection));
-      if (!changes_.empty()) read = Status::Ok();
+      if (!changes_.empty()) read = CheckCreations();
     }
     RETURN_IF_ERROR(WithRemedy(read));
     while (!changes_.empty()) RETURN_IF_ERROR(TakeNewest());
@@ -93,6 +93,16 @@ class RevisionReader {
       changes_.push_back(change);
     }
     return changes.status();
+  }
+
+  // In an imported store, the oldest known version of a key looks like its
+  // first, and reverting that would delete the key.
+  Status CheckCreations() const {
+    for (const WatchedChange& change : changes_) {
+      if (change.is_delete || change.kv->version != 1) continue;
+      RETURN_IF_ERROR(db_.Get(change.kv->key, options_.revision - 1).status());
+    }
+    return Status::Ok();
   }
 
   Status WithRemedy(const Status& error) const {
@@ -148,8 +158,8 @@ class RevisionReader {
     return UnknownPast(
         unproven_,
         "it may also have changed keys that no rule has kept, or that were "
-        "purged, and Strata 1.2 does not record that; pass a prefix, even an "
-        "empty one, to revert the known part under it");
+        "purged; pass a prefix, even an empty one, to revert the known part "
+        "under it");
   }
 
   Db& db_;

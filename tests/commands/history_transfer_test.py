@@ -73,6 +73,33 @@ class TransferTest(unittest.TestCase):
                                          8: "keep set b/ --age 1y", 15: "compaction {} --physical",
                                          18: "purge a/1 b/1 b/2 -y"})
 
+    def test_a_copy_refuses_the_reverts_that_its_source_refuses(self) -> None:
+        table = HEADER + "".join(f"{key},{value},{1700000000 + second},{author},\n" for key, value, second, author in (
+            ("a", 100, 2, ""), ("b", 50, 2, ""), ("c", 1, 2, ""), ("a", 70, 3, "bob"), ("b", 80, 3, "bob"),
+            ("c", 2, 4, "cy"), ("d", 1, 5, "di"), ("e", 1, 6, ""), ("e", 2, 7, "")))
+        for steps, refused in ((["purge b -y"], "bob"), (["del b", "purge b -y"], "bob"), (["purge c -y"], "cy"),
+                               (["keep set a --age 1y", "keep set d --age 1y", "compact --rev 7"], "bob cy")):
+            source = self.load(table)
+            for step in steps:
+                done = run(STRATAUTL, "db", *step.split(), "--data-dir", source)
+                self.assertEqual(done.returncode, 0, done.stderr)
+            copy = self.load(self.export(source))
+            for store in source, copy, self.load(self.export(copy)):
+                for revision, author in enumerate(("bob", "cy", "di"), 3):
+                    done = run(STRATAUTL, "db", "revert", str(revision), "--dry-run", store)
+                    self.assertEqual(done.returncode != 0, author in refused, f"{steps} {author}: {done}")
+
+    def test_an_undo_in_a_copy_brings_back_no_key_of_an_ended_lease(self) -> None:
+        member = start_member(STRATAD, "3.5")
+        self.addCleanup(member.close)
+        member.ask("lease/grant", {"ID": 0xabc, "TTL": 3600})
+        for line in "put lock/abc held --lease=abc", "put data 1", "del data", "lease revoke abc":
+            member.must(*line.split())
+        copy = self.load(self.export(member.data_dir))
+        self.assertEqual(run(STRATAUTL, "db", "get", "lock/abc", copy, "--at", "3").stdout, "lock/abc\nheld\n")
+        self.assertEqual(run(STRATAUTL, "db", "undo", "--all", "--to", "3", "-y", copy).returncode, 0)
+        self.assertEqual(run(STRATAUTL, "db", "export", "--data-dir", copy).stdout, '{"key":"data","value":"1"}\n')
+
     def test_what_a_repair_has_left_before_a_loss_travels(self) -> None:
         changes = [("a", "first"), ("b", "only"), ("a", "SPOIL" * 99), ("b", "SPOIL" * 99), ("b", ""), ("a", "last")]
         changes += [("other", "for an index file")] * 3000

@@ -10,6 +10,7 @@ That release wrote the tarball, which must never be written again. It has:
     adopted        a directory that was etcd's while a rule was set, and has adopted that rule from its peers
     compressed     a store with a dictionary in its index folder
     repaired       a store that has lost a version, with its report and its `history.jsonl`
+    partial.jsonl  the export of a store whose revision 2 has also changed a purged key
     answers.json   what that release answered, one of its page tokens, and the places of the dictionary in `compressed`
 """
 import hashlib
@@ -137,6 +138,12 @@ class Format7Test(unittest.TestCase):
             with strata.open(self.root / name) as db:
                 self.assertEqual(self.expected[name], answers(db))
                 self.assertIn("unknown", self.expected[name]["at_times"])
+
+    def test_a_partial_revision_of_an_export(self) -> None:
+        output(STRATAUTL, "db", "import", "--history", self.root / "partial.jsonl", self.root / "imported")
+        with strata.open(self.root / "imported") as db:
+            self.assertRaises(strata.CompactedError, db.revert, 2)
+            self.assertTrue(db.revert(2, prefix=b"").complete)
 
 
 if __name__ == "__main__":
