@@ -13,6 +13,7 @@ from undo_support import NAMESPACE, UndoCase, delete_namespace, listed, protobuf
 
 import cluster
 import harness
+from standing_before import StandIn
 
 
 class FromArchive(UndoCase):
@@ -98,6 +99,21 @@ class FromArchive(UndoCase):
         self.fails('not of this cluster\'s lineage: at revision 2 they differ in key "/marker"', *arguments)
         self.undo(*arguments, "--allow-foreign-archive")
         self.assertEqual(store.values(), {"/app/a": "archived", "/marker": "again"})
+
+    def test_a_namespace_of_a_proxy_is_noticed(self):
+        store = self.serve_archived()
+        target = store.put("tenant/app/a", "good")
+        store.put("tenant/app/a", "bad")
+        self.wait_for_archive()
+        member = self.endpoint
+        self.endpoint = self.enterContext(StandIn(self.binary, "grpc-proxy", member, ["--namespace=tenant/"])).endpoint
+        selection = "--prefix=app/", "--to-revision", target
+        self.fails("differ in key .*namespace", *selection, "--archive", self.url, "--yes")
+        store.delete("tenant/app/a")
+        self.fails("Warning: .*namespace", *selection, "--archive", self.url, "--dry-run", status=0)
+        self.undo(*selection, "--dry-run", "--plan", self.root / "plan")
+        self.endpoint = member
+        self.fails("Warning: only the cluster ID", "--resume", self.root / "plan", status=5)
 
     def test_two_clusters_in_one_archive_need_a_timeline(self):
         self.serve_archived().put("/app/a", "first")

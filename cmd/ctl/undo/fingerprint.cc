@@ -110,16 +110,19 @@ StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
   if (IsUnreadable(live.status())) return false;
   RETURN_IF_ERROR(live.status());
   ASSIGN_OR_RETURN(const bool matched, MatchOldKeys(saved, *live, revision));
-  if (compacted) return matched;
-  RETURN_IF_ERROR(MatchOldKeys(*live, saved, revision).status());
-  return true;
+  if (!compacted)
+    RETURN_IF_ERROR(MatchOldKeys(*live, saved, revision).status());
+  return matched;
 }
 
 Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
                         Revision revision) {
-  if (live == nullptr || live->mod_revision > revision) return Status::Ok();
-  if (archived != nullptr && archived->mod_revision == live->mod_revision &&
-      archived->value == live->value) {
+  if (live == nullptr || live->create_revision > revision) return Status::Ok();
+  if (archived != nullptr &&
+      archived->create_revision == live->create_revision &&
+      (live->mod_revision > revision ||
+       (archived->mod_revision == live->mod_revision &&
+        archived->value == live->value))) {
     return Status::Ok();
   }
   return FailedPreconditionError(
@@ -129,9 +132,10 @@ Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
       .WithReason(Reason::kForeignHistory);
 }
 
-Status CheckSampleOfHistory(State archived, State live) {
+StatusOr<bool> CheckSampleOfHistory(State archived, State live) {
   Iterator keys = live.db->NewIterator({.revision = live.revision});
   int64_t left = kHistorySampleKeys;
+  bool matched = false;
   for (const KeyValue& kv : keys) {
     if (left-- == 0) break;
     const auto past = archived.db->Get(kv.key, archived.revision);
@@ -139,9 +143,11 @@ Status CheckSampleOfHistory(State archived, State live) {
     RETURN_IF_ERROR(past.status());
     RETURN_IF_ERROR(
         CheckSameHistory(strata::undo::OrNull(*past), &kv, archived.revision));
+    matched |= past->has_value();
   }
-  return keys.status().code() == Code::kPermissionDenied ? Status::Ok()
-                                                         : keys.status();
+  if (keys.status().code() != Code::kPermissionDenied)
+    RETURN_IF_ERROR(keys.status());
+  return matched;
 }
 
 }  // namespace strata::ctl::undo

@@ -23,12 +23,13 @@ StatusOr<std::string> TakeFingerprint(const Db& cluster, int64_t revision,
 StatusOr<bool> MatchFingerprint(const std::string& fingerprint,
                                 const Db& cluster, int64_t revision);
 
-// A key that has not changed since `revision` must be the same in the archive
-// as in the cluster; otherwise Reason::kForeignHistory. Either may be null.
+// A key that has existed since `revision` must be in the archive, and the same
+// unless it has changed; otherwise Reason::kForeignHistory. Either may be null.
 Status CheckSameHistory(const KeyValue* archived, const KeyValue* live,
                         Revision revision);
 // The same for the first keys of the cluster, if the user may read them.
-Status CheckSampleOfHistory(State archived, State live);
+// Returns whether the archive has any of them.
+StatusOr<bool> CheckSampleOfHistory(State archived, State live);
 
 }  // namespace strata::ctl::undo
 

@@ -210,8 +210,9 @@ class Planner {
           (archive_ ? "; pass --allow-foreign-archive to use the archive anyway"
                     : ""));
     }
-    return checks_history() ? CheckSampleOfHistory(past(), now())
-                            : Status::Ok();
+    if (!checks_history()) return Status::Ok();
+    ASSIGN_OR_RETURN(shares_keys_, CheckSampleOfHistory(past(), now()));
+    return Status::Ok();
   }
 
   Status Compare(WriteOrder* order) {
@@ -239,6 +240,7 @@ class Planner {
           intent::IsKubernetesObject(selection.root, either.key, either.value);
       if (checks_history())
         RETURN_IF_ERROR(CheckSameHistory(before, after, past().revision));
+      shares_keys_ |= before != nullptr && after != nullptr;
       return true;
     };
     const auto add = [&](Change change) {
@@ -262,6 +264,11 @@ class Planner {
                                    .select = select},
                                   intervals, judge));
     RETURN_IF_ERROR(objects.Finish());
+    if (checks_history() && !shares_keys_) {
+      header_.warnings.emplace_back(
+          "no current key was found in the archive. If --endpoints is a proxy "
+          "with a namespace, this plan is wrong: ask a member, with full keys");
+    }
     if (has_objects) {
       if (!request_.raw) header_.intent_root = selection.root;
       header_.obstacle = "Kubernetes' objects have their conflicts by key";
@@ -322,7 +329,8 @@ class Planner {
   Status Explained(const Status& status) {
     if (status.reason() == Reason::kForeignHistory) {
       return status.WithMessage(status.message() +
-                                "; check --archive and --timeline, or pass "
+                                "; check --archive and --timeline, and that "
+                                "--endpoints adds no namespace, or pass "
                                 "--allow-foreign-archive to use it anyway");
     }
     if (status.reason() != Reason::kCompacted) {
@@ -355,6 +363,7 @@ class Planner {
   const Progress& progress_;
   PlanHeader header_;
   std::unique_ptr<Db> archive_;
+  bool shares_keys_ = false;  // the archive has a key that the cluster has
 };
 
 }  // namespace

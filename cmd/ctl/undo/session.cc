@@ -125,7 +125,7 @@ class Session {
           same.status().message() +
           "; check --endpoints, or start a new undo if it was restored");
     }
-    if (same.ok() && !*same) {
+    if (same.ok() && !*same && !plan_->finished()) {
       *context_.err << "Warning: only the cluster ID shows that " << path_
                     << " is a plan for this cluster; check --endpoints\n";
     }
