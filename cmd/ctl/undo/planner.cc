@@ -44,6 +44,11 @@ class Planner {
     if (status.ok()) status = GoBeforeUninstall();
     if (status.ok()) status = Compare(&order);
     RETURN_IF_ERROR(Explained(status));
+    if (checks_history() && !shares_keys_) {
+      header_.warnings.emplace_back(
+          "no current key was found in the archive. If --endpoints is a proxy "
+          "with a namespace, this plan is wrong: ask a member, with full keys");
+    }
     archive_.reset();
     RETURN_IF_ERROR(progress_("ordering the changes"));
     return Plan::Create(world_.env, request_.path, std::move(header_),
@@ -264,11 +269,6 @@ class Planner {
                                    .select = select},
                                   intervals, judge));
     RETURN_IF_ERROR(objects.Finish());
-    if (checks_history() && !shares_keys_) {
-      header_.warnings.emplace_back(
-          "no current key was found in the archive. If --endpoints is a proxy "
-          "with a namespace, this plan is wrong: ask a member, with full keys");
-    }
     if (has_objects) {
       if (!request_.raw) header_.intent_root = selection.root;
       header_.obstacle = "Kubernetes' objects have their conflicts by key";
